@@ -21,7 +21,8 @@ type Client struct {
 
 var errCut = errors.New("the connections were closed")
 
-// Addrs returns the addresses that the client was told. Which brokers there are, [sarama.Client.Brokers] tells.
+// Addrs returns the bootstrap addresses. [sarama.Client.Brokers] lists all
+// brokers.
 func (c *Client) Addrs() []string {
 	if c.cluster != nil {
 		return c.cluster.Addrs()

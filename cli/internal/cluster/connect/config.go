@@ -9,25 +9,25 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/scram"
 )
 
-// clientID is how brokers know the program, in their logs and quotas.
+// clientID identifies the program in brokers' logs and quotas.
 const clientID = "assignctl"
 
-// A broker that refuses is asked again a little later, as it may be starting.
+// A refused connection is retried, because the broker may be starting.
 const (
 	retries = 2
 	backoff = 200 * time.Millisecond
 )
 
-// config returns Sarama's for the target. Connections go through the gate.
+// config returns the Sarama configuration for t. It dials through g.
 func (t *target) config(secured *tls.Config, g *gate) *sarama.Config {
 	c := sarama.NewConfig()
 	c.ClientID = clientID
 	if t.properties != nil {
 		c.ClientID = t.properties.ClientID
 	}
-	c.Version = sarama.MaxVersion // Sarama asks each broker what it understands and sends that, so this is only the upper bound
+	c.Version = sarama.MaxVersion // an upper bound: Sarama negotiates with each broker
 	if t.version != "" {
-		c.Version, _ = kafkaVersion(t.version) // was checked where it was set
+		c.Version, _ = kafkaVersion(t.version) // already validated
 	}
 	c.Net.DialTimeout, c.Net.ReadTimeout, c.Net.WriteTimeout = t.timeout, t.timeout, t.timeout
 	c.Net.Proxy.Enable, c.Net.Proxy.Dialer = true, g

@@ -17,12 +17,13 @@ import (
 // maxConfig is larger than any file of profiles.
 const maxConfig = 1 << 20
 
-// A configFile is read strictly: a key that does not exist, a value of another kind, a key twice or a second document is an error that
-// says where. Values are in no error, as somebody may have put a password where none belongs.
+// A configFile parses profiles strictly. Unknown or duplicate keys, wrong types
+// and a second document are errors with a position. Errors never quote a value,
+// which could be a misplaced password.
 type configFile struct {
 	strictyaml.Reader
 	path string
-	dir  string // that relative file names are relative to
+	dir  string // the base of relative paths
 }
 
 // readConfig reads all profiles of a file.
@@ -100,7 +101,7 @@ func (c *configFile) brokers(n *yaml.Node, s *settings) error {
 	return nil
 }
 
-// tls takes true and false as well as what it needs.
+// tls accepts a boolean or a mapping.
 func (c *configFile) tls(n *yaml.Node, s *settings) error {
 	if n.Kind == yaml.ScalarNode {
 		return c.yesNo(&s.tls)(n)
@@ -116,10 +117,10 @@ func (c *configFile) tls(n *yaml.Node, s *settings) error {
 	})
 }
 
-// keys says what takes the value of each.
+// keys maps each key to the parser of its value.
 type keys map[string]func(*yaml.Node) error
 
-// mapping reads one whose keys are known.
+// mapping parses a mapping and rejects unknown keys.
 func (c *configFile) mapping(n *yaml.Node, what string, known keys) error {
 	return c.each(n, what, func(key, value *yaml.Node) error {
 		take, ok := known[key.Value]
@@ -128,7 +129,7 @@ func (c *configFile) mapping(n *yaml.Node, what string, known keys) error {
 			if near := suggest.Nearest(key.Value, all); near != "" {
 				return c.At(key, "%s has no key %q; did you mean %s?", what, key.Value, near)
 			}
-			// it may be password=...
+			// Do not quote the key: it may be "password=...".
 			return c.At(key, "unknown key in %s; valid keys: %s", what, strings.Join(all, ", "))
 		}
 		return take(value)
@@ -148,7 +149,7 @@ func (c *configFile) each(n *yaml.Node, what string, take func(key, value *yaml.
 	return errors.Join(append(errs, err)...)
 }
 
-// checked takes a text that a function reads.
+// checked returns a parser that passes a scalar's text to set.
 func (c *configFile) checked(set func(string) error) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		if n.Kind != yaml.ScalarNode || n.ShortTag() == "!!null" {

@@ -18,12 +18,12 @@ import (
 // headStart is how long an address has before the next one is tried as well.
 const headStart = 250 * time.Millisecond
 
-// Dial connects to the cluster that the flags, the environment and the profile name. It returns when one of the brokers has answered
-// everything that a client needs, or when none has: within the timeout, and promptly once ctx ends, with its error. What ctx does later
-// means nothing to the client.
+// Dial connects to the cluster that the flags, environment and profile name. It
+// returns when one broker is usable, all have failed, the timeout expires or
+// ctx ends. After Dial returns, ctx does not affect the client.
 //
-// A command line that contradicts itself is a [*fault.UsageError]; what brokers did wrong is an [*Error]. Warnings are lines on warn,
-// which may be nil.
+// Conflicting flags cause a usage error, and broker failures an [*Error].
+// Warnings go to warn, which may be nil.
 func (o *Options) Dial(ctx context.Context, warn io.Writer) (*Client, error) {
 	t, err := o.resolve(warn)
 	if err != nil {
@@ -55,15 +55,15 @@ func (t *target) dialEmbedded(ctx context.Context) (*Client, error) {
 	return c, nil
 }
 
-// outcome is how an attempt at an address ended.
+// outcome is the result of connecting to one address.
 type outcome struct {
 	number int
 	client *Client
 	err    error
 }
 
-// race tries the addresses in their order, each some time after the last, or when it has failed. The first that can be used wins. All
-// attempts are over when it returns.
+// race returns a client for the first usable address. Each attempt starts when
+// the previous one has failed or used its headStart. No attempt outlives race.
 func (t *target) race(ctx context.Context, secured *tls.Config) (*Client, error) {
 	until := time.Now().Add(t.timeout)
 	attempts, cancel := context.WithDeadlineCause(ctx, until, errTimeout)
@@ -94,9 +94,9 @@ func (t *target) race(ctx context.Context, secured *tls.Config) (*Client, error)
 				winner = done.client
 				cancel()
 			case done.client != nil:
-				_ = done.client.Close() // both were in time; one is enough
+				_ = done.client.Close() // another attempt has already won
 			case errors.Is(done.err, ErrCredentials):
-				cancel() // the same login would fail everywhere, and may be locked for it
+				cancel() // retrying bad credentials could lock the account
 			default:
 				next.Reset(0)
 			}
@@ -114,7 +114,7 @@ func (t *target) race(ctx context.Context, secured *tls.Config) (*Client, error)
 		}
 	}
 	for i, err := range errs {
-		if err == nil { // there was no time left for it
+		if err == nil { // the timeout expired before this attempt
 			errs[i] = broker(t.brokers[i], ErrSilent, nil, "was not tried: the timeout of %s (--timeout) had expired",
 				t.timeout)
 		}
@@ -122,7 +122,8 @@ func (t *target) race(ctx context.Context, secured *tls.Config) (*Client, error)
 	return nil, allFailed(errs)
 }
 
-// attempt connects to one broker. Nothing of it is left when it fails, which it does when ctx ends and when the time is over.
+// attempt connects to one broker. It fails when ctx ends or the deadline
+// passes, and then leaves no connection open.
 func (t *target) attempt(ctx context.Context, until time.Time, secured *tls.Config, addr string) (*Client, error) {
 	g := newGate(t.timeout)
 	stop := context.AfterFunc(ctx, func() { g.Shut(context.Cause(ctx)) })
@@ -132,7 +133,7 @@ func (t *target) attempt(ctx context.Context, until time.Time, secured *tls.Conf
 		g.Shut(err)
 		return nil, err
 	}
-	if !stop() { // it is too late, and the gate is being shut
+	if !stop() { // the gate is already closing
 		_ = client.Close()
 		return nil, broker(addr, ErrSilent, context.Cause(ctx), "did not respond within %s (--timeout)", t.timeout)
 	}
@@ -154,7 +155,7 @@ func (t *target) connect(
 	return c, nil
 }
 
-// explainClient is about a broker that the probe found nothing wrong with.
+// explainClient explains a client error after a successful probe.
 func (p *prober) explainClient(err error) error {
 	if p.late(err) {
 		return p.silent(err, "did not respond within %s (--timeout)")
@@ -162,7 +163,7 @@ func (p *prober) explainClient(err error) error {
 	return broker(p.addr, ErrUnreachable, err, "cannot be used: %s", reason(err))
 }
 
-// reason returns what is behind Sarama's errors that only say that something failed.
+// reason extracts the cause from Sarama's generic errors.
 func reason(err error) string {
 	for _, general := range []error{sarama.ErrOutOfBrokers, sarama.ErrSASLAuthenticationFailed} {
 		if errors.Is(err, general) {

@@ -6,25 +6,25 @@ import (
 	"strings"
 )
 
-// What an [*Error] can be about, for errors.Is.
+// The kinds of [*Error], for errors.Is.
 var (
 	ErrUnreachable = errors.New("no broker can be reached")      // refused, unknown host, no route, closed at once
 	ErrSilent      = errors.New("a broker does not respond")     // within the timeout
 	ErrNotKafka    = errors.New("not a Kafka broker")            // something else answers
-	ErrWantsTLS    = errors.New("a broker expects TLS")          // and was spoken to without
-	ErrNoTLS       = errors.New("a broker does not use TLS")     // and was spoken to with it
-	ErrCertificate = errors.New("a certificate is not accepted") // the broker's by us, or ours by the broker
-	ErrMechanism   = errors.New("SASL mechanism mismatch")       // the broker wants another one, or one at all, or none
+	ErrWantsTLS    = errors.New("a broker expects TLS")          // the client used plain text
+	ErrNoTLS       = errors.New("a broker does not use TLS")     // the client used TLS
+	ErrCertificate = errors.New("a certificate is not accepted") // the broker's or the client's
+	ErrMechanism   = errors.New("SASL mechanism mismatch")       // or only one side uses SASL
 	ErrCredentials = errors.New("SASL authentication failed")    // user, password or token
-	ErrDenied      = errors.New("an ACL is missing")             // logged in, but not allowed to
+	ErrDenied      = errors.New("an ACL is missing")             // authenticated, but not authorized
 )
 
-// An Error says what a broker did, and what to do about it.
+// An Error describes a broker's failure and suggests a fix.
 type Error struct {
-	Addr  string // of the broker, "" where it is about the cluster
+	Addr  string // "" if the error concerns the whole cluster
 	Kind  error  // one of the errors above
-	Text  string // all of it, with the address
-	Cause error  // what the network or the broker said, may be nil
+	Text  string // the whole message, including the address
+	Cause error  // the underlying error, or nil
 }
 
 func (e *Error) Error() string { return e.Text }
@@ -42,7 +42,7 @@ func broker(addr string, kind, cause error, format string, args ...any) *Error {
 	return &Error{Addr: addr, Kind: kind, Cause: cause, Text: "the broker at " + addr + " " + fmt.Sprintf(format, args...)}
 }
 
-// allFailed is about several addresses of which none did. Its causes are in the order of the addresses.
+// allFailed combines the errors of all addresses, in order.
 func allFailed(errs []error) error {
 	if len(errs) == 1 {
 		return errs[0]

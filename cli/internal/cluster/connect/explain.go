@@ -10,7 +10,7 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// A Resource is what an ACL is about, as Kafka calls it.
+// A Resource is the resource type of an ACL.
 type Resource string
 
 // The resources that commands use.
@@ -34,7 +34,7 @@ func (a Access) String() string {
 	return fmt.Sprintf("%s on %s %s", a.Operation, a.Resource, a.Name)
 }
 
-// flag is what kafka-acls wants for the resource.
+// flag returns the kafka-acls flag that selects the resource.
 func (a Access) flag() string {
 	if a.Resource == Cluster {
 		return "--cluster"
@@ -42,9 +42,9 @@ func (a Access) flag() string {
 	return "--" + strings.ToLower(string(a.Resource)) + " " + a.Name
 }
 
-// Explain says more about an error of a request that was made with the client: which ACL is missing, given what the request needs, and
-// which broker did not answer or cannot be reached. Errors that it knows nothing about, and nil, are returned as they are; contexts'
-// errors stay what they are, and whatever errors.Is and errors.As found in err they find in the result.
+// Explain adds detail to a request's error: which of the needed ACLs is
+// missing, or which broker is silent or unreachable. The result wraps err.
+// Context errors, unrecognized errors and nil are returned unchanged.
 func (c *Client) Explain(err error, needs ...Access) error {
 	var ours *Error
 	var dial *dialError
@@ -68,7 +68,7 @@ func (c *Client) Explain(err error, needs ...Access) error {
 	return err
 }
 
-// denied names what is missing of a resource.
+// denied names the missing ACLs for a resource type.
 func (c *Client) denied(err error, resource Resource, needs []Access) error {
 	var missing, commands []string
 	for _, n := range needs {
@@ -93,7 +93,8 @@ func (c *Client) denied(err error, resource Resource, needs []Access) error {
 	return &Error{Kind: ErrDenied, Cause: err, Text: text}
 }
 
-// unreachable is about a broker that the cluster told of, as the one that was asked first could be reached.
+// unreachable explains a failed dial to an advertised address, after the
+// bootstrap address has worked.
 func (c *Client) unreachable(dial *dialError, err error) error {
 	kind := ErrUnreachable
 	if silent(dial) {

@@ -8,19 +8,20 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// A gate is what a client's connections go through, so that they can be cut, with errors that say where to.
+// A gate dials a client's connections and can close them all at once. Its dial
+// errors name the address.
 type gate struct{ *conn.Gate }
 
 func newGate(timeout time.Duration) *gate {
 	return &gate{conn.NewGate(&net.Dialer{Timeout: timeout})}
 }
 
-// Dial makes golang.org/x/net/proxy.Dialer of it.
+// Dial implements golang.org/x/net/proxy.Dialer.
 func (g *gate) Dial(network, addr string) (net.Conn, error) {
 	return g.DialContext(context.Background(), network, addr)
 }
 
-// DialContext makes golang.org/x/net/proxy.ContextDialer of it.
+// DialContext implements golang.org/x/net/proxy.ContextDialer.
 func (g *gate) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	c, err := g.Gate.DialContext(ctx, network, addr)
 	if err != nil {
@@ -29,7 +30,7 @@ func (g *gate) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	return c, nil
 }
 
-// backoff is how long to wait before asking for metadata again: not at all when it would be for nothing.
+// backoff returns the delay before a metadata retry, or 0 if it cannot succeed.
 func (g *gate) backoff() time.Duration {
 	if g.Cause() != nil {
 		return 0
@@ -37,7 +38,8 @@ func (g *gate) backoff() time.Duration {
 	return backoff
 }
 
-// dialError says which address it was, as it was written: the network's own errors have it resolved, or not at all.
+// dialError keeps the address as written. Network errors have only the resolved
+// address, if any.
 type dialError struct {
 	addr string
 	err  error

@@ -16,8 +16,8 @@ import (
 // Options are the connection flags of a command. They have no secrets in them: those are read by Dial.
 type Options struct {
 	flags   settings
-	profile string // what --profile says
-	file    string // what --config says
+	profile string // --profile
+	file    string // --config
 
 	commandConfig string
 }
@@ -31,18 +31,19 @@ func AddFlags(cmd *cobra.Command, o *Options) {
 		"read profiles from `FILE` (default: assignkit/config.yaml in the user's configuration directory)")
 	cmd.Flags().StringVar(&o.commandConfig, "command-config", "",
 		"read brokers, TLS and SASL settings from a Java or librdkafka properties `FILE`; other flags override it")
-	_ = cmd.RegisterFlagCompletionFunc("profile", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		return o.profileNames(), cobra.ShellCompDirectiveNoFileComp
-	})
+	_ = cmd.RegisterFlagCompletionFunc("profile",
+		func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+			return o.profileNames(), cobra.ShellCompDirectiveNoFileComp
+		})
 }
 
-// Given reports whether the command line names a cluster, for commands that can do without one. What is in the environment does not
-// count.
+// Given reports whether the command line names a cluster. It ignores the
+// environment.
 func (o *Options) Given() bool {
 	return len(o.flags.brokers) > 0 || o.profile != "" || o.commandConfig != ""
 }
 
-// profileNames is for completion: whatever goes wrong, there are none.
+// profileNames lists the profiles for shell completion. It ignores errors.
 func (o *Options) profileNames() []string {
 	path, err := o.configPath()
 	if err != nil {
@@ -55,7 +56,7 @@ func (o *Options) profileNames() []string {
 	return names(profiles)
 }
 
-// target is one cluster: settings that agree with each other, and the secrets to them.
+// target holds the validated settings and secrets for one cluster.
 type target struct {
 	settings
 	password Secret
@@ -63,8 +64,8 @@ type target struct {
 	tlsFile, saslFile string
 }
 
-// resolve puts together what the command line, the environment and the profile say, in this order, and checks it. Warnings go to warn,
-// if it is not nil.
+// resolve merges and validates the flags, environment and profile, in that
+// order of precedence. Warnings go to warn, which may be nil.
 func (o *Options) resolve(warn io.Writer) (*target, error) {
 	read, named := o.readProfile, o.profile != ""
 	if o.commandConfig != "" {
@@ -81,7 +82,8 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 	if o.flags.mechanism == "" {
 		t.saslFile = o.commandConfig
 	}
-	// A profile that the command line names goes before brokers that the environment does, lest a login goes to another cluster.
+	// --profile overrides ASSIGNKIT_BROKERS, so that the profile's credentials
+	// are never sent to another cluster.
 	env := os.Getenv("ASSIGNKIT_BROKERS")
 	if env != "" && len(o.flags.brokers) == 0 && (!named || len(profile.brokers) == 0) {
 		if t.brokers, err = addresses(env); err != nil {
@@ -112,9 +114,11 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 
 func (t *target) embedded() bool { return slices.Equal(t.brokers, []string{Embedded}) }
 
-// checkEmbedded refuses flags that say how to connect to a real cluster. A profile may say so; it is not asked.
+// checkEmbedded rejects flags that apply only to a real cluster. Such settings
+// in a profile are ignored.
 func (s settings) checkEmbedded() error {
-	if s.tls != nil && *s.tls || s.secures() || s.mechanism != "" && s.mechanism != noSASL || s.user != "" || s.passwordFile != "" || s.tokenFile != "" {
+	if s.tls != nil && *s.tls || s.secures() || s.mechanism != "" && s.mechanism != noSASL ||
+		s.user != "" || s.passwordFile != "" || s.tokenFile != "" {
 		return cmdutil.Usage("--brokers %s does not support TLS or SASL; remove the --tls and --sasl flags", Embedded)
 	}
 	return nil
@@ -139,7 +143,7 @@ func (t *target) checkTLS(flags settings) error {
 	return nil
 }
 
-// checkSASL sees to it that a mechanism has what it needs, and fetches the password.
+// checkSASL validates the mechanism's settings and reads the password.
 func (t *target) checkSASL(passwordFlag bool) error {
 	if t.mechanism == sarama.SASLTypeGSSAPI && (t.user != "" || passwordFlag || t.tokenFile != "") {
 		return cmdutil.Usage("Kerberos takes no --sasl- flags; edit sasl.jaas.config, or choose a mechanism with " +
@@ -162,7 +166,7 @@ func (t *target) checkSASL(passwordFlag bool) error {
 		if t.tokenFile == "" {
 			return cmdutil.Usage("--sasl %s needs --sasl-token-file", t.mechanism)
 		}
-		_, err := tokenFile(t.tokenFile).Token() // so that a bad file is found before anything is connected
+		_, err := tokenFile(t.tokenFile).Token() // report a bad file before connecting
 		return err
 	}
 	if t.user == "" {
@@ -171,7 +175,7 @@ func (t *target) checkSASL(passwordFlag bool) error {
 	env := os.Getenv("ASSIGNKIT_SASL_PASSWORD")
 	var err error
 	switch {
-	case env != "" && !passwordFlag: // the environment goes before a profile
+	case env != "" && !passwordFlag: // the environment overrides a profile
 		t.password = NewSecret(env)
 	case t.passwordFile != "":
 		t.password, err = readSecret("password", t.passwordFile)

@@ -15,21 +15,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A prober finds out why a broker cannot be used, before Sarama tries to: it looks at what the other side really sends, where Sarama
-// sees a connection that is closed. Only the last thing it does, a login, sends a secret. Its connections end with it.
+// A prober diagnoses a broker before Sarama connects. It inspects the bytes
+// that the peer sends, where Sarama reports only a closed connection. Only its
+// last step, authentication, sends a secret. It closes all its connections.
 type prober struct {
 	target  *target
 	secured *tls.Config // nil without TLS
 	gate    *gate
 	addr    string
-	until   time.Time       // when everything has to be over
+	until   time.Time       // the deadline
 	done    <-chan struct{} // closed when the attempt is given up
 }
 
-// The codes of Kafka's protocol that a handshake can be answered with.
+// Error codes of a SaslHandshake response.
 const (
 	unsupportedMechanism = 33
-	illegalState         = 34 // no login is wanted here
+	illegalState         = 34 // the listener does not use SASL
 )
 
 // probe returns nil if a broker answers as it should.
@@ -38,7 +39,7 @@ func (p *prober) probe() error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = conn.Close() }() // nothing is written that matters
+	defer func() { _ = conn.Close() }() // no data can be lost
 	if _, err := ask(conn, versions(), 1); err != nil {
 		return p.explainAnswer(err)
 	}
@@ -65,7 +66,7 @@ func (p *prober) probe() error {
 	return p.login()
 }
 
-// login logs in once, with the secret, so that a login that fails is counted once by the broker.
+// login authenticates exactly once, so that the broker counts only one failure.
 func (p *prober) login() error {
 	b := sarama.NewBroker(p.addr)
 	config := p.target.config(p.secured, p.gate)
@@ -77,7 +78,7 @@ func (p *prober) login() error {
 	result := make(chan error, 1)
 	go func() {
 		_, err := b.Connected() // waits for the login
-		_ = b.Close()           // nothing was asked
+		_ = b.Close()           // no request is pending
 		result <- err
 	}()
 	var err error
@@ -119,7 +120,7 @@ func (p *prober) login() error {
 		reason(err), hint)
 }
 
-// open dials and, if there is a configuration, shakes hands.
+// open dials, and performs a TLS handshake unless secured is nil.
 func (p *prober) open(secured *tls.Config) (net.Conn, error) {
 	conn, err := p.gate.Dial("tcp", p.addr)
 	if err != nil {
@@ -144,8 +145,9 @@ func (p *prober) open(secured *tls.Config) (net.Conn, error) {
 	return over, nil
 }
 
-// shakeHands is the TLS handshake. A broker without TLS may take its first bytes for the size of a long request and wait for the rest:
-// after half of the time, it is asked in plain.
+// shakeHands performs the TLS handshake. A plain-text broker may read its first
+// bytes as a request size and wait for more. So after half of the time,
+// shakeHands also tries a plain-text request.
 func (p *prober) shakeHands(conn net.Conn, over *tls.Conn) error {
 	var plain error
 	asked := make(chan struct{})
@@ -180,7 +182,7 @@ func (p *prober) explainDial(err error) error {
 		"cannot be reached: %s; check the address and that the broker is running", bare(err))
 }
 
-// explainAnswer is about a first request that was not answered as brokers do.
+// explainAnswer explains a missing or invalid response to the first request.
 func (p *prober) explainAnswer(err error) error {
 	var other *notKafkaError
 	switch {
@@ -194,7 +196,7 @@ func (p *prober) explainAnswer(err error) error {
 	case closed(err) && p.secured == nil && p.speaksTLS():
 		return broker(p.addr, ErrWantsTLS, err, "expects TLS: %s", p.target.switchTLS("add --tls"))
 	case p.secured != nil && alertOf(err) != 0:
-		return p.explainTLS(err) // TLS 1.3 looks at our certificate after its handshake
+		return p.explainTLS(err) // TLS 1.3 rejects a client certificate after the handshake
 	case closed(err) && p.explainExpiry(err) != nil:
 		return p.explainExpiry(err)
 	case closed(err):
@@ -220,7 +222,7 @@ func (p *prober) explainNoLogin(err error) error {
 	if dialled != nil {
 		return dialled
 	}
-	defer func() { _ = conn.Close() }() // nothing is written that matters
+	defer func() { _ = conn.Close() }() // no data can be lost
 	if resp, asked := ask(conn, handshake(""), 1); asked == nil {
 		if offered := resp.(*kmsg.SASLHandshakeResponse).SupportedMechanisms; len(offered) > 0 {
 			return broker(p.addr, ErrMechanism, err, "requires SASL authentication with %s: %s",
@@ -238,12 +240,14 @@ func (p *prober) notKafka(first []byte) error {
 	return broker(p.addr, ErrNotKafka, nil, "is not a Kafka broker: it responded with %q; check the port", first)
 }
 
-// late reports that an error comes from the time being over: the deadline of the connection, or the gate that was shut at the same moment.
+// late reports whether the deadline caused err, directly or by closing the
+// gate.
 func (p *prober) late(err error) bool {
 	return silent(err) || errors.Is(p.gate.Cause(), errTimeout)
 }
 
-// silent makes the error for it; text has a %s for how long that was, then more for args.
+// silent returns an [ErrSilent]. The first verb in text gets the duration, and
+// the others get args.
 func (p *prober) silent(cause error, text string, args ...any) error {
 	return broker(p.addr, ErrSilent, cause, text, append([]any{p.target.timeout}, args...)...)
 }
@@ -257,7 +261,8 @@ func (p *prober) perhapsTLS() string {
 	return ""
 }
 
-// speaksTLS tries to shake hands, whatever the certificate. Nothing is sent then.
+// speaksTLS tries a handshake without verifying the certificate. It sends no
+// data.
 func (p *prober) speaksTLS() bool {
 	conn, err := p.gate.Dial("tcp", p.addr)
 	if err != nil {
@@ -269,13 +274,13 @@ func (p *prober) speaksTLS() bool {
 	return err == nil || alertOf(err) != 0
 }
 
-// speaksPlain asks for versions without TLS.
+// speaksPlain tries an ApiVersions request without TLS.
 func (p *prober) speaksPlain() bool {
 	conn, err := p.gate.Dial("tcp", p.addr)
 	if err != nil {
 		return false
 	}
-	defer func() { _ = conn.Close() }() // nothing was written that matters
+	defer func() { _ = conn.Close() }() // no data can be lost
 	_ = conn.SetDeadline(p.until)
 	_, err = ask(conn, versions(), 1)
 	return err == nil
@@ -284,22 +289,24 @@ func (p *prober) speaksPlain() bool {
 // errTimeout shuts the gate when the time is over.
 var errTimeout = errors.New("timeout")
 
-// silent reports that nothing came in time, from a deadline, a dial or the gate.
+// silent reports whether err is a timeout.
 func silent(err error) bool {
 	var n net.Error
 	return errors.Is(err, errTimeout) || errors.As(err, &n) && n.Timeout()
 }
 
-// hungUp are the errors of a connection that the other side closed. The last two are Windows' own; elsewhere there are none with these
-// numbers.
-var hungUp = []error{io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, syscall.Errno(10053), syscall.Errno(10054)}
+// hungUp lists the errors of a connection that the peer closed. The last two
+// occur only on Windows.
+var hungUp = []error{
+	io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, syscall.Errno(10053), syscall.Errno(10054),
+}
 
 // closed reports that the other side hung up.
 func closed(err error) bool {
 	return slices.ContainsFunc(hungUp, func(target error) bool { return errors.Is(err, target) })
 }
 
-// bare returns the innermost words of a network's error: what went wrong, without the addresses, which are said once.
+// bare returns the innermost message of a network error, without addresses.
 func bare(err error) string {
 	var dns *net.DNSError
 	if errors.As(err, &dns) {

@@ -22,15 +22,16 @@ const (
 	otherAlert = 255
 )
 
-// alertOf returns the alert that the other side sent, 0 if it is another error. The standard library has alerts in a type of its own
-// that is not exported, so they are known by their words.
+// alertOf returns the TLS alert that the peer sent, or 0. It matches the
+// message, because crypto/tls does not export the type of received alerts.
 func alertOf(err error) tls.AlertError {
 	var op *net.OpError
 	if !errors.As(err, &op) || op.Op != "remote error" {
 		return 0
 	}
 	for _, a := range []tls.AlertError{
-		alertHandshakeFailure, alertBadCertificate, alertCertificateExpired, alertCertificateUnknown, alertUnknownCA, alertCertificateRequired,
+		alertHandshakeFailure, alertBadCertificate, alertCertificateExpired, alertCertificateUnknown,
+		alertUnknownCA, alertCertificateRequired,
 	} {
 		if op.Err.Error() == a.Error() {
 			return a
@@ -39,7 +40,7 @@ func alertOf(err error) tls.AlertError {
 	return otherAlert
 }
 
-// explainTLS is about a handshake that failed.
+// explainTLS explains a failed handshake.
 func (p *prober) explainTLS(err error) error {
 	var record tls.RecordHeaderError
 	var verification *tls.CertificateVerificationError
@@ -66,7 +67,7 @@ func (p *prober) explainTLS(err error) error {
 	return broker(p.addr, ErrCertificate, err, "failed the TLS handshake: %s", bare(err))
 }
 
-// explainCertificate is about the broker's.
+// explainCertificate explains why the broker's certificate was rejected.
 func (p *prober) explainCertificate(err *tls.CertificateVerificationError) error {
 	var authority x509.UnknownAuthorityError
 	var host x509.HostnameError
@@ -91,7 +92,7 @@ func (p *prober) explainCertificate(err *tls.CertificateVerificationError) error
 	return broker(p.addr, ErrCertificate, err, "has an invalid certificate: %v", err.Err)
 }
 
-// subjects says what a certificate is for.
+// subjects lists the names for which a certificate is valid.
 func subjects(c *x509.Certificate) string {
 	all := c.DNSNames
 	for _, ip := range c.IPAddresses {
@@ -103,11 +104,13 @@ func subjects(c *x509.Certificate) string {
 	return strings.Join(all, ", ")
 }
 
-// explainAlert is about what the broker did not like, which most often is our certificate.
+// explainAlert explains the broker's alert, usually about the client
+// certificate.
 func (p *prober) explainAlert(err error) error {
 	alert, ours := alertOf(err), len(p.secured.Certificates) > 0
 	switch alert {
-	case alertUnknownCA, alertCertificateUnknown, alertCertificateExpired, alertCertificateRequired, alertBadCertificate, alertHandshakeFailure:
+	case alertUnknownCA, alertCertificateUnknown, alertCertificateExpired, alertCertificateRequired,
+		alertBadCertificate, alertHandshakeFailure:
 		if expired := p.explainExpiry(err); expired != nil {
 			return expired
 		} else if ours {

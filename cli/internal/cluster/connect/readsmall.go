@@ -6,8 +6,8 @@ import (
 	"os"
 )
 
-// readSmall reads a file that the user names. The wrong one may be a device that never ends, so more than most bytes are an error: a size
-// that is asked for before says nothing of those.
+// readSmall reads a file of up to most bytes. It limits the read itself,
+// because Stat does not reveal an endless device.
 func readSmall(path string, most int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {

@@ -39,7 +39,8 @@ func (s Secret) MarshalText() ([]byte, error) { return []byte(redacted), nil }
 // LogValue is for slog.
 func (s Secret) LogValue() slog.Value { return slog.StringValue(redacted) }
 
-// readSecret reads a file with one secret in it, without the line feed behind it. No error has any of it.
+// readSecret reads a secret from a file and strips the trailing newline. Errors
+// never include the content.
 func readSecret(what, path string) (Secret, error) {
 	text, err := readSmall(path, maxSecret)
 	if err != nil {

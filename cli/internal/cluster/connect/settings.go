@@ -10,13 +10,13 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 )
 
-// Embedded stands for addresses: a cluster with sample data in this process, which --brokers starts.
+// Embedded is the --brokers value that starts an in-process sample cluster.
 const Embedded = "embedded"
 
-// defaultTimeout bounds the dial and each request where nothing else is said.
+// defaultTimeout bounds the dial and each request.
 const defaultTimeout = 10 * time.Second
 
-// The SASL mechanisms, as Kafka calls them, and what switches off the one of a profile.
+// Kafka's SASL mechanisms, and the value that disables a profile's mechanism.
 const (
 	plain       = "PLAIN"
 	scramSHA256 = "SCRAM-SHA-256"
@@ -28,7 +28,7 @@ const (
 // mechanisms is what --sasl takes.
 var mechanisms = []string{plain, scramSHA256, scramSHA512, oauthBearer, noSASL}
 
-// settings is what flags or a profile say. Nothing said is the zero value.
+// settings holds the values of flags or a profile. Zero values are unset.
 type settings struct {
 	brokers []string
 
@@ -50,7 +50,7 @@ type settings struct {
 	properties *sarama.Config // from --command-config, or nil
 }
 
-// or returns what s says and, where it says nothing, what base does.
+// or returns s with its unset fields taken from base.
 func (s settings) or(base settings) settings {
 	if len(s.brokers) == 0 {
 		s.brokers = base.brokers
@@ -76,7 +76,7 @@ func (s settings) or(base settings) settings {
 	return s
 }
 
-// secures reports that something is said that only TLS needs.
+// secures reports whether any TLS-specific setting is present.
 func (s settings) secures() bool {
 	return s.tlsCA != "" || s.tlsCert != "" || s.tlsKey != "" || s.tlsServerName != "" || s.tlsInsecure != nil && *s.tlsInsecure
 }
@@ -114,7 +114,7 @@ func (s *settings) addFlags(cmd *cobra.Command) {
 	}
 }
 
-// value is a flag that a function takes.
+// value is a flag that a function parses.
 type value struct {
 	kind string
 	set  func(string) error

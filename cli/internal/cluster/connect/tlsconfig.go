@@ -9,7 +9,7 @@ import (
 // maxPEM is larger than any file of certificates.
 const maxPEM = 16 << 20
 
-// tlsConfig reads the files that the settings name; nil is no TLS.
+// tlsConfig loads the certificate and key files. It returns nil without TLS.
 func (t *target) tlsConfig() (*tls.Config, error) {
 	if t.tls == nil || !*t.tls {
 		return nil, nil
@@ -35,7 +35,7 @@ func (t *target) tlsConfig() (*tls.Config, error) {
 	}
 	if t.tlsCert != "" {
 		cert, err := keyPair(t.tlsCert, t.tlsKey)
-		if err != nil { // which names neither file where they do not fit each other
+		if err != nil { // err names neither file if they do not match
 			return nil, fmt.Errorf("--tls-cert %s and --tls-key %s: %w", t.tlsCert, t.tlsKey, err)
 		}
 		conf.Certificates = []tls.Certificate{cert}

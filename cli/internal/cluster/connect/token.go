@@ -6,8 +6,8 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// tokenFile provides OAUTHBEARER tokens from a file, which something else keeps fresh: it is read each time a connection logs in, or
-// logs in again. It is safe for concurrent use.
+// tokenFile provides OAUTHBEARER tokens from a file that another program
+// refreshes. Each authentication rereads it. It is safe for concurrent use.
 type tokenFile string
 
 // Token reads the file.
@@ -19,7 +19,7 @@ func (f tokenFile) Token() (*sarama.AccessToken, error) {
 	return &sarama.AccessToken{Token: strings.TrimSpace(secret.Reveal())}, nil
 }
 
-// tokenError is found below Sarama's errors where it was the file that failed, not the broker.
+// tokenError marks a failure to get a token, so that the broker is not blamed.
 type tokenError struct{ err error }
 
 func (e *tokenError) Error() string { return e.err.Error() }

@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// What flags and profiles can say is read here, for both.
+// This file parses the values that flags and profiles share.
 
 // addresses reads a list of brokers.
 func addresses(text string) ([]string, error) {
@@ -41,7 +41,7 @@ func address(text string) (string, error) {
 	if text == "" {
 		return "", errors.New("an address is empty; expected HOST:PORT")
 	}
-	if strings.Contains(text, "@") { // what is before it may be a password
+	if strings.Contains(text, "@") { // the text may contain a password
 		return "", errors.New("an address contains credentials; use HOST:PORT, and give the user with --sasl-user")
 	}
 	if _, rest, ok := strings.Cut(text, "://"); ok {

@@ -9,26 +9,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// maxAnswer is larger than any answer to what a probe asks. What is longer is not from a broker.
+// maxAnswer limits a probe's response. A larger one is not from a broker.
 const maxAnswer = 16 << 20
 
-// notKafkaError has the first bytes of an answer that no broker gives.
+// notKafkaError holds the first bytes of a response that is not Kafka's.
 type notKafkaError struct{ first []byte }
 
 func (e *notKafkaError) Error() string { return fmt.Sprintf("responded with %q", e.first) }
 
-// tls reports that what answered speaks TLS: the bytes are an alert or a handshake.
+// tls reports whether the bytes are a TLS alert or handshake.
 func (e *notKafkaError) tls() bool {
 	return len(e.first) >= 2 && (e.first[0] == 0x15 || e.first[0] == 0x16) && e.first[1] == 3
 }
 
-// ask sends one request and waits for its answer, which it returns. Deadlines are the caller's.
+// ask sends one request and returns the response. The caller sets deadlines.
 func ask(conn net.Conn, req kmsg.Request, number int32) (kmsg.Response, error) {
 	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID))
 	if _, err := conn.Write(formatter.AppendRequest(nil, req, number)); err != nil {
 		return nil, err
 	}
-	var head [8]byte // size and number
+	var head [8]byte // size and correlation id
 	if n, err := io.ReadFull(conn, head[:]); err != nil {
 		if n > 0 {
 			return nil, &notKafkaError{head[:n]}
@@ -50,17 +50,17 @@ func ask(conn net.Conn, req kmsg.Request, number int32) (kmsg.Response, error) {
 	return resp, nil
 }
 
-// more returns what else has arrived already, a little of it, to show.
+// more returns a few more received bytes, for an error message.
 func more(conn net.Conn) []byte {
 	buf := make([]byte, 24)
 	n, _ := conn.Read(buf)
 	return buf[:n]
 }
 
-// versions asks what a broker understands, in the way that all since 0.10 do, before any login.
+// versions returns an ApiVersions request, which needs no authentication.
 func versions() kmsg.Request { return kmsg.NewPtrApiVersionsRequest() }
 
-// anyTopics asks for metadata of no topic, the least that needs a login.
+// anyTopics returns an empty Metadata request, which needs authentication.
 func anyTopics() kmsg.Request {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Version = 1
@@ -68,7 +68,8 @@ func anyTopics() kmsg.Request {
 	return req
 }
 
-// handshake says how a login will be made. Brokers that do not know the mechanism answer with those that they do.
+// handshake returns a SaslHandshake request. A broker that rejects the
+// mechanism lists those that it supports.
 func handshake(mechanism string) kmsg.Request {
 	req := kmsg.NewPtrSASLHandshakeRequest()
 	req.Version = 1

@@ -12,18 +12,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Request asks the leader of partitions for one offset of each. When all is asked, it may be sent any number of times, concurrently too.
+// A Request asks a leader for one offset per partition. After the last call of
+// Ask, it may be sent repeatedly and concurrently.
 type Request struct {
-	Version sarama.KafkaVersion // what brokers are taken for
-	// Committed asks for the ends of what readers of committed records see.
+	Version sarama.KafkaVersion // the brokers' assumed version
+	// Committed selects the read_committed isolation level.
 	Committed bool
 
 	asked []strategy.TopicPartition
 	at    []int64
 }
 
-// Ask adds a partition. At is a time in milliseconds, the first record of which or of a later one is asked for; or [sarama.OffsetOldest]
-// or [sarama.OffsetNewest].
+// Ask adds a partition. at is [sarama.OffsetOldest], [sarama.OffsetNewest] or a
+// time in milliseconds, which selects the first record at or after that time.
 func (r *Request) Ask(p strategy.TopicPartition, at int64) {
 	r.asked, r.at = append(r.asked, p), append(r.at, at)
 }
@@ -34,8 +35,8 @@ type Response struct {
 	Err    error // [sarama.ErrIncompleteResponse] if the answer lacks the partition, or a [sarama.KError]
 }
 
-// Send asks a broker, which has an answer for each partition, in their order; an error is one of the connection, or of all. Brokers before
-// Kafka 0.10.1 know of no times but the ends.
+// Send returns one response per partition, in the order of Ask. An error
+// concerns the whole request. Lookups by time need Kafka 0.10.1.
 func (r *Request) Send(b *sarama.Broker) ([]Response, error) {
 	request := sarama.NewOffsetRequest(r.Version)
 	if r.Committed {
@@ -55,7 +56,7 @@ func (r *Request) Send(b *sarama.Broker) ([]Response, error) {
 	return answers, nil
 }
 
-// answerIn reads a partition's answer, which before version 1 is a list.
+// responseIn decodes a partition's result, which is a list in version 0.
 func responseIn(resp *sarama.OffsetResponse, block *sarama.OffsetResponseBlock) Response {
 	switch {
 	case block == nil:
@@ -70,10 +71,13 @@ func responseIn(resp *sarama.OffsetResponse, block *sarama.OffsetResponseBlock) 
 	return Response{Offset: block.Offsets[0]}
 }
 
-// elsewhere are codes that say that another broker is to be asked.
-var elsewhere = []sarama.KError{sarama.ErrNotLeaderForPartition, sarama.ErrUnknownTopicOrPartition, sarama.ErrLeaderNotAvailable, sarama.ErrFencedLeaderEpoch}
+// elsewhere lists the error codes that indicate a leader change.
+var elsewhere = []sarama.KError{
+	sarama.ErrNotLeaderForPartition, sarama.ErrUnknownTopicOrPartition,
+	sarama.ErrLeaderNotAvailable, sarama.ErrFencedLeaderEpoch,
+}
 
-// Elsewhere says whether an answer's error means that another broker leads the partition, or will: who does is to be found out anew.
+// Elsewhere reports whether err calls for looking up the leader again.
 func Elsewhere(err error) bool {
 	code, ok := errors.AsType[sarama.KError](err)
 	return ok && slices.Contains(elsewhere, code)

@@ -26,7 +26,7 @@ func (g *Group) Balance() (*Balance, error) {
 	for i := range group.Members {
 		now.Members[group.Members[i].ID] = group.Members[i].Owned
 	}
-	for i := range group.Topics { // partitions are counted, however far behind they are
+	for i := range group.Topics { // count partitions, whatever their lag
 		group.Topics[i].Weights = nil
 	}
 	t, err := strategy.Tabulate(&group)

@@ -13,45 +13,47 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-// Placement is where a cluster keeps groups, and whom it names as their coordinators.
+// Placement holds the partitions of __consumer_offsets and the coordinators of
+// some groups.
 type Placement struct {
-	// Partitions are those of __consumer_offsets, by number. There is none where the topic does not exist, as long as nobody has asked for a
-	// coordinator.
+	// Partitions is indexed by partition number. It is empty until the first
+	// FindCoordinator request has created the topic.
 	Partitions []Replicated
-	// Unknown says why the partitions are not known, if they are not: the user may not describe the topic.
+	// Unknown is set if the user may not describe the topic.
 	Unknown error
-	// Groups are in the order in which they were asked for.
+	// Groups is in request order.
 	Groups []Coordinated
 }
 
-// Replicated is a partition and the brokers that have it.
+// Replicated is a partition's leader and replicas.
 type Replicated struct {
 	Leader   *Broker // nil if there is none
 	Replicas []int32 // broker ids, the preferred leader first
 	InSync   []int32
 }
 
-// Coordinated is what a cluster answers about the coordinator of a group.
+// Coordinated is the result of FindCoordinator for one group.
 type Coordinated struct {
 	Group  string
-	Broker *Broker // nil if there is no answer
-	Err    error   // why there is none
+	Broker *Broker // nil if the request failed
+	Err    error   // why Broker is nil
 	Listed bool    // the group is in the cluster's list, and may be described
 }
 
-// How often a cluster is asked whose two answers contradict each other, and what lies between: leaders move, and not all brokers hear of
-// that at the same time.
+// Retry limits for when Metadata and FindCoordinator disagree. Brokers learn of
+// a leader change at different times.
 const (
 	looks     = 4
 	lookAgain = 300 * time.Millisecond
 )
 
-// Coordinators asks where the cluster keeps groups, and for the coordinator of each. Where that is not the leader of the group's partition, or there
-// is none for now, both are asked for again, for about a second. Nothing is asked about groups while the topic does not exist, as brokers would
-// make it then.
+// Coordinators returns the placement of groups, and the sorted names of all
+// visible groups for suggestions. It retries for about a second while a
+// coordinator is missing or does not lead the group's partition. It sends no
+// FindCoordinator while __consumer_offsets is missing, as that would create it.
 //
-// An error is about the cluster as a whole; what concerns one group is in its place. The names of those that are listed come back, sorted,
-// for suggestions. When ctx ends, so does the use of the client, as for [Read].
+// The error concerns the whole cluster; see [Coordinated] for each group's.
+// Cancelling ctx makes the client unusable, as in [Read].
 func Coordinators(ctx context.Context, client *connect.Client, groups []string) (*Placement, []string, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
@@ -83,7 +85,7 @@ func Coordinators(ctx context.Context, client *connect.Client, groups []string) 
 	return p, names, err
 }
 
-// place asks for the partitions of the topic.
+// place reads the partitions of __consumer_offsets.
 func (s *session) place(p *Placement) error {
 	meta, err := s.metadata([]string{grouplog.Topic})
 	if err != nil {
@@ -142,7 +144,7 @@ func (s *session) coordinate(p *Placement) error {
 	return nil
 }
 
-// settled says whether nothing would be gained by asking again.
+// settled reports whether a retry is unnecessary.
 func (p *Placement) settled() bool {
 	for i := range p.Groups {
 		g := &p.Groups[i]

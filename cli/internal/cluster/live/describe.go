@@ -23,7 +23,7 @@ const (
 	stateReconcile = "Reconciling"
 )
 
-// moving reports that what members have is not what they are to have.
+// moving reports whether a state is part of a rebalance.
 func moving(state string) bool {
 	return slices.Contains([]string{statePreparing, stateAwaiting, stateAssigning, stateReconcile}, state)
 }
@@ -32,9 +32,9 @@ func describeGroup(name string) connect.Access {
 	return connect.Access{Operation: "Describe", Resource: connect.Group, Name: name}
 }
 
-// describe asks a coordinator for the members of its groups and what they have.
-// The result for a group that does not exist has neither a group nor an error.
-// Coordinators that are not ready give one of the errors of [notReady].
+// describe requests the members and assignments of a coordinator's groups. The
+// result for a group that does not exist has neither a group nor an error. A
+// coordinator that is not ready causes one of the errors of [notReady].
 func (s *session) describe(coordinator Broker, names []string) []Result {
 	results, open := make([]Result, len(names)), map[string]*Result{}
 	for i, name := range names {
@@ -138,8 +138,8 @@ func classicGroup(coordinator Broker, d *sarama.GroupDescription) *Group {
 		State: d.State, Protocol: d.Protocol, Epoch: strategy.NoGeneration,
 	}
 	switch {
-	case g.ProtocolType != "" && g.ProtocolType != "consumer": // the bytes of other members mean something else
-	case moving(d.State): // there are none
+	case g.ProtocolType != "" && g.ProtocolType != "consumer": // not the consumer protocol's metadata
+	case moving(d.State): // the broker returns no metadata
 		for _, m := range d.Members {
 			g.Members = append(g.Members, classicMember(m))
 		}
@@ -155,7 +155,7 @@ func (s *session) describeRequest(names ...string) *sarama.DescribeGroupsRequest
 	return &sarama.DescribeGroupsRequest{Version: v, Groups: names}
 }
 
-// classicMembers decodes what members sent and were sent.
+// classicMembers decodes the members' subscriptions and assignments.
 func (g *Group) classicMembers(d *sarama.GroupDescription) {
 	joined := make([]protocol.JoinMember, 0, len(d.Members))
 	for id, m := range d.Members {
@@ -196,7 +196,7 @@ func compareMembers(a, b Member) int {
 	return x.Compare(&strategy.Member{ID: b.ID, InstanceID: b.InstanceID})
 }
 
-// tidy orders partitions, each once, and leaves out what cannot be one.
+// tidy sorts partitions, and drops duplicates and invalid numbers.
 func tidy(list []strategy.TopicPartitions) []strategy.TopicPartitions {
 	list = slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b strategy.TopicPartitions) int { return strings.Compare(a.Topic, b.Topic) })
@@ -216,7 +216,8 @@ func tidy(list []strategy.TopicPartitions) []strategy.TopicPartitions {
 	return out
 }
 
-// maxPartition is above the highest number of a partition that any cluster has, so that a wrong one costs no memory.
+// maxPartition bounds partition numbers, so that a corrupt one cannot cause a
+// huge allocation.
 const maxPartition = 1_000_000
 
 func text(s *string) string {
@@ -226,5 +227,5 @@ func text(s *string) string {
 	return *s
 }
 
-// host takes off the slash that Java puts before an address that was not looked up.
+// host strips the slash that Java puts before an unresolved address.
 func host(s string) string { return strings.TrimPrefix(s, "/") }

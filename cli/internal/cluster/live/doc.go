@@ -2,7 +2,7 @@
 // their members use. It reports members, assignments, lag and anomalies.
 //
 // Package connect provides the connection, and package protocol decodes
-// subscriptions and assignments. Only removing members changes the cluster.
+// subscriptions and assignments. Only Remove and Reassign change the cluster.
 //
 // # Requests
 //

@@ -10,13 +10,15 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// What can be wrong with a group that was asked for.
+// The kinds of [GroupError].
 var (
-	// ErrNoGroup means: the cluster has no group of this name, or shows none to this user.
+	// ErrNoGroup means that the group does not exist or is hidden from the
+	// user.
 	ErrNoGroup = errors.New("no such group")
-	// ErrRebalancing means: the group was in the middle of a rebalance for as long as was waited.
+	// ErrRebalancing means that a rebalance outlasted the wait.
 	ErrRebalancing = errors.New("the group is rebalancing")
-	// ErrNotConsumers means: the group's members are no consumers, so there is nobody to have partitions.
+	// ErrNotConsumers means that the group is of another kind, such as
+	// Connect's.
 	ErrNotConsumers = errors.New("not a consumer group")
 )
 
@@ -65,7 +67,7 @@ func noGroup(name string, others []string) error {
 	return e
 }
 
-// quoteOdd quotes names that have anything but letters and what commonly stands between them.
+// quoteOdd quotes a name that contains unusual characters.
 func quoteOdd(name string) string {
 	odd := func(r rune) bool {
 		return r <= ' ' || r > '~' || r == ',' || r == '"'

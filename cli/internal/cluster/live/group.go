@@ -6,16 +6,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The types of groups that there are, as Kafka calls them.
+// Kafka's names for the group types.
 const (
-	Classic  = "classic"  // members assign: one of them leads
+	Classic  = "classic"  // the group leader assigns
 	Consumer = "consumer" // the broker assigns (KIP-848)
 )
 
 // Unknown stands for an offset or a lag that is not known: nothing is committed, or the request failed or was denied.
 const Unknown int64 = -1
 
-// A Broker is where something is.
+// A Broker is a broker's id and address.
 type Broker struct {
 	ID   int32
 	Addr string
@@ -28,12 +28,14 @@ type Group struct {
 	ProtocolType string // "consumer", or "" of a classic group that has only committed offsets
 	Protocol     string // the assignor's name on the wire, or the broker's own; "" without members
 	State        string // as the broker calls it
-	// Epoch is that of the last assignment. Of classic groups, of which no broker tells, it is [strategy.NoGeneration].
+	// Epoch is the epoch of the last assignment. It is [strategy.NoGeneration]
+	// for a classic group, whose generation brokers do not report.
 	Epoch       int32
 	Coordinator Broker
 	Members     []Member // in the order of [strategy.Member.Compare]
-	Topics      []Topic  // that members read or have, and those with committed offsets; by name
-	// Remarks says what was odd or could not be read, a sentence each: members' metadata first, then topics.
+	Topics      []Topic  // subscribed, assigned or with committed offsets; sorted by name
+	// Remarks has one sentence for each anomaly or read failure. Those about
+	// members come before those about topics.
 	Remarks []string
 	// Load is nil unless [Options.Load] is set and a member has a report. LoadErr
 	// says why the reports could not be fetched.
@@ -46,50 +48,51 @@ type Group struct {
 	committed offsets // until Topics has them
 }
 
-// A Member is one of a group.
+// A Member is a member of a consumer group.
 type Member struct {
 	ID         string
 	InstanceID string // "" for a dynamic member
 	ClientID   string
 	Host       string // without the slash that brokers put before it
-	Rack       string // "" if the member does not say
+	Rack       string // "" if unknown
 	Topics     []string
 	// Pattern is the regular expression that the member subscribes with, if it does. Topics then has what it matches.
 	Pattern string
-	Owned   []strategy.TopicPartitions // what it was assigned, by topic and number
-	Target  []strategy.TopicPartitions // what the broker wants it to have, under the consumer protocol
+	Owned   []strategy.TopicPartitions // the current assignment, sorted
+	Target  []strategy.TopicPartitions // the target assignment (KIP-848)
 	Epoch   int32                      // as in Group
 
-	// What members of this project say about themselves.
+	// Only assignkit members send these.
 	Labels   map[string]string
 	Capacity int32 // 0 means 1
 	Draining bool
 
-	// SetAside members said nothing that can be understood, so nobody knows what they read. Problem says what is wrong with what a member
-	// sent, "" if nothing is.
+	// SetAside means that the member's subscription could not be decoded.
+	// Problem describes any defect in its metadata.
 	SetAside bool
 	Problem  string
 }
 
-// Moving says that the group rebalances, so that what its members have is not what they are to have; of a classic group neither is known.
+// Moving reports whether the group is rebalancing. A classic group's assignment
+// is then unknown.
 func (g *Group) Moving() bool { return moving(g.State) }
 
 // Count returns the number of partitions that the member has.
 func (m *Member) Count() int { return strategy.Count(m.Owned) }
 
-// A Topic is one that matters to a group. Its lists have an entry for each partition.
+// A Topic is a group's view of a topic. Its slices are indexed by partition.
 type Topic struct {
 	Name       string
 	Subscribed bool // a member subscribes to it
 	Standalone bool // the caller found that a client commits for it without joining
-	// Gone topics do not exist, Denied ones may not be described. Of both only the partitions are listed that members have or that offsets
-	// are committed for.
+	// Gone means that the topic does not exist, and Denied that the user may
+	// not describe it. Its partitions are then inferred from the group.
 	Gone, Denied bool
-	counted      bool // how many partitions there are is known
+	counted      bool // the partition count is known
 
 	Racks     [][]string // of the replicas, nil where brokers have none
-	Leaders   []string   // the racks of the brokers that lead, "" where that is not known; nil where brokers have none
-	Owner     []int32    // number of the member that has it, or [strategy.NoOwner]
+	Leaders   []string   // each leader's rack, or ""; nil if brokers have no racks
+	Owner     []int32    // index into Group.Members, or [strategy.NoOwner]
 	Committed []int64    // or [Unknown]
 	End       []int64    // of the log, or [Unknown]
 }
@@ -99,10 +102,10 @@ func (t *Topic) Lag(partition int) int64 {
 	if t.Committed[partition] < 0 || t.End[partition] < 0 {
 		return Unknown
 	}
-	return max(0, t.End[partition]-t.Committed[partition]) // a log can be cut short
+	return max(0, t.End[partition]-t.Committed[partition]) // the log may have been truncated
 }
 
-// TotalLag sums up what is known of the lags of all partitions.
+// TotalLag sums the known lags of all partitions.
 func (t *Topic) TotalLag() int64 {
 	sum := int64(0)
 	for p := range t.Owner {
@@ -127,7 +130,7 @@ func (g *Group) Lags() (members []int64, all int64) {
 	return members, all
 }
 
-// Partitions counts those of all topics.
+// Partitions returns the number of partitions in all topics.
 func (g *Group) Partitions() int {
 	n := 0
 	for i := range g.Topics {
@@ -136,8 +139,8 @@ func (g *Group) Partitions() int {
 	return n
 }
 
-// Unconsumed returns the partitions that nobody has though a member subscribes to their topic; of a group without members, all partitions
-// of its topics that are not Standalone.
+// Unconsumed returns the unowned partitions of subscribed topics. For an empty
+// group, it returns all partitions of the topics that are not Standalone.
 func (g *Group) Unconsumed() []strategy.TopicPartitions {
 	var out []strategy.TopicPartitions
 	for i := range g.Topics {
@@ -158,12 +161,13 @@ func (g *Group) Unconsumed() []strategy.TopicPartitions {
 	return out
 }
 
-// Strategy returns the group as an assignor sees it, sharing memory with g: what members have as their claims, and topics that a member
-// subscribes to; of a group without members, all its topics. User data of assignors is left out, as it is for one of them only.
+// Strategy converts the group to an assignor's input, which shares memory with
+// g. It includes the subscribed topics, or all topics of an empty group. It
+// omits user data, which only the group's own assignor understands.
 //
-// Lags become [strategy.SignalLag], unknown ones 0, of the topics whose ends are known, and weights; where no partition of the group lags,
-// there are no weights, as members that all carry nothing cannot be told apart.
-// Load reports become the load signals.
+// If a topic's log end offsets are known, its lags become [strategy.SignalLag]
+// and weights, with 0 for unknown lag. A group without lag gets no weights, as
+// every assignment would look balanced. Load reports become the load signals.
 func (g *Group) Strategy() strategy.Group {
 	out := strategy.Group{Name: g.Name, Generation: g.Epoch + 1}
 	lags := slices.ContainsFunc(g.Topics, func(t Topic) bool { return t.TotalLag() > 0 })
@@ -189,7 +193,7 @@ func (g *Group) Strategy() strategy.Group {
 		m := &g.Members[i]
 		topics := m.Topics
 		if topics == nil {
-			topics = []string{} // nothing, not everything
+			topics = []string{} // nil would mean all topics
 		}
 		out.Members = append(out.Members, strategy.Member{
 			ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: topics, Owned: m.Owned, Generation: m.Epoch,

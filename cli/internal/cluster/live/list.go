@@ -11,11 +11,11 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
 )
 
-// A Summary is what a list of groups says of one.
+// A Summary is one entry in a list of groups.
 type Summary struct {
 	Name         string
 	Type         string // [Classic], [Consumer], or another of Kafka's: share, streams
-	ProtocolType string // what its members are: consumer, connect, ...; "" where nobody has joined
+	ProtocolType string // consumer, connect, ...; "" if no member has ever joined
 	Protocol     string // the assignor's name; "" in a rebalance and where it is not known
 	State        string // as the broker calls it
 	Members      int    // -1 if not known
@@ -25,8 +25,8 @@ type Summary struct {
 // atOnce is how many groups a request describes. Each may have thousands of members.
 const atOnce = 100
 
-// List lists the groups of all brokers, by name: those that this user may describe. When ctx ends, so does the use of the client, as for
-// [Read].
+// List returns the groups that the user may see, sorted by name. Cancelling ctx
+// makes the client unusable, as in [Read].
 func List(ctx context.Context, client *connect.Client) ([]Summary, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
@@ -136,7 +136,8 @@ func (s *session) summaries(l listing) ([]Summary, error) {
 	return out, nil
 }
 
-// countClassic adds what the list itself does not tell. A group that is gone meanwhile, or has moved, stays as it was listed.
+// countClassic adds each group's state, assignor and member count. It skips a
+// group that was deleted or has moved since it was listed.
 func (s *session) countClassic(b Broker, names []string, to map[string]*Summary) error {
 	req := s.describeRequest(names...)
 	resp, err := ask(s, s.broker(b.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) { return b.DescribeGroups(req) })

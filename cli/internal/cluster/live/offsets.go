@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// offsets has those that are committed, by topic and partition.
+// offsets holds committed offsets by topic and partition.
 type offsets map[string]map[int32]int64
 
 // committed asks a coordinator for all committed offsets of its groups. It
@@ -54,7 +54,7 @@ func (g *Group) takeOffsets(fetched *sarama.OffsetFetchResponseGroup) error {
 	switch {
 	case fetched.Err == sarama.ErrNoError:
 	case fetched.Err == sarama.ErrGroupIDNotFound: // nothing was ever committed, or the group is gone by now
-	case notReady(fetched.Err): // it moved just now
+	case notReady(fetched.Err): // the coordinator has just moved
 		g.OffsetsUnknown = true
 		g.Remarks = append(g.Remarks, "committed offsets are unknown: the coordinator has moved")
 		return nil
@@ -76,9 +76,9 @@ func (g *Group) takeOffsets(fetched *sarama.OffsetFetchResponseGroup) error {
 	return nil
 }
 
-// ends asks the leaders where the logs of the groups' topics end, each log once.
-// Partitions whose leader has just moved are asked for again; what is then still
-// not known is remarked.
+// ends requests the log end offsets of the groups' topics, once per partition.
+// It retries after a leader change, and adds a remark for offsets that remain
+// unknown.
 func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetadata) error {
 	var wanted []strategy.TopicPartition
 	seen := map[string]bool{}
@@ -113,14 +113,14 @@ func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetada
 	return s.ctx.Err()
 }
 
-// ends collects what several leaders answer.
+// ends collects the ListOffsets responses of several leaders.
 type ends struct {
 	session *session
 	at      int64 // what is asked for: sarama.OffsetNewest, or a time in milliseconds
 	stable  bool  // the end is the last stable offset
 
 	mu     sync.Mutex
-	moved  []strategy.TopicPartition // with another leader than the one asked
+	moved  []strategy.TopicPartition // their leader has changed
 	found  map[strategy.TopicPartition]int64
 	failed map[strategy.TopicPartition]string // the reason
 }
@@ -142,7 +142,7 @@ func (e *ends) ask(wanted []strategy.TopicPartition, described map[string]*saram
 	for _, tp := range wanted {
 		leader := leaderOf(described[tp.Topic], tp.Partition)
 		if leader < 0 {
-			e.moved = append(e.moved, tp) // perhaps one is being elected
+			e.moved = append(e.moved, tp) // an election may be in progress
 			continue
 		}
 		leaders[leader] = append(leaders[leader], tp)
@@ -217,7 +217,7 @@ func (e *ends) enter(g *Group) {
 	}
 }
 
-// names lists the topics of partitions that are in order.
+// names returns the topics of a sorted list of partitions.
 func names(list []strategy.TopicPartition) []string {
 	var out []string
 	for _, tp := range list {

@@ -14,33 +14,34 @@ import (
 
 // Options say how to read a group.
 type Options struct {
-	// Wait is how long a group in the middle of a rebalance, or without a coordinator that is ready, is waited for: 30 s if 0, not at all
-	// if negative. It comes on top of the time that requests take.
+	// Wait limits the wait for a rebalance to finish or a coordinator to become
+	// ready, excluding request time. Zero means 30 s; negative means no wait.
 	Wait time.Duration
-	// Moving has a group that rebalances still, when that time is over, read as it is, instead of a [*GroupError]: its members are there. What they
-	// have and subscribe to is not known then, if it is a classic one.
+	// Moving makes Read return a group that is still rebalancing after Wait,
+	// instead of a [*GroupError]. A classic group then has members, but no
+	// subscriptions or assignments.
 	Moving bool
 	// Meanwhile, if not nil, is called once with a group whose rebalance has
 	// lasted a second and is still waited for.
 	Meanwhile func(*Group) error
-	// Load has the members' load reports read too, into [Group.Load].
+	// Load makes Read fill in [Group.Load].
 	Load bool
 }
 
 const defaultWait = 30 * time.Second
 
-// A group that rebalances is looked at again after a while, at first soon.
+// The backoff between polls of a rebalancing group.
 const (
 	firstPause = 50 * time.Millisecond
 	lastPause  = time.Second
 )
 
-// Read reads one group. It returns a [*GroupError] for a group that does not exist, is no consumer group, or did not come to rest; other
-// errors are explained by the client. Topics that may not be described, offsets that cannot be read and members that cannot be
-// understood are remarked, and the rest is there.
+// Read reads one group. It returns a [*GroupError] if the group does not exist,
+// is not a consumer group, or keeps rebalancing. Denied topics, unreadable
+// offsets and undecodable members only cause remarks.
 //
-// Each request is bounded by the client's timeout. When ctx ends, Read returns its error at once, and the client is cut: it is of no use
-// any more.
+// The client's timeout bounds each request. Cancelling ctx closes the client's
+// connections for good, and Read returns ctx.Err() at once.
 func Read(ctx context.Context, client *connect.Client, name string, o Options) (*Group, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
@@ -68,7 +69,7 @@ func (s *session) complete(g *Group) error {
 	return s.topics([]*Group{g})
 }
 
-// atRest describes a group once it does not rebalance; or if that takes too long and it may be moving, as it is.
+// atRest describes a group once its rebalance has finished; see [Options].
 func (s *session) atRest(name string, o Options) (*Group, error) {
 	wait := cmp.Or(o.Wait, defaultWait)
 	until := time.Now().Add(wait)
@@ -125,7 +126,8 @@ func (s *session) atRest(name string, o Options) (*Group, error) {
 	}
 }
 
-// anyTopic is what ConsumerGroupDescribe needs of each topic that a group has. It does not say which one it misses.
+// anyTopic stands for the topic ACLs that ConsumerGroupDescribe needs. The
+// broker does not say which topic it denied.
 var anyTopic = connect.Access{Operation: "Describe", Resource: connect.Topic, Name: "*"}
 
 // notReady reports that a coordinator is being elected, moves, or has yet to read its log.
@@ -145,14 +147,15 @@ func (s *session) sleep(d time.Duration) error {
 	}
 }
 
-// missing says what there is in place of a group that neither request found: nil if it is there by now.
+// missing returns the error for a group that neither describe request found, or
+// nil if the group has appeared since.
 func (s *session) missing(name string) error {
 	brokers, err := s.listed()
 	if err != nil {
 		if s.ctx.Err() != nil {
 			return s.ctx.Err()
 		}
-		return noGroup(name, nil) // that it does not exist is known all the same
+		return noGroup(name, nil) // only the suggestions are lost
 	}
 	var others []string
 	for _, b := range brokers {

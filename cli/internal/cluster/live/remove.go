@@ -12,22 +12,24 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
 )
 
-// removeReason is what a coordinator is told when members are removed, and logs.
+// removeReason appears in the coordinator's log.
 const removeReason = "removed by an operator with assignctl group remove-member"
 
 // A Removal says whether one member was removed.
 type Removal struct {
 	Member Member
-	Err    error // nil if it was
+	Err    error // nil on success
 }
 
-// ErrGone means that a member was not in its group any more when it was to be removed.
+// ErrGone means that the member had already left the group.
 var ErrGone = errors.New("the member has left the group or has a new id")
 
-// Remove removes members from a group of the classic protocol, all at once, so that it rebalances once. A member that is alive finds out with its
-// next heartbeat and joins again. Static ones are removed by their instance id, whoever has it by then, others by their member id.
+// Remove removes members from a classic group in one request, so that the group
+// rebalances once. A live member rejoins after its next heartbeat. Static
+// members are removed by instance id, and others by member id.
 //
-// The error is one that keeps all of them where they are. When ctx ends, so does the use of the client, as for [Read].
+// The error concerns the whole request. Cancelling ctx makes the client
+// unusable, as in [Read].
 func Remove(ctx context.Context, client *connect.Client, group string, members []Member) ([]Removal, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
@@ -62,7 +64,7 @@ func Remove(ctx context.Context, client *connect.Client, group string, members [
 	return removals(members, resp)
 }
 
-// removals matches what was answered with what was asked. Coordinators answer in the order of the request.
+// removals pairs members with their results, which are in request order.
 func removals(members []Member, resp *sarama.LeaveGroupResponse) ([]Removal, error) {
 	if len(resp.Members) != len(members) {
 		return nil, fmt.Errorf("the coordinator's response covers %d of %d members", len(resp.Members), len(members))

@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// A session is one look at a cluster: the requests of one call from outside.
+// A session holds the state that the requests of one exported call share.
 type session struct {
 	ctx    context.Context //nolint:containedctx // it lives no longer than the call that was given it
 	client *connect.Client
@@ -23,10 +23,11 @@ type session struct {
 	coordinator Broker // of the group that is read
 }
 
-// version is the newest that may be spoken.
+// version returns the newest Kafka version that requests may use.
 func (s *session) version() sarama.KafkaVersion { return s.client.Config().Version }
 
-// explain says what an error means, and what it takes to be allowed to. An end of the context goes before whatever it caused.
+// explain adds the cause and any missing ACL to err. If the context has ended,
+// it returns the context's error instead.
 func (s *session) explain(err error, needs ...connect.Access) error {
 	if err != nil && s.ctx.Err() != nil {
 		return s.ctx.Err()
@@ -34,7 +35,8 @@ func (s *session) explain(err error, needs ...connect.Access) error {
 	return s.client.Explain(err, needs...)
 }
 
-// ask sends a request to a broker, again if the connection had been closed before, as idle ones are.
+// ask sends a request. It retries if the broker had closed the connection, as
+// brokers do with idle ones.
 func ask[T any](s *session, find func() (*sarama.Broker, error), send func(*sarama.Broker) (T, error)) (T, error) {
 	var none T
 	for again := false; ; again = true {
@@ -49,8 +51,9 @@ func ask[T any](s *session, find func() (*sarama.Broker, error), send func(*sara
 	}
 }
 
-// patiently sends a request, and waits as long as it takes to connect, to log in and to get an answer. Sarama waits longer if the broker has
-// asked for that with its last answer, as with quotas.
+// patiently sends a request, and allows just the time to connect, authenticate
+// and get a response. Sarama alone would also wait out a broker's throttle
+// time.
 func patiently[T any](s *session, b *sarama.Broker, send func(*sarama.Broker) (T, error)) (T, error) {
 	most := 3 * s.client.Config().Net.ReadTimeout
 	ctx, cancel := context.WithTimeout(s.ctx, most)
@@ -70,13 +73,13 @@ func patiently[T any](s *session, b *sarama.Broker, send func(*sarama.Broker) (T
 	return answer, err
 }
 
-// hungUp reports that the other side closed the connection, which says nothing about whether it takes a new one.
+// hungUp reports whether the peer closed the connection. A new one may work.
 func hungUp(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, sarama.ErrNotConnected) ||
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// broker finds a broker by its number, one that the client has not heard of yet as well.
+// broker finds a broker by id, even one that the client does not know yet.
 func (s *session) broker(id int32) func() (*sarama.Broker, error) {
 	return func() (*sarama.Broker, error) {
 		b, err := s.client.Broker(id)
@@ -90,7 +93,8 @@ func (s *session) broker(id int32) func() (*sarama.Broker, error) {
 	}
 }
 
-// findCoordinator asks which broker coordinates a group. Sarama's own way sleeps for seconds where there is none yet.
+// findCoordinator finds a group's coordinator. Sarama's own lookup sleeps for
+// seconds if there is none yet.
 func (s *session) findCoordinator(group string) error {
 	v := choose(s.version(), sarama.V0_8_2_0, sarama.V0_11_0_0, sarama.V2_0_0_0, sarama.V2_4_0_0)
 	req := &sarama.FindCoordinatorRequest{Version: v, CoordinatorKey: group, CoordinatorType: sarama.CoordinatorGroup}
@@ -105,13 +109,13 @@ func (s *session) findCoordinator(group string) error {
 	return nil
 }
 
-// maxAsked is how many brokers are asked what all know.
+// maxAsked is how many brokers askAny tries.
 const maxAsked = 3
 
 // askAny sends a request that every broker can answer to one of them, and to others if it cannot be reached.
 func askAny[T any](s *session, send func(*sarama.Broker) (T, error)) (T, error) {
 	brokers := s.client.Brokers()
-	if b := s.client.LeastLoadedBroker(); b != nil { // the one that is there already, as a rule
+	if b := s.client.LeastLoadedBroker(); b != nil { // usually already connected
 		brokers = append([]*sarama.Broker{b}, slices.DeleteFunc(brokers, func(o *sarama.Broker) bool { return o.ID() == b.ID() })...)
 	}
 	var answer T
@@ -121,7 +125,7 @@ func askAny[T any](s *session, send func(*sarama.Broker) (T, error)) (T, error) 
 			break
 		}
 		answer, err = ask(s, func() (*sarama.Broker, error) {
-			_ = b.Open(s.client.Config()) // which it may be; if it fails, the request says why
+			_ = b.Open(s.client.Config()) // may be open already; the request reports a failure
 			return b, nil
 		}, send)
 		if err == nil {
@@ -131,8 +135,8 @@ func askAny[T any](s *session, send func(*sarama.Broker) (T, error)) (T, error) 
 	return answer, err
 }
 
-// choose returns the newest version of a request that Kafka of the version given understands, which what a broker understands
-// may lower further. from lists the versions of Kafka that brought each.
+// choose returns the newest request version that a Kafka release supports. from
+// lists the release that introduced each version.
 func choose(newest sarama.KafkaVersion, from ...sarama.KafkaVersion) int16 {
 	best := 0
 	for v, need := range from {

@@ -9,8 +9,9 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-// TopicIDs asks for the ids of topics, by which records of the consumer protocol name them. Topics that are not there, or that the user may not
-// describe, are left out, and all are where brokers or --kafka-version are older than 2.8. When ctx ends, so does the use of the client, as for [Read].
+// TopicIDs maps the ids of the named topics to their names. It omits missing
+// and denied topics, and all topics if the brokers or --kafka-version are older
+// than 2.8. Cancelling ctx makes the client unusable, as in [Read].
 func TopicIDs(ctx context.Context, client *connect.Client, names []string) (map[grouplog.TopicID]string, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}

@@ -79,7 +79,7 @@ func (g *Group) fillTopics(described map[string]*sarama.TopicMetadata, racks map
 	g.owners()
 }
 
-// metadata asks for topics, for all if none is named.
+// metadata describes the named topics, or all topics if none is named.
 func (s *session) metadata(topics []string) (*sarama.MetadataResponse, error) {
 	req := sarama.NewMetadataRequest(s.version(), topics)
 	resp, err := askAny(s, func(b *sarama.Broker) (*sarama.MetadataResponse, error) { return b.GetMetadata(req) })
@@ -136,7 +136,8 @@ func (g *Group) matchPatterns(meta *sarama.MetadataResponse) {
 	}
 }
 
-// describeTopic takes in what the metadata say of a topic, and returns how many partitions it has: 0 if they do not say.
+// describeTopic copies metadata into t. It returns the partition count, or 0 if
+// that is unknown.
 func (g *Group) describeTopic(t *Topic, meta *sarama.TopicMetadata, racks map[int32]string) int {
 	remark := func(format string, args ...any) {
 		g.Remarks = append(g.Remarks, fmt.Sprintf("topic %q ", t.Name)+fmt.Sprintf(format, args...))
@@ -177,10 +178,10 @@ func (g *Group) describeTopic(t *Topic, meta *sarama.TopicMetadata, racks map[in
 	return len(meta.Partitions)
 }
 
-// fill makes the lists of a topic's partitions, of which there are at least n.
+// fill allocates a topic's slices for at least n partitions.
 func (t *Topic) fill(n int, committed map[int32]int64) {
 	for p := range committed {
-		if t.Denied { // else a commit beyond what there is was made before a topic of this name was created anew
+		if t.Denied { // otherwise, commits beyond n are from before the topic was recreated
 			n = max(n, int(p)+1)
 		}
 	}
@@ -193,7 +194,7 @@ func (t *Topic) fill(n int, committed map[int32]int64) {
 	}
 }
 
-// grow makes room for a partition that nothing but a member's assignment tells of.
+// grow adds a partition that is known only from a member's assignment.
 func (t *Topic) grow(partition int32) {
 	for len(t.Owner) <= int(partition) {
 		t.Owner, t.Committed, t.End = append(t.Owner, strategy.NoOwner), append(t.Committed, Unknown), append(t.End, Unknown)
@@ -203,10 +204,11 @@ func (t *Topic) grow(partition int32) {
 	}
 }
 
-// maxUncounted is how many partitions there may be in all that nothing but members' assignments tell of.
+// maxUncounted limits the partitions that are known only from assignments.
 const maxUncounted = 1 << 20
 
-// owners enters who has what. A partition that several members were given, which no assignor may do, is with the first of them.
+// owners records each partition's owner. If a faulty assignor gave a partition
+// to several members, the first one counts.
 func (g *Group) owners() {
 	odd, uncounted := oddities{}, 0
 	for i := range g.Members {

@@ -9,10 +9,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// MaxKeys bounds how many offsets a [Digest] keeps, and how many names of groups, so that a partition of any size fits into memory.
+// MaxKeys limits the offsets and group names in a [Digest], to bound its
+// memory.
 const MaxKeys = 1 << 20
 
-// A Digest is what is in force of some groups: the newest record of each key, as the coordinator would have it after reading the partition.
+// A Digest holds the newest record of each key for some groups, as a
+// coordinator would after loading the partition.
 type Digest struct {
 	groups     map[string]*Group
 	partitions int32
@@ -23,16 +25,16 @@ type Digest struct {
 	misplaced map[string]bool
 
 	// Of all groups:
-	Unknown   map[string]int // records in versions that are not known, by what is not known of them
+	Unknown   map[string]int // records of unknown versions, by description
 	Malformed int            // records that cannot be decoded otherwise
-	Misplaced int            // records of groups that belong into another partition: their number was changed
-	Dropped   int            // offsets of the groups asked for that there was no room for
+	Misplaced int            // records that hash to another partition, as the count changed
+	Dropped   int            // offsets beyond MaxKeys
 }
 
 // A Group is what is stored of one group.
 type Group struct {
 	Name    string
-	Records map[grouplog.Kind]int // that were read, by their kinds, those that later ones take the place of included
+	Records map[grouplog.Kind]int // counts, including superseded records
 	Commits map[strategy.TopicPartition]*Held
 	State   *Held // of a classic group; nil if there is none
 }
@@ -40,10 +42,11 @@ type Group struct {
 // Held is the newest record of a key.
 type Held struct {
 	Entry
-	Writes int // how many records of the key were read, this one included; those that were compacted away are not counted
+	Writes int // records read for this key, including this one
 }
 
-// NewDigest returns an empty one, for these groups, of one of so many partitions.
+// NewDigest returns an empty digest of groups for one partition. partitions is
+// the topic's partition count.
 func NewDigest(groups []string, partition, partitions int32) *Digest {
 	d := &Digest{
 		groups: map[string]*Group{}, partition: partition, partitions: partitions, most: MaxKeys,
@@ -119,13 +122,13 @@ func (d *Digest) Names() []string { return slices.Sorted(maps.Keys(d.names)) }
 // MisplacedNames lists the groups that belong into another partition, sorted.
 func (d *Digest) MisplacedNames() []string { return slices.Sorted(maps.Keys(d.misplaced)) }
 
-// Offsets returns the newest record of each partition that the group has committed, in the order of partitions, those that delete an offset
-// included.
+// Offsets returns the newest commit or tombstone of each partition, in order.
 func (g *Group) Offsets() []*Held {
 	list := slices.Collect(maps.Values(g.Commits))
 	slices.SortFunc(list, func(a, b *Held) int { return a.Record.At.Compare(b.Record.At) })
 	return list
 }
 
-// Empty says that nothing is stored of the group: it never existed, or what was there has been deleted and compacted away.
+// Empty reports whether the group has no records. It never existed, or was
+// deleted and compacted away.
 func (g *Group) Empty() bool { return len(g.Records) == 0 }

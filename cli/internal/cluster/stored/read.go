@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-// ErrSilent means: nothing of a partition came for so long that reading was given up.
+// ErrSilent means that reading timed out because no records arrived.
 var ErrSilent = errors.New("timed out waiting for records")
 
 // An Entry is one record as it was read.
@@ -25,24 +25,27 @@ type Entry struct {
 	Offset int64
 	Time   time.Time // of the broker that appended it
 	Record grouplog.Record
-	Err    error // why the record cannot be decoded, as package grouplog says it; Record is then as far as it is known
+	Err    error // a decoding error; Record is then incomplete
 }
 
-// A Log says what of a partition was read.
+// A Log describes the range of a partition that was read.
 type Log struct {
 	Partition  int32
-	Start, End int64 // from which offset, and before which
-	Records    int   // fewer than End-Start where some were compacted away, and for each end of a transaction
+	Start, End int64 // End is exclusive
+	Records    int   // excludes compacted records and transaction markers
 }
 
-// ReadACL is what reading takes.
+// ReadACL is the ACL that reading requires.
 var ReadACL = connect.Access{Operation: "Read", Resource: connect.Topic, Name: grouplog.Topic}
 
-// Read reads one partition of [grouplog.Topic] from its beginning to where it ends now, and calls each for every record, in order, one at a time. The
-// entry is each's for the call; its record may be kept. What open transactions have written is not read, nor what is behind it.
+// Read reads one partition of [grouplog.Topic] up to its last stable offset. It
+// calls each for every record, sequentially and in order. The entry is valid
+// only during the call, but its Record may be kept.
 //
-// Each request is bounded by the client's timeout; where nothing comes for three times that, the error is [ErrSilent]. When ctx ends, so does
-// Read, with ctx's error. What the user may not read is a [*connect.Error], other errors are as [consumer.Reader.Run] has them.
+// The client's timeout bounds each request. After three timeouts without
+// progress, Read returns [ErrSilent]. If ctx ends, it returns ctx.Err(). A
+// missing ACL is a [*connect.Error]; other errors come from
+// [consumer.Reader.Run].
 func Read(ctx context.Context, client *connect.Client, partition int32, each func(*Entry)) (Log, error) {
 	whole := consumer.Range{Partitions: []int32{partition}, From: callbacks.Start{From: callbacks.FromEarliest}}
 	return read(ctx, client, whole, sarama.ReadCommitted, each)
@@ -99,10 +102,10 @@ func read(
 type reading struct {
 	ended   chan struct{}
 	gaveUp  atomic.Bool
-	trouble atomic.Pointer[error] // the last there was
+	trouble atomic.Pointer[error] // the latest transient error
 }
 
-// observe keeps what went wrong, in case reading is given up.
+// observe records transient errors, to explain a later timeout.
 func (r *reading) observe(e consumer.Event) {
 	var err error
 	switch e := e.(type) {
@@ -116,7 +119,8 @@ func (r *reading) observe(e consumer.Event) {
 	}
 }
 
-// watch stops a reader that does not come on: by itself it would wait for brokers for ever.
+// watch stops a reader that makes no progress. It would otherwise retry
+// forever.
 func (r *reading) watch(reader *consumer.Reader, patience time.Duration) {
 	tick := time.NewTicker(max(patience/20, time.Millisecond))
 	defer tick.Stop()

@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// balanceText is a balance in words, "" where there is nobody to compare.
+// balanceText describes a balance, or returns "" if there are no members to
+// compare.
 func balanceText(c *live.Balance) string {
 	if c.Members == 0 {
 		return ""
@@ -16,7 +17,7 @@ func balanceText(c *live.Balance) string {
 	switch {
 	case c.Even:
 		return text + ", optimally balanced"
-	case c.Moves == 0: // what nobody has is all there is to place
+	case c.Moves == 0: // only unowned partitions need assigning
 		return text + fmt.Sprintf("; %s once every partition is consumed", loads(c.BestMax, c.BestMin))
 	}
 	text += fmt.Sprintf("; %s is possible with %s", loads(c.BestMax, c.BestMin), output.Count(c.Moves, "move"))

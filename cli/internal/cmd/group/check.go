@@ -96,7 +96,7 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return connected(cmd.Context(), io, &o.connect,
+			return withClient(cmd.Context(), io, &o.connect,
 				func(c *connect.Client) error { return o.run(cmd.Context(), c) })
 		},
 	}
@@ -241,8 +241,9 @@ func (o *checkOptions) print(doc *checkDocument) error {
 	for _, note := range doc.Notes {
 		notes = append(notes, "note: "+strings.Join(strings.Fields(note), " "))
 	}
-	if len(notes) > many {
-		notes = append(notes[:most], fmt.Sprintf("... and %d more; -o json lists them", len(notes)-most))
+	if len(notes) > maxRows {
+		notes = append(notes[:truncatedRows],
+			fmt.Sprintf("... and %d more; -o json lists them", len(notes)-truncatedRows))
 	}
 	for _, note := range notes {
 		line(output.Cell{Text: note, Style: output.Changed})

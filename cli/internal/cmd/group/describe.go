@@ -17,14 +17,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// describeOptions is what the command line says.
 type describeOptions struct {
 	io      *iostreams.Streams
 	connect connect.Options
 	group   string
 
-	wait        time.Duration // for a group that rebalances
-	watch       time.Duration // between two looks, 0 for one look
+	wait        time.Duration // for a rebalance to finish
+	watch       time.Duration // the refresh interval; 0 prints once
 	assertOwned bool
 	full        bool
 	format      output.Format
@@ -121,7 +120,7 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 		return err
 	}
 	o.table = file.Table
-	return connected(ctx, o.io, &o.connect, func(client *connect.Client) error {
+	return withClient(ctx, o.io, &o.connect, func(client *connect.Client) error {
 		if o.watch > 0 {
 			return o.watchGroup(ctx, client)
 		}
@@ -167,7 +166,7 @@ func (o *describeOptions) show(g *live.Group) error {
 	return err
 }
 
-// render returns what there is to say about a group, in the format that is asked for.
+// render formats a group in the requested output format.
 func (o *describeOptions) render(g *live.Group) ([]byte, error) {
 	g.Relabel(o.table.Apply)
 	if warning := o.table.Unmatched(g.Strategy().Members); warning != "" && !g.Moving() {
@@ -188,7 +187,7 @@ func (o *describeOptions) render(g *live.Group) ([]byte, error) {
 	return doc, err
 }
 
-// assertOwned returns an error that lists what nobody has.
+// assertOwned returns an error that lists the unowned partitions, if any.
 func assertOwned(g *live.Group) error {
 	free := g.Unconsumed()
 	name := output.Clean(g.Name)

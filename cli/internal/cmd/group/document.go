@@ -5,7 +5,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// description is the JSON form of a group. docs/groups.md has what it means, and other programs rely on it.
+// description is the JSON form of a group. Other programs rely on its fields,
+// which docs/groups.md lists.
 type description struct {
 	Group        string             `json:"group"`
 	Type         string             `json:"type"`

@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// NewCommand returns the command that the others are under.
+// NewCommand returns the group command and its subcommands.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "group",
@@ -33,13 +33,16 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	return cmd
 }
 
-// connected calls work with a client, whose requests end with the context. What the context's end caused is its error.
-func connected(ctx context.Context, io *iostreams.Streams, o *connect.Options, work func(*connect.Client) error) error {
+// withClient connects and calls work. Cancelling ctx aborts the client's
+// requests, and withClient then returns ctx.Err().
+func withClient(
+	ctx context.Context, io *iostreams.Streams, o *connect.Options, work func(*connect.Client) error,
+) error {
 	client, err := o.Dial(ctx, io.Err)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = client.Close() }() // everything has been asked
+	defer func() { _ = client.Close() }() // no request is pending
 	defer context.AfterFunc(ctx, client.Cut)()
 	err = work(client)
 	if ctx.Err() != nil {
@@ -48,7 +51,8 @@ func connected(ctx context.Context, io *iostreams.Streams, o *connect.Options, w
 	return err
 }
 
-// term is what tables of a format are written on.
+// term returns the terminal settings for a format. Only the default table is
+// limited to the terminal's width.
 func term(io *iostreams.Streams, format output.Format) output.Terminal {
 	p := output.Terminal{Color: io.Color}
 	if format == output.Table {

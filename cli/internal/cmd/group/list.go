@@ -12,7 +12,6 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// listOptions is what the command line says.
 type listOptions struct {
 	io      *iostreams.Streams
 	connect connect.Options
@@ -47,7 +46,7 @@ authorized to describe.`,
 }
 
 func runList(ctx context.Context, o *listOptions) error {
-	return connected(ctx, o.io, &o.connect, func(client *connect.Client) error {
+	return withClient(ctx, o.io, &o.connect, func(client *connect.Client) error {
 		groups, err := live.List(ctx, client)
 		if err != nil {
 			return err
@@ -87,8 +86,8 @@ func appendList(dst []byte, groups []live.Summary, lags map[string]*int64, p out
 	if len(groups) == 0 {
 		return append(dst, "no groups found; groups that you are not authorized to describe are hidden\n"...)
 	}
-	g := output.Grid{Columns: []output.Column{{Title: "GROUP"}, {Title: "COORDINATOR"}, {Title: "TYPE"}, {Title: "PROTOCOL"},
-		{Title: "ASSIGNMENT-STRATEGY"}, {Title: "STATE"}, {Title: "#MEMBERS", Right: true}}}
+	g := output.Grid{Columns: []output.Column{{Title: "GROUP"}, {Title: "COORDINATOR"}, {Title: "TYPE"},
+		{Title: "PROTOCOL"}, {Title: "ASSIGNMENT-STRATEGY"}, {Title: "STATE"}, {Title: "#MEMBERS", Right: true}}}
 	if lags != nil {
 		g.Columns = append(g.Columns, output.Column{Title: "LAG", Right: true})
 	}
@@ -111,11 +110,11 @@ func appendList(dst []byte, groups []live.Summary, lags map[string]*int64, p out
 }
 
 type groupList struct {
-	Groups []listed `json:"groups"`
+	Groups []listEntry `json:"groups"`
 }
 
-// listed is a group in the JSON form of the list.
-type listed struct {
+// listEntry is a group in the JSON form of the list.
+type listEntry struct {
 	Group        string `json:"group"`
 	Type         string `json:"type"`
 	ProtocolType string `json:"protocol_type"`
@@ -132,10 +131,13 @@ type broker struct {
 }
 
 func listDocument(groups []live.Summary, lags map[string]*int64) groupList {
-	out := groupList{Groups: make([]listed, len(groups))}
+	out := groupList{Groups: make([]listEntry, len(groups))}
 	for i := range groups {
 		s := &groups[i]
-		l := listed{Group: s.Name, Type: s.Type, ProtocolType: s.ProtocolType, Strategy: s.Protocol, State: s.State, Coordinator: broker{s.Coordinator.ID, s.Coordinator.Addr}}
+		l := listEntry{
+			Group: s.Name, Type: s.Type, ProtocolType: s.ProtocolType, Strategy: s.Protocol, State: s.State,
+			Coordinator: broker{s.Coordinator.ID, s.Coordinator.Addr},
+		}
 		if s.Members >= 0 {
 			l.Members = &s.Members
 		}

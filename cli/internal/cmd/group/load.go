@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// loadDoc is the JSON form of what a group's load reports say of all of it.
+// loadDoc is the JSON summary of a group's load reports.
 type loadDoc struct {
 	MembersNeeded float64            `json:"members_needed"`
 	TooHot        map[string][]int32 `json:"too_hot"`
@@ -61,9 +61,9 @@ func (r *report) appendLoad(dst []byte) []byte {
 	if l == nil {
 		return dst
 	}
-	dst = r.say(dst, output.Plain, output.MembersNeeded(l.MembersNeeded, len(r.group.Members)))
+	dst = r.appendLine(dst, output.Plain, output.MembersNeeded(l.MembersNeeded, len(r.group.Members)))
 	if len(l.TooHot) > 0 {
-		dst = r.say(dst, output.Bad, output.TooHot(strategy.ByTopic(l.TooHot), r.full || r.wide))
+		dst = r.appendLine(dst, output.Bad, output.TooHot(strategy.ByTopic(l.TooHot), r.full || r.wide))
 	}
 	return dst
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// memberColumns are those of the table of members. Columns without a show are always there, those with need not be: they are where a
-// member has something to say in them, as long as there is room for those that only repeat what the id begins with.
+// memberColumns defines the member table. A column with a show function appears
+// only if that returns true for some member.
 var memberColumns = []struct {
 	output.Column
 	cell   func(r *report, i int) output.Cell
 	show   func(m *live.Member) bool // nil: always
 	wide   bool                      // only with -o wide
-	repeat func(m *live.Member) bool // says the same as the id
+	repeat func(m *live.Member) bool // the value only repeats the start of the member id
 }{
 	{Column: output.Column{Title: "CONSUMER-ID"}, cell: func(r *report, i int) output.Cell { return output.Cell{Text: r.names.Show(r.group.Members[i].ID)} }},
 	{
@@ -68,8 +68,8 @@ var memberColumns = []struct {
 	{Column: output.Column{Title: "ASSIGNMENT", Fold: true}, cell: assignmentCell},
 }
 
-// memberGrid lists the members, of large groups those that are furthest behind. Columns that repeat the ids give way if the table is
-// wider than the terminal.
+// memberGrid lists the members, or in a large group those with the most lag. If
+// the table is wider than the terminal, it drops columns that repeat the ids.
 func (r *report) memberGrid() *output.Grid {
 	g := r.membersWith(true)
 	if r.term.Width > 0 && g.Width() > r.term.Width {
@@ -84,11 +84,12 @@ func (r *report) membersWith(repeats bool) *output.Grid {
 	var cells []func(*report, int) output.Cell
 	for _, c := range memberColumns {
 		switch {
-		case c.wide && !r.wide, c.show != nil && !has(members, c.show), c.Title == "UTILISATION" && r.group.Load == nil:
+		case c.wide && !r.wide, c.show != nil && !anyMember(members, c.show),
+			c.Title == "UTILISATION" && r.group.Load == nil:
 			continue
 		case hidesOwners(r.group) && slices.Contains([]string{"TOPICS", "#PARTITIONS", "LAG", "ASSIGNMENT"}, c.Title):
 			continue
-		case c.repeat != nil && !repeats && !has(members, func(m *live.Member) bool { return !c.repeat(m) }):
+		case c.repeat != nil && !repeats && !anyMember(members, func(m *live.Member) bool { return !c.repeat(m) }):
 			continue
 		}
 		g.Columns = append(g.Columns, c.Column)
@@ -108,7 +109,7 @@ func (r *report) membersWith(repeats bool) *output.Grid {
 	return g
 }
 
-func has(members []live.Member, f func(*live.Member) bool) bool {
+func anyMember(members []live.Member, f func(*live.Member) bool) bool {
 	for i := range members {
 		if f(&members[i]) {
 			return true
@@ -117,7 +118,8 @@ func has(members []live.Member, f func(*live.Member) bool) bool {
 	return false
 }
 
-// selectMembers returns the members to show, by name as people count.
+// selectMembers returns the indexes of the members to show. Names sort
+// naturally: m2 comes before m10.
 func (r *report) selectMembers() []int {
 	order := make([]int, len(r.group.Members))
 	for i := range order {
@@ -125,13 +127,13 @@ func (r *report) selectMembers() []int {
 	}
 	byName := func(a, b int) int { return output.CompareNames(r.group.Members[a].ID, r.group.Members[b].ID) }
 	slices.SortFunc(order, byName)
-	if len(order) <= many || r.full {
+	if len(order) <= maxRows || r.full {
 		return order
 	}
 	slices.SortStableFunc(order, func(a, b int) int {
 		return cmp.Or(cmp.Compare(r.lags[b], r.lags[a]), cmp.Compare(r.group.Members[b].Count(), r.group.Members[a].Count()))
 	})
-	return order[:most]
+	return order[:truncatedRows]
 }
 
 // lagCell never shows 0 for a member that may have lag.
@@ -164,7 +166,7 @@ func topicsCell(r *report, i int) output.Cell {
 	if m.Pattern != "" {
 		return output.Cell{Text: "/" + output.Clean(m.Pattern) + "/"}
 	}
-	if len(m.Topics) > most {
+	if len(m.Topics) > truncatedRows {
 		return output.Cell{Text: output.Count(len(m.Topics), "topic")}
 	}
 	return dash(strings.Join(m.Topics, ","))

@@ -12,7 +12,7 @@ import (
 )
 
 // large says whether there are too many partitions to list them all.
-func (r *report) large() bool { return !r.full && r.group.Partitions() > many }
+func (r *report) large() bool { return !r.full && r.group.Partitions() > maxRows }
 
 // partitionGrid lists all partitions, in the order of topics and numbers.
 func (r *report) partitionGrid() *output.Grid {
@@ -56,7 +56,8 @@ func (r *report) owner(t *live.Topic, partition int) output.Cell {
 	return dash("")
 }
 
-// topicGrid lists the topics of a large group: those that are furthest behind, if there are many.
+// topicGrid lists the topics of a large group. If there are many, it lists
+// those with the most lag.
 func (r *report) topicGrid() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "TOPIC"}, {Title: "#PARTITIONS", Right: true}, {Title: "OWNED", Right: true},
 		{Title: "LAG", Right: true}, {Title: "MOST-BEHIND"}}}
@@ -66,11 +67,11 @@ func (r *report) topicGrid() *output.Grid {
 		shown[i] = &r.group.Topics[i]
 	}
 	heading := "--full shows each partition"
-	if len(shown) > many {
+	if len(shown) > maxRows {
 		slices.SortStableFunc(shown, func(a, b *live.Topic) int { return cmp.Compare(b.TotalLag(), a.TotalLag()) })
 		heading = fmt.Sprintf("... and %s with no higher lag; --full shows each partition",
-			output.Count(len(shown)-most, "more topic"))
-		shown = shown[:most]
+			output.Count(len(shown)-truncatedRows, "more topic"))
+		shown = shown[:truncatedRows]
 	}
 	for _, t := range shown {
 		owned := 0

@@ -47,7 +47,7 @@ func newReassign(io *iostreams.Streams) *cobra.Command {
 			case o.retry < 0:
 				return cmdutil.Usage("--retry %s: must not be negative", o.retry)
 			}
-			return connected(cmd.Context(), io, &o.connect,
+			return withClient(cmd.Context(), io, &o.connect,
 				func(c *connect.Client) error { return o.run(cmd.Context(), c) })
 		},
 	}

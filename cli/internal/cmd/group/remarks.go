@@ -40,7 +40,7 @@ func memberRemarks(g *live.Group) (remarks []string) {
 			partial = append(partial, topic)
 		}
 	}
-	if slices.Sort(partial); len(partial) > most {
+	if slices.Sort(partial); len(partial) > truncatedRows {
 		partial = []string{output.Count(len(partial), "topic")}
 	}
 	if partial != nil {
@@ -56,8 +56,8 @@ type commitHistory struct {
 	err      error
 }
 
-// markStandalone finds the topics of a group without members that are consumed
-// all the same.
+// markStandalone marks the topics of an empty group for which a client commits
+// without joining.
 func (h *commitHistory) markStandalone(ctx context.Context, client *connect.Client, g *live.Group) {
 	if len(g.Members) > 0 || len(g.Topics) == 0 {
 		return

@@ -21,7 +21,6 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// removeOptions is what the command line says.
 type removeOptions struct {
 	io        *iostreams.Streams
 	connect   connect.Options
@@ -54,8 +53,8 @@ partition counts.
 Required ACLs: Describe and Read on the group, and Describe on its topics. The
 exit code is 1 if a member could not be removed.`
 
-// restTime is how long a group is waited for that rebalances.
-const restTime = 3 * time.Second
+// rebalanceWait is how long to wait for a rebalance to finish.
+const rebalanceWait = 3 * time.Second
 
 func newRemoveMember(io *iostreams.Streams, runF func(context.Context, *removeOptions) error) *cobra.Command {
 	o := &removeOptions{io: io}
@@ -116,13 +115,13 @@ func (o *removeOptions) check() error {
 }
 
 func runRemove(ctx context.Context, o *removeOptions) error {
-	return connected(ctx, o.io, &o.connect, func(client *connect.Client) error {
-		g, err := live.Read(ctx, client, o.group, live.Options{Wait: restTime, Moving: true})
+	return withClient(ctx, o.io, &o.connect, func(client *connect.Client) error {
+		g, err := live.Read(ctx, client, o.group, live.Options{Wait: rebalanceWait, Moving: true})
 		if err != nil {
 			return err
 		}
 		if o.list {
-			return o.print(g, outcomes(static(g), ""))
+			return o.print(g, outcomes(staticMembers(g), ""))
 		}
 		chosen, err := o.choose(g)
 		if err != nil {
@@ -142,8 +141,8 @@ func runRemove(ctx context.Context, o *removeOptions) error {
 	})
 }
 
-// static are the members that have an instance id.
-func static(g *live.Group) (list []live.Member) {
+// staticMembers returns the members that have an instance id.
+func staticMembers(g *live.Group) (list []live.Member) {
 	for i := range g.Members {
 		if g.Members[i].InstanceID != "" {
 			list = append(list, g.Members[i])
@@ -152,7 +151,8 @@ func static(g *live.Group) (list []live.Member) {
 	return list
 }
 
-// choose finds the members that are named, each once, in the order of the group. It fails for all that it does not find.
+// choose returns the named members in group order, without duplicates. The
+// error lists every name that matches no member.
 func (o *removeOptions) choose(g *live.Group) (list []live.Member, err error) {
 	var ids, instances, unknown []string
 	var members []membername.Member
@@ -173,8 +173,8 @@ func (o *removeOptions) choose(g *live.Group) (list []live.Member, err error) {
 			unknown = append(unknown, name)
 		}
 	}
-	err = errors.Join(missing(g, "instance id", o.instances, instances, ids),
-		missing(g, "member id", unknown, slices.Concat(ids, instances), nil))
+	err = errors.Join(notFoundError(g, "instance id", o.instances, instances, ids),
+		notFoundError(g, "member id", unknown, slices.Concat(ids, instances), nil))
 	if err != nil {
 		return nil, err
 	}
@@ -189,8 +189,9 @@ func (o *removeOptions) choose(g *live.Group) (list []live.Member, err error) {
 	return list, nil
 }
 
-// missing names what is not there, and says so of what is there, but of the other kind.
-func missing(g *live.Group, what string, wanted, there, memberIDs []string) error {
+// notFoundError lists the wanted names that the group lacks. It points out a
+// name that is another kind of id.
+func notFoundError(g *live.Group, what string, wanted, there, memberIDs []string) error {
 	var errs []error
 	for i, id := range wanted {
 		if slices.Contains(there, id) || slices.Contains(wanted[:i], id) {
@@ -207,10 +208,10 @@ func missing(g *live.Group, what string, wanted, there, memberIDs []string) erro
 	return errors.Join(errs...)
 }
 
-// errDeclined is what becomes of a question that is not answered with yes.
+// errDeclined means that the user did not confirm the removal.
 var errDeclined = errors.New("no member was removed")
 
-// confirm asks whether to go on, after showing whom it is about.
+// confirm shows the chosen members and asks whether to remove them.
 func (o *removeOptions) confirm(ctx context.Context, g *live.Group, chosen []live.Member) error {
 	if o.yes {
 		return nil
@@ -229,7 +230,7 @@ func (o *removeOptions) confirm(ctx context.Context, g *live.Group, chosen []liv
 	fmt.Fprintf(o.io.Err, "%s\nRemove %s%s from group %s? [y/N] ", text, output.Count(len(chosen), "member"), have, output.Clean(g.Name))
 	answer := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(o.io.In).ReadString('\n') // the end is a no
+		line, _ := bufio.NewReader(o.io.In).ReadString('\n') // EOF declines
 		answer <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {
@@ -243,10 +244,10 @@ func (o *removeOptions) confirm(ctx context.Context, g *live.Group, chosen []liv
 	}
 }
 
-// An outcome is what has become of a member.
+// An outcome is the result of the command for one member.
 type outcome struct {
 	member live.Member
-	what   string // "": it was only looked at
+	what   string // "" if the member was only listed
 	err    error
 }
 
@@ -258,7 +259,7 @@ func outcomes(list []live.Member, what string) []outcome {
 	return out
 }
 
-// report shows what has become of the members, and fails if some are still there.
+// report prints each member's outcome, and fails if a removal failed.
 func (o *removeOptions) report(g *live.Group, removed []live.Removal) error {
 	list, failed := make([]outcome, len(removed)), 0
 	for i, r := range removed {
@@ -293,7 +294,7 @@ func (o *removeOptions) print(g *live.Group, list []outcome) error {
 	return err
 }
 
-// count is how many partitions a member has, if that is known.
+// count returns a member's partition count, if it is known.
 func count(g *live.Group, m *live.Member) (n int, known bool) {
 	if g.Moving() && g.Type == live.Classic {
 		return 0, false
@@ -329,10 +330,10 @@ func removeGrid(g *live.Group, list []outcome) *output.Grid {
 	return grid
 }
 
-// removal is the JSON form; docs/groups.md has what it means.
+// removal is the JSON output of remove-member; see docs/groups.md.
 type removal struct {
 	Group   string       `json:"group"`
-	DryRun  bool         `json:"dry_run"` // nobody was removed
+	DryRun  bool         `json:"dry_run"` // no member was removed
 	Members []removedDoc `json:"members"`
 }
 
@@ -341,7 +342,7 @@ type removedDoc struct {
 	Instance   string `json:"instance,omitempty"`
 	ClientID   string `json:"client_id"`
 	Host       string `json:"host"`
-	Partitions *int   `json:"partitions"` // null: not known, as the group rebalances
+	Partitions *int   `json:"partitions"` // null during a rebalance
 	Removed    bool   `json:"removed"`
 	Error      string `json:"error,omitempty"`
 }

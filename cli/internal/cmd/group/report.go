@@ -12,13 +12,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// many is from how many rows on a table is cut, unless --full is given.
-const many = 40
+// maxRows is the longest table that is shown whole without --full.
+const maxRows = 40
 
-// most is how many rows are left of a table that is cut.
-const most = 10
+// truncatedRows is how many rows of a longer table are shown.
+const truncatedRows = 10
 
-// A report is what is said about a group to people: the group, what stands out, its members, its partitions.
+// A report formats a group as text: its state, warnings, members and
+// partitions.
 type report struct {
 	group      *live.Group
 	comparison *live.Balance
@@ -54,9 +55,9 @@ func newReport(g *live.Group, c *live.Balance, o *describeOptions) *report {
 }
 
 func (r *report) append(dst []byte) []byte {
-	dst = r.head().Append(dst, r.term)
-	dst = r.say(append(dst, '\n'), output.Plain, r.summary())
-	dst = r.standOut(r.appendLoad(dst))
+	dst = r.stateGrid().Append(dst, r.term)
+	dst = r.appendLine(append(dst, '\n'), output.Plain, r.summary())
+	dst = r.appendWarnings(r.appendLoad(dst))
 	if len(r.group.Members) > 0 {
 		dst = r.memberGrid().Append(append(dst, '\n'), r.term)
 	}
@@ -71,18 +72,24 @@ func (r *report) append(dst []byte) []byte {
 	return dst
 }
 
-// hidesOwners reports whether the broker does not say who has which partition.
+// hidesOwners reports whether the broker withholds the assignment, as it does
+// while a classic group rebalances.
 func hidesOwners(g *live.Group) bool { return g.Moving() && g.Type == live.Classic }
 
-func (r *report) say(dst []byte, style output.Style, text string) []byte {
+func (r *report) appendLine(dst []byte, style output.Style, text string) []byte {
 	return append(r.term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
 }
 
-// head is the group itself, under the titles of kafka-consumer-groups --state.
-func (r *report) head() *output.Grid {
+// stateGrid shows the group with the columns of kafka-consumer-groups --state.
+func (r *report) stateGrid() *output.Grid {
 	g := r.group
-	grid := &output.Grid{Columns: []output.Column{{Title: "GROUP"}, {Title: "COORDINATOR"}, {Title: "TYPE"}, {Title: "ASSIGNMENT-STRATEGY"}, {Title: "STATE"}}}
-	row := []output.Cell{{Text: output.Clean(g.Name)}, {Text: address(g.Coordinator.Addr, g.Coordinator.ID)}, dash(g.Type), dash(g.Protocol), dash(g.State)}
+	grid := &output.Grid{Columns: []output.Column{
+		{Title: "GROUP"}, {Title: "COORDINATOR"}, {Title: "TYPE"}, {Title: "ASSIGNMENT-STRATEGY"}, {Title: "STATE"},
+	}}
+	row := []output.Cell{
+		{Text: output.Clean(g.Name)}, {Text: address(g.Coordinator.Addr, g.Coordinator.ID)},
+		dash(g.Type), dash(g.Protocol), dash(g.State),
+	}
 	if g.Epoch >= 0 {
 		grid.Columns = append(grid.Columns, output.Column{Title: "GROUP-EPOCH", Right: true})
 		row = append(row, output.Cell{Text: strconv.Itoa(int(g.Epoch))})
@@ -91,13 +98,13 @@ func (r *report) head() *output.Grid {
 	row = append(row, output.Cell{Text: strconv.Itoa(len(g.Members))})
 	grid.Row(row...)
 	if r.term.Width > 0 && grid.Width() > r.term.Width {
-		return upright(grid.Columns, row)
+		return transpose(grid.Columns, row)
 	}
 	return grid
 }
 
-// upright turns a table of one row on its side: a line for each column.
-func upright(columns []output.Column, row []output.Cell) *output.Grid {
+// transpose turns a one-row table into one line per column.
+func transpose(columns []output.Column, row []output.Cell) *output.Grid {
 	grid := &output.Grid{Columns: []output.Column{{Title: columns[0].Title}, {Title: row[0].Text}}}
 	for i := range columns[1:] {
 		grid.Row(output.Cell{Text: columns[i+1].Title}, row[i+1])
@@ -105,10 +112,11 @@ func upright(columns []output.Column, row []output.Cell) *output.Grid {
 	return grid
 }
 
-// summary is one sentence about all of it.
+// summary returns the group's totals in one sentence.
 func (r *report) summary() string {
 	g := r.group
-	text := fmt.Sprintf("%s of %s, lag %d", output.Count(g.Partitions(), "partition"), output.Count(len(g.Topics), "topic"), r.lag)
+	text := fmt.Sprintf("%s of %s, lag %d",
+		output.Count(g.Partitions(), "partition"), output.Count(len(g.Topics), "topic"), r.lag)
 	if n := unknownLags(g); n > 0 {
 		text += fmt.Sprintf(" (partitions with unknown lag: %d)", n)
 	}
@@ -132,54 +140,58 @@ func unknownLags(g *live.Group) int {
 	return n
 }
 
-// standOut says what should not be: partitions that nobody consumes, and what is odd.
-func (r *report) standOut(dst []byte) []byte {
+// appendWarnings appends the unowned partitions and the remarks.
+func (r *report) appendWarnings(dst []byte) []byte {
 	g := r.group
 	switch {
 	case hidesOwners(g):
-		dst = r.say(dst, output.Bad, "the group is rebalancing; the broker shows its members, but not their partitions")
+		dst = r.appendLine(dst, output.Bad,
+			"the group is rebalancing; the broker shows its members, but not their partitions")
 	case g.Moving():
-		dst = r.say(dst, output.Bad, "the group is rebalancing; members have yet to reach their target assignments")
+		dst = r.appendLine(dst, output.Bad,
+			"the group is rebalancing; members have yet to reach their target assignments")
 		behind := slices.DeleteFunc(slices.Clone(g.Members), func(m live.Member) bool { return m.Epoch >= g.Epoch })
-		for _, m := range behind[:min(len(behind), most)] { // the others wait for these
-			dst = r.say(dst, output.Changed,
+		for _, m := range behind[:min(len(behind), truncatedRows)] { // these members delay the rebalance
+			dst = r.appendLine(dst, output.Changed,
 				output.Clean(fmt.Sprintf("member %s (%s) is still at epoch %d; its target is %s",
 					m.ID, m.ClientID, m.Epoch, cmp.Or(output.Partitions("", m.Target), "empty"))))
 		}
 	case len(g.Members) == 0:
-		dst = r.say(dst, output.Bad, "the group has no members")
+		dst = r.appendLine(dst, output.Bad, "the group has no members")
 	}
 	if free := g.Unconsumed(); len(free) > 0 {
 		text := output.Partitions("", free)
 		if len(text) > maxListed && !r.full && !r.wide {
-			text = fmt.Sprintf("%s of %s; --full lists them", output.Count(strategy.Count(free), "partition"), output.Count(len(free), "topic"))
+			text = fmt.Sprintf("%s of %s; --full lists them",
+				output.Count(strategy.Count(free), "partition"), output.Count(len(free), "topic"))
 		}
 		label := "NOBODY CONSUMES "
 		if g.CommitsUnknown {
 			label = "NO MEMBER OWNS "
 		}
-		dst = r.say(dst, output.Bad, label+text)
+		dst = r.appendLine(dst, output.Bad, label+text)
 	}
 	for _, remark := range memberRemarks(g) {
-		dst = r.say(dst, output.Changed, "remark: "+output.Clean(remark))
+		dst = r.appendLine(dst, output.Changed, "remark: "+output.Clean(remark))
 	}
 	shown := g.Remarks
-	if len(shown) > most && !r.full {
-		shown = shown[:most]
+	if len(shown) > truncatedRows && !r.full {
+		shown = shown[:truncatedRows]
 	}
 	for _, remark := range shown {
-		dst = r.say(dst, output.Changed, "remark: "+output.Clean(remark))
+		dst = r.appendLine(dst, output.Changed, "remark: "+output.Clean(remark))
 	}
 	if rest := len(g.Remarks) - len(shown); rest > 0 {
-		dst = r.say(dst, output.Changed, fmt.Sprintf("... and %s; --full shows them", output.Count(rest, "more remark")))
+		dst = r.appendLine(dst, output.Changed,
+			fmt.Sprintf("... and %s; --full shows them", output.Count(rest, "more remark")))
 	}
 	return dst
 }
 
-// maxListed is how long a list of partitions gets in a table before it is cut.
+// maxListed is the length at which a table truncates a list of partitions.
 const maxListed = 160
 
-// offset shows one, or a lag.
+// offset formats an offset or a lag.
 func offset(n int64) output.Cell {
 	if n == live.Unknown {
 		return dash("")
@@ -187,5 +199,6 @@ func offset(n int64) output.Cell {
 	return output.Cell{Text: strconv.FormatInt(n, 10)}
 }
 
-// redundant says whether a text tells nothing beyond what a member's id begins with, as those of static members and most clients do.
+// redundant reports whether text only repeats the start of a member id. Most
+// member ids start with the instance id or client id.
 func redundant(text, id string) bool { return text == "" || strings.HasPrefix(id, text) }

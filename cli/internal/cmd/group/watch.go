@@ -12,19 +12,20 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// minWatch is the least time between two looks: brokers have other things to do.
+// minWatch is the shortest refresh interval. It limits the load on brokers.
 const minWatch = 100 * time.Millisecond
 
-// clearScreen moves to the corner and wipes what is below.
+// clearScreen moves the cursor to the top left and clears the screen.
 const clearScreen = "\x1b[H\x1b[2J"
 
-// watchGroup looks at the group until the context ends. What goes wrong at first ends it as well; later it is said, and looked again: a
-// rebalance or a broker that restarts is what is watched for.
+// watchGroup refreshes the output until ctx ends. Before the first successful
+// read, any error but a rebalance is fatal. Later errors are only shown, so
+// that the watch survives a broker restart.
 func (o *describeOptions) watchGroup(ctx context.Context, client *connect.Client) error {
 	tick := time.NewTicker(o.watch)
 	defer tick.Stop()
 	for seen := false; ; {
-		text, err := o.look(ctx, client)
+		text, err := o.snapshot(ctx, client)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -33,7 +34,7 @@ func (o *describeOptions) watchGroup(ctx context.Context, client *connect.Client
 		case !seen && !errors.Is(err, live.ErrRebalancing):
 			return err
 		}
-		if err := o.showLook(text, err); err != nil {
+		if err := o.showSnapshot(text, err); err != nil {
 			return err
 		}
 		select {
@@ -44,8 +45,8 @@ func (o *describeOptions) watchGroup(ctx context.Context, client *connect.Client
 	}
 }
 
-// look reads the group as it is at the moment.
-func (o *describeOptions) look(ctx context.Context, client *connect.Client) ([]byte, error) {
+// snapshot reads and formats the group without waiting for a rebalance.
+func (o *describeOptions) snapshot(ctx context.Context, client *connect.Client) ([]byte, error) {
 	// Programs that read the documents rely on each to have a complete assignment.
 	tables := o.format != output.JSON && o.format != output.YAML
 	g, err := live.Read(ctx, client, o.group, live.Options{Wait: -1, Moving: tables, Load: true})
@@ -56,9 +57,9 @@ func (o *describeOptions) look(ctx context.Context, client *connect.Client) ([]b
 	return o.render(g)
 }
 
-// showLook writes what was seen: over the last on a terminal, else below it, with the time. JSON is a document a line; what went wrong
-// is then on the other stream.
-func (o *describeOptions) showLook(text []byte, problem error) error {
+// showSnapshot prints one refresh. Tables get a timestamp, and replace the
+// previous ones on a terminal. With JSON and YAML, errors go to standard error.
+func (o *describeOptions) showSnapshot(text []byte, problem error) error {
 	var b bytes.Buffer
 	documents := o.format == output.JSON || o.format == output.YAML
 	if problem != nil {

@@ -82,12 +82,14 @@ func TestWatchShowsProblems(t *testing.T) {
 	streams, out, errs := iostreams.Test("")
 	o := &describeOptions{io: streams, watch: time.Second, format: "table"}
 	problem := &live.GroupError{Group: "g", Text: "is rebalancing (PreparingRebalance)", Kind: live.ErrRebalancing}
-	if err := o.showLook(nil, problem); err != nil || !strings.Contains(out.String(), ", every 1s\n\ngroup \"g\" is rebalancing (PreparingRebalance)\n") {
+	if err := o.showSnapshot(nil, problem); err != nil ||
+		!strings.Contains(out.String(), ", every 1s\n\ngroup \"g\" is rebalancing (PreparingRebalance)\n") {
 		t.Errorf("%v, %q", err, out.String())
 	}
 	out.Reset()
 	o.format = "json"
-	if err := o.showLook(nil, problem); err != nil || out.Len() > 0 || errs.String() != "assignctl: group \"g\" is rebalancing (PreparingRebalance)\n" {
+	if err := o.showSnapshot(nil, problem); err != nil || out.Len() > 0 ||
+		errs.String() != "assignctl: group \"g\" is rebalancing (PreparingRebalance)\n" {
 		t.Errorf("%v, %q, %q", err, out.String(), errs.String())
 	}
 }
