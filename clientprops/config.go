@@ -73,8 +73,11 @@ var refusals = []struct {
 		lazy.Regexp(`^sasl\.[a-z.]*\.class=`),
 		"a Java class cannot be loaded; use OAuth client credentials, or a token in a file",
 	}, {
-		lazy.Regexp(`^sasl\.oauthbearer\.assertion\.`),
+		lazy.Regexp(`^sasl\.oauthbearer\.(assertion\.|grant\.type=.*(?i:jwt-bearer))`),
 		"use a client secret instead of an assertion, or a token in a file",
+	}, {
+		lazy.Regexp(`^sasl\.oauthbearer\.metadata\.authentication\.type=[^nN]`), // any but none
+		"use a client secret instead of a cloud's metadata service, or a token in a file",
 	}, {
 		lazy.Regexp(`^ssl\.engine\.factory\.class=`),
 		"a Java class cannot be loaded; use PEM, PKCS12 or JKS files",

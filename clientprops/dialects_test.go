@@ -65,6 +65,7 @@ func TestOAuthDialects(t *testing.T) {
 		{strimzi + "oauth.refresh.token=r;", ": client_id=a&grant_type=refresh_token&refresh_token=r"},
 		{strimzi + "oauth.password.grant.username=u oauth.password.grant.password=p;",
 			": client_id=a&grant_type=password&password=p&username=u"},
+		{strimzi + "oauth.client.secret=b oauth.client.credentials.grant.type=own;", "a:b grant_type=own"},
 		{strimzi + "oauth.access.token=given;", "given"},
 		{strimzi + `oauth.access.token.location="` + write(t, "stored\n") + `";`, "stored"},
 	} {
@@ -73,6 +74,10 @@ func TestOAuthDialects(t *testing.T) {
 			t.Errorf("got %s, %v, want %s", token.Token, token.Extensions, c[1])
 		}
 	}
+	const option = "\nsasl.oauthbearer."
+	load(t, librdkafka+option+"grant.type=client_credentials"+option+"metadata.authentication.type=none")
+	refused(t, librdkafka+option+"grant.type=urn:ietf:params:oauth:grant-type:jwt-bearer", "grant.type is not")
+	refused(t, librdkafka+option+"metadata.authentication.type=azure_imds", "authentication.type is not")
 	refused(t, strimzi+";", "needs oauth.client.secret")
 	refused(t, strimzi+"oauth.client.assertion=my-secret;", "oauth.client.assertion is not supported")
 	refused(t, strimzi+"oauth.client.secret=b oauth.ssl.truststore.location=missing;", "open missing")

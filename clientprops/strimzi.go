@@ -17,6 +17,7 @@ const strimziHandler = "io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallba
 // strimziOption matches the oauth.* options that have an effect.
 var strimziOption = lazy.Regexp(`^oauth\.(client\.(id|secret)|token\.endpoint\.uri|scope|audience|refresh\.token|` +
 	`access\.token(\.location)?|password\.grant\.(username|password)|sasl\.extension\..+|` +
+	`client\.credentials\.grant\.type|` +
 	`ssl\.(truststore\.(location|password|type|certificates)|endpoint\.identification\.algorithm))$`)
 
 // usesStrimzi reports whether the JAAS options are meant for Strimzi's handler.
@@ -53,6 +54,8 @@ func strimziProvider(o Properties) (*tokenProvider, error) {
 	case o["client.secret"] == "":
 		return nil, errors.New("sasl.jaas.config needs oauth.client.secret, oauth.refresh.token or " +
 			"oauth.password.grant.username")
+	case o["client.credentials.grant.type"] != "":
+		form.Set("grant_type", o["client.credentials.grant.type"])
 	}
 	if o["audience"] != "" {
 		form.Set("audience", o["audience"])
