@@ -33,8 +33,20 @@ func (c *checked) kinds() (kinds []string) {
 	return kinds
 }
 
+// unreadable returns the errors of the groups that were not checked. It omits
+// undecided groups, whose number depends on how long the test has taken.
+func (c *checked) unreadable() (errs []string) {
+	for _, n := range c.NotChecked {
+		if !strings.HasPrefix(n.Error, "undecided") {
+			errs = append(errs, n.Error)
+		}
+	}
+	return errs
+}
+
 // testCheck has one group for each kind of finding, and some healthy ones.
 func (s *suite) testCheck(t *testing.T) {
+	s.ok(t, "group", "check") // a cluster without groups is healthy
 	s.populate(t)
 	for _, topic := range []string{"grown", "busy", "single"} {
 		s.outside.Create(t, topic, 1)
@@ -111,7 +123,8 @@ func (s *suite) testCheck(t *testing.T) {
 	if len(got) > 4 {
 		slices.Sort(got[3:5]) // by their numbers of rebalances, which vary
 	}
-	if a.code != exitAssertion || c.Checked != 9 || len(c.NotChecked) != 1 || !slices.Equal(got, want) {
+	if a.code != exitAssertion || c.Checked+len(c.NotChecked) != 10 || len(c.unreadable()) != 1 ||
+		!slices.Equal(got, want) {
 		t.Fatalf("exit code %d, %q, want %q\n%s%s", a.code, got, want, a.out, a.errs)
 	}
 	if fmt.Sprint(c.Findings[1].Partitions) != "map[grown:[1 2]]" || c.Findings[6].Moves != 1 {
@@ -127,9 +140,10 @@ func (s *suite) testCheck(t *testing.T) {
 		}
 	}
 	t.Setenv("ASSIGNKIT_BROKERS", "")
-	if out := s.ok(t, "group", "check", "idle", "-g", "scaled", "standalone"); !strings.HasSuffix(out,
-		"3 groups checked, 0 findings\n") {
-		t.Error(out)
+	a = s.run(t, "group", "check", "idle", "-g", "scaled", "standalone", "-o", "json")
+	if c = decoded[checked](t, a.out); c.Checked+len(c.NotChecked) != 3 || len(c.Findings)+len(c.unreadable()) > 0 ||
+		(a.code == exitOK) != (c.Checked == 3) {
+		t.Errorf("%+v", a)
 	}
 	t.Run("denied", s.testCheckDenied)
 }

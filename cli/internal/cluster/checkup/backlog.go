@@ -31,6 +31,7 @@ type track struct {
 	committed, end int64
 	since          time.Time // of the first poll with this member and offset
 	samples        []sample  // from the polls that showed a new offset
+	firstEnd       int64     // the log end offset in the first poll
 
 	verdict verdict
 	waiting int64   // records, if the verdict is overdue
@@ -225,7 +226,7 @@ func (w *watched) follow(g *live.Group, now time.Time) {
 			t := before[p]
 			switch {
 			case t == nil || t.member != member:
-				t = &track{member: member, since: now}
+				t = &track{member: member, since: now, firstEnd: end}
 			case t.committed != committed:
 				t.since, t.verdict, t.samples = now, fine, append(t.samples, sample{now, committed, end})
 				w.standalone = w.standalone || member == ""
@@ -242,6 +243,7 @@ func (w *watched) unconfirmed() bool {
 	for _, t := range w.tracks {
 		switch {
 		case t.verdict == overdue && (t.member != "" || w.standalone),
+			blind && t.verdict == undecided && t.committed >= 0,
 			blind && t.member == "" && t.samples == nil && t.end-t.committed > slack,
 			blind && len(t.samples) == 1 && t.samples[0].lag() >= minGrowth:
 			return true

@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,6 +28,7 @@ type flow struct {
 	stable   int64 // where an open transaction starts, if any
 	blind    bool  // __consumer_offsets is denied
 	watch    time.Duration
+	ignore   []string
 	change   func(*live.Group)
 }
 
@@ -58,7 +59,7 @@ func (f flow) check(t *testing.T) (text string, took time.Duration) {
 			}
 		}
 	}
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		start := time.Now()
 		second := func(at time.Time) int { return max(0, f.age+int(at.Unix()-start.Unix())) }
 		at := func(s int) time.Time { return start.Add(time.Duration(s-f.age) * time.Second) }
@@ -104,7 +105,7 @@ func (f flow) check(t *testing.T) (text string, took time.Duration) {
 				}
 				return found, nil
 			},
-		}, Options{Watch: f.watch, Progress: func(string) {}})
+		}, Options{Watch: f.watch, Ignore: f.ignore, Progress: func(string) {}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -122,6 +123,7 @@ func (f flow) check(t *testing.T) (text string, took time.Duration) {
 func TestLag(t *testing.T) {
 	left := func(g *live.Group) { g.Members, g.Topics[0].Owner = nil, []int32{-1, -1, -1, -1} }
 	manual := func(g *live.Group) { left(g); g.ProtocolType = "" }
+	oneUnread := func(g *live.Group) { g.Topics[0].Committed[0] = -1 }
 	busy, once := steady(100), bursts(50, 100, 1, 9999)
 	for name, c := range map[string]struct {
 		flow
@@ -141,12 +143,18 @@ func TestLag(t *testing.T) {
 		"open transaction":      {flow{arrive: once, stops: 50, stable: 1}, ""},
 		"expired records":       {flow{arrive: once, stops: 50, logStart: 50}, ""},
 		"no first commit":       {flow{arrive: busy, stops: 1}, "uncommitted: member m"},
-		"first commit not due":  {flow{arrive: busy, every: 120, age: 100}, ""},
-		"started at the end":    {flow{arrive: once, stops: 1}, ""},
+		"first commit not due":  {flow{arrive: busy, every: 120, age: 100}, "0 checked: undecided"},
+		"started at the end":    {flow{arrive: once, stops: 1}, "0 checked: undecided"},
+		"paused, young":         {flow{arrive: once, stops: 50, age: 200}, "0 checked: undecided"},
+		"paused, no history":    {flow{arrive: once, stops: 50, blind: true}, "0 checked: undecided"},
+		"backlog, no history":   {flow{arrive: bursts(9999, 800, 1, 9999), speed: 20, slow: 4, blind: true}, ""},
+		"one never committed":   {flow{arrive: once, change: oneUnread}, ""},
+		"paused or aborted":     {flow{arrive: once, stops: 50}, "records were aborted"},
+		"undecided, ignored":    {flow{arrive: once, stops: 1, ignore: []string{"uncommitted"}}, ""},
 		"assign()":              {flow{arrive: busy, change: manual}, ""},
 		"assign(), once joined": {flow{arrive: busy, change: left}, ""},
 		"assign(), no history":  {flow{arrive: busy, change: left, blind: true}, ""},
-		"assign(), checkpoints": {flow{arrive: busy, change: manual, every: 500}, ""},
+		"assign(), checkpoints": {flow{arrive: busy, change: manual, every: 500}, "0 checked: undecided"},
 		"assign(), dead":        {flow{arrive: busy, change: manual, stops: 850}, "empty: "},
 		"assign(), long dead":   {flow{arrive: busy, change: manual, stops: 50}, "empty: "},
 		"assign(), slow":        {flow{arrive: busy, change: manual, speed: 20, slow: 4}, "behind: "},

@@ -50,7 +50,7 @@ type Options struct {
 type Report struct {
 	Checked  int
 	Findings []Finding     // the worst first
-	Failed   []live.Result // groups that could not be read, or only in part
+	Failed   []live.Result // groups that could not be read in full, or are undecided
 	Notes    []string      // what else could not be checked
 }
 

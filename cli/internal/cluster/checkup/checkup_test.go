@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -89,6 +89,11 @@ func TestRun(t *testing.T) {
 			active: true, want: []Kind{Stalled}, seconds: 15,
 		},
 		"commits every 5 min": {at: growing, activity: func() *stored.Activity { return commitsAt(360, 60) }},
+		"first commit after a minute": {at: growing, activity: func() *stored.Activity {
+			a := commitsAt(20)
+			a.Rebalanced = time.Now().Add(-80 * time.Second)
+			return a
+		}},
 		"history is cut off": {
 			at:       func(s int64) *live.Group { return group(500, 600+s) },
 			activity: func() *stored.Activity { return commitsAt(590, 560, 530) },
@@ -146,7 +151,7 @@ func TestRun(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			tune.Bubble(t, func(t *testing.T) {
 				start := time.Now()
 				report, err := Run(t.Context(), Cluster{
 					Started: func(context.Context) time.Time { return time.Time{} },

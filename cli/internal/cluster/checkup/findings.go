@@ -2,6 +2,7 @@ package checkup
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,18 +51,31 @@ type Finding struct {
 	Reassignable bool `json:"-"` // [live.Reassign] may cure it
 }
 
-// add adds a group's findings.
+// add adds a group to the report. A group that is unreadable, or undecided and
+// without findings, does not count as checked.
 func (r *Report) add(w *watched, o *Options) {
 	if w.gone() {
 		r.Checked--
 		return
 	}
+	before := len(r.Findings)
+	err := w.unexamined()
+	r.addFindings(w, o)
+	switch doubt, serious := w.doubt(o.Ignore); {
+	case serious && err == nil && len(r.Findings) == before:
+		err = errors.New("undecided: " + doubt)
+	case doubt != "":
+		r.Notes = append(r.Notes, "group "+w.last.Name+": "+doubt)
+	}
+	if err != nil {
+		r.Checked--
+		r.Failed = append(r.Failed, live.Result{Name: w.last.Name, Err: err})
+	}
+}
+
+func (r *Report) addFindings(w *watched, o *Options) {
 	g, assignors := cmp.Or(w.settled, w.last), o.Assignors
 	lasted := cmp.Or(o.Watch, DefaultWatch) / 2 // the least for a stall or a rebalance
-	if err := w.unexamined(); err != nil {
-		r.Checked--
-		r.Failed = append(r.Failed, live.Result{Name: g.Name, Err: err})
-	}
 	if o.Relabel != nil {
 		g.Relabel(o.Relabel)
 	}
@@ -104,7 +118,7 @@ func (r *Report) add(w *watched, o *Options) {
 		return
 	case len(g.Members) == 0:
 		if w.standalone {
-			r.addLag(w, lasted, found)
+			w.reportLag(lasted, found)
 		} else if lag > 0 {
 			found(about(Empty, g, free), "no members, so %s without an owner; lag %d",
 				output.Count(strategy.Count(free), "partition"), lag)
@@ -119,7 +133,7 @@ func (r *Report) add(w *watched, o *Options) {
 	if names := w.missingTopics(); names != nil {
 		found(Finding{Kind: Missing}, "no subscribed topic exists: %s", strings.Join(names, ", "))
 	}
-	r.addLag(w, lasted, found)
+	w.reportLag(lasted, found)
 	if g.BalancesLoad() {
 		return
 	}

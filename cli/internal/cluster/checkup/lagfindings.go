@@ -27,8 +27,8 @@ func (w *watched) with(v verdict) (partitions []strategy.TopicPartition) {
 	return partitions
 }
 
-// addLag reports the partitions that are consumed too slowly or not at all.
-func (r *Report) addLag(w *watched, lasted time.Duration, found reportFunc) {
+// reportLag reports the partitions that are consumed too slowly or not at all.
+func (w *watched) reportLag(lasted time.Duration, found reportFunc) {
 	stalled, uncommitted := w.stalled(lasted), map[string][]strategy.TopicPartition{}
 	for _, partitions := range stalled {
 		for _, p := range partitions {
@@ -44,6 +44,10 @@ func (r *Report) addLag(w *watched, lasted time.Duration, found reportFunc) {
 	}
 	for _, member := range slices.Sorted(maps.Keys(stalled)) {
 		f, stood, list := w.standstill(Stalled, member, stalled[member])
+		grew := func(p strategy.TopicPartition) bool { return w.tracks[p].end > w.tracks[p].firstEnd }
+		if !slices.ContainsFunc(stalled[member], grew) { // only reading the records could tell
+			list += "; this is harmless only if these records were aborted"
+		}
 		if member == "" {
 			f.Kind = Empty
 			found(f, "no members, and offsets stood still for at least %s with lag %d: %s", stood, f.Lag, list)
@@ -62,22 +66,50 @@ func (r *Report) addLag(w *watched, lasted time.Duration, found reportFunc) {
 	if partitions := w.with(growing); len(partitions) > 0 {
 		w.behind(partitions, found)
 	}
+}
+
+// doubt describes the undecided partitions, or returns "". It is not serious if
+// they only lack a first commit while their owner commits elsewhere: many
+// clients never commit a partition from which they have read nothing.
+func (w *watched) doubt(ignore []string) (text string, serious bool) {
+	if len(w.last.Members) == 0 && !w.standalone { // already judged as Empty
+		return "", false
+	}
+	commits := map[string]bool{}
+	for _, t := range w.tracks {
+		commits[t.member] = commits[t.member] || t.committed >= 0
+	}
 	var waiting, unstarted []strategy.TopicPartition
 	for _, p := range w.with(undecided) {
-		if w.tracks[p].committed < 0 {
-			unstarted = append(unstarted, p)
-		} else {
-			waiting = append(waiting, p)
+		switch t := w.tracks[p]; {
+		case slices.Contains(ignore, string(t.kind())):
+		case t.committed < 0:
+			unstarted, serious = append(unstarted, p), serious || !commits[t.member]
+		default:
+			waiting, serious = append(waiting, p), true
 		}
 	}
+	var parts []string
 	if waiting != nil {
-		r.Notes = append(r.Notes, fmt.Sprintf("group %s may be stalled: records wait in %s, and its commit interval "+
-			"is unknown; --watch=1m or longer decides", w.last.Name, listed(strategy.ByTopic(waiting))))
+		parts = append(parts, "records wait in "+listed(strategy.ByTopic(waiting))+
+			", and the commit interval is unknown; --watch=1m or longer decides")
 	}
 	if unstarted != nil {
-		r.Notes = append(r.Notes, fmt.Sprintf("group %s: lag is unknown, as no offset is committed for %s",
-			w.last.Name, listed(strategy.ByTopic(unstarted))))
+		parts = append(parts, "no offset is committed for "+listed(strategy.ByTopic(unstarted))+
+			", so lag is unknown; --watch=1m decides if records arrive")
 	}
+	return strings.Join(parts, "; "), serious
+}
+
+// kind returns the finding that a track causes once it is overdue.
+func (t *track) kind() Kind {
+	switch {
+	case t.committed < 0:
+		return Uncommitted
+	case t.member == "":
+		return Empty
+	}
+	return Stalled
 }
 
 // standstill returns a finding, how long its offsets have stood, and their list.

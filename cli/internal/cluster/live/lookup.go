@@ -55,11 +55,14 @@ func LookUp(ctx context.Context, client *connect.Client, lookups []Lookup) (map[
 	return found, ctx.Err()
 }
 
-// MayHideGroups reports whether the user is known to lack Describe on the
-// cluster. Brokers then list only the groups that the user may describe.
-func MayHideGroups(ctx context.Context, client *connect.Client) bool {
+// ListsAllGroups reports whether the user has Describe on the cluster. Without
+// it, brokers list only the groups that the user may describe.
+func ListsAllGroups(ctx context.Context, client *connect.Client) (all, known bool) {
 	resp, err := aboutCluster(ctx, client)
-	return err == nil && resp.Version >= 8 && resp.ClusterAuthorizedOperations == 0
+	if err != nil || resp.Version < 8 || resp.ClusterAuthorizedOperations < 0 {
+		return false, false
+	}
+	return resp.ClusterAuthorizedOperations&(1<<sarama.AclOperationDescribe) != 0, true
 }
 
 // IsEmbedded reports whether the cluster is an in-process one.

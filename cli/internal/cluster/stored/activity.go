@@ -153,10 +153,15 @@ func (a *Activity) Churn() int {
 // 30 seconds. An offset that is not in the history is taken to be new.
 func (a *Activity) Overdue(p strategy.TopicPartition, offset int64, now time.Time) time.Time {
 	c := a.commits[p]
-	if c == nil || c.times[1].IsZero() {
+	if c == nil {
 		return now
 	}
 	interval := min(c.times[1].Sub(c.times[0]), c.times[2].Sub(c.times[1]))
+	if c.times[1].IsZero() { // a late first commit suggests a long interval
+		if interval = c.times[2].Sub(a.Rebalanced); a.Rebalanced.IsZero() || interval < 25*time.Second {
+			return now
+		}
+	}
 	if c.offset == offset {
 		now = c.times[2]
 	}

@@ -145,7 +145,8 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 		return err
 	}
 	doc := checkDocument{report.Checked, []checkup.Finding{}, []notChecked{}, append([]string{}, report.Notes...)}
-	if len(o.groups) == 0 && live.MayHideGroups(ctx, client) {
+	listsAll, known := live.ListsAllGroups(ctx, client)
+	if len(o.groups) == 0 && known && !listsAll {
 		doc.Notes = slices.Insert(doc.Notes, 0,
 			"groups that you may not describe are hidden and were not checked; Describe on the cluster names them")
 	}
@@ -172,7 +173,7 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 			output.Count(report.Checked+len(report.Failed), "group"))
 	case len(report.Failed) > 0 && (len(o.groups) > 0 || report.Checked == 0 || report.Failed[0].Name == live.AnyGroup):
 		return errors.New("not all groups could be checked")
-	case report.Checked == 0:
+	case report.Checked == 0 && (!listsAll || len(o.groups) > 0):
 		return errors.New("nothing was checked: the cluster has no consumer groups that you are authorized to describe")
 	}
 	return nil
