@@ -12,11 +12,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// New makes a history of snapshots, in the order in which they came about, and of notes, those of brokers first. When ctx ends, so does New, with its error.
+// New builds a history. Snapshots must be in chronological order, and notes
+// from brokers must precede other notes. New fails only if ctx ends.
 func New(ctx context.Context, group string, snapshots []*Snapshot, notes []*Note) (*History, error) {
 	h := &History{Group: group}
 	b := &builder{tracker: newTracker(), away: map[string]int{}}
-	for _, e := range together(snapshots, notes) {
+	for _, e := range mergeEntries(snapshots, notes) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
@@ -38,8 +39,10 @@ func (e *entry) time() time.Time {
 	return e.note.Time
 }
 
-// together gives each snapshot its note. Notes on generations that are not there stand by their times, unless the next snapshot shows what they tell.
-func together(snapshots []*Snapshot, notes []*Note) []*entry {
+// mergeEntries pairs each snapshot with its note. A note whose generation falls
+// between two snapshots is absorbed by the later one. Other notes become
+// entries of their own, ordered by time.
+func mergeEntries(snapshots []*Snapshot, notes []*Note) []*entry {
 	list := make([]*entry, len(snapshots))
 	byNumber := map[int32][]*entry{}
 	for i, s := range snapshots {
@@ -53,7 +56,7 @@ func together(snapshots []*Snapshot, notes []*Note) []*entry {
 		switch e := nearest(byNumber[n.Generation], n.Time); {
 		case e != nil && e.note == nil:
 			e.note = n
-		case e != nil && !n.Logged: // another source has told of it
+		case e != nil && !n.Logged: // another source already reported this generation
 			e.absorb(n)
 		default:
 			e = &entry{note: n}
@@ -78,8 +81,8 @@ func together(snapshots []*Snapshot, notes []*Note) []*entry {
 	return append(out, more...)
 }
 
-// absorb takes in a further note: on the same generation, or on one between this snapshot and the one before. Who came and went in that shows
-// in this one, and would otherwise be told twice.
+// absorb merges the exits and reason of n into the entry's note. The entry
+// already shows these membership changes, so a separate one would repeat them.
 func (e *entry) absorb(n *Note) {
 	both := *cmp.Or(e.note, &Note{})
 	exits := map[string]Exit{}
@@ -89,7 +92,8 @@ func (e *entry) absorb(n *Note) {
 	e.note = &both
 }
 
-// nearest is the entry that is nearest in time: a group that was made anew has each generation again.
+// nearest returns the entry closest to at, or nil if none is within
+// sameGeneration. Time matters because a recreated group reuses generations.
 func nearest(list []*entry, at time.Time) (best *entry) {
 	for _, e := range list {
 		if e.time().Sub(at).Abs() < sameGeneration && (best == nil || e.time().Sub(at).Abs() < best.time().Sub(at).Abs()) {
@@ -99,14 +103,15 @@ func nearest(list []*entry, at time.Time) (best *entry) {
 	return best
 }
 
-// sameGeneration is how far apart a note and a snapshot of one generation may be: a log's time zone may be taken for another.
+// sameGeneration is the maximum time between a note and its snapshot. It is
+// large because a log may have been read in the wrong time zone.
 const sameGeneration = 15 * time.Hour
 
-// A builder goes from generation to generation.
+// A builder derives each Generation from an entry and its predecessors.
 type builder struct {
 	tracker *tracker
-	before  *Generation // the one before, with members
-	last    *Generation // the one before, of whatever kind
+	before  *Generation // the latest generation with a snapshot
+	last    *Generation // the latest generation of any kind
 	away    map[string]int
 }
 
@@ -137,7 +142,7 @@ func (b *builder) generation(group string, e *entry) *Generation {
 	return g
 }
 
-// order looks at numbers and times.
+// order detects clock skew, missing generations and a recreated group.
 func (b *builder) order(g *Generation) {
 	if b.last == nil {
 		return
@@ -154,7 +159,7 @@ func (b *builder) order(g *Generation) {
 	}
 }
 
-// noted is a generation that only a note tells of.
+// noted fills in a generation that has a note but no snapshot.
 func (b *builder) noted(g *Generation, n *Note) {
 	g.Cause = Unknown
 	for id, exit := range n.Exits {
@@ -172,7 +177,7 @@ func (b *builder) noted(g *Generation, n *Note) {
 	}
 }
 
-// compare finds out who came and went, and what else has changed.
+// compare finds the members that joined, left or changed their metadata.
 func (b *builder) compare(g *Generation, note *Note) {
 	was := map[string]*Member{}
 	if b.before != nil {
@@ -204,8 +209,9 @@ func (b *builder) compare(g *Generation, note *Note) {
 	b.recognise(g)
 }
 
-// recognise finds who has returned: a member from the place of one that has gone is that one again. Departures count first, as one that crashes and
-// is started again at once goes and comes in the same generation.
+// recognise marks an arrival as returned if a member with the same Place has
+// left. It counts departures first, because a quick restart leaves and joins in
+// one generation.
 func (b *builder) recognise(g *Generation) {
 	slices.SortFunc(g.Gone, func(a, b Departure) int { return compareMembers(a.Member, b.Member) })
 	for _, d := range g.Gone {
@@ -219,7 +225,8 @@ func (b *builder) recognise(g *Generation) {
 	}
 }
 
-// differences says what a member says of itself that is new. What it was assigned is not among that.
+// differences describes changes in a member's metadata, ignoring its
+// partitions.
 func differences(old, now *Member) string {
 	var words []string
 	for _, topic := range now.Topics {
@@ -253,7 +260,7 @@ func capacity(m *Member) string {
 	return strconv.Itoa(int(max(1, m.Capacity)))
 }
 
-// measure follows the partitions, and measures the assignment.
+// measure counts the moves, determines the cause and computes the metrics.
 func (b *builder) measure(group string, g *Generation) {
 	c := b.tracker.follow(g.Snapshot)
 	g.Placed, g.Withheld, g.Grown = c.placed, c.withheld, c.grown
@@ -285,7 +292,8 @@ func (b *builder) measure(group string, g *Generation) {
 	for _, m := range g.Members {
 		given.Members[m.ID] = m.Assigned
 	}
-	// A group that cannot be tabulated has no measures: nothing else of it is wrong.
+	// If the group cannot be measured, the rest of the generation is still
+	// valid.
 	if metrics, err := strategy.Measure(asked, given); err == nil {
 		g.Metrics, g.Measured = metrics, true
 	}
@@ -315,8 +323,8 @@ func (b *builder) cause(g *Generation) Cause {
 	return Unknown
 }
 
-// Keep has the history tell of the newest so many generations only, and of none before since. 0 and the zero time are all. What was before is still
-// counted in what it takes to know how the first one came about.
+// Keep selects the last generations, and none before since. A zero argument
+// sets no limit. Earlier generations remain as the baseline for moves.
 func (h *History) Keep(since time.Time, last int) {
 	from := 0
 	for from < len(h.Generations) && h.Generations[from].Time.Before(since) {
@@ -328,10 +336,11 @@ func (h *History) Keep(since time.Time, last int) {
 	h.from = from
 }
 
-// Told returns the generations that the history tells of.
+// Told returns the generations that [History.Keep] selected; by default, all.
 func (h *History) Told() []*Generation { return h.Generations[h.from:] }
 
-// Walk calls each for every generation that the history tells of, with what moved in it, in the order of partitions; an error of each ends it.
+// Walk calls each for every selected generation, with its moves in partition
+// order. It stops at the first error.
 func (h *History) Walk(each func(g *Generation, moves []Move) error) error {
 	t := newTracker()
 	for i, g := range h.Generations {
@@ -349,8 +358,9 @@ func (h *History) Walk(each func(g *Generation, moves []Move) error) error {
 	return nil
 }
 
-// Groups calls each for every generation with members that are known, with the group as its assignor was asked, which owns what it had in the one
-// before, and the answer.
+// Groups calls each with the assignor's input and output for every selected
+// generation that has known members. In the input, members own their partitions
+// from the previous generation.
 func (h *History) Groups(each func(g *Generation, asked *strategy.Group, given *strategy.Assignment) error) error {
 	t := newTracker()
 	var before *Snapshot
@@ -361,7 +371,7 @@ func (h *History) Groups(each func(g *Generation, asked *strategy.Group, given *
 		t.follow(g.Snapshot)
 		if i >= h.from && len(g.Members) > 0 {
 			asked := t.group(h.Group, g.Snapshot, before)
-			if err := each(g, asked, answer(asked, g.Snapshot)); err != nil {
+			if err := each(g, asked, assignmentOf(asked, g.Snapshot)); err != nil {
 				return err
 			}
 		}

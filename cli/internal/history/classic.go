@@ -12,14 +12,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// classic makes snapshots of records about classic groups, each of which has the whole group.
+// classic builds snapshots from classic group records. Each record contains the
+// whole group.
 type classic struct {
-	members map[string]*classicMember // of the last generation, by their ids
+	members map[string]*classicMember // the last generation's members, by id
 	texts   map[string]string
-	since   time.Time // of the last record
+	since   time.Time // state timestamp of the last record
 }
 
-// A classicMember is what a member was, with the bytes that this was read from: most are the same in the next generation.
+// A classicMember caches a decoded member with its raw bytes, because most
+// members do not change between generations.
 type classicMember struct {
 	subscription, assignment []byte
 	member                   *Member
@@ -29,8 +31,8 @@ func newClassic() *classic { return &classic{texts: map[string]string{}} }
 
 func (c *classic) snapshot(g *grouplog.GroupValue, at time.Time, offset int64) *Snapshot {
 	s := &Snapshot{
-		Generation: g.Generation, Time: g.Since, Offset: offset, Protocol: Classic, Type: c.one(g.ProtocolType),
-		Assignor: c.one(g.Protocol), Leader: c.one(g.Leader), Members: make([]*Member, 0, len(g.Members)),
+		Generation: g.Generation, Time: g.Since, Offset: offset, Protocol: Classic, Type: c.intern(g.ProtocolType),
+		Assignor: c.intern(g.Protocol), Leader: c.intern(g.Leader), Members: make([]*Member, 0, len(g.Members)),
 	}
 	if g.Since.IsZero() || g.Since.Equal(c.since) { // a static member that restarts changes no state
 		s.Time = at
@@ -40,7 +42,7 @@ func (c *classic) snapshot(g *grouplog.GroupValue, at time.Time, offset int64) *
 	for i := range g.Members {
 		m := &g.Members[i]
 		if now[m.ID] != nil {
-			continue // a coordinator has each once
+			continue // ignore duplicates
 		}
 		now[m.ID] = c.member(m, g.ProtocolType)
 		s.Members = append(s.Members, now[m.ID].member)
@@ -52,13 +54,13 @@ func (c *classic) snapshot(g *grouplog.GroupValue, at time.Time, offset int64) *
 
 func compareMembers(a, b *Member) int { return cmp.Compare(a.ID, b.ID) }
 
-// member reads a member, or returns what it was if nothing that is shown of it has changed.
+// member decodes a member, and reuses the previous value if nothing changed.
 func (c *classic) member(m *grouplog.GroupMember, of string) *classicMember {
 	was := c.members[m.ID]
-	if was != nil && bytes.Equal(was.subscription, m.Subscription) && bytes.Equal(was.assignment, m.Assignment) && sameSays(was.member, m) {
+	if was != nil && bytes.Equal(was.subscription, m.Subscription) && bytes.Equal(was.assignment, m.Assignment) && sameMetadata(was.member, m) {
 		return was
 	}
-	n := &Member{ID: c.one(m.ID), InstanceID: c.one(m.InstanceID), ClientID: c.one(m.ClientID), Host: c.one(m.Host), Session: m.SessionTimeout, Rebalance: m.RebalanceTimeout}
+	n := &Member{ID: c.intern(m.ID), InstanceID: c.intern(m.InstanceID), ClientID: c.intern(m.ClientID), Host: c.intern(m.Host), Session: m.SessionTimeout, Rebalance: m.RebalanceTimeout}
 	if of == "consumer" {
 		c.decode(n, m, was)
 	}
@@ -68,21 +70,21 @@ func (c *classic) member(m *grouplog.GroupMember, of string) *classicMember {
 	return &classicMember{subscription: bytes.Clone(m.Subscription), assignment: bytes.Clone(m.Assignment), member: n}
 }
 
-func sameSays(was *Member, m *grouplog.GroupMember) bool {
+func sameMetadata(was *Member, m *grouplog.GroupMember) bool {
 	return was.InstanceID == m.InstanceID && was.ClientID == m.ClientID && was.Host == m.Host && was.Session == m.SessionTimeout && was.Rebalance == m.RebalanceTimeout
 }
 
 func (c *classic) decode(n *Member, m *grouplog.GroupMember, was *classicMember) {
-	says, err := protocol.DecodeSubscription(m.Subscription)
+	meta, err := protocol.DecodeSubscription(m.Subscription)
 	if err != nil {
 		n.Problem = err.Error()
 	}
-	if data, ours, err := protocol.DecodeUserData(says.UserData); ours && err == nil {
+	if data, ours, err := protocol.DecodeUserData(meta.UserData); ours && err == nil {
 		n.Capacity, n.Draining, n.Labels = data.Capacity, data.Draining, data.Labels
 	}
-	n.Rack, n.Topics = c.one(says.Rack), says.Topics
+	n.Rack, n.Topics = c.intern(meta.Rack), meta.Topics
 	for i := range n.Topics {
-		n.Topics[i] = c.one(n.Topics[i])
+		n.Topics[i] = c.intern(n.Topics[i])
 	}
 	slices.Sort(n.Topics)
 	n.Topics = slices.Compact(n.Topics)
@@ -97,14 +99,14 @@ func (c *classic) decode(n *Member, m *grouplog.GroupMember, was *classicMember)
 	if err != nil {
 		n.Problem = err.Error()
 	}
-	n.Assigned = tidy(given.Partitions)
+	n.Assigned = normalise(given.Partitions)
 	for i := range n.Assigned {
-		n.Assigned[i].Topic = c.one(n.Assigned[i].Topic)
+		n.Assigned[i].Topic = c.intern(n.Assigned[i].Topic)
 	}
 }
 
-// one returns the same text for equal ones, so that each is in memory once.
-func (c *classic) one(text string) string {
+// intern deduplicates strings to save memory.
+func (c *classic) intern(text string) string {
 	if known, ok := c.texts[text]; ok {
 		return known
 	}
@@ -114,7 +116,7 @@ func (c *classic) one(text string) string {
 	return text
 }
 
-// same compares all that is told of a member.
+// same compares all fields of two members.
 func same(a, b *Member) bool {
 	return a.ID == b.ID && a.InstanceID == b.InstanceID && a.ClientID == b.ClientID && a.Host == b.Host && a.Rack == b.Rack && a.Pattern == b.Pattern &&
 		a.Session == b.Session && a.Rebalance == b.Rebalance && a.Problem == b.Problem && slices.Equal(a.Topics, b.Topics) &&
@@ -122,11 +124,13 @@ func same(a, b *Member) bool {
 		slices.EqualFunc(a.Assigned, b.Assigned, strategy.TopicPartitions.Equal)
 }
 
-// maxPartition is the highest number of a partition that is believed: a group has as many as there are below it.
+// maxPartition bounds partition numbers. Topic sizes are inferred from them, so
+// a corrupt number could exhaust memory.
 const maxPartition = 1 << 20
 
-// tidy sorts a list, with each topic and partition once, and without numbers that no partition has.
-func tidy(list []strategy.TopicPartitions) []strategy.TopicPartitions {
+// normalise returns the partitions sorted, without duplicates or invalid
+// numbers.
+func normalise(list []strategy.TopicPartitions) []strategy.TopicPartitions {
 	byTopic := map[string][]int32{}
 	for _, tp := range list {
 		for _, p := range tp.Partitions {

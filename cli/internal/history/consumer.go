@@ -10,31 +10,32 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// consumer makes snapshots of records of the consumer protocol, each of which has a part of the group: what a member said, what it is to have, what
-// it has. The record of the target's epoch comes last, behind all that changed for it.
+// consumer builds snapshots from KIP-848 records. Each record holds one part of
+// the group, such as a member's metadata or target assignment. The record with
+// the target epoch comes last and completes the snapshot.
 type consumer struct {
 	members map[string]*consumerMember
 	last    *Snapshot
-	ids     map[string]grouplog.TopicID // that were met, by their texts, which stand for names meanwhile
-	topics  map[string]bool             // that any member has named
+	ids     map[string]grouplog.TopicID // by string form, which serves as the name until rename
+	topics  map[string]bool             // every topic that a member ever subscribed to
 }
 
 type consumerMember struct {
-	says    *grouplog.ConsumerMetadata
+	meta    *grouplog.ConsumerMetadata
 	target  []strategy.TopicPartitions
 	epoch   int32
 	stable  bool
-	current *Member // as it is in the last snapshot, nil if that has changed
+	current *Member // cached from the last snapshot; nil after a change
 }
 
 func newConsumer() *consumer {
 	return &consumer{members: map[string]*consumerMember{}, ids: map[string]grouplog.TopicID{}, topics: map[string]bool{}}
 }
 
-// forget is called when the group is no more.
+// forget resets the state when the group is deleted.
 func (c *consumer) forget() { c.members, c.last = map[string]*consumerMember{}, nil }
 
-// maxMembers bounds how many members of a group are believed.
+// maxMembers limits the members tracked for one group.
 const maxMembers = 1 << 16
 
 // add takes in a record, and returns a snapshot if that completes one.
@@ -45,7 +46,7 @@ func (c *consumer) add(rec *grouplog.Record, at time.Time, offset int64) *Snapsh
 		if v == nil {
 			delete(c.members, rec.Member)
 		} else if m := c.member(rec.Member); m != nil {
-			m.says, m.current = v.Member, nil
+			m.meta, m.current = v.Member, nil
 			c.subscribe(v.Member)
 		}
 	case grouplog.ConsumerTargetMember:
@@ -62,7 +63,7 @@ func (c *consumer) add(rec *grouplog.Record, at time.Time, offset int64) *Snapsh
 			c.settle(at)
 		}
 	case grouplog.ConsumerGroup:
-		if v != nil && c.empty() { // nobody is there to compute a target for
+		if v != nil && c.empty() { // an empty group gets no target record
 			return c.snapshot(v.Epoch, at, offset)
 		}
 	case grouplog.ConsumerTarget:
@@ -82,10 +83,11 @@ func (c *consumer) member(id string) *consumerMember {
 	return m
 }
 
-// empty says whether there is no member. What a member is to have may be there before what it said, where the log was compacted.
+// empty reports whether no member has metadata. In a compacted log, a member's
+// target can precede its metadata.
 func (c *consumer) empty() bool {
 	for _, m := range c.members {
-		if m.says != nil {
+		if m.meta != nil {
 			return false
 		}
 	}
@@ -96,22 +98,22 @@ func (c *consumer) snapshot(epoch int32, at time.Time, offset int64) *Snapshot {
 	s := &Snapshot{Generation: epoch, Time: at, Offset: offset, Protocol: Consumer}
 	wanted := map[string]int{}
 	for id, m := range c.members {
-		if m.says == nil {
+		if m.meta == nil {
 			continue
 		}
 		if m.current == nil {
 			m.current = &Member{
-				ID: id, InstanceID: m.says.InstanceID, ClientID: m.says.ClientID, Host: m.says.Host, Rack: m.says.Rack,
-				Topics: slices.Compact(slices.Sorted(slices.Values(m.says.Topics))), Pattern: m.says.Pattern,
-				Session: m.says.SessionTimeout, Rebalance: m.says.RebalanceTimeout, Assigned: m.target,
+				ID: id, InstanceID: m.meta.InstanceID, ClientID: m.meta.ClientID, Host: m.meta.Host, Rack: m.meta.Rack,
+				Topics: slices.Compact(slices.Sorted(slices.Values(m.meta.Topics))), Pattern: m.meta.Pattern,
+				Session: m.meta.SessionTimeout, Rebalance: m.meta.RebalanceTimeout, Assigned: m.target,
 			}
 		}
-		if m.says.Assignor != "" {
-			wanted[m.says.Assignor]++
+		if m.meta.Assignor != "" {
+			wanted[m.meta.Assignor]++
 		}
 		s.Members = append(s.Members, m.current)
 	}
-	for _, name := range slices.Sorted(maps.Keys(wanted)) { // the coordinator takes what most want
+	for _, name := range slices.Sorted(maps.Keys(wanted)) { // the coordinator picks the most requested assignor
 		if wanted[name] > wanted[s.Assignor] {
 			s.Assignor = name
 		}
@@ -121,7 +123,8 @@ func (c *consumer) snapshot(epoch int32, at time.Time, offset int64) *Snapshot {
 	return s
 }
 
-// settle finds out whether the last member now has what it was to have.
+// settle sets Settled on the last snapshot once all members reach their
+// targets.
 func (c *consumer) settle(at time.Time) {
 	if c.last == nil || !c.last.Settled.IsZero() || len(c.last.Members) == 0 {
 		return
@@ -135,7 +138,8 @@ func (c *consumer) settle(at time.Time) {
 	c.last.Settled = at
 }
 
-// partitions have ids for names until all records have been read.
+// partitions converts an assignment. It uses topic ids as names until all
+// records have been read.
 func (c *consumer) partitions(list []grouplog.TopicNumbers) []strategy.TopicPartitions {
 	out := make([]strategy.TopicPartitions, len(list))
 	for i, t := range list {
@@ -145,7 +149,7 @@ func (c *consumer) partitions(list []grouplog.TopicNumbers) []strategy.TopicPart
 		}
 		out[i] = strategy.TopicPartitions{Topic: name, Partitions: t.Partitions}
 	}
-	return tidy(out)
+	return normalise(out)
 }
 
 // unnamed says whether there is an id without a name.
@@ -158,16 +162,18 @@ func (c *consumer) unnamed(names map[grouplog.TopicID]string) bool {
 	return false
 }
 
-// subscribe notes topics that a member names. They are needed when it has long been gone.
-func (c *consumer) subscribe(says *grouplog.ConsumerMetadata) {
-	for _, topic := range says.Topics {
+// subscribe remembers a member's topics, so that their ids can be resolved even
+// after the member has left.
+func (c *consumer) subscribe(meta *grouplog.ConsumerMetadata) {
+	for _, topic := range meta.Topics {
 		if len(c.topics) < 1<<16 {
 			c.topics[topic] = true
 		}
 	}
 }
 
-// rename puts names in the place of ids. The lists may be those of other members as well, who are not to see it.
+// rename replaces topic ids with names. It copies the list, which other Member
+// values may share.
 func (c *consumer) rename(m *Member, names map[grouplog.TopicID]string) {
 	list := slices.Clone(m.Assigned)
 	for i := range list {
@@ -179,8 +185,9 @@ func (c *consumer) rename(m *Member, names map[grouplog.TopicID]string) {
 	m.Assigned = list
 }
 
-// subscribeByPattern gives members with a pattern the topics that those with the same one have, as no record of theirs says what it matches; and
-// any member what it was given.
+// subscribeByPattern infers the topics of members that subscribe by pattern,
+// because their records list no matches. A pattern is taken to match every
+// topic assigned to a member that uses it.
 func subscribeByPattern(members []*Member) {
 	matched := map[string][]string{}
 	for _, m := range members {

@@ -10,28 +10,29 @@ import (
 // A Flag is something in a history that an operator would want to look at.
 type Flag struct {
 	Kind     FlagKind
-	Member   string // of whom it is: the instance id, or client id and host; of Idle the member's id
-	Times    int    // how often: returns, generations, partitions
+	Member   string // [Member.Place] for Flapping, the member id for Idle
+	Times    int    // number of returns, generations or moves, depending on Kind
 	From, To *Generation
-	Rate     float64 // generations a minute, of a storm
+	Rate     float64 // generations per minute, for Storm
 }
 
-// A FlagKind is what there is to see.
+// A FlagKind names a suspicious pattern.
 type FlagKind string
 
 // The kinds of flags.
 const (
-	// Flapping: within [FlapWindow] a member came back [FlapTimes] times. Of several with one client id on one host each counts.
+	// Flapping: a member returned [FlapTimes] times within [FlapWindow]. The
+	// threshold is multiplied by the members that share its client id and host.
 	Flapping FlagKind = "flapping"
-	// Storm: [StormTimes] generations within [StormWindow], and as long as it goes on like that.
+	// Storm: at least [StormTimes] generations within [StormWindow].
 	Storm FlagKind = "storm"
 	// Idle: a member has no partition in the last generation.
 	Idle FlagKind = "idle"
-	// Avoidable: more partitions moved than it took to be as even as the group can be.
+	// Avoidable: more partitions moved than the best balance required.
 	Avoidable FlagKind = "avoidable"
 )
 
-// What is too much.
+// Thresholds for Flapping and Storm.
 const (
 	FlapTimes   = 3
 	FlapWindow  = time.Hour
@@ -39,16 +40,17 @@ const (
 	StormWindow = 5 * time.Minute
 )
 
-// Flags returns what is to be seen in the generations that the history tells of, in the order of kinds; of each, what matters most comes first.
+// Flags returns the suspicious patterns in the selected generations. They are
+// grouped by kind, with the most important of each kind first.
 func (h *History) Flags() []Flag {
-	told := h.Told()
-	return slices.Concat(flapping(told), storms(told), idle(told), avoidable(told))
+	selected := h.Told()
+	return slices.Concat(flapping(selected), storms(selected), idle(selected), avoidable(selected))
 }
 
-// flapping looks for members that come back again and again, and tells the worst time of each.
-func flapping(told []*Generation) (flags []Flag) {
+// flapping flags the worst burst of returns for each member.
+func flapping(selected []*Generation) (flags []Flag) {
 	returns, most := map[string][]*Generation{}, map[string]int{}
-	for _, g := range told {
+	for _, g := range selected {
 		var at map[string]int
 		for _, a := range g.Joined {
 			if !a.Returned {
@@ -65,7 +67,7 @@ func flapping(told []*Generation) (flags []Flag) {
 		}
 	}
 	for _, place := range slices.Sorted(maps.Keys(returns)) {
-		if runs := crowds(Flapping, returns[place], FlapTimes*max(1, most[place]), FlapWindow); len(runs) > 0 {
+		if runs := bursts(Flapping, returns[place], FlapTimes*max(1, most[place]), FlapWindow); len(runs) > 0 {
 			f := slices.MaxFunc(runs, func(a, b Flag) int { return cmp.Compare(a.Times, b.Times) })
 			f.Member = place
 			flags = append(flags, f)
@@ -75,7 +77,7 @@ func flapping(told []*Generation) (flags []Flag) {
 	return flags
 }
 
-// places counts the members at each.
+// places counts the members at each [Member.Place].
 func places(g *Generation) map[string]int {
 	at := make(map[string]int, len(g.Members))
 	for _, m := range g.Members {
@@ -84,8 +86,9 @@ func places(g *Generation) map[string]int {
 	return at
 }
 
-// crowds flags the runs in which so many are always within a window. Times that go backwards count as no time.
-func crowds(kind FlagKind, list []*Generation, times int, window time.Duration) (flags []Flag) {
+// bursts flags each run of generations that sustains a rate of times per
+// window. A negative interval counts as zero.
+func bursts(kind FlagKind, list []*Generation, times int, window time.Duration) (flags []Flag) {
 	for i := 0; i+times <= len(list); {
 		if list[i+times-1].Time.Sub(list[i].Time) > window {
 			i++
@@ -102,8 +105,8 @@ func crowds(kind FlagKind, list []*Generation, times int, window time.Duration) 
 }
 
 // storms looks for generations that follow each other too fast, the latest first.
-func storms(told []*Generation) []Flag {
-	flags := crowds(Storm, told, StormTimes, StormWindow)
+func storms(selected []*Generation) []Flag {
+	flags := bursts(Storm, selected, StormTimes, StormWindow)
 	for i := range flags {
 		if f := &flags[i]; f.To.Time.After(f.From.Time) {
 			f.Rate = float64(f.Times-1) / f.To.Time.Sub(f.From.Time).Minutes()
@@ -113,11 +116,11 @@ func storms(told []*Generation) []Flag {
 	return flags
 }
 
-func idle(told []*Generation) (flags []Flag) {
-	if len(told) == 0 {
+func idle(selected []*Generation) (flags []Flag) {
+	if len(selected) == 0 {
 		return nil
 	}
-	last := told[len(told)-1]
+	last := selected[len(selected)-1]
 	if !last.Measured {
 		return nil
 	}
@@ -126,12 +129,12 @@ func idle(told []*Generation) (flags []Flag) {
 			continue
 		}
 		f := Flag{Kind: Idle, Member: m.ID, From: last, To: last, Times: 1}
-		for i := len(told) - 2; i >= 0; i-- {
-			k, there := slices.BinarySearchFunc(told[i].Members, m, compareMembers)
-			if !there || len(told[i].Members[k].Assigned) > 0 {
+		for i := len(selected) - 2; i >= 0; i-- {
+			k, there := slices.BinarySearchFunc(selected[i].Members, m, compareMembers)
+			if !there || len(selected[i].Members[k].Assigned) > 0 {
 				break
 			}
-			f.From = told[i]
+			f.From = selected[i]
 			f.Times++
 		}
 		flags = append(flags, f)
@@ -140,9 +143,9 @@ func idle(told []*Generation) (flags []Flag) {
 }
 
 // avoidable adds up what moved beyond the minimum, and shows the worst generation.
-func avoidable(told []*Generation) []Flag {
+func avoidable(selected []*Generation) []Flag {
 	f := Flag{Kind: Avoidable}
-	for _, g := range told {
+	for _, g := range selected {
 		if !g.Measured || g.Metrics.Bound || g.Metrics.Excess == 0 {
 			continue
 		}
@@ -157,23 +160,23 @@ func avoidable(told []*Generation) []Flag {
 	return []Flag{f}
 }
 
-// A Summary counts what happened in the generations that a history tells of.
+// A Summary holds totals over the selected generations.
 type Summary struct {
-	Generations int       // that are known
-	Missing     int       // between them
+	Generations int       // known generations
+	Missing     int       // unknown generations between them
 	From, To    time.Time // the earliest and the latest
-	Joined      int       // for the first time
+	Joined      int       // first-time joins
 	Returned    int
 	Left, Lost  int
-	Gone        int // of whom it is not known how
+	Gone        int // departures of unknown cause
 	Voluntary   int
 	Forced      int
-	Excess      int // of the voluntary moves
+	Excess      int // avoidable voluntary moves
 	Backwards   int // generations that are earlier than the one before
-	Anew        int // how often the group was made anew
+	Anew        int // times that the group was recreated
 }
 
-// Summarise counts.
+// Summarise returns totals over the selected generations.
 func (h *History) Summarise() Summary {
 	var s Summary
 	for i, g := range h.Told() {

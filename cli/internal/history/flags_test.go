@@ -65,7 +65,7 @@ func TestFlags(t *testing.T) {
 	}
 }
 
-// Logs have ids only, whose beginning tells who is back.
+// Logs contain only member ids, so a return is recognised by the id's prefix.
 func TestFlappingByNotes(t *testing.T) {
 	id := func(n int) string { return fmt.Sprintf("app-%08d-0000-4000-8000-000000000000", n) }
 	var notes []*history.Note
@@ -79,7 +79,8 @@ func TestFlappingByNotes(t *testing.T) {
 	}
 }
 
-// Who went in a generation that was never stored is told once, and a generation that a broker and a member tell of is one.
+// A departure in an unstored generation is reported once. So is a generation
+// that both a broker and a member describe.
 func TestNotesAreToldOnce(t *testing.T) {
 	list := script(time.Minute, "a1=0 b1=1", "", "a1=01")
 	h := build(t, slices.Delete(list, 1, 2),
@@ -88,11 +89,12 @@ func TestNotesAreToldOnce(t *testing.T) {
 		&history.Note{Generation: 3, Time: midnight.Add(2 * time.Minute), Reason: "a member's"},
 	)
 	if s := h.Summarise(); s.Generations != 2 || s.Lost != 1 || s.Gone != 0 || h.Generations[1].Reason != "the broker's" {
-		t.Errorf("%+v\n%s", s, tell(t, h))
+		t.Errorf("%+v\n%s", s, render(t, h))
 	}
 }
 
-// A slow leader writes its line after its successor. That is no group that began anew.
+// A slow leader may write its line after its successor. That must not look like
+// a recreated group.
 func TestLinesInAnyOrder(t *testing.T) {
 	var text strings.Builder
 	if _, err := build(t, script(time.Second, "a1=01", "a1=0 b1=1", "a1=0 c1=1")).WriteTrace(&text); err != nil {

@@ -9,68 +9,73 @@ import (
 // A History is what happened to one group.
 type History struct {
 	Group       string
-	Generations []*Generation // in the order in which they came about
+	Generations []*Generation // oldest first
 
-	from int // generations before it are known, and not told
+	from int // index of the first generation that Keep selected
 }
 
 // A Generation is a snapshot, and what had changed since the one before.
 type Generation struct {
 	*Snapshot
-	// Noted says that only notes tell of the generation: its members are not known, but for those that notes name.
+	// Noted means that the generation has notes but no snapshot. Only the
+	// members named in those notes are known.
 	Noted bool
 	// Count is how many members it has, -1 if that is not known.
 	Count int
 
 	Cause   Cause
-	Reason  string // as the broker or a member gave it, "" if neither is known
+	Reason  string // as reported by the broker or a member; "" if unknown
 	Joined  []Arrival
 	Gone    []Departure
 	Changed []Modification
 	Grown   []Growth
-	// Missing is how many generations there were since the one before of which nothing is known: they were compacted away, or members came or went
-	// before anything was assigned in them.
+	// Missing counts the unknown generations just before this one. They were
+	// compacted away, or ended before they had an assignment.
 	Missing int
-	// Anew says that generations count from the beginning again: the group was deleted and made anew.
+	// Anew means that the group was recreated, so generation numbers restarted.
 	Anew bool
-	// Back is how much earlier than the one before it this generation is: another broker's clock.
+	// Back is how far the timestamp went backwards since the previous
+	// generation. Clock skew between brokers causes this.
 	Back time.Duration
 
-	Voluntary int // partitions that moved although their owner was still there and reads the topic
-	Forced    int // partitions of members that are gone, or do not read the topic any more
-	Placed    int // partitions that nobody had
-	Withheld  int // partitions of topics that members read which nobody has
+	Voluntary int // partitions that moved although their owner was still subscribed
+	Forced    int // partitions that moved because their owner left or unsubscribed
+	Placed    int // previously unowned partitions that got an owner
+	Withheld  int // partitions of subscribed topics that have no owner
 	Idle      int // members without a partition
 
-	// Metrics measures the assignment against what members had in the generation before. Of a cooperative group's rounds, the first one has the
-	// voluntary moves, as it takes partitions away. Measured is false where there is nothing to measure.
+	// Metrics compares the assignment with the previous one, and is valid only
+	// if Measured is set. A cooperative rebalance counts its voluntary moves in
+	// the first round, which revokes the partitions.
 	Metrics  strategy.Metrics
 	Measured bool
 }
 
-// A Cause is why a generation came about, as far as the group itself shows it.
+// A Cause is the reason for a generation, as inferred from the group's state.
 type Cause string
 
-// The causes, the first that holds.
+// The causes, in order of precedence.
 const (
-	Deleted       Cause = "deleted"       // the group, or what its coordinator kept of it
-	Made          Cause = "made"          // the group, without members
-	Emptied       Cause = "emptied"       // the last member went
-	First         Cause = "first"         // that is known
-	Membership    Cause = "members"       // came, went, or came back
-	Subscriptions Cause = "subscriptions" // or what else members say of themselves
-	Switched      Cause = "assignor"      // the group took another one
-	Grew          Cause = "topics"        // got partitions
-	Round         Cause = "round"         // that a cooperative group needs after one that withheld partitions
-	Unknown       Cause = "unknown"       // nothing visible has changed: a member asked for it, or metadata did
+	Deleted       Cause = "deleted"       // the group or its metadata was deleted
+	Made          Cause = "made"          // the group was created without members
+	Emptied       Cause = "emptied"       // the last member left
+	First         Cause = "first"         // the earliest known generation
+	Membership    Cause = "members"       // members joined, left or returned
+	Subscriptions Cause = "subscriptions" // subscriptions or other member metadata changed
+	Switched      Cause = "assignor"      // the group chose another assignor
+	Grew          Cause = "topics"        // a topic's partition count changed
+	Round         Cause = "round"         // the follow-up round of a cooperative rebalance
+	Unknown       Cause = "unknown"       // nothing visible changed; a member may have requested it
 )
 
 // An Arrival is a member that was not there before.
 type Arrival struct {
 	*Member
-	// Returned says that it was there before: a static member by its instance id, another one by its client id and host, with an id of its own.
+	// Returned means that the member was in the group earlier. Static members
+	// are recognised by instance id, and others by client id and host.
 	Returned bool
-	// Instead is the id that a static member had until now, if it came back without having been missed.
+	// Instead is the previous id of a static member that restarted within its
+	// session timeout.
 	Instead string
 }
 
@@ -80,23 +85,23 @@ type Departure struct {
 	Exit
 }
 
-// An Exit is how a member went.
+// An Exit describes how and why a member left.
 type Exit struct {
 	How How
 	Why string // in the broker's or the member's words
 }
 
-// How a member went.
+// How distinguishes a clean departure from a timeout.
 type How string
 
-// The ways there are. Records of groups do not tell them apart; logs of brokers do.
+// Kinds of departure. Broker logs distinguish them, but group records do not.
 const (
-	Left    How = "left" // it said so
-	Lost    How = "lost" // nothing was heard of it in time
+	Left    How = "left" // the member asked to leave
+	Lost    How = "lost" // the member timed out
 	NotTold How = ""     // not known
 )
 
-// A Modification is a member that says something else about itself.
+// A Modification is a change in a member's metadata.
 type Modification struct {
 	*Member
 	What string
@@ -108,7 +113,7 @@ type Growth struct {
 	From, To int32
 }
 
-// A Note is what something beside the group's records tells of a generation.
+// A Note holds facts about a generation from a broker log or a trace.
 type Note struct {
 	Generation int32
 	Protocol   Protocol
@@ -116,18 +121,20 @@ type Note struct {
 	Reason     string
 	Assignor   string
 	Leader     string
-	Count      int // of members, -1 if it is not known
+	Count      int // number of members, or -1 if unknown
 	Joined     []string
-	Exits      map[string]Exit // by ids of members
-	// Held says that the generation came about; else there is only the beginning of it.
+	Exits      map[string]Exit // by member id
+	// Held means that the rebalance completed. Otherwise only its start is
+	// known.
 	Held bool
-	// Logged says that a broker tells of it, which does so once; of members each does.
+	// Logged means that the note comes from a broker log. A broker reports each
+	// generation once, whereas every member's trace repeats it.
 	Logged bool
 }
 
-// A Move is a partition that another member has than before.
+// A Move is a partition that changed owner.
 type Move struct {
 	strategy.TopicPartition
 	From, To string // ids of members
-	Forced   bool   // its owner was gone, or did not read the topic any more
+	Forced   bool   // the old owner left or unsubscribed
 }

@@ -9,15 +9,17 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-// Records makes snapshots of a group's records, in the order of the log. Those of other groups are passed over.
+// Records builds snapshots from one group's records, which must be added in log
+// order. It ignores other groups.
 type Records struct {
 	group string
-	kept  *kept
+	kept  *snapshotBuffer
 	names map[grouplog.TopicID]string
 
 	classic  *classic
 	consumer *consumer
-	// gone is that the group was deleted, which counts once it is clear that it was not only converted to the other protocol.
+	// gone is a pending deletion. A conversion to the other protocol also
+	// writes a tombstone, so the next record decides whether this one counts.
 	gone   *Snapshot
 	goneOf grouplog.Kind
 
@@ -25,13 +27,15 @@ type Records struct {
 	Skipped int
 }
 
-// NewRecords returns Records of a group. Limit bounds what is kept, see [Limit]; 0 is Limit.
+// NewRecords returns an empty Records for a group. limit bounds its memory, in
+// the units of [Limit], which is the default for 0.
 func NewRecords(group string, limit int) *Records {
-	k := &kept{limit: cmp.Or(limit, Limit)}
+	k := &snapshotBuffer{limit: cmp.Or(limit, Limit)}
 	return &Records{group: group, kept: k, names: map[grouplog.TopicID]string{}, classic: newClassic(), consumer: newConsumer()}
 }
 
-// Add takes in a record with the time that the broker appended it at. err is why it could not be decoded. The record's bytes are kept for a while.
+// Add processes a record with its append time and its decoding error, if any.
+// It may retain the record's data.
 func (r *Records) Add(rec *grouplog.Record, at time.Time, offset int64, err error) {
 	if rec.Group != r.group {
 		return
@@ -68,7 +72,8 @@ func (r *Records) ofConsumer(rec *grouplog.Record, at time.Time, offset int64) {
 	r.kept.add(r.consumer.add(rec, at, offset))
 }
 
-// alive is called when a group has a record of a kind: it was deleted before and is there anew, or was converted to the other protocol.
+// alive resolves a pending deletion when a new record arrives. The same kind
+// means that the group was recreated; the other kind means a conversion.
 func (r *Records) alive(kind grouplog.Kind) {
 	if r.gone != nil && r.goneOf == kind {
 		r.kept.add(r.gone)
@@ -76,14 +81,15 @@ func (r *Records) alive(kind grouplog.Kind) {
 	r.gone = nil
 }
 
-// Name says what a topic is called, in place of its id. What was said first counts.
+// Name records the name for a topic id. The first name given wins.
 func (r *Records) Name(id grouplog.TopicID, name string) {
 	if _, ok := r.names[id]; !ok && name != "" {
 		r.names[id] = name
 	}
 }
 
-// Topics are the names of all topics that members have subscribed to, sorted, for who can find out their ids; there is none if no id lacks a name.
+// Topics returns the sorted names of all subscribed topics, so that the caller
+// can look up their ids. It returns nil if every id already has a name.
 func (r *Records) Topics() []string {
 	if !r.consumer.unnamed(r.names) {
 		return nil
@@ -91,8 +97,9 @@ func (r *Records) Topics() []string {
 	return slices.Sorted(maps.Keys(r.consumer.topics))
 }
 
-// Snapshots returns what there is, in the order of the log, and how many older ones were dropped as there was no room for them. Nothing may be added
-// afterwards. Topics without a name are called by their ids.
+// Snapshots returns the snapshots in log order, and the number dropped to stay
+// within the limit. Unnamed topics appear under their ids. Do not call Add
+// afterwards.
 func (r *Records) Snapshots() (list []*Snapshot, dropped int) {
 	if r.gone != nil {
 		r.kept.add(r.gone)
@@ -114,27 +121,27 @@ func (r *Records) Snapshots() (list []*Snapshot, dropped int) {
 	return r.kept.list, r.kept.dropped
 }
 
-// Limit is how much is kept: about a hundred MiB.
+// Limit is the default memory budget in units of four bytes, about 100 MiB.
 const Limit = 25 << 20
 
-// What a snapshot costs, in partitions.
+// Estimated sizes, in the units of Limit.
 const (
 	snapshotCost = 32
 	memberCost   = 64
 	pointerCost  = 2
 )
 
-// kept is the newest snapshots, as many as there is room for.
-type kept struct {
+// A snapshotBuffer keeps the newest snapshots that fit a memory budget.
+type snapshotBuffer struct {
 	list    []*Snapshot
 	costs   []int
 	sum     int
 	limit   int
 	dropped int
-	seen    map[*Member]bool // of the newest snapshot
+	seen    map[*Member]bool // members of the newest snapshot, which are already counted
 }
 
-func (k *kept) add(s *Snapshot) {
+func (k *snapshotBuffer) add(s *Snapshot) {
 	if s == nil {
 		return
 	}

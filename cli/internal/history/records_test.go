@@ -60,8 +60,9 @@ func build(t *testing.T, snapshots []*history.Snapshot, notes ...*history.Note) 
 	return h
 }
 
-// tell writes a history as a text: clients for members, as ids are random.
-func tell(t *testing.T, h *history.History) string {
+// render formats a history as text. It shows client ids, because member ids are
+// random.
+func render(t *testing.T, h *history.History) string {
 	t.Helper()
 	client := map[string]string{}
 	var b strings.Builder
@@ -128,14 +129,14 @@ func TestRecorded(t *testing.T) {
 `,
 	} {
 		t.Run(group, func(t *testing.T) {
-			if got := "\n" + tell(t, build(t, recorded(t, "offsets-log.jsonl", group))); got != want {
+			if got := "\n" + render(t, build(t, recorded(t, "offsets-log.jsonl", group))); got != want {
 				t.Errorf("got:%swant:%s", got, want)
 			}
 		})
 	}
 }
 
-// What is saved as a trace can be replayed.
+// A history saved as a trace can be replayed.
 func TestSaved(t *testing.T) {
 	var out bytes.Buffer
 	lines, err := build(t, recorded(t, "offsets-log.jsonl", "hist-coop")).WriteTrace(&out)
@@ -151,7 +152,7 @@ func TestSaved(t *testing.T) {
 	}
 }
 
-// And be read as a history again.
+// A history saved as a trace can be read back.
 func TestReadBack(t *testing.T) {
 	var out bytes.Buffer
 	h := build(t, recorded(t, "offsets-log.jsonl", "hist-range"))
@@ -176,11 +177,11 @@ func TestTraceIsCut(t *testing.T) {
 }
 
 func TestTraceOfOthers(t *testing.T) {
-	for text, says := range map[string]string{"": "it is empty",
+	for text, meta := range map[string]string{"": "it is empty",
 		`{"v":1,"kind":"rebalance","time":"2026-12-01T10:00:00Z","group":"b","generation":1,"member":"m"}` +
 			"\n": "available groups: b"} {
 		_, _, err := history.ReadTrace("t.jsonl", strings.NewReader(text), "a")
-		if !errors.Is(err, history.ErrNotTraced) || !strings.HasSuffix(err.Error(), says) {
+		if !errors.Is(err, history.ErrNotTraced) || !strings.HasSuffix(err.Error(), meta) {
 			t.Errorf("%v", err)
 		}
 	}
@@ -189,7 +190,8 @@ func TestTraceOfOthers(t *testing.T) {
 	}
 }
 
-// Of the consumer protocol, the targets of epochs are told, and topics are named by what is committed.
+// A KIP-848 history shows each epoch's target, and takes topic names from
+// commits.
 func TestRecordedConsumer(t *testing.T) {
 	snapshots := recorded(t, "consumer-group-records.jsonl", "g1795999039022278323")
 	letters := map[string]string{}
@@ -198,7 +200,7 @@ func TestRecordedConsumer(t *testing.T) {
 			if letters[m.ID] == "" {
 				letters[m.ID] = string(rune('a' + len(letters)))
 			}
-			m.ClientID = letters[m.ID] // all of them have the same
+			m.ClientID = letters[m.ID] // the recorded client ids are all equal
 		}
 	}
 	want := `
@@ -208,10 +210,10 @@ func TestRecordedConsumer(t *testing.T) {
 5 members -c a[{t [0 1 2 3 4 5]}] b[{t [6 7 8 9 10 11]}] 4:c>a! 5:c>a! 10:c>b! 11:c>b! | skew 0, voluntary 0 of 0
 7 emptied -a -b
 `
-	if got := "\n" + tell(t, build(t, snapshots)); got != want {
+	if got := "\n" + render(t, build(t, snapshots)); got != want {
 		t.Errorf("got:%swant:%s", got, want)
 	}
-	var took []time.Duration // until all had what they were to have; of epoch 3 that was overtaken by 4
+	var took []time.Duration // time to reach each target; epoch 4 superseded epoch 3
 	for _, s := range snapshots {
 		took = append(took, max(0, s.Settled.Sub(s.Time)))
 	}

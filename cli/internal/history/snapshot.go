@@ -7,47 +7,51 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Protocol is how a group is run.
+// A Protocol names a group protocol.
 type Protocol string
 
 // The protocols.
 const (
-	Classic  Protocol = "classic"  // members assign; a generation is a rebalance of all
-	Consumer Protocol = "consumer" // KIP-848, the coordinator assigns; a generation is an epoch of the group whose target was computed
+	Classic  Protocol = "classic"  // the leader assigns; a generation is one rebalance
+	Consumer Protocol = "consumer" // KIP-848; a generation is an epoch with a target assignment
 )
 
 // A Snapshot is a group in one generation. It is not changed once it has been made.
 type Snapshot struct {
 	Generation int32
 	Time       time.Time // by the coordinator's clock
-	Offset     int64     // of the record that completed it; -1 if it is of no record
+	Offset     int64     // offset of the record that completed it, or -1
 	Protocol   Protocol
-	Type       string // of a classic group's members: "consumer", unless they are something else
-	Assignor   string // by its name on the wire, "" if it is not known
-	Leader     string // whose assignor decided; "" of the consumer protocol
+	Type       string // protocol type of a classic group, usually "consumer"
+	Assignor   string // wire name; "" if unknown
+	Leader     string // member id; "" under KIP-848
 	Members    []*Member
-	// Topics are those that the leader saw. Only traces tell them; where this is nil, a topic has as many partitions as were ever assigned.
+	// Topics are the topics that the leader saw. Only traces record them. If
+	// nil, partition counts are inferred from the assignments.
 	Topics []strategy.Topic
-	// Deleted says that the group was deleted, or its coordinator let go of it: it has no members and no generation.
+	// Deleted marks a group that was deleted or expired. Such a snapshot has no
+	// members and no generation.
 	Deleted bool
-	// Settled is when the last member had what it was to have, of the consumer protocol; zero if that never came.
+	// Settled is when all KIP-848 members had reached their target assignment.
+	// It is zero if they never did.
 	Settled time.Time
 }
 
-// A Member is one of a snapshot's.
+// A Member is a group member in one snapshot.
 type Member struct {
 	ID, InstanceID, ClientID, Host, Rack string
 	Topics                               []string // its subscription, sorted
-	Pattern                              string   // its subscription by a pattern, of the consumer protocol
-	Capacity                             int32    // as in [strategy.Member], like the next two; only this project's members say them
+	Pattern                              string   // regular expression subscription, under KIP-848
+	Capacity                             int32    // only assignkit members report capacity, draining and labels
 	Draining                             bool
 	Labels                               map[string]string
 	Session, Rebalance                   time.Duration
 	Assigned                             []strategy.TopicPartitions // sorted
-	Problem                              string                     // what of it cannot be decoded
+	Problem                              string                     // decoding error, if any
 }
 
-// Key is what the member is known by over generations: a static one keeps its instance id, and gets another id with each start.
+// Key identifies the member across generations. A static member is keyed by its
+// instance id, because its member id changes with every restart.
 func (m *Member) Key() string {
 	if m.InstanceID != "" {
 		return "instance " + m.InstanceID
@@ -55,7 +59,8 @@ func (m *Member) Key() string {
 	return m.ID
 }
 
-// Place is where the member runs, as far as the group knows: what remains the same when a dynamic one is started anew.
+// Place identifies the member across restarts, even if it is dynamic. It is the
+// instance id, or else the client id and host.
 func (m *Member) Place() string {
 	if m.InstanceID != "" {
 		return m.InstanceID
@@ -66,5 +71,5 @@ func (m *Member) Place() string {
 	return m.ClientID + m.Host // hosts begin with a slash
 }
 
-// random is what a coordinator appends to a client id to make a member id.
+// random matches the UUID that a coordinator appends to a client id.
 var random = regexp.MustCompile(`\b-[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)

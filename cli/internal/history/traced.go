@@ -14,12 +14,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ErrNotTraced means: a trace has nothing about the group.
+// ErrNotTraced means that a trace has no line about the group.
 var ErrNotTraced = errors.New("the trace has no line about the group")
 
-// ReadTrace reads what a trace tells of a group: a snapshot of each line of a leader, and notes of all. file is how errors name the trace; they are
-// [*trace.Error], [*replay.SizeError], or [ErrNotTraced] with the groups that are there. A last line that is cut off is left out: then the
-// error is [trace.ErrCut], and all before that line is returned with it.
+// ReadTrace returns a group's snapshots from the leaders' lines of a trace, and
+// notes from all lines. file names the trace in errors, which are
+// [*trace.Error], [*replay.SizeError] or [ErrNotTraced]. If the last line is
+// truncated, it returns the earlier data with [trace.ErrCut].
 func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, error) {
 	var leaders replay.Generations
 	var notes []*Note
@@ -38,7 +39,7 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 			others[r.Group] = true
 			continue
 		}
-		if r.Asked != nil && r.Answer != nil { // without an answer it is not known who had what
+		if r.Asked != nil && r.Answer != nil { // a snapshot needs the assignment
 			if err := leaders.Add(file, r); err != nil {
 				return nil, nil, err
 			}
@@ -48,7 +49,7 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 			note.Protocol = Consumer
 		}
 		switch n := latest[r.Generation]; {
-		case n == nil || r.Time.Sub(n.Time).Abs() > time.Hour: // the latter is of a group that began anew
+		case n == nil || r.Time.Sub(n.Time).Abs() > time.Hour: // a recreated group reuses generations
 			notes, latest[r.Generation] = append(notes, &note), &note
 		case r.Leader:
 			*n = note
@@ -68,7 +69,7 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 	return snapshots, notes, cut
 }
 
-// traced is the group as a leader's line has it.
+// traced converts a leader's trace line to a snapshot.
 func traced(r *trace.Rebalance) *Snapshot {
 	s := &Snapshot{Generation: r.Generation, Time: r.Time, Offset: -1, Protocol: Classic, Type: "consumer", Assignor: r.Assignor, Leader: r.Asked.Leader}
 	if s.Topics = r.Asked.Topics; s.Topics == nil {
@@ -78,14 +79,15 @@ func traced(r *trace.Rebalance) *Snapshot {
 		m := &r.Asked.Members[i]
 		n := &Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(m.Topics)))}
 		n.Capacity, n.Draining, n.Labels = m.Capacity, m.Draining, m.Labels
-		n.Assigned = tidy(r.Answer.Members[m.ID])
+		n.Assigned = normalise(r.Answer.Members[m.ID])
 		s.Members = append(s.Members, n)
 	}
 	slices.SortFunc(s.Members, compareMembers)
 	return s
 }
 
-// Join puts snapshots of several sources together. Of those that several have, the one of the first counts.
+// Join merges snapshots from several sources. If a generation is in more than
+// one, the first source wins.
 func Join(sources ...[]*Snapshot) []*Snapshot {
 	var all []*Snapshot
 	for _, source := range sources {
@@ -104,8 +106,9 @@ func Join(sources ...[]*Snapshot) []*Snapshot {
 	return all
 }
 
-// WriteTrace writes the generations that the history tells of, those whose members and topics are known, as the lines of their leaders. A group
-// of the consumer protocol has no leader: its lines name no member. It returns how many lines there are.
+// WriteTrace writes a leader's line for each selected generation whose members
+// and topics are known, and returns the number of lines. A KIP-848 group has no
+// leader, so its lines name no member.
 func (h *History) WriteTrace(out io.Writer) (lines int, err error) {
 	w := trace.NewWriter(out)
 	err = h.Groups(func(g *Generation, asked *strategy.Group, given *strategy.Assignment) error {

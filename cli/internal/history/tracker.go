@@ -7,27 +7,29 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A tracker goes through generations, and knows who had which partition last. A partition that is withheld for a round stays with its last owner.
+// A tracker follows each partition's owner across generations. A withheld
+// partition keeps its last owner, so a cooperative move counts once.
 type tracker struct {
-	topics map[string]*tracked
-	number map[string]int32 // of members, by their keys
-	ids    []string         // the last id of each
+	topics map[string]*trackedTopic
+	number map[string]int32 // member number by [Member.Key]
+	ids    []string         // latest member id by number
 	step   int32
-	room   int // for further partitions: those that a record claims there are need not be
+	room   int // partitions left before maxTracked
 }
 
-// maxTracked is how many partitions there may be in all topics. Those beyond are passed over.
+// maxTracked limits the partitions over all topics, in case records are
+// corrupt. Further partitions are ignored.
 const maxTracked = 1 << 21
 
-// A tracked topic has as many partitions as were seen.
-type tracked struct {
-	owner []int32 // number of the member, -1 is nobody
+// A trackedTopic holds per-partition state, and grows as partitions appear.
+type trackedTopic struct {
+	owner []int32 // member number, or -1 if unowned
 	held  []int32 // the step in which it was assigned last
-	reads bool    // some member does, in this step
+	reads bool    // the topic has a subscriber in this step
 }
 
 func newTracker() *tracker {
-	return &tracker{topics: map[string]*tracked{}, number: map[string]int32{}, room: maxTracked}
+	return &tracker{topics: map[string]*trackedTopic{}, number: map[string]int32{}, room: maxTracked}
 }
 
 // A change is what a generation does to partitions.
@@ -37,7 +39,8 @@ type change struct {
 	grown            []Growth
 }
 
-// follow goes on to a generation. Members of a group that was empty, or is anew, take over from nobody.
+// follow advances to the next snapshot. An empty group clears all owners, so
+// the next assignment counts as placements rather than moves.
 func (t *tracker) follow(s *Snapshot) change {
 	var c change
 	t.step++
@@ -51,7 +54,7 @@ func (t *tracker) follow(s *Snapshot) change {
 	}
 	before := t.sizes()
 	if s.Topics != nil {
-		t.become(s.Topics)
+		t.setTopics(s.Topics)
 	}
 	for _, topic := range t.topics {
 		topic.reads = false
@@ -85,14 +88,14 @@ func (t *tracker) follow(s *Snapshot) change {
 	return c
 }
 
-// become takes the topics as a source tells them. One that was deleted and created again may be smaller.
-func (t *tracker) become(topics []strategy.Topic) {
+// setTopics adopts known partition counts. A recreated topic may shrink.
+func (t *tracker) setTopics(topics []strategy.Topic) {
 	gone := t.topics
-	t.topics = make(map[string]*tracked, len(topics))
+	t.topics = make(map[string]*trackedTopic, len(topics))
 	for i := range topics {
 		name := topics[i].Name
 		if t.topics[name] = gone[name]; gone[name] == nil {
-			t.topics[name] = &tracked{}
+			t.topics[name] = &trackedTopic{}
 		}
 		delete(gone, name)
 		t.resize(t.topics[name], int(max(0, topics[i].Partitions)))
@@ -103,7 +106,7 @@ func (t *tracker) become(topics []strategy.Topic) {
 }
 
 // resize gives a topic n partitions, if there is room for them.
-func (t *tracker) resize(topic *tracked, n int) bool {
+func (t *tracker) resize(topic *trackedTopic, n int) bool {
 	more := n - len(topic.owner)
 	if more > t.room {
 		return false
@@ -117,11 +120,11 @@ func (t *tracker) resize(topic *tracked, n int) bool {
 	return true
 }
 
-// give has a member own partitions of a topic.
+// give assigns one topic's partitions to a member, and records the moves in c.
 func (t *tracker) give(c *change, tp *strategy.TopicPartitions, to int32, present map[int32]*Member) {
 	topic := t.topics[tp.Topic]
 	if topic == nil {
-		topic = &tracked{}
+		topic = &trackedTopic{}
 		t.topics[tp.Topic] = topic
 	}
 	topic.reads = true
@@ -151,7 +154,7 @@ func topicsOf(m *Member) []string {
 	return m.Topics
 }
 
-// member numbers a member.
+// member returns m's number, allocating one on first use.
 func (t *tracker) member(m *Member) int32 {
 	n, ok := t.number[m.Key()]
 	if !ok {
@@ -171,7 +174,8 @@ func (t *tracker) sizes() map[string]int32 {
 	return sizes
 }
 
-// growth lists topics that were known and have another number of partitions. Where partitions were withheld from the beginning that only shows now.
+// growth lists the known topics whose partition count changed. If counts are
+// inferred, a partition's first assignment can look like growth.
 func (t *tracker) growth(before map[string]int32) (list []Growth) {
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		if topic := t.topics[name]; topic != nil && len(topic.owner) != int(before[name]) {
@@ -181,7 +185,8 @@ func (t *tracker) growth(before map[string]int32) (list []Growth) {
 	return list
 }
 
-// group is the group as an assignor was asked in this generation: members own what they had in the one before.
+// group reconstructs the assignor's input for s. Members own the partitions
+// that they had in before.
 func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 	g := &strategy.Group{Name: name, Generation: s.Generation, Leader: s.Leader, Members: make([]strategy.Member, len(s.Members))}
 	had := map[string]*Member{}
@@ -212,8 +217,10 @@ func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 	return g
 }
 
-// answer is what the group was assigned. What nobody got though a member reads it is withheld, if another member still has it.
-func answer(g *strategy.Group, s *Snapshot) *strategy.Assignment {
+// assignmentOf reconstructs the assignor's output for s. An unassigned
+// partition counts as withheld if a member still owns it, and otherwise as
+// ineligible.
+func assignmentOf(g *strategy.Group, s *Snapshot) *strategy.Assignment {
 	a := &strategy.Assignment{Members: make(map[string][]strategy.TopicPartitions, len(s.Members))}
 	given := map[strategy.TopicPartition]bool{}
 	owned := map[strategy.TopicPartition]bool{}

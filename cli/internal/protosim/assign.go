@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// named returns the process that a member id of the coordinator's stands for.
-func (c *classic) named() map[string]*process {
+// processesByID indexes the processes by their coordinator-issued member ids.
+func (c *classic) processesByID() map[string]*process {
 	byID := make(map[string]*process, len(c.order))
 	for _, p := range c.order {
 		if id, _, _ := p.machine.Identity(); id != "" {
@@ -20,9 +20,11 @@ func (c *classic) named() map[string]*process {
 	return byID
 }
 
-// decide asks the assignor. What members say of themselves is as they were described; what they claim is as they sent it.
+// decide runs the assignor on the scenario's member names and metadata. Only
+// the owned partitions come from the JoinGroup requests. The result is keyed by
+// the coordinator's member ids again.
 func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
-	byID := c.named()
+	byID := c.processesByID()
 	asked := *group
 	asked.Members = slices.Clone(group.Members)
 	wireID := make(map[string]string, len(group.Members))
@@ -30,26 +32,26 @@ func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 		m := &asked.Members[i]
 		p := byID[m.ID]
 		if p == nil {
-			wireID[m.ID] = m.ID // gone, and still in the group
+			wireID[m.ID] = m.ID // the process exited but is still a member
 			continue
 		}
-		name := p.facts.ID
+		name := p.spec.ID
 		if _, taken := wireID[name]; taken {
-			name = m.ID // one that goes has the name of one that comes
+			name = m.ID // a leaving and a joining member share a name
 		}
 		wireID[name] = m.ID
 		if m.ID == asked.Leader {
 			asked.Leader = name
 		}
-		m.ID, m.Capacity, m.Draining, m.Labels = name, p.facts.Capacity, m.Draining || p.facts.Draining, p.facts.Labels
-		m.Rack, m.Uptime, m.Signals, m.UserData = p.facts.Rack, p.facts.Uptime, p.facts.Signals, p.facts.UserData
+		m.ID, m.Capacity, m.Draining, m.Labels = name, p.spec.Capacity, m.Draining || p.spec.Draining, p.spec.Labels
+		m.Rack, m.Uptime, m.Signals, m.UserData = p.spec.Rack, p.spec.Uptime, p.spec.Signals, p.spec.UserData
 	}
 	slices.SortFunc(asked.Members, func(a, b strategy.Member) int { return a.Compare(&b) })
-	answer, err := c.answer(&asked)
+	answer, err := c.runAssignor(&asked)
 	if err != nil {
 		return nil, err
 	}
-	c.withhold(&answer)
+	c.markWanted(&answer)
 	named := answer
 	named.Members = make(map[string][]strategy.TopicPartitions, len(answer.Members))
 	for name, list := range answer.Members {
@@ -65,8 +67,9 @@ func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 	return &named, nil
 }
 
-// answer is what the assignor says, or what members came with.
-func (c *classic) answer(g *strategy.Group) (strategy.Assignment, error) {
+// runAssignor returns a validated assignment. During bootstrap, it returns the
+// members' initial claims instead.
+func (c *classic) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 	if c.owners != nil {
 		return claimed(c.owners, g), nil
 	}
@@ -77,7 +80,7 @@ func (c *classic) answer(g *strategy.Group) (strategy.Assignment, error) {
 	return answer, err
 }
 
-// claimed gives everybody what is theirs by a table.
+// claimed assigns every partition to its current owner in t.
 func claimed(t *strategy.Table, g *strategy.Group) strategy.Assignment {
 	lists := map[string][]strategy.TopicPartition{}
 	for i := range t.Group.Topics {
@@ -97,8 +100,9 @@ func claimed(t *strategy.Table, g *strategy.Group) strategy.Assignment {
 	return a
 }
 
-// withhold notes which partitions nobody is to have, so that nobody misses them, and which somebody is to have again.
-func (c *classic) withhold(a *strategy.Assignment) {
+// markWanted records which partitions should have an owner. A partition that
+// the assignor leaves unassigned on purpose does not count as a gap.
+func (c *classic) markWanted(a *strategy.Assignment) {
 	for _, list := range a.Members {
 		for _, tp := range list {
 			for _, n := range tp.Partitions {
@@ -113,7 +117,7 @@ func (c *classic) withhold(a *strategy.Assignment) {
 	}
 }
 
-// encode writes what the members are sent.
+// encode builds the assignments for the leader's SyncGroup request.
 func (c *classic) encode(
 	join *protocol.Join, group *strategy.Group, a *strategy.Assignment,
 ) ([]protocol.MemberAssignment, error) {
@@ -129,8 +133,8 @@ func (c *classic) encode(
 	return out, nil
 }
 
-// suited returns the assignor as a protocol needs it.
-func suited(p Protocol, a strategy.Assignor) (strategy.Assignor, error) {
+// adaptAssignor makes a eager or cooperative, as the protocol requires.
+func adaptAssignor(p Protocol, a strategy.Assignor) (strategy.Assignor, error) {
 	cooperative := strategy.ProtocolOf(a) == strategy.ProtocolCooperative
 	switch {
 	case p == Eager && cooperative:

@@ -10,25 +10,25 @@ import (
 // initialDelay is how long the first round of an empty group waits for more members, by Kafka's default.
 const initialDelay = 3 * time.Second
 
-// A broker is the one that coordinates the group.
+// A broker hosts the group coordinator.
 type broker struct {
-	c       *classic
-	node    int32
-	epoch   int
-	up      bool
-	machine *coordinator.Machine
-	log     []coordinator.Record
-	pending map[uint64]origin
-	ids     uint64
-	wakeAt  time.Duration
-	fate    *fate // nil for one that lives on
+	c         *classic
+	node      int32
+	epoch     int
+	up        bool
+	machine   *coordinator.Machine
+	log       []coordinator.Record
+	pending   map[uint64]origin
+	ids       uint64
+	wakeAt    time.Duration
+	crashPlan *crashPlan // nil if the coordinator never crashes
 }
 
 // An origin is where a request came from.
 type origin struct {
 	p      *process
 	lane   int
-	serial int // of the connection
+	serial int // identifies the connection
 	id     uint64
 }
 
@@ -38,7 +38,7 @@ func newBroker(c *classic) *broker {
 	return b
 }
 
-// elect has a broker coordinate, which knows what is in the log.
+// elect starts a new coordinator and replays the log into it.
 func (b *broker) elect() {
 	b.machine = coordinator.New(coordinator.Config{SessionMin: 1, InitialDelay: initialDelay})
 	b.pending, b.wakeAt, b.up = map[uint64]origin{}, coordinator.Never, true
@@ -47,7 +47,6 @@ func (b *broker) elect() {
 	b.step(coordinator.Replayed{Records: b.log})
 }
 
-// receive deals with a request that has arrived.
 func (b *broker) receive(o origin, body wire.Request) {
 	b.ids++
 	b.pending[b.ids] = o
@@ -83,13 +82,13 @@ func (b *broker) step(in coordinator.Input) {
 	}
 }
 
-// generation is the group's.
 func (b *broker) generation() int32 {
 	_, generation, _ := b.machine.State(groupName)
 	return generation
 }
 
-// stable says whether no round is under way, and how many members the group has.
+// stable returns the number of members, and whether the coordinator is up with
+// no rebalance in progress.
 func (b *broker) stable() (members int, stable bool) {
 	state, _, members := b.machine.State(groupName)
 	return members, b.up && (state == coordinator.Stable || state == coordinator.Empty)

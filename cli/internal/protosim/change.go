@@ -7,18 +7,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Change is what happens to a group at one moment. What is said of members is as in [strategy.Member], but for claims, which are what the
-// members have.
+// A Change is a set of simultaneous events in a group. The members' Owned
+// fields are used only when they join an empty group.
 type Change struct {
 	Join  []strategy.Member
-	Set   []strategy.Member // members that say something else of themselves from now on, by id
-	Leave []string          // ids of members that say farewell
-	Crash []string          // ids of members that are gone without a word
-	// Topics are all topics from now on; nil: as before.
+	Set   []strategy.Member // new metadata for existing members
+	Leave []string          // ids of members that send LeaveGroup
+	Crash []string          // ids of members that stop without LeaveGroup
+	// Topics replaces the list of topics, unless it is nil.
 	Topics []strategy.Topic
 }
 
-// check says whether a change can be, for a group that has some members.
+// check rejects unknown and duplicate members. has reports whether an id is in
+// the group.
 func (c *Change) check(has func(id string) bool) error {
 	gone := slices.Concat(c.Leave, c.Crash)
 	for _, id := range gone {
@@ -42,12 +43,13 @@ func (c *Change) check(has func(id string) bool) error {
 	return nil
 }
 
-// claims says whether members join that own something: those of a group that is running already.
+// claims reports whether any joining member already owns partitions, which
+// means that the change describes a running group.
 func (c *Change) claims() bool {
 	return slices.ContainsFunc(c.Join, func(m strategy.Member) bool { return len(m.Owned) > 0 })
 }
 
-// owners judges these claims.
+// owners resolves the joining members' claims to one owner per partition.
 func (c *Change) owners(topics []strategy.Topic) (*strategy.Table, error) {
 	group := &strategy.Group{Name: groupName, Topics: topics, Members: slices.Clone(c.Join)}
 	slices.SortFunc(group.Members, func(a, b strategy.Member) int { return a.Compare(&b) })

@@ -16,43 +16,44 @@ import (
 
 const groupName = "group"
 
-// A classic is a group of the protocol in which members join and sync, and one of them assigns.
+// classic simulates a group under the classic protocol (JoinGroup and
+// SyncGroup), in which the leader assigns.
 type classic struct {
 	clock
 	cfg      Config
 	assignor strategy.Assignor
 	rng      *rand.Rand
-	ctx      context.Context // of the change at hand
+	ctx      context.Context // for the current change
 
 	broker  *broker
 	topics  []strategy.Topic
 	counts  []membership.TopicCount
 	members map[string]*process
-	order   []*process // in the order in which they came
+	order   []*process // in join order
 	ledger  *ledger
-	unread  map[string]bool // topics to which nobody subscribes who stays
+	unread  map[string]bool // topics with no remaining subscriber
 
-	requests int
-	tellings int             // of topics, that are under way
-	owners   *strategy.Table // of what members come with, while the group is made; nil else
-	withheld bool            // the last plan needs another round
-	err      error           // what ends everything
+	requests  int
+	refreshes int             // metadata updates in flight
+	owners    *strategy.Table // initial claims; nil except during bootstrap
+	withheld  bool            // the last assignment needs another round
+	err       error           // stops the simulation
 
-	prelude  func()        // of the change that is to come, right before it happens; nil for none
-	began    time.Duration // since when messages are kept
-	messages []Message     // nil if they are not
+	beforeChange func()        // optional hook
+	began        time.Duration // when message recording began
+	messages     []Message     // nil unless recording
 }
 
 func newClassic(cfg Config, topics []strategy.Topic, a strategy.Assignor) *classic {
 	c := &classic{cfg: cfg, assignor: a, rng: rand.New(rand.NewPCG(cfg.Seed, 1)), members: map[string]*process{}, ledger: newLedger()}
 	c.broker = newBroker(c)
-	c.become(topics)
+	c.setTopics(topics)
 	return c
 }
 
-// become sets the topics that there are.
-func (c *classic) become(topics []strategy.Topic) {
-	c.ledger.become(c.topics, topics, c.now)
+// setTopics updates the topics in the ledger and the coordinator.
+func (c *classic) setTopics(topics []strategy.Topic) {
+	c.ledger.setTopics(c.topics, topics, c.now)
 	c.topics, c.counts = topics, nil
 	partitions := map[string]int32{}
 	for i := range topics {
@@ -64,7 +65,7 @@ func (c *classic) become(topics []strategy.Topic) {
 	c.broker.step(coordinator.Metadata{Partitions: partitions})
 }
 
-// maxEvents bounds what one change may set off, for each member: more is a loop.
+// maxEvents limits the events per member in one change, to detect livelock.
 const maxEvents = 20_000
 
 // apply implements simulator.
@@ -74,42 +75,43 @@ func (c *classic) apply(ctx context.Context, change *Change) (Cost, error) {
 	}
 	c.ctx = ctx
 	if len(c.order) == 0 && change.claims() {
-		return c.found(change)
+		return c.bootstrap(change)
 	}
-	return c.enact(func() { c.happen(change) })
+	return c.simulate(func() { c.trigger(change) })
 }
 
-// found has members join who come with claims: they get what they claim, and then rebalance.
-func (c *classic) found(change *Change) (Cost, error) {
+// bootstrap recreates a running group. Members first receive the partitions
+// that they claim. Only the rebalance after that counts towards the cost.
+func (c *classic) bootstrap(change *Change) (Cost, error) {
 	owners, err := change.owners(c.topics)
 	if err != nil {
 		return Cost{}, err
 	}
 	c.owners = owners
-	_, err = c.enact(func() { c.happen(change) })
+	_, err = c.simulate(func() { c.trigger(change) })
 	c.owners = nil
 	if err != nil {
 		return Cost{}, err
 	}
-	return c.enact(func() {
+	return c.simulate(func() {
 		c.order[0].step(membership.Rejoin{Reason: "another assignor takes over", Cause: membership.Asked})
 	})
 }
 
-// enact has something happen and lets time pass until the group has settled.
-func (c *classic) enact(happen func()) (Cost, error) {
+// simulate calls trigger and advances the clock until the group is stable.
+func (c *classic) simulate(trigger func()) (Cost, error) {
 	ctx := c.ctx
 	if len(c.order) > 0 {
-		c.rest()
+		c.spreadHeartbeats()
 	}
 	var cost Cost
 	c.ledger.account(&cost, c.now)
 	cost, began, generation := Cost{}, c.now, c.broker.generation()
 	c.requests = 0
-	if c.prelude != nil {
-		c.prelude()
+	if c.beforeChange != nil {
+		c.beforeChange()
 	}
-	happen()
+	trigger()
 	last := c.now
 	for n := 0; !c.settled(); n++ {
 		if c.err != nil {
@@ -129,34 +131,35 @@ func (c *classic) enact(happen func()) (Cost, error) {
 	return cost, c.err
 }
 
-// rest has everyone be somewhere between two heartbeats.
-func (c *classic) rest() {
-	part := func() time.Duration { return time.Duration(c.rng.Int64N(int64(c.cfg.Heartbeat))) }
+// spreadHeartbeats advances to a random point in the heartbeat interval. Each
+// member gets its own phase, unless Config.Aligned is set.
+func (c *classic) spreadHeartbeats() {
+	randomPhase := func() time.Duration { return time.Duration(c.rng.Int64N(int64(c.cfg.Heartbeat))) }
 	for _, p := range c.order {
 		if c.cfg.Aligned {
 			p.beats(c.now)
 		} else {
-			p.beats(c.now + part())
+			p.beats(c.now + randomPhase())
 		}
 	}
-	c.run(c.now + c.cfg.Heartbeat + part())
+	c.run(c.now + c.cfg.Heartbeat + randomPhase())
 }
 
-// run lets time pass until a moment.
+// run processes events up to the given time.
 func (c *classic) run(until time.Duration) {
 	for c.err == nil && c.next(until) {
 	}
 	c.now = max(c.now, until)
 }
 
-// happen has all of a change happen, at once.
-func (c *classic) happen(change *Change) {
+// trigger starts all events of a change at the current time.
+func (c *classic) trigger(change *Change) {
 	if change.Topics != nil {
-		c.become(change.Topics)
+		c.setTopics(change.Topics)
 		for _, p := range c.order {
-			c.tellings++
+			c.refreshes++
 			c.after(c.cfg.RoundTrip, func() {
-				c.tellings--
+				c.refreshes--
 				p.step(membership.Metadata{Topics: c.counts})
 			})
 		}
@@ -166,12 +169,12 @@ func (c *classic) happen(change *Change) {
 	}
 	for _, id := range change.Leave {
 		p := c.members[id]
-		delete(c.members, id) // another may come under its name at once
-		p.leaves = true
+		delete(c.members, id) // frees the name for a joining member
+		p.leaving = true
 		p.step(membership.Leave{Reason: "leaving", Farewell: true, Prompt: c.cfg.Protocol != HandOver})
 	}
 	for i := range change.Set {
-		c.members[change.Set[i].ID].become(change.Set[i])
+		c.members[change.Set[i].ID].update(change.Set[i])
 	}
 	for i := range change.Join {
 		c.launch(change.Join[i])
@@ -179,14 +182,15 @@ func (c *classic) happen(change *Change) {
 	c.subscribed()
 }
 
-// subscribed tells the ledger which topics have no readers, and which have got some. Plans do not mention the former.
+// subscribed records in the ledger which topics lost or gained subscribers.
+// Assignments omit topics without subscribers, so markWanted cannot do this.
 func (c *classic) subscribed() {
 	unread := make(map[string]bool, len(c.topics))
 	for i := range c.topics {
 		unread[c.topics[i].Name] = true
 	}
 	for _, p := range c.members {
-		for _, topic := range p.facts.Topics {
+		for _, topic := range p.spec.Topics {
 			delete(unread, topic)
 		}
 	}
@@ -195,10 +199,10 @@ func (c *classic) subscribed() {
 	c.unread = unread
 }
 
-// settled says whether nobody has anything more to do.
+// settled reports whether the coordinator and all members are stable.
 func (c *classic) settled() bool {
 	members, stable := c.broker.stable()
-	if c.withheld || c.tellings > 0 || !stable {
+	if c.withheld || c.refreshes > 0 || !stable {
 		return false
 	}
 	for _, p := range c.order {
@@ -209,10 +213,10 @@ func (c *classic) settled() bool {
 			members--
 		}
 	}
-	return members == 0 // else one that has crashed is not missed yet
+	return members == 0 // otherwise a crashed member's session has yet to expire
 }
 
-// forget drops those who have gone.
+// forget drops the processes that have exited.
 func (c *classic) forget() {
 	c.order = slices.DeleteFunc(c.order, func(p *process) bool { return p.gone })
 }
@@ -220,7 +224,7 @@ func (c *classic) forget() {
 func (c *classic) describe() string {
 	for _, p := range c.order {
 		if !p.settled() {
-			return fmt.Sprintf("after %v member %q is %s", c.now.Round(time.Millisecond), p.facts.ID, p.machine.Describe())
+			return fmt.Sprintf("after %v member %q is %s", c.now.Round(time.Millisecond), p.spec.ID, p.machine.Describe())
 		}
 	}
 	return fmt.Sprintf("after %v the group is %s", c.now, c.broker.machine.Describe())
@@ -230,7 +234,7 @@ func (c *classic) describe() string {
 func (c *classic) owned() []strategy.Member {
 	var list []strategy.Member
 	for _, p := range c.order {
-		m := p.facts
+		m := p.spec
 		m.Owned, m.Generation = p.machine.Claims(), p.machine.Generation()
 		list = append(list, m)
 	}
@@ -238,7 +242,7 @@ func (c *classic) owned() []strategy.Member {
 	return list
 }
 
-// find answers who coordinates the group.
+// find handles FindCoordinator.
 func (c *classic) find() wire.FindCoordinatorReply {
 	if !c.broker.up {
 		return wire.FindCoordinatorReply{Code: wire.CoordinatorNotAvailable}

@@ -16,15 +16,16 @@ func members(from, to int) []strategy.Member {
 	return list
 }
 
-// TestJoinCosts holds a join of a hundred members and a thousand partitions against what follows from heartbeats h, round trips ρ and callbacks R, for
-// members that have moments of their own: everyone waits for the last heartbeat of an eager group, and what moves in a cooperative one for a second
-// one. A hand-over waits for its callbacks alone.
+// TestJoinCosts checks the cost of a join against formulas, for 100 members
+// with random heartbeat phases. Under eager, all partitions wait for the last
+// heartbeat. Under cooperative, moving partitions wait for a second heartbeat.
+// A hand-over waits only for its callbacks.
 func TestJoinCosts(t *testing.T) {
 	const partitions, n, moved = 1000.0, 100.0, 9.0
 	h, r, rho, start := 3.0, 0.1, 0.002, 0.005
 	for p, want := range map[Protocol]float64{
 		Eager:       partitions * (h*(n/(n+1)-0.5) + r + 3*rho + start),
-		Cooperative: moved * (h + r + 3*rho + start), // those who rejoined at once set the time of all
+		Cooperative: moved * (h + r + 3*rho + start), // the first members to rejoin determine the delay
 		HandOver:    moved * (r + 3*rho + start),
 	} {
 		unowned := 0.0

@@ -6,60 +6,63 @@ import (
 	"time"
 )
 
-// A Protocol is a way to agree who has what.
+// A Protocol names a rebalance protocol.
 type Protocol string
 
 // The protocols, oldest first.
 const (
-	ZooKeeper   Protocol = "zookeeper"   // Kafka 0.8: everyone watches a registry, computes its own share and claims it
-	Eager       Protocol = "eager"       // everyone gives up everything, then joins
-	Cooperative Protocol = "cooperative" // KIP-429: only what moves is given up, and a second round hands it out
-	HandOver    Protocol = "handover"    // cooperative, and what moves is worked on until its next owner is ready
+	ZooKeeper   Protocol = "zookeeper"   // Kafka 0.8: each member computes and claims its own share
+	Eager       Protocol = "eager"       // members revoke all partitions before they rejoin
+	Cooperative Protocol = "cooperative" // KIP-429: moving partitions are revoked, then assigned in round two
+	HandOver    Protocol = "handover"    // cooperative, but the old owner works until the new one is ready
 	Consumer    Protocol = "consumer"    // KIP-848: the coordinator assigns, and members follow by heartbeats
 )
 
-// Protocols lists them all, in that order.
+// Protocols returns all protocols, oldest first.
 func Protocols() []Protocol { return []Protocol{ZooKeeper, Eager, Cooperative, HandOver, Consumer} }
 
-// Classic says whether a member assigns, with the group's assignor. The other protocols assign by themselves.
+// Classic reports whether the group leader runs the assignor. The other
+// protocols have built-in assignors.
 func (p Protocol) Classic() bool { return p == Eager || p == Cooperative || p == HandOver }
 
-// Config is how long things take. Its zero value stands for the defaults, which are Kafka's own where it has them.
+// Config holds the simulated timings. A zero field takes the default shown in
+// parentheses, which is Kafka's default where one exists.
 type Config struct {
 	Protocol Protocol
-	// Seed decides at which moment of its heartbeats each member is when a change comes, and what else differs from run to run.
+	// Seed determines all random timings, such as the members' heartbeat
+	// phases.
 	Seed uint64
 
-	RoundTrip time.Duration // of a request that is answered at once; 2 ms
-	Revoke    time.Duration // from a partition's last record until its offset is committed and the callback has ended; 100 ms
-	Assign    time.Duration // of the callback that takes partitions over, beyond a round trip for committed offsets; 0
-	Plan      time.Duration // of the leader's assignor; 0
-	Start     time.Duration // from a partition's start until its first records are there, if it was not read ahead; 5 ms
-	// Poll is the time between two polls of clients that learn of a rebalance, and run callbacks, only in them, as Java's; 0 for clients that
-	// do so by themselves.
+	RoundTrip time.Duration // network latency of a request and its response (2 ms)
+	Revoke    time.Duration // time for the final commit and the revoke callback (100 ms)
+	Assign    time.Duration // time for the assign callback, excluding the offset fetch (0)
+	Plan      time.Duration // time for the leader's assignor (0)
+	Start     time.Duration // time to fetch a partition's first records, unless prefetched (5 ms)
+	// Poll is the poll interval of clients that rebalance only inside poll, as
+	// Java's does. Zero models a client that rebalances in the background.
 	Poll time.Duration
 	// Prepare is the time to load a partition's state. Under [HandOver] it passes
 	// in OnPrepare where possible. Otherwise it adds to Assign.
 	Prepare time.Duration
 
-	// Aligned has all members of a group at rest send heartbeats at the same moment, as they do soon after a rebalance; else each has moments of
-	// its own, as after a long time.
+	// Aligned makes all members send heartbeats at the same time, as they do
+	// soon after a rebalance. Otherwise each member has a random phase.
 	Aligned bool
 
-	Heartbeat time.Duration // of classic members: 3 s; of [Consumer], where the broker says: 5 s
-	Session   time.Duration // until a member that is not heard of is given up; 45 s, and 6 s for [ZooKeeper]
-	Rebalance time.Duration // for members to give up and join again; 60 s
+	Heartbeat time.Duration // heartbeat interval (3 s; 5 s for [Consumer])
+	Session   time.Duration // session timeout (45 s; 6 s for [ZooKeeper])
+	Rebalance time.Duration // rebalance timeout (60 s)
 
-	Watch   time.Duration // [ZooKeeper]: mean delay of a notification; 500 ms
-	Stale   time.Duration // [ZooKeeper]: by how much what is read may be older than the notification, at most; 0
-	Backoff time.Duration // [ZooKeeper]: after claims in vain; 2 s
-	Retries int           // [ZooKeeper]: attempts until a member gives up; 4
+	Watch   time.Duration // [ZooKeeper]: mean delay of a watch notification (500 ms)
+	Stale   time.Duration // [ZooKeeper]: maximum staleness of a read (0)
+	Backoff time.Duration // [ZooKeeper]: delay after a conflicting claim (2 s)
+	Retries int           // [ZooKeeper]: attempts before a member gives up (4)
 }
 
-// ErrConfig is that of a configuration which cannot be enacted.
+// ErrConfig means that a configuration cannot be simulated.
 var ErrConfig = errors.New("cannot be simulated")
 
-// withDefaults returns the configuration with what is not set.
+// withDefaults fills in the zero fields and validates the result.
 func (c Config) withDefaults() (Config, error) {
 	heartbeat, session := 3*time.Second, 45*time.Second
 	switch c.Protocol {

@@ -15,15 +15,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A server is a group of KIP-848's protocol. The coordinator has a target: who is to have what, in an epoch that grows with every change. It brings each
-// member there by itself, in the answers to its heartbeats: first a member is told what to give up, and says when it has, which it does at once; what
-// nobody has any more it is given. A member that waits for what another still has asks with its next heartbeat. So nobody waits for the slowest, and
-// who is to get something waits half a heartbeat on average.
+// server simulates a group under KIP-848. Every change bumps the group epoch,
+// and the coordinator computes a target assignment for it. Heartbeat responses
+// then move each member towards the target, under these rules:
 //
-// The states of members and what moves them are those of Kafka 4.3 (CurrentAssignmentBuilder). The target is that of this project's sticky in place of
-// the uniform assignor, which is even and moves as little, and otherwise may choose other partitions; or of Kafka's range.
+//   - A member gains no partitions until it has acknowledged its revocations.
+//     It sends the acknowledgement without waiting for the heartbeat interval.
+//   - A partition has at most one holder. After its release, the new owner
+//     receives it with the next regular heartbeat.
 //
-// Left out are regular expressions, static members, and racks.
+// Member states follow CurrentAssignmentBuilder in Kafka 4.3. The model omits
+// regular expressions, static members and racks.
 type server struct {
 	clock
 	cfg      Config
@@ -35,49 +37,52 @@ type server struct {
 	topics   []strategy.Topic
 	members  map[string]*client
 	order    []*client
-	epoch    int // of the group
+	epoch    int // group epoch
 	target   int // epoch of the target assignment
 	computed time.Duration
-	due      bool // a target is to be computed
+	due      bool // a target computation is scheduled
 	holders  map[strategy.TopicPartition]*client
-	owners   *strategy.Table // of what members come with, while the group is made; nil else
+	owners   *strategy.Table // initial claims; nil except during bootstrap
 
 	requests int
-	events   int // that have to happen before the group is settled
+	events   int // pending events that keep the group unstable
 	err      error
 }
 
-// A client is a member: what the coordinator knows of it, and what it does.
+// A client is a KIP-848 member. It holds the coordinator's record of the member
+// as well as the member's own state.
 type client struct {
 	worker
-	s     *server
-	facts strategy.Member
-	gone  bool
+	s    *server
+	spec strategy.Member
+	gone bool
 
 	epoch      int
-	wanted     []strategy.TopicPartition // by the target
+	wanted     []strategy.TopicPartition // target assignment
 	assigned   map[strategy.TopicPartition]bool
-	revoking   map[strategy.TopicPartition]bool // not given up yet
-	unreleased bool                             // others have what it is to get
+	revoking   map[strategy.TopicPartition]bool // revocations awaiting acknowledgement
+	unreleased bool                             // other members still hold part of the target
 
-	owned map[strategy.TopicPartition]bool // what it has taken over and not given up
-	told  map[strategy.TopicPartition]bool // what it is to have by the last answer that was news; nil for none
-	busy  bool                             // with giving up or taking over
-	beats int                              // numbers the next heartbeat
-	polls time.Duration
+	owned     map[strategy.TopicPartition]bool // the member's own view of its partitions
+	received  map[strategy.TopicPartition]bool // assignment awaiting reconciliation, or nil
+	busy      bool                             // a revoke or assign is in progress
+	beats     int                              // sequence number of the scheduled heartbeat
+	pollPhase time.Duration
 }
 
-// assignmentInterval is how long a target lasts at least by default, since Kafka 4.3 (group.consumer.assignment.interval.ms).
+// assignmentInterval is the default minimum time between target computations in
+// Kafka 4.3 (group.consumer.assignment.interval.ms).
 const assignmentInterval = time.Second
 
 func newServer(cfg Config, topics []strategy.Topic, a strategy.Assignor) *server {
 	s := &server{cfg: cfg, assignor: serverAssignor(a), rng: rand.New(rand.NewPCG(cfg.Seed, 3)), ledger: newLedger(), members: map[string]*client{},
 		holders: map[strategy.TopicPartition]*client{}, topics: topics, computed: -assignmentInterval}
-	s.ledger.become(nil, topics, 0)
+	s.ledger.setTopics(nil, topics, 0)
 	return s
 }
 
-// serverAssignor is the one of the two that brokers have that an assignor of members comes closest to.
+// serverAssignor returns the broker's uniform or range assignor if a has that
+// name. Otherwise sticky stands in for uniform.
 func serverAssignor(a strategy.Assignor) strategy.Assignor {
 	if a != nil && a.Name() == (brokerassign.Uniform{}).Name() {
 		return brokerassign.Uniform{}
@@ -94,27 +99,28 @@ func (s *server) apply(ctx context.Context, change *Change) (Cost, error) {
 		return Cost{}, err
 	}
 	if len(s.order) > 0 || !change.claims() {
-		return s.enact(ctx, change)
+		return s.simulate(ctx, change)
 	}
-	// A group that is running: members get what they claim, and it is the next target that costs something.
+	// Bootstrap a running group from its claims. Only the next target
+	// assignment counts towards the cost.
 	var err error
 	if s.owners, err = change.owners(s.topics); err == nil {
-		_, err = s.enact(ctx, change)
+		_, err = s.simulate(ctx, change)
 	}
 	if s.owners = nil; err != nil {
 		return Cost{}, err
 	}
-	return s.enact(ctx, &Change{Topics: s.topics})
+	return s.simulate(ctx, &Change{Topics: s.topics})
 }
 
-// enact has a change happen and lets time pass until the group has settled.
-func (s *server) enact(ctx context.Context, change *Change) (Cost, error) {
+// simulate applies a change and advances the clock until the group is stable.
+func (s *server) simulate(ctx context.Context, change *Change) (Cost, error) {
 	s.ctx = ctx
-	s.now += rest
-	phase := s.part()
+	s.now += idleTime
+	phase := s.randomPhase()
 	for _, c := range s.order {
 		if !s.cfg.Aligned {
-			phase = s.part()
+			phase = s.randomPhase()
 		}
 		c.beatAfter(phase)
 	}
@@ -122,7 +128,7 @@ func (s *server) enact(ctx context.Context, change *Change) (Cost, error) {
 	s.ledger.account(&cost, s.now)
 	cost, began, epoch := Cost{}, s.now, s.epoch
 	s.requests = 0
-	s.happen(change)
+	s.trigger(change)
 	last := s.now
 	for n := 0; !s.settled(); n++ {
 		if s.err != nil {
@@ -141,11 +147,13 @@ func (s *server) enact(ctx context.Context, change *Change) (Cost, error) {
 	return cost, s.err
 }
 
-// part is a part of a heartbeat's interval.
-func (s *server) part() time.Duration { return time.Duration(s.rng.Int64N(int64(s.cfg.Heartbeat))) }
+// randomPhase returns a random fraction of the heartbeat interval.
+func (s *server) randomPhase() time.Duration {
+	return time.Duration(s.rng.Int64N(int64(s.cfg.Heartbeat)))
+}
 
-// soon has something happen that the group is not settled before.
-func (s *server) soon(d time.Duration, do func()) {
+// afterPending schedules do, and keeps the group unstable until it has run.
+func (s *server) afterPending(d time.Duration, do func()) {
 	s.events++
 	s.after(d, func() {
 		s.events--
@@ -153,19 +161,19 @@ func (s *server) soon(d time.Duration, do func()) {
 	})
 }
 
-// happen has all of a change happen.
-func (s *server) happen(change *Change) {
+// trigger starts all events of a change at the current time.
+func (s *server) trigger(change *Change) {
 	if change.Topics != nil {
-		s.ledger.become(s.topics, change.Topics, s.now)
+		s.ledger.setTopics(s.topics, change.Topics, s.now)
 		s.topics = change.Topics
-		s.soon(s.cfg.RoundTrip, s.changed)
+		s.afterPending(s.cfg.RoundTrip, s.changed)
 	}
 	for _, id := range change.Crash {
 		c := s.members[id]
 		delete(s.members, id)
 		c.gone = true
 		c.end()
-		s.soon(s.cfg.Session, func() { s.remove(c) })
+		s.afterPending(s.cfg.Session, func() { s.remove(c) })
 	}
 	for _, id := range change.Leave {
 		c := s.members[id]
@@ -178,27 +186,27 @@ func (s *server) happen(change *Change) {
 		}
 		c.end()
 		s.requests++
-		s.soon(wait, func() { s.remove(c) })
+		s.afterPending(wait, func() { s.remove(c) })
 	}
 	for i := range change.Set {
 		c := s.members[change.Set[i].ID]
-		c.facts = change.Set[i]
-		s.soon(s.cfg.RoundTrip/2, func() {
+		c.spec = change.Set[i]
+		s.afterPending(s.cfg.RoundTrip/2, func() {
 			s.changed()
-			c.heard()
+			c.handleHeartbeat()
 		})
 	}
 	for i := range change.Join {
-		c := &client{worker: newWorker(&s.clock, s.ledger, change.Join[i].ID), s: s, facts: change.Join[i],
+		c := &client{worker: newWorker(&s.clock, s.ledger, change.Join[i].ID), s: s, spec: change.Join[i],
 			assigned: map[strategy.TopicPartition]bool{}, revoking: map[strategy.TopicPartition]bool{}, owned: map[strategy.TopicPartition]bool{}}
 		if s.cfg.Poll > 0 {
-			c.polls = time.Duration(s.rng.Int64N(int64(s.cfg.Poll)))
+			c.pollPhase = time.Duration(s.rng.Int64N(int64(s.cfg.Poll)))
 		}
 		s.members[c.member] = c
-		s.soon(s.cfg.RoundTrip/2, func() {
+		s.afterPending(s.cfg.RoundTrip/2, func() {
 			s.order = append(s.order, c)
 			s.changed()
-			c.heard()
+			c.handleHeartbeat()
 		})
 		c.beatAfter(s.cfg.Heartbeat)
 	}
@@ -215,7 +223,8 @@ func (s *server) remove(c *client) {
 	s.changed()
 }
 
-// changed begins an epoch, and has a target computed for it: at once, or when the one before is old enough.
+// changed bumps the group epoch and schedules a target computation, no sooner
+// than assignmentInterval after the previous one.
 func (s *server) changed() {
 	s.epoch++
 	if s.due {
@@ -227,7 +236,7 @@ func (s *server) changed() {
 		s.compute()
 		return
 	}
-	s.soon(wait, s.compute)
+	s.afterPending(wait, s.compute)
 }
 
 // compute sets the target of the epoch.
@@ -236,7 +245,7 @@ func (s *server) compute() {
 	g := &strategy.Group{Name: groupName, Generation: int32(s.epoch), Topics: slices.Clone(s.topics)}
 	slices.SortFunc(g.Topics, func(a, b strategy.Topic) int { return cmp.Compare(a.Name, b.Name) })
 	for _, c := range s.order {
-		m := c.facts
+		m := c.spec
 		m.Owned, m.Generation = strategy.ByTopic(c.wanted), int32(s.epoch-1)
 		g.Members = append(g.Members, m)
 	}
@@ -253,7 +262,7 @@ func (s *server) compute() {
 		return
 	}
 	g.Leader = g.Members[0].ID
-	answer, err := s.answer(g)
+	answer, err := s.runAssignor(g)
 	if err != nil {
 		s.err = err
 		return
@@ -272,21 +281,22 @@ func (s *server) compute() {
 	}
 }
 
-// answer is what the assignor says, or what members came with.
-func (s *server) answer(g *strategy.Group) (strategy.Assignment, error) {
+// runAssignor returns the target assignment. During bootstrap, it returns the
+// members' initial claims instead.
+func (s *server) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 	if s.owners != nil {
 		return claimed(s.owners, g), nil
 	}
 	return s.assignor.Assign(s.ctx, g)
 }
 
-// settled says whether everybody has what the target says.
+// settled reports whether every member has reached its target assignment.
 func (s *server) settled() bool {
 	if s.events > 0 || s.target != s.epoch {
 		return false
 	}
 	for _, c := range s.order {
-		if c.epoch != s.target || c.unreleased || len(c.revoking) > 0 || c.busy || c.begins > 0 || c.told != nil {
+		if c.epoch != s.target || c.unreleased || len(c.revoking) > 0 || c.busy || c.starting > 0 || c.received != nil {
 			return false
 		}
 	}
@@ -297,7 +307,7 @@ func (s *server) settled() bool {
 func (s *server) owned() []strategy.Member {
 	var list []strategy.Member
 	for _, c := range s.order {
-		m := c.facts
+		m := c.spec
 		m.Owned, m.Generation = strategy.ByTopic(inOrder(c.owned)), int32(c.epoch)
 		list = append(list, m)
 	}

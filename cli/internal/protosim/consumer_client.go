@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// beatAfter has the client send its next heartbeat in a while; one that was to come does not.
+// beatAfter schedules the next heartbeat, replacing any that is scheduled.
 func (c *client) beatAfter(d time.Duration) {
 	c.beats++
 	number := c.beats
@@ -18,29 +18,30 @@ func (c *client) beatAfter(d time.Duration) {
 	})
 }
 
-// beat sends a heartbeat, and has the next follow.
+// beat sends a heartbeat and schedules the next.
 func (c *client) beat() {
 	c.beatAfter(c.s.cfg.Heartbeat)
 	c.s.after(c.s.cfg.RoundTrip/2, func() {
 		if !c.gone {
-			c.heard()
+			c.handleHeartbeat()
 		}
 	})
 }
 
-// acknowledge sends one at once, as the client has done what it was told.
+// acknowledge sends an immediate heartbeat to confirm an assignment.
 func (c *client) acknowledge() {
 	c.s.requests++
 	c.beat()
 }
 
-// heard is the coordinator's side of a heartbeat: it brings the member a step closer to the target, and tells it.
-func (c *client) heard() {
+// handleHeartbeat runs on the coordinator. It moves the member one step towards
+// the target, and sends the assignment if it changed.
+func (c *client) handleHeartbeat() {
 	s := c.s
 	if len(c.revoking) > 0 {
 		for tp := range c.revoking {
 			if c.owned[tp] {
-				return // not given up yet
+				return // the member is still revoking
 			}
 		}
 		for tp := range c.revoking {
@@ -54,11 +55,11 @@ func (c *client) heard() {
 	for _, tp := range c.wanted {
 		wanted[tp] = true
 	}
-	news := false
+	modified := false
 	for tp := range c.assigned {
 		if !wanted[tp] {
 			c.revoking[tp] = true
-			news = true
+			modified = true
 		}
 	}
 	maps.DeleteFunc(c.assigned, func(tp strategy.TopicPartition, _ bool) bool { return !wanted[tp] })
@@ -70,42 +71,43 @@ func (c *client) heard() {
 			case s.holders[tp] == nil:
 				s.holders[tp] = c
 				c.assigned[tp] = true
-				news = true
+				modified = true
 			default:
 				c.unreleased = true
 			}
 		}
 	}
-	if !news {
+	if !modified {
 		return
 	}
 	s.requests++
-	told := maps.Clone(c.assigned)
-	s.soon(s.cfg.RoundTrip-s.cfg.RoundTrip/2, func() {
+	received := maps.Clone(c.assigned)
+	s.afterPending(s.cfg.RoundTrip-s.cfg.RoundTrip/2, func() {
 		if !c.gone {
-			c.told = told
+			c.received = received
 			c.reconcile()
 		}
 	})
 }
 
-// reconcile gives up and takes over what the client was told, one after the other. Clients that do so in polls only wait for the next.
+// reconcile applies the received assignment: it revokes first, then assigns. If
+// Config.Poll is set, it waits for the next poll.
 func (c *client) reconcile() {
-	if c.busy || c.told == nil {
+	if c.busy || c.received == nil {
 		return
 	}
 	c.busy = true
 	wait := time.Duration(0)
 	if poll := c.s.cfg.Poll; poll > 0 {
-		wait = poll - (c.s.now-c.polls+poll)%poll
+		wait = poll - (c.s.now-c.pollPhase+poll)%poll
 	}
-	c.s.after(wait, c.giveUp)
+	c.s.after(wait, c.revoke)
 }
 
-func (c *client) giveUp() {
+func (c *client) revoke() {
 	var gone []strategy.TopicPartition
 	for tp := range c.owned {
-		if !c.told[tp] {
+		if !c.received[tp] {
 			c.stop(tp)
 			gone = append(gone, tp)
 		}
@@ -125,7 +127,7 @@ func (c *client) giveUp() {
 
 func (c *client) takeOver() {
 	var fresh []strategy.TopicPartition
-	for _, tp := range inOrder(c.told) {
+	for _, tp := range inOrder(c.received) {
 		if !c.owned[tp] {
 			fresh = append(fresh, tp)
 		}
@@ -135,7 +137,7 @@ func (c *client) takeOver() {
 		wait = c.s.cfg.RoundTrip + c.s.cfg.Assign + c.s.cfg.Prepare
 		c.s.requests++
 	}
-	told := c.told
+	received := c.received
 	c.s.after(wait, func() {
 		if c.gone {
 			return
@@ -145,8 +147,8 @@ func (c *client) takeOver() {
 			c.start(tp, c.s.cfg.Start)
 		}
 		c.busy = false
-		if maps.Equal(told, c.told) {
-			c.told = nil
+		if maps.Equal(received, c.received) {
+			c.received = nil
 		}
 		c.acknowledge()
 		c.reconcile()

@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestServerCosts holds a join against what follows from heartbeats h, callbacks R and round trips ρ: each partition that moves waits for the heartbeat
-// of its new owner.
+// TestServerCosts checks the cost of a join against a formula. Each moving
+// partition waits for its new owner's next heartbeat.
 func TestServerCosts(t *testing.T) {
 	const n, moved, seeds = 100, 9.0, 60
 	unowned := 0.0
@@ -36,7 +36,7 @@ func TestServerCosts(t *testing.T) {
 	}
 }
 
-// TestServerSettles: whatever happens, each partition that somebody reads has one owner in the end, and never two.
+// After any changes, each subscribed partition has one owner. It never has two.
 func TestServerSettles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed, poll := rapid.Uint64().Draw(t, "seed"), rapid.SampledFrom([]time.Duration{0, 700 * time.Millisecond}).Draw(t, "poll")
@@ -107,7 +107,8 @@ func TestServerSettles(t *testing.T) {
 	})
 }
 
-// partitions is how many there are at the start: as many as at the end, if none of the changes says otherwise.
+// partitions returns the initial partition count, which is last unless a change
+// alters the topics.
 func (c *Change) partitions(last int32, changes []Change) int32 {
 	for i := range changes {
 		if len(changes[i].Topics) > 0 {

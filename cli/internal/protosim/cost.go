@@ -6,20 +6,20 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Cost is what one change has cost, from the moment it happened until the group had settled.
+// A Cost measures one change, from its start until the group is stable.
 type Cost struct {
-	Rounds int           // generations; under [ZooKeeper] the most attempts that a member made; under [Consumer] epochs of the assignment
-	Settle time.Duration // until nobody had anything more to do, and all that can be processed was
+	Rounds int           // generations; [Consumer]: epochs; [ZooKeeper]: most attempts by one member
+	Settle time.Duration // time until the group was stable and processing again
 
-	LongestGap time.Duration           // for which a partition was processed by nobody
-	Longest    strategy.TopicPartition // the partition that it was, the first in order of several
-	Unowned    time.Duration           // for which partitions were processed by nobody, added up: partition-seconds
-	Double     time.Duration           // for which partitions were processed by two members, added up
+	LongestGap time.Duration           // longest time that a partition went unprocessed
+	Longest    strategy.TopicPartition // the partition with that gap; the lowest wins a tie
+	Unowned    time.Duration           // unprocessed time, summed over partitions
+	Double     time.Duration           // time with two active owners, summed over partitions
 
-	Disturbed int // members that had to stop processing a partition, also one that they got back
-	Requests  int // from members to the coordinator, or operations of the registry, heartbeats that found nothing left out
+	Disturbed int // members that stopped a partition, even if they got it back
+	Requests  int // requests or ZooKeeper operations, except routine heartbeats
 
-	// GaveUp are members that stopped trying; Orphaned partitions that nobody processes at the end though a member could. Both can
-	// happen under [ZooKeeper] only.
+	// GaveUp counts members that ran out of retries. Orphaned counts subscribed
+	// partitions that end without an owner. Only [ZooKeeper] sets them.
 	GaveUp, Orphaned int
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A restless assignor moves whatever somebody owns.
+// A restless assignor moves every owned partition in every round.
 type restless struct{}
 
 func (restless) Name() string { return "restless" }

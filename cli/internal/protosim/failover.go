@@ -11,24 +11,27 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// DefaultTakeover is how long Kafka takes by default to notice that a broker has died (broker.session.timeout.ms) and have another coordinate.
+// DefaultTakeover is Kafka's default time to detect a dead broker and replace
+// it as coordinator (broker.session.timeout.ms).
 const DefaultTakeover = 9 * time.Second
 
-// A Story is what became of a change whose rebalance lost its coordinator.
+// A Story describes a rebalance during which the coordinator crashed. Its times
+// are relative to the start of the change.
 type Story struct {
 	Phase Phase
-	Died  time.Duration     // when the coordinator did; times count from the change
-	State coordinator.State // of the group then
-	// Read is what its successor has found in the log: the last generation that was given assignments.
+	Died  time.Duration     // time of the crash
+	State coordinator.State // group state at the crash
+	// Read is the record that the new coordinator loaded from the log: the last
+	// generation that received assignments.
 	Read     coordinator.GroupRecord
 	Cost     Cost
-	Calm     Cost      // what the same change costs without a death
-	Final    int32     // generation
-	Members  []Witness // in the order in which they came
-	Messages []Message // but for heartbeats that found nothing, and commits
+	Calm     Cost      // cost of the same change without a crash
+	Final    int32     // final generation
+	Members  []Witness // in join order
+	Messages []Message // excludes routine heartbeats and offset requests
 }
 
-// A Witness is what a member has seen of it.
+// A Witness lists the events that one member saw during a failover.
 type Witness struct {
 	Member string
 	Seen   []Observation
@@ -40,7 +43,8 @@ type Observation struct {
 	Text string
 }
 
-// A Message is one that was sent, or, without a receiver, something that happened to its sender.
+// A Message is a request or a response. If To is empty, it is a local event at
+// the sender.
 type Message struct {
 	Sent, Arrives time.Duration
 	From, To      string
@@ -48,7 +52,8 @@ type Message struct {
 	Lost          bool
 }
 
-// Failover has members be a group, and a change happen to it during which the coordinator dies in a phase and another takes over.
+// Failover forms a group of members and applies change. The coordinator crashes
+// in the given phase, and a new one starts after takeover.
 func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strategy.Assignor, members []strategy.Member, change Change, phase Phase, takeover time.Duration) (*Story, error) {
 	if !cfg.Protocol.Classic() {
 		return nil, fmt.Errorf("%w: coordinator failover is not supported for %s; use %s, %s or %s", ErrConfig,
@@ -57,7 +62,7 @@ func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strate
 	if takeover < 0 {
 		return nil, fmt.Errorf("%w: invalid takeover time %v", ErrConfig, takeover)
 	}
-	enact := func(f *fate) (*classic, Cost, error) {
+	simulate := func(f *crashPlan) (*classic, Cost, error) {
 		g, err := New(cfg, topics, a)
 		if err != nil {
 			return nil, Cost{}, err
@@ -71,46 +76,46 @@ func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strate
 		}
 		if f != nil {
 			f.half = max(1, len(c.order)/2)
-			c.prelude = func() { c.broker.fate, c.messages, c.began = f, []Message{}, c.now }
+			c.beforeChange = func() { c.broker.crashPlan, c.messages, c.began = f, []Message{}, c.now }
 		}
 		cost, err := c.apply(ctx, &change)
 		return c, cost, err
 	}
-	_, calm, err := enact(nil)
+	_, calm, err := simulate(nil)
 	if err != nil {
 		return nil, err
 	}
-	f := &fate{phase: phase, takeover: takeover}
-	c, cost, err := enact(f)
+	f := &crashPlan{phase: phase, takeover: takeover}
+	c, cost, err := simulate(f)
 	if err != nil {
 		return nil, err
 	}
-	if !f.met {
+	if !f.fired {
 		return nil, fmt.Errorf("%w %q", ErrNoPhase, phase)
 	}
-	s := &Story{Phase: phase, Died: f.at - c.began, State: f.state, Read: f.behind, Cost: cost, Calm: calm, Final: c.broker.generation(), Messages: c.messages}
+	s := &Story{Phase: phase, Died: f.at - c.began, State: f.state, Read: f.recovered, Cost: cost, Calm: calm, Final: c.broker.generation(), Messages: c.messages}
 	for _, p := range c.order {
-		s.Members = append(s.Members, Witness{Member: p.facts.ID, Seen: p.seen})
+		s.Members = append(s.Members, Witness{Member: p.spec.ID, Seen: p.seen})
 	}
 	return s, nil
 }
 
-// note keeps what is sent, if somebody wants to know.
+// note records a message, if recording is on.
 func (c *classic) note(from, to, text string, sent, arrives time.Duration) {
 	if c.messages != nil {
 		c.messages = append(c.messages, Message{Sent: sent - c.began, Arrives: arrives - c.began, From: from, To: to, Text: text})
 	}
 }
 
-// sees keeps what a member sees, if somebody wants to know.
-func (p *process) sees(text string) {
+// observe records an event that the member saw, if recording is on.
+func (p *process) observe(text string) {
 	if p.c.messages != nil && !p.gone {
 		p.seen = append(p.seen, Observation{At: p.c.now - p.c.began, Text: text})
 	}
 }
 
-// notable says of an answer what is to be told of it, "" for what happens all the time.
-func notable(body any) string {
+// describeMessage labels a request or response. It returns "" for routine ones.
+func describeMessage(body any) string {
 	switch r := body.(type) {
 	case wire.HeartbeatReply:
 		if r.Code == wire.None {
@@ -146,7 +151,6 @@ func notable(body any) string {
 	return wire.Describe(body)
 }
 
-// told says of a callback what is to be told of it.
-func told(c *membership.Callback) string {
+func describeCallback(c *membership.Callback) string {
 	return fmt.Sprintf("%v of %d partitions", c.Kind, len(c.Partitions))
 }

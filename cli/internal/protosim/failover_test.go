@@ -15,7 +15,8 @@ func TestFailover(t *testing.T) {
 				t.Errorf("%s %s: %v", p, phase, err)
 				continue
 			}
-			// What nobody was given assignments in is forgotten with the coordinator, and what somebody was is not.
+			// A generation survives the crash only if its assignment was
+			// stored.
 			read := map[Phase]int{Noticed: 4, Heartbeats: 4, Joins: 4, Stored: 5, Answers: 5}
 			if len(s.Read.Members) != read[phase] || s.Cost.Double != 0 || s.Cost.Settle <= DefaultTakeover {
 				t.Errorf("%s %s: the successor reads %d members, and it costs %+v", p, phase, len(s.Read.Members), s.Cost)

@@ -16,9 +16,9 @@ type Group struct {
 // A simulator applies changes to a group under one protocol. Its first change
 // is the start, in which all members join a new group.
 type simulator interface {
-	// apply has a change happen and lets time pass until the group has settled.
+	// apply starts a change and advances the clock until the group is stable.
 	apply(ctx context.Context, c *Change) (Cost, error)
-	// owned is who has what, members in order of their ids.
+	// owned returns the members and their partitions, sorted by id.
 	owned() []strategy.Member
 }
 
@@ -30,8 +30,8 @@ var (
 		"or the assignor keeps moving partitions)")
 )
 
-// New returns a group in which nobody is. An assignor decides who gets what, asked as the group's leader would; [ZooKeeper] and [Consumer]
-// take only those that they have themselves.
+// New returns an empty group. Under a classic protocol, the leader runs a.
+// [Consumer] uses the closest broker-side assignor, and [ZooKeeper] ignores a.
 func New(cfg Config, topics []strategy.Topic, a strategy.Assignor) (*Group, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -39,7 +39,7 @@ func New(cfg Config, topics []strategy.Topic, a strategy.Assignor) (*Group, erro
 	}
 	switch cfg.Protocol {
 	case Eager, Cooperative, HandOver:
-		if a, err = suited(cfg.Protocol, a); err != nil {
+		if a, err = adaptAssignor(cfg.Protocol, a); err != nil {
 			return nil, err
 		}
 		return &Group{newClassic(cfg, topics, a)}, nil
@@ -52,9 +52,9 @@ func New(cfg Config, topics []strategy.Topic, a strategy.Assignor) (*Group, erro
 	}
 }
 
-// Apply has a change happen and returns what it has cost. The error is ctx's, the assignor's, or that of a change that cannot be: a
-// member that is there already, or is not there.
+// Apply simulates a change and returns its cost. It fails if ctx ends, the
+// assignor fails, the change is invalid or the group never becomes stable.
 func (g *Group) Apply(ctx context.Context, c Change) (Cost, error) { return g.simulator.apply(ctx, &c) }
 
-// Owned returns who has what, as members would claim it, in the order of their ids.
+// Owned returns the members and the partitions that they claim, sorted by id.
 func (g *Group) Owned() []strategy.Member { return g.simulator.owned() }

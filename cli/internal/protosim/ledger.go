@@ -8,30 +8,34 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A ledger keeps how many members process each partition, and adds up for how long it was nobody or more than one.
+// A ledger counts the members that process each partition. It sums the time
+// that partitions spend with no owner, or with more than one.
+//
+// Call advance before changing a count, so that the elapsed time is charged at
+// the old count.
 type ledger struct {
-	entries map[strategy.TopicPartition]*entry
-	last    time.Duration // when the number of partitions with nobody or several last changed
-	nobody  int
-	several int // members beyond the first, of all partitions
+	entries   map[strategy.TopicPartition]*entry
+	last      time.Duration // time of the last advance
+	ownerless int
+	surplus   int // surplus owners, summed over partitions
 
 	unowned, double time.Duration
-	stopped         map[string]bool // members that stopped something
+	stopped         map[string]bool // members that had to stop a partition
 }
 
 type entry struct {
 	workers int
-	idle    bool          // no member may have it, so that nobody misses it
-	since   time.Duration // of the gap, while nobody works on it
-	longest time.Duration // of the gaps that have ended
+	idle    bool          // needs no owner, so gaps do not count
+	since   time.Duration // start of the current gap
+	longest time.Duration // longest completed gap
 }
 
 func newLedger() *ledger {
 	return &ledger{entries: map[strategy.TopicPartition]*entry{}, stopped: map[string]bool{}}
 }
 
-// become notes which topics there are from now on.
-func (l *ledger) become(before, after []strategy.Topic, now time.Duration) {
+// setTopics adds and removes partitions to match the new list of topics.
+func (l *ledger) setTopics(before, after []strategy.Topic, now time.Duration) {
 	was := map[string]int32{}
 	for i := range before {
 		was[before[i].Name] = before[i].Partitions
@@ -39,21 +43,21 @@ func (l *ledger) become(before, after []strategy.Topic, now time.Duration) {
 	for i := range after {
 		t := &after[i]
 		for p := was[t.Name]; p < t.Partitions; p++ {
-			l.exist(strategy.TopicPartition{Topic: t.Name, Partition: p}, now)
+			l.add(strategy.TopicPartition{Topic: t.Name, Partition: p}, now)
 		}
 		for p := t.Partitions; p < was[t.Name]; p++ {
-			l.vanish(strategy.TopicPartition{Topic: t.Name, Partition: p}, now)
+			l.drop(strategy.TopicPartition{Topic: t.Name, Partition: p}, now)
 		}
 		delete(was, t.Name)
 	}
 	for name, n := range was {
 		for p := range n {
-			l.vanish(strategy.TopicPartition{Topic: name, Partition: p}, now)
+			l.drop(strategy.TopicPartition{Topic: name, Partition: p}, now)
 		}
 	}
 }
 
-// read notes of which topics somebody reads: nobody misses the others.
+// read records which topics have subscribers. Only their gaps count.
 func (l *ledger) read(topics []strategy.Topic, by func(topic string) bool, now time.Duration) {
 	for i := range topics {
 		for p := range topics[i].Partitions {
@@ -62,45 +66,45 @@ func (l *ledger) read(topics []strategy.Topic, by func(topic string) bool, now t
 	}
 }
 
-// exist notes a partition that is there from now on, and that nobody processes yet.
-func (l *ledger) exist(tp strategy.TopicPartition, now time.Duration) {
+// add registers a new partition without an owner.
+func (l *ledger) add(tp strategy.TopicPartition, now time.Duration) {
 	if l.entries[tp] != nil {
 		return
 	}
-	l.pass(now)
+	l.advance(now)
 	l.entries[tp] = &entry{since: now}
-	l.nobody++
+	l.ownerless++
 }
 
-// vanish notes a partition that is gone.
-func (l *ledger) vanish(tp strategy.TopicPartition, now time.Duration) {
+// drop removes a deleted partition.
+func (l *ledger) drop(tp strategy.TopicPartition, now time.Duration) {
 	if l.entries[tp] != nil {
 		l.want(tp, false, now)
 		delete(l.entries, tp)
 	}
 }
 
-// want notes whether somebody may have a partition, or nobody misses it.
+// want records whether a partition should have an owner.
 func (l *ledger) want(tp strategy.TopicPartition, wanted bool, now time.Duration) {
 	e := l.entries[tp]
 	if e == nil || e.idle != wanted {
 		return
 	}
-	l.work(e, 0, now) // a gap that has counted so far ends here
+	l.work(e, 0, now) // closes the current gap
 	l.count(e, -1)
 	e.idle = !wanted
 	l.count(e, 1)
 	e.since = now
 }
 
-// count adds what an entry has to the sums, or takes it away.
+// count adds an entry to the counts (sign 1) or removes it (sign -1).
 func (l *ledger) count(e *entry, sign int) {
 	switch {
 	case e.idle:
 	case e.workers == 0:
-		l.nobody += sign
+		l.ownerless += sign
 	default:
-		l.several += sign * (e.workers - 1)
+		l.surplus += sign * (e.workers - 1)
 	}
 }
 
@@ -111,7 +115,8 @@ func (l *ledger) start(tp strategy.TopicPartition, now time.Duration) {
 	}
 }
 
-// stop notes that a member no longer does. Who has gone by itself is not disturbed.
+// stop notes that a member no longer processes a partition. A member that is
+// gone does not count as disturbed.
 func (l *ledger) stop(tp strategy.TopicPartition, member string, gone bool, now time.Duration) {
 	if !gone {
 		l.stopped[member] = true
@@ -122,7 +127,7 @@ func (l *ledger) stop(tp strategy.TopicPartition, member string, gone bool, now 
 }
 
 func (l *ledger) work(e *entry, more int, now time.Duration) {
-	l.pass(now)
+	l.advance(now)
 	if e.workers == 0 && !e.idle {
 		e.longest = max(e.longest, now-e.since)
 	}
@@ -134,15 +139,15 @@ func (l *ledger) work(e *entry, more int, now time.Duration) {
 	}
 }
 
-func (l *ledger) pass(now time.Duration) {
-	l.unowned += time.Duration(l.nobody) * (now - l.last)
-	l.double += time.Duration(l.several) * (now - l.last)
+func (l *ledger) advance(now time.Duration) {
+	l.unowned += time.Duration(l.ownerless) * (now - l.last)
+	l.double += time.Duration(l.surplus) * (now - l.last)
 	l.last = now
 }
 
-// account adds to a cost what has come up until now, and begins anew. Partitions that still nobody processes have a gap until now.
+// account writes the totals to c and resets them. Open gaps count up to now.
 func (l *ledger) account(c *Cost, now time.Duration) {
-	l.pass(now)
+	l.advance(now)
 	c.Unowned, c.Double, c.Disturbed = l.unowned, l.double, len(l.stopped)
 	for tp, e := range l.entries {
 		gap := e.longest

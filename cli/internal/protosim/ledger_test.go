@@ -11,7 +11,7 @@ func TestLedger(t *testing.T) {
 	l := newLedger()
 	p := func(n int32) strategy.TopicPartition { return strategy.TopicPartition{Topic: "t", Partition: n} }
 	for n := range int32(3) {
-		l.exist(p(n), 0)
+		l.add(p(n), 0)
 	}
 	l.start(p(0), 1*time.Second)
 	l.start(p(1), 2*time.Second)
@@ -28,7 +28,7 @@ func TestLedger(t *testing.T) {
 	if got := l.orphans(); len(got) != 1 || got[0] != p(2) {
 		t.Errorf("orphans %v", got)
 	}
-	l.vanish(p(2), 12*time.Second)
+	l.drop(p(2), 12*time.Second)
 	c = Cost{}
 	l.account(&c, 20*time.Second)
 	if want := (Cost{Unowned: 2 * time.Second}); c != want {

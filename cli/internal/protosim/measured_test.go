@@ -9,14 +9,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// silence is the median of the longest gaps of partitions that change their owner, over many moments at which the change may come: 12 partitions, heartbeats each 3 s,
-// callbacks that take no time to speak of.
-func silence(t *testing.T, p Protocol, before int, change Change) time.Duration {
+// medianGap returns the median longest gap over many seeds. It uses 12
+// partitions, 3 s heartbeats and negligible callback times.
+func medianGap(t *testing.T, p Protocol, before int, change Change) time.Duration {
 	t.Helper()
 	var all []time.Duration
 	for seed := range uint64(200) {
 		cfg := Config{Protocol: p, Seed: seed, Aligned: true, Revoke: 5 * time.Millisecond}
-		if p == Consumer { // whose heartbeats are not set anew by a rebalance
+		if p == Consumer { // a KIP-848 rebalance does not align the heartbeats
 			cfg.Aligned, cfg.Poll = false, 100*time.Millisecond
 		}
 		g, err := New(cfg, []strategy.Topic{{Name: "t", Partitions: 12}}, sticky.Assignor{})
@@ -37,10 +37,9 @@ func silence(t *testing.T, p Protocol, before int, change Change) time.Duration 
 	return all[100]
 }
 
-// TestMeasured compares medians with those of bench/report, from a real
-// broker: how long moved partitions pause when a third member joins, and when one
-// of three leaves. There a record comes every 10 ms, and the reader outside the
-// group waits 35 to 100 ms for it.
+// TestMeasured compares gaps with the medians of bench/report on a real broker,
+// when a third member joins and when one of three leaves. That run produced a
+// record every 10 ms, with a baseline latency of 35 to 100 ms.
 func TestMeasured(t *testing.T) {
 	for _, m := range []struct {
 		protocol Protocol
@@ -48,13 +47,13 @@ func TestMeasured(t *testing.T) {
 		join     time.Duration // 0: not comparable
 		leave    time.Duration
 	}{
-		{Eager, "sarama/sticky", 0, 1188 * time.Millisecond}, // at a join 133 ms, nearly all of which is Sarama's own
+		{Eager, "sarama/sticky", 0, 1188 * time.Millisecond}, // a join took 133 ms, nearly all inside Sarama
 		{Cooperative, "sarama/cooperative-sticky", 3141 * time.Millisecond, 1302 * time.Millisecond},
 		{Cooperative, "java/cooperative-sticky", 3206 * time.Millisecond, 1311 * time.Millisecond},
-		{HandOver, "assignkit", 0, 0}, // 42 ms and 47 ms, beside 41 and 47 of the reader
+		{HandOver, "assignkit", 0, 0}, // measured 42 and 47 ms; the baseline was 41 and 47 ms
 	} {
-		join := silence(t, m.protocol, 2, Change{Join: members(2, 3)})
-		leave := silence(t, m.protocol, 3, Change{Leave: []string{members(2, 3)[0].ID}})
+		join := medianGap(t, m.protocol, 2, Change{Join: members(2, 3)})
+		leave := medianGap(t, m.protocol, 3, Change{Leave: []string{members(2, 3)[0].ID}})
 		for _, c := range []struct {
 			what           string
 			got, want, max time.Duration
@@ -69,13 +68,14 @@ func TestMeasured(t *testing.T) {
 	}
 }
 
-// TestMeasuredConsumer is the same for Java's client under KIP-848, where partitions wait each for their own next owner: the longest gap of a run lies between
-// the median and the maximum of all that were measured.
+// TestMeasuredConsumer compares with Java's client under KIP-848. Each
+// partition waits for its own new owner, so the longest gap must lie between
+// the measured median and maximum.
 func TestMeasuredConsumer(t *testing.T) {
-	if got := silence(t, Consumer, 2, Change{Join: members(2, 3)}); got < 3302*time.Millisecond || got > 5467*time.Millisecond {
+	if got := medianGap(t, Consumer, 2, Change{Join: members(2, 3)}); got < 3302*time.Millisecond || got > 5467*time.Millisecond {
 		t.Errorf("join: simulated %v", got)
 	}
-	if got := silence(t, Consumer, 3, Change{Leave: []string{members(2, 3)[0].ID}}); got < 2672*time.Millisecond || got > 4695*time.Millisecond {
+	if got := medianGap(t, Consumer, 3, Change{Leave: []string{members(2, 3)[0].ID}}); got < 2672*time.Millisecond || got > 4695*time.Millisecond {
 		t.Errorf("leave: simulated %v", got)
 	}
 }

@@ -10,12 +10,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// MaxMembers is how many members a group that is enacted may have.
+// MaxMembers is the size limit of a simulated group.
 const MaxMembers = 5_000
 
-// Play enacts the steps of a simulation, by the assignor that it was made with, and returns what each has cost. At the start everybody joins a group
-// that is new; where members come with claims, it first has them own that. crash has members that leave do so without a word.
-// Without an assignor, as of steps that were recorded, each leads to the assignment that it has.
+// Play returns the cost of each step of r, which assignor a produced. In step
+// 0, all members join a new group; any claims become their initial assignment.
+//
+// If crash is set, departing members send no LeaveGroup. If a is nil, each step
+// ends in its recorded assignment.
 func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assignor, crash bool) ([]Cost, error) {
 	past := &recorded{}
 	if a == nil {
@@ -42,7 +44,8 @@ func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assi
 	return costs, nil
 }
 
-// visible is what a protocol knows of a group. Capacities, draining, labels, weights and signals reach only an assignor that a member runs.
+// visible returns the part of g that the protocol can see. Only classic
+// protocols carry capacities, draining, labels, weights and signals.
 func visible(p Protocol, g *strategy.Group) *strategy.Group {
 	if p.Classic() {
 		return g
@@ -58,12 +61,12 @@ func visible(p Protocol, g *strategy.Group) *strategy.Group {
 	return bare
 }
 
-// ChangeOf returns what happens in a step of a simulation after the start.
+// ChangeOf returns the change that leads to a step, which must be at least 1.
 func ChangeOf(r *simulation.Result, step int, crash bool) Change {
 	return difference(r.Steps[step-1].Group, r.Steps[step].Group, crash)
 }
 
-// difference is what happened between two moments of a group.
+// difference returns the change that turns before into after.
 func difference(before, after *strategy.Group, crash bool) Change {
 	var c Change
 	if before == nil {
@@ -101,7 +104,7 @@ func sameTopic(a, b strategy.Topic) bool {
 		slices.Equal(a.LeaderRacks, b.LeaderRacks) && maps.EqualFunc(a.Signals, b.Signals, slices.Equal)
 }
 
-// sameMember says whether a member says the same of itself, whatever it claims.
+// sameMember compares two members' metadata, ignoring their owned partitions.
 func sameMember(a, b *strategy.Member) bool {
 	return a.Rack == b.Rack && slices.Equal(a.Topics, b.Topics) && a.Share() == b.Share() && maps.Equal(a.Labels, b.Labels) &&
 		a.Uptime == b.Uptime && maps.Equal(a.Signals, b.Signals)

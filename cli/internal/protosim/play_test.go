@@ -18,7 +18,7 @@ func sameOwners(a, b map[string][]strategy.TopicPartitions) bool {
 	})
 }
 
-// TestPlayEndsAsSimulated: machines end where the simulation says that a group does, step by step.
+// After each step, the state machines hold the simulation's assignment.
 func TestPlayEndsAsSimulated(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		topics := []strategy.Topic{{Name: "a", Partitions: rapid.Int32Range(1, 12).Draw(t, "a")}, {Name: "b", Partitions: rapid.Int32Range(1, 12).Draw(t, "b")}}
@@ -46,7 +46,7 @@ func TestPlayEndsAsSimulated(t *testing.T) {
 			a = strategy.Cooperative(a)
 		}
 		simulated := a
-		if protocol == HandOver { // it keeps what its first round has promised, where a second round may break a tie anew
+		if protocol == HandOver { // it pins the first round's choices, so ties may differ
 			simulated = sticky.Assignor{}
 		}
 		r, err := simulation.Run(t.Context(), s, "sticky", simulated)
@@ -73,7 +73,7 @@ func TestPlayEndsAsSimulated(t *testing.T) {
 			}
 			want := r.Steps[i].Assignment.Members
 			if protocol == HandOver && !slices.ContainsFunc(r.Steps[i].Group.Members, func(m strategy.Member) bool { return !m.Draining }) {
-				return // all drain, and what is promised to one that does is not kept
+				return // all members drain, and promises to draining members do not hold
 			}
 			if !sameOwners(got, want) {
 				t.Fatalf("step %d, %s: members own %v, and the simulation says %v", i, r.Steps[i].Event, got, want)

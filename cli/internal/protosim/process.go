@@ -11,30 +11,30 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A process is a client: a member's machine, and what processes its partitions.
+// A process is a classic client: a membership state machine and a worker.
 type process struct {
 	worker
-	c       *classic
-	facts   strategy.Member
-	machine *membership.Machine
-	serials [3]int // of the connections
-	wakeAt  time.Duration
-	polls   time.Duration // when its poll loop came around, at one time of many
+	c         *classic
+	spec      strategy.Member
+	machine   *membership.Machine
+	serials   [3]int // per connection; incremented on close to discard late responses
+	wakeAt    time.Duration
+	pollPhase time.Duration // phase of the poll loop
 
-	ahead []strategy.TopicPartition // what it has read ahead
-	calls bool                      // a callback runs
-	gone  bool
-	older bool // than the change at hand
-	seen  []Observation
+	prefetched []strategy.TopicPartition
+	inCallback bool // a callback is running
+	gone       bool
+	older      bool // joined before the current change
+	seen       []Observation
 
 	warmAt map[strategy.TopicPartition]time.Duration // when each preparation is done
 }
 
 // launch starts a process.
-func (c *classic) launch(facts strategy.Member) {
+func (c *classic) launch(spec strategy.Member) {
 	name := c.assignor.Name()
 	cfg := membership.Config{
-		Group: groupName, ClientID: facts.ID, InstanceID: facts.InstanceID, Rack: facts.Rack,
+		Group: groupName, ClientID: spec.ID, InstanceID: spec.InstanceID, Rack: spec.Rack,
 		Offers:   []membership.Offer{{Name: name, Protocol: strategy.ProtocolOf(c.assignor)}},
 		HandOver: c.cfg.Protocol == HandOver, Steady: c.cfg.Protocol != HandOver,
 		Prepares: c.cfg.Protocol == HandOver && c.cfg.Prepare > 0,
@@ -45,42 +45,42 @@ func (c *classic) launch(facts strategy.Member) {
 		c.err = err
 		return
 	}
-	p := &process{worker: newWorker(&c.clock, c.ledger, facts.ID), c: c, facts: facts, machine: machine, wakeAt: membership.Never}
+	p := &process{worker: newWorker(&c.clock, c.ledger, spec.ID), c: c, spec: spec, machine: machine, wakeAt: membership.Never}
 	if c.cfg.Poll > 0 {
-		p.polls = time.Duration(c.rng.Int64N(int64(c.cfg.Poll)))
+		p.pollPhase = time.Duration(c.rng.Int64N(int64(c.cfg.Poll)))
 	}
-	c.members[facts.ID] = p
+	c.members[spec.ID] = p
 	c.order = append(c.order, p)
-	p.step(membership.Subscribe{Topics: facts.Topics, Known: c.counts})
+	p.step(membership.Subscribe{Topics: spec.Topics, Known: c.counts})
 	p.step(membership.Start{})
 }
 
-// become has the member say something else of itself.
-func (p *process) become(facts strategy.Member) {
-	topics := p.facts.Topics
-	p.facts = facts
-	if !slices.Equal(topics, facts.Topics) {
-		p.step(membership.Subscribe{Topics: facts.Topics, Known: p.c.counts})
+// update changes the member's metadata and makes it rejoin.
+func (p *process) update(spec strategy.Member) {
+	topics := p.spec.Topics
+	p.spec = spec
+	if !slices.Equal(topics, spec.Topics) {
+		p.step(membership.Subscribe{Topics: spec.Topics, Known: p.c.counts})
 		return
 	}
 	p.step(membership.Rejoin{Reason: "the member says something else of itself", Cause: membership.SaysOther})
 }
 
-// beats has the process send a heartbeat at another moment than it would.
+// beats schedules an extra heartbeat, which shifts the member's phase.
 func (p *process) beats(at time.Duration) { p.c.at(at, func() { p.step(membership.Nudged{}) }) }
 
-// crash ends the process without a word.
+// crash ends the process without sending LeaveGroup.
 func (p *process) crash() {
-	delete(p.c.members, p.facts.ID)
-	p.vanish()
+	delete(p.c.members, p.spec.ID)
+	p.exit()
 }
 
-func (p *process) vanish() {
+func (p *process) exit() {
 	p.gone = true
 	p.end()
 }
 
-// step is the driver: it steps the machine and carries out what it says.
+// step feeds one input to the state machine and carries out its output.
 func (p *process) step(in membership.Input) {
 	if p.gone {
 		return
@@ -96,14 +96,14 @@ func (p *process) step(in membership.Input) {
 		p.call(out.Callback)
 	}
 	if out.Coming != nil {
-		p.ahead = *out.Coming
+		p.prefetched = *out.Coming
 	}
 	if out.Prepare != nil {
 		p.prepare(*out.Prepare)
 	}
 	for _, tp := range out.Start {
 		takes := p.c.cfg.Start
-		if slices.Contains(p.ahead, tp) {
+		if slices.Contains(p.prefetched, tp) {
 			takes = 0
 		}
 		p.start(tp, takes)
@@ -119,7 +119,7 @@ func (p *process) step(in membership.Input) {
 		if out.Ended.Err != nil && p.c.err == nil {
 			p.c.err = out.Ended.Err
 		}
-		p.vanish()
+		p.exit()
 		return
 	}
 	p.sleep(out.Wake)
@@ -138,7 +138,8 @@ func (p *process) sleep(until time.Duration) {
 	})
 }
 
-// call runs a callback. An assign asks for committed offsets, which a revoke has stored.
+// call simulates a callback. Assign includes an offset fetch, and Revoke
+// includes a commit.
 func (p *process) call(c *membership.Callback) {
 	takes := time.Duration(0)
 	switch c.Kind {
@@ -150,11 +151,11 @@ func (p *process) call(c *membership.Callback) {
 		p.c.requests++
 	case membership.Lost:
 	}
-	p.calls = true
-	p.sees(told(c))
+	p.inCallback = true
+	p.observe(describeCallback(c))
 	id := c.ID
 	p.c.after(takes, func() {
-		p.calls = false
+		p.inCallback = false
 		p.step(membership.CallbackDone{ID: id})
 	})
 }
@@ -164,13 +165,13 @@ func (p *process) send(r membership.Request) {
 	o := origin{p: p, lane: int(r.Lane), serial: p.serials[r.Lane], id: r.ID}
 	body := r.Body
 	arrives := p.c.now + p.c.cfg.RoundTrip/2
-	if text := notable(body); text != "" {
-		p.c.note(p.facts.ID, "coordinator", text, p.c.now, arrives)
+	if text := describeMessage(body); text != "" {
+		p.c.note(p.spec.ID, "coordinator", text, p.c.now, arrives)
 	}
 	p.c.at(arrives, func() {
 		b := p.c.broker
 		switch _, finds := body.(wire.FindCoordinator); {
-		case p.gone && r.Lane != membership.Offsets: // what was said before the end is heard
+		case p.gone && r.Lane != membership.Offsets: // after an exit, only offset requests still arrive
 		case finds:
 			p.c.requests++
 			p.deliver(o, p.c.find())
@@ -182,20 +183,21 @@ func (p *process) send(r membership.Request) {
 	})
 }
 
-// deliver carries an answer back. Who learns of rebalances by polls only hears of one in the next.
+// deliver carries a response back to the member. If Config.Poll is set, a
+// heartbeat error is delayed until the next poll.
 func (p *process) deliver(o origin, body wire.Reply) {
 	at := p.c.now + p.c.cfg.RoundTrip - p.c.cfg.RoundTrip/2
 	if h, ok := body.(wire.HeartbeatReply); ok && h.Code != wire.None && p.c.cfg.Poll > 0 {
-		at += p.c.cfg.Poll - (at-p.polls+p.c.cfg.Poll)%p.c.cfg.Poll
+		at += p.c.cfg.Poll - (at-p.pollPhase+p.c.cfg.Poll)%p.c.cfg.Poll
 	}
-	text := notable(body)
+	text := describeMessage(body)
 	if text != "" {
-		p.c.note("coordinator", p.facts.ID, text, p.c.now, at)
+		p.c.note("coordinator", p.spec.ID, text, p.c.now, at)
 	}
 	p.c.at(at, func() {
 		if p.serials[o.lane] == o.serial {
 			if text != "" {
-				p.sees(text)
+				p.observe(text)
 			}
 			p.step(membership.Replied{ID: o.id, Body: body})
 		}
@@ -208,7 +210,7 @@ func (p *process) lose(o origin) {
 		if p.serials[o.lane] == o.serial {
 			p.serials[o.lane]++
 			if membership.Lane(o.lane) == membership.Group {
-				p.sees("its connection breaks")
+				p.observe("its connection breaks")
 			}
 			p.step(membership.Disconnected{Lane: membership.Lane(o.lane)})
 		}
@@ -217,10 +219,10 @@ func (p *process) lose(o origin) {
 
 // settled says whether the process has nothing more to do.
 func (p *process) settled() bool {
-	return p.gone || p.machine.State() == membership.Stable && !p.calls && p.begins == 0 && !p.leaves
+	return p.gone || p.machine.State() == membership.Stable && !p.inCallback && p.starting == 0 && !p.leaving
 }
 
-// plan is what the assignor answers a leader. It sees members by the names that they were given, not by those that the coordinator made.
+// plan computes and encodes the leader's assignment.
 func (c *classic) plan(compute *membership.Compute) membership.Computed {
 	in := membership.Computed{Generation: compute.Generation, Topics: c.counts}
 	join := protocol.DecodeJoin(compute.Protocol, compute.Members)

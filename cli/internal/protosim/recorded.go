@@ -6,20 +6,22 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// recorded stands in for an assignor of which only the answers are known: it leads a group to where a step has ended.
+// recorded is an assignor that reproduces the recorded assignment of a step.
 type recorded struct {
 	goal *strategy.Assignment
 }
 
 func (*recorded) Name() string { return "recorded" }
 
-// Assign may be asked in rounds that never were, such as before all who came have joined. What is for a member that is not there stays where it is.
+// Assign also handles rounds that were not recorded, such as one before all new
+// members have joined. If a partition's recorded owner is absent, the partition
+// stays with its current owner or goes to the first subscriber.
 func (r *recorded) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	left := map[strategy.TopicPartition]bool{} // on purpose
+	left := map[strategy.TopicPartition]bool{} // deliberately unassigned
 	for _, u := range r.goal.Unassigned {
 		left[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = u.Reason != strategy.ReasonWithheld
 	}

@@ -8,49 +8,49 @@ import (
 
 // A worker processes partitions for a member.
 type worker struct {
-	clock  *clock
-	ledger *ledger
-	member string
-	leaves bool // of itself, so that what it stops does not disturb it
+	clock   *clock
+	ledger  *ledger
+	member  string
+	leaving bool // the member is leaving, so it does not count as disturbed
 
-	work    map[strategy.TopicPartition]int // what it processes or is about to: a number, negative until it does
-	numbers int
-	begins  int // partitions that are about to be processed
+	work     map[strategy.TopicPartition]int // sequence number of the start; negative until records arrive
+	numbers  int
+	starting int // partitions waiting for their first records
 }
 
 func newWorker(c *clock, l *ledger, member string) worker {
 	return worker{clock: c, ledger: l, member: member, work: map[strategy.TopicPartition]int{}}
 }
 
-// start begins to process a partition when its first records are there.
+// start begins to process a partition after the given fetch delay.
 func (w *worker) start(tp strategy.TopicPartition, takes time.Duration) {
 	w.numbers++
 	number := w.numbers
 	w.work[tp] = -number
-	w.begins++
+	w.starting++
 	w.clock.after(takes, func() {
 		if w.work[tp] == -number {
-			w.begins--
+			w.starting--
 			w.work[tp] = number
 			w.ledger.start(tp, w.clock.now)
 		}
 	})
 }
 
-// stop no longer processes a partition.
+// stop stops a partition, or cancels its pending start.
 func (w *worker) stop(tp strategy.TopicPartition) {
 	switch n := w.work[tp]; {
 	case n > 0:
-		w.ledger.stop(tp, w.member, w.leaves, w.clock.now)
+		w.ledger.stop(tp, w.member, w.leaving, w.clock.now)
 	case n < 0:
-		w.begins--
+		w.starting--
 	}
 	delete(w.work, tp)
 }
 
-// end stops all, as the process is gone.
+// end stops all partitions when the process exits.
 func (w *worker) end() {
-	w.leaves = true
+	w.leaving = true
 	for tp := range w.work {
 		w.stop(tp)
 	}

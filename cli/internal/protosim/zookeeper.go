@@ -10,12 +10,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A registry is a group of consumers of Kafka 0.8, which share nothing but a tree of nodes in ZooKeeper: one for each member, with its topics, and one for
-// each partition that is owned. Every change is told to every member, after a while of its own. Whoever is told reads who is there, stops, gives up
-// its nodes, computes its own share, and claims it node by node. Where one is still another's it undoes all, waits, and tries again, some times;
-// then it gives up, and owns nothing until something else changes. Nobody knows whether the others have succeeded, or what they have read.
+// registry simulates a group of Kafka 0.8 consumers. They coordinate only
+// through ZooKeeper, with one node per member and one per owned partition.
 //
-// Left out are offsets, which are stored with the nodes, and brokers that come and go, which rebalance a group as members do.
+// Each member is notified of a change after a random delay. It reads the member
+// list, releases its partitions, computes its share and claims it node by node.
+// On a conflict, it releases its claims, backs off and retries. After
+// Config.Retries attempts, it owns nothing until the next change. Members never
+// learn whether the others succeeded or read the same list.
+//
+// The model omits offset storage and rebalances caused by broker changes.
 type registry struct {
 	clock
 	cfg    Config
@@ -25,38 +29,38 @@ type registry struct {
 	topics   []strategy.Topic
 	members  map[string]*watcher
 	order    []*watcher
-	versions []version // of who is there, oldest first
+	versions []version // oldest first
 	owners   map[strategy.TopicPartition]*watcher
 
 	ops    int
-	events int // that are on their way to members
+	events int // pending notifications and removals
 }
 
-// A version is who was there from some time on.
+// A version is a past state of the registry, kept to simulate stale reads.
 type version struct {
 	since   time.Duration
 	members []strategy.Member // in order of their ids
 	topics  []strategy.Topic
 }
 
-// A watcher is a member.
+// A watcher is a Kafka 0.8 consumer.
 type watcher struct {
 	worker
-	r     *registry
-	facts strategy.Member
+	r    *registry
+	spec strategy.Member
 
-	since      time.Duration // it is there
-	busy, told bool          // it rebalances; something has changed since
-	attempts   int           // of this rebalance
-	most       int           // attempts that a rebalance took since the change
-	failed     bool          // it has given up
-	gone       bool
-	nodes      []strategy.TopicPartition // that it owns
+	since       time.Duration // join time
+	busy, dirty bool          // a rebalance is running; another must follow
+	attempts    int           // in the current rebalance
+	most        int           // most attempts in any rebalance since the change
+	failed      bool          // ran out of retries
+	gone        bool
+	nodes       []strategy.TopicPartition // owned partitions
 }
 
 func newRegistry(cfg Config, topics []strategy.Topic) *registry {
 	r := &registry{cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 2)), ledger: newLedger(), members: map[string]*watcher{}, owners: map[strategy.TopicPartition]*watcher{}}
-	r.ledger.become(nil, topics, 0)
+	r.ledger.setTopics(nil, topics, 0)
 	r.topics = topics
 	r.versions = []version{{topics: topics}}
 	return r
@@ -68,18 +72,19 @@ func (r *registry) apply(ctx context.Context, change *Change) (Cost, error) {
 		return Cost{}, err
 	}
 	if len(r.order) > 0 || !change.claims() {
-		return r.enact(ctx, change)
+		return r.simulate(ctx, change)
 	}
-	// A group that is running: members have the only shares that they can have here, and it is a further rebalance that costs something.
-	if _, err := r.enact(ctx, change); err != nil {
+	// Bootstrap a running group. This protocol cannot honour claims, so members
+	// get their computed shares. Only the next rebalance counts.
+	if _, err := r.simulate(ctx, change); err != nil {
 		return Cost{}, err
 	}
-	return r.enact(ctx, &Change{Topics: r.topics})
+	return r.simulate(ctx, &Change{Topics: r.topics})
 }
 
-// enact has a change happen and lets time pass until the group has settled.
-func (r *registry) enact(ctx context.Context, change *Change) (Cost, error) {
-	r.now += rest
+// simulate applies a change and advances the clock until the group is stable.
+func (r *registry) simulate(ctx context.Context, change *Change) (Cost, error) {
+	r.now += idleTime
 	var cost Cost
 	r.ledger.account(&cost, r.now)
 	cost, began := Cost{}, r.now
@@ -87,8 +92,8 @@ func (r *registry) enact(ctx context.Context, change *Change) (Cost, error) {
 	for _, w := range r.order {
 		w.most, w.failed = 0, false
 	}
-	r.happen(change)
-	for n := 0; r.events > 0 || slices.ContainsFunc(r.order, func(w *watcher) bool { return w.busy || w.begins > 0 }); n++ {
+	r.trigger(change)
+	for n := 0; r.events > 0 || slices.ContainsFunc(r.order, func(w *watcher) bool { return w.busy || w.starting > 0 }); n++ {
 		if n&1023 == 0 && ctx.Err() != nil {
 			return cost, ctx.Err()
 		}
@@ -108,13 +113,13 @@ func (r *registry) enact(ctx context.Context, change *Change) (Cost, error) {
 	return cost, nil
 }
 
-// rest is the time between two changes, in which everybody sees what there is.
-const rest = time.Minute
+// idleTime separates two changes, so that no member still has a stale view.
+const idleTime = time.Minute
 
-// happen has all of a change happen.
-func (r *registry) happen(change *Change) {
+// trigger starts all events of a change at the current time.
+func (r *registry) trigger(change *Change) {
 	if change.Topics != nil {
-		r.ledger.become(r.topics, change.Topics, r.now)
+		r.ledger.setTopics(r.topics, change.Topics, r.now)
 		r.topics = change.Topics
 	}
 	for _, id := range change.Crash {
@@ -129,7 +134,7 @@ func (r *registry) happen(change *Change) {
 	}
 	for _, id := range change.Leave {
 		w := r.members[id]
-		w.gone, w.leaves = true, true
+		w.gone, w.leaving = true, true
 		w.end()
 		r.events++
 		r.after(r.cfg.Revoke+r.cfg.RoundTrip*time.Duration(len(w.nodes)+1), func() {
@@ -139,10 +144,10 @@ func (r *registry) happen(change *Change) {
 		})
 	}
 	for i := range change.Set {
-		r.members[change.Set[i].ID].facts = change.Set[i]
+		r.members[change.Set[i].ID].spec = change.Set[i]
 	}
 	for i := range change.Join {
-		w := &watcher{worker: newWorker(&r.clock, r.ledger, change.Join[i].ID), r: r, facts: change.Join[i], since: r.now}
+		w := &watcher{worker: newWorker(&r.clock, r.ledger, change.Join[i].ID), r: r, spec: change.Join[i], since: r.now}
 		r.members[w.member] = w
 		r.order = append(r.order, w)
 		r.ops++
@@ -159,16 +164,16 @@ func (r *registry) remove(w *watcher) {
 		delete(r.members, w.member)
 	}
 	r.order = slices.DeleteFunc(r.order, func(x *watcher) bool { return x == w })
-	w.give()
+	w.release()
 	r.changed()
 }
 
-// changed keeps who is there now, and has every member told, each after a while of its own.
+// changed records a new version and notifies each member after a random delay.
 func (r *registry) changed() {
 	v := version{since: r.now, topics: r.topics}
 	for _, w := range r.order {
 		if !w.gone {
-			v.members = append(v.members, w.facts)
+			v.members = append(v.members, w.spec)
 		}
 	}
 	slices.SortFunc(v.members, func(a, b strategy.Member) int { return a.Compare(&b) })
@@ -182,7 +187,7 @@ func (r *registry) changed() {
 		}
 		r.events++
 		wait := r.cfg.RoundTrip
-		if len(w.nodes) > 0 || w.busy || w.most > 0 || w.failed { // who has just come looks by itself
+		if len(w.nodes) > 0 || w.busy || w.most > 0 || w.failed { // a new member does not wait for a watch
 			wait += time.Duration(r.rng.ExpFloat64() * float64(r.cfg.Watch))
 		}
 		r.after(wait, func() {
@@ -192,7 +197,8 @@ func (r *registry) changed() {
 	}
 }
 
-// read returns who is there as a member sees it: perhaps as it was a little earlier, but not before the member's own node was there.
+// read returns the version that w sees. It may be stale, but never predates w's
+// own registration.
 func (r *registry) read(w *watcher) version {
 	at := r.now
 	if r.cfg.Stale > 0 {
@@ -206,19 +212,19 @@ func (r *registry) read(w *watcher) version {
 	return r.versions[0]
 }
 
-// notice begins a rebalance, or has one follow that is under way.
+// notice starts a rebalance, or queues one if a rebalance is running.
 func (w *watcher) notice() {
 	switch {
 	case w.gone:
 	case w.busy:
-		w.told = true
+		w.dirty = true
 	default:
 		w.busy, w.failed, w.attempts = true, false, 0
 		w.attempt()
 	}
 }
 
-// attempt reads, stops, gives up, and claims.
+// attempt reads the registry, releases all partitions and claims the new share.
 func (w *watcher) attempt() {
 	r := w.r
 	w.attempts++
@@ -241,14 +247,14 @@ func (w *watcher) attempt() {
 		nodes := len(w.nodes)
 		r.ops += nodes
 		r.after(wait+time.Duration(nodes)*r.cfg.RoundTrip, func() {
-			w.give()
-			w.claim(view.share(&w.facts), nil)
+			w.release()
+			w.claim(view.share(&w.spec), nil)
 		})
 	})
 }
 
-// give gives up all nodes.
-func (w *watcher) give() {
+// release deletes the member's partition nodes.
+func (w *watcher) release() {
 	for _, tp := range w.nodes {
 		if w.r.owners[tp] == w {
 			delete(w.r.owners, tp)
@@ -257,12 +263,13 @@ func (w *watcher) give() {
 	w.nodes = nil
 }
 
-// claim claims one node after another: a read of the offset and a write each.
+// claim takes the partitions one at a time. Each costs an offset read and a
+// node write.
 func (w *watcher) claim(share, got []strategy.TopicPartition) {
 	r := w.r
 	if w.gone {
 		w.nodes = got
-		w.give()
+		w.release()
 		w.busy = false
 		return
 	}
@@ -280,7 +287,7 @@ func (w *watcher) claim(share, got []strategy.TopicPartition) {
 		if r.owners[tp] != nil {
 			w.nodes = got
 			r.ops += len(got)
-			w.give()
+			w.release()
 			w.retry()
 			return
 		}
@@ -302,13 +309,14 @@ func (w *watcher) retry() {
 // done ends a rebalance, and begins the next if something has changed meanwhile.
 func (w *watcher) done() {
 	w.busy = false
-	if w.told {
-		w.told = false
+	if w.dirty {
+		w.dirty = false
 		w.notice()
 	}
 }
 
-// share is what a member computes to be its own: of each topic, ⌈P/C⌉ partitions in a row.
+// share returns m's partitions. For a topic with P partitions and C
+// subscribers, that is a range of up to ⌈P/C⌉.
 func (v *version) share(m *strategy.Member) []strategy.TopicPartition {
 	var all []strategy.TopicPartition
 	for i := range v.topics {
@@ -333,14 +341,14 @@ func (v *version) share(m *strategy.Member) []strategy.TopicPartition {
 	return all
 }
 
-// unwanted has nobody miss partitions that no member reads.
+// unwanted excludes topics without subscribers from the ledger's gaps.
 func (r *registry) unwanted() {
 	read := map[string]bool{}
 	for _, w := range r.order {
 		if w.gone {
 			continue
 		}
-		for _, t := range w.facts.Topics {
+		for _, t := range w.spec.Topics {
 			read[t] = true
 		}
 	}
@@ -351,7 +359,7 @@ func (r *registry) unwanted() {
 func (r *registry) owned() []strategy.Member {
 	var list []strategy.Member
 	for _, w := range r.order {
-		m := w.facts
+		m := w.spec
 		nodes := slices.Clone(w.nodes)
 		slices.SortFunc(nodes, strategy.TopicPartition.Compare)
 		m.Owned = strategy.ByTopic(nodes)

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestHerd: one that joins stops everybody, and makes operations grow with the square of the members.
+// One join stops all members, and operations grow quadratically with group
+// size.
 func TestHerd(t *testing.T) {
 	for n, operations := range map[int][2]int{100: {12_000, 16_000}, 200: {40_000, 48_000}} {
 		g, err := New(Config{Protocol: ZooKeeper, Seed: 1}, []strategy.Topic{{Name: "t", Partitions: 1000}}, nil)
@@ -26,7 +27,8 @@ func TestHerd(t *testing.T) {
 	}
 }
 
-// TestGivingUp: where watches are slow or reads are stale, some member gives up, and nobody knows.
+// With slow watches or stale reads, a member gives up without the others
+// knowing.
 func TestGivingUp(t *testing.T) {
 	for name, cfg := range map[string]Config{
 		"slow watches": {Watch: 6 * time.Second, Backoff: 500 * time.Millisecond},
@@ -54,7 +56,8 @@ func TestGivingUp(t *testing.T) {
 	}
 }
 
-// TestRegistry: whatever happens, no partition is processed by two; and where nobody has given up and what is read is true, each is processed by one.
+// No partition ever has two owners. If reads are fresh and no member gives up,
+// every partition ends with one.
 func TestRegistry(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		cfg := Config{Protocol: ZooKeeper, Seed: rapid.Uint64().Draw(t, "seed")}

@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// AppendCosts writes what the steps of results cost under each protocol, if somebody asked.
+// AppendCosts writes the rebalance costs by protocol, if there are any.
 func AppendCosts(
 	dst []byte, results []*simulation.Result, costs [][]protocols.Costs, names *output.Names, wide bool,
 	term output.Terminal,

@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// An aspect is what a measure is about. Measures of one stay together where a
-// table does not fit the terminal.
+// An aspect groups related columns. They stay together when a table is split to
+// fit the terminal.
 type aspect uint8
 
 const (
@@ -25,11 +25,11 @@ type measure struct {
 	title string
 	help  string // one line, for the legend and the help
 	about aspect
-	wide  bool // only shown in the format wide, and only where it is not 0 throughout
+	wide  bool // shown only in wide output, and only if some value is not 0
 	cell  func(*simulation.Step) output.Cell
 }
 
-// docs/simulate.md says what is behind them.
+// measures lists the columns. docs/simulate.md defines them.
 var measures = []measure{
 	{"MAX", "highest member load (partitions or weight, divided by capacity)", evenness, false,
 		number(func(s *simulation.Step) float64 { return s.Metrics.Max })},
@@ -62,7 +62,7 @@ var measures = []measure{
 		badCount(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
 }
 
-// MeasureHelp is the part of the command's help about measures that are shown only in the format wide, or always.
+// MeasureHelp returns help text for the wide-only or the default columns.
 func MeasureHelp(wide bool) string {
 	var b strings.Builder
 	for _, m := range measures {
@@ -86,9 +86,9 @@ func Legend() output.Legend {
 // BoundNote explains the cells of a result whose optimum is unknown.
 const BoundNote = `"<=" and "-": the exact optimum is unknown, as with weighted partitions`
 
-// shownMeasures returns those that a table of the results has: those with these
-// titles, nil being those that are not wide, and if it is a wide one the others
-// that say something.
+// shownMeasures returns the columns named in titles, or the default columns if
+// titles is nil. It adds UNASSIGNED, and in wide output any other column, if
+// the column has a nonzero value.
 func shownMeasures(results []*simulation.Result, titles []string, wide bool) []measure {
 	columns := slices.DeleteFunc(slices.Clone(measures), func(m measure) bool {
 		shown := !m.wide
@@ -118,7 +118,7 @@ func (m *measure) absent(results []*simulation.Result) bool {
 	return true
 }
 
-// unknown stands for a number that nobody knows.
+// unknown is the placeholder for an unknown number.
 const unknown = "-"
 
 func number(f func(*simulation.Step) float64) func(*simulation.Step) output.Cell {
@@ -140,7 +140,8 @@ func badCount(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 	}
 }
 
-// unlessBound is a count against an optimum, which is not known where there are weights.
+// unlessBound formats a count that depends on the exact optimum. It shows
+// unknown if only a bound is known, as with weights.
 func unlessBound(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 	return func(s *simulation.Step) output.Cell {
 		if s.Metrics.Bound {

@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// Every metric is seen in a column, and every column in the metrics or rounds, which JSON has too.
+// Every metric has a column, and every column has a counterpart in JSON.
 func TestMeasuresAreMetrics(t *testing.T) {
 	elsewhere := []string{"Members", "Partitions", "RegretRatio"} // in front of the columns, or in the summary
 	fed := map[string]bool{}

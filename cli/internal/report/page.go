@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// SummaryTable has a row for each strategy: what it moves after the start, and how even the group is.
+// SummaryTable lists each strategy's moves and balance.
 func SummaryTable(results []*simulation.Result) page.Table {
 	t := page.Table{Caption: "Strategies", Columns: []page.Column{
 		{Title: "Strategy"},

@@ -9,12 +9,11 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// Many is from how many rows on a table is summarised.
+// Many is the number of rows above which a table is summarised.
 const Many = 40
 
-// EventText is what happened in a step. A start that moves something is the first rebalance under another
-// strategy than the one
-// that members' claims come from.
+// EventText describes step i. Step 0 gets a special label if a strategy moves
+// partitions away from their initial owners.
 func EventText(results []*simulation.Result, i int, names *output.Names) string {
 	if i == 0 && slices.ContainsFunc(results, func(r *simulation.Result) bool { return len(r.Steps[0].Moved) > 0 }) {
 		return "start: rebalance from the current owners"
@@ -25,7 +24,7 @@ func EventText(results []*simulation.Result, i int, names *output.Names) string 
 // LastStep returns the step in which a result ends.
 func LastStep(r *simulation.Result) *simulation.Step { return &r.Steps[len(r.Steps)-1] }
 
-// Partitions counts those of all topics.
+// Partitions returns the total number of partitions in a step.
 func Partitions(s *simulation.Step) int {
 	n := 0
 	for i := range s.Group.Topics {

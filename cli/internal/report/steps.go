@@ -13,12 +13,12 @@ import (
 type StepTable struct {
 	Results []*simulation.Result
 	Names   *output.Names
-	Titles  []string // of the measures that are shown at any rate; nil: those that simulate shows
-	Wide    bool     // the others as well, where they are not 0 throughout
-	Full    bool     // all steps, however many they are
+	Titles  []string // columns to show; nil for the defaults
+	Wide    bool     // also show other columns that have a nonzero value
+	Full    bool     // never omit steps
 	Lag     bool     // the largest and smallest lag of a member
 
-	shown []int // steps
+	shown []int // indexes of the steps to show
 }
 
 // Append writes the table and its legend.
@@ -84,7 +84,8 @@ func selectSteps(steps, strategies int, full bool) []int {
 	return append(append(append([]int(nil), all[:ends]...), skipped), all[steps-ends:]...)
 }
 
-// grid has the steps above their rows, or in the first columns.
+// grid builds the table. If above is set, each step is a heading; otherwise it
+// fills the first columns.
 func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
 	g := &output.Grid{}
 	if !above {
@@ -117,7 +118,7 @@ func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
 	return g
 }
 
-// intro is what stands before the measures of a strategy.
+// intro returns the leading cells for step i and strategy k.
 func (t *StepTable) intro(i, k int, above bool) []output.Cell {
 	strategy := output.Cell{Text: output.Clean(t.Results[k].Strategy)}
 	if above {
@@ -136,7 +137,8 @@ func (t *StepTable) intro(i, k int, above bool) []output.Cell {
 	return row
 }
 
-// unread tells how many partitions are of topics that no member reads, if there are both.
+// unread describes the partitions without subscribers. It returns "" if there
+// are none or the group is empty.
 func unread(s *simulation.Step) string {
 	n := Partitions(s) - s.Metrics.Partitions
 	if n == 0 || s.Metrics.Members == 0 {

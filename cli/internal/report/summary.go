@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// AppendSummary writes what there is to say about one strategy over all steps. Of an assignment it looks at that of the last step, and at where any
-// has stopped.
+// AppendSummary writes one strategy's moves and balance over all steps. It
+// needs the last step's assignment, but only the Stopped field of the others.
 func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byte {
 	start, events := &r.Steps[0], r.Steps[1:]
 	last := &r.Steps[len(r.Steps)-1]
@@ -24,7 +24,7 @@ func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byt
 	}
 	bound := bounded(r)
 	if len(events) == 0 {
-		add(atRest(start, bound))
+		add(startSummary(start, bound))
 	} else {
 		add(movement(events, &total, bound))
 		if n := len(start.Moved); n > 0 {
@@ -48,7 +48,7 @@ func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byt
 	return append(term.Wrap(dst, pieces...), '\n')
 }
 
-// stopped says where a strategy had to leave something undone.
+// stopped describes the steps in which the strategy's work budget ran out.
 func stopped(steps []simulation.Step) string {
 	n, at := 0, ""
 	for i := range steps {
@@ -66,8 +66,8 @@ func stopped(steps []simulation.Step) string {
 	return fmt.Sprintf("work budget ran out in %d of %d steps, last at %s", n, len(steps), at)
 }
 
-// atRest is about a group to which nothing happens.
-func atRest(start *simulation.Step, bound bool) string {
+// startSummary describes a simulation without events.
+func startSummary(start *simulation.Step, bound bool) string {
 	if n := len(start.Moved); n > 0 {
 		t := Sum([]simulation.Step{*start})
 		return fmt.Sprintf("%s at the start%s", ofAll(n, start), reasons(&t, bound))
@@ -109,7 +109,8 @@ func ofAll(moves int, s *simulation.Step) string {
 	return fmt.Sprintf("%d of %s %s", moves, output.Count(Partitions(s), "partition"), verb)
 }
 
-// reasons tells moves that had to be from others. With weights nobody knows how many had to be.
+// reasons splits the moves into voluntary and forced. It omits the minimum if
+// only a bound is known.
 func reasons(t *Totals, bound bool) string {
 	text := fmt.Sprintf(" (%d voluntary", t.Voluntary)
 	if !bound {
@@ -132,7 +133,7 @@ func balance(s *simulation.Step) []output.Cell {
 	switch {
 	case m.Regret == 0 && unassigned(s) > 0:
 		return []output.Cell{{Text: "skew " + output.Number(m.Skew)}}
-	case m.Regret == 0: // also where only a bound is known: nothing is below it
+	case m.Regret == 0: // reaching a lower bound also proves optimality
 		out = append(out, output.Cell{Text: "optimal", Style: output.Good})
 	case m.Bound:
 		out = append(out, output.Cell{Text: fmt.Sprintf("regret %s against a lower bound (%s%% above it)", regret, above), Style: output.Changed})

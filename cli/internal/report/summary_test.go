@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// step is one with 8 partitions, of which somebody moved some.
+// step builds a step with 8 partitions and the given metrics.
 func step(rounds int, m strategy.Metrics, unassigned ...strategy.Unassigned) simulation.Step {
 	if m.Partitions = 8; m.Members == 0 {
 		m.Members = 2

@@ -2,10 +2,10 @@ package report
 
 import "github.com/assignkit/assignkit/simulation"
 
-// Totals is what a strategy did in several steps, mostly all after the start, in its JSON form.
+// Totals holds a strategy's sums over several steps, in JSON form.
 type Totals struct {
 	Voluntary        int `json:"voluntary"`
-	VoluntaryMinimum int `json:"voluntary_minimum"` // of the steps that rebalance
+	VoluntaryMinimum int `json:"voluntary_minimum"` // counts only steps that rebalance
 	Forced           int `json:"forced"`
 	Placed           int `json:"placed"`
 	Rounds           int `json:"rounds"`
@@ -24,17 +24,17 @@ func Sum(steps []simulation.Step) Totals {
 		t.Forced += s.Metrics.Forced
 		t.Placed += s.Metrics.Placed
 		t.Rounds += s.Rounds
-		if s.Rounds > 0 { // else nothing could have been made even
+		if s.Rounds > 0 { // without a rebalance, no move was possible
 			t.VoluntaryMinimum += s.Metrics.VoluntaryMinimum
 		}
 	}
 	return t
 }
 
-// Extremes is how uneven a group ever was.
+// Extremes holds the worst balance seen in any step.
 type Extremes struct{ Max, Min, Skew float64 }
 
-// Worst looks at all steps in which there are members.
+// Worst returns the extremes over all steps that have members.
 func Worst(steps []simulation.Step) Extremes {
 	var e Extremes
 	first := true

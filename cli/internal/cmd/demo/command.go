@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// options is what the command line says.
+// options holds the command's flags.
 type options struct {
 	io     *iostreams.Streams
 	format output.Format
@@ -34,21 +34,21 @@ type options struct {
 	seed       uint64
 	html       string
 
-	empty bool // --html is given and says nothing
+	empty bool // --html was given an empty value
 
 	cluster embedded.Options // tests put the cluster on an in-memory network
 }
 
-// Limits of what runs in one process.
+// Limits that let the demo fit in one process.
 const (
 	maxMembers    = 20
 	maxPartitions = 1000
-	maxStrategies = 9 // as many as there are keys for
+	maxStrategies = 9 // one for each digit key
 	minPace       = 100 * time.Millisecond
 )
 
-// unwatched is how long the demo runs where nobody sees it on a terminal, unless it is told.
-const unwatched = 20 * time.Second
+// defaultDuration applies when there is no live screen and no --duration.
+const defaultDuration = 20 * time.Second
 
 const long = `Run consumer groups against an in-memory cluster while members join, leave and
 crash. Each strategy has its own group on the same topics, and all groups go
@@ -78,7 +78,7 @@ each start with a member that gets more records than it can handle. Every 2 s, a
 line shows each group's worst latency, its members' utilisation and its moves.
 Only --duration and --output apply to this scene.`
 
-// NewCommand returns the command; runF, if it is not nil, runs in place of what it does.
+// NewCommand returns the demo command. A non-nil runF replaces its action.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
 	o := &options{io: io}
 	if runF == nil {
@@ -134,7 +134,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	f.IntVar(&o.members, "members", 3, "the `NUMBER` of members that each group starts with")
 	f.DurationVar(&o.pace, "pace", 3*time.Second, "time to wait before the next change, once all groups are stable")
 	f.DurationVar(&o.duration, "duration", 0,
-		"stop after this time (default: never on a terminal, otherwise "+unwatched.String()+")")
+		"stop after this time (default: never on a terminal, otherwise "+defaultDuration.String()+")")
 	f.Uint64Var(&o.seed, "seed", 1, "random `SEED` for the changes")
 	f.StringVar(&o.html, "html", "", "write an HTML report to `FILE` on exit")
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON)
@@ -177,7 +177,7 @@ func (o *options) check(hasDuration bool) error {
 		return cmdutil.Usage("--duration %v: must be positive; omit it to run until interrupted on a terminal, or "+
 			"for 20s otherwise", o.duration)
 	case !hasDuration && !o.live():
-		o.duration = unwatched
+		o.duration = defaultDuration
 	}
 	for _, spec := range o.strategies {
 		a, err := specs.ParseForMember(spec)

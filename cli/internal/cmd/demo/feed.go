@@ -12,12 +12,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// How records come, and how long they are kept: all that runs is to fit into memory for days.
+// Record rate and retention, chosen so that the demo can run in memory for
+// days.
 const (
-	every    = 25 * time.Millisecond  // to each partition
-	perMany  = 500 * time.Microsecond // or so much for each partition, if that is more
-	retained = 20 * time.Second
-	swept    = 5 * time.Second
+	minInterval          = 25 * time.Millisecond  // between records of one partition
+	intervalPerPartition = 500 * time.Microsecond // slows the feed when there are many partitions
+	retention            = 20 * time.Second
+	retentionInterval    = 5 * time.Second
 )
 
 // A feed produces records to all partitions, at equal intervals.
@@ -29,10 +30,10 @@ type feed struct {
 
 // interval is the time between two records of a partition.
 func interval(partitions int) time.Duration {
-	return max(every, time.Duration(partitions)*perMany)
+	return max(minInterval, time.Duration(partitions)*intervalPerPartition)
 }
 
-// newFeed begins to produce. What goes wrong is told to fail, and ends it.
+// newFeed starts producing, and reports producer errors to fail.
 func newFeed(c *embedded.Cluster, topics []strategy.Topic, fail func(error)) (*feed, error) {
 	return startFeed(c, fail, func(ctx context.Context, f *feed) { f.run(ctx, c, topics) })
 }
@@ -67,7 +68,7 @@ func (f *feed) run(ctx context.Context, c *embedded.Cluster, topics []strategy.T
 	}
 	tick := time.NewTicker(interval(partitions))
 	defer tick.Stop()
-	sweep := time.NewTicker(swept)
+	sweep := time.NewTicker(retentionInterval)
 	defer sweep.Stop()
 	defer f.producer.AsyncClose()
 	for n := 0; ; {
@@ -88,7 +89,7 @@ func (f *feed) run(ctx context.Context, c *embedded.Cluster, topics []strategy.T
 	}
 }
 
-// close ends it, and returns when it has ended.
+// close stops the feed and waits for its goroutines.
 func (f *feed) close() {
 	f.stop()
 	f.running.Wait()

@@ -8,23 +8,23 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// What stands for a partition in the grid.
+// Symbols for a partition in a member's row.
 const (
-	cellNone  = "." // the member does not have it
-	cellOwned = "#" // it has it since before the last change
-	cellFresh = "+" // it got it by that
-	cellDead  = "x" // it had it when it died, and nobody else has got it yet
-	cellOpen  = "!" // nobody has it
+	cellNone  = "." // not owned by this member
+	cellOwned = "#" // owned since before the last change
+	cellFresh = "+" // gained in the last change
+	cellDead  = "x" // still assigned to a killed member
+	cellOpen  = "!" // unowned
 )
 
 const (
-	nameColumns  = 12 // of members
+	nameColumns  = 12 // width of member names
 	countColumns = 6
 	stateColumns = 8
 	topicGap     = 2
 )
 
-// height is how many rows the grid wants.
+// height returns the number of rows in the full grid.
 func (v *view) height() int {
 	n := 1 + len(v.members)
 	if v.open() > 0 {
@@ -33,7 +33,7 @@ func (v *view) height() int {
 	return n
 }
 
-// open counts partitions that nobody has.
+// open counts the unowned partitions.
 func (v *view) open() (n int) {
 	for _, o := range v.owners {
 		if o < 0 {
@@ -43,7 +43,8 @@ func (v *view) open() (n int) {
 	return n
 }
 
-// grid has titles, a row for each member, and one for what nobody has: in at most so many rows, the last of which stands for all that have no room.
+// grid draws the titles, a row for each member and a row for unowned
+// partitions. If they do not fit, the last row summarises the rest.
 func (v *view) grid(columns, rows int) []row {
 	out := []row{v.titles(columns)}
 	list := len(v.members)
@@ -60,7 +61,7 @@ func (v *view) grid(columns, rows int) []row {
 	return out
 }
 
-// cells says whether there is room for each partition.
+// cells reports whether there is room for one character per partition.
 func (v *view) cells(columns int) bool {
 	wanted := nameColumns + countColumns + stateColumns - topicGap
 	for i := range v.topics {
@@ -69,7 +70,8 @@ func (v *view) cells(columns int) bool {
 	return wanted <= columns
 }
 
-// wide is how many columns the cells of a topic take: more than there are partitions, if its name would tell nothing otherwise.
+// wide returns a topic's width: one column per partition, but enough for up to
+// eight characters of its name.
 func (v *view) wide(topic int) int {
 	return max(int(v.topics[topic].Partitions), min(output.Columns(output.Clean(v.topics[topic].Name)), 8))
 }
@@ -92,7 +94,7 @@ func (v *view) titles(columns int) row {
 		}
 	case v.counts(columns):
 		for i := range v.topics {
-			b.WriteString(left(output.Fit(output.Clean(v.topics[i].Name), 8), 9))
+			b.WriteString(padLeft(output.Fit(output.Clean(v.topics[i].Name), 8), 9))
 		}
 	default:
 		fmt.Fprintf(&b, "%s, +: gained in the last change", output.Count(len(v.owners), "partition"))
@@ -100,14 +102,14 @@ func (v *view) titles(columns int) row {
 	return row{{Text: strings.TrimRight(b.String(), " "), Style: output.Title}}
 }
 
-// left makes a text as wide as it is to be, with blanks on its left.
-func left(text string, columns int) string {
+// padLeft right-aligns text in the given width.
+func padLeft(text string, columns int) string {
 	return strings.Repeat(" ", max(0, columns-output.Columns(text))) + text
 }
 
-// member is the row of one; behind all members, that of nobody.
+// member draws a member's row. Index len(v.members) draws the unowned row.
 func (v *view) member(at, columns int) row {
-	m := viewedMember{name: "(nobody)"}
+	m := memberView{name: "(nobody)"}
 	owner, style := -1, output.Bad
 	if at < len(v.members) {
 		m, owner, style = v.members[at], at, output.Plain
@@ -139,10 +141,10 @@ func (v *view) member(at, columns int) row {
 		v.partitions(&r, owner, m.dead)
 	case v.counts(columns):
 		for _, text := range of {
-			r.add(style, left(text, 9))
+			r.add(style, padLeft(text, 9))
 		}
 	default:
-		r.add(style, left(counted(has, got), 9))
+		r.add(style, padLeft(counted(has, got), 9))
 	}
 	if v.cells(columns) || v.counts(columns) {
 		r.add(style, fmt.Sprintf("%*d", countColumns, has))
@@ -157,7 +159,7 @@ func (v *view) member(at, columns int) row {
 	return r
 }
 
-// counted is a number of partitions, with how many of them came by the last change.
+// counted formats a partition count as kept+gained.
 func counted(n, fresh int) string {
 	if fresh == 0 {
 		return strconv.Itoa(n)
@@ -165,7 +167,7 @@ func counted(n, fresh int) string {
 	return fmt.Sprintf("%d+%d", n-fresh, fresh)
 }
 
-// partitions adds a character for each.
+// partitions appends one symbol per partition to r.
 func (v *view) partitions(r *row, owner int, dead bool) {
 	i := 0
 	for t := range v.topics {
@@ -191,7 +193,7 @@ func (v *view) partitions(r *row, owner int, dead bool) {
 	}
 }
 
-// others stands for all rows from one on.
+// others summarises the omitted rows, starting at index from.
 func (v *view) others(from int) row {
 	members, partitions := len(v.members)-from, 0
 	for _, o := range v.owners {

@@ -9,29 +9,30 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A group is one strategy's. Its members tell it what they do, on goroutines of theirs.
+// A group tracks one strategy's consumer group. Members update it from their
+// own goroutines. Per-partition slices are indexed by base[topic]+partition.
 type group struct {
 	name, spec string
 	topics     []strategy.Topic
 	base       map[string]int // number of the first partition of each topic
 
 	mu         sync.Mutex
-	members    []*member       // those that leave or were killed included until the group is at rest without them
-	buried     []*member       // the group is at rest without them, and they may run still
-	owners     []*member       // of partitions
+	members    []*member       // includes departing members until the group is stable
+	departed   []*member       // removed members whose goroutines may still run
+	owners     []*member       // current owner of each partition
 	was        []*member       // owners when the change began
 	at         []time.Time     // when a record was processed last
-	next       []int64         // offsets behind what was processed
-	gaps       []time.Duration // the longest of each partition since the change began
-	generation int32           // the last that a member has been in
+	next       []int64         // highest processed offset plus one
+	gaps       []time.Duration // each partition's longest gap since the change began
+	generation int32           // highest generation that a member has completed
 	decided    int32           // generation of decision
 	decision   *consumer.Decision
 	records    int64
 	repeated   int64
 
-	// Of the loop alone:
-	began int32     // generation when the change began
-	calm  time.Time // since when all is as decided; zero if it is not
+	// Only the event loop uses these fields.
+	began        int32     // generation when the change began
+	matchedSince time.Time // since when matchesDecision has held, or zero
 }
 
 func newGroup(name, spec string, topics []strategy.Topic) *group {
@@ -91,13 +92,13 @@ func (g *group) removed(m *member, list []strategy.TopicPartitions) {
 	}
 }
 
-// change begins a new one: gaps and moves are counted from here.
+// change resets the gaps and moves at the start of a change.
 func (g *group) change() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	copy(g.was, g.owners)
 	clear(g.gaps)
-	g.began, g.calm = g.generation, time.Time{}
+	g.began, g.matchedSince = g.generation, time.Time{}
 }
 
 // find returns the member of that name, nil if there is none.
@@ -112,21 +113,22 @@ func (g *group) find(name string) *member {
 	return nil
 }
 
-// bury takes out members that are gone. It is for groups at rest: until then their partitions are theirs.
-func (g *group) bury() {
+// removeDeparted drops members that left or were killed. Call it only after the
+// rebalance, because they own their partitions until then.
+func (g *group) removeDeparted() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, m := range g.members {
-		if m.going() {
-			m.link.mend() // who was killed finds out that it is in the group no more, and ends
-			g.buried = append(g.buried, m)
+		if m.departing() {
+			m.link.restore() // lets a killed member learn of its removal and exit
+			g.departed = append(g.departed, m)
 		}
 	}
-	g.members = slices.DeleteFunc(g.members, (*member).going)
-	g.buried = slices.DeleteFunc(g.buried, (*member).over)
+	g.members = slices.DeleteFunc(g.members, (*member).departing)
+	g.departed = slices.DeleteFunc(g.departed, (*member).over)
 }
 
-// over says whether the member does not run any more.
+// over reports whether the member's goroutine has exited.
 func (m *member) over() bool {
 	select {
 	case <-m.ended:
@@ -136,36 +138,39 @@ func (m *member) over() bool {
 	}
 }
 
-// going is called with the group's mutex held.
-func (m *member) going() bool { return m.leaves || m.gone.Load() }
+// departing reports whether m is leaving or was killed. The caller must hold
+// the group's mutex.
+func (m *member) departing() bool { return m.leaves || m.gone.Load() }
 
-// atRest says whether the change is over: all members that stay are in one generation, with what was decided for it, and every partition has been read since.
-func (g *group) atRest(now time.Time) bool {
+// stable reports whether the change is complete: the group matches the leader's
+// decision, and every owned partition has delivered a record since.
+func (g *group) stable(now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.asDecided() {
-		g.calm = time.Time{}
+	if !g.matchesDecision() {
+		g.matchedSince = time.Time{}
 		return false
 	}
-	if g.calm.IsZero() {
-		g.calm = now
+	if g.matchedSince.IsZero() {
+		g.matchedSince = now
 	}
 	for i, o := range g.owners {
-		if o != nil && !g.at[i].After(g.calm) {
+		if o != nil && !g.at[i].After(g.matchedSince) {
 			return false
 		}
 	}
 	return true
 }
 
-// asDecided is called with the mutex held.
-func (g *group) asDecided() bool {
+// matchesDecision reports whether all remaining members are in the latest
+// generation and own exactly their final assignment. The caller must hold mu.
+func (g *group) matchesDecision() bool {
 	if g.decision == nil || g.decided != g.generation || g.decision.Assignment == nil || g.decision.Group == nil || g.decision.Assignment.Withholds() {
 		return false
 	}
 	byID := map[string]*member{}
 	for _, m := range g.members {
-		if m.going() {
+		if m.departing() {
 			if !m.gone.Load() && !m.over() {
 				return false
 			}
@@ -194,13 +199,13 @@ func (g *group) asDecided() bool {
 	return slices.Equal(wanted, g.owners)
 }
 
-// has returns what each of the members has that stay, by name.
-func (g *group) has() map[string][]strategy.TopicPartitions {
+// ownedByMember returns the partitions of each remaining member, by name.
+func (g *group) ownedByMember() map[string][]strategy.TopicPartitions {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	out := map[string][]strategy.TopicPartitions{}
 	for _, m := range g.members {
-		if !m.going() {
+		if !m.departing() {
 			out[m.name] = nil
 		}
 	}
@@ -208,7 +213,7 @@ func (g *group) has() map[string][]strategy.TopicPartitions {
 		t := &g.topics[i]
 		for p := range t.Partitions {
 			o := g.owners[g.base[t.Name]+int(p)]
-			if o == nil || o.going() {
+			if o == nil || o.departing() {
 				continue
 			}
 			list := out[o.name]
@@ -223,7 +228,7 @@ func (g *group) has() map[string][]strategy.TopicPartitions {
 	return out
 }
 
-// gap is the longest of a partition since the change began, counting what lasts still.
+// gap returns the longest gap since the change began, including open gaps.
 func (g *group) gap(now time.Time) (longest time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -243,13 +248,13 @@ func (g *group) rounds() int {
 	return int(g.generation - max(0, g.began))
 }
 
-// end has all members go at once, and waits until none of them runs.
+// end stops all members and waits for them to exit.
 func (g *group) end() {
 	g.mu.Lock()
-	members := slices.Concat(g.members, g.buried)
+	members := slices.Concat(g.members, g.departed)
 	g.mu.Unlock()
 	for _, m := range members {
-		m.link.mend() // who was killed leaves, too, instead of waiting for brokers that it does not reach
+		m.link.restore() // otherwise a killed member would wait for unreachable brokers
 		m.cancel()
 	}
 	for _, m := range members {

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// writeHTML writes the page: the changes that are over in all groups.
+// writeHTML writes a report of the changes that all groups have completed.
 func (s *show) writeHTML() error {
 	if s.options.html == "" {
 		return nil

@@ -56,8 +56,8 @@ func (l *link) cut() {
 	}
 }
 
-// mend lets new connections through again.
-func (l *link) mend() {
+// restore lets new connections through again.
+func (l *link) restore() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.dead = false

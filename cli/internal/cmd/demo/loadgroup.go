@@ -27,7 +27,7 @@ type loadGroup struct {
 
 // A tally is what a group's handlers have seen so far.
 type tally struct {
-	worst          time.Duration // latency
+	worst          time.Duration // highest latency
 	last           time.Duration // the worst latency in the last sample
 	moves, records int
 }
@@ -73,8 +73,8 @@ func (g *loadGroup) start(ctx context.Context, c *embedded.Cluster, running *syn
 	return nil
 }
 
-// takeRates sets the partitions' rates, and reports whether each member has the
-// partitions for them.
+// takeRates gives each partition a rate according to its owner. It returns
+// false unless every member owns the expected number of partitions.
 func (g *loadGroup) takeRates() bool {
 	clear(g.rates[:])
 	for i, m := range g.members {

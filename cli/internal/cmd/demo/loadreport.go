@@ -12,7 +12,7 @@ import (
 type loadReport struct {
 	report
 	groups []*loadGroup
-	began  time.Time // of the records
+	began  time.Time // when the producer started
 }
 
 // A loadRecord is one JSON object of the load scene.

@@ -22,8 +22,8 @@ const (
 )
 
 const (
-	recordCost   = 10 * time.Millisecond // of the handler
-	loadSample   = 2 * time.Second       // between two lines of a group
+	recordCost   = 10 * time.Millisecond // handler time per record
+	loadSample   = 2 * time.Second       // sampling interval
 	loadDuration = 20 * time.Second
 	maxDuration  = 10 * time.Minute // all records stay in memory
 )
@@ -101,17 +101,16 @@ func playLoad(ctx context.Context, o *options) error {
 	return r.summarise()
 }
 
-// awaitEven waits until all members have as many partitions, and then gives
-// these their rates. So both groups start with the same utilisation, whichever
-// partitions their members got.
+// awaitEven waits until all members own the same number of partitions, then
+// sets the rates. Both groups thus start with the same utilisation.
 func awaitEven(ctx context.Context, groups []*loadGroup) error {
-	late := time.After(patience)
+	late := time.After(stableTimeout)
 	for slices.ContainsFunc(groups, func(g *loadGroup) bool { return !g.takeRates() }) {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-late:
-			return errors.New("the groups did not become stable within " + patience.String())
+			return errors.New("the groups did not become stable within " + stableTimeout.String())
 		case <-time.After(frame):
 		}
 	}

@@ -11,32 +11,32 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// holdings are what members have, by name. Lists are in the order of topics.
+// holdings maps member names to their partitions, in topic order.
 type holdings map[string][]strategy.TopicPartitions
 
-// An outcome is what a change came to in one group.
+// An outcome is the result of one change in one group.
 type outcome struct {
 	step simulation.Step
-	took time.Duration // until the group was at rest
-	gap  time.Duration // the longest of a partition; 0 for the start, before which there was nothing
-	late bool          // it was not at rest when it was given up waiting for that
+	took time.Duration // time until the group was stable
+	gap  time.Duration // longest gap of any partition; 0 for the start
+	late bool          // the group was not stable within stableTimeout
 }
 
 // moved counts partitions that changed owner.
 func (o *outcome) moved() int { return o.step.Metrics.Voluntary + o.step.Metrics.Forced }
 
-// totals are what all changes after the start came to in one group, and how it is now.
+// totals holds a group's current balance and its sums over all changes after
+// the start.
 type totals struct {
 	changes, voluntary, excess, forced, rounds int
-	bound                                      bool // nobody knows the excess of some change
+	bound                                      bool // the excess of some change is unknown
 	skew, worstSkew, regret                    float64
-	gap, killed                                time.Duration // the longest of a partition, after joins and leaves, and after kills
-	took                                       time.Duration // the longest until rest
+	gap, killed                                time.Duration // longest gap after a join or leave; after a kill
+	took                                       time.Duration // longest time to become stable
 }
 
 func (t *totals) moved() int { return t.voluntary + t.forced }
 
-// add takes in one more.
 func (t *totals) add(o *outcome, kind string) {
 	m := &o.step.Metrics
 	t.skew, t.regret, t.worstSkew = m.Skew, m.Regret, max(t.worstSkew, m.Skew)
@@ -50,13 +50,13 @@ func (t *totals) add(o *outcome, kind string) {
 	t.forced += m.Forced
 	t.rounds += o.step.Rounds
 	t.took = max(t.took, o.took)
-	t.lasted(kind, o.gap)
+	t.addGap(kind, o.gap)
 }
 
-// lasted takes in a gap.
-func (t *totals) lasted(kind string, gap time.Duration) {
+// addGap updates the longest gap for this kind of change.
+func (t *totals) addGap(kind string, gap time.Duration) {
 	switch kind {
-	case start: // before it there was nothing
+	case start: // the start has no gap
 	case kill:
 		t.killed = max(t.killed, gap)
 	default:
@@ -64,7 +64,8 @@ func (t *totals) lasted(kind string, gap time.Duration) {
 	}
 }
 
-// compare makes a step of what members had before a change and have after it. Nil before is the start.
+// compare builds a simulation step from the assignments before and after a
+// change. At the start, before is nil.
 func compare(topics []strategy.Topic, before, after holdings, c change) (simulation.Step, error) {
 	s := &simulation.Scenario{Group: strategy.Group{Topics: topics}}
 	from := before

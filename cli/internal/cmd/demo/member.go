@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// How members are set: so that a change is over soon, and no busy machine is taken for a dead member.
+// Member timings are short enough for quick rebalances, but long enough that
+// sessions do not expire on a busy machine.
 const (
 	heartbeat = 200 * time.Millisecond
 	session   = 3 * time.Second
@@ -30,17 +31,17 @@ type member struct {
 	consumer *consumer.Consumer
 	link     link
 	cancel   context.CancelFunc
-	gone     atomic.Bool   // it was killed: it may run still, and whatever it does nobody knows
-	ended    chan struct{} // closed when it does not run any more
+	gone     atomic.Bool   // killed; it may still run, but its callbacks are ignored
+	ended    chan struct{} // closed when its goroutine exits
 
 	// Guarded by the group's mutex:
-	id         string // in the group, "" before it is in it
-	generation int32  // of the rebalance that was over last
-	balancing  bool   // one is under way
+	id         string // member id; "" until it has joined
+	generation int32  // last completed generation
+	balancing  bool   // a rebalance is in progress
 	leaves     bool
 }
 
-// start has a member join. What ends it by itself is told to fail.
+// start launches a member. If the member later fails, it calls fail.
 func (g *group) start(c *embedded.Cluster, name string, fail func(error)) error {
 	a, err := specs.ParseForMember(g.spec)
 	if err != nil {
@@ -79,7 +80,7 @@ func (g *group) start(c *embedded.Cluster, name string, fail func(error)) error 
 	return nil
 }
 
-// leave has the member go in good order.
+// leave shuts the member down cleanly.
 func (m *member) leave() {
 	m.group.mu.Lock()
 	m.leaves = true
@@ -87,14 +88,15 @@ func (m *member) leave() {
 	m.consumer.Stop()
 }
 
-// kill has it die: the group hears nothing of it any more.
+// kill simulates a crash by cutting the member's connections before stopping
+// it.
 func (m *member) kill() {
 	m.gone.Store(true)
 	m.link.cut()
 	m.cancel()
 }
 
-// handle processes a record: it notes that it was there.
+// handle counts a record, unless the member was killed.
 func (m *member) handle(ctx context.Context, r *consumer.Message) error {
 	if m.gone.Load() {
 		<-ctx.Done()
@@ -104,7 +106,7 @@ func (m *member) handle(ctx context.Context, r *consumer.Message) error {
 	return nil
 }
 
-// Assigned makes it callbacks.
+// Assigned records the partitions that the member gained.
 func (m *member) Assigned(_ context.Context, a *callbacks.Assignment) error {
 	if !m.gone.Load() {
 		m.group.assigned(m, a.Added)
@@ -112,7 +114,7 @@ func (m *member) Assigned(_ context.Context, a *callbacks.Assignment) error {
 	return nil
 }
 
-// Revoked makes it callbacks.
+// Revoked records the partitions that the member released.
 func (m *member) Revoked(_ context.Context, r *callbacks.Revocation) error {
 	if !m.gone.Load() {
 		m.group.removed(m, r.Removed)
@@ -120,7 +122,7 @@ func (m *member) Revoked(_ context.Context, r *callbacks.Revocation) error {
 	return nil
 }
 
-// Lost makes it callbacks.
+// Lost records the partitions that the member lost.
 func (m *member) Lost(_ context.Context, l *callbacks.Loss) error {
 	if !m.gone.Load() {
 		m.group.removed(m, l.Removed)
@@ -128,7 +130,7 @@ func (m *member) Lost(_ context.Context, l *callbacks.Loss) error {
 	return nil
 }
 
-// observe takes in what the consumer tells about rebalances.
+// observe tracks the consumer's rebalance events.
 func (m *member) observe(e consumer.Event) {
 	if m.gone.Load() {
 		return

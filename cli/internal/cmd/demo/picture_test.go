@@ -23,11 +23,11 @@ import (
 
 var picture = flag.String("picture", "", "run a demo, and write what its screen shows to this file, as an SVG that moves")
 
-// What the picture is like.
+// Size and timing of the animation.
 const (
 	pictureColumns = 80
 	pictureRows    = 20
-	pictureEvery   = 400 * time.Millisecond // that something is new in it
+	pictureEvery   = 400 * time.Millisecond // time between frames
 	pictureLasts   = 16 * time.Second
 )
 
@@ -40,7 +40,8 @@ type film struct {
 // colours of styles on the dark background.
 var colours = map[output.Style]string{output.Good: "g", output.Bad: "r", output.Changed: "y", output.Faint: "f", output.Bold: "b", output.Title: "b"}
 
-// svg draws all frames above each other, one of which is visible at a time. Who wants no motion sees the last one.
+// svg stacks all frames and shows one at a time. Viewers who prefer reduced
+// motion see only the last.
 func (f *film) svg(lasts time.Duration) string {
 	const across, down, margin = 8.43, 18, 12
 	var b strings.Builder
@@ -69,7 +70,7 @@ func (f *film) svg(lasts time.Duration) string {
 			fmt.Fprintf(&b, `<text x="%d" y="%d">`, margin, margin+down*(n+1)-4)
 			for _, c := range r {
 				var escaped bytes.Buffer
-				_ = xml.EscapeText(&escaped, []byte(c.Text)) // a buffer takes all
+				_ = xml.EscapeText(&escaped, []byte(c.Text)) // writing to a buffer cannot fail
 				if class := colours[c.Style]; class != "" {
 					fmt.Fprintf(&b, `<tspan class="%s">%s</tspan>`, class, escaped.String())
 				} else {
@@ -84,7 +85,7 @@ func (f *film) svg(lasts time.Duration) string {
 	return b.String()
 }
 
-// The picture is whole, whatever names are in it, and shows each frame once.
+// The SVG is well-formed for any names, and shows each frame once.
 func TestPicture(t *testing.T) {
 	v := fixed()
 	v.members[0].name = `<b>&"`

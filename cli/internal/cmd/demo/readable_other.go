@@ -7,5 +7,5 @@ import (
 	"time"
 )
 
-// readable knows no way on this system.
+// readable is not supported on this system.
 func readable(uintptr, time.Duration) (bool, error) { return false, errors.ErrUnsupported }

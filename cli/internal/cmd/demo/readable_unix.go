@@ -9,7 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readable waits until there is something to read, for so long at most. Not every system can poll a terminal, but all can select one.
+// readable waits up to wait for input on fd. It uses select because poll does
+// not support terminals on every system.
 func readable(fd uintptr, wait time.Duration) (bool, error) {
 	if fd >= unix.FD_SETSIZE {
 		return false, errors.New("too many files are open")

@@ -12,14 +12,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// kept is how many lines are kept for the screen.
-const kept = 200
+// maxLines limits the event lines kept for the screen.
+const maxLines = 200
 
-// A report tells what happens: a line each, on the screen or below each other.
+// A report prints one line for each event.
 type report struct {
 	io     *iostreams.Streams
 	format output.Format
-	quiet  bool // the screen has the lines
+	quiet  bool // the live screen shows the lines instead
 	lines  []string
 }
 
@@ -78,16 +78,16 @@ func (r *report) write(text []byte) error {
 	return r.io.Out.Flush()
 }
 
-// note tells only who looks at the screen.
+// note adds a line to the live screen's event list without printing it.
 func (r *report) note(s *show, text string) (line string) {
 	line = fmt.Sprintf("%7.1fs  %s", time.Since(s.began).Seconds(), text)
-	if r.lines = append(r.lines, line); len(r.lines) > kept {
-		r.lines = slices.Delete(r.lines, 0, len(r.lines)-kept)
+	if r.lines = append(r.lines, line); len(r.lines) > maxLines {
+		r.lines = slices.Delete(r.lines, 0, len(r.lines)-maxLines)
 	}
 	return line
 }
 
-// change tells of one that begins.
+// change reports the start of a change.
 func (r *report) change(s *show) error {
 	doc := &record{Event: "change", Change: s.current.kind, Members: s.members}
 	text := s.current.String()
@@ -106,8 +106,8 @@ func (r *report) change(s *show) error {
 	return r.print(s, text, doc)
 }
 
-// rest tells of a group that has come to rest.
-func (r *report) rest(s *show, i int, o *outcome) error {
+// stable reports that group i has become stable.
+func (r *report) stable(s *show, i int, o *outcome) error {
 	g, m := s.groups[i], &o.step.Metrics
 	took, gap := o.took.Milliseconds(), o.gap.Milliseconds()
 	doc := &record{
@@ -132,7 +132,7 @@ func (r *report) rest(s *show, i int, o *outcome) error {
 	return r.print(s, text+", in "+seconds(o.took), doc)
 }
 
-// excess says how many moves were not needed, if anybody knows.
+// excess formats the number of avoidable moves, or "?" if it is unknown.
 func excess(n int, bound bool) string {
 	if bound {
 		return "?"
@@ -140,7 +140,7 @@ func excess(n int, bound bool) string {
 	return strconv.Itoa(n)
 }
 
-// padded is the strategy of a group, as wide as all are.
+// padded returns group i's strategy, padded to the width of the longest.
 func (r *report) padded(s *show, i int) string {
 	most := 0
 	for _, g := range s.groups {
@@ -152,7 +152,7 @@ func (r *report) padded(s *show, i int) string {
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2fs", d.Seconds()) }
 
-// end tells what all came to.
+// end prints the final summary.
 func (r *report) end(s *show) error {
 	if r.format != output.JSON {
 		text := append([]byte{'\n'}, summary(s).Append(nil, output.Terminal{Width: r.io.Width, Color: r.io.Color})...)
@@ -198,7 +198,7 @@ func summary(s *show) *output.Grid {
 
 func cell[T int | int64](n T) output.Cell { return output.Cell{Text: fmt.Sprint(n)} }
 
-// counts says how many records were processed, and how many of them had been before.
+// counts returns the numbers of processed and of repeated records.
 func (g *group) counts() (records, repeated int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

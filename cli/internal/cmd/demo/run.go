@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	frame    = 50 * time.Millisecond // between two looks
-	patience = time.Minute           // for a group to come to rest
-	maxSteps = 2000                  // that are kept for --html
+	frame         = 50 * time.Millisecond // interval between checks and redraws
+	stableTimeout = time.Minute           // longest wait for a group to become stable
+	maxSteps      = 2000                  // steps kept for --html
 )
 
-// A show is one run. Its loop owns it.
+// A show is one run of the demo. Only its event loop may change it.
 type show struct {
 	options *options
 	cluster *embedded.Cluster
@@ -32,22 +32,22 @@ type show struct {
 	failure chan error
 
 	began   time.Time
-	members []string // that there are when the change under way is over
-	queue   []change // that somebody asked for
-	current change   // under way; zero if none is
+	members []string // member names after the current change
+	queue   []change // changes requested from the keyboard
+	current change   // the change in progress, or zero
 	since   time.Time
-	due     time.Time // when the next one comes by itself
+	due     time.Time // time of the next scripted change
 
-	outcomes []*outcome // of the change under way, nil for groups that are not at rest
+	outcomes []*outcome // per group, for the current change; nil until the group is stable
 	had      []holdings
 	steps    [][]simulation.Step
 	sums     []totals
-	dropped  int // steps that are not kept any more
+	dropped  int // steps discarded beyond maxSteps
 	paused   bool
 	shown    int
 	keys     bool
 
-	rested func(group int) // is called when a group has come to rest; may be nil
+	onStable func(group int) // optional hook
 }
 
 // start is the first change.
@@ -67,7 +67,7 @@ func run(ctx context.Context, o *options) error {
 // perform runs the demo, on the console if there is one.
 func perform(ctx context.Context, o *options, c console) (err error) {
 	o.io.Linger.Store(int64(2 * closing))
-	if o.html != "" { // the end may be long after
+	if o.html != "" { // fail now rather than after a long run
 		if err := output.Writable(o.html); err != nil {
 			return fmt.Errorf("--html: %w", err)
 		}
@@ -89,7 +89,7 @@ func newShow(ctx context.Context, o *options) (*show, error) {
 	opts := o.cluster
 	opts.Fake = append(opts.Fake,
 		kfake.GroupMinSessionTimeout(time.Second),
-		kfake.BrokerConfigs(map[string]string{"log.retention.ms": strconv.FormatInt(retained.Milliseconds(), 10)}),
+		kfake.BrokerConfigs(map[string]string{"log.retention.ms": strconv.FormatInt(retention.Milliseconds(), 10)}),
 	)
 	cluster, err := embedded.Start(ctx, opts)
 	if err != nil {
@@ -109,11 +109,11 @@ func newShow(ctx context.Context, o *options) (*show, error) {
 func (s *show) fail(err error) {
 	select {
 	case s.failure <- err:
-	default: // another one was first
+	default: // keep the first error
 	}
 }
 
-// play runs all until it is to end, and ends all.
+// play runs the demo, then shuts down the members, producer and cluster.
 func (s *show) play(ctx context.Context, c console) (err error) {
 	defer s.cluster.Close()
 	var topics []embedded.Topic
@@ -145,7 +145,7 @@ func (s *show) play(ctx context.Context, c console) (err error) {
 	return s.loop(ctx, c, keys)
 }
 
-// end has all members go.
+// end stops all groups in parallel.
 func (s *show) end() {
 	var all sync.WaitGroup
 	for _, g := range s.groups {
@@ -191,7 +191,7 @@ func (s *show) loop(ctx context.Context, c console, keys <-chan byte) error {
 	}
 }
 
-// key does what a key is for, and returns false at the end.
+// key handles a key press, and returns false to quit.
 func (s *show) key(k byte) bool {
 	switch {
 	case k == 'q' || k == 'Q' || k == 3 || k == 4: // Ctrl-C and Ctrl-D
@@ -211,7 +211,7 @@ func (s *show) key(k byte) bool {
 	return true
 }
 
-// ask has a change come next, behind those that were asked for before.
+// ask queues a change requested from the keyboard.
 func (s *show) ask(kind string) {
 	members := slices.Clone(s.members)
 	for _, c := range s.queue {
@@ -237,7 +237,7 @@ func (c change) apply(members []string) []string {
 	return slices.DeleteFunc(members, func(m string) bool { return m == c.member })
 }
 
-// proceed looks whether the change is over, and begins the next one when it is time.
+// proceed checks the current change, or starts the next one when it is due.
 func (s *show) proceed(now time.Time) error {
 	if s.current.kind != "" {
 		return s.settle(now)
@@ -254,7 +254,7 @@ func (s *show) proceed(now time.Time) error {
 	return s.begin(next)
 }
 
-// begin has a change happen in all groups.
+// begin starts a change in all groups.
 func (s *show) begin(c change) error {
 	s.current, s.since = c, time.Now()
 	clear(s.outcomes)
@@ -270,14 +270,14 @@ func (s *show) begin(c change) error {
 	}
 	for _, g := range s.groups {
 		g.change()
-		if err := s.happen(g, c); err != nil {
+		if err := s.trigger(g, c); err != nil {
 			return fmt.Errorf("%s: %w", g.spec, err)
 		}
 	}
 	return nil
 }
 
-func (s *show) happen(g *group, c change) error {
+func (s *show) trigger(g *group, c change) error {
 	switch c.kind {
 	case start:
 		for _, name := range s.members {
@@ -295,19 +295,20 @@ func (s *show) happen(g *group, c change) error {
 	return nil
 }
 
-// settle takes in groups that have come to rest, and ends the change when all have.
+// settle records groups as they become stable, and ends the change once all
+// are.
 func (s *show) settle(now time.Time) error {
 	all := true
 	for i, g := range s.groups {
 		if s.outcomes[i] != nil {
 			continue
 		}
-		late := now.Sub(s.since) > patience
-		if !g.atRest(now) && !late {
+		late := now.Sub(s.since) > stableTimeout
+		if !g.stable(now) && !late {
 			all = false
 			continue
 		}
-		if err := s.rest(i, now, late); err != nil {
+		if err := s.recordStable(i, now, late); err != nil {
 			return err
 		}
 	}
@@ -317,11 +318,11 @@ func (s *show) settle(now time.Time) error {
 	return nil
 }
 
-// rest takes in one group.
-func (s *show) rest(i int, now time.Time, late bool) error {
+// recordStable measures and reports the outcome for group i.
+func (s *show) recordStable(i int, now time.Time, late bool) error {
 	g := s.groups[i]
-	g.bury()
-	has := holdings(g.has())
+	g.removeDeparted()
+	has := holdings(g.ownedByMember())
 	step, err := compare(s.options.topics, s.had[i], has, s.current)
 	if err != nil {
 		return fmt.Errorf("%s: %s: %w", g.spec, s.current, err)
@@ -334,13 +335,13 @@ func (s *show) rest(i int, now time.Time, late bool) error {
 	s.outcomes[i], s.had[i] = o, has
 	s.sums[i].add(o, s.current.kind)
 	s.keep(i, step)
-	if s.rested != nil {
-		s.rested(i)
+	if s.onStable != nil {
+		s.onStable(i)
 	}
-	return s.report.rest(s, i, o)
+	return s.report.stable(s, i, o)
 }
 
-// keep keeps a step for the page, the last ones of very many.
+// keep saves a step for the HTML report, which holds the last maxSteps.
 func (s *show) keep(i int, step simulation.Step) {
 	if s.options.html == "" {
 		return

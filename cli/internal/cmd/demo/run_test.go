@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// command returns what the command line comes to, and where it writes.
+// command parses args and returns the options.
 func command(t *testing.T, streams *iostreams.Streams, args ...string) *options {
 	t.Helper()
 	var got *options
@@ -43,7 +43,7 @@ func command(t *testing.T, streams *iostreams.Streams, args ...string) *options 
 	return got
 }
 
-// A fake is a console that somebody looks at and types on.
+// A fake is a console that the test reads and types on.
 type fake struct {
 	typed  chan byte
 	look   func(screen string) error
@@ -61,7 +61,8 @@ func (f *fake) keys() <-chan byte      { return f.typed }
 func (f *fake) show(text []byte) error { return f.look(string(text)) }
 func (f *fake) size() (int, int)       { return size() }
 
-// Off a terminal each change and each rest is a line of JSON, and the numbers are those of what members had one after another.
+// Each change and each stable group prints a JSON line, whose numbers match the
+// successive assignments.
 func TestLinesAgree(t *testing.T) {
 	t.Parallel()
 	embeddedtest.Virtual(t, testLinesAgree)
@@ -139,14 +140,15 @@ func eventful(members int) uint64 {
 	}
 }
 
-// watched is a run in which look is called, on the loop's goroutine, for each outcome; it compares what is reported with what the members themselves say.
+// watched runs the demo and calls look on the event loop for each outcome. It
+// checks each report against the consumers' own state.
 func watched(t *testing.T, ctx context.Context, o *options, c console, look func(*show)) *show {
 	t.Helper()
 	s, err := newShow(ctx, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.rested = func(i int) {
+	s.onStable = func(i int) {
 		own := holdings{}
 		for _, m := range s.groups[i].members {
 			own[m.name] = m.consumer.Owned()
@@ -201,7 +203,7 @@ func loads(members map[string]map[string][]int32) (least, most int) {
 	return least, most
 }
 
-// Keys choose the strategy, pause, have members come and die, and end it. The console is closed.
+// Keys select a strategy, pause, add and kill members, and quit.
 func TestKeys(t *testing.T) {
 	t.Parallel()
 	streams, out, _ := iostreams.Test("")
@@ -245,7 +247,8 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// The console is closed, and all ends, also where the screen cannot be written to, where something panics, and on an interrupt.
+// The demo closes the console and stops after a write error, panic or
+// interrupt.
 func TestClosesOnTheWayOut(t *testing.T) {
 	t.Parallel()
 	full := errors.New("no space")
@@ -309,7 +312,7 @@ func TestCommandLine(t *testing.T) {
 	}
 }
 
-// Where the page cannot be written is told before anything runs.
+// An unwritable --html path fails before the demo starts.
 func TestPageCannotBeWritten(t *testing.T) {
 	streams, _, _ := iostreams.Test("")
 	for _, path := range []string{t.TempDir(), filepath.Join(t.TempDir(), "no", "page.html")} {
@@ -322,14 +325,14 @@ func TestPageCannotBeWritten(t *testing.T) {
 
 func TestDuration(t *testing.T) {
 	streams, _, _ := iostreams.Test("")
-	if o := command(t, streams); o.duration != unwatched {
+	if o := command(t, streams); o.duration != defaultDuration {
 		t.Errorf("off a terminal it runs for %v", o.duration)
 	}
 	streams.Size = size
 	if o := command(t, streams); o.duration != 0 {
 		t.Errorf("on a terminal it runs for %v", o.duration)
 	}
-	if o := command(t, streams, "-o", string(output.JSON)); o.duration != unwatched {
+	if o := command(t, streams, "-o", string(output.JSON)); o.duration != defaultDuration {
 		t.Errorf("with JSON it runs for %v", o.duration)
 	}
 	var usage *cmdutil.UsageError

@@ -8,26 +8,27 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// A console is a terminal that is looked at.
+// A console is an interactive terminal.
 type console interface {
-	// open makes it ready: what it shows until close is gone after that.
+	// open switches to the alternate screen.
 	open() error
-	// close puts everything back as it was, and waits for nobody.
+	// close restores the terminal without waiting for a key press.
 	close() error
-	// keys gives what is pressed, until close. It is nil if nobody can press any.
+	// keys delivers key presses until close. It is nil without a keyboard.
 	keys() <-chan byte
-	// show writes rows, in place of those that it shows. size is how many it has room for.
+	// show replaces the contents of the screen.
 	show(text []byte) error
 	size() (columns, rows int)
 }
 
-// draw shows how things are.
+// draw redraws the screen.
 func (s *show) draw(c console) error {
 	columns, rows := c.size()
 	return c.show(paint(s.view(time.Now()).rows(columns, rows), s.options.io.Color))
 }
 
-// paint is the text of rows for a screen, from its corner on. What was there is written over, so that nothing flickers.
+// paint renders rows from the top left corner. It overwrites the screen instead
+// of clearing it, to avoid flicker.
 func paint(rows []row, color bool) []byte {
 	p := output.Terminal{Color: color}
 	var b bytes.Buffer
@@ -48,32 +49,32 @@ func paint(rows []row, color bool) []byte {
 	return b.Bytes()
 }
 
-// view is how things are.
+// view takes a snapshot of the demo for drawing.
 func (s *show) view(now time.Time) *view {
 	v := &view{elapsed: now.Sub(s.began), paused: s.paused, keys: s.keys, shown: s.shown, lines: s.report.lines, topics: s.options.topics}
 	if s.current.kind != "" {
 		v.change = s.current.String()
 	}
 	for i, g := range s.groups {
-		w := viewed{spec: g.spec, sums: s.sums[i], unrest: s.current.kind != "" && s.outcomes[i] == nil}
+		w := groupView{spec: g.spec, sums: s.sums[i], rebalancing: s.current.kind != "" && s.outcomes[i] == nil}
 		w.records, w.repeated = g.counts()
-		if w.unrest {
-			w.sums.lasted(s.current.kind, g.gap(now))
+		if w.rebalancing {
+			w.sums.addGap(s.current.kind, g.gap(now))
 		}
 		v.groups = append(v.groups, w)
 	}
-	s.groups[s.shown].look(v)
+	s.groups[s.shown].fillView(v)
 	return v
 }
 
-// look fills in what there is to see of one group.
-func (g *group) look(v *view) {
+// fillView copies the group's members and owners into v.
+func (g *group) fillView(v *view) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	at := map[*member]int{}
 	for _, m := range slices.SortedStableFunc(slices.Values(g.members), func(a, b *member) int { return output.CompareNames(a.name, b.name) }) {
 		at[m] = len(v.members)
-		w := viewedMember{name: m.name, dead: m.gone.Load()}
+		w := memberView{name: m.name, dead: m.gone.Load()}
 		switch {
 		case w.dead:
 			w.state = "killed"

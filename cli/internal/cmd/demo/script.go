@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// What can happen to a member.
+// Kinds of change.
 const (
 	join  = "join"
 	leave = "leave"
@@ -20,17 +20,18 @@ type change struct {
 
 func (c change) String() string { return c.kind + " " + c.member }
 
-// A script draws what happens. The same seed gives the same changes, as long as nobody interferes.
+// A script generates random changes. The same seed gives the same changes,
+// unless the user adds or removes members.
 type script struct {
 	random      *rand.Rand
-	least, most int // members
+	least, most int // bounds on the group size
 }
 
 func newScript(seed uint64, members int) *script {
 	return &script{random: rand.New(rand.NewPCG(seed, 0)), least: max(1, members-1), most: min(maxMembers, members+2)}
 }
 
-// next returns what happens next to the members that there are.
+// next returns the next change for the given members.
 func (s *script) next(members []string) change {
 	switch n := len(members); {
 	case n <= s.least:

@@ -12,24 +12,25 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// What a screen is told: to keep what it shows for later, without a cursor and without breaking rows that are too long; and all of that back.
+// enter switches to the alternate screen, hides the cursor and disables line
+// wrapping. exit undoes all three.
 const (
 	enter = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J"
 	exit  = "\x1b[?7h\x1b[?25h\x1b[?1049l"
 )
 
-// blink is how long keys are waited for before looking whether it is over.
-const blink = 50 * time.Millisecond
+// keyPoll is how often the key reader checks for cancellation.
+const keyPoll = 50 * time.Millisecond
 
-// A terminal is the process's own.
+// terminal implements console on the process's standard streams.
 type terminal struct {
 	io     *iostreams.Streams
-	fd     uintptr     // that keys come from
-	before *term.State // nil: none come
+	fd     uintptr     // standard input
+	before *term.State // settings to restore; nil without a keyboard
 	stop   context.CancelFunc
 	read   chan struct{} // closed when no more keys are read
 	typed  chan byte
-	last   []byte // what was shown
+	last   []byte // the last frame drawn
 }
 
 func newTerminal(s *iostreams.Streams) *terminal { return &terminal{io: s} }
@@ -49,14 +50,15 @@ func (t *terminal) open() error {
 	return t.write([]byte(enter))
 }
 
-// listen reads keys until ctx ends. It never waits in a read, which nothing would end.
+// listen reads keys until ctx ends. It reads only when input is ready, because
+// a blocked read cannot be cancelled.
 func (t *terminal) listen(ctx context.Context) {
 	defer close(t.read)
 	var b [64]byte
 	for ctx.Err() == nil {
-		ready, err := readable(t.fd, blink)
+		ready, err := readable(t.fd, keyPoll)
 		if err != nil {
-			return // nobody can press any key
+			return // continue without a keyboard
 		}
 		if !ready {
 			continue
@@ -75,7 +77,7 @@ func (t *terminal) listen(ctx context.Context) {
 	}
 }
 
-// pressed leaves out what keys such as arrows send: an escape and what follows.
+// pressed cuts the input at the first escape sequence, such as an arrow key.
 func pressed(b []byte) []byte {
 	if i := bytes.IndexByte(b, '\x1b'); i >= 0 {
 		return b[:i]
@@ -94,7 +96,7 @@ func (t *terminal) close() error {
 	}
 	select {
 	case <-t.read:
-	case <-time.After(10 * blink): // some systems say that there is a key where there is none
+	case <-time.After(10 * keyPoll): // a false readiness report can leave the reader blocked
 	}
 	return err
 }

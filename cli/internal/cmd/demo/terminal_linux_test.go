@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// pseudo returns a terminal and who looks at it.
+// pseudo opens both ends of a pseudo-terminal.
 func pseudo(t *testing.T) (us, them *os.File) {
 	t.Helper()
 	us, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
@@ -36,7 +36,7 @@ func pseudo(t *testing.T) (us, them *os.File) {
 	return us, them
 }
 
-// A terminal gives keys, and is as it was when it is closed.
+// A terminal delivers keys, and close restores its settings.
 func TestTerminal(t *testing.T) {
 	us, them := pseudo(t)
 	streams, _, _ := iostreams.Test("")
@@ -74,7 +74,7 @@ func TestTerminal(t *testing.T) {
 	if columns, rows := c.size(); columns != 33 || rows != 11 {
 		t.Errorf("%d columns, %d rows", columns, rows)
 	}
-	if _, err := io.WriteString(us, "a\x1b[A"); err != nil { // an arrow is no A
+	if _, err := io.WriteString(us, "a\x1b[A"); err != nil { // the arrow key must not be read as A
 		t.Fatal(err)
 	}
 	if k := <-c.keys(); k != 'a' {
@@ -88,7 +88,7 @@ func TestTerminal(t *testing.T) {
 	if during.Lflag&(unix.ECHO|unix.ICANON|unix.ISIG) != 0 {
 		t.Error("what is typed is shown, or waits for the end of a line")
 	}
-	_, _ = io.WriteString(us, "bbbbbb") // nobody takes these
+	_, _ = io.WriteString(us, "bbbbbb") // these keys are never received
 	if err := c.close(); err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func TestTerminal(t *testing.T) {
 	_ = us.Close()
 }
 
-// Where nobody can type, there is a screen all the same.
+// The screen works without a keyboard.
 func TestTerminalWithoutKeys(t *testing.T) {
 	streams, out, _ := iostreams.Test("q")
 	c := newTerminal(streams)

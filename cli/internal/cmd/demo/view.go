@@ -12,32 +12,32 @@ import (
 // A view is what a screen shows, at one moment.
 type view struct {
 	elapsed time.Duration
-	change  string // under way, "" if all are at rest
+	change  string // the change in progress, or ""
 	paused  bool
-	keys    bool // somebody can press some
-	shown   int  // which of the groups
-	groups  []viewed
-	lines   []string // what happened, the latest last
+	keys    bool // a keyboard is available
+	shown   int  // index of the selected group
+	groups  []groupView
+	lines   []string // event lines, oldest first
 
-	// Of the group that is shown:
+	// These fields describe the selected group.
 	topics  []strategy.Topic
-	members []viewedMember
-	owners  []int  // of partitions, counted through all topics: indices into members, -1 for nobody
-	fresh   []bool // likewise: its owner is another than when the change began
+	members []memberView
+	owners  []int  // per partition, an index into members, or -1 if unowned
+	fresh   []bool // per partition, whether the last change moved it
 }
 
-// A viewed is how one strategy's group does.
-type viewed struct {
-	spec     string
-	unrest   bool // it is not at rest
-	sums     totals
-	records  int64
-	repeated int64
+// A groupView holds one group's statistics.
+type groupView struct {
+	spec        string
+	rebalancing bool
+	sums        totals
+	records     int64
+	repeated    int64
 }
 
-// A viewedMember is one of the group that is shown.
-type viewedMember struct {
-	name, state string // what there is to say about it, "" for nothing
+// A memberView is a member of the selected group.
+type memberView struct {
+	name, state string // state is "" for an active member
 	dead        bool
 }
 
@@ -52,7 +52,7 @@ func (r *row) add(style output.Style, text string) {
 	*r = append(*r, output.Cell{Text: text, Style: style})
 }
 
-// fit takes from the end of a row what there is no room for.
+// fit truncates the row to the given width.
 func (r row) fit(columns int) row {
 	out := row{}
 	for _, c := range r {
@@ -65,13 +65,13 @@ func (r row) fit(columns int) row {
 	return out
 }
 
-// Sizes from which on there is a grid.
+// The smallest screen that shows the grid.
 const (
 	leastColumns = 40
 	leastRows    = 12
 )
 
-// rows draws the view: at most so many rows of so many columns.
+// rows draws the view within the given screen size.
 func (v *view) rows(columns, rows int) []row {
 	var out []row
 	if columns < leastColumns || rows < leastRows {
@@ -88,7 +88,7 @@ func (v *view) rows(columns, rows int) []row {
 	return out
 }
 
-// small is all that there is room for on a small screen: numbers.
+// small draws only the numbers, for a screen too small for the grid.
 func (v *view) small(rows int) []row {
 	g := &v.groups[v.shown]
 	nobody := 0
@@ -115,7 +115,7 @@ func (v *view) small(rows int) []row {
 	return out
 }
 
-// state is what is under way.
+// state returns the elapsed time and the current activity.
 func (v *view) state() string {
 	text := v.change
 	switch {
@@ -131,7 +131,7 @@ func (v *view) state() string {
 
 const keyHelp = "a add  k kill  l leave  space pause  q quit"
 
-// large is the head, the grid, the table of strategies, what happened, and the keys.
+// large draws the header, grid, strategy table, event lines and key help.
 func (v *view) large(columns, rows int) []row {
 	head := row{{Text: "demo  "}, {Text: output.Clean(v.groups[v.shown].spec), Style: output.Bold}, {Text: "  " + v.state()}}
 	var foot []row
@@ -143,13 +143,13 @@ func (v *view) large(columns, rows int) []row {
 		foot = []row{{{Text: text, Style: output.Faint}}}
 	}
 	table := v.table(columns)
-	const lines, gaps = 3, 2 // what is to be left for what happened, and blank rows
+	const lines, gaps = 3, 2 // rows reserved for events and for spacing
 	wanted := 1 + v.height() + len(table) + lines + gaps + len(foot)
 	blank := wanted <= rows
 	if rows < wanted-gaps-lines+1 {
 		table = []row{table[0], table[1+v.shown]}
 	}
-	room := rows - 2 - len(table) - len(foot) // but for the head and one line of what happened
+	room := rows - 2 - len(table) - len(foot) // the header and one event take two rows
 	if blank {
 		room -= gaps
 	}
@@ -173,7 +173,7 @@ func (v *view) large(columns, rows int) []row {
 	return append(out, foot...)
 }
 
-// table has a row for each strategy, below their titles.
+// table draws a title row and a row for each strategy.
 func (v *view) table(columns int) []row {
 	const last = 8
 	numbers := 2 + 7 + 8 + 7 + 8 + last
@@ -212,7 +212,7 @@ func (v *view) table(columns int) []row {
 		if kills {
 			r.add(style, fmt.Sprintf("%*s", last, seconds(g.sums.killed)))
 		}
-		if g.unrest {
+		if g.rebalancing {
 			r.add(output.Changed, "  ...")
 		}
 		out = append(out, r)
@@ -220,7 +220,7 @@ func (v *view) table(columns int) []row {
 	return out
 }
 
-// pad makes a text as wide as it is to be.
+// pad truncates or pads text to the given width.
 func pad(text string, columns int) string {
 	text = output.Fit(text, columns)
 	return text + strings.Repeat(" ", max(0, columns-output.Columns(text)))

@@ -12,17 +12,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// fixed is a state with something of everything: a member that has died, one that is new, a partition that nobody has.
+// fixed returns a view with a dead member, a new member and an unowned
+// partition.
 func fixed() *view {
 	v := &view{
 		elapsed: 12340 * time.Millisecond, change: "kill member-2", keys: true, shown: 0,
-		groups: []viewed{
-			{spec: "sticky?cooperative", unrest: true, sums: totals{changes: 3, voluntary: 4, forced: 5, skew: 1, gap: 30 * time.Millisecond}},
+		groups: []groupView{
+			{spec: "sticky?cooperative", rebalancing: true, sums: totals{changes: 3, voluntary: 4, forced: 5, skew: 1, gap: 30 * time.Millisecond}},
 			{spec: "range", sums: totals{changes: 3, voluntary: 12, forced: 5, excess: 8, skew: 2, gap: 410 * time.Millisecond, killed: 3 * time.Second}},
 			{spec: "rules:/etc/by-weight-and-a-name-that-is-long.yaml", sums: totals{bound: true, skew: 0.5}},
 		},
 		topics:  []strategy.Topic{{Name: "orders", Partitions: 6}, {Name: "p", Partitions: 1}, {Name: "payments", Partitions: 2}},
-		members: []viewedMember{{name: "member-1"}, {name: "member-2", state: "killed", dead: true}, {name: "member-3"}, {name: "member-4", state: "joins"}},
+		members: []memberView{{name: "member-1"}, {name: "member-2", state: "killed", dead: true}, {name: "member-3"}, {name: "member-4", state: "joins"}},
 		owners:  []int{0, 0, 1, 2, 2, -1, 1, 2, 0}, fresh: make([]bool, 9),
 	}
 	v.fresh[3] = true
@@ -32,11 +33,11 @@ func fixed() *view {
 	return v
 }
 
-// many is a state with more of everything than there is room for.
+// many returns a view that is too large for the screen.
 func many() *view {
-	v := &view{elapsed: time.Hour, paused: true, groups: []viewed{{spec: "sticky"}}}
+	v := &view{elapsed: time.Hour, paused: true, groups: []groupView{{spec: "sticky"}}}
 	for i := range 20 {
-		v.members = append(v.members, viewedMember{name: fmt.Sprintf("member-%d", i+1)})
+		v.members = append(v.members, memberView{name: fmt.Sprintf("member-%d", i+1)})
 	}
 	for i := range 5 {
 		v.topics = append(v.topics, strategy.Topic{Name: fmt.Sprintf("a-topic-with-a-long-name-%d", i), Partitions: 200})
@@ -67,7 +68,7 @@ func TestView(t *testing.T) {
 	}
 }
 
-// Colours are told by styles, and go through the escape sequences that every terminal has.
+// Styles are painted with basic ANSI escape sequences.
 func TestPaint(t *testing.T) {
 	rows := fixed().rows(80, 24)
 	plain, colored := string(paint(rows, false)), string(paint(rows, true))
@@ -81,7 +82,7 @@ func TestPaint(t *testing.T) {
 	}
 }
 
-// However small or odd the screen is, nothing is wider or higher than it.
+// The view never exceeds the screen, at any size.
 func TestFits(t *testing.T) {
 	t.Parallel()
 	wide := fixed()
@@ -113,7 +114,7 @@ func TestFits(t *testing.T) {
 	}
 }
 
-// Who has a partition is up to who was given it last: a former owner that gives it up late takes it from nobody.
+// The latest assignment wins. A late revocation by the old owner has no effect.
 func TestOwners(t *testing.T) {
 	g := newGroup("g", "sticky", []strategy.Topic{{Name: "orders", Partitions: 2}, {Name: "payments", Partitions: 1}})
 	a, b := &member{name: "member-1", group: g, id: "1"}, &member{name: "member-2", group: g, id: "2"}
@@ -122,7 +123,7 @@ func TestOwners(t *testing.T) {
 	see := func(want []int, fresh bool) {
 		t.Helper()
 		var v view
-		g.look(&v)
+		g.fillView(&v)
 		if v.members[0].name != "member-1" || !slices.Equal(v.owners, want) || v.fresh[2] != fresh {
 			t.Errorf("%v is shown, new: %v, of %v", v.owners, v.fresh, v.members)
 		}
@@ -134,7 +135,7 @@ func TestOwners(t *testing.T) {
 	g.removed(a, one)
 	see([]int{-1, -1, -1}, false)
 	g.assigned(a, one)
-	see([]int{-1, -1, 0}, false) // it is as it was
+	see([]int{-1, -1, 0}, false) // unchanged
 	g.assigned(b, one)
 	g.removed(a, one)
 	see([]int{-1, -1, 1}, true)

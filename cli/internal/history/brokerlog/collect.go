@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/history"
 )
 
-// A collector makes notes of events: what is said of members belongs to the generation that comes about next.
+// A collector turns events into notes. It attributes each member event to the
+// next generation that completes.
 type collector struct {
 	notes   []*history.Note
 	pending history.Note
@@ -20,22 +21,22 @@ type collector struct {
 	targetAt int
 }
 
-// maxReasons is how many reasons of one generation are told.
+// maxReasons limits the reasons listed for one generation.
 const maxReasons = 3
 
 func (c *collector) add(e *event) {
-	if e.what == preparing || e.what == removed {
+	if e.kind == preparing || e.kind == removed {
 		e.generation++ // these name the old generation
 	}
 	members := slices.DeleteFunc(strings.Split(e.members, ", "), func(id string) bool { return id == "" })
-	if e.what == returned {
+	if e.kind == returned {
 		if c.target[e.name] {
 			delete(c.target, e.name)
 			c.target[e.members] = true
 		}
 		return
 	}
-	if (e.what == computed || e.what == synced) && c.amend(e) || c.amendExit(e) {
+	if (e.kind == computed || e.kind == synced) && c.amend(e) || c.amendExit(e) {
 		return
 	}
 	if e.generation > 0 && c.pending.Generation > 0 && e.generation != c.pending.Generation {
@@ -55,13 +56,13 @@ func (c *collector) add(e *event) {
 			c.pending.Joined = append(c.pending.Joined, id)
 		}
 	}
-	switch e.what {
+	switch e.kind {
 	case preparing:
 		c.pending.Generation = e.generation
 	case bumped, computed:
 		c.pending.Protocol, c.pending.Assignor = history.Consumer, e.name
 		fallthrough
-	case held, removed, synced:
+	case completed, removed, synced:
 		c.pending.Generation, c.pending.Count, c.pending.Held = e.generation, e.count, true
 		c.close(e)
 		c.compareTarget(len(c.notes)-1, e)
@@ -92,15 +93,15 @@ func (c *collector) amend(e *event) bool {
 // maxTrail is how long after a rebalance a line may still be part of it.
 const maxTrail = 5 * time.Second
 
-// amendExit adds an exit to the last generation if its line only trails that
-// generation's, and reports whether it did.
+// amendExit adds an exit to the last generation if the broker logged it just
+// after that generation completed. It reports whether it did.
 func (c *collector) amendExit(e *event) bool {
-	if e.what != gone && e.what != wasGone || e.exit == neverJoined || e.members == "" || len(c.notes) == 0 {
+	if e.kind != gone && e.kind != wasGone || e.exit == neverJoined || e.members == "" || len(c.notes) == 0 {
 		return false
 	}
 	n := c.notes[len(c.notes)-1]
 	_, repeated := n.Exits[e.members]
-	trails := c.pending.Generation == 0 && e.at.Sub(n.Time) <= maxTrail && (e.what == wasGone || n.Count == 0)
+	trails := c.pending.Generation == 0 && e.at.Sub(n.Time) <= maxTrail && (e.kind == wasGone || n.Count == 0)
 	if n.Protocol != history.Classic || !repeated && !trails { // KIP-848 members rejoin with the same id
 		return false
 	}
@@ -159,7 +160,8 @@ func setExit(n *history.Note, member string, exit history.Exit) {
 	}
 }
 
-// close ends the note of a generation.
+// close finishes the pending note. e is nil if the log lacks the end of the
+// rebalance.
 func (c *collector) close(e *event) {
 	n := c.pending
 	n.Protocol, n.Logged = cmp.Or(n.Protocol, history.Classic), true
@@ -176,7 +178,8 @@ func (c *collector) close(e *event) {
 	c.pending, c.reasons, c.any = history.Note{}, nil, false
 }
 
-// end returns all notes, also that of a rebalance that was going on when the log ended.
+// end returns all notes, including one for a rebalance that was in progress
+// when the log ended.
 func (c *collector) end() []*history.Note {
 	for _, exit := range c.pending.Exits {
 		if n := len(c.notes); n > 0 && c.pending.Generation == 0 && exit != neverJoined { // an exit starts a rebalance

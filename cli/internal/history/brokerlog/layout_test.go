@@ -66,7 +66,7 @@ func TestLayouts(t *testing.T) {
 		notes := l.Notes()
 		const want = "5 10:00:01.000 count -1 unfinished " +
 			"because Adding new member m with group instance id None; client reason: a, (b) +m\n"
-		if got := tell(notes); got != want || l.Unclear != 0 || notes[0].Time.Format(time.DateOnly) != "2026-03-02" {
+		if got := render(notes); got != want || l.Unclear != 0 || notes[0].Time.Format(time.DateOnly) != "2026-03-02" {
 			t.Errorf("%s: %d lines not understood, got %s", layout, l.Unclear, got)
 		}
 	}
@@ -157,7 +157,7 @@ func TestMessages(t *testing.T) {
 	} {
 		l := read(t, "[2026-03-02 10:00:01,000] INFO "+
 			strings.ReplaceAll(test.messages, "\n", "\n[2026-03-02 10:00:01,000] INFO "))
-		got := strings.NewReplacer(" 10:00:01.000", "", "\n", "; ").Replace(strings.TrimSpace(tell(l.Notes())))
+		got := strings.NewReplacer(" 10:00:01.000", "", "\n", "; ").Replace(strings.TrimSpace(render(l.Notes())))
 		if got != test.want || l.Unclear != 0 {
 			t.Errorf("%s\n%d lines not understood\n got %s\nwant %s", test.messages, l.Unclear, got, test.want)
 		}
@@ -188,16 +188,16 @@ func TestNewestFirst(t *testing.T) {
 		"2026-03-02 10:00:01 INFO Stabilized group g generation 5",
 		"2026-03-02 10:00:02 INFO Group g with generation 6 is now empty",
 	}
-	want := tell(read(t, strings.Join(lines, "\n")).Notes())
+	want := render(read(t, strings.Join(lines, "\n")).Notes())
 	slices.Reverse(lines)
-	if got := tell(read(t, strings.Join(lines, "\n")).Notes()); got != want {
+	if got := render(read(t, strings.Join(lines, "\n")).Notes()); got != want {
 		t.Errorf("got:\n%swant:\n%s", got, want)
 	}
 }
 
 func TestNoBreakSpaces(t *testing.T) {
 	l := read(t, strings.ReplaceAll("2026-03-02 10:00:01 INFO Stabilized group g generation 5", " ", "\u00a0"))
-	if got := tell(l.Notes()); got != "5 10:00:01.000 count -1\n" {
+	if got := render(l.Notes()); got != "5 10:00:01.000 count -1\n" {
 		t.Errorf("got %q", got)
 	}
 }
@@ -206,7 +206,7 @@ func TestSyslogYear(t *testing.T) {
 	yesterday := time.Now().UTC().AddDate(0, 0, -1).Truncate(time.Second)
 	l := read(t, yesterday.Format(time.Stamp)+" host kafka[1]: Stabilized group g generation 5")
 	if notes := l.Notes(); len(notes) != 1 || !notes[0].Time.Equal(yesterday) || !l.YearAssumed {
-		t.Errorf("got %s, want %v", tell(notes), yesterday)
+		t.Errorf("got %s, want %v", render(notes), yesterday)
 	}
 }
 

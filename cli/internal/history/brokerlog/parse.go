@@ -11,29 +11,29 @@ import (
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
-// what a line says.
-type what uint8
+// An eventKind classifies a log line.
+type eventKind uint8
 
 const (
-	preparing what = iota // a rebalance, from a generation on
-	held                  // a generation came about
-	removed               // the group became empty after a generation
-	bumped                // an epoch came about, whose target is computed next
-	computed              // the target of an epoch
-	synced                // the leader's assignment for a generation
-	joined                // a member
-	gone                  // a member
-	wasGone               // a member, logged after the rebalance that it caused or completed
-	returned              // a static member, under a new id
-	says                  // something else about a member
+	preparing    eventKind = iota // a rebalance began
+	completed                     // a generation completed
+	removed                       // the group became empty after a generation
+	bumped                        // the group epoch increased
+	computed                      // a target assignment was computed
+	synced                        // the leader's assignment for a generation
+	joined                        // a member joined
+	gone                          // a member left or was removed
+	wasGone                       // like gone, but logged after the rebalance
+	returned                      // a static member rejoined with a new id
+	resubscribed                  // a member changed its subscription
 )
 
-// An event is a line.
+// An event is a parsed log line.
 type event struct {
-	what       what
+	kind       eventKind
 	at         time.Time
 	generation int32
-	count      int    // of members, -1 if it does not say
+	count      int    // number of members, or -1 if unknown
 	members    string // separated by ", "; a string keeps events comparable
 	reason     string
 	exit       history.Exit
@@ -45,7 +45,7 @@ type event struct {
 // for the group's name, and named submatches fill the fields of the event.
 type message struct {
 	pattern string
-	what    what
+	kind    eventKind
 	exit    history.Exit
 }
 
@@ -69,16 +69,16 @@ var (
 // messages are from GroupCoordinator.scala of Kafka 0.10 to 3.9, and from
 // GroupMetadataManager.java of 3.7 to 4.3.
 var messages = []message{
-	{what: preparing, pattern: `Preparing to re(?:balance|stabilize) group GROUP ` +
+	{kind: preparing, pattern: `Preparing to re(?:balance|stabilize) group GROUP ` +
 		`(?:in state \w+ )?with old generation ` +
 		generation + `(?:.*?\(reason: (?:(?P<reason>.*)\)|(?P<reason>.*)))?`},
-	{what: held, pattern: `Stabilized group GROUP generation ` + generation + `(?:.*? with (?P<count>\d+) members)?`},
-	{what: held, pattern: `Group GROUP with generation ` + generation + ` is now (?P<empty>empty)`},
-	{what: removed, pattern: `Group GROUP generation ` + generation + ` is (?P<empty>dead) and removed`},
-	{what: synced, pattern: `Assignment received from leader .*?for group GROUP for generation ` + generation +
+	{kind: completed, pattern: `Stabilized group GROUP generation ` + generation + `(?:.*? with (?P<count>\d+) members)?`},
+	{kind: completed, pattern: `Group GROUP with generation ` + generation + ` is now (?P<empty>empty)`},
+	{kind: removed, pattern: `Group GROUP generation ` + generation + ` is (?P<empty>dead) and removed`},
+	{kind: synced, pattern: `Assignment received from leader .*?for group GROUP for generation ` + generation +
 		`(?:\. The group has (?P<count>\d+))?`},
-	{what: joined, pattern: `Pending dynamic member with id ` + member + ` joins group GROUP in `},
-	{what: joined, pattern: `\w+ [Mm]ember with .*? joins group GROUP in .*? new member id ` + member +
+	{kind: joined, pattern: `Pending dynamic member with id ` + member + ` joins group GROUP in `},
+	{kind: joined, pattern: `\w+ [Mm]ember with .*? joins group GROUP in .*? new member id ` + member +
 		` (?:for this member )?and add`},
 	{`Member(?:\[.*member\.id | )` + member + `\]? in group GROUP has left`, gone, left},
 	{`Member (?:MemberMetadata\(memberId=` + member + `, .*|` + member + `) has left group GROUP ` +
@@ -88,14 +88,14 @@ var messages = []message{
 	{`Group GROUP removed? dynamic members who haven.t joined: ` + memberSet, gone, notRejoined},
 	{`Group GROUP removed members who haven.t sent their sync requests: ` + memberSet, gone, notSynced},
 
-	{what: bumped, pattern: tagged + `Bumped group epoch to ` + generation},
-	{what: computed, pattern: tagged + `Computed a new target assignment for epoch ` + generation +
+	{kind: bumped, pattern: tagged + `Bumped group epoch to ` + generation},
+	{kind: computed, pattern: tagged + `Computed a new target assignment for epoch ` + generation +
 		`(?: with '(?P<name>[^']*)')?(?:[^{]*: \{(?P<target>.*\}[)\]])\})?`},
-	{what: returned, pattern: `Static member .*? joins group GROUP in .*? Replacing previously mapped member`},
-	{what: returned, pattern: tagged + `member .*? re-joins the consumer group` +
+	{kind: returned, pattern: `Static member .*? joins group GROUP in .*? Replacing previously mapped member`},
+	{kind: returned, pattern: tagged + `member .*? re-joins the consumer group` +
 		`(?:.*? new member (?P<members>\S+) to replace the existing member (?P<name>\S+)\.)?`},
-	{what: joined, pattern: tagged + `[Mm]ember (?P<members>\S+)` + instance + ` joins the consumer group`},
-	{what: says, pattern: tagged + `Member (?P<reason>\S+ updated its subscribed .*)`},
+	{kind: joined, pattern: tagged + `[Mm]ember (?P<members>\S+)` + instance + ` joins the consumer group`},
+	{kind: resubscribed, pattern: tagged + `Member (?P<reason>\S+ updated its subscribed .*)`},
 	{tagged + `[Mm]ember ` + member + instance + ` left the consumer group`, gone, left},
 	{tagged + `[Mm]ember ` + member + instance + ` has left group ` + leaveGroup, gone, left},
 	{tagged + `Member ` + member + ` fenced from the group because (?P<why>.*)`, gone, history.Exit{How: history.Lost}},
@@ -118,7 +118,7 @@ var routine = lazy.Regexp(`(?i)unknown member id|adding new static member|` +
 	`skipping rebalance stage|notification of heartbeat expiration|expired offsets|tombstone|` +
 	`offsets of the group|simple consumer group`)
 
-// A matcher is a message for one group.
+// A matcher is a message pattern compiled for one group.
 type matcher struct {
 	message
 	literal  string // in every match, and far cheaper to search for
@@ -154,10 +154,10 @@ func parse(matchers []matcher, text string) (e *event, start int) {
 			continue
 		}
 		parts := m.compiled().FindStringSubmatch(text)
-		if parts == nil || m.what == gone && strings.Contains(parts[0], " temporarily left") { // it is still a member
+		if parts == nil || m.kind == gone && strings.Contains(parts[0], " temporarily left") { // it is still a member
 			continue
 		}
-		e = &event{what: m.what, exit: m.exit, count: -1}
+		e = &event{kind: m.kind, exit: m.exit, count: -1}
 		for i, name := range m.compiled().SubexpNames() {
 			if parts[i] != "" {
 				e.set(name, parts[i])
@@ -195,7 +195,7 @@ func (e *event) set(field, value string) {
 	case "why":
 		e.exit.Why = strings.TrimSuffix(value, ".")
 	case "reason":
-		if e.reason = strings.TrimSuffix(value, "."); e.what == says {
+		if e.reason = strings.TrimSuffix(value, "."); e.kind == resubscribed {
 			e.reason = "member " + e.reason
 		}
 	}

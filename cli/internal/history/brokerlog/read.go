@@ -21,18 +21,18 @@ const (
 	clientSample = 256 << 10 // bytes that are searched for a client's lines, which is slow
 )
 
-// ErrFormat means: a file is no log of a broker, or is in a format that is not known.
+// ErrFormat means that a file is not a broker log in a known format.
 var ErrFormat = errors.New("not a broker log line")
 
 // ErrClientLog means that a Kafka client wrote the file.
 var ErrClientLog = errors.New("this is a client's log; give the server.log of the broker that coordinates the group " +
 	"(assignctl coordinator names it)")
 
-// An Error says which line.
+// An Error identifies a line that could not be read.
 type Error struct {
 	File string
 	Line int
-	Text string // how it begins
+	Text string // the start of the line
 	Err  error
 }
 
@@ -44,28 +44,29 @@ func (e *Error) Error() string {
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// A Log is what files say of one group. Files may be read in any order, of several brokers as well.
+// A Log collects one group's events from log files. The files may come from
+// several brokers, in any order.
 type Log struct {
 	group    string
-	mention  *regexp.Regexp // of the group, in a message
+	mention  *regexp.Regexp // matches the group's name in a message
 	messages []matcher
 	zone     *time.Location
 	events   []event
 	taken    int // messages about the group
 
-	Lines       int    // with a level, or a message about the group
+	Lines       int    // lines with a log level or a message about the group
 	Understood  int    // lines about the group
-	Unclear     int    // that seem to tell of the group, and cannot be understood
-	First       string // of these, with its file and number
-	Undated     int    // of these, the ones that only lack a date and time
+	Unclear     int    // lines about the group that could not be parsed
+	First       string // file and line number of the first unclear line
+	Undated     int    // unclear lines that only lack a timestamp
 	Mentions    int    // lines with the group's name, whoever wrote them
-	Returns     int    // of static members; set by Notes
+	Returns     int    // rejoins of static members; set by Notes
 	ByBroker    bool   // some line is recognisably a broker's
 	YearAssumed bool   // some time had no year
 	UnknownZone string // an abbreviation, such as PST, that the zone given to New lacks
 }
 
-// New returns a Log of a group. Times without a zone are of the one given.
+// New returns an empty Log for a group. zone applies to timestamps without one.
 func New(group string, zone *time.Location) *Log {
 	mention := regexp.MustCompile(`\b[Gg]roup(?:Id)?[ =]'?` + regexp.QuoteMeta(group) + `\.?(?:[\s\]),:;'"]|$)`)
 	return &Log{group: group, mention: mention, messages: compile(group, messages), zone: zone}
@@ -76,7 +77,7 @@ var (
 	// trailer is what a layout adds after the message: the logger, or more columns.
 	trailer = lazy.Regexp(`\t| (?:[(\[]|[|-] )(?:\w+\.)*` +
 		`Group(?:Coordinator|MetadataManager)\w*(?:[)\]:]| [(|]|$)`)
-	// brokerWords spare most lines the search for byBroker.
+	// brokerWords is a cheap filter that runs before the byBroker pattern.
 	brokerWords = []string{"[Group", "kafka.server.", "kafka.log.", "kafka.cluster.", "kafka.controller.", ".group."}
 	byBroker    = lazy.Regexp(`\[Group(Coordinator|MetadataManager|Id) |` +
 		`\bkafka\.(server|log|cluster|controller|coordinator\.group)\.[A-Z]`)
@@ -91,8 +92,8 @@ var (
 		`[Jj]oined group \S+ as member`) // Go
 )
 
-// Read reads a file; name is how errors call it. A client's log is an
-// [ErrClientLog]. A file without any log line is an [*Error] about its first.
+// Read parses one file, using name in errors. It returns [ErrClientLog] for a
+// client's log, and an [*Error] for a file that contains no log line.
 func (l *Log) Read(name string, in io.Reader) error {
 	var first *Error
 	lines, events := l.Lines, len(l.events)
@@ -182,8 +183,8 @@ func containsName(text, name string) bool {
 
 func byTime(a, b event) int { return a.at.Compare(b.at) }
 
-// take reads a text that mentions the group. outer holds the timestamps of
-// what was wrapped around it, the innermost first.
+// take parses a text that mentions the group. outer holds the timestamps of
+// enclosing records, such as JSON objects, innermost first.
 func (l *Log) take(text string, outer []string) {
 	if strings.Contains(text, "[Consumer clientId=") { // the most common client line, skipped early for speed
 		return
@@ -212,20 +213,20 @@ func (l *Log) take(text string, outer []string) {
 	}
 }
 
-// Notes returns what was read, as notes on generations, in the order of time. A line that is in several
-// files counts once.
+// Notes returns the generations' notes in chronological order. A line that
+// appears in several files counts once.
 func (l *Log) Notes() []*history.Note {
 	slices.SortStableFunc(l.events, byTime)
 	c := collector{}
 	l.Returns = 0
-	var seen map[event]bool // in one millisecond
+	var seen map[event]bool // events with the current timestamp
 	for i, e := range l.events {
 		if i == 0 || !e.at.Equal(l.events[i-1].at) {
 			seen = map[event]bool{}
 		}
 		if e.at = e.at.UTC(); !seen[e] {
 			seen[e] = true
-			if c.add(&e); e.what == returned {
+			if c.add(&e); e.kind == returned {
 				l.Returns++
 			}
 		}

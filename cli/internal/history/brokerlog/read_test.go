@@ -13,8 +13,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/history/brokerlog"
 )
 
-// tell writes notes as a text.
-func tell(notes []*history.Note) string {
+// render formats notes as text.
+func render(notes []*history.Note) string {
 	var b strings.Builder
 	for _, n := range notes {
 		fmt.Fprintf(&b, "%d %s count %d", n.Generation, n.Time.UTC().Format("15:04:05.000"), n.Count)
@@ -92,7 +92,7 @@ func TestVersions(t *testing.T) {
 			if err := l.Read("server.log", strings.NewReader(test.log)); err != nil {
 				t.Fatal(err)
 			}
-			if got := tell(l.Notes()); got != test.want {
+			if got := render(l.Notes()); got != test.want {
 				t.Errorf("got:\n%swant:\n%s", got, test.want)
 			}
 			if l.Unclear != 0 {
@@ -102,7 +102,8 @@ func TestVersions(t *testing.T) {
 	}
 }
 
-// A file that is something else is told by its first line; what cannot be understood in a log is counted.
+// A file that is not a log fails at its first line. In a log, lines that cannot
+// be parsed are only counted.
 func TestForeign(t *testing.T) {
 	l := brokerlog.New("g", time.UTC)
 	err := l.Read("access.log", strings.NewReader("\n127.0.0.1 - - GET /\nmore\n"))
@@ -119,7 +120,7 @@ func TestForeign(t *testing.T) {
 		t.Fatal(err)
 	}
 	if l.Unclear != 2 || l.First != "server.log:3" || len(l.Notes()) != 0 || l.Lines != 3 {
-		t.Errorf("%d, %s, %d lines: %s", l.Unclear, l.First, l.Lines, tell(l.Notes()))
+		t.Errorf("%d, %s, %d lines: %s", l.Unclear, l.First, l.Lines, render(l.Notes()))
 	}
 	if err := l.Read("empty", strings.NewReader("")); err != nil {
 		t.Error(err)

@@ -19,20 +19,21 @@ type Account struct {
 	Strategy string `json:"strategy"` // as it was specified
 	Step     int    `json:"step"`     // 0 is the start
 	Event    string `json:"event"`
-	Rounds   int    `json:"rounds"` // of rebalance
-	// Since is the step since which the owner has had it, for a partition that was kept; -1 for since before the start.
+	Rounds   int    `json:"rounds"` // number of rebalances
+	// Since is the step in which a kept partition reached its owner, or -1 if
+	// that was before the start.
 	Since *int   `json:"since,omitempty"`
-	Left  string `json:"left,omitempty"`  // who had it before and has left in this step
+	Left  string `json:"left,omitempty"`  // the previous owner, if it left in this step
 	Asked string `json:"asked,omitempty"` // the member that is asked about
 	strategy.Explanation
 
 	events   []string
 	members  []strategy.Member
-	recorded bool // nobody could be asked
+	recorded bool // the result comes from a trace, so there is no assignor
 }
 
-// Of explains a partition after a step of a result, which a has made. Nil stands for nobody who can be asked: then it is concluded from the
-// result alone.
+// Of explains a partition's owner after a step of r, which assignor a produced.
+// If a is nil, the explanation is inferred from the assignment.
 func Of(ctx context.Context, r *simulation.Result, a strategy.Assignor, step int, of strategy.TopicPartition) (*Account, error) {
 	s := &r.Steps[step]
 	if err := check(s, of); err != nil {
@@ -43,7 +44,7 @@ func Of(ctx context.Context, r *simulation.Result, a strategy.Assignor, step int
 			output.Clean(of.Topic), of.Partition)
 	}
 	answer := &s.Assignment
-	if s.WithheldFirst > 0 && a != nil { // the answer of the first round says more: who has to give up what
+	if s.WithheldFirst > 0 && a != nil { // only the first round shows the revocations
 		first, err := a.Assign(ctx, s.Group)
 		if err != nil {
 			return nil, err
@@ -91,11 +92,11 @@ func check(s *simulation.Step, of strategy.TopicPartition) error {
 		}
 		return nil
 	}
-	return fmt.Errorf("the group has no topic %s%s", output.Clean(of.Topic), meant(of.Topic, names))
+	return fmt.Errorf("the group has no topic %s%s", output.Clean(of.Topic), nameHint(of.Topic, names))
 }
 
-// meant suggests a name, or lists those that there are.
-func meant(written string, names []string) string {
+// nameHint suggests a similar name, or lists the available names.
+func nameHint(written string, names []string) string {
 	if best := suggest.Nearest(written, names); best != "" {
 		return "; did you mean " + output.Clean(best) + "?"
 	}
@@ -115,7 +116,8 @@ func meant(written string, names []string) string {
 	return "; available: " + strings.Join(names, ", ") + more
 }
 
-// since finds the step by which a partition came to who has it after a step, -1 if it was there before all of them.
+// since returns the step in which the partition reached the owner that it has
+// after step. It returns -1 if that was before the start.
 func since(r *simulation.Result, step int, of strategy.TopicPartition) int {
 	owner := ownerOf(r.Steps[step].Assignment.Members, of)
 	for i := step; i > 0; i-- {
@@ -132,7 +134,7 @@ func since(r *simulation.Result, step int, of strategy.TopicPartition) int {
 }
 
 func ownerOf(members map[string][]strategy.TopicPartitions, of strategy.TopicPartition) string {
-	for id, list := range members { // only one has it
+	for id, list := range members { // at most one member matches
 		if has(list, of) {
 			return id
 		}
@@ -146,7 +148,8 @@ func has(list []strategy.TopicPartitions, of strategy.TopicPartition) bool {
 	})
 }
 
-// Ask notes which member is asked about: by its id, its instance id, or how no other id begins. "" is none.
+// Ask selects a member to explain, by id, instance id or unique id prefix. An
+// empty string selects none.
 func (x *Account) Ask(member string) error {
 	if member == "" {
 		return nil
@@ -165,7 +168,7 @@ func (x *Account) Ask(member string) error {
 	}
 	switch len(begin) {
 	case 0:
-		return fmt.Errorf("the group has no member %s after step %d%s", output.Clean(member), x.Step, meant(member, ids))
+		return fmt.Errorf("the group has no member %s after step %d%s", output.Clean(member), x.Step, nameHint(member, ids))
 	case 1:
 		x.Asked = begin[0]
 		return nil

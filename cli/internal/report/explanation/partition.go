@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ParsePartition takes TOPIC:PARTITION, as partitions are shown.
+// ParsePartition parses TOPIC:PARTITION.
 func ParsePartition(text string) (strategy.TopicPartition, error) {
 	colon := strings.LastIndexByte(text, ':')
 	if colon <= 0 {

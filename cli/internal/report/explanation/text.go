@@ -11,18 +11,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// many is from how many members on only some are shown, and most how many of them.
-const many, most = 40, 10
+// A group with more than largeGroup members shows only shownMembers of them.
+const largeGroup, shownMembers = 40, 10
 
-// A View says how an account is to be shown.
+// A View holds the display options for an Account.
 type View struct {
 	Terminal output.Terminal
 	Wide     bool // all columns, names in full
-	Full     bool // large groups as well
-	Steps    bool // other steps can be asked for with --step
+	Full     bool // list all members, even in a large group
+	Steps    bool // the command has a --step flag
 }
 
-// Append writes the account for people: the answer first, then the members, then what else there is to know.
+// Append writes the explanation as text: the reason, a table of members, and
+// any notes.
 func (x *Account) Append(dst []byte, v View) []byte {
 	names := output.FullNames()
 	if !v.Wide {
@@ -65,7 +66,6 @@ func (x *Account) Append(dst []byte, v View) []byte {
 	return dst
 }
 
-// title says what is explained.
 func (x *Account) title() string {
 	when := fmt.Sprintf("step %d (%s)", x.Step, x.Event)
 	if x.Step == 0 {
@@ -78,7 +78,8 @@ func (x *Account) title() string {
 	return fmt.Sprintf("%s-%d after %s, %s: %s", x.Topic, x.Partition, when, by, x.Fate)
 }
 
-// history says who had the partition before, or since when its owner has, and how to ask about that.
+// history names the previous owner, or the step in which the current owner got
+// the partition.
 func (x *Account) history(steps bool) string {
 	switch {
 	case x.Left != "":
@@ -98,7 +99,7 @@ func (x *Account) history(steps bool) string {
 	return fmt.Sprintf("%s has owned it since %s.", x.Owner, when)
 }
 
-// grid lists members: who has the partition, who had it, who is asked about, then the others.
+// grid builds the table of members.
 func (x *Account) grid(names *output.Names, v View) *output.Grid {
 	capacities, prefer := false, false
 	for i := range x.Members {
@@ -139,7 +140,7 @@ func (x *Account) grid(names *output.Names, v View) *output.Grid {
 	g.Legend = legend
 	shown, rest := x.selected(v)
 	for _, c := range shown {
-		row := []output.Cell{{Text: names.Show(c.Member)}, may(c)}
+		row := []output.Cell{{Text: names.Show(c.Member)}, eligibility(c)}
 		cell := func(text string) { row = append(row, output.Cell{Text: text}) }
 		if v.Wide && unit == "WEIGHT" {
 			cell(strconv.Itoa(c.Partitions))
@@ -187,7 +188,7 @@ func rack(c *strategy.Candidate) string {
 	return output.Clean(c.Rack)
 }
 
-func may(c *strategy.Candidate) output.Cell {
+func eligibility(c *strategy.Candidate) output.Cell {
 	if c.Barred == "" {
 		return output.Cell{Text: "yes"}
 	}
@@ -200,7 +201,7 @@ var effects = map[strategy.Effect]output.Cell{
 	strategy.EffectBetter: {Text: "more even", Style: output.Good},
 }
 
-// verdict is what a row says of a move.
+// verdict describes how moving the partition to c would affect the balance.
 func (x *Account) verdict(c *strategy.Candidate) output.Cell {
 	holder := x.Holder()
 	switch {
@@ -218,7 +219,8 @@ func (x *Account) verdict(c *strategy.Candidate) output.Cell {
 	return e
 }
 
-// selected returns the members to show, the most important first: of large groups those that would be best.
+// selected orders the members: owner, previous owner, the member given to Ask,
+// then the others. For a large group, only the best candidates are shown.
 func (x *Account) selected(v View) (shown, rest []*strategy.Candidate) {
 	holder := x.Holder()
 	rank := func(c *strategy.Candidate) int {
@@ -235,7 +237,7 @@ func (x *Account) selected(v View) (shown, rest []*strategy.Candidate) {
 	for i := range x.Members {
 		shown = append(shown, &x.Members[i])
 	}
-	large := len(shown) > many && !v.Full
+	large := len(shown) > largeGroup && !v.Full
 	slices.SortStableFunc(shown, func(a, b *strategy.Candidate) int {
 		if c := cmp.Compare(rank(a), rank(b)); c != 0 || !large {
 			return c
@@ -244,12 +246,12 @@ func (x *Account) selected(v View) (shown, rest []*strategy.Candidate) {
 		return cmp.Or(cmp.Compare(bar(a), bar(b)), cmp.Compare(a.RatioThen, b.RatioThen))
 	})
 	if large {
-		return shown[:most], shown[most:]
+		return shown[:shownMembers], shown[shownMembers:]
 	}
 	return shown, nil
 }
 
-// summary counts what members that are not shown are to the partition.
+// summary counts the omitted members by verdict.
 func summary(rest []*strategy.Candidate) string {
 	count := map[string]int{}
 	for _, c := range rest {

@@ -12,10 +12,10 @@ import (
 	"strconv"
 )
 
-// A Suite is the checks of one thing.
+// A Suite is a named group of checks.
 type Suite struct {
 	Name  string
-	Cases iter.Seq[Case] // walked several times
+	Cases iter.Seq[Case] // must support repeated iteration
 }
 
 // A Case is one check.
@@ -23,20 +23,21 @@ type Case struct {
 	Name    string
 	Outcome Outcome
 	Message string // why it did not pass, in a few words
-	Text    string // and in full
+	Text    string // the full explanation
 }
 
-// An Outcome is what became of a check.
+// An Outcome is the result of a check.
 type Outcome uint8
 
-// The outcomes there are.
+// Outcomes of a check.
 const (
 	Passed Outcome = iota
 	Failed
 	Broken // it could not be evaluated
 )
 
-// Write writes suites to a file. program is what is said to have made it, such as "assignctl simulate".
+// Write writes suites to a file. program names the report, for example
+// "assignctl simulate".
 func Write(file, program string, suites []Suite) error {
 	f, err := os.Create(file)
 	if err != nil {
@@ -86,7 +87,7 @@ func element(name string, attrs ...xml.Attr) xml.StartElement {
 
 func attr(name, value string) xml.Attr { return xml.Attr{Name: xml.Name{Local: name}, Value: value} }
 
-// tally counts cases. What could not be evaluated is no failure, but an error.
+// tally counts cases. JUnit counts a broken case as an error, not a failure.
 type tally struct{ tests, failures, broken int }
 
 func (t *tally) add(s *Suite) {
@@ -107,7 +108,7 @@ func (t *tally) attrs() []xml.Attr {
 	}
 }
 
-// testcase is a case in the file.
+// testcase is the XML form of a Case.
 type testcase struct {
 	XMLName xml.Name       `xml:"testcase"`
 	Class   string         `xml:"classname,attr"`

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// What names and messages contain cannot break the file, and each failure is at its place.
+// Names and messages are escaped, and each failure appears under its own case.
 func TestEncode(t *testing.T) {
 	s := Suite{Name: `a"<b>`, Cases: slices.Values([]Case{
 		{Name: "start"}, {Name: "join \x00<c> ]]>&\x01'", Outcome: Failed, Message: "x", Text: "why x"},
@@ -48,7 +48,7 @@ func TestEncode(t *testing.T) {
 	}
 }
 
-// A full disk is told.
+// Write errors are returned.
 func TestEncodeFails(t *testing.T) {
 	full := errors.New("full")
 	if err := encode(failing{full}, "program", []Suite{{Name: "s", Cases: slices.Values[[]Case](nil)}}); !errors.Is(err, full) {

@@ -5,10 +5,10 @@ import (
 	"math"
 )
 
-// chartHeight is that of moves and skew, in pixels.
+// chartHeight is the height of the moves and skew charts, in pixels.
 const chartHeight = 88
 
-// A chart has measures of all columns below a common scale.
+// A chart plots one metric over the steps.
 type chart struct {
 	Kind    string
 	Title   string
@@ -21,12 +21,13 @@ type chart struct {
 	Lines   []path
 }
 
-// A scale is what the charts of a case have in common, so that strategies can be compared by eye.
+// A scale holds the axis limits that all charts of a case share, so that
+// strategies can be compared by eye.
 type scale struct {
 	moves   int
 	skew    float64
 	load    float64
-	optimum bool // it is known for some step
+	optimum bool // the optimum is known for at least one step
 }
 
 func (s *scale) fit(columns []column) {
@@ -40,8 +41,9 @@ func (s *scale) fit(columns []column) {
 	}
 }
 
-// movesChart has a bar for each column: forced moves below, then voluntary ones that evenness needs, then those that it does not.
-// atStart is how many of the moves are those of step 0, which summaries count separately.
+// movesChart draws a stacked bar for each column. From the bottom, it shows
+// forced, necessary voluntary and excess moves. atStart is the number of moves
+// in step 0, which summaries count separately.
 func movesChart(columns []column, s *scale, atStart int) *chart {
 	c := &chart{Kind: "moves", Title: "Partitions that move", Columns: len(columns), Height: chartHeight, Top: grouped(s.moves)}
 	if last := columns[len(columns)-1].to; last > 0 {
@@ -51,7 +53,7 @@ func movesChart(columns []column, s *scale, atStart int) *chart {
 	if len(columns) > maxColumns/4 {
 		gap = 0
 	}
-	var pen artist
+	var pen canvas
 	total, most, at := 0, 0, 0
 	unit := float64(chartHeight) / float64(max(1, s.moves))
 	for i := range columns {
@@ -63,7 +65,7 @@ func movesChart(columns []column, s *scale, atStart int) *chart {
 		n := m.Voluntary + m.Forced
 		unit := unit
 		if n > 0 {
-			unit = max(unit, 1/float64(n)) // what there is can be seen
+			unit = max(unit, 1/float64(n)) // keep the bar at least one pixel high
 		}
 		floor := float64(chartHeight)
 		for _, part := range []struct {
@@ -90,14 +92,14 @@ func movesChart(columns []column, s *scale, atStart int) *chart {
 	return c
 }
 
-// skewChart has the skew as a line above that of the optimum.
+// skewChart plots the actual and the optimal skew as lines.
 func skewChart(columns []column, s *scale) *chart {
-	c := &chart{Kind: "skew", Title: "Skew", Columns: len(columns), Height: chartHeight, Top: measured(s.skew)}
+	c := &chart{Kind: "skew", Title: "Skew", Columns: len(columns), Height: chartHeight, Top: decimal(s.skew)}
 	if s.optimum {
 		c.Title = "Skew, compared with the optimum"
 	}
 	y := func(skew float64) float64 { return chartHeight - 1 - (chartHeight-2)*skew/math.Max(s.skew, 1e-9) }
-	var area, lines artist
+	var area, lines canvas
 	worst, at := 0.0, 0
 	for i := range columns {
 		col := &columns[i]
@@ -114,17 +116,18 @@ func skewChart(columns []column, s *scale) *chart {
 		}
 	}
 	c.Bars, c.Lines = area.paths(), lines.paths()
-	c.About = fmt.Sprintf("At most %s in %s.", measured(worst), columns[at].name())
+	c.About = fmt.Sprintf("At most %s in %s.", decimal(worst), columns[at].name())
 	if worst == 0 {
 		c.About = "0 throughout."
 	}
 	return c
 }
 
-// level goes on with a line through a column, or begins one.
-func (a *artist) level(class string, column int, y float64, goOn bool) {
+// level draws a horizontal line across a column. If connect is set, it joins
+// the previous segment.
+func (a *canvas) level(class string, column int, y float64, connect bool) {
 	a.add(class, func(d []byte) []byte {
-		if goOn {
+		if connect {
 			d = number(append(d, 'V'), y)
 		} else {
 			d = number(append(d, 'M'), float64(column))
@@ -134,7 +137,7 @@ func (a *artist) level(class string, column int, y float64, goOn bool) {
 	})
 }
 
-// name is what a column is called.
+// name returns the column's step or range of steps.
 func (c *column) name() string {
 	if c.from == c.to {
 		return "step " + grouped(c.from)

@@ -12,76 +12,79 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Data is what a page shows. Names and texts in it may be anything: they are shown as text, whatever they contain.
+// Data is the content of a page. All strings are escaped on output, so they may
+// come from untrusted input.
 type Data struct {
 	Title   string
 	Command string   // the command line that made it, "" for none
-	Facts   []string // sentences about the whole
+	Facts   []string // introductory sentences
 	Tables  []Table  // above all cases, such as medians of many runs
 	Cases   []Case
 
 	Sequences []Sequence // below the tables
 }
 
-// A Case is what several strategies made of the same events.
+// A Case holds the results of several strategies for the same events.
 type Case struct {
 	Name   string   // "" if it is the only one
 	Events []string // what happened in each step; the first one is the start
-	// Optimum has the skew of an assignment without regret after each step, NaN where nobody knows one. It may be nil.
+	// Optimum is the skew of an optimal assignment after each step, or NaN if
+	// unknown. It may be nil.
 	Optimum []float64
 	Summary Table // a row for each strategy; may be empty
 
-	// Members and Topics are all that are there at any time. Both may be nil: then only measures are drawn.
+	// Members and Topics cover all steps. If both are nil, the page draws
+	// charts but no heatmaps.
 	Members []string
 	Topics  []Topic
 	Series  []Series
 
-	stripped bool // there was no room for members and topics
+	stripped bool // members and topics were dropped to limit the page size
 }
 
-// A Topic and how many partitions it has when it has most.
+// A Topic holds a topic's name and its highest partition count in any step.
 type Topic struct {
 	Name       string
 	Partitions int32
 }
 
-// A Series is what one strategy made of a case.
+// A Series is one strategy's result for a case.
 type Series struct {
 	Name  string
 	Steps []Step // as many as the case has events
 }
 
-// A Step is the group after something has happened.
+// A Step is the state of the group after an event.
 type Step struct {
 	Metrics strategy.Metrics
-	Rounds  int // rebalances that it took
-	// Loads has members whose load is another than in the step before, and Owners the partitions whose owner is: at the start all that
-	// are there. So a step that changes little takes little room.
+	Rounds  int // number of rebalances
+	// Loads and Owners hold only the changes since the previous step, to save
+	// memory. The first step lists all members and partitions.
 	Loads  []Load
 	Owners []Owner
 }
 
-// A Load is what a member has after a step.
+// A Load is a member's load after a step.
 type Load struct {
 	Member     int32 // index into Members
-	Partitions int32 // how many, [Gone] if the member is not there
+	Partitions int32 // partition count, or [Gone] if the member is absent
 	Load       float64
-	Draining   bool // it is about to leave, and Load says nothing
+	Draining   bool // the member is about to leave, so Load is meaningless
 }
 
-// An Owner is who has a partition after a step.
+// An Owner records a partition's owner after a step.
 type Owner struct {
-	Partition int32 // counted through all topics
+	Partition int32 // index across all topics
 	Member    int32 // index into Members, [Nobody] or [Gone]
 }
 
-// Who is no member.
+// Special values in place of a member index.
 const (
-	Nobody = -1 // has a partition that is there and assigned to no member
-	Gone   = -2 // a partition or a member that is not there: not yet, or not any more; also a partition that no member could have
+	Nobody = -1 // the partition is unassigned
+	Gone   = -2 // the member or partition is absent, or the partition has no subscriber
 )
 
-// A Table is one of text and numbers. The first column names its rows.
+// A Table holds text and numbers. The first column names the rows.
 type Table struct {
 	Caption string
 	Columns []Column
@@ -91,20 +94,20 @@ type Table struct {
 // A Column of a table.
 type Column struct {
 	Title string
-	Help  string // what is in it, shown on demand; may be ""
+	Help  string // optional description
 }
 
 // A Cell is a text or a number.
 type Cell struct {
-	Text   string  // in front of the number, if it is one, such as "≤"
+	Text   string  // the text, or a prefix for the number, such as "≤"
 	Number float64 // NaN in a cell of text
 	Mark   Mark
 }
 
-// Mark says what to think of a cell.
+// A Mark highlights a cell as good or bad.
 type Mark uint8
 
-// The marks. What is bad is bold, so that it does not need colour.
+// Cell marks. Bad cells are bold, so they stand out without colour.
 const (
 	Plain Mark = iota
 	Good
@@ -117,13 +120,14 @@ func Text(s string) Cell { return Cell{Text: s, Number: math.NaN()} }
 // Number is a cell with a number.
 func Number(x float64) Cell { return Cell{Number: x} }
 
-// Unknown is the cell for a number that nobody knows.
+// Unknown returns the placeholder for an unknown number.
 func Unknown() Cell { return Text(unknown) }
 
 const unknown = "–"
 
-// Add adds a case, and drops what there will be no room for, so that any number of cases may be added: of many, only measures are drawn, and of
-// very many only the first ones.
+// Add appends a case and discards details that will not fit on the page. Beyond
+// maxMapped series, all heatmaps are dropped. Beyond maxSeries, new cases also
+// lose their charts.
 func (d *Data) Add(c Case) {
 	n := len(c.Series)
 	for i := range d.Cases {
@@ -140,7 +144,7 @@ func (d *Data) Add(c Case) {
 	}
 }
 
-// strip takes away what only maps are drawn of.
+// strip drops the data that only heatmaps need.
 func (c *Case) strip() {
 	if c.Members == nil && c.Topics == nil {
 		return
@@ -156,7 +160,7 @@ func (c *Case) strip() {
 	}
 }
 
-// partitions counts those of all topics.
+// partitions returns the total number of partitions.
 func (c *Case) partitions() int {
 	n := 0
 	for _, t := range c.Topics {

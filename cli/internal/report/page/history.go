@@ -10,14 +10,14 @@ import (
 
 // A column of the charts is one step, or several where there are very many.
 type column struct {
-	from, to int // steps, the last one included
+	from, to int // inclusive range of steps
 	event    string
-	metrics  strategy.Metrics // of several steps: moves are summed up, and evenness is the worst of them
+	metrics  strategy.Metrics // total moves and worst balance over the steps
 	rounds   int
-	optimum  float64 // that of the step with the worst skew
+	optimum  float64 // optimal skew in the step with the worst skew
 }
 
-// columnsOf puts a series' steps together.
+// columnsOf groups the steps into columns at the boundaries in at.
 func columnsOf(c *Case, s *Series, at []int) []column {
 	columns := make([]column, len(at)-1)
 	for i := range columns {
@@ -37,7 +37,8 @@ func optimum(c *Case, step int) float64 {
 	return c.Optimum[step]
 }
 
-// add takes in one more step. What is not summed up or compared is that of the last one.
+// add merges a step into the column. Metrics that are not aggregated take the
+// step's value.
 func (c *column) add(s *Step, optimum float64, first bool) {
 	c.rounds += s.Rounds
 	sum, m := s.Metrics, &c.metrics
@@ -60,11 +61,11 @@ func (c *column) add(s *Step, optimum float64, first bool) {
 	c.metrics = sum
 }
 
-// A history is what members and partitions were at the end of each column.
+// A history holds the loads and owners at the end of each column.
 type history struct {
 	columns int
-	loads   []Load  // of member m after column c: loads[m*columns+c]
-	owners  []int32 // of partitions, likewise
+	loads   []Load  // indexed by member*columns + column
+	owners  []int32 // indexed by partition*columns + column
 }
 
 func newHistory(c *Case, s *Series, at []int) *history {
@@ -113,7 +114,8 @@ func (h *history) highest() (highest float64) {
 	return highest
 }
 
-// order returns all partitions: few in the order of topics, many so that those with the same owners over time are together.
+// order returns the partitions in display order. Up to fewPartitions stay in
+// topic order. More are grouped by their sequence of owners.
 func (h *history) order(partitions int) []int32 {
 	order := make([]int32, partitions)
 	for i := range order {
@@ -125,7 +127,7 @@ func (h *history) order(partitions int) []int32 {
 	return order
 }
 
-// compareOwners puts nobody behind all members, and what is not there behind that.
+// compareOwners sorts members first, then Nobody, then Gone.
 func compareOwners(a, b int32) int { return cmp.Compare(rank(a), rank(b)) }
 
 func rank(owner int32) int64 {

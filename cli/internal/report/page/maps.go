@@ -9,9 +9,9 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// Colours that there are: see style.css.
+// Palette sizes, which must match style.css.
 const (
-	loadColours  = 8 // and one for nothing
+	loadColours  = 8 // plus one for zero load
 	ownerColours = 18
 )
 
@@ -19,20 +19,20 @@ const (
 type heatmap struct {
 	Kind          string // "members" or "partitions"
 	Title         string
-	About         string // for who does not see it
-	Note          string // what a row is, if it is several
+	About         string // description for screen readers
+	Note          string // explains rows that combine several items
 	Columns, Rows int
 	RowHeight     int
 	Paths         []path
-	Labels        []label // of rows, if these are high enough
+	Labels        []label // nil if the rows are too thin for text
 	Strip         []path  // the members' own colours beside their rows
 	First, Last   label   // names of the first and the last row, where not all have labels
 }
 
-// Height is that of the picture in pixels.
+// Height returns the heatmap's height in pixels.
 func (m *heatmap) Height() int { return m.Rows * m.RowHeight }
 
-// rowHeight fits maps on a screen.
+// rowHeight returns a row height in pixels that fits the heatmap on a screen.
 func rowHeight(rows int) int {
 	switch {
 	case rows <= 16:
@@ -52,8 +52,9 @@ func rowHeight(rows int) int {
 // labelled says whether rows are high enough for names.
 func labelled(rows int) bool { return rows <= fewPartitions }
 
-// ownerClass is the class of a member's colour, or of nobody. Few members have one each. Of many, those who came one after another have the same,
-// from dark to light, so that what stays where it was shows as even areas and what moves as specks in them.
+// ownerClass returns the CSS class for an owner. In a small group, each member
+// has its own colour. In a large group, neighbouring members share a shade, so
+// moved partitions show as specks in even areas.
 func (c *Case) ownerClass(member int32) string {
 	switch n := len(c.Members); {
 	case member < 0:
@@ -76,7 +77,8 @@ func loadClass(l *Load, highest float64) string {
 	return "l" + strconv.Itoa(min(loadColours, max(1, int(math.Ceil(l.Load/highest*loadColours)))))
 }
 
-// members draws the loads. Where a row is several members it has the load of the fullest.
+// members draws the load heatmap. A row that combines several members shows the
+// highest load.
 func (h *history) members(c *Case, rows int, highest float64) (*heatmap, [][]int64) {
 	m := &heatmap{Kind: "members", Title: "Load of members", Columns: h.columns, Rows: rows, RowHeight: rowHeight(rows)}
 	at := split(len(c.Members), rows)
@@ -84,7 +86,7 @@ func (h *history) members(c *Case, rows int, highest float64) (*heatmap, [][]int
 		m.Note = fmt.Sprintf("%s in %s rows. Each row shows the highest load among its members.",
 			count(len(c.Members), "member"), grouped(rows))
 	}
-	var pen, strip artist
+	var pen, strip canvas
 	labels := memberLabels(c.Members)
 	runs := make([][]int64, rows)
 	for r := range rows {
@@ -135,7 +137,7 @@ func same(a, b *Load) bool {
 	return a.Partitions == b.Partitions && a.Load == b.Load && a.Draining == b.Draining
 }
 
-// fraction is what loads are counted in where they go to the script.
+// fraction scales loads to integers for the page's script.
 const fraction = 1000
 
 // appendLoad adds a run: partitions, load in thousandths or -1 for draining, and how many columns.
@@ -150,14 +152,15 @@ func appendLoad(dst []int64, l *Load, columns int) []int64 {
 	return append(dst, int64(l.Partitions), load, int64(columns))
 }
 
-// A band is some partitions in one row.
+// A band is a heatmap row that holds one or more partitions.
 type band struct {
 	name   string
-	owners []int32 // who has most of them, after each column
-	shares []int64 // how many
+	owners []int32 // per column, the member that owns the most
+	shares []int64 // per column, how many that member owns
 }
 
-// partitions draws the owners. Where a row is several partitions it has the colour of who owns most of them.
+// partitions draws the owner heatmap. A row that combines several partitions
+// shows their most frequent owner.
 func (h *history) partitions(c *Case, rows int) (*heatmap, []band, [][]int64) {
 	all := c.partitions()
 	m := &heatmap{Kind: "partitions", Title: "Owners of partitions", Columns: h.columns, Rows: rows, RowHeight: rowHeight(rows)}
@@ -171,14 +174,14 @@ func (h *history) partitions(c *Case, rows int) (*heatmap, []band, [][]int64) {
 		}
 		m.Note += "."
 	}
-	var pen artist
+	var pen canvas
 	bands, runs := make([]band, rows), make([][]int64, rows)
 	tally := make([]int64, len(c.Members))
 	for r := range rows {
 		list := order[at[r]:at[r+1]]
 		b := band{name: c.enumerate(list), owners: make([]int32, h.columns), shares: make([]int64, h.columns)}
 		for i := range h.columns {
-			b.owners[i], b.shares[i] = h.most(list, i, tally)
+			b.owners[i], b.shares[i] = h.topOwner(list, i, tally)
 		}
 		for from := 0; from < h.columns; {
 			to := from + 1
@@ -200,9 +203,10 @@ func (h *history) partitions(c *Case, rows int) (*heatmap, []band, [][]int64) {
 	return m, bands, runs
 }
 
-// most returns who owns most of some partitions after a column, and how many. Of several it is the owner of the one in the middle: where
-// everybody has about one, that shows how mixed the row is. tally is all zero, before and after.
-func (h *history) most(list []int32, column int, tally []int64) (owner int32, n int64) {
+// topOwner returns the most frequent owner of list in a column, and its count.
+// Ties favour the owner of the middle partition, so that mixed rows vary in
+// colour. tally is scratch space, all zero on entry and on return.
+func (h *history) topOwner(list []int32, column int, tally []int64) (owner int32, n int64) {
 	owner = Gone
 	nobody := int64(0)
 	for _, p := range list {
@@ -230,14 +234,15 @@ func (h *history) most(list []int32, column int, tally []int64) (owner int32, n 
 	return owner, n
 }
 
-// named is how many partitions of a row are named.
-const named = 4
+// maxNamed limits the partitions listed in a row's name.
+const maxNamed = 4
 
-// enumerate names partitions, the first ones of many.
+// enumerate lists the first maxNamed partitions, and the total if there are
+// more.
 func (c *Case) enumerate(list []int32) string {
 	var b strings.Builder
 	for i, p := range list {
-		if i == named {
+		if i == maxNamed {
 			fmt.Fprintf(&b, ", … %s in all", grouped(len(list)))
 			break
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A row of several partitions has the colour of who owns most of them; of several that own as many, of who has the one in the middle.
+// A row shows its most frequent owner. The middle partition breaks ties.
 func TestMost(t *testing.T) {
 	for _, x := range []struct {
 		owners []int32
@@ -28,13 +28,13 @@ func TestMost(t *testing.T) {
 		for i := range list {
 			list[i] = int32(i)
 		}
-		if owner, n := h.most(list, 0, tally); owner != x.owner || n != x.n || slices.Max(tally) > 0 {
+		if owner, n := h.topOwner(list, 0, tally); owner != x.owner || n != x.n || slices.Max(tally) > 0 {
 			t.Errorf("%v: %d has %d; %v is left", x.owners, owner, n, tally)
 		}
 	}
 }
 
-// Many partitions lie with those of the same owners, members first.
+// Large heatmaps group partitions by owner, with unowned partitions last.
 func TestOrder(t *testing.T) {
 	h := &history{columns: 2}
 	want := [][2]int32{{0, 0}, {0, 1}, {0, Gone}, {1, 0}, {Nobody, 2}, {Gone, 0}, {Gone, Nobody}}
@@ -55,7 +55,7 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// Moves of several steps are summed up, and evenness is the worst of them.
+// A column sums the moves of its steps and shows their worst balance.
 func TestColumns(t *testing.T) {
 	step := func(moves int, skew, low float64) Step {
 		return Step{Rounds: 1, Metrics: strategy.Metrics{Members: moves, Voluntary: moves, Excess: 1, Forced: 2, Skew: skew, Max: skew, Min: low, Regret: skew}}

@@ -1,25 +1,25 @@
 package page
 
-// Bounds of a page. Whatever it is made of, it stays small enough to be opened in a moment and sent by mail.
+// Limits that keep a page quick to open and small enough to email.
 const (
-	maxCells      = 240_000 // of all maps of members and partitions together
-	maxSeries     = 120     // that are drawn; others are in the summaries only
-	maxMapped     = 24      // up to so many have maps as well
-	maxColumns    = 240     // of a chart
-	maxTableRows  = 2_000   // of summaries
-	maxTabled     = 2_500   // columns of all charts, which have a row in a table each
-	maxMeasured   = 6_000   // the same where there are no maps
-	maxMembers    = 500     // rows of a map
+	maxCells      = 240_000 // cells in all heatmaps together
+	maxSeries     = 120     // series with charts; the rest appear only in summaries
+	maxMapped     = 24      // a page with more series has no heatmaps
+	maxColumns    = 240     // columns in one chart
+	maxTableRows  = 2_000   // rows in all summary tables
+	maxTabled     = 2_500   // columns over all series; each also adds a table row
+	maxMeasured   = 6_000   // replaces maxTabled on a page without heatmaps
+	maxMembers    = 500     // rows in a load heatmap
 	maxPartitions = 250
-	fewPartitions = 40 // up to so many have a row each with its name, in the order of topics
+	fewPartitions = 40 // most rows that a heatmap can label
 )
 
-// A plan says how much of the data a page has room for.
+// A plan divides the page's size limits among the series.
 type plan struct {
-	series int  // of all cases, the first ones are drawn
-	mapped bool // with maps
-	cells  int  // for each of them
-	tabled int  // columns for each of them
+	series int  // number of series to draw
+	mapped bool // whether to draw heatmaps
+	cells  int  // heatmap cells per series
+	tabled int  // chart columns per series
 }
 
 func newPlan(d *Data) plan {
@@ -34,19 +34,21 @@ func newPlan(d *Data) plan {
 	return p
 }
 
-// columns returns which steps a column has: steps from at[i] to before at[i+1].
+// columns returns the column boundaries. Column i covers steps [at[i],
+// at[i+1]).
 func (p *plan) columns(steps int) (at []int) {
 	return split(steps, min(maxColumns, max(p.tabled, maxColumns/8)))
 }
 
-// rows returns how many rows two maps of so many columns get.
+// rows divides a series' cell budget between its two heatmaps.
 func (p *plan) rows(columns, members, partitions int) (memberRows, partitionRows int) {
 	most := max(2*fewPartitions, p.cells/max(1, columns))
 	partitionRows = min(partitions, maxPartitions, most/2)
 	return min(members, maxMembers, most-partitionRows), partitionRows
 }
 
-// split cuts n things into at most parts runs of about the same length. Run i is from at[i] to before at[i+1].
+// split divides n items into at most parts runs of nearly equal length. Run i
+// is [at[i], at[i+1]).
 func split(n, parts int) (at []int) {
 	parts = min(n, parts)
 	at = make([]int, parts+1)

@@ -9,8 +9,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// OfResults makes a case of what strategies made of one scenario: the results of [simulation.Run] for it, at least one. The summary is left
-// to the caller. An error is that of a group that cannot be tabulated, which no result has.
+// OfResults builds a case from one or more results of [simulation.Run] for the
+// same scenario. The caller fills in Summary. It fails only for an invalid
+// group.
 func OfResults(name string, results []*simulation.Result) (Case, error) {
 	c := Case{Name: name}
 	first := results[0].Steps
@@ -22,7 +23,7 @@ func OfResults(name string, results []*simulation.Result) (Case, error) {
 		}
 		c.Events = append(c.Events, first[i].Event)
 		c.Optimum = append(c.Optimum, optimalSkew(t, &first[i].Metrics))
-		collector.meet(t.Group)
+		collector.register(t.Group)
 	}
 	collector.number()
 	c.Members, c.Topics = collector.members, collector.topics
@@ -40,7 +41,8 @@ func OfResults(name string, results []*simulation.Result) (Case, error) {
 	return c, nil
 }
 
-// optimalSkew is the skew of an assignment without regret, NaN where nobody knows one: among weights, and if it takes too long.
+// optimalSkew returns the skew of an optimal assignment. It returns NaN for
+// weighted partitions, an empty group or an exhausted work budget.
 func optimalSkew(t *strategy.Table, m *strategy.Metrics) float64 {
 	if m.Bound || m.Members == 0 {
 		return math.NaN()
@@ -65,7 +67,8 @@ func optimalSkew(t *strategy.Table, m *strategy.Metrics) float64 {
 	return most - least
 }
 
-// A collector numbers the members and partitions that there are at any time, and finds out what changes in each step.
+// A collector numbers the members and partitions of all steps, and computes
+// each step's differences from the previous one.
 type collector struct {
 	members []string
 	topics  []Topic
@@ -73,7 +76,7 @@ type collector struct {
 	topic   map[string]int   // index into topics
 	base    []int32          // number of the first partition of each topic
 
-	loads  []Load // after the step before
+	loads  []Load // state after the previous step
 	owners []int32
 }
 
@@ -81,8 +84,8 @@ func newCollector() *collector {
 	return &collector{member: map[string]int32{}, topic: map[string]int{}}
 }
 
-// meet takes in who is there. Members are in the order in which they came.
-func (c *collector) meet(g *strategy.Group) {
+// register adds new members and topics, in order of first appearance.
+func (c *collector) register(g *strategy.Group) {
 	for i := range g.Members {
 		id := g.Members[i].ID
 		if _, ok := c.member[id]; !ok {
@@ -102,7 +105,7 @@ func (c *collector) meet(g *strategy.Group) {
 	}
 }
 
-// number counts partitions through.
+// number assigns consecutive partition indexes across all topics.
 func (c *collector) number() {
 	c.base = make([]int32, len(c.topics)+1)
 	for i := range c.topics {
@@ -111,7 +114,7 @@ func (c *collector) number() {
 	c.loads, c.owners = make([]Load, len(c.members)), make([]int32, c.base[len(c.topics)])
 }
 
-// forget goes back to before the start.
+// forget resets the state for the next series.
 func (c *collector) forget() {
 	for i := range c.loads {
 		c.loads[i] = Load{Member: int32(i), Partitions: Gone}
@@ -121,7 +124,7 @@ func (c *collector) forget() {
 	}
 }
 
-// step returns what is new after a step.
+// step converts s, keeping only the loads and owners that changed.
 func (c *collector) step(s *simulation.Step) (Step, error) {
 	t, err := strategy.Tabulate(s.Group)
 	if err != nil {
@@ -169,7 +172,7 @@ func (c *collector) step(s *simulation.Step) (Step, error) {
 	return out, nil
 }
 
-// compare lists what is not as it was after the step before.
+// compare appends the changed loads and owners to out, and saves the new state.
 func (c *collector) compare(out *Step, loads []Load, owners []int32) {
 	for i := range loads {
 		if loads[i] != c.loads[i] {

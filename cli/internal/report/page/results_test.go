@@ -46,7 +46,7 @@ func results(t *testing.T, scenario string, specs ...string) []*simulation.Resul
 	return list
 }
 
-// What changes from step to step adds up to the assignments.
+// Applying each step's differences reproduces the assignments.
 func TestOfResults(t *testing.T) {
 	list := results(t, eventful, "sticky", "range", "roundrobin")
 	c, err := OfResults("eventful", list)
@@ -111,7 +111,7 @@ func TestOfResults(t *testing.T) {
 	}
 }
 
-// Loads are weights where there are any.
+// Loads use partition weights if there are any.
 func TestWeights(t *testing.T) {
 	c, err := OfResults("", results(t, `{topics: {t: {partitions: 2, weights: [4, 1]}, u: 1}, members: [{id: a, capacity: 2}]}`, "range"))
 	if err != nil {
@@ -122,7 +122,7 @@ func TestWeights(t *testing.T) {
 	}
 }
 
-// Without regret the skew is that of the optimum, and where nobody could be more even it is known.
+// An assignment with zero regret has the optimal skew.
 func TestOptimum(t *testing.T) {
 	list := results(t, eventful, "sticky")
 	c, err := OfResults("", list)

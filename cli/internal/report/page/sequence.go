@@ -4,15 +4,16 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// A Sequence is a diagram of who says what to whom.
+// A Sequence is a sequence diagram.
 type Sequence struct {
 	Caption string
 	Lanes   []string
 	Rows    []SequenceRow
-	Note    string // below it; may be ""
+	Note    string // optional text below the diagram
 }
 
-// A SequenceRow is a message from one lane to another, or something that happens in one: then To is what From is.
+// A SequenceRow is a message between two lanes, or a local event if To equals
+// From.
 type SequenceRow struct {
 	At       string
 	From, To int // indexes of lanes
@@ -35,7 +36,7 @@ type sequenceView struct {
 	Bottom        int
 	Lanes         []laneView
 	Rows          []rowView
-	Table         tableView // the same
+	Table         tableView // the same rows as a table
 }
 
 type laneView struct {
@@ -47,9 +48,9 @@ type rowView struct {
 	Y        int
 	At, Text string
 	TextX    int
-	X1, X2   int    // of the arrow
-	Head     string // of it, a path
-	Dot      bool   // no arrow, something that happens
+	X1, X2   int    // ends of the arrow
+	Head     string // SVG path of the arrowhead
+	Dot      bool   // draw a local event instead of an arrow
 }
 
 // drawSequence lays a diagram out.
@@ -89,7 +90,7 @@ func drawSequence(s *Sequence) sequenceView {
 	return v
 }
 
-// arrow is the head of one.
+// arrow returns the SVG path of an arrowhead.
 func arrow(x, y, back int) string {
 	d := append([]byte{}, 'M')
 	d = number(d, float64(x))

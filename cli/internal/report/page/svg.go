@@ -2,20 +2,20 @@ package page
 
 import "strconv"
 
-// A path is shapes of one class. Colours come with the class, so that they can
-// be others on dark pages and in print.
+// A path holds the shapes of one CSS class. The class sets the colour, so dark
+// mode and print can override it.
 type path struct {
 	Class string
-	D     string // the shapes
+	D     string // SVG path data
 }
 
-// An artist collects shapes by class, in the order in which classes are first used.
-type artist struct {
+// A canvas collects shapes by class, in order of first use.
+type canvas struct {
 	classes []string
 	shapes  map[string][]byte
 }
 
-func (a *artist) add(class string, draw func([]byte) []byte) {
+func (a *canvas) add(class string, draw func([]byte) []byte) {
 	if a.shapes == nil {
 		a.shapes = map[string][]byte{}
 	}
@@ -26,8 +26,8 @@ func (a *artist) add(class string, draw func([]byte) []byte) {
 	a.shapes[class] = draw(d)
 }
 
-// run draws a row of a map from one column to before another: a line that is as thick as the row.
-func (a *artist) run(class string, row, from, to int) {
+// run fills columns [from, to) of a heatmap row with one thick line.
+func (a *canvas) run(class string, row, from, to int) {
 	a.add(class, func(d []byte) []byte {
 		d = strconv.AppendInt(append(d, 'M'), int64(from), 10)
 		d = strconv.AppendInt(append(d, ' '), int64(row), 10)
@@ -35,8 +35,8 @@ func (a *artist) run(class string, row, from, to int) {
 	})
 }
 
-// bar draws a part of a column, with a gap to the next one if there is room for it.
-func (a *artist) bar(class string, column int, gap, top, bottom float64) {
+// bar draws one segment of a bar, narrowed by gap.
+func (a *canvas) bar(class string, column int, gap, top, bottom float64) {
 	if top >= bottom {
 		return
 	}
@@ -49,7 +49,7 @@ func (a *artist) bar(class string, column int, gap, top, bottom float64) {
 	})
 }
 
-func (a *artist) paths() []path {
+func (a *canvas) paths() []path {
 	out := make([]path, len(a.classes))
 	for i, class := range a.classes {
 		out[i] = path{Class: class, D: string(a.shapes[class])}

@@ -6,7 +6,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// A tableView is a table as it is written.
+// A tableView is a table formatted for the template.
 type tableView struct {
 	Class   string
 	Caption string
@@ -19,10 +19,10 @@ type columnView struct {
 	Number bool
 }
 
-// A cellView is a cell as it is written.
+// A cellView is a cell formatted for the template.
 type cellView struct {
 	Text   string
-	Exact  string // the number behind it, where it is shown with fewer digits
+	Exact  string // the full value, if Text is rounded
 	Number bool
 	Class  string
 }
@@ -55,11 +55,11 @@ func (c *Cell) view() cellView {
 		if v.Text = c.Text; v.Text != "" {
 			v.Text = output.Clean(c.Text)
 		}
-		v.Number = c.Text == unknown // it stands among numbers
+		v.Number = c.Text == unknown // align the placeholder like a number
 		return v
 	}
 	v.Number = true
-	v.Text = c.Text + measured(c.Number)
+	v.Text = c.Text + decimal(c.Number)
 	v.Exact = exact(c.Number, v.Text)
 	return v
 }
@@ -108,7 +108,8 @@ var stepColumns = []Column{
 	colUnassigned: {Title: "Unassigned", Help: "Partitions of subscribed topics that have no owner."},
 }
 
-// readouts are the measures that stand beside a strategy's name for the step that is chosen.
+// readouts are the metrics shown beside a strategy's name for the selected
+// step.
 var readouts = []int{colMoves, colExcess, colSkew, colOptimum, colMax, colMin}
 
 // stepTable has a row for each column of the charts.
@@ -154,17 +155,17 @@ func stepTable(strategy string, columns []column) Table {
 	return t
 }
 
-// A term is a word of a table and what it means.
+// A term is a glossary entry.
 type term struct{ Title, Help string }
 
-// glossary explains what stands in heads of tables, each once.
+// glossary returns one entry for each distinct column title that has help text.
 func glossary(tables ...[]Column) []term {
 	var terms []term
-	told := map[string]bool{}
+	seen := map[string]bool{}
 	for _, columns := range tables {
 		for _, c := range columns {
-			if c.Help != "" && !told[c.Title] {
-				told[c.Title] = true
+			if c.Help != "" && !seen[c.Title] {
+				seen[c.Title] = true
 				terms = append(terms, term{output.Clean(c.Title), output.Clean(c.Help)})
 			}
 		}

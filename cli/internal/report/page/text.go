@@ -9,14 +9,14 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// separator stands between thousands: a narrow space at which lines do not break.
+// separator is the thousands separator, a narrow no-break space.
 const separator = "\u202f"
 
-// grouped writes a whole number with thousands apart.
+// grouped formats an integer with thousands separators.
 func grouped[T int | int32 | int64](n T) string { return group(strconv.FormatInt(int64(n), 10)) }
 
-// measured writes a number as briefly as two decimals allow, with thousands apart.
-func measured(x float64) string {
+// decimal formats a number with thousands separators and up to two decimals.
+func decimal(x float64) string {
 	whole, rest, decimals := strings.Cut(output.Number(x), ".")
 	if !decimals {
 		return group(whole)
@@ -29,7 +29,7 @@ func group(digits string) string {
 	if strings.HasPrefix(digits, "-") {
 		sign, digits = "-", digits[1:]
 	}
-	if len(digits) < 5 { // four digits are read as easily without
+	if len(digits) < 5 { // four digits need no separator
 		return sign + digits
 	}
 	head := len(digits) % 3
@@ -43,7 +43,7 @@ func group(digits string) string {
 	return sign + strings.Join(parts, separator)
 }
 
-// count is a number with its noun.
+// count formats a number with a singular or plural noun.
 func count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -51,7 +51,7 @@ func count(n int, noun string) string {
 	return grouped(n) + " " + noun + "s"
 }
 
-// exact is a number as JSON has it, "" if it is shown exactly anyway.
+// exact returns x at full precision, or "" if shown is already exact.
 func exact(x float64, shown string) string {
 	if math.IsNaN(x) {
 		return ""

@@ -7,14 +7,14 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// A pageView is all that the template is given.
+// A pageView is the template's input.
 type pageView struct {
 	Title, Command string
 	Facts          []string
 	Tables         []tableView
 	Sequences      []sequenceView
 	Cases          []caseView
-	Left           string // what there was no room for
+	Left           string // notice about omitted cases
 	Terms          []term
 }
 
@@ -22,10 +22,10 @@ type caseView struct {
 	ID      int
 	Name    string
 	Summary *tableView
-	Columns int // of the charts, 0 if none are drawn
+	Columns int // chart columns; 0 without charts
 	Event   string
 	Facts   string // how large the group is
-	Steps   string // how steps are put together, if they are
+	Steps   string // explains columns that combine several steps
 	Series  []seriesView
 	Legend  legend
 }
@@ -50,14 +50,14 @@ type seriesView struct {
 	Table    tableView
 }
 
-// A readout is a measure of the step that is chosen.
+// A readout shows one metric for the selected step.
 type readout struct {
 	Title  string
-	Column int // of the table of steps
+	Column int // index in the table of steps
 	Text   string
 }
 
-// What the script needs to tell what is under the pointer. The rest it finds in the page.
+// scriptData holds the tooltip data that the script cannot read from the HTML.
 type scriptData struct {
 	Cases []scriptCase `json:"cases"`
 }
@@ -76,21 +76,21 @@ type scriptStep struct {
 }
 
 type scriptSeries struct {
-	Loads  [][]int64 `json:"loads,omitempty"`  // by row, runs: partitions, load in thousandths, columns
-	Rows   []string  `json:"rows,omitempty"`   // what the rows of owners are
-	Sizes  []int     `json:"sizes,omitempty"`  // how many partitions, if not one each
-	Owners [][]int64 `json:"owners,omitempty"` // by row, runs: owner, of how many partitions, columns
+	Loads  [][]int64 `json:"loads,omitempty"`  // per row, runs of (partitions, load in thousandths, columns)
+	Rows   []string  `json:"rows,omitempty"`   // row names of the owner heatmap
+	Sizes  []int     `json:"sizes,omitempty"`  // partitions per row; omitted if always 1
+	Owners [][]int64 `json:"owners,omitempty"` // per row, runs of (owner, partitions owned, columns)
 }
 
-// A builder makes the page of the data, as far as there is room.
+// A builder converts Data to a pageView within the size limits.
 type builder struct {
 	page *pageView
 	data *scriptData
 	room plan
-	rows int // of summaries that there is room for
+	rows int // remaining budget of table rows
 
 	terms         [][]Column
-	undrawn, left int // cases without charts, and those that are not there at all
+	undrawn, left int // cases without charts; cases omitted entirely
 }
 
 func build(d *Data) (*pageView, *scriptData, error) {
@@ -122,7 +122,7 @@ func build(d *Data) (*pageView, *scriptData, error) {
 	return b.page, b.data, nil
 }
 
-// table makes a table of what there is room for.
+// table formats t within the remaining row budget.
 func (b *builder) table(t *Table) *tableView {
 	b.terms = append(b.terms, t.Columns)
 	v := view(cut(t, &b.rows))
@@ -151,13 +151,13 @@ func (b *builder) add(c *Case) {
 		b.room.series -= len(c.Series)
 		drawn = v.draw(c, &b.room)
 	} else {
-		b.room.series = 0 // those that follow are not drawn either, though they may be small
+		b.room.series = 0 // draw no later case, even a small one
 		b.undrawn++
 	}
 	b.data.Cases, b.page.Cases = append(b.data.Cases, drawn), append(b.page.Cases, v)
 }
 
-// cut leaves away rows for which there is no room.
+// cut truncates t to the row budget, and deducts the rows that it keeps.
 func cut(t *Table, rows *int) *Table {
 	short := *t
 	short.Rows = t.Rows[:min(len(t.Rows), max(0, *rows))]
@@ -179,7 +179,7 @@ func missing(undrawn, left int) string {
 	return text
 }
 
-// check finds what does not fit together.
+// check validates the step counts and the member and partition indexes.
 func (c *Case) check() error {
 	for i := range c.Series {
 		s := &c.Series[i]
@@ -257,7 +257,7 @@ func (c *column) title(last int) string {
 	return strings.ToUpper(name[:1]) + name[1:] + " of " + grouped(last) + ": " + output.Clean(c.event)
 }
 
-// rowNames names runs of members.
+// rowNames labels the rows of the load heatmap.
 func rowNames(members []string, rows int) []string {
 	at, names := split(len(members), rows), make([]string, rows)
 	for i := range names {
@@ -305,9 +305,9 @@ func (v *caseView) series(i int, c *Case, columns []column, h *history, s *scale
 	return sv, data
 }
 
-// fill finds out which colours there are to explain.
+// fill selects the legend entries that the charts use.
 func (l *legend) fill(columns [][]column, s *scale, histories []*history) {
-	l.Optimum, l.Low, l.High = s.optimum, "0", measured(s.load)
+	l.Optimum, l.Low, l.High = s.optimum, "0", decimal(s.load)
 	for i := range columns {
 		for k := range columns[i] {
 			m := &columns[i][k].metrics

@@ -21,25 +21,25 @@ var (
 
 	layout = sync.OnceValue(func() *template.Template { return template.Must(template.New("page").Parse(source)) })
 
-	// policy lets a browser use what is in the file, and nothing from anywhere else.
+	// policy is a Content Security Policy that allows only the embedded files.
 	policy = "default-src 'none'; style-src " + fingerprint(style) + "; script-src " + fingerprint(script) + "; base-uri 'none'; form-action 'none'"
 )
 
-// fingerprint is what a policy knows an embedded part by.
+// fingerprint returns the Content Security Policy hash of a style or script.
 func fingerprint(part string) string {
 	sum := sha256.Sum256([]byte(part))
 	return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 }
 
-// Write writes the page. The same data gives the same bytes. Of what there is too much of, steps, rows and series, it shows less, and says so;
-// docs/simulate.md has the bounds. Errors are those of w, and what does not fit
-// together in d: a step of a member that is not there.
+// Write renders the page deterministically. It condenses or omits data beyond
+// the limits in docs/simulate.md, and says so on the page. It fails if w fails
+// or d is inconsistent.
 func Write(w io.Writer, d *Data) error {
 	p, data, err := build(d)
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(data) // with <, > and & as \u003c and so on, so that no name can end the element that it is in
+	text, err := json.Marshal(data) // escapes <, > and &, so no name can close the script element
 	if err != nil {
 		return err
 	}

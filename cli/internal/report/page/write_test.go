@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// small has some of everything.
+// small returns a small page that uses every feature.
 func small() *Data {
 	nan := math.NaN()
 	steps := func(moves int) []Step {
@@ -78,7 +78,7 @@ func TestGolden(t *testing.T) {
 	golden.Check(t, "testdata/small.html", regexp.MustCompile(`sha256-.*?=&#39;`).ReplaceAllString(got, "sha256-...&#39;"))
 }
 
-// What a browser may run is just what is there.
+// The Content Security Policy allows only the embedded style and script.
 func TestPolicy(t *testing.T) {
 	got := write(t, small())
 	for _, want := range []string{
@@ -96,7 +96,7 @@ func TestPolicy(t *testing.T) {
 	}
 }
 
-// hostile are names that would do something if they were not text.
+// hostile lists names that would inject markup or script if not escaped.
 var hostile = []string{
 	`</script><script>alert(1)</script>`, `"><img src=x onerror=alert(1)>`, `' onclick='alert(1)`, "\u2028\u2029", "`${alert(1)}`", `<!--`, `]]>`, "\x00\xff\x1b[31m", "\u202eabc",
 	`&lt;`, `{{.}}`, `\`, ``,
@@ -156,7 +156,7 @@ func shuffled(steps, members, partitions, strategies int) Case {
 	return c
 }
 
-// A page stays small, whatever it is made of.
+// A page stays within its size limit for any input.
 func TestSize(t *testing.T) {
 	limit := 5 << 20
 	for name, d := range map[string]*Data{
@@ -174,7 +174,7 @@ func TestSize(t *testing.T) {
 	}
 }
 
-// Where there is too much, the page shows less and says so.
+// A page that omits data says so.
 func TestTooMuch(t *testing.T) {
 	for _, x := range []struct {
 		data *Data
@@ -221,7 +221,7 @@ func TestTooMuch(t *testing.T) {
 	}
 }
 
-// What does not fit together is an error, and not a panic or half a page.
+// Inconsistent data causes an error, never a panic or a partial page.
 func TestMisfits(t *testing.T) {
 	for name, spoil := range map[string]func(c *Case){
 		"events":     func(c *Case) { c.Events = c.Events[1:] },
@@ -254,7 +254,7 @@ func TestNumbers(t *testing.T) {
 		0: {"0", ""}, 1: {"1", ""}, 1234: {"1234", ""}, 12345: {"12 345", ""}, 1234567: {"1 234 567", ""}, -12345: {"-12 345", ""}, 0.5: {"0.5", ""},
 		1.0 / 3: {"0.33", "0.3333333333333333"}, 12345.678: {"12 345.68", "12345.678"}, 1e21: {"1 000 000 000 000 000 000 000", "1e+21"},
 	} {
-		text := measured(x)
+		text := decimal(x)
 		if got := [2]string{strings.ReplaceAll(text, separator, " "), exact(x, text)}; got != want {
 			t.Errorf("%v: %q, not %q", x, got, want)
 		}

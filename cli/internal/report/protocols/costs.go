@@ -16,8 +16,8 @@ type Costs struct {
 	Steps    []protosim.Cost
 }
 
-// Enact returns what the steps of a result cost under each protocol. What was recorded has no assignor, and no costs under protocols that
-// assign by themselves.
+// Enact simulates the steps of r under each protocol and returns their costs.
+// For a recorded result, a is nil and only classic protocols are simulated.
 func (o *Options) Enact(ctx context.Context, r *simulation.Result, a strategy.Assignor) ([]Costs, error) {
 	var all []Costs
 	for _, p := range o.Protocols {
@@ -35,7 +35,7 @@ func (o *Options) Enact(ctx context.Context, r *simulation.Result, a strategy.As
 	return all, nil
 }
 
-// A Cost is that of a step in its JSON form. Times are in milliseconds, and those of several partitions are added up.
+// A Cost is the JSON form of a step's cost. Times are in milliseconds.
 type Cost struct {
 	Protocol   protosim.Protocol `json:"protocol"`
 	Rounds     int               `json:"rounds"`
@@ -76,7 +76,8 @@ func Document(p protosim.Protocol, c *protosim.Cost) Cost {
 	return out
 }
 
-// Sum is what several steps cost together: the longest gap and the longest time to settle, and all else added up.
+// Sum combines the costs of several steps. Settle and LongestGap are maxima,
+// Orphaned comes from the last step, and the other numbers are totals.
 func Sum(steps []protosim.Cost) protosim.Cost {
 	var sum protosim.Cost
 	for i := range steps {

@@ -18,14 +18,14 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// Options are what the command line says.
+// Options holds the protocol flags.
 type Options struct {
-	Protocols []protosim.Protocol // to compare; none: nothing is enacted
-	Config    protosim.Config     // but for its protocol
-	Takeover  time.Duration       // until another coordinates
-	Crash     bool                // who leaves says no farewell
+	Protocols []protosim.Protocol // empty disables the simulation
+	Config    protosim.Config     // its Protocol field is ignored
+	Takeover  time.Duration       // delay before a new coordinator starts
+	Crash     bool                // departing members send no LeaveGroup
 	set       []string            // flags that were given
-	keys      []string            // of --timing, likewise
+	keys      []string            // --timing keys that were given
 }
 
 // Help explains --protocol and --timing, for a command's long text.
@@ -57,7 +57,8 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 	})
 }
 
-// Check refuses flags that say how to enact where nothing is enacted, and timings that would have no effect. failover says that a coordinator is to die.
+// Check rejects flags and timings that would have no effect. failover is true
+// if a coordinator failover is simulated.
 func (o *Options) Check(failover bool) error {
 	set := o.set
 	if o.Crash {
@@ -70,9 +71,9 @@ func (o *Options) Check(failover bool) error {
 		switch {
 		case key == "takeover" && !failover:
 			return cmdutil.Usage("--timing takeover has no effect without simulate --failover")
-		case failover && heeds(protosim.Cooperative, key):
-		case !slices.ContainsFunc(o.Protocols, func(p protosim.Protocol) bool { return heeds(p, key) }):
-			others := slices.DeleteFunc(names(), func(name string) bool { return !heeds(protosim.Protocol(name), key) })
+		case failover && usesTiming(protosim.Cooperative, key):
+		case !slices.ContainsFunc(o.Protocols, func(p protosim.Protocol) bool { return usesTiming(p, key) }):
+			others := slices.DeleteFunc(names(), func(name string) bool { return !usesTiming(protosim.Protocol(name), key) })
 			return cmdutil.Usage("--timing %s has no effect here; it applies to --protocol %s", key,
 				strings.Join(others, ","))
 		}
@@ -80,8 +81,8 @@ func (o *Options) Check(failover bool) error {
 	return nil
 }
 
-// heeds says whether a timing plays a part in a protocol.
-func heeds(p protosim.Protocol, key string) bool {
+// usesTiming reports whether a timing affects a protocol.
+func usesTiming(p protosim.Protocol, key string) bool {
 	switch key {
 	case "watch", "stale", "backoff", "retries":
 		return p == protosim.ZooKeeper
@@ -134,8 +135,8 @@ func (o *Options) seed(text string) error {
 	return nil
 }
 
-// longest bounds a timing: coordinators refuse longer sessions.
-const longest = 30 * time.Minute
+// maxTiming bounds a timing: coordinators refuse longer sessions.
+const maxTiming = 30 * time.Minute
 
 func (o *Options) time(text string) error {
 	o.set = append(o.set, "--timing")
@@ -177,7 +178,7 @@ func (o *Options) time(text string) error {
 			return unknown("timing", key, known)
 		}
 		d, err := time.ParseDuration(value)
-		if err != nil || d <= 0 || d > longest {
+		if err != nil || d <= 0 || d > maxTiming {
 			return fmt.Errorf("%s=%s: must be a positive duration of at most 30m, such as 3s or 200ms", key, value)
 		}
 		*target = d

@@ -14,7 +14,7 @@ import (
 // Milliseconds is a time in its JSON form.
 func Milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// Span writes a time as people read it: 31 ms, 2.99 s, 14 min.
+// Span formats a duration for display: 31 ms, 2.99 s, 14.0 min.
 func Span(d time.Duration) string {
 	switch {
 	case d == 0:
@@ -27,7 +27,7 @@ func Span(d time.Duration) string {
 	return strconv.FormatFloat(d.Minutes(), 'f', 1, 64) + " min"
 }
 
-// columns are those of the tables, behind who and what the row is about.
+// columns lists the cost columns, which follow the strategy and protocol.
 var columns = []struct{ title, short, help string }{
 	{"Rounds", "ROUNDS", "rebalances (zookeeper: most attempts by a member; consumer: epochs)"},
 	{"Settled", "SETTLED", "time until the group is stable again, in the slowest step"},
@@ -49,7 +49,8 @@ func cells(c *protosim.Cost) []output.Cell {
 	return row
 }
 
-// Append writes what protocols cost: all steps after the start together, and each by itself where that is wanted.
+// Append writes each protocol's total cost over the steps after the start. Wide
+// output adds a table for each step.
 func Append(dst []byte, all []Costs, events []string, wide bool, term output.Terminal) []byte {
 	if len(all) == 0 {
 		return dst
@@ -103,7 +104,7 @@ func grid(all []Costs, several bool, cost func(*Costs) protosim.Cost) *output.Gr
 	return g
 }
 
-// remarks says what no column does.
+// remarks warns of members that gave up and of orphaned partitions.
 func remarks(dst []byte, c *Costs, sum protosim.Cost, term output.Terminal) []byte {
 	if sum.GaveUp > 0 {
 		text := fmt.Sprintf("%s: %s gave up and own nothing until the next change", c.Protocol,
@@ -117,7 +118,7 @@ func remarks(dst []byte, c *Costs, sum protosim.Cost, term output.Terminal) []by
 	return dst
 }
 
-// Table is the same for a page.
+// Table returns the total costs as a table for an HTML page.
 func Table(caption string, all []Costs) page.Table {
 	t := page.Table{Caption: caption, Columns: []page.Column{{Title: "Protocol"}, {Title: "Strategy"}}}
 	for _, c := range columns {

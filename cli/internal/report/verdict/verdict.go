@@ -15,17 +15,17 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// maxListed is how many failures an error tells; the JUnit file and JSON have all.
+// maxListed limits the failures listed in an error. JUnit and JSON list all.
 const maxListed = 50
 
-// Verdicts are what became of the assertions of all cases.
+// Verdicts collects the assertion results of all cases.
 type Verdicts struct {
-	Keep bool // for a report
+	Keep bool // retain results for Write
 
 	suites           []junit.Suite
 	checks, failures int
-	listed           []failure // of the failures, the first ones
-	settled          int       // of these, those of earlier cases
+	listed           []failure // the first failures
+	settled          int       // how many of listed belong to finished cases
 }
 
 // A failure is a failed assertion, as the error lists it.
@@ -34,8 +34,9 @@ type failure struct {
 	text string
 }
 
-// Check checks one strategy's result; subject is what it is about, and what a report's suite begins with. Failures are nil if there is nothing to
-// check, and else not.
+// Check evaluates assertions on one strategy's result. subject prefixes
+// messages and the suite name. On success, the returned slice is nil only if
+// there are no assertions.
 func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Result, assertions []*simulation.Assertion) ([]simulation.Failure, error) {
 	if len(assertions) == 0 {
 		return nil, nil
@@ -45,7 +46,7 @@ func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Resu
 		return nil, fmt.Errorf("%s%w", subject, err)
 	}
 	if failures == nil {
-		failures = []simulation.Failure{} // it was checked
+		failures = []simulation.Failure{} // nil would mean unchecked
 	}
 	v.checks += len(r.Steps) * len(assertions)
 	v.failures += len(failures)
@@ -59,7 +60,8 @@ func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Resu
 	return failures, nil
 }
 
-// Settle ends a case, of which all results have been checked. Of its failures those of the first steps are told first.
+// Settle finishes a case and sorts its listed failures by step. Call it after
+// checking all results of the case.
 func (v *Verdicts) Settle() {
 	slices.SortStableFunc(v.listed[v.settled:], func(a, b failure) int { return cmp.Compare(a.step, b.step) })
 	v.listed = v.listed[:min(len(v.listed), maxListed)]
@@ -73,7 +75,7 @@ func newSuite(subject string, r *simulation.Result, assertions []*simulation.Ass
 		events[i] = r.Steps[i].Event
 	}
 	return junit.Suite{Name: subject + r.Strategy, Cases: func(yield func(junit.Case) bool) {
-		left := failures // by step and assertion, as the cases are
+		left := failures // sorted by step and assertion, like the loops below
 		for step, event := range events {
 			for k, a := range assertions {
 				c := junit.Case{Name: fmt.Sprintf("step %d (%s): %s", step, event, a)}
@@ -92,7 +94,7 @@ func newSuite(subject string, r *simulation.Result, assertions []*simulation.Ass
 	}}
 }
 
-// Err tells of the failures, nil if there are none.
+// Err returns an error that lists the failures, or nil if there are none.
 func (v *Verdicts) Err() error {
 	if v.failures == 0 {
 		return nil
@@ -107,5 +109,5 @@ func (v *Verdicts) Err() error {
 	return cmdutil.Assertion("%d of %d checks failed:%s", v.failures, v.checks, b.String())
 }
 
-// Write writes the report of a command; what was checked before Keep was set is not in it.
+// Write writes a JUnit report of the results checked while Keep was set.
 func (v *Verdicts) Write(file, command string) error { return junit.Write(file, command, v.suites) }

@@ -32,10 +32,10 @@ import (
 
 var shots = flag.String("shots", "", "write pictures of pages into this folder, to look at")
 
-// patience is how long a browser gets for one test. Nothing is measured by it.
+// patience is the browser's timeout for one test.
 const patience = 3 * time.Minute
 
-// A step is something that a browser is to do.
+// A step is a browser action.
 type step = chromedp.Action[chromedp.Void]
 
 // A tab is a browser with one page.
@@ -44,8 +44,8 @@ type tab struct {
 	t *testing.T
 
 	mu       sync.Mutex
-	asked    []string // addresses that the page has asked for, but for its own
-	troubles []string // what the browser complains of
+	asked    []string // URLs that the page requested, other than its own
+	troubles []string // errors that the browser reported
 }
 
 // open starts a browser and has it load a page.
@@ -100,7 +100,7 @@ func (b *tab) hear(event any, address string) {
 	}
 }
 
-// quiet fails the test if the page has asked for anything, or the browser complained.
+// quiet fails the test if the page made a request or caused a browser error.
 func (b *tab) quiet() {
 	b.t.Helper()
 	b.mu.Lock()
@@ -125,7 +125,7 @@ func call[P, R any](command cdp.Command[P, R], params P) step {
 	})
 }
 
-// eval returns what an expression of the page is, or what the promise that it is comes to.
+// eval evaluates a JavaScript expression, and awaits it if it is a promise.
 func eval[T any](b *tab, expression string) T {
 	b.t.Helper()
 	v, err := chromedp.Run(b, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
@@ -135,7 +135,7 @@ func eval[T any](b *tab, expression string) T {
 	return v
 }
 
-// picture writes what a reader sees, if that is wanted.
+// picture saves a screenshot, if screenshots are enabled.
 func (b *tab) picture(name string) {
 	b.t.Helper()
 	if *shots == "" {
@@ -150,7 +150,7 @@ func (b *tab) picture(name string) {
 	}
 }
 
-// dark is how a page looks for who likes it dark, on a medium: "" is the screen.
+// dark emulates the dark colour scheme on a medium; "" is the screen.
 func dark(medium string) step {
 	return call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Media: medium, Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}},

@@ -98,7 +98,7 @@ func TestNumbers(t *testing.T) {
 	}
 }
 
-// Of bench the tables have what its lines of JSON have, and every workload has its charts.
+// The tables of bench match its JSON output, and every workload has charts.
 func TestBenchNumbers(t *testing.T) {
 	file, printed := page(t, "bench", "-w", "rolling", "-s", "sticky,range", "--seeds", "1", "-o", "json")
 	b := open(t, file)
@@ -128,7 +128,7 @@ func TestBenchNumbers(t *testing.T) {
 	b.quiet()
 }
 
-// text is a value of JSON as JavaScript writes numbers and texts.
+// text formats a JSON value as JavaScript would.
 func text(v any) string {
 	if s, ok := v.(string); ok {
 		return s
@@ -137,7 +137,7 @@ func text(v any) string {
 	return string(b)
 }
 
-// What is drawn is there, in each of its looks, with and without the script.
+// Charts render in every theme, with and without the script.
 func TestLooks(t *testing.T) {
 	file, _ := simulate(t, deploy)
 	drawn := `[...document.querySelectorAll('.plot svg')].filter(s => s.getBoundingClientRect().height > 40 && s.querySelector('path')).length`
@@ -164,7 +164,7 @@ func TestLooks(t *testing.T) {
 	}
 	night.picture("print")
 	still := open(t, file, scripts(true))
-	still.run(scripts(false)) // so that it can be asked
+	still.run(scripts(false)) // the test needs scripts to query the page
 	if n := eval[int](still, drawn); n != 8 {
 		t.Errorf("without the script %d of 8 charts are drawn", n)
 	}
@@ -176,7 +176,7 @@ func TestLooks(t *testing.T) {
 	}
 }
 
-// Steps are chosen with arrow keys, on the control and on charts, and with the mouse, and what is there is told.
+// Arrow keys and the mouse select a step, and the page describes the selection.
 func TestKeyboard(t *testing.T) {
 	file, _ := simulate(t, deploy)
 	b := open(t, file)
@@ -223,7 +223,7 @@ func TestKeyboard(t *testing.T) {
 	b.quiet()
 }
 
-// Names from outside are text. Nothing in them is run or fetched, and what would be is forbidden.
+// Untrusted names render as text, and never run a script or cause a request.
 func TestHostileNames(t *testing.T) {
 	var hits atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { hits.Add(1) }))
@@ -265,7 +265,7 @@ func TestHostileNames(t *testing.T) {
 	}
 }
 
-// axe finds nothing serious or critical, whatever is open and however it looks.
+// axe finds no serious or critical problem in any theme, with all details open.
 func TestAccessible(t *testing.T) {
 	source, err := os.ReadFile("node_modules/axe-core/axe.min.js")
 	if err != nil {
@@ -293,7 +293,7 @@ func TestAccessible(t *testing.T) {
 	}
 }
 
-// Pages of every command fit a telephone and a desk, and ask no network.
+// Every command's page fits phone and desktop widths and makes no requests.
 func TestWidths(t *testing.T) {
 	saved := filepath.Join(t.TempDir(), "trace.jsonl")
 	for _, args := range [][]string{
@@ -317,7 +317,7 @@ func TestWidths(t *testing.T) {
 	}
 }
 
-// examine opens all there is to open, and has axe look at it.
+// examine expands all details elements and runs axe.
 func examine(t *testing.T, b *tab, axe string) {
 	eval[int](b, `document.querySelectorAll('details').forEach(d => { d.open = true })
 					|| document.querySelector('.plot')?.focus() || 0`)

@@ -14,100 +14,102 @@ type Phase string
 
 // The phases, in the order in which they come.
 const (
-	Noticed    Phase = "noticed"    // the round has begun, and no member knows
-	Heartbeats Phase = "heartbeats" // half of the members were told by a heartbeat
+	Noticed    Phase = "noticed"    // the rebalance has begun, but no member knows yet
+	Heartbeats Phase = "heartbeats" // half of the members have received REBALANCE_IN_PROGRESS
 	Joins      Phase = "joins"      // half of the members have joined again
-	Stored     Phase = "stored"     // generation and assignment are in the log, and nobody was answered
+	Stored     Phase = "stored"     // the assignment is in the log, but no member has received it
 	Answers    Phase = "answers"    // half of the members have their assignment
 )
 
-// Phases lists them all, in that order.
+// Phases returns all phases in chronological order.
 func Phases() []Phase { return []Phase{Noticed, Heartbeats, Joins, Stored, Answers} }
 
-// A fate is when a coordinator dies, and what it was at when it did.
-type fate struct {
+// A crashPlan says when the coordinator crashes, and records its state then.
+type crashPlan struct {
 	phase    Phase
-	takeover time.Duration // until another coordinates
-	half     int           // of the members that were there before the round
-	told     int           // by heartbeats
-	joined   int           // again, of those
+	takeover time.Duration // delay before the new coordinator starts
+	half     int           // half the group's size before the change
+	notified int           // REBALANCE_IN_PROGRESS responses so far
+	joined   int           // existing members that have rejoined
 
-	met    bool
-	at     time.Duration
-	state  coordinator.State
-	behind coordinator.GroupRecord // what the successor finds
+	fired     bool
+	at        time.Duration
+	state     coordinator.State
+	recovered coordinator.GroupRecord // the record that the new coordinator loads
 }
 
-// dies says whether the coordinator does behind a step, before it answers anybody.
+// dies crashes the coordinator if this step reached the planned phase, and
+// reports whether it did. It runs before the step's responses are sent.
 func (b *broker) dies(in coordinator.Input, out *coordinator.Output) bool {
-	f := b.fate
-	if f == nil || f.met {
+	f := b.crashPlan
+	if f == nil || f.fired {
 		return false
 	}
 	state, _, _ := b.machine.State(groupName)
 	switch f.phase {
 	case Noticed:
-		f.met = state == coordinator.Preparing
+		f.fired = state == coordinator.Preparing
 	case Joins:
 		if r, ok := in.(coordinator.Received); ok && state == coordinator.Preparing {
 			if j, ok := r.Request.(wire.Join); ok && j.MemberID != "" && b.pending[r.ID].p.older {
 				f.joined++
 			}
 		}
-		f.met = f.joined >= f.half
+		f.fired = f.joined >= f.half
 	case Stored:
 		for _, r := range out.Append {
 			if g, ok := r.(coordinator.GroupRecord); ok && len(g.Members) > 0 && state == coordinator.Stable {
-				f.met = true
+				f.fired = true
 			}
 		}
 	case Heartbeats, Answers:
 	}
-	if f.met {
+	if f.fired {
 		b.die(state)
 	}
-	return f.met
+	return f.fired
 }
 
-// diesBefore says whether the coordinator does before it sends an answer.
+// diesBefore is like dies, but runs just before response i is sent.
 func (b *broker) diesBefore(i int, out *coordinator.Output) bool {
-	f := b.fate
-	if f == nil || f.met {
+	f := b.crashPlan
+	if f == nil || f.fired {
 		return false
 	}
 	switch body := out.Replies[i].Body.(type) {
 	case wire.HeartbeatReply:
 		if f.phase == Heartbeats && body.Code == wire.RebalanceInProgress {
-			if f.told++; f.told == f.half {
-				b.c.after(0, b.dieNow) // when this one is told
+			if f.notified++; f.notified == f.half {
+				b.c.after(0, b.dieNow) // after this response is sent
 			}
 		}
 	case wire.SyncReply:
-		f.met = f.phase == Answers && body.Code == wire.None && i >= (len(out.Replies)+1)/2
+		f.fired = f.phase == Answers && body.Code == wire.None && i >= (len(out.Replies)+1)/2
 	}
-	if f.met {
+	if f.fired {
 		state, _, _ := b.machine.State(groupName)
 		b.die(state)
 	}
-	return f.met
+	return f.fired
 }
 
-// dieNow ends the coordinator, unless it has died.
+// dieNow crashes the coordinator, unless it has already crashed.
 func (b *broker) dieNow() {
-	if !b.fate.met {
-		b.fate.met = true
+	if !b.crashPlan.fired {
+		b.crashPlan.fired = true
 		state, _, _ := b.machine.State(groupName)
 		b.die(state)
 	}
 }
 
-// die ends the coordinator. Its connections break, and another takes over in some time, by what is in the log.
+// die crashes the coordinator and breaks its connections. After the takeover
+// delay, a new coordinator recovers from the log.
 func (b *broker) die(state coordinator.State) {
-	f, c := b.fate, b.c
+	f, c := b.crashPlan, b.c
 	f.at, f.state = c.now, state
 	for _, r := range b.log {
 		if g, ok := r.(coordinator.GroupRecord); ok {
-			f.behind = g
+			f.recovered = g
 		}
 	}
 	b.up = false
@@ -122,6 +124,6 @@ func (b *broker) die(state coordinator.State) {
 		b.node++
 		b.elect()
 		c.note("coordinator", "", fmt.Sprintf("the new coordinator loaded generation %d with %d members",
-			f.behind.Generation, len(f.behind.Members)), c.now, c.now)
+			f.recovered.Generation, len(f.recovered.Members)), c.now, c.now)
 	})
 }
