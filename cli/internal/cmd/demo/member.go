@@ -50,6 +50,7 @@ func (g *group) start(c *embedded.Cluster, name string, fail func(error)) error 
 	m := &member{name: name, group: g, assignor: a, generation: strategy.NoGeneration, balancing: true, ended: make(chan struct{})}
 	conf := c.Config(name)
 	m.link.dialer = conn.DialerOf(conf)
+	m.link.restore()
 	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, &m.link
 	conf.Consumer.MaxWaitTime = heartbeat
 	m.consumer, err = consumer.New(consumer.Config{
