@@ -57,10 +57,12 @@ func compareMembers(a, b *Member) int { return cmp.Compare(a.ID, b.ID) }
 // member decodes a member, and reuses the previous value if nothing changed.
 func (c *classic) member(m *grouplog.GroupMember, of string) *classicMember {
 	was := c.members[m.ID]
-	if was != nil && bytes.Equal(was.subscription, m.Subscription) && bytes.Equal(was.assignment, m.Assignment) && sameMetadata(was.member, m) {
+	if was != nil && bytes.Equal(was.subscription, m.Subscription) && bytes.Equal(was.assignment, m.Assignment) &&
+		sameMetadata(was.member, m) {
 		return was
 	}
-	n := &Member{ID: c.intern(m.ID), InstanceID: c.intern(m.InstanceID), ClientID: c.intern(m.ClientID), Host: c.intern(m.Host), Session: m.SessionTimeout, Rebalance: m.RebalanceTimeout}
+	n := &Member{ID: c.intern(m.ID), InstanceID: c.intern(m.InstanceID), ClientID: c.intern(m.ClientID),
+		Host: c.intern(m.Host), Session: m.SessionTimeout, Rebalance: m.RebalanceTimeout}
 	if of == "consumer" {
 		c.decode(n, m, was)
 	}

@@ -224,7 +224,8 @@ func (c *classic) forget() {
 func (c *classic) describe() string {
 	for _, p := range c.order {
 		if !p.settled() {
-			return fmt.Sprintf("after %v member %q is %s", c.now.Round(time.Millisecond), p.spec.ID, p.machine.Describe())
+			return fmt.Sprintf("after %v member %q is %s", c.now.Round(time.Millisecond), p.spec.ID,
+				p.machine.Describe())
 		}
 	}
 	return fmt.Sprintf("after %v the group is %s", c.now, c.broker.machine.Describe())

@@ -54,7 +54,8 @@ type Message struct {
 
 // Failover forms a group of members and applies change. The coordinator crashes
 // in the given phase, and a new one starts after takeover.
-func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strategy.Assignor, members []strategy.Member, change Change, phase Phase, takeover time.Duration) (*Story, error) {
+func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strategy.Assignor,
+	members []strategy.Member, change Change, phase Phase, takeover time.Duration) (*Story, error) {
 	if !cfg.Protocol.Classic() {
 		return nil, fmt.Errorf("%w: coordinator failover is not supported for %s; use %s, %s or %s", ErrConfig,
 			cfg.Protocol, Eager, Cooperative, HandOver)
@@ -93,7 +94,8 @@ func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strate
 	if !f.fired {
 		return nil, fmt.Errorf("%w %q", ErrNoPhase, phase)
 	}
-	s := &Story{Phase: phase, Died: f.at - c.began, State: f.state, Read: f.recovered, Cost: cost, Calm: calm, Final: c.broker.generation(), Messages: c.messages}
+	s := &Story{Phase: phase, Died: f.at - c.began, State: f.state, Read: f.recovered, Cost: cost, Calm: calm,
+		Final: c.broker.generation(), Messages: c.messages}
 	for _, p := range c.order {
 		s.Members = append(s.Members, Witness{Member: p.spec.ID, Seen: p.seen})
 	}
@@ -103,7 +105,8 @@ func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strate
 // note records a message, if recording is on.
 func (c *classic) note(from, to, text string, sent, arrives time.Duration) {
 	if c.messages != nil {
-		c.messages = append(c.messages, Message{Sent: sent - c.began, Arrives: arrives - c.began, From: from, To: to, Text: text})
+		c.messages = append(c.messages,
+			Message{Sent: sent - c.began, Arrives: arrives - c.began, From: from, To: to, Text: text})
 	}
 }
 

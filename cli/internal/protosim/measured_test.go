@@ -72,10 +72,12 @@ func TestMeasured(t *testing.T) {
 // partition waits for its own new owner, so the longest gap must lie between
 // the measured median and maximum.
 func TestMeasuredConsumer(t *testing.T) {
-	if got := medianGap(t, Consumer, 2, Change{Join: members(2, 3)}); got < 3302*time.Millisecond || got > 5467*time.Millisecond {
+	got := medianGap(t, Consumer, 2, Change{Join: members(2, 3)})
+	if got < 3302*time.Millisecond || got > 5467*time.Millisecond {
 		t.Errorf("join: simulated %v", got)
 	}
-	if got := medianGap(t, Consumer, 3, Change{Leave: []string{members(2, 3)[0].ID}}); got < 2672*time.Millisecond || got > 4695*time.Millisecond {
+	got = medianGap(t, Consumer, 3, Change{Leave: []string{members(2, 3)[0].ID}})
+	if got < 2672*time.Millisecond || got > 4695*time.Millisecond {
 		t.Errorf("leave: simulated %v", got)
 	}
 }

@@ -45,7 +45,8 @@ func (c *classic) launch(spec strategy.Member) {
 		c.err = err
 		return
 	}
-	p := &process{worker: newWorker(&c.clock, c.ledger, spec.ID), c: c, spec: spec, machine: machine, wakeAt: membership.Never}
+	p := &process{worker: newWorker(&c.clock, c.ledger, spec.ID), c: c, spec: spec, machine: machine,
+		wakeAt: membership.Never}
 	if c.cfg.Poll > 0 {
 		p.pollPhase = time.Duration(c.rng.Int64N(int64(c.cfg.Poll)))
 	}

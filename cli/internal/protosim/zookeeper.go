@@ -93,7 +93,8 @@ func (r *registry) simulate(ctx context.Context, change *Change) (Cost, error) {
 		w.most, w.failed = 0, false
 	}
 	r.trigger(change)
-	for n := 0; r.events > 0 || slices.ContainsFunc(r.order, func(w *watcher) bool { return w.busy || w.starting > 0 }); n++ {
+	active := func(w *watcher) bool { return w.busy || w.starting > 0 }
+	for n := 0; r.events > 0 || slices.ContainsFunc(r.order, active); n++ {
 		if n&1023 == 0 && ctx.Err() != nil {
 			return cost, ctx.Err()
 		}
@@ -147,7 +148,8 @@ func (r *registry) trigger(change *Change) {
 		r.members[change.Set[i].ID].spec = change.Set[i]
 	}
 	for i := range change.Join {
-		w := &watcher{worker: newWorker(&r.clock, r.ledger, change.Join[i].ID), r: r, spec: change.Join[i], since: r.now}
+		w := &watcher{worker: newWorker(&r.clock, r.ledger, change.Join[i].ID), r: r, spec: change.Join[i],
+			since: r.now}
 		r.members[w.member] = w
 		r.order = append(r.order, w)
 		r.ops++

@@ -18,13 +18,16 @@ func fixed() *view {
 	v := &view{
 		elapsed: 12340 * time.Millisecond, change: "kill member-2", keys: true, shown: 0,
 		groups: []groupView{
-			{spec: "sticky?cooperative", rebalancing: true, sums: totals{changes: 3, voluntary: 4, forced: 5, skew: 1, gap: 30 * time.Millisecond}},
+			{spec: "sticky?cooperative", rebalancing: true,
+				sums: totals{changes: 3, voluntary: 4, forced: 5, skew: 1, gap: 30 * time.Millisecond}},
 			{spec: "range", sums: totals{changes: 3, voluntary: 12, forced: 5, excess: 8, skew: 2, gap: 410 * time.Millisecond, killed: 3 * time.Second}},
 			{spec: "rules:/etc/by-weight-and-a-name-that-is-long.yaml", sums: totals{bound: true, skew: 0.5}},
 		},
-		topics:  []strategy.Topic{{Name: "orders", Partitions: 6}, {Name: "p", Partitions: 1}, {Name: "payments", Partitions: 2}},
-		members: []memberView{{name: "member-1"}, {name: "member-2", state: "killed", dead: true}, {name: "member-3"}, {name: "member-4", state: "joins"}},
-		owners:  []int{0, 0, 1, 2, 2, -1, 1, 2, 0}, fresh: make([]bool, 9),
+		topics: []strategy.Topic{{Name: "orders", Partitions: 6}, {Name: "p", Partitions: 1},
+			{Name: "payments", Partitions: 2}},
+		members: []memberView{{name: "member-1"}, {name: "member-2", state: "killed", dead: true},
+			{name: "member-3"}, {name: "member-4", state: "joins"}},
+		owners: []int{0, 0, 1, 2, 2, -1, 1, 2, 0}, fresh: make([]bool, 9),
 	}
 	v.fresh[3] = true
 	for i := range 8 {

@@ -72,7 +72,8 @@ var messages = []message{
 	{kind: preparing, pattern: `Preparing to re(?:balance|stabilize) group GROUP ` +
 		`(?:in state \w+ )?with old generation ` +
 		generation + `(?:.*?\(reason: (?:(?P<reason>.*)\)|(?P<reason>.*)))?`},
-	{kind: completed, pattern: `Stabilized group GROUP generation ` + generation + `(?:.*? with (?P<count>\d+) members)?`},
+	{kind: completed,
+		pattern: `Stabilized group GROUP generation ` + generation + `(?:.*? with (?P<count>\d+) members)?`},
 	{kind: completed, pattern: `Group GROUP with generation ` + generation + ` is now (?P<empty>empty)`},
 	{kind: removed, pattern: `Group GROUP generation ` + generation + ` is (?P<empty>dead) and removed`},
 	{kind: synced, pattern: `Assignment received from leader .*?for group GROUP for generation ` + generation +

@@ -168,7 +168,8 @@ func (x *Account) Ask(member string) error {
 	}
 	switch len(begin) {
 	case 0:
-		return fmt.Errorf("the group has no member %s after step %d%s", output.Clean(member), x.Step, nameHint(member, ids))
+		return fmt.Errorf("the group has no member %s after step %d%s", output.Clean(member), x.Step,
+			nameHint(member, ids))
 	case 1:
 		x.Asked = begin[0]
 		return nil

@@ -51,10 +51,12 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 	flags.Func("timing", "set simulated durations: `KEY=VALUE`,... such as heartbeat=3s,round-trip=2ms", o.time)
 	flags.Func("seed",
 		"with --protocol: use the seed `N` for random timings, such as when members send heartbeats", o.seed)
-	flags.BoolVar(&o.Crash, "crash", false, "with --protocol: members crash instead of leaving, so their sessions have to time out")
-	_ = cmd.RegisterFlagCompletionFunc("protocol", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		return names(), cobra.ShellCompDirectiveNoFileComp
-	})
+	flags.BoolVar(&o.Crash, "crash", false,
+		"with --protocol: members crash instead of leaving, so their sessions have to time out")
+	_ = cmd.RegisterFlagCompletionFunc("protocol",
+		func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+			return names(), cobra.ShellCompDirectiveNoFileComp
+		})
 }
 
 // Check rejects flags and timings that would have no effect. failover is true
@@ -73,7 +75,8 @@ func (o *Options) Check(failover bool) error {
 			return cmdutil.Usage("--timing takeover has no effect without simulate --failover")
 		case failover && usesTiming(protosim.Cooperative, key):
 		case !slices.ContainsFunc(o.Protocols, func(p protosim.Protocol) bool { return usesTiming(p, key) }):
-			others := slices.DeleteFunc(names(), func(name string) bool { return !usesTiming(protosim.Protocol(name), key) })
+			others := slices.DeleteFunc(names(),
+				func(name string) bool { return !usesTiming(protosim.Protocol(name), key) })
 			return cmdutil.Usage("--timing %s has no effect here; it applies to --protocol %s", key,
 				strings.Join(others, ","))
 		}
@@ -142,8 +145,10 @@ func (o *Options) time(text string) error {
 	o.set = append(o.set, "--timing")
 	c := &o.Config
 	timings := map[string]*time.Duration{
-		"heartbeat": &c.Heartbeat, "session": &c.Session, "rebalance": &c.Rebalance, "round-trip": &c.RoundTrip, "revoke": &c.Revoke, "assign": &c.Assign,
-		"plan": &c.Plan, "start": &c.Start, "poll": &c.Poll, "watch": &c.Watch, "stale": &c.Stale, "backoff": &c.Backoff, "takeover": &o.Takeover,
+		"heartbeat": &c.Heartbeat, "session": &c.Session, "rebalance": &c.Rebalance, "round-trip": &c.RoundTrip,
+		"revoke": &c.Revoke, "assign": &c.Assign,
+		"plan": &c.Plan, "start": &c.Start, "poll": &c.Poll, "watch": &c.Watch, "stale": &c.Stale,
+		"backoff": &c.Backoff, "takeover": &o.Takeover,
 		"prepare": &c.Prepare,
 	}
 	list, err := source.List(text)
