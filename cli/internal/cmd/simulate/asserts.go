@@ -16,8 +16,9 @@ func (o *options) addAssertion(text string) error {
 	return nil
 }
 
-// assert checks one case's results, but for what was recorded: that has happened, and no strategy is to blame.
-// Nor is a real group's own strategy checked, as assertions are about the default.
+// assert checks one case's results. It skips a recorded result, which no
+// strategy here produced. It also skips a real group's own strategy, unless
+// that is the default strategy.
 func (r *runner) assert(ctx context.Context, s *source.Case, out *outcomes) error {
 	if len(s.Scenario.Assertions) == 0 {
 		return nil

@@ -30,8 +30,8 @@ func large(events int) *options {
 	return o
 }
 
-// BenchmarkLargeJSON is what a plan for a large cluster costs, from the options to the last byte: 10 million partition numbers at
-// events=100.
+// BenchmarkLargeJSON measures a large simulation, including its output. At
+// events=100, it prints 10 million partition numbers.
 func BenchmarkLargeJSON(b *testing.B) {
 	for _, events := range []int{1, 10, 100} {
 		b.Run(fmt.Sprintf("events=%d", events), func(b *testing.B) {

@@ -10,16 +10,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A change is what becomes of one member.
+// A change holds one member's gains and losses.
 type change struct {
 	member        string
-	before, after int // partitions; absent where it is not in the group
+	before, after int // partition counts, or absent for a non-member
 	gained, lost  []strategy.TopicPartitions
 }
 
 const absent = -1
 
-// changes compares the end with what was before, by member in the order of their names.
+// changes compares the final assignment with the baseline. It returns one entry
+// per member, sorted by name.
 func changes(r *simulation.Result) []change {
 	before, after := before(r), report.LastStep(r).Assignment.Members
 	ids := slices.Collect(maps.Keys(after))
@@ -47,8 +48,8 @@ func changes(r *simulation.Result) []change {
 	return list
 }
 
-// before returns who had what before anything happened: at the end of the start, and if nothing happens after that, what members
-// claimed.
+// before returns the baseline assignment, which is the result of step 0. If
+// there are no later steps, it is the members' initial claims.
 func before(r *simulation.Result) map[string][]strategy.TopicPartitions {
 	if len(r.Steps) > 1 {
 		return r.Steps[0].Assignment.Members
@@ -56,7 +57,7 @@ func before(r *simulation.Result) map[string][]strategy.TopicPartitions {
 	before := map[string][]strategy.TopicPartitions{}
 	t, err := strategy.Tabulate(r.Steps[0].Group)
 	if err != nil {
-		return before // it has been run, so this cannot be
+		return before // unreachable: the simulation has validated the group
 	}
 	owned := t.Assignment(t.Keepers()).Members
 	for id, list := range owned {
@@ -65,7 +66,7 @@ func before(r *simulation.Result) map[string][]strategy.TopicPartitions {
 		}
 	}
 	if len(before) == 0 {
-		return before // nobody had anything: all are new
+		return before // without claims, all members count as new
 	}
 	return owned
 }

@@ -24,20 +24,20 @@ import (
 // defaultStrategy applies where neither the command line nor the scenario names one.
 const defaultStrategy = "sticky"
 
-// options is what the command line says.
+// options holds the command's flags.
 type options struct {
 	source.Options
 
 	strategies []string
-	whatIf     counts // of members to compare, zero if not asked for
+	whatIf     counts // group sizes to compare; zero without --what-if
 	assertions []*simulation.Assertion
 	question   question // a partition to explain
-	junit      string   // the file for what became of them, "" for none
-	html       string   // the file for the page, likewise
+	junit      string   // path of the JUnit report, or ""
+	html       string   // path of the HTML report, or ""
 	protocols  protocols.Options
-	failover   bool // tell what a dying coordinator costs
+	failover   bool // simulate a coordinator crash
 
-	clients map[string]string // of a real group: see [source.Origin]
+	clients map[string]string // client ids of a real group; see [source.Origin]
 
 	full   bool
 	format output.Format
@@ -123,7 +123,7 @@ const example = `  assignctl simulate --topics orders=12 --members 3 --join 1 \
     assignctl simulate --import - --join 2
   assignctl simulate --trace rebalances.jsonl --strategy sticky,range`
 
-// NewCommand returns the command; runF, if it is not nil, runs in place of what it does.
+// NewCommand returns the simulate command. A non-nil runF replaces its action.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
 	opts := &options{Options: source.Options{IO: io}}
 	if runF == nil {
@@ -185,7 +185,7 @@ func (o *options) addStrategies(text string) error {
 // structured reports whether the output is for programs.
 func (o *options) structured() bool { return o.format == output.JSON || o.format == output.YAML }
 
-// check refuses what contradicts itself.
+// check rejects conflicting flags.
 func (o *options) check() error {
 	o.AnyMembers, o.Counts = o.whatIf.asked(), !o.structured()
 	switch {

@@ -7,9 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The partitions of a real group weigh their lag. JSON and assertions measure
-// those weights. Tables count partitions, as Kafka's strategies do, and show
-// lag in columns of its own.
+// In a real group, each partition is weighted by its lag. JSON and assertions
+// use those weights. Tables count partitions, as Kafka's strategies do, and
+// show lag in separate columns.
 
 // byCounts returns a result with the metrics that it has without weights.
 func byCounts(r *simulation.Result) (*simulation.Result, error) {
@@ -38,7 +38,7 @@ func hasWeights(r *simulation.Result) bool {
 	return slices.ContainsFunc(r.Steps[0].Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
 }
 
-// byCounts returns the outcomes as tables and pages show those of a real group.
+// byCounts returns a copy whose metrics ignore weights, for tables and HTML.
 func (c *outcomes) byCounts() (_ *outcomes, err error) {
 	counted := *c
 	counted.results, counted.lag = slices.Clone(c.results), hasWeights(c.results[0])

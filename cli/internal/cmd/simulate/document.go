@@ -8,24 +8,27 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// chunk is how large the pieces are that a document is built of, at least. A single buffer would be copied each time it grows.
+// chunk is the minimum buffer size of a document.
 const chunk = 4 << 20
 
-// A document is JSON in pieces that are not copied any more.
+// A document builds JSON in a list of buffers. A single buffer would be copied
+// each time it grew.
 type document struct {
 	full    [][]byte
 	last    []byte
 	began   int                // where the last step begins in last
-	written map[string]written // what each member had last, and how that was written
+	written map[string]written // each member's latest encoding
 }
 
-// written is a member's list as it stands in the document. From step to step most members keep theirs, and share its memory.
+// written caches the JSON for a member's partitions. An unchanged list shares
+// its memory between steps, so comparing addresses detects a cache hit.
 type written struct {
 	list []strategy.TopicPartitions
 	text []byte
 }
 
-// roll begins a step. It starts a new piece unless another step as large as the one before has room in the last one.
+// roll begins a step. It starts a new buffer if the current one lacks room for
+// a step as large as the previous one.
 func (d *document) roll() {
 	size := len(d.last) - d.began
 	if len(d.last)+size > cap(d.last) {
@@ -39,7 +42,8 @@ func (d *document) roll() {
 
 func (d *document) pieces() [][]byte { return append(d.full, d.last) }
 
-// assignment appends the object of members. It is [groupjson.AppendAssignment], but writes only what has changed since the step before.
+// assignment produces the same JSON as [groupjson.AppendAssignment], but reuses
+// the encoding of unchanged members.
 func (d *document) assignment(members map[string][]strategy.TopicPartitions) {
 	d.last = append(d.last, '{')
 	for i, id := range slices.Sorted(maps.Keys(members)) {

@@ -21,7 +21,8 @@ func (q *question) parse(text string) error {
 	return err
 }
 
-// explain tells why the partition is where it is after the last step, nil if nobody asks. a is nil for what was recorded.
+// explain explains the partition's final owner, or returns nil without
+// --explain. a is nil for a recorded result.
 func (q *question) explain(
 	ctx context.Context, r *simulation.Result, a strategy.Assignor,
 ) (*explanation.Account, error) {
@@ -31,7 +32,7 @@ func (q *question) explain(
 	return explanation.Of(ctx, r, a, len(r.Steps)-1, *q.of)
 }
 
-// appendExplained writes what was asked about each strategy, below all else.
+// appendExplained writes the --explain output for each strategy.
 func (o *options) appendExplained(dst []byte, c *outcomes, term output.Terminal) []byte {
 	for _, x := range c.explained {
 		if x != nil {

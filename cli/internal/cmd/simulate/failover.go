@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// A failover is what becomes of one change under one strategy and protocol, with the coordinator dying in each phase of its rebalance.
+// A failover holds the results of crashing the coordinator in each phase of one
+// rebalance, for one strategy and protocol.
 type failover struct {
 	strategy string
 	protocol protosim.Protocol
@@ -51,7 +52,7 @@ func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Ca
 					protosim.ChangeOf(result, step, o.protocols.Crash),
 					phase, cmp.Or(o.protocols.Takeover, protosim.DefaultTakeover))
 				if errors.Is(err, protosim.ErrNoPhase) {
-					continue // a round without heartbeats that could tell of it
+					continue // this rebalance skips the phase
 				}
 				if err != nil {
 					return fmt.Errorf("--failover, %s, %s: %w", p, phase, err)
@@ -77,7 +78,7 @@ func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Ca
 	return err
 }
 
-// failoverProtocols are those that have a coordinator which may die in a rebalance.
+// failoverProtocols returns the selected protocols; the default is cooperative.
 func (o *options) failoverProtocols() []protosim.Protocol {
 	if len(o.protocols.Protocols) == 0 {
 		return []protosim.Protocol{protosim.Cooperative}
@@ -85,7 +86,8 @@ func (o *options) failoverProtocols() []protosim.Protocol {
 	return o.protocols.Protocols
 }
 
-// firstRebalance is the first step after the start that has one, 0 if none has.
+// firstRebalance returns the first step after the start that rebalances a
+// non-empty group, or 0 if there is none.
 func firstRebalance(r *simulation.Result) int {
 	for i := 1; i < len(r.Steps); i++ {
 		if r.Steps[i].Rounds > 0 && len(r.Steps[i-1].Group.Members) > 0 {
@@ -104,8 +106,8 @@ var phaseText = map[protosim.Phase]string{
 	protosim.Answers:    "half have synced",
 }
 
-// reads says what the successor finds of the group.
-func reads(s *protosim.Story) string {
+// recoveredState describes the group state that the new coordinator loads.
+func recoveredState(s *protosim.Story) string {
 	return fmt.Sprintf("generation %d, %s", s.Read.Generation, output.Count(len(s.Read.Members), "member"))
 }
 
@@ -126,7 +128,8 @@ func (o *options) appendFailover(dst []byte, all []failover) []byte {
 			if k == 0 {
 				g.Row(output.Cell{Text: "(never)"}, output.Cell{}, output.Cell{}, output.Cell{Text: protocols.Span(s.Calm.Settle)}, output.Cell{Text: protocols.Span(s.Calm.LongestGap)})
 			}
-			g.Row(output.Cell{Text: phaseText[s.Phase]}, output.Cell{Text: protocols.Span(s.Died)}, output.Cell{Text: reads(s)}, output.Cell{Text: protocols.Span(s.Cost.Settle)},
+			g.Row(output.Cell{Text: phaseText[s.Phase]}, output.Cell{Text: protocols.Span(s.Died)},
+				output.Cell{Text: recoveredState(s)}, output.Cell{Text: protocols.Span(s.Cost.Settle)},
 				output.Cell{Text: protocols.Span(s.Cost.LongestGap)}, output.Cell{Text: "generation " + strconv.Itoa(int(s.Final))})
 		}
 		if i == len(all)-1 || o.format == output.Wide {
@@ -164,7 +167,8 @@ func (o *options) writeFailover(all []failover) error {
 			{Title: "Rounds"}, {Title: "Generation at the end"},
 		}}
 		for _, s := range f.stories {
-			t.Rows = append(t.Rows, []page.Cell{page.Text(phaseText[s.Phase]), page.Number(s.Died.Seconds()), page.Text(reads(s)), page.Number(s.Cost.Settle.Seconds()),
+			t.Rows = append(t.Rows, []page.Cell{page.Text(phaseText[s.Phase]), page.Number(s.Died.Seconds()),
+				page.Text(recoveredState(s)), page.Number(s.Cost.Settle.Seconds()),
 				page.Number(s.Cost.LongestGap.Seconds()), page.Number(s.Cost.Unowned.Seconds()), page.Number(float64(s.Cost.Rounds)), page.Number(float64(s.Final))})
 			d.Sequences = append(d.Sequences, sequence(s).drawn(fmt.Sprintf("%s, %s: %s", f.strategy, f.protocol, phaseText[s.Phase])))
 		}

@@ -11,14 +11,14 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 )
 
-// A book collects the cases for the page of --html.
-type book struct {
+// An htmlReport collects the cases for --html.
+type htmlReport struct {
 	wanted bool
 	data   page.Data
 }
 
-// add takes in one case's results, which may be dropped then.
-func (b *book) add(out *outcomes) error {
+// add converts one case's results. It does not retain them.
+func (b *htmlReport) add(out *outcomes) error {
 	c, err := page.OfResults(out.name, out.results)
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func (b *book) add(out *outcomes) error {
 }
 
 // writeHTML writes the page.
-func (o *options) writeHTML(b *book) error {
+func (o *options) writeHTML(b *htmlReport) error {
 	d := &b.data
 	d.Title, d.Command = "Simulation", o.IO.Command()
 	if n := len(d.Cases); n > 1 {

@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// noteMissing names the inputs that a strategy reads and no step has, and its
-// hooks, which a simulation never calls.
+// noteMissing warns of inputs that a strategy reads but no step provides. It
+// also names the strategy's hooks, which a simulation never calls.
 func (r *runner) noteMissing(s *source.Case, c candidate, steps []simulation.Step) {
 	r.note(s.Unmeasured(c.spec, c.assignor, steps))
 	names := slices.DeleteFunc(policy.Reads(c.assignor), func(name string) bool {

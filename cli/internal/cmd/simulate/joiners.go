@@ -23,7 +23,8 @@ type placed struct {
 	position int             // how many of those sort before the joiners
 }
 
-// placeJoiners returns nil if the position of joiners plays no role.
+// placeJoiners wraps c's assignor so that unnamed joiners sort at position. It
+// returns nil if their position does not matter.
 func placeJoiners(c *candidate, s *simulation.Scenario, position int) strategy.Assignor {
 	p := placed{Assignor: c.assignor, named: map[string]bool{}, position: position}
 	if wrapped, ok := c.assignor.(placed); ok {
@@ -83,7 +84,7 @@ func joinerNote(ctx context.Context, c *candidate, of *source.Case) (string, err
 		return "Under KIP-848 new members get random ids, and range orders members by id. " +
 			"Expect these loads, but other owners and another number of moves.", nil
 	}
-	const budget = 200_000 // partitions of all steps of all tries
+	const budget = 200_000 // partitions times steps, summed over all trials
 	size, err := s.Size()
 	if err != nil || placeJoiners(c, s, 0) == nil {
 		return "", err

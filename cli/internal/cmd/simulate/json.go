@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// printJSON runs all cases and prints them in one document. A case's results are written down and dropped before the next one runs.
+// printJSON runs all cases and prints one document. To save memory, it encodes
+// and releases each case before running the next.
 func (o *options) printJSON(ctx context.Context, r *runner, inputs []source.Case) error {
 	var d document
 	d.last = append(d.last, `{"results":[`...)
@@ -55,8 +56,7 @@ func (o *options) printJSON(ctx context.Context, r *runner, inputs []source.Case
 	return nil
 }
 
-// result writes a result, what failed in it unless that is nil: nothing was asserted, and what was asked about it likewise; costs are those of
-// its steps under protocols, if any.
+// result encodes r. The other arguments are optional, and each adds a field.
 func (d *document) result(name string, r *simulation.Result, own *ownStrategy, failed []simulation.Failure,
 	asked *explanation.Account, costs []protocols.Costs,
 ) error {
@@ -161,7 +161,7 @@ func appendMove(dst []byte, m *simulation.Move) []byte {
 	dst = strconv.AppendInt(append(dst, `,"partition":`...), int64(m.Partition), 10)
 	dst = groupjson.AppendString(append(dst, `,"from":`...), m.From)
 	dst = append(dst, `,"to":`...)
-	if m.To == "" { // nobody
+	if m.To == "" { // the partition became unassigned
 		dst = append(dst, "null"...)
 	} else {
 		dst = groupjson.AppendString(dst, m.To)

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// answer is what other programs read.
+// answer is the JSON output as a script would decode it.
 type answer struct {
 	Results []struct {
 		Strategy string
@@ -31,8 +31,8 @@ type answer struct {
 	}
 }
 
-// TestLargeJSON reads the document of a large group back: every partition is with exactly one member at every step, and each
-// step is the one before with what moved.
+// In a large group's JSON, every partition has exactly one owner at every step.
+// Applying a step's moves to the previous assignment gives the new one.
 func TestLargeJSON(t *testing.T) {
 	const events = 6
 	o := large(events)

@@ -8,10 +8,11 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// maxLoads is how many rows the table of loads has at most; loads are counted in ranges where there are more.
+// maxLoads limits the rows of the load table. More loads are grouped in ranges.
 const maxLoads = 12
 
-// loadGrid counts the members with each number of partitions before and after: what a large group looks like as a whole.
+// loadGrid summarises a large group as a histogram of partitions per member,
+// before and after.
 func (v *view) loadGrid(ks ...int) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "PARTITIONS", Right: true}}}
 	for _, k := range ks {
@@ -49,7 +50,7 @@ func membersCell(n int) output.Cell {
 	return output.Cell{Text: output.Count(n, "member")}
 }
 
-// span is a range of loads, both ends in it.
+// span is an inclusive range of loads.
 type span struct{ from, to int }
 
 func (s span) String() string {
@@ -66,7 +67,7 @@ func (s span) count(load int) int {
 	return 0
 }
 
-// ranges divides the loads that there are into few ranges, of one load each if possible.
+// ranges returns at most maxLoads histogram buckets, one per load if they fit.
 func (v *view) ranges(ks []int) []span {
 	var loads []int
 	for _, k := range ks {

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// memberGrid lists the members of one strategy, of large groups only those with the largest changes.
+// memberGrid lists the members under strategy k.
 func (v *view) memberGrid(k int) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "MEMBER"}, {Title: "BEFORE", Right: true}, {Title: "AFTER", Right: true},
 		{Title: "GAINED", Right: true}, {Title: "LOST", Right: true}, {Title: "PARTITIONS", Fold: true}}}
@@ -39,10 +39,11 @@ func (v *view) more(g *output.Grid, shown int) {
 	}
 }
 
-// most is how many members of a large group are shown.
-const most = 10
+// shownMembers is the number of members listed for a large group.
+const shownMembers = 10
 
-// selectMembers returns the members to show: all, or of large groups those that gain and lose most with any of the strategies.
+// selectMembers returns the members to show. For a large group, it picks those
+// with the most gains and losses over the strategies ks.
 func (v *view) selectMembers(ks ...int) []int {
 	order := make([]int, len(v.members[0]))
 	for i := range order {
@@ -57,15 +58,15 @@ func (v *view) selectMembers(ks ...int) []int {
 			c := &v.members[k][i]
 			weight[i] += strategy.Count(c.gained) + strategy.Count(c.lost)
 			if c.before == absent || c.after == absent {
-				weight[i] += 1 << 20 // who comes or goes is the reason for the rest
+				weight[i] += 1 << 20 // joins and leaves come first, as they cause the other moves
 			}
 		}
 	}
 	if v.fresh { // nothing changes: the first ones are as good as any
-		return order[:most]
+		return order[:shownMembers]
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(weight[b], weight[a]) })
-	order = order[:most]
+	order = order[:shownMembers]
 	slices.Sort(order)
 	return order
 }
@@ -82,7 +83,7 @@ func (v *view) moves(c *change) output.Cell {
 	return output.Cell{Text: gained.Text + lost.Text}
 }
 
-// listed is a list of partitions if it is not too long.
+// listed formats a list of partitions, or only their count if the list is long.
 func (v *view) listed(sign string, list []strategy.TopicPartitions) output.Cell {
 	if len(list) == 0 {
 		return output.Cell{}

@@ -57,9 +57,9 @@ func inexact(spec string, g *strategy.Group) string {
 	return ""
 }
 
-// previewOwn adds the group's own strategy to a runner that has the default.
-// Tables show it first, and the default only if that does better or is asserted.
-// JSON and YAML keep the default first, because scripts read it there.
+// previewOwn adds the group's own strategy beside the default. Tables show it
+// first, and omit the default unless that does better or has assertions. JSON
+// and YAML keep the default first, because scripts expect it there.
 func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) error {
 	own, err := findOwn(ctx, s)
 	if err != nil {
@@ -82,7 +82,7 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 			"add --strategy "+own.spec+".")
 	}
 	if o.structured() {
-		if r.afford([]source.Case{*s}) != nil {
+		if r.checkSize([]source.Case{*s}) != nil {
 			r.strategies = r.strategies[:1]
 			r.notes = []string{"the group's own strategy is left out: the result would be too large"}
 		}
@@ -201,7 +201,7 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) er
 			r.notes = append(r.notes, note)
 		}
 	}
-	if o.structured() { // standard output has the document alone
+	if o.structured() { // keep standard output machine-readable
 		for _, note := range r.notes {
 			o.Say(o.IO.Name + ": " + note)
 		}

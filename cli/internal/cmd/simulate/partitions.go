@@ -9,15 +9,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A partitionRow is one partition before and after, with "" for nobody.
+// A partitionRow holds a partition's old and new owner; "" means unowned.
 type partitionRow struct {
 	name          string
 	before, after string
-	reason        string // why nobody gets it
+	reason        string // why it is unassigned
 	note          string // how it moved
 }
 
-// moved says whether the partition is not where it was.
+// moved reports whether the owner changed.
 func (p *partitionRow) moved() bool { return p.before != p.after }
 
 // partitionRows lists all partitions of the group for each strategy, in the order of topics and numbers.
@@ -48,7 +48,7 @@ func partitionRows(results []*simulation.Result) [][]partitionRow {
 	return rows
 }
 
-// movesByName collects how each partition moved between what is compared.
+// movesByName collects each partition's moves since the baseline assignment.
 func movesByName(r *simulation.Result) map[strategy.TopicPartition][]simulation.MoveKind {
 	steps := r.Steps
 	if len(steps) > 1 {
@@ -107,7 +107,7 @@ func (v *view) nameCell(id string, style output.Style) output.Cell {
 	return output.Cell{Text: v.names.Show(id), Style: style}
 }
 
-// afterCell is who gets a partition, or why nobody does.
+// afterCell shows a partition's new owner, or why it has none.
 func (v *view) afterCell(p *partitionRow) output.Cell {
 	c := v.nameCell(p.after, output.Plain)
 	if p.after == "" && p.reason != "" {

@@ -31,7 +31,7 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 	return o.appendExplained(dst, c, term)
 }
 
-// names decides how to show the members that there are at any time.
+// names chooses display names for the members of all steps.
 func (o *options) names(r *simulation.Result, term output.Terminal) *output.Names {
 	if o.format == output.Wide {
 		return output.FullNames()

@@ -24,16 +24,16 @@ type runner struct {
 	verdicts   verdict.Verdicts
 	question   question
 	protocols  *protocols.Options
-	book       book
+	htmlReport htmlReport
 
 	// For a live or imported group:
 	counts bool     // tables count partitions, although they have weights
 	notes  []string // how far the preview can be trusted
 
-	say func(note string) // nil unless standard output has a document alone
+	say func(note string) // prints a note at once; set only for JSON and YAML
 }
 
-// note adds a note, unless it is empty or known.
+// note adds a note, unless it is empty or a duplicate.
 func (r *runner) note(text string) {
 	if text == "" || slices.Contains(r.notes, text) {
 		return
@@ -43,14 +43,14 @@ func (r *runner) note(text string) {
 	}
 }
 
-// candidate is a strategy and how it was named.
+// A candidate is a strategy to compare, with its specification.
 type candidate struct {
 	spec     string
 	assignor strategy.Assignor
 	own      *ownStrategy // nil unless it models the strategy of a real group
 }
 
-// newRunner parses the specifications. Those of the command line go before those of the scenario.
+// newRunner parses the strategies. Flags override the scenario's list.
 func newRunner(flags []string, scenario *simulation.Scenario) (r *runner, err error) {
 	list := flags
 	if len(list) == 0 {
@@ -90,8 +90,8 @@ func (r *runner) close() error {
 	return errors.Join(errs...)
 }
 
-// afford refuses what all strategies together would have to keep in memory until it is printed.
-func (r *runner) afford(inputs []source.Case) error {
+// checkSize rejects a simulation whose results would take too much memory.
+func (r *runner) checkSize(inputs []source.Case) error {
 	total := int64(0)
 	for i := range inputs {
 		size, err := inputs[i].Scenario.Size()
@@ -111,14 +111,15 @@ func (r *runner) afford(inputs []source.Case) error {
 	return nil
 }
 
-// outcomes has one case's results, a strategy each, behind what was recorded if that is known.
+// outcomes holds one case's results: the recorded result, if any, and then one
+// for each strategy.
 type outcomes struct {
 	name    string // "" if it is the only case
 	results []*simulation.Result
-	failed  [][]simulation.Failure // of each result; nil where nothing was asserted
-	// explained is what was asked with --explain, of each result; nil where nothing was asked.
+	failed  [][]simulation.Failure // per result; nil without assertions
+	// explained holds each result's --explain output, or nil.
 	explained []*explanation.Account
-	// costs are what the steps of each result cost under each protocol; empty where nobody asked.
+	// costs holds each result's --protocol output, if any.
 	costs [][]protocols.Costs
 	lag   bool // tables show the members' lags
 }
@@ -158,14 +159,14 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 	if err := r.assert(ctx, s, out); err != nil {
 		return nil, err
 	}
-	if !r.book.wanted {
+	if !r.htmlReport.wanted {
 		return out, nil
 	}
 	shown, err := r.shown(out)
 	if err != nil {
 		return nil, err
 	}
-	return out, r.book.add(shown)
+	return out, r.htmlReport.add(shown)
 }
 
 // shown returns the outcomes as tables and pages show them.
@@ -176,7 +177,7 @@ func (r *runner) shown(out *outcomes) (*outcomes, error) {
 	return out, nil
 }
 
-// own returns the mark of a result, or nil if it is not the group's own strategy.
+// own describes the group's own strategy if it produced result, or returns nil.
 func (r *runner) own(result *simulation.Result) *ownStrategy {
 	for _, c := range r.strategies {
 		if c.spec == result.Strategy {
@@ -186,7 +187,6 @@ func (r *runner) own(result *simulation.Result) *ownStrategy {
 	return nil
 }
 
-// run is the command.
 func run(ctx context.Context, o *options) (err error) {
 	inputs, err := o.Load(ctx)
 	if err != nil {
@@ -214,13 +214,13 @@ func run(ctx context.Context, o *options) (err error) {
 	if o.whatIf.asked() {
 		return o.runWhatIf(ctx, r, inputs)
 	}
-	if err := r.afford(inputs); err != nil {
+	if err := r.checkSize(inputs); err != nil {
 		return err
 	}
 	if o.failover {
 		return o.runFailover(ctx, r, inputs)
 	}
-	r.book.wanted, r.book.data.Facts = o.html != "", r.notes
+	r.htmlReport.wanted, r.htmlReport.data.Facts = o.html != "", r.notes
 	if r.verdicts.Keep = o.junit != ""; r.verdicts.Keep &&
 		!slices.ContainsFunc(inputs, func(s source.Case) bool { return len(s.Scenario.Assertions) > 0 }) {
 		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
@@ -231,8 +231,8 @@ func run(ctx context.Context, o *options) (err error) {
 	return r.verdicts.Err()
 }
 
-// print runs all cases and prints what comes of them, behind the files of
-// --junit and --html: if one cannot be written, nothing is printed.
+// print runs all cases and prints the results. It writes the --junit and --html
+// files first, and prints nothing if that fails.
 func (o *options) print(ctx context.Context, r *runner, inputs []source.Case) error {
 	if o.structured() {
 		return o.printJSON(ctx, r, inputs)
@@ -258,7 +258,7 @@ func (o *options) print(ctx context.Context, r *runner, inputs []source.Case) er
 	return err
 }
 
-// finish is what comes between running all cases and printing them.
+// finish writes the --junit and --html files, unless ctx has ended.
 func (o *options) finish(ctx context.Context, r *runner) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -271,7 +271,7 @@ func (o *options) finish(ctx context.Context, r *runner) error {
 	if o.html == "" {
 		return nil
 	}
-	return o.writeHTML(&r.book)
+	return o.writeHTML(&r.htmlReport)
 }
 
 func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case) error {
@@ -295,7 +295,7 @@ func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case
 	return err
 }
 
-// term is what tables are written on.
+// term returns the terminal settings for tables.
 func (o *options) term() output.Terminal {
 	return output.Terminal{Width: o.IO.Width, Color: o.IO.Color}
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 )
 
-// A diagram is who says what to whom, in the order of time.
+// A diagram is a sequence diagram of a failover.
 type diagram struct {
 	lanes  []string // members, and the coordinator at the end
-	hidden int      // members that there is no room for
+	hidden int      // members beyond maxLanes
 	rows   []diagramRow
 }
 
-// A diagramRow is a message, or something that happens in one lane: then to is what from is.
+// A diagramRow is a message, or a local event if to equals from.
 type diagramRow struct {
 	at       time.Duration
 	from, to int
@@ -28,7 +28,8 @@ type diagramRow struct {
 // maxLanes is how many members are shown.
 const maxLanes = 6
 
-// sequence makes the diagram of a story. While nobody coordinates, all members ask for a coordinator over and over: that is one row.
+// sequence builds the diagram of a failover. The FindCoordinator retries during
+// the outage collapse into one row.
 func sequence(s *protosim.Story) *diagram {
 	d := &diagram{}
 	lane := map[string]int{}
@@ -43,17 +44,17 @@ func sequence(s *protosim.Story) *diagram {
 	coordinator := len(d.lanes)
 	lane["coordinator"] = coordinator
 	d.lanes = append(d.lanes, "coordinator")
-	asked, away, at := 0, false, 0
+	asked, unavailable, at := 0, false, 0
 	for _, m := range s.Messages {
 		from, shown := lane[m.From]
 		switch {
 		case m.To == "":
-			if away = m.Text == "dies"; away {
+			if unavailable = m.Text == "dies"; unavailable {
 				at = len(d.rows) + 1
 			}
 			d.rows = append(d.rows, diagramRow{m.Sent, coordinator, coordinator, m.Text})
 			continue
-		case away && strings.HasPrefix(m.Text, "FindCoordinator"):
+		case unavailable && strings.HasPrefix(m.Text, "FindCoordinator"):
 			asked++
 			continue
 		}
@@ -70,7 +71,8 @@ func sequence(s *protosim.Story) *diagram {
 	return d
 }
 
-// append writes the diagram: a line of life for each lane, arrows between them, what is said behind them.
+// append draws the diagram as text, with a vertical line for each lane and a
+// labelled arrow for each message.
 func (d *diagram) append(dst []byte, term output.Terminal) []byte {
 	const width = 10
 	var b strings.Builder
@@ -104,7 +106,7 @@ func (d *diagram) append(dst []byte, term output.Terminal) []byte {
 	return dst
 }
 
-// drawn is the diagram for a page.
+// drawn converts the diagram for an HTML page.
 func (d *diagram) drawn(caption string) page.Sequence {
 	s := page.Sequence{Caption: caption, Lanes: d.lanes}
 	for _, r := range d.rows {

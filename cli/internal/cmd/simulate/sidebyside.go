@@ -11,12 +11,12 @@ import (
 // tables have a column for each strategy.
 type tables struct {
 	title      string
-	loads      *output.Grid // only of large groups
+	loads      *output.Grid // only for large groups
 	members    *output.Grid
 	partitions *output.Grid // nil in large groups
 }
 
-// fit says whether they are no wider than the terminal.
+// fit reports whether all tables fit the terminal's width.
 func (t *tables) fit(p output.Terminal) bool {
 	if p.Width == 0 {
 		return true
@@ -50,7 +50,7 @@ func (v *view) sideBySide() *tables {
 	return t
 }
 
-// all numbers the strategies.
+// all returns the indexes of all strategies.
 func (v *view) all() []int {
 	ks := make([]int, len(v.results))
 	for k := range ks {
@@ -59,8 +59,8 @@ func (v *view) all() []int {
 	return ks
 }
 
-// memberColumns has one row a member, and of each strategy how many partitions it has before and after. All strategies have the same
-// members.
+// memberColumns shows each member's partition counts, with one column per
+// strategy. All strategies have the same members.
 func (v *view) memberColumns() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "MEMBER"}}}
 	for _, r := range v.results {
@@ -85,7 +85,7 @@ func (v *view) memberColumns() *output.Grid {
 	return g
 }
 
-// changeCell is such as "4 -> 3 (-1)", or "4" where nothing changes.
+// changeCell formats a change as "4 -> 3 (-1)", or as "4" if nothing moved.
 func (v *view) changeCell(c *change) output.Cell {
 	gained, lost := strategy.Count(c.gained), strategy.Count(c.lost)
 	switch {
@@ -111,7 +111,8 @@ func (v *view) changeCell(c *change) output.Cell {
 	return output.Cell{Text: text + ")", Style: output.Changed}
 }
 
-// partitionColumns has one row a partition, and of each strategy who has it, with who had it if that changes.
+// partitionColumns shows each partition's owner, with one column per strategy.
+// A moved partition also shows its previous owner.
 func (v *view) partitionColumns() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "PARTITION"}}}
 	for _, r := range v.results {

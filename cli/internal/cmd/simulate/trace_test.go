@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// TestTraceCut has the writer of a trace end in its last line: what stands before is replayed.
+// If a trace's last line is truncated, the earlier lines are still replayed.
 func TestTraceCut(t *testing.T) {
 	const line = `{"v":1,"kind":"rebalance","time":"2026-01-02T03:00:01Z","group":"g","generation":1,"assignor":"range","member":"a","leader":true,` +
 		`"asked":{"topics":{"t":1},"members":[{"id":"a","topics":["t"]}]},"answer":{"assignment":{"a":{"t":[0]}}}}` + "\n"

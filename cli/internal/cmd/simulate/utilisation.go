@@ -17,9 +17,10 @@ import (
 // utilisations has the members' utilisation at one moment, by id.
 type utilisations map[string]float64
 
-// A measuredLoad is what the load signals say of a result, in its JSON form.
+// A measuredLoad is the JSON form of a result's utilisation, as computed from
+// load signals.
 type measuredLoad struct {
-	Now           utilisations       `json:"now,omitempty"`    // with what members own in the input
+	Now           utilisations       `json:"now,omitempty"`    // under the input's assignment
 	Before        utilisations       `json:"before,omitempty"` // after the start, if events follow
 	After         utilisations       `json:"after"`
 	MembersNeeded float64            `json:"members_needed"`
@@ -151,7 +152,8 @@ func utilisationRows(g *output.Grid, columns []utilisations, names *output.Names
 	g.Heading(fmt.Sprintf("--full shows all %d members", len(all)))
 }
 
-// noteWhatIf says what --what-if does not show of measured load.
+// noteWhatIf warns that --what-if ignores utilisation, and notes missing
+// inputs.
 func (r *runner) noteWhatIf(s *source.Case) {
 	g := &s.Scenario.Group
 	if _, model := source.Measured(g); model != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// appendChanges writes who has what before and after: the members, and of small groups each partition. Several strategies stand side
-// by side where the terminal is wide enough.
+// appendChanges writes the assignment before and after: by member, and for
+// small groups also by partition. Strategies appear side by side if they fit.
 func (o *options) appendChanges(dst []byte, results []*simulation.Result, names *output.Names,
 	term output.Terminal) []byte {
 	members := make([][]change, len(results))
@@ -33,15 +33,15 @@ func (o *options) appendChanges(dst []byte, results []*simulation.Result, names 
 	return v.stacked(dst)
 }
 
-// A view compares the end with the start. If there is but the start, it compares that with what members claimed.
+// A view compares the final assignment with the baseline; see before.
 type view struct {
 	results    []*simulation.Result
-	members    [][]change       // of each strategy
-	partitions [][]partitionRow // of each strategy, nil in large groups
+	members    [][]change       // per strategy
+	partitions [][]partitionRow // per strategy; nil for large groups
 	names      *output.Names
-	fresh      bool // nobody had anything before
-	full       bool // large groups as well
-	whole      bool // long lists as well
+	fresh      bool // no member owned a partition before
+	full       bool // do not abbreviate large groups
+	whole      bool // do not abbreviate long lists
 	term       output.Terminal
 }
 
@@ -79,7 +79,8 @@ func (v *view) stacked(dst []byte) []byte {
 	return dst
 }
 
-// showPartitions says whether every partition is listed: in small groups, in which somebody had something before.
+// showPartitions reports whether to list every partition. That needs a small
+// group or --full, and an earlier assignment to compare with.
 func (v *view) showPartitions() bool {
 	if !v.full && report.Partitions(report.LastStep(v.results[0])) > report.Many {
 		return false

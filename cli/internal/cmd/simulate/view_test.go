@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What nobody gets says why, in both forms of the table of partitions.
+// Both partition tables show why a partition is unassigned.
 func TestUnassignedInTables(t *testing.T) {
 	group := &strategy.Group{Topics: []strategy.Topic{{Name: "orders", Partitions: 2}}}
 	first := simulation.Step{Event: "event", Group: group, Rounds: 1}

@@ -14,10 +14,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// maxCounts is how many numbers of members are compared at most.
+// maxCounts limits the number of group sizes that --what-if compares.
 const maxCounts = 10_000
 
-// counts is a range of numbers of members.
+// counts is an inclusive range of group sizes.
 type counts struct{ from, to int }
 
 func (c *counts) asked() bool { return c.to > 0 }
@@ -46,7 +46,7 @@ func (c *counts) parse(text string) error {
 	return nil
 }
 
-// outcome is what a strategy makes of one number of members.
+// An outcome is one strategy's result for one group size.
 type outcome struct {
 	Members    int     `json:"members"`
 	Max        float64 `json:"max"`
@@ -54,23 +54,25 @@ type outcome struct {
 	Idle       int     `json:"idle"` // members that get nothing
 	Skew       float64 `json:"skew"`
 	Regret     float64 `json:"regret"`
-	Unassigned int     `json:"unassigned"` // partitions of all topics that nobody gets
-	Helps      bool    `json:"helps"`      // it is better than any smaller number
+	Unassigned int     `json:"unassigned"` // includes topics without subscribers
+	Helps      bool    `json:"helps"`      // better than every smaller size tried
 }
 
-// better says whether fewer partitions are left to nobody than in other, or else the largest load is less.
+// better reports whether o has fewer unassigned partitions than other. The
+// lower maximum load breaks a tie.
 func (o *outcome) better(other *outcome) bool {
 	return cmp.Or(cmp.Compare(o.Unassigned, other.Unassigned), cmp.Compare(o.Max, other.Max)) < 0
 }
 
-// comparison is all of them for one strategy.
+// A comparison holds one strategy's outcomes for all group sizes.
 type comparison struct {
 	Strategy string       `json:"strategy"`
 	Own      *ownStrategy `json:"own_strategy,omitempty"`
 	WhatIf   []outcome    `json:"what_if"`
 }
 
-// whatIf assigns the group's topics afresh to each number of members: its own as far as they go, and new ones.
+// whatIf computes a fresh assignment for each group size. It uses the existing
+// members first, and adds new ones as needed.
 func (r *runner) whatIf(ctx context.Context, of *simulation.Scenario, c counts) ([]comparison, error) {
 	group := &of.Group
 	all := slices.Clone(group.Members)
@@ -80,7 +82,7 @@ func (r *runner) whatIf(ctx context.Context, of *simulation.Scenario, c counts) 
 	if missing := c.to - len(all); missing > 0 {
 		all = append(all, simulation.NewMembers(all, missing)...)
 	}
-	if err := r.affordWhatIf(group, c); err != nil {
+	if err := r.checkWhatIfSize(group, c); err != nil {
 		return nil, err
 	}
 	out := make([]comparison, len(r.strategies))
@@ -88,7 +90,8 @@ func (r *runner) whatIf(ctx context.Context, of *simulation.Scenario, c counts) 
 		s := &r.strategies[k]
 		out[k].Strategy, out[k].Own = s.spec, s.own
 		var best *outcome
-		// One number below the first tells whether that helps.
+		// Start one size early, so that the first size has a baseline for
+		// Helps.
 		for n := max(1, c.from-1); n <= c.to; n++ {
 			scenario := simulation.Scenario{Group: *group, Describe: of.Describe}
 			scenario.Group.Members = all[:n]
@@ -112,8 +115,9 @@ func (r *runner) whatIf(ctx context.Context, of *simulation.Scenario, c counts) 
 	return out, nil
 }
 
-// affordWhatIf bounds the work: each number of members is a group of its own, and a member costs as much as twenty partitions.
-func (r *runner) affordWhatIf(group *strategy.Group, c counts) error {
+// checkWhatIfSize rejects a range that would take too long. It estimates that a
+// member costs as much as twenty partitions.
+func (r *runner) checkWhatIfSize(group *strategy.Group, c counts) error {
 	partitions := int64(0)
 	for i := range group.Topics {
 		partitions += int64(group.Topics[i].Partitions)
@@ -140,8 +144,8 @@ func newOutcome(step *simulation.Step) outcome {
 	return o
 }
 
-// withoutNoBetter drops the default strategy from behind the group's own, unless
-// it does better with some number of members.
+// withoutNoBetter keeps only the group's own strategy, unless the default does
+// better at some group size.
 func withoutNoBetter(list []comparison) []comparison {
 	if own := list[0].Own; own == nil || own.Inferred || len(list) == 1 {
 		return list
@@ -223,12 +227,13 @@ func helpsCell(helps bool) output.Cell {
 	return output.Cell{Text: "-", Style: output.Faint}
 }
 
-// unassigned says whether partitions are left to nobody with any number of members.
+// unassigned reports whether any group size leaves partitions unassigned.
 func (c *comparison) unassigned() bool {
 	return slices.ContainsFunc(c.WhatIf, func(o outcome) bool { return o.Unassigned > 0 })
 }
 
-// summary says which numbers of members are worth having: those at which the largest load falls, or less is left to nobody.
+// summary lists the group sizes that lower the highest load or the number of
+// unassigned partitions.
 func (c *comparison) summary() string {
 	var helping []int32
 	for _, o := range c.WhatIf {
