@@ -21,8 +21,8 @@ func autoscaleDivisors(seed uint64) *Sequence {
 	})
 }
 
-// autoscale follows a load that rises and falls once a day, with noise of a tenth. Every quarter of an hour it looks how many members are
-// wanted; fewer only if that was so the time before, too.
+// autoscale follows a daily load cycle with 10% noise. It resizes the group
+// every 15 minutes, but scales in only if two checks in a row call for that.
 func autoscale(seed uint64, least, most int, allowed func(int) int) *Sequence {
 	const day, period = 24 * time.Hour, 15 * time.Minute
 	p := newPods(seed, 9, least)
@@ -44,7 +44,8 @@ func autoscale(seed uint64, least, most int, allowed func(int) int) *Sequence {
 	return p.sequence(topics(3, autoscaled/3))
 }
 
-// scale starts further members, or stops any, those that are only about to join as well.
+// scale starts members or stops random ones until there are n. It may stop a
+// member that has not joined yet.
 func (p *pods) scale(n int) {
 	for len(p.members) < n {
 		m := *p.add()

@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// window is how long a rebalance takes to gather its members: each learns of it with its next heartbeat, 3 s later at most. What else
-// happens meanwhile is part of the same rebalance.
+// window is how long a rebalance waits for its members, who learn of it at
+// their next heartbeat. All changes in that time share one rebalance.
 const window = 3 * time.Second
 
 // A clock is virtual time in which members come and go. Whatever happens within a window becomes one event of a scenario.
@@ -19,7 +19,7 @@ type clock struct {
 	now   time.Duration
 	queue eventqueue.Queue
 
-	since   time.Duration // when the first of pending happened
+	since   time.Duration // the time of the first pending change
 	pending simulation.Change
 	back    []string // static members that were away for less than their session
 	open    bool
@@ -43,14 +43,14 @@ func (c *clock) run() {
 	c.flush()
 }
 
-// begin opens a window if none is.
+// begin opens a window unless one is open.
 func (c *clock) begin() {
 	if !c.open {
 		c.open, c.since = true, c.now
 	}
 }
 
-// flush turns what is pending into events.
+// flush turns the pending changes into events.
 func (c *clock) flush() {
 	if len(c.back) > 0 {
 		c.emit(simulation.Restart{Members: c.back})
@@ -65,13 +65,13 @@ func (c *clock) emit(e simulation.Event) {
 	c.events, c.at = append(c.events, e), append(c.at, c.since)
 }
 
-// join has a member join.
 func (c *clock) join(m strategy.Member) {
 	c.begin()
 	c.pending.Join = append(c.pending.Join, m)
 }
 
-// leave has a member leave: by itself, or as its session has timed out. One that has joined within the same window has never been there.
+// leave records that a member left or timed out. It cancels out a join in the
+// same window.
 func (c *clock) leave(id string) {
 	for i := range c.pending.Join {
 		if c.pending.Join[i].ID == id {
@@ -89,13 +89,13 @@ func (c *clock) returned(id string) {
 	c.back = append(c.back, id)
 }
 
-// become has the topics be these from now on.
+// become replaces the group's topics.
 func (c *clock) become(topics []strategy.Topic) {
 	c.begin()
 	c.pending.Topics = topics
 }
 
-// sequence is what has happened to a group.
+// sequence returns the recorded events, with start as the initial group.
 func (c *clock) sequence(start strategy.Group) *Sequence {
 	return &Sequence{Scenario: &simulation.Scenario{Group: start, Events: c.events}, At: c.at}
 }

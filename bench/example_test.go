@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A workload of one's own: on Friday half of the members leave, whichever a seed says.
+// In this custom workload, a random half of the members leave on Friday.
 func ExampleSuite() {
 	weekend := bench.Workload{
 		Name: "weekend", Summary: "half of the members leave, one by one",

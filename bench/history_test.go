@@ -14,8 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Results that somebody has kept are of the same workloads as later ones: what happens in them with a seed is written down, the beginning
-// in words and all of it as a sum.
+// Workloads must not change, so that old results stay comparable. The test pins
+// each workload's first events and a checksum of all of them.
 func TestHistories(t *testing.T) {
 	const shown = 12
 	var b strings.Builder
@@ -45,7 +45,7 @@ func TestHistories(t *testing.T) {
 	golden.Check(t, "testdata/histories.txt", b.String())
 }
 
-// everything is an event with all that it names.
+// everything formats an event with all of its details.
 func everything(e simulation.Event) string {
 	if r, ok := e.(simulation.Relocate); ok {
 		return fmt.Sprint(r.Topics)
@@ -57,7 +57,7 @@ func everything(e simulation.Event) string {
 	return fmt.Sprintf("%s %v %s %s", c.Label, c.Leave, facts(c.Set, nil), facts(c.Join, c.Topics))
 }
 
-// facts are what workloads say of members and topics.
+// facts formats the fields of members and topics that workloads set.
 func facts(members []strategy.Member, topics []strategy.Topic) string {
 	var b strings.Builder
 	for _, m := range members {
@@ -69,11 +69,11 @@ func facts(members []strategy.Member, topics []strategy.Topic) string {
 	return b.String()
 }
 
-// What happens within 3 s of the first of it is one event, whoever comes and goes.
+// All joins and leaves within 3 s of the first become one event.
 func TestWindow(t *testing.T) {
 	tests := []struct {
 		name  string
-		turns []string // when, in seconds, and what
+		turns []string // each has a time in seconds and an action
 		want  []string
 	}{
 		{"a window is counted from its beginning", []string{"0 -1", "2 -2", "4 -3", "6 -4"}, []string{"0s leave pod-1, pod-2", "4s leave pod-3, pod-4"}},
@@ -112,7 +112,8 @@ func TestWindow(t *testing.T) {
 	}
 }
 
-// Static members that are back in time are not missed; later than that they have left.
+// A static member leaves the group only if it is down for longer than its
+// session timeout.
 func TestStatic(t *testing.T) {
 	missed, kept := 0, 0
 	for seed := range uint64(40) {
@@ -136,7 +137,7 @@ func TestStatic(t *testing.T) {
 	}
 }
 
-// How long pods are down has the median and the 95th percentile that are said.
+// Pod downtime has the documented median and 95th percentile.
 func TestDown(t *testing.T) {
 	p := newPods(1, 1, 1)
 	list := make([]time.Duration, 20_001)

@@ -11,19 +11,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// How long things take. Where no source is named in [Profiles], the number is ours.
+// These durations are this project's choice, unless [Profiles] names a source.
 const (
-	session = 45 * time.Second // Kafka's default: how long a member that says nothing is taken to be there
-	raised  = 60 * time.Second // what is often set for static members, so that they are back before
-	ready   = 5 * time.Second  // a pod has joined for so long before the next one is stopped
+	session = 45 * time.Second // Kafka's default session timeout
+	raised  = 60 * time.Second // a common session timeout for static members, to cover a restart
+	ready   = 5 * time.Second  // the time between one pod's join and the next pod's stop
 )
 
 // Pods are a deployment of members that are stopped and started.
 type pods struct {
 	clock
 	random   *rand.Rand
-	members  []strategy.Member // that run or will again, in their order
-	lives    map[string]int    // how often each has been started, by the id it had first
+	members  []strategy.Member // running or restarting members, in order
+	lives    map[string]int    // the number of starts, by original member id
 	starting map[string]bool   // ids of those that are about to join for the first time
 	replaced func(m *strategy.Member)
 }
@@ -37,7 +37,7 @@ func newPods(seed, stream uint64, n int) *pods {
 	return p
 }
 
-// add makes one member more, that does not run yet.
+// add adds a member that is not running yet.
 func (p *pods) add() *strategy.Member {
 	id := fmt.Sprintf("pod-%d", len(p.lives)+1)
 	p.lives[id] = 1
@@ -57,7 +57,8 @@ func (p *pods) down() time.Duration {
 	const median, high, quantile = 15, 35, 1.6448536269514722
 	spread := math.Log(float64(high)/median) / quantile
 	seconds := median * math.Exp(spread*p.random.NormFloat64())
-	return time.Duration(math.Round(seconds*10)) * time.Second / 10 // what differs between processors in the last place is rounded away
+	// rounding hides floating-point differences between CPUs
+	return time.Duration(math.Round(seconds*10)) * time.Second / 10
 }
 
 // within draws a time below d.
@@ -65,7 +66,7 @@ func (p *pods) within(d time.Duration) time.Duration {
 	return time.Duration(p.random.Int64N(int64(d/time.Millisecond))) * time.Millisecond
 }
 
-// renew gives a member that is started again the id that it joins with: a static one comes as itself.
+// renew gives a restarted member its new id. A static member keeps its id.
 func (p *pods) renew(m *strategy.Member) {
 	if p.replaced != nil {
 		p.replaced(m)
@@ -78,8 +79,9 @@ func (p *pods) renew(m *strategy.Member) {
 	m.ID = fmt.Sprintf("%s~%d", first, p.lives[first])
 }
 
-// stop ends the member in place i in good order, starts it again when it has been down, and calls then, if there is one, when it has joined.
-// A static member does not leave: it is missed only when its session has timed out.
+// stop shuts member i down gracefully and restarts it after a downtime. It
+// calls then, if not nil, once the member has rejoined. A static member leaves
+// the group only if its session expires.
 func (p *pods) stop(i int, then func()) {
 	m := &p.members[i]
 	down := p.down()
@@ -98,7 +100,7 @@ func (p *pods) stop(i int, then func()) {
 	})
 }
 
-// start has the member in place i join again, as a stranger if the group does not have it any more.
+// start rejoins member i, as a new member if the group has removed it.
 func (p *pods) start(i int, gone bool) {
 	m := &p.members[i]
 	p.renew(m)
@@ -109,7 +111,8 @@ func (p *pods) start(i int, gone bool) {
 	p.join(*m)
 }
 
-// roll replaces all members, so many at a time, the next as soon as one has been back for a while.
+// roll restarts all members, atOnce at a time. Each replacement must be ready
+// before the next member stops.
 func (p *pods) roll(atOnce int, then func()) {
 	next, left := 0, len(p.members)
 	var more func()
@@ -127,11 +130,12 @@ func (p *pods) roll(atOnce int, then func()) {
 		})
 	}
 	for range min(atOnce, len(p.members)) {
-		p.after(p.within(time.Second), more) // they are told to stop at once, and need as long as the record in work takes
+		p.after(p.within(time.Second), more) // each pod first finishes its record in flight
 	}
 }
 
-// surge replaces all members, so many at a time, each when its replacement has joined.
+// surge replaces all members, atOnce at a time. Each stops after its
+// replacement has joined.
 func (p *pods) surge(atOnce int) {
 	next := 0
 	var more func()
@@ -155,7 +159,8 @@ func (p *pods) surge(atOnce int) {
 	}
 }
 
-// sequence lets everything happen to a group that starts with the members as they are now.
+// sequence runs the scheduled events on a group that starts with the current
+// members.
 func (p *pods) sequence(topics []strategy.Topic) *Sequence {
 	start := strategy.Group{Name: "bench", Topics: topics, Members: slices.Clone(p.members)}
 	p.run()

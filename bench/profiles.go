@@ -64,7 +64,8 @@ const (
 	mostPartition = 12
 )
 
-// deployedTopics are 200 partitions. In how many topics is ours: four, so that it matters how each is spread.
+// deployedTopics returns 200 partitions. This project chose four topics, so
+// that per-topic balance matters.
 func deployedTopics() []strategy.Topic { return topics(4, 50) }
 
 func topics(n int, partitions int32) []strategy.Topic {
@@ -90,8 +91,9 @@ func surge(seed uint64) *Sequence {
 	return p.sequence(deployedTopics())
 }
 
-// crashes has pods die without a word. What is left of one is in the group until its session times out, also if it is back before that.
-// 10 deploys a week stop 40 pods each, and one stop in 1,000 is not planned.
+// crashes kills pods without a LeaveGroup. The dead member stays in the group
+// until its session expires, even if the pod restarts sooner. The rate assumes
+// 10 deploys of 40 pods a week, and one crash per 1,000 stops.
 func crashes(seed uint64) *Sequence {
 	const year, weekly = 52 * 7 * 24 * time.Hour, 10 * deployed / 1000.0
 	p := newPods(seed, 3, deployed)
@@ -115,7 +117,7 @@ func crashes(seed uint64) *Sequence {
 	return p.sequence(deployedTopics())
 }
 
-// flapper is away for half of each turn.
+// flapper models a member that is down for half of each cycle.
 func flapper(seed uint64) *Sequence {
 	const turns = 40
 	p := newPods(seed, 4, 20)
@@ -145,7 +147,8 @@ func herd(seed uint64) *Sequence {
 	return p.sequence(topics(4, 30))
 }
 
-// growth has a third of the topics grow, at any time of a deploy, to half as many partitions more, or one more.
+// growth grows a third of the topics at random times during a deploy. Each
+// grows by half, or by one partition.
 func growth(seed uint64) *Sequence {
 	p := newPods(seed, 6, 12)
 	list := make([]strategy.Topic, 30)
@@ -165,10 +168,10 @@ func growth(seed uint64) *Sequence {
 	return p.sequence(list)
 }
 
-// mixed has a process stop all its members at once, as it is one pod.
+// mixed models pods with several members each, which stop together.
 func mixed(seed uint64) *Sequence {
 	const processes = 12
-	sizes := []int32{12, 24, 24, 36, 48, 60, 96} // ours
+	sizes := []int32{12, 24, 24, 36, 48, 60, 96} // chosen by this project
 	list := make([]strategy.Topic, len(sizes))
 	p := newPods(seed, 7, processes*len(sizes))
 	for i, n := range sizes {
@@ -199,7 +202,8 @@ func mixed(seed uint64) *Sequence {
 	return p.sequence(list)
 }
 
-// active has each active partition as a topic of its own, as the ring of active ones is what is assigned.
+// active models each active partition as a separate topic, because only active
+// partitions are assigned.
 func active(seed uint64) *Sequence {
 	const all, most, day = 1000, 60, 24 * time.Hour
 	p := newPods(seed, 8, 20)

@@ -22,7 +22,8 @@ func drawShape(t *rapid.T) Shape {
 	}
 }
 
-// Whatever the shape, sticky has no excess and no regret in any phase, and what is counted fits together.
+// For any shape and phase, sticky has no excess or regret, and the counts are
+// consistent.
 func TestShapesAreExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawShape(t)
@@ -52,7 +53,7 @@ func TestShapesAreExact(t *testing.T) {
 	})
 }
 
-// A phase is the same to those who ask for its group and to those who run the workload.
+// Shape.Group and Shape.Workload produce the same group for a phase.
 func TestPhasesAgree(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawShape(t)
@@ -73,7 +74,7 @@ func TestPhasesAgree(t *testing.T) {
 	})
 }
 
-// plain is members without what generation it is, and empty lists as none.
+// plain clears the members' generations and normalises empty lists.
 func plain(members []strategy.Member) []strategy.Member {
 	list := make([]strategy.Member, len(members))
 	for i, m := range members {
@@ -86,7 +87,8 @@ func plain(members []strategy.Member) []strategy.Member {
 	return list
 }
 
-// Whenever members come and go, the events are ones that can happen, a window apart from each other, and lead to where the members are.
+// For any joins and leaves, the events are valid, at least a window apart, and
+// result in the right members.
 func TestClock(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type turn struct {

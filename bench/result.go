@@ -99,7 +99,8 @@ func newStep(s *simulation.Step) Step {
 	}
 }
 
-// disturbed counts members that had something, and now have something else.
+// disturbed counts the members that owned partitions and whose assignment
+// changed.
 func disturbed(s *simulation.Step) (n int) {
 	for i := range s.Group.Members {
 		m := &s.Group.Members[i]
@@ -145,7 +146,7 @@ func total(steps []Step) Total {
 		t.Rounds += s.Rounds
 		t.FollowUps += max(0, s.Rounds-1)
 		t.Most = max(t.Most, s.Rounds)
-		if s.Rounds > 0 { // else nothing could have been made even
+		if s.Rounds > 0 { // without a rebalance, no move was possible
 			t.VoluntaryMinimum += m.VoluntaryMinimum
 		}
 		t.Voluntary += m.Voluntary

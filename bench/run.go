@@ -77,7 +77,7 @@ func run(ctx context.Context, w Workload, seed uint64, spec string, a strategy.A
 	return r, r.assert(ctx, s, append(q.Scenario.Assertions[:len(q.Scenario.Assertions):len(q.Scenario.Assertions)], o.Assertions...))
 }
 
-// assert checks the steps that the assignor itself has answered.
+// assert checks the steps that the measured assignor handled.
 func (r *Result) assert(ctx context.Context, s *simulation.Result, assertions []*simulation.Assertion) error {
 	if len(assertions) == 0 {
 		return nil
@@ -95,19 +95,21 @@ func (r *Result) assert(ctx context.Context, s *simulation.Result, assertions []
 	return nil
 }
 
-// measured is the assignor in one run: it gives way to another one where members do not offer it yet, and its calls may be timed. It is
-// asked by one goroutine at a time.
+// measured wraps the assignor of one run, and optionally times its calls. It
+// delegates to another assignor while some members do not offer this one. It is
+// not safe for concurrent use.
 type measured struct {
 	strategy.Assignor
 	other     func(*strategy.Group) strategy.Assignor
-	answering strategy.Assignor // who answered last
+	answering strategy.Assignor // the assignor of the last call
 	time      bool
 	calls     []Cost
 }
 
 func (m *measured) Unwrap() strategy.Assignor { return m.Assignor }
 
-// Protocol is that of who answered last: each answer is judged by its own.
+// Protocol returns the protocol of the assignor that handled the last call, so
+// that its result is checked by the right rules.
 func (m *measured) Protocol() strategy.Protocol { return strategy.ProtocolOf(m.answering) }
 
 func (m *measured) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {

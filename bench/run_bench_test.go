@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategies/sticky"
 )
 
-// What a run takes, with all that is measured in it: a profile with many steps, and one of the grid with many partitions.
+// BenchmarkRun times whole runs: a profile with many steps, and a grid shape
+// with many partitions.
 func BenchmarkRun(b *testing.B) {
 	for _, w := range []bench.Workload{
 		bench.Profiles()[0],

@@ -21,7 +21,7 @@ const (
 	Nested   Subscriptions = "nested"   // each member reads the previous member's topics, and may add more
 )
 
-// parts is how many parts [Disjoint] members fall into, as far as there are topics and members.
+// parts is the maximum number of member sets in a [Disjoint] group.
 const parts = 5
 
 // A Shape describes a group by numbers.
@@ -136,7 +136,7 @@ func (s Shape) describe() string {
 	return text
 }
 
-// A maker makes what a shape consists of, and what happens to it.
+// A maker generates a shape's members, topics and changes.
 type maker struct {
 	Shape
 	random *rand.Rand
@@ -154,7 +154,7 @@ func newMaker(s Shape) *maker {
 	return m
 }
 
-// sizes are the partitions of each topic.
+// sizes returns the partition count of each topic.
 func (s Shape) sizes() []int32 {
 	list := make([]int32, s.Topics)
 	large := 0
@@ -173,14 +173,14 @@ func (s Shape) sizes() []int32 {
 	return list
 }
 
-// deal shares n out, to the first ones more.
+// deal divides n evenly over list. The first entries get the remainder.
 func deal(list []int32, n int) {
 	for i := range list {
 		list[i] = int32((n + len(list) - 1 - i) / len(list))
 	}
 }
 
-// replicated says in which two racks each partition of a topic is.
+// replicated places each partition of a topic in two racks.
 func (m *maker) replicated(t strategy.Topic, number int) strategy.Topic {
 	if m.Racks == 0 {
 		return t
@@ -203,7 +203,7 @@ func (m *maker) fresh() *strategy.Group {
 	return g.Canonical()
 }
 
-// member makes the one in place i, or one that is like it.
+// member generates a member with a random id for position i.
 func (m *maker) member(i int) strategy.Member {
 	c := strategy.Member{ID: fmt.Sprintf("consumer-%d-%08x", i, m.random.Uint32()), Topics: m.names, Generation: strategy.NoGeneration}
 	switch m.Subscriptions {
@@ -231,7 +231,7 @@ func (m *maker) member(i int) strategy.Member {
 	return c
 }
 
-// change is what happens to g in a phase.
+// change returns the change that a phase applies to g.
 func (m *maker) change(phase string, g *strategy.Group) simulation.Change {
 	var c simulation.Change
 	many := max(1, m.Members/5)

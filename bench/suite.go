@@ -42,8 +42,8 @@ func (s *Suite) Run(ctx context.Context, each func(*Result) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	n, workers := s.Runs(), s.workers()
-	ahead := make(chan struct{}, 8*workers)  // runs whose results have not been handed over: these take memory
-	done := make([]chan outcome, cap(ahead)) // of these, by number
+	ahead := make(chan struct{}, 8*workers)  // limits undelivered results, which take memory
+	done := make([]chan outcome, cap(ahead)) // results, by run number
 	for i := range done {
 		done[i] = make(chan outcome, 1)
 	}
@@ -101,7 +101,7 @@ func (s *Suite) workers() int {
 	return min(n, s.Runs())
 }
 
-// run makes the run with a number.
+// run executes the run with the given index.
 func (s *Suite) run(ctx context.Context, number int) (*Result, error) {
 	seed := number % s.seeds()
 	number /= s.seeds()

@@ -8,11 +8,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// offers is the label in which members of the profile "switch" say which assignors they offer, the one they would rather have first.
+// offers is the label that lists a member's assignors, in order of preference,
+// in the profile "switch".
 const offers = "offers"
 
-// switching rolls twice: from members that offer range to such that offer the assignor that is measured as well, and from these to such
-// that offer nothing else.
+// switching models two rolling deploys. The first adds the measured assignor
+// beside range, and the second removes range.
 func switching(seed uint64) *Sequence {
 	p := newPods(seed, 10, deployed)
 	offer := func(m *strategy.Member, names string) { m.Labels = map[string]string{offers: names} }

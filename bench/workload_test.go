@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// sticky is as even as can be, and moves no more than it has to for that, in whatever happens: run cooperatively as well.
+// In every workload, eager and cooperative sticky reach the best balance with
+// the fewest moves.
 func TestStickyIsExact(t *testing.T) {
 	strategies := []bench.Strategy{
 		{Spec: "sticky", Assignor: sticky.Assignor{}}, {Spec: "cooperative", Assignor: strategy.Cooperative(sticky.Assignor{})},
@@ -46,7 +47,7 @@ func TestStickyIsExact(t *testing.T) {
 	}
 }
 
-// strategies that have something to lose.
+// strategies returns the strategies that the suite tests compare.
 func strategies() []bench.Strategy {
 	return []bench.Strategy{
 		{Spec: "sticky", Assignor: sticky.Assignor{}}, {Spec: "range", Assignor: rangeassign.Assignor{}},
@@ -54,7 +55,7 @@ func strategies() []bench.Strategy {
 	}
 }
 
-// Ten runs of a suite have one answer, however many runs go on at a time, and hand it over in order.
+// A suite returns the same results in the same order, whatever its parallelism.
 func TestSuiteIsDeterministic(t *testing.T) {
 	s := bench.Suite{Workloads: bench.Profiles(), Strategies: strategies(), First: 3, Seeds: 2}
 	small := s
@@ -91,7 +92,7 @@ func TestSuiteIsDeterministic(t *testing.T) {
 	}
 }
 
-// Another seed is another history, but where nothing is drawn.
+// Different seeds give different events, unless the workload has no randomness.
 func TestSeedsDiffer(t *testing.T) {
 	for _, w := range bench.All() {
 		distinct := map[string]bool{}
@@ -138,7 +139,7 @@ func run(t *testing.T, name string, a strategy.Assignor, o bench.Options) *bench
 	return r
 }
 
-// The workloads are what they say they are.
+// Each workload matches its description.
 func TestProfiles(t *testing.T) {
 	t.Run("names", func(t *testing.T) {
 		seen := map[string]bool{}
@@ -178,7 +179,7 @@ func TestProfiles(t *testing.T) {
 			t.Errorf("at most %d members", most)
 		}
 	})
-	t.Run("crash", func(t *testing.T) { // what is left of a pod is in the group beside its successor
+	t.Run("crash", func(t *testing.T) { // a dead member stays in the group beside its successor
 		r := run(t, "crash", sticky.Assignor{}, bench.Options{})
 		sizes := map[int]bool{}
 		for _, at := range r.Steps {
@@ -215,7 +216,8 @@ func TestProfiles(t *testing.T) {
 	})
 }
 
-// While any member offers only range, range answers; then the other one, and for good.
+// Range assigns while any member offers only range. After that, the measured
+// assignor takes over.
 func TestSwitch(t *testing.T) {
 	r := run(t, "switch", roundrobin.Assignor{}, bench.Options{Keep: true, Assertions: assertions(t, "excess == 0", "step.number < 80")})
 	foreign := 0
@@ -231,7 +233,7 @@ func TestSwitch(t *testing.T) {
 		}
 		foreign += min(1, only)
 	}
-	// The first step without is that in which the last one leaves that offers nothing else.
+	// The switch happens when the last range-only member leaves.
 	if foreign != 79 || r.Total.Steps != len(r.Steps)-79 {
 		t.Errorf("range answers %d of %d steps", foreign, len(r.Steps))
 	}
@@ -257,7 +259,7 @@ func assertions(t *testing.T, sources ...string) (list []*simulation.Assertion) 
 	return list
 }
 
-// A total is the sum of what moves and the worst of what is uneven.
+// A total sums the moves and keeps the worst imbalance.
 func TestTotal(t *testing.T) {
 	r := run(t, "autoscale/divisors", roundrobin.Assignor{}, bench.Options{Keep: true})
 	var want bench.Total
@@ -281,7 +283,8 @@ func TestTotal(t *testing.T) {
 	}
 }
 
-// Who is disturbed had something before and has something else now.
+// A member counts as disturbed if it owned partitions and its assignment
+// changed.
 func TestDisturbed(t *testing.T) {
 	s := &simulation.Scenario{
 		Group: strategy.Group{Topics: []strategy.Topic{{Name: "a", Partitions: 6}}, Members: simulation.NewMembers(nil, 3)},
@@ -302,7 +305,7 @@ func TestDisturbed(t *testing.T) {
 	}
 }
 
-// Costs are there if they are asked for, and are those of all calls.
+// Costs are measured only on request, and cover all calls.
 func TestCosts(t *testing.T) {
 	if c := run(t, "herd", sticky.Assignor{}, bench.Options{}).Total.Cost; c != (bench.Cost{}) {
 		t.Errorf("%+v", c)
@@ -320,7 +323,8 @@ func TestCosts(t *testing.T) {
 	}
 }
 
-// growing is an assignor that takes a megabyte more with each call, and notes when it is asked by two at once.
+// growing is an assignor that allocates one more megabyte in each call, and
+// detects concurrent calls.
 type growing struct {
 	strategy.Assignor
 	calls, running *atomic.Int32

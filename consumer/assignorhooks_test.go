@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A talker is an assignor that is told and asked what a test has it do.
+// A talker is an assignor whose UserData and OnAssignment hooks the test sets.
 type talker struct {
 	strategy.Assignor
 	userData func() ([]byte, error)
@@ -47,7 +47,7 @@ func newTalker() *talker {
 	return &talker{Assignor: strategy.Cooperative(sticky.Assignor{}), userData: func() ([]byte, error) { return nil, nil }}
 }
 
-// TestSlowUserData has an assignor take its time to say what it sends along with a join. Meanwhile the member does all it does otherwise.
+// The member keeps working while its assignor's UserData hook is slow.
 func TestSlowUserData(t *testing.T) { embeddedtest.Virtual(t, testSlowUserData) }
 
 func testSlowUserData(t *testing.T) {
@@ -59,7 +59,7 @@ func testSlowUserData(t *testing.T) {
 	defer free()
 	var asked atomic.Int32
 	k.userData = func() ([]byte, error) {
-		if asked.Add(1) == 2 { // behind the first assignment
+		if asked.Add(1) == 2 { // after the first assignment
 			<-release
 		}
 		return nil, nil
@@ -77,8 +77,8 @@ func testSlowUserData(t *testing.T) {
 	a.closes()
 }
 
-// TestUserDataIsOfTheLastAssignment has an assignor say in which generation it was told of an assignment last, after a while. The leader sees with
-// each join what was said about the assignment before it, in every round.
+// The assignor slowly reports the generation of its last assignment as user
+// data. In every round, the leader must see the previous generation there.
 func TestUserDataIsOfTheLastAssignment(t *testing.T) {
 	embeddedtest.Virtual(t, testUserDataIsOfTheLastAssignment)
 }
@@ -119,7 +119,7 @@ func testUserDataIsOfTheLastAssignment(t *testing.T) {
 	}
 }
 
-// TestToldBeforeCallbacks has an assignor take its time to hear of an assignment: the application hears of it afterwards.
+// Callbacks run only after the assignor's slow OnAssignment hook has returned.
 func TestToldBeforeCallbacks(t *testing.T) { embeddedtest.Virtual(t, testToldBeforeCallbacks) }
 
 func testToldBeforeCallbacks(t *testing.T) {
@@ -142,8 +142,8 @@ func testToldBeforeCallbacks(t *testing.T) {
 	a.waitOwned(2)
 }
 
-// TestAssignorThatDoesNotReturn has an assignor that never says what it sends along: its member joins and works all the same, and others find a
-// place.
+// If the UserData hook never returns, the member still joins and consumes, and
+// other members can join too.
 func TestAssignorThatDoesNotReturn(t *testing.T) {
 	embeddedtest.Virtual(t, testAssignorThatDoesNotReturn)
 }
@@ -176,7 +176,7 @@ func testAssignorThatDoesNotReturn(t *testing.T) {
 	embeddedtest.Eventually(t, "b has all", func() bool { return len(b.Owned()) == 1 && strategy.Count(b.Owned()) == 2 })
 }
 
-// logged keeps what is logged.
+// logged collects log output.
 type logged struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -194,5 +194,5 @@ func (l *logged) String() string {
 	return l.text.String()
 }
 
-// count counts the lines that say something.
+// count returns how often a text occurs in the log.
 func (l *logged) count(what string) int { return strings.Count(l.String(), what) }

@@ -12,11 +12,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A waiting assignor is one whose plans wait until the test has them made.
+// A waiting assignor blocks in Assign until the test releases it.
 type waiting struct {
 	strategy.Assignor
-	asked chan chan struct{} // has a plan made by closing what it gets from here
-	free  chan struct{}      // once closed, plans wait no more
+	asked chan chan struct{} // closing a received channel releases one Assign call
+	free  chan struct{}      // once it is closed, Assign no longer blocks
 }
 
 func (w waiting) Unwrap() strategy.Assignor { return w.Assignor }
@@ -31,7 +31,8 @@ func (w waiting) Assign(ctx context.Context, g *strategy.Group) (strategy.Assign
 	return w.Assignor.Assign(ctx, g)
 }
 
-// TestPlanOfARoundThatIsOver has a member join while the leader makes a plan, which is ready when the next one is being made.
+// A member joins while the leader computes an assignment. That stale assignment
+// finishes during the next round.
 func TestPlanOfARoundThatIsOver(t *testing.T) { embeddedtest.Virtual(t, testPlanOfARoundThatIsOver) }
 
 func testPlanOfARoundThatIsOver(t *testing.T) {
@@ -44,7 +45,7 @@ func testPlanOfARoundThatIsOver(t *testing.T) {
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 	second := <-asked
 	close(first)
-	time.Sleep(100 * time.Millisecond) // for who sends it
+	time.Sleep(100 * time.Millisecond) // time for the stale assignment to be sent by mistake
 	close(second)
 	close(free) // on a busy machine there is a third round
 	for _, m := range []*member{a, b} {
@@ -60,7 +61,8 @@ func testPlanOfARoundThatIsOver(t *testing.T) {
 	onceEach(t, 10, a, b)
 }
 
-// TestTimeOfAnAssignor has a leader's assignor see how long it may take, alone and with another behind it.
+// TestTimeOfAnAssignor checks the assignor's deadline, with and without a
+// fallback.
 func TestTimeOfAnAssignor(t *testing.T) {
 	for _, c := range []struct {
 		why               string
@@ -91,7 +93,7 @@ func TestTimeOfAnAssignor(t *testing.T) {
 	}
 }
 
-// A hurried assignor says how long it has for a plan.
+// A hurried assignor reports the time left until its deadline.
 type hurried struct {
 	strategy.Assignor
 	left chan<- time.Duration

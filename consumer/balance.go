@@ -137,7 +137,7 @@ type saramaStrategy struct {
 	sent map[string][]byte // the user data of the last plan, by member
 }
 
-// What Sarama looks for in a strategy.
+// The optional Sarama interfaces that the strategy implements.
 var (
 	_ sarama.RebalanceProtocolBalanceStrategy    = (*saramaStrategy)(nil)
 	_ sarama.SubscriptionUserDataBalanceStrategy = (*saramaStrategy)(nil)
@@ -147,8 +147,9 @@ var (
 // Name returns the assignor's name on the wire.
 func (s *saramaStrategy) Name() string { return s.host.Name() }
 
-// SupportedProtocols returns cooperative as well if the assignor is. Such a one can run in an eager group, in which nobody owns anything
-// when it is asked: that is how a group changes from one to the other, member by member.
+// SupportedProtocols includes the cooperative protocol if the assignor supports
+// it. A cooperative assignor also works in an eager group, so a group can
+// switch protocols in a rolling deploy.
 func (s *saramaStrategy) SupportedProtocols() []sarama.RebalanceProtocol {
 	if s.host.Cooperative() {
 		return []sarama.RebalanceProtocol{sarama.RebalanceProtocolCooperative, sarama.RebalanceProtocolEager}
@@ -156,8 +157,8 @@ func (s *saramaStrategy) SupportedProtocols() []sarama.RebalanceProtocol {
 	return []sarama.RebalanceProtocol{sarama.RebalanceProtocolEager}
 }
 
-// Plan asks the assignor. Every member is in the plan, also those that get nothing. It fails only for a group that no assignor could make
-// sense of.
+// Plan runs the assignor. The plan lists every member, even those without
+// partitions. It fails only if the group is invalid.
 func (s *saramaStrategy) Plan(members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32) (sarama.BalanceStrategyPlan, error) {
 	join, err := s.decode(members)
 	if err != nil {
@@ -192,7 +193,8 @@ func (s *saramaStrategy) Plan(members map[string]sarama.ConsumerGroupMemberMetad
 	return plan, nil
 }
 
-// decode understands members as [protocol.DecodeJoin] does, which reads bytes: so what Sarama has read is written again.
+// decode re-encodes the metadata that Sarama has parsed, because
+// [protocol.DecodeJoin] reads bytes.
 func (s *saramaStrategy) decode(members map[string]sarama.ConsumerGroupMemberMetadata) (*protocol.Join, error) {
 	list := make([]protocol.JoinMember, 0, len(members))
 	instances := s.instanceIDs()
@@ -218,8 +220,8 @@ func (s *saramaStrategy) decode(members map[string]sarama.ConsumerGroupMemberMet
 	return s.host.Decode(list), nil
 }
 
-// listTopics counts partitions, which are numbered from 0. Topics that lack some, as Kafka has none, are sparse: their partitions are
-// listed there, sorted.
+// listTopics counts each topic's partitions. Kafka numbers them from 0 without
+// gaps. If a topic does have gaps, sparse lists its sorted partitions.
 func listTopics(topics map[string][]int32) (list []strategy.Topic, sparse map[string][]int32) {
 	list, sparse = make([]strategy.Topic, 0, len(topics)), map[string][]int32{}
 	for _, name := range slices.Sorted(maps.Keys(topics)) {
@@ -237,8 +239,9 @@ func listTopics(topics map[string][]int32) (list []strategy.Topic, sparse map[st
 	return list, sparse
 }
 
-// AssignmentData returns what the leader sends to a member along with its partitions. It never fails, as that would end the leader's
-// session: what cannot be sent is logged and left out.
+// AssignmentData returns the user data that the leader sends to a member. An
+// error would end the leader's session, so data that cannot be sent is logged
+// and omitted.
 func (s *saramaStrategy) AssignmentData(member string, topics map[string][]int32, generation int32) ([]byte, error) {
 	if s.Name() == protocol.StickyName { // some clients send this back when they join again
 		data, err := protocol.AppendSticky(nil, adapter.List(topics), generation)

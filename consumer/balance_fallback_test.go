@@ -21,7 +21,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// balanceLog keeps what is logged by default, until the end of the test.
+// balanceLog captures the default logger's output until the test ends.
 func balanceLog(t *testing.T) (text func() string) {
 	t.Helper()
 	var mu sync.Mutex
@@ -34,7 +34,7 @@ func balanceLog(t *testing.T) (text func() string) {
 	}), nil)))
 	t.Cleanup(func() {
 		slog.SetDefault(logger)
-		log.SetOutput(writer) // which SetDefault takes, and does not give back
+		log.SetOutput(writer) // SetDefault does not restore the writer
 		log.SetFlags(flags)
 	})
 	return func() string {
@@ -48,7 +48,7 @@ type balanceWriter func(line []byte) (int, error)
 
 func (f balanceWriter) Write(line []byte) (int, error) { return f(line) }
 
-// No assignor that misbehaves keeps the group from going on.
+// A misbehaving assignor must not stop the group.
 func TestBalanceStrategyFallsBack(t *testing.T) {
 	forever := make(chan struct{})
 	defer close(forever)
@@ -84,7 +84,7 @@ func TestBalanceStrategyFallsBack(t *testing.T) {
 			}
 		})
 	}
-	t.Run("cooperative", func(t *testing.T) { // by its own account, but what one member has it gives to another
+	t.Run("cooperative", func(t *testing.T) { // claims to be cooperative, but moves owned partitions
 		log := balanceLog(t)
 		s := consumer.BalanceStrategy(balanceAssignor{Assignor: strategy.Cooperative(balanceNamed("bad")), assign: rangeassign.Assignor{}.Assign})
 		owned := []*sarama.OwnedPartition{{Topic: "t", Partitions: []int32{0, 1}}}
@@ -116,7 +116,7 @@ func TestBalanceStrategyFallsBack(t *testing.T) {
 			if data, err := s.AssignmentData("a", nil, 4); data != nil || err != nil {
 				t.Errorf("%s: a is sent %d bytes, %v", name, len(data), err)
 			}
-			if n := strings.Count(log(), "level=WARN"); n != 4 { // in all four that are called
+			if n := strings.Count(log(), "level=WARN"); n != 4 { // one for each method that is called
 				t.Errorf("%s: %d lines are logged: %s", name, n, log())
 			}
 		}

@@ -22,7 +22,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A balanceRoom is where the members of a group meet: it knows who holds what.
+// A balanceRoom tracks which member of a group holds each partition.
 type balanceRoom struct {
 	t *testing.T
 
@@ -37,7 +37,7 @@ func newBalanceRoom(t *testing.T) *balanceRoom {
 	return r
 }
 
-// A balanceMember is one of a plain Sarama group, from join to leave.
+// A balanceMember is a member of a plain Sarama group.
 type balanceMember struct {
 	room   *balanceRoom
 	name   string
@@ -46,7 +46,8 @@ type balanceMember struct {
 	begun  map[strategy.TopicPartition]int // how often it was given each partition
 }
 
-// join has a member of its own strategy join. It leaves at the end of the test, if it has not before.
+// join starts a member with its own strategy. The member leaves when the test
+// ends, at the latest.
 func (r *balanceRoom) join(addrs []string, name string, s sarama.BalanceStrategy, topics ...string) *balanceMember {
 	r.t.Helper()
 	conf := sarama.NewConfig()
@@ -54,7 +55,7 @@ func (r *balanceRoom) join(addrs []string, name string, s sarama.BalanceStrategy
 	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{s}
 	conf.Consumer.Group.Heartbeat.Interval = 50 * time.Millisecond
 	conf.Consumer.Group.Rebalance.Retry.Backoff = 50 * time.Millisecond
-	conf.Consumer.MaxWaitTime = 50 * time.Millisecond // a fetch that waits for records keeps what the group has to say waiting
+	conf.Consumer.MaxWaitTime = 50 * time.Millisecond // a waiting fetch delays group requests
 	conf.Consumer.Offsets.AutoCommit.Enable = false
 	group, err := sarama.NewConsumerGroup(addrs, "g", conf)
 	if err != nil {
@@ -93,7 +94,7 @@ func (m *balanceMember) Setup(sarama.ConsumerGroupSession) error {
 
 func (m *balanceMember) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
-// ConsumeClaim holds a partition, which nobody else may meanwhile.
+// ConsumeClaim holds a partition, and checks that no other member holds it.
 func (m *balanceMember) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	p := strategy.TopicPartition{Topic: claim.Topic(), Partition: claim.Partition()}
 	m.room.mu.Lock()
@@ -122,7 +123,8 @@ func (m *balanceMember) ConsumeClaim(session sarama.ConsumerGroupSession, claim 
 	}
 }
 
-// settle waits until members hold so many partitions each, in the order of their names, and returns what they hold.
+// settle waits until the members, sorted by name, hold the given numbers of
+// partitions. It returns their partitions.
 func (r *balanceRoom) settle(loads ...int) map[string][]int32 {
 	r.t.Helper()
 	deadline := time.Now().Add(embeddedtest.Patience)
@@ -150,7 +152,7 @@ func (r *balanceRoom) settle(loads ...int) map[string][]int32 {
 	}
 }
 
-// balanceKept says whether after is a part of before, or the other way round.
+// balanceKept reports whether one list is a subset of the other.
 func balanceKept(before, after []int32) bool {
 	if len(before) > len(after) {
 		before, after = after, before
@@ -158,7 +160,8 @@ func balanceKept(before, after []int32) bool {
 	return !slices.ContainsFunc(before, func(p int32) bool { return !slices.Contains(after, p) })
 }
 
-// balanceJoinAndLeave has members join and leave, and wants those of sticky strategies to keep what they can.
+// balanceJoinAndLeave adds and removes members. With a sticky strategy, members
+// must keep as many partitions as possible.
 func balanceJoinAndLeave(t *testing.T, addrs []string, keeps bool, fresh func() sarama.BalanceStrategy) (a, b, c *balanceMember, all map[string][]int32) {
 	t.Helper()
 	r := newBalanceRoom(t)
@@ -210,7 +213,7 @@ func TestBalanceStrategyAmongSaramas(t *testing.T) {
 			return consumer.BalanceStrategy(strategy.Cooperative(sticky.Assignor{}))
 		}, sarama.NewBalanceStrategyCooperativeSticky},
 	} {
-		for first := range makers { // who joined first leads
+		for first := range makers { // the first member to join is the leader
 			t.Run(fmt.Sprint(name, first), func(t *testing.T) {
 				t.Parallel()
 				next := first
@@ -224,7 +227,7 @@ func TestBalanceStrategyAmongSaramas(t *testing.T) {
 	}
 }
 
-// In a cooperative group, what stays with its owner never stops.
+// In a cooperative group, partitions that do not move are never interrupted.
 func TestBalanceStrategyCooperativeGroup(t *testing.T) {
 	t.Parallel()
 	for _, assignor := range []strategy.Assignor{sticky.Assignor{}, rangeassign.Assignor{}} {
@@ -237,7 +240,8 @@ func TestBalanceStrategyCooperativeGroup(t *testing.T) {
 	}
 }
 
-// balanceStaid wants each member to have had one session, and to have been given no partition anew without need.
+// balanceStaid checks that each member had one session, and that no partition
+// was reassigned to it needlessly.
 func balanceStaid(t *testing.T, members ...*balanceMember) {
 	t.Helper()
 	for _, m := range members {
@@ -249,7 +253,7 @@ func balanceStaid(t *testing.T, members ...*balanceMember) {
 		for _, n := range m.begun {
 			again += n - 1
 		}
-		if again > 2 { // what it gave up when the third came, and got back when that left
+		if again > 2 { // two partitions went to the third member and came back
 			t.Errorf("%s was given partitions again: %v", m.name, m.begun)
 		}
 		m.room.mu.Unlock()

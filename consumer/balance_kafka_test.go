@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Members of plain Sarama groups of a real broker keep what they can.
+// On a real broker, plain Sarama members keep their partitions where possible.
 func kafkaBalanceStrategy(t *testing.T, c *realCluster) {
 	c.Create(t, "t", 12)
 	for _, assignor := range []strategy.Assignor{sticky.Assignor{}, strategy.Cooperative(sticky.Assignor{})} {

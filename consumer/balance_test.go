@@ -24,7 +24,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A program that stays on Sarama's ConsumerGroup has its partitions kept through rebalances.
+// A program that uses Sarama's ConsumerGroup keeps its partitions through
+// rebalances.
 func ExampleBalanceStrategy() {
 	config := sarama.NewConfig()
 	config.Version = sarama.V3_2_0_0
@@ -36,7 +37,7 @@ func ExampleBalanceStrategy() {
 	// Output: cooperative-sticky <nil>
 }
 
-// A balanceAssignor is another one, but for what its functions do.
+// A balanceAssignor wraps an assignor and overrides some of its methods.
 type balanceAssignor struct {
 	strategy.Assignor
 	assign   func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error)
@@ -74,7 +75,7 @@ type (
 	balanceGroup = map[string]balanceMeta
 )
 
-// balancePlan plans, and wants no error.
+// balancePlan calls Plan, and fails the test on an error.
 func balancePlan(t testing.TB, s sarama.BalanceStrategy, members balanceGroup, topics map[string][]int32) sarama.BalanceStrategyPlan {
 	t.Helper()
 	plan, err := s.Plan(members, topics)
@@ -146,7 +147,8 @@ type balanceCase struct {
 	group   *strategy.Group
 }
 
-// balanceDraw draws members of several versions that claim anything.
+// balanceDraw generates members with random metadata versions and owned
+// partitions.
 func balanceDraw(t *rapid.T, wire string) balanceCase {
 	c := balanceCase{members: balanceGroup{}, topics: map[string][]int32{}, group: &strategy.Group{Generation: strategy.NoGeneration}}
 	names, read := []string{"t", "t-10", "t-2"}, map[string]bool{}
@@ -204,7 +206,7 @@ func balanceDraw(t *rapid.T, wire string) balanceCase {
 	return c
 }
 
-// Whatever members say, the plan is what the assignor decides.
+// For any member metadata, the plan equals the assignor's result.
 func TestBalanceStrategyPlans(t *testing.T) {
 	for _, a := range []strategy.Assignor{
 		rangeassign.Assignor{}, rangeassign.Assignor{Even: true}, roundrobin.Assignor{}, sticky.Assignor{},
@@ -224,7 +226,7 @@ func TestBalanceStrategyPlans(t *testing.T) {
 						want.Add(id, tp.Topic, tp.Partitions...)
 					}
 				}
-				for range 3 { // maps are in another order each time
+				for range 3 { // map order differs each time
 					plan, err := consumer.BalanceStrategy(a).Plan(maps.Clone(c.members), c.topics)
 					if err != nil || !reflect.DeepEqual(plan, want) {
 						t.Fatalf("got  %v, %v\nwant %v\nof %+v", plan, err, want, c.group)
@@ -263,7 +265,7 @@ func TestBalanceStrategyOddTopics(t *testing.T) {
 	}
 }
 
-// What members say of themselves reaches the assignor.
+// Member metadata reaches the assignor.
 func TestBalanceStrategyMembers(t *testing.T) {
 	var got []strategy.Member
 	s := consumer.BalanceStrategy(balanceAssignor{Assignor: balanceNamed("mine"), assign: func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
@@ -319,7 +321,7 @@ func TestBalanceStrategyUserData(t *testing.T) {
 	}
 }
 
-// Members send what Kafka's own send.
+// Members send the same user data as Kafka's Java client.
 func TestBalanceStrategyHistory(t *testing.T) {
 	eager, cooperative, other := consumer.BalanceStrategy(sticky.Assignor{}), consumer.BalanceStrategy(strategy.Cooperative(sticky.Assignor{})), consumer.BalanceStrategy(roundrobin.Assignor{})
 	if data := balanceUserData(t, eager, "t"); data != nil {
@@ -348,7 +350,7 @@ func TestBalanceStrategyHistory(t *testing.T) {
 	}
 }
 
-// One strategy that is used by several groups is free of races, and right; see the race detector.
+// Several groups can share one strategy without data races or invalid plans.
 func TestBalanceStrategyShared(t *testing.T) {
 	s := consumer.BalanceStrategy(sticky.Assignor{})
 	var wait sync.WaitGroup

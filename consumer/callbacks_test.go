@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// putOut has the group forget a member.
+// putOut makes the coordinator treat a member as unknown.
 func putOut(cluster *embedded.Cluster, m *member) {
 	id := m.Stats().Member
 	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID, When: func(r kmsg.Request) bool {
@@ -29,13 +29,14 @@ func putOut(cluster *embedded.Cluster, m *member) {
 	}})
 }
 
-// TestOneCallbackAtATime has a member put out of its group while an OnRevoke runs, which takes its time to see that its context has ended.
+// The member is removed from its group during an OnRevoke that is slow to
+// notice its cancelled context.
 func TestOneCallbackAtATime(t *testing.T) { embeddedtest.Virtual(t, testOneCallbackAtATime) }
 
 func testOneCallbackAtATime(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.RebalanceTimeout = 5 * time.Second // which the group waits for the member that it still knows
+	cfg.RebalanceTimeout = 5 * time.Second // the group waits this long for the old member id
 	var running atomic.Int32
 	begins := func() (ends func()) {
 		if running.Add(1) > 1 {
@@ -51,7 +52,7 @@ func testOneCallbackAtATime(t *testing.T) {
 			once.Do(func() {
 				close(revoking)
 				<-ctx.Done()
-				time.Sleep(100 * time.Millisecond) // for who does not wait
+				time.Sleep(100 * time.Millisecond) // time for another callback to overlap by mistake
 			})
 			return nil
 		},
@@ -68,7 +69,8 @@ func testOneCallbackAtATime(t *testing.T) {
 	a.wait("the loss of the other partition", func() bool { return len(a.log) > 2 && a.log[2][:4] == "lost" })
 }
 
-// TestCallbackIsGivenUp has an OnRevoke that does not return, whatever its context says. The member ends all the same, in bounds.
+// Shutdown finishes in time even if OnRevoke ignores its context and never
+// returns.
 func TestCallbackIsGivenUp(t *testing.T) { embeddedtest.Virtual(t, testCallbackIsGivenUp) }
 
 func testCallbackIsGivenUp(t *testing.T) {
@@ -91,7 +93,7 @@ func testCallbackIsGivenUp(t *testing.T) {
 	_ = a.ended()
 }
 
-// TestLossWaitsForHandlers has a member put out of its group whose handler takes a moment to return.
+// The member is removed from its group, and its handler is slow to return.
 func TestLossWaitsForHandlers(t *testing.T) { embeddedtest.Virtual(t, testLossWaitsForHandlers) }
 
 func testLossWaitsForHandlers(t *testing.T) {
@@ -110,7 +112,7 @@ func testLossWaitsForHandlers(t *testing.T) {
 		defer working.Store(false)
 		entered <- struct{}{}
 		<-ctx.Done()
-		time.Sleep(20 * time.Millisecond) // for who does not wait
+		time.Sleep(20 * time.Millisecond) // time for OnLost to run too early
 		return ctx.Err()
 	})
 	<-entered

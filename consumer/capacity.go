@@ -44,7 +44,7 @@ func (c *Consumer) SetLabels(labels map[string]string) error {
 	return c.cfg.explain(m.loop.SetLabels(maps.Clone(labels)))
 }
 
-// checkDescription refuses what members cannot be described by.
+// checkDescription rejects invalid labels and capacities.
 func checkDescription(labels map[string]string, capacity int32) error {
 	if capacity < 0 || capacity > strategy.MaxCapacity {
 		return fmt.Errorf("consumer: Capacity is %d; it must be from 1 to %d", capacity, strategy.MaxCapacity)

@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestSetCapacity has a member take more, nothing, and as much as the other again, without either of them losing or repeating anything.
+// A member raises its capacity, drains, and returns to an equal share. No
+// record is lost or repeated.
 func TestSetCapacity(t *testing.T) { embeddedtest.Virtual(t, testSetCapacity) }
 
 func testSetCapacity(t *testing.T) {
@@ -47,7 +48,7 @@ func testSetCapacity(t *testing.T) {
 	}
 }
 
-// TestSetCapacityEndsDrain has nobody to whom a draining member could give anything.
+// The draining member has no peer to take its partitions.
 func TestSetCapacityEndsDrain(t *testing.T) { embeddedtest.Virtual(t, testSetCapacityEndsDrain) }
 
 func testSetCapacityEndsDrain(t *testing.T) {
@@ -84,7 +85,7 @@ func testSetCapacityEndsDrain(t *testing.T) {
 	a.closes()
 }
 
-// TestDrainInside has handlers and callbacks ask for what would wait for them.
+// Handlers and callbacks call Drain, which would deadlock if it waited.
 func TestDrainInside(t *testing.T) { embeddedtest.Virtual(t, testDrainInside) }
 
 func testDrainInside(t *testing.T) {
@@ -114,7 +115,7 @@ func testDrainInside(t *testing.T) {
 	}
 }
 
-// A listener is an assignor that keeps what it hears of the first member.
+// A listener is an assignor that records the first member's metadata.
 type listener struct {
 	strategy.Assignor
 	mu    sync.Mutex
@@ -160,7 +161,7 @@ func testSetLabels(t *testing.T) {
 	a.polls("no labels", func() bool { return heard() == " " })
 }
 
-// TestDescriptionBesideSticky has an assignor that cannot be told anything.
+// Kafka's sticky format cannot carry labels or a capacity.
 func TestDescriptionBesideSticky(t *testing.T) { embeddedtest.Virtual(t, testDescriptionBesideSticky) }
 
 func testDescriptionBesideSticky(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// closing is an assignor that closes its consumer when it is asked what to send along with a join.
+// closing is an assignor that closes its consumer in the UserData hook.
 type closing struct {
 	strategy.Assignor
 	consumer *atomic.Pointer[member]
@@ -26,7 +26,7 @@ func (c closing) UserData([]string) ([]byte, error) {
 	return nil, nil
 }
 
-// TestCloseInAnAssignor has an assignor close its consumer, on the goroutine that has to end it.
+// Calling Close from an assignor's hook must not deadlock.
 func TestCloseInAnAssignor(t *testing.T) { embeddedtest.Virtual(t, testCloseInAnAssignor) }
 
 func testCloseInAnAssignor(t *testing.T) {

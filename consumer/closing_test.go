@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestCloseSaysWhatItGaveUp has no commit succeed. Whoever notices first that the time is over, Close says so.
+// No commit succeeds. Close reports that, whichever shutdown step notices the
+// timeout first.
 func TestCloseSaysWhatItGaveUp(t *testing.T) { embeddedtest.Virtual(t, testCloseSaysWhatItGaveUp) }
 
 func testCloseSaysWhatItGaveUp(t *testing.T) {
@@ -35,7 +36,8 @@ func testCloseSaysWhatItGaveUp(t *testing.T) {
 	}
 }
 
-// TestCloseIsNoTrouble has a handler hold the end up while the member waits for records: that it breaks its connections is no news.
+// A handler delays shutdown while a fetch is waiting. Closing the member's own
+// connections must not be reported as a failure.
 func TestCloseIsNoTrouble(t *testing.T) { embeddedtest.Virtual(t, testCloseIsNoTrouble) }
 
 func testCloseIsNoTrouble(t *testing.T) {
@@ -69,7 +71,7 @@ func testCloseIsNoTrouble(t *testing.T) {
 	}
 }
 
-// TestCloseInDepth has a handler close its consumer from far down its own calls.
+// A handler calls Close from a deep call stack.
 func TestCloseInDepth(t *testing.T) { embeddedtest.Virtual(t, testCloseInDepth) }
 
 func testCloseInDepth(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestCommitAnsweredAtTheEnd has a consumer end that has no broker, so that its loop never takes what was asked of it: who waits for a commit,
-// with no bound of his own, is answered all the same.
+// The consumer has no broker, so its event loop never accepts the commit.
+// Commit must still return at shutdown, even without a deadline.
 func TestCommitAnsweredAtTheEnd(t *testing.T) { embeddedtest.Virtual(t, testCommitAnsweredAtTheEnd) }
 
 func testCommitAnsweredAtTheEnd(t *testing.T) {
@@ -34,7 +34,7 @@ func testCommitAnsweredAtTheEnd(t *testing.T) {
 	answers := make(chan error, 2)
 	c.CommitAsync(offsets, func(err error) { answers <- err })
 	go func() { answers <- c.Commit(context.Background(), offsets) }()
-	time.Sleep(10 * time.Millisecond) // so that it waits, usually
+	time.Sleep(10 * time.Millisecond) // usually enough for Commit to start waiting
 	cancel()
 	if err := <-result; err != nil {
 		t.Errorf("Run returned %v", err)
@@ -51,7 +51,7 @@ func testCommitAnsweredAtTheEnd(t *testing.T) {
 	}
 }
 
-// TestCommitsBesideTheEnd has many commit while a consumer ends: each is answered, and once.
+// Many goroutines commit during shutdown. Each gets exactly one result.
 func TestCommitsBesideTheEnd(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	offsets := map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: 1}}

@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestCommitFails has the last commit of what was processed fail. That is told, and it is committed again though no record comes.
+// A failed commit is reported, and is retried even if no further record
+// arrives.
 func TestCommitFails(t *testing.T) { embeddedtest.Virtual(t, testCommitFails) }
 
 func testCommitFails(t *testing.T) {
@@ -41,7 +42,8 @@ func testCommitFails(t *testing.T) {
 	}
 }
 
-// TestStartIsCommitted has a member begin at the end of a partition to which nothing comes: the next one does not begin at a later end.
+// A member starts at the end of an idle partition and commits that offset, so
+// that the next owner does not start later.
 func TestStartIsCommitted(t *testing.T) { embeddedtest.Virtual(t, testStartIsCommitted) }
 
 func testStartIsCommitted(t *testing.T) {
@@ -58,7 +60,7 @@ func testStartIsCommitted(t *testing.T) {
 	}
 }
 
-// TestCommitOfOwnMessages has messages commit that no consumer has made.
+// TestCommitOfOwnMessages commits messages that did not come from a consumer.
 func TestCommitOfOwnMessages(t *testing.T) {
 	for name, m := range map[string]*consumer.Message{"made of Sarama's": consumer.MessageOf(&sarama.ConsumerMessage{Topic: "orders"}), "made by hand": {Offset: 3}} {
 		if err := m.Commit(t.Context()); !errors.Is(err, consumer.ErrNotRunning) {

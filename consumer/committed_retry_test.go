@@ -17,12 +17,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// refuse has the coordinator not tell what is committed of a topic, until the fault is removed.
+// refuse makes OffsetFetch fail for a topic until the fault is removed.
 func refuse(c *embedded.Cluster, topic string) *kfake.FaultHandle {
 	return c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
 }
 
-// TestCommittedOfOneTopicRefused has a topic whose committed offsets may not be known wait, and the others be read.
+// A topic whose OffsetFetch is denied waits, while other topics are read.
 func TestCommittedOfOneTopicRefused(t *testing.T) {
 	embeddedtest.Virtual(t, testCommittedOfOneTopicRefused)
 }
@@ -73,7 +73,8 @@ func testCommittedOfOneTopicRefused(t *testing.T) {
 	}
 }
 
-// TestCommittedRefusedNotNeeded has partitions begin whose committed offsets are refused, as they are sought, and members leave that wait.
+// While OffsetFetch is denied, a Seek still starts a partition, and a waiting
+// member can still leave.
 func TestCommittedRefusedNotNeeded(t *testing.T) {
 	embeddedtest.Virtual(t, testCommittedRefusedNotNeeded)
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestCommittedOffsetsAreWaitedFor has a coordinator that does not tell committed offsets for longer than Rebalance. Run does not end, and OnAssign
-// has its time nevertheless.
+// Fetching committed offsets takes longer than RebalanceTimeout. Run continues,
+// and OnAssign still gets its full time.
 func TestCommittedOffsetsAreWaitedFor(t *testing.T) {
 	embeddedtest.Virtual(t, testCommittedOffsetsAreWaitedFor)
 }

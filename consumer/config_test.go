@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestNewRefuses has configurations that are wrong. What is wrong is named, all of it.
+// New names every error in an invalid configuration.
 func TestNewRefuses(t *testing.T) {
 	for name, test := range map[string]struct {
 		wrong func(*consumer.Config)
@@ -80,7 +80,7 @@ func TestNewRefuses(t *testing.T) {
 	}
 }
 
-// TestSignalsAreNeverMeasured has an interval that does not end.
+// TestSignalsAreNeverMeasured uses a practically infinite interval.
 func TestSignalsAreNeverMeasured(t *testing.T) {
 	c := config([]string{"127.0.0.1:1"}, "g", "orders")
 	c.Signals.Interval = math.MaxInt64
@@ -91,7 +91,8 @@ func TestSignalsAreNeverMeasured(t *testing.T) {
 
 func cpu(context.Context, []strategy.Member) (map[string]float64, error) { return nil, nil }
 
-// honoured are the fields of Sarama's configuration that a consumer takes from it, or need not look at.
+// honoured lists the fields of Sarama's configuration that a consumer uses or
+// can safely ignore.
 var honoured = []string{
 	"Admin.", "Net.", "Metadata.", "Producer.", "ClientID", "RackID", "Version", "MetricRegistry",
 	"Consumer.Group.Session.Timeout", "Consumer.Group.Heartbeat.Interval", "Consumer.Group.Rebalance.Timeout", "Consumer.Group.InstanceId",
@@ -99,7 +100,8 @@ var honoured = []string{
 	"Consumer.MaxWaitTime", "Consumer.IsolationLevel", "Consumer.Interceptors", "Consumer.Offsets.AutoCommit.", "Consumer.Offsets.Initial",
 }
 
-// TestSaramaFields changes each field of Sarama's configuration by itself: it is honoured, or refused by its name.
+// TestSaramaFields changes one field of Sarama's configuration at a time. Each
+// must be honoured or refused by name.
 func TestSaramaFields(t *testing.T) {
 	eachField("", reflect.ValueOf(sarama.NewConfig()).Elem(), nil, func(name string, index []int) {
 		s := sarama.NewConfig()
@@ -119,7 +121,7 @@ func TestSaramaFields(t *testing.T) {
 	})
 }
 
-// eachField calls f for each field that is no struct.
+// eachField calls f for each leaf field.
 func eachField(prefix string, v reflect.Value, index []int, f func(name string, index []int)) {
 	for i := range v.NumField() {
 		field, at := v.Type().Field(i), append(slices.Clone(index), i)
@@ -133,7 +135,7 @@ func eachField(prefix string, v reflect.Value, index []int, f func(name string, 
 	}
 }
 
-// other gives a field another value than it has.
+// other sets a field to a different value.
 func other(v reflect.Value) bool {
 	switch v.Kind() { //nolint:exhaustive // others are not in the configuration
 	case reflect.Bool:
@@ -143,7 +145,7 @@ func other(v reflect.Value) bool {
 	case reflect.String:
 		v.SetString("other")
 	case reflect.Slice:
-		v.Set(reflect.MakeSlice(v.Type(), 2, 2)) // none has as many
+		v.Set(reflect.MakeSlice(v.Type(), 2, 2)) // no default has this length
 	case reflect.Func:
 		v.Set(reflect.MakeFunc(v.Type(), func([]reflect.Value) []reflect.Value { return []reflect.Value{reflect.Zero(v.Type().Out(0))} }))
 	case reflect.Pointer:

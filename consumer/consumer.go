@@ -15,13 +15,13 @@ type Consumer struct {
 	cfg Config
 
 	mu      sync.Mutex
-	member  *member // while it runs
-	poller  *poller // of one that runs for Poll
+	member  *member // set while the consumer runs
+	poller  *poller // set if Poll started the consumer
 	closing bool
-	closeOn context.Context // of CloseOn, or nil
+	closeOn context.Context // the context passed to CloseOn, or nil
 	ran     bool
 	ended   chan struct{} // closed when Run has returned
-	endErr  error         // of Run
+	endErr  error         // Run's result
 }
 
 // New validates the configuration and reports all errors in it. It does not
@@ -81,7 +81,7 @@ func (c *Consumer) run(ctx context.Context, cfg *Config, d delivery) error {
 	return run()
 }
 
-// startLocked makes the consumer a running one. The caller must call run.
+// startLocked marks the consumer as running. The caller must call run.
 func (c *Consumer) startLocked(ctx context.Context, cfg *Config, d delivery) (run func() error) {
 	m, err := newMember(ctx, c, cfg, d)
 	c.ran, c.member = true, m
@@ -158,7 +158,7 @@ func (c *Consumer) Owned() []strategy.TopicPartitions {
 	return m.table.Owned()
 }
 
-// endedBy is [ErrNotRunning], with what ended Run.
+// endedBy returns [ErrNotRunning], together with the error that ended Run.
 func (c *Consumer) endedBy() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -37,7 +37,7 @@ func TestCoordinatorLostSaysWhy(t *testing.T) {
 		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 			cfg := config(cluster.Addrs(), "g", "orders")
-			cfg.SessionTimeout = 6 * time.Second // the least
+			cfg.SessionTimeout = 6 * time.Second // the broker's minimum
 			a := start(t, "a", cfg, nil)
 			a.waitOwned(1)
 			test.fault(t, cluster.Fake())

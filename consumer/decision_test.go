@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// failing is an assignor that gives no answer.
+// failing is an assignor that always fails.
 type failing struct{ strategy.Assignor }
 
 func (f failing) Unwrap() strategy.Assignor { return f.Assignor }
@@ -25,8 +25,8 @@ func (failing) Assign(context.Context, *strategy.Group) (strategy.Assignment, er
 	return strategy.Assignment{}, errors.New("out of order")
 }
 
-// TestDecision has the leader's observer explain what the leader decided: by the assignor that answered, whichever was asked first. Others
-// are told who leads.
+// The leader's observer gets an explanation from the assignor that succeeded,
+// even if it was a fallback. Other members learn the leader's id.
 func TestDecision(t *testing.T) {
 	broken := failing{strategy.Cooperative(roundrobin.Assignor{})}
 	for _, test := range []struct {

@@ -14,7 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// userCode is how the names of the functions begin through which the application's code is called: enterRecord, entering.Revoked.
+// userCode is the name prefix of the functions that call application code, such
+// as enterRecord and entering.Revoked.
 const userCode = "github.com/assignkit/assignkit/consumer.enter"
 
 // composedCode is userCode for the goroutines of package callbacks.
@@ -84,7 +85,8 @@ func enterInterceptor(i sarama.ConsumerInterceptor, m *sarama.ConsumerMessage) (
 	return nil
 }
 
-// entering calls callbacks in methods by whose names [calledBack] knows them.
+// entering wraps callbacks in methods that [calledBack] recognises on the
+// stack.
 type entering struct {
 	callbacks.Callbacks
 	unordered bool

@@ -54,7 +54,7 @@ func TestFromEnvironment(t *testing.T) {
 	}
 }
 
-// TestRack has the configuration's rack, which goes before Sarama's, told to assignors.
+// Config.Rack overrides Sarama's RackID and reaches the assignor.
 func TestRack(t *testing.T) { embeddedtest.Virtual(t, testRack) }
 
 func testRack(t *testing.T) {

@@ -32,7 +32,7 @@ func stored(t *testing.T, addrs []string, group, topic string, partition int32) 
 	return b.Offset, b.LeaderEpoch
 }
 
-// TestCommitsCarryEpochs has leaders change between records.
+// The partition's leader changes between records.
 func TestCommitsCarryEpochs(t *testing.T) { embeddedtest.Virtual(t, testCommitsCarryEpochs) }
 
 func testCommitsCarryEpochs(t *testing.T) {
@@ -72,7 +72,8 @@ func testCommitsCarryEpochs(t *testing.T) {
 	a.closes()
 }
 
-// TestEpochIsKept has a member commit what it has found, as it found it.
+// A member that commits the offset that it fetched keeps that offset's leader
+// epoch.
 func TestEpochIsKept(t *testing.T) { embeddedtest.Virtual(t, testEpochIsKept) }
 
 func testEpochIsKept(t *testing.T) {
@@ -102,7 +103,7 @@ func testEpochIsKept(t *testing.T) {
 	}
 }
 
-// TestEpochsOfReaders has a reader commit under the epoch of what it has read.
+// A reader commits the leader epoch of the records that it read.
 func TestEpochsOfReaders(t *testing.T) { embeddedtest.Virtual(t, testEpochsOfReaders) }
 
 func testEpochsOfReaders(t *testing.T) {
@@ -115,7 +116,7 @@ func testEpochsOfReaders(t *testing.T) {
 	}
 }
 
-// TestSyncNamesTheAssignor has a coordinator see that the members mean the assignor that it has chosen.
+// SyncGroup names the assignor that the coordinator chose.
 func TestSyncNamesTheAssignor(t *testing.T) { embeddedtest.Virtual(t, testSyncNamesTheAssignor) }
 
 func testSyncNamesTheAssignor(t *testing.T) {

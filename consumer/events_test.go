@@ -32,7 +32,7 @@ func testLeaderMovedIsTold(t *testing.T) {
 	})
 }
 
-// TestBrokerTroubleIsTold has a broker away for a while that leads one of two partitions.
+// The leader of one of two partitions is unavailable for a while.
 func TestBrokerTroubleIsTold(t *testing.T) { embeddedtest.Virtual(t, testBrokerTroubleIsTold) }
 
 func testBrokerTroubleIsTold(t *testing.T) {
@@ -64,7 +64,7 @@ func testBrokerTroubleIsTold(t *testing.T) {
 	a.becomesReady()
 }
 
-// TestReadErrorNamesThePlaceOnce reads what is not there, and must not go on elsewhere.
+// The offset is out of range, and the policy forbids a reset.
 func TestReadErrorNamesThePlaceOnce(t *testing.T) {
 	embeddedtest.Virtual(t, testReadErrorNamesThePlaceOnce)
 }
@@ -89,7 +89,8 @@ func testReadErrorNamesThePlaceOnce(t *testing.T) {
 	})
 }
 
-// TestSticky has a member that offers Kafka's sticky assignor, which cannot be told anything.
+// The member offers Kafka's sticky assignor, whose format has no room for
+// labels or a capacity.
 func TestSticky(t *testing.T) { embeddedtest.Virtual(t, testSticky) }
 
 func testSticky(t *testing.T) {

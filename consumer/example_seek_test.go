@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// A partition is paused, as while something downstream is mended, and then read again from an earlier record.
+// A partition is paused, as during a downstream outage, and then read again
+// from an earlier record.
 func ExampleConsumer_Seek() {
 	cluster := exampleCluster("apple", "pear", "plum")
 	defer cluster.Close()
@@ -51,7 +52,8 @@ func ExampleConsumer_Seek() {
 	// apple
 }
 
-// A static member takes what it can from its deployment, asks for a larger share while it runs, and leaves for good when it ends.
+// A static member reads its settings from the environment, raises its capacity
+// while it runs, and leaves the group on shutdown.
 func ExampleConsumer_SetCapacity() {
 	cluster := exampleCluster("apple")
 	defer cluster.Close()

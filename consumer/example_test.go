@@ -222,7 +222,7 @@ func ExampleConsumer_Poll() {
 			}
 		}
 	}
-	c.Processed() // no further Poll will say so
+	c.Processed() // there is no further Poll to mark the records as processed
 	// Output:
 	// apple
 	// pear

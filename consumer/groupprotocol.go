@@ -57,7 +57,7 @@ const (
 	ConversionRefuse Conversion = "refuse"
 )
 
-// conversions has what a member tells its leader.
+// conversions maps each setting to the value that a member sends to its leader.
 var conversions = map[Conversion]protocol.Conversion{
 	ConversionAuto:   protocol.ConversionIfPlain,
 	ConversionAllow:  protocol.ConversionAllowed,

@@ -79,7 +79,7 @@ func TestGroupProtocolRefusesCalls(t *testing.T) {
 func TestGroupProtocolEndsRun(t *testing.T) {
 	for name, test := range map[string]struct {
 		fake  []kfake.Opt
-		other func(*consumer.Config) // of a member that is there first
+		other func(*consumer.Config) // configures a member that joins first
 		set   func(*consumer.Config)
 		want  error
 	}{

@@ -41,8 +41,9 @@ func produceAll(t *testing.T, cluster *embedded.Cluster, n int32) (stop func() i
 	return stop
 }
 
-// TestHandOver has partitions move to a member that comes, and from one that closes, while records keep coming: each record is handled once,
-// in order, and the old owner goes on until the round that was announced.
+// Partitions move to a joining member and from a closing one while records
+// arrive. Each record is handled once, in order. The old owner keeps processing
+// until the announced round.
 func TestHandOver(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -88,7 +89,7 @@ func TestHandOver(t *testing.T) {
 	}
 }
 
-// TestCloseHandsOver has a member that closes work on until the round in which others take over.
+// A closing member keeps processing until the round in which others take over.
 func TestCloseHandsOver(t *testing.T) { embeddedtest.Virtual(t, testCloseHandsOver) }
 
 func testCloseHandsOver(t *testing.T) {
@@ -116,7 +117,7 @@ func testCloseHandsOver(t *testing.T) {
 	onceEach(t, 1, a, b, c)
 }
 
-// TestCloseWithoutTime has a member close in a group whose round does not come, as another member does not answer.
+// A member closes while an unresponsive peer blocks the hand-over round.
 func TestCloseWithoutTime(t *testing.T) { embeddedtest.Virtual(t, testCloseWithoutTime) }
 
 func testCloseWithoutTime(t *testing.T) {
@@ -136,7 +137,8 @@ func testCloseWithoutTime(t *testing.T) {
 	}
 }
 
-// TestHandOverSlowRevoke has one member take its time to revoke. What others give up is not kept waiting by that.
+// One member's slow OnRevoke does not delay partitions that other members give
+// up.
 func TestHandOverSlowRevoke(t *testing.T) { embeddedtest.Virtual(t, testHandOverSlowRevoke) }
 
 func testHandOverSlowRevoke(t *testing.T) {
@@ -153,7 +155,7 @@ func testHandOverSlowRevoke(t *testing.T) {
 	b := start(t, "b", held, nil)
 	b.waitOwned(3)
 	c := start(t, "c", cfg, nil)
-	c.waitOwned(1) // of a
+	c.waitOwned(1) // a partition from a
 	if n := len(c.noted()); n != 1 {
 		t.Errorf("the callbacks of c: %q", c.noted())
 	}
@@ -161,8 +163,9 @@ func testHandOverSlowRevoke(t *testing.T) {
 	c.waitOwned(2)
 }
 
-// TestReadAhead has a partition move to a member that has read it ahead, when its old owner has processed much of that meanwhile, and when the
-// application sets another start.
+// A partition moves to a member that has prefetched it. The old owner may have
+// processed many of those records, and the application may set another start
+// offset.
 func TestReadAhead(t *testing.T) { embeddedtest.Virtual(t, testReadAhead) }
 
 func testReadAhead(t *testing.T) {
@@ -173,7 +176,7 @@ func testReadAhead(t *testing.T) {
 		if m.Offset < 25 {
 			return nil
 		}
-		select { // the rest while the other member reads ahead
+		select { // handle the rest while the other member prefetches
 		case <-gate:
 		case <-ctx.Done():
 		}

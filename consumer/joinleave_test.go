@@ -14,7 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestLeavingWhileJoining has members leave at any moment of their joining, also while they wait for their assignments. The one that stays gets all.
+// Members leave at random points of their join, even during SyncGroup. The
+// remaining member gets all partitions.
 func TestLeavingWhileJoining(t *testing.T) {
 	for seed := range uint64(10) {
 		embeddedtest.RunVirtual(t, strconv.FormatUint(seed, 10), func(t *testing.T) {
@@ -47,7 +48,7 @@ func TestLeavingWhileJoining(t *testing.T) {
 	}
 }
 
-// lingering takes a while to decide, so that the others' syncs wait.
+// lingering is a slow assignor, so that the followers wait in SyncGroup.
 type lingering struct{ rangeassign.Assignor }
 
 func (a lingering) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {

@@ -21,7 +21,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What every consumer of Kafka has to do, on a real broker.
+// What checks basic consumer behaviour on a real broker.
 func kafkaAccept(t *testing.T, c *realCluster) {
 	t.Run("unicast and broadcast", func(t *testing.T) { unicastBroadcast(t, c) })
 	t.Run("range, eager", func(t *testing.T) {
@@ -140,7 +140,7 @@ func rangeSteps(t *testing.T, c *realCluster, topic string, assignor strategy.As
 		}
 	}
 	for _, id := range []string{"a", "b", "c", "d"} {
-		cfg := named(c, id, topic, topic) // member ids begin with it, and are what the assignor sorts by
+		cfg := named(c, id, topic, topic) // the assignor sorts by member id, which begins with id
 		cfg.Assignors = []strategy.Assignor{assignor}
 		members = append(members, start(t, id, cfg, nil))
 		settled()
@@ -315,7 +315,8 @@ func codecs(t *testing.T, c *realCluster) {
 	c.waitCommitted(t, topic, topic, 5)
 }
 
-// largeRecord has records larger than what is fetched at a time, and than what may be read ahead.
+// largeRecord reads records that exceed both the fetch size and the prefetch
+// buffer.
 func largeRecord(t *testing.T, c *realCluster) {
 	const topic = "large"
 	c.Create(t, topic, 1)

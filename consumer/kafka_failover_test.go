@@ -18,9 +18,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Brokers of three are killed, one at a time: what goes on without them does.
+// Three brokers are killed one at a time. Work that does not need the dead
+// broker continues.
 func TestKafkaFailover(t *testing.T) {
-	// The dead are missed late, so that a busy machine has the time to show what goes on meanwhile.
+	// A long broker session gives a busy machine time to show progress during
+	// the outage.
 	c := startKafka(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"broker.session.timeout.ms": "12000"}})
 	c.try(t, []trial{
 		{"coordinator", coordinatorKilled}, {"partition leader", leaderKilled},
@@ -77,7 +79,7 @@ func (m *member) flows(t *testing.T, partitions []string) {
 	})
 }
 
-// A committing group is one that commits in its own way. Its two members share the partitions.
+// A committing group has two members and uses one way of committing.
 type committing struct {
 	cluster *realCluster
 	name    string
@@ -143,7 +145,7 @@ func (g *committing) perPartition() map[string]int {
 	return counts
 }
 
-// lives says what the members have been through as members: callbacks, and generations.
+// lives describes the members' callbacks and generations so far.
 func (g *committing) lives() string {
 	var text strings.Builder
 	for _, m := range g.members {
@@ -176,10 +178,10 @@ func (g *committing) check(t *testing.T, c *realCluster, topic string, partition
 	}
 }
 
-// coordinatorKilled kills the coordinator of groups, which leads nothing that
-// they read. Five commit each in a way of its own and notice nothing else. The
-// session of another is over before there is another coordinator: its member
-// cannot know that it is still one, and begins anew.
+// coordinatorKilled kills a coordinator that leads none of the groups'
+// partitions. Five groups, each with another way of committing, must be
+// undisturbed. In a sixth, the session expires before a new coordinator is
+// elected, so its member loses its partitions and rejoins.
 func coordinatorKilled(t *testing.T, c *realCluster) {
 	const topic, n = "coordinator", 4
 	victim := c.coordinator(t, "any")
@@ -198,7 +200,7 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 		groups = append(groups, startCommitting(t, c.consumerProtocol(), kind, topic, victim))
 	}
 	cfg := config(c.Addrs(), c.groupAt(t, topic+"-short", victim), topic)
-	cfg.SessionTimeout = 6 * time.Second // the shortest that brokers take: half of what the dead one is not missed for
+	cfg.SessionTimeout = 6 * time.Second // the minimum, and half of the broker's own session
 	short := start(t, "short", cfg, nil)
 	for _, g := range groups {
 		g.cluster.waitShared(t, g.group, 2, n)
@@ -235,7 +237,7 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 		m.waitCoordinator(t, false)
 	}
 	for _, g := range groups {
-		g.waits = "" // no more
+		g.waits = ""
 	}
 	flow(t, groups, partitions, 5, nil)
 	short.waitOwned(n)
@@ -252,7 +254,9 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 	c.Restart(int(victim))
 }
 
-// shortLived checks that a member has lost all it had when its session was over, got it back in a later generation, and handled everything at least once.
+// shortLived checks that a member lost its partitions when its session expired,
+// and regained them in a later generation. It must have handled every record at
+// least once.
 func shortLived(t *testing.T, m *member, ends map[int32]int64) {
 	t.Helper()
 	rounds := m.rounds()
@@ -351,10 +355,10 @@ func leaderKilled(t *testing.T, c *realCluster) {
 	}
 }
 
-// killedInRebalance kills the coordinator of three groups while a member
-// revokes slowly: of an eager group, which waits for that member's join, of a
-// cooperative one, which has its new generation, and of one that uses the
-// consumer protocol.
+// killedInRebalance kills the coordinator of three groups during a slow
+// revocation. The eager group is waiting for that member to rejoin. The
+// cooperative group already has its new generation. The third uses the consumer
+// protocol.
 func killedInRebalance(t *testing.T, c *realCluster) {
 	const n = 4
 	victim := c.coordinator(t, "any")

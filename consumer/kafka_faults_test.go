@@ -27,7 +27,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What goes wrong is said, and nothing is lost by it.
+// Each fault is reported, and loses no records.
 func TestKafkaFaults(t *testing.T) {
 	c := startKafka(t, kafkatest.Config{
 		Users: map[string]string{"alice": "right-pw", "bob": "bobs-pw"},
@@ -58,7 +58,7 @@ func secure(t *testing.T, c *realCluster, user, password string) *sarama.Config 
 	return conf
 }
 
-// A scramLogin is one login, as Sarama wants it.
+// A scramLogin implements Sarama's SCRAM client.
 type scramLogin struct{ *scram.ClientConversation }
 
 func (s *scramLogin) Begin(user, password, authzID string) error {
@@ -69,13 +69,13 @@ func (s *scramLogin) Begin(user, password, authzID string) error {
 	return err
 }
 
-// runs returns what Run returns, which has to be soon.
+// runs returns the error of a Run that must end soon.
 func runs(t *testing.T, cfg consumer.Config) error {
 	t.Helper()
 	return start(t, "failing", cfg, nil).ended()
 }
 
-// logins uses listeners as they are meant, and not.
+// logins connects with correct and incorrect TLS and SASL settings.
 func logins(t *testing.T, c *realCluster) {
 	const topic = "logins"
 	c.Create(t, topic, 2)
@@ -87,7 +87,7 @@ func logins(t *testing.T, c *realCluster) {
 	m.closes()
 	c.waitCommitted(t, topic, topic, 2)
 
-	other, err := net.Listen("tcp", "127.0.0.1:0") // no broker: says something else
+	other, err := net.Listen("tcp", "127.0.0.1:0") // a server that is not Kafka
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,8 +154,8 @@ func (c *realCluster) allowBob(t *testing.T, kind sarama.AclResourceType, names 
 	}
 }
 
-// rights are those of a user who may read a topic, but in no group, and of one
-// who may do so in a group, but not the topic.
+// rights tests a user who lacks the group's ACL, and one who lacks a topic's
+// ACL.
 func rights(t *testing.T, c *realCluster) {
 	c.Create(t, "rights", 1)
 	c.Create(t, "secret", 1)
@@ -170,7 +170,7 @@ func rights(t *testing.T, c *realCluster) {
 	if err := runs(t, cfg); !errors.Is(err, consumer.ErrTopicUnauthorized) || !strings.Contains(err.Error(), "secret") {
 		t.Errorf("a topic without rights: %v", err)
 	}
-	cfg.Topics = []string{"rights", "secret"} // what may be read is
+	cfg.Topics = []string{"rights", "secret"} // the permitted topic is still read
 	m := start(t, "bob", cfg, nil)
 	c.produce(t, "rights", 0, 3)
 	m.waitRecords(3)
@@ -229,8 +229,8 @@ func fenced(t *testing.T, c *realCluster) {
 	}
 }
 
-// staticRestart restarts one of two static members: the other's callbacks are not called. Where it was the follower, the other does not
-// even notice.
+// staticRestart restarts one of two static members, without any callback on the
+// other. Restarting the follower does not even cause a rebalance.
 func staticRestart(t *testing.T, c *realCluster) {
 	const topic = "static"
 	c.Create(t, topic, 4)
@@ -288,8 +288,9 @@ func createdLate(t *testing.T, c *realCluster) {
 	c.waitCommitted(t, "late", "late", 2)
 }
 
-// deleted deletes one topic of two while both are read, and makes it anew. Everybody who had some of it is told, also who hears of it only by
-// the rebalance that another member has begun. What is made anew is read from its beginning, though members start at the end elsewhere.
+// deleted deletes and recreates one of two topics. Every owner is notified,
+// even one that learns of it only through a rebalance. The new topic is read
+// from its beginning, although Start is latest.
 func deleted(t *testing.T, c *realCluster) {
 	c.Create(t, "kept", 2)
 	c.Create(t, "gone", 4)
@@ -351,7 +352,8 @@ func of(topic string, m *member) (list []string) {
 	return list
 }
 
-// grown adds partitions to a topic that is read from its end: of the new ones nothing is missed.
+// grown adds partitions while Start is latest. No record of the new partitions
+// may be skipped.
 func grown(t *testing.T, c *realCluster) {
 	topic := "grown" + string(c.protocol)
 	c.Create(t, topic, 2)
@@ -412,7 +414,7 @@ func badAssignors(t *testing.T, c *realCluster) {
 		leader.waitRecords(20)
 		cfg.Assignors = []strategy.Assignor{badAssignor{good.Assign}}
 		follower := start(t, "follower", cfg, nil)
-		c.waitShared(t, topic, 2, 4) // whose owners keep what they have, where nobody can say better
+		c.waitShared(t, topic, 2, 4) // the last-resort assignor moves no owned partition
 		if err := c.Admin.CreatePartitions(topic, 8, nil, false); err != nil {
 			t.Fatal(err)
 		}

@@ -22,8 +22,9 @@ import (
 // beat is the heartbeat interval of foreign members: they notice rebalances by it.
 const beat = 200 * time.Millisecond
 
-// Members of other clients read a topic from the beginning, and commit what they have counted, before they give partitions up. leave has one
-// leave its group, unless it is Java's, which is killed.
+// These members use other clients. They read a topic from the beginning, and
+// commit the counted records before each revocation. Calling leave closes a
+// member, or kills it if it is Java's.
 
 // franz starts a member of franz-go's.
 func (c *realCluster) franz(t *testing.T, id, group, topic string, records *tally, balancers ...kgo.GroupBalancer) (leave func()) {
@@ -100,7 +101,8 @@ func (h counting) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama
 	}
 }
 
-// java starts Kafka's console consumer. What it has read is counted when it was killed.
+// java starts Kafka's console consumer. Its records are counted after it is
+// killed.
 func (c *realCluster) java(t *testing.T, id, group, topic string, records *tally, strategy string) (leave func()) {
 	t.Helper()
 	args := []string{"--group", group, "--topic", topic, "--from-beginning"}

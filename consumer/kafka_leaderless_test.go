@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// kafkaLeaderless has what the broker or the offsets do in a leader's place.
+// kafkaLeaderless tests features that rely on the broker or on committed
+// offsets, because the consumer protocol has no group leader.
 func kafkaLeaderless(t *testing.T, c *realCluster) {
 	c.consumerProtocol().tryAtOnce(t, []trial{
 		{"newcomer", newcomerReadsWhatIsNew}, {"inherited", inheritedFields}, {"regex", newTopicMovesNothing},

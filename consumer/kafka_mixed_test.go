@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A common is what every client has, by the same name.
+// A common is an assignor that every client offers under the same name.
 type common struct {
 	name   string
 	ours   strategy.Assignor
@@ -33,14 +33,15 @@ func commons() []common {
 	}
 }
 
-// Groups of members of four clients, each leading once, share a topic; everything is read once while members come and go. Most of that is waiting
-// for heartbeats and for joins of other clients, so the groups do it at the same time.
+// Four different clients share a topic, and each leads the group once. Every
+// record is read once while members join and leave. The groups run in parallel,
+// because they mostly wait.
 func kafkaMixed(t *testing.T, c *realCluster) {
 	for i, a := range commons() {
 		for _, leader := range []string{"ours", "java", "franz", "sarama"} {
 			t.Run(a.name+", "+leader+" leads", func(t *testing.T) {
 				t.Parallel()
-				mixed(t, c, commons()[i], leader) // Sarama's have state
+				mixed(t, c, commons()[i], leader) // Sarama's strategies have state
 			})
 		}
 	}
@@ -102,12 +103,12 @@ func mixed(t *testing.T, c *realCluster, a common, leader string) {
 		leave()
 	}
 	ours.closes()
-	killJava() // last, or who leaves after it may wait in a join until its session is over
+	killJava() // last, or a later rebalance could wait for its session to expire
 	records.add("ours", ours.handled()...)
 	records.add("second", second.handled()...)
 	var repeats []string
 	if a.name == "cooperative-sticky" {
-		repeats = []string{"java"} // which commits before a rebalance, goes on reading, and does not commit that before it revokes
+		repeats = []string{"java"} // it keeps reading after its last commit before a revocation
 	}
 	records.once(t, topic, c.ends(t, topic, partitions), repeats...)
 }
@@ -175,10 +176,10 @@ func upgrade(t *testing.T, c *realCluster) {
 	for _, id := range ids {
 		leave(id)
 	}
-	records.once(t, topic, c.ends(t, topic, partitions), "franz") // which may go on for a record behind its last commit
+	records.once(t, topic, c.ends(t, topic, partitions), "franz") // it may handle a record after its last commit
 }
 
-// upgraded checks what a member that joined last in a bounce has seen: by whom partitions were assigned.
+// upgraded checks which assignor the last member of a rolling restart saw.
 func upgraded(t *testing.T, m *member, bounce int, list []common) {
 	t.Helper()
 	m.wait("partitions", func() bool { return m.count() > 0 })

@@ -31,8 +31,8 @@ func tenants(c *realCluster, id, group string) consumer.Config {
 	return cfg
 }
 
-// patternFollows has each record read once: also those of topics that were made while others were read, and of the second of two with one
-// name.
+// patternFollows checks that each record is read once, including those of new
+// and recreated topics.
 func patternFollows(t *testing.T, c *realCluster) {
 	const group = "follows"
 	c.Create(t, group+"-a", 2)
@@ -44,7 +44,7 @@ func patternFollows(t *testing.T, c *realCluster) {
 	b := start(t, "b", tenants(c, "b", group), nil)
 	c.waitShared(t, group, 2, 2)
 	onceEach(t, 20, a, b)
-	cfg.Start.From = callbacks.FromLatest // which is not for what is new
+	cfg.Start.From = callbacks.FromLatest // does not apply to new topics
 	third := start(t, "c", cfg, nil)
 	c.waitShared(t, group, 3, 2)
 
@@ -99,7 +99,8 @@ func patternFollows(t *testing.T, c *realCluster) {
 	}
 }
 
-// patternRefreshed has members that do not look by themselves, and measures how long it takes from the request to the first record.
+// patternRefreshed measures the time from RefreshTopics to the first record,
+// without periodic refreshes.
 func patternRefreshed(t *testing.T, c *realCluster) {
 	const group = "refreshed"
 	var all []*member
@@ -216,7 +217,8 @@ func capacityChanges(t *testing.T, c *realCluster) {
 	b.closes()
 }
 
-// staticChanged has a static member come back with another capacity and other topics, which brokers tell nobody.
+// staticChanged restarts a static member with another capacity and other
+// topics. The broker does not notify the leader of that.
 func staticChanged(t *testing.T, c *realCluster) {
 	const topic = "changed"
 	c.Create(t, topic, 6)
@@ -241,7 +243,8 @@ func staticChanged(t *testing.T, c *realCluster) {
 	a.closes()
 }
 
-// patternRights has topics that the user may not see, may see and not read, and may not see any more. None of them stops the others.
+// patternRights uses topics whose Describe or Read ACL is missing or gets
+// removed. The other topics must still be read.
 func patternRights(t *testing.T, c *realCluster) {
 	allow := func(kind sarama.AclResourceType, name string, op sarama.AclOperation) {
 		t.Helper()

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// kafkaPoll has two members poll on real brokers, one of which goes back: brokers have what was committed go back, and whoever comes next goes on from there.
+// kafkaPoll runs two polling members, one of which seeks back. The committed
+// offset must decrease, and the next owner must resume there.
 func kafkaPoll(t *testing.T, c *realCluster) {
 	const topic, partitions, records = "orders", 4, 500
 	c.Create(t, topic, partitions)
@@ -46,7 +47,7 @@ func kafkaPoll(t *testing.T, c *realCluster) {
 		return "", true
 	})
 	before, left := len(b.handled()), partitions*(records-100)-(0+1+2+3)
-	if err := a.Close(); err != nil { // b goes on with what was a's, from there
+	if err := a.Close(); err != nil { // b resumes a's partitions at their committed offsets
 		t.Error(err)
 	}
 	for _, tp := range a.Owned() {

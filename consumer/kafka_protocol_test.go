@@ -50,7 +50,7 @@ type liveGroup struct {
 
 const livePartitions = 6
 
-// live creates one. Settings are those of the group.
+// live creates a liveGroup with the given group settings.
 func (c *realCluster) live(t *testing.T, settings ...string) *liveGroup {
 	t.Helper()
 	name := "live-" + t.Name()[strings.LastIndex(t.Name(), "/")+1:]
@@ -129,7 +129,8 @@ func (g *liveGroup) described(m *member) kmsg.ConsumerGroupDescribeResponseGroup
 	return members[i]
 }
 
-// heartbeat sends one from outside the members, and returns the response.
+// heartbeat sends a raw ConsumerGroupHeartbeat request, and returns the
+// response.
 func (g *liveGroup) heartbeat(
 	id string, epoch int32, change func(*kmsg.ConsumerGroupHeartbeatRequest),
 ) *kmsg.ConsumerGroupHeartbeatResponse {

@@ -73,7 +73,7 @@ func kafkaReader(t *testing.T, c *realCluster) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for last := range end + 1 { // some of these ends are where nothing is
+		for last := range end + 1 { // some of these offsets were compacted away
 			ends(t, readerConfig(c.Addrs(), consumer.Range{Topic: "cleaned", To: toOffset(last)}), nil, last)
 		}
 	})

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// kafkaRolling restarts the members of a group one after another for as long as the soak takes, on three brokers, while records are written:
-// by turns the new one comes before the old one goes and after, dynamic members close and static ones drain first. Nothing is lost, nothing
-// processed twice.
+// kafkaRolling restarts members one at a time on three brokers, while records
+// are written. A replacement starts alternately before and after the old member
+// stops. Static members drain first. No record may be lost or repeated.
 func kafkaRolling(t *testing.T, c *realCluster) {
 	const topic, partitions, size = "rolling", 12, 4
 	c.Create(t, topic, partitions)

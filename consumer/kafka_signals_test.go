@@ -14,8 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// kafkaSignals has a group that goes by lag, and by a label for capacity that only two of its members send, as the third is of a version
-// that did not. One partition falls behind until the group rebalances by itself.
+// kafkaSignals assigns by lag and by a capacity label, which only two of the
+// three members send. One partition lags until that triggers a rebalance.
 func kafkaSignals(t *testing.T, c *realCluster) {
 	const topic, n = "signals", 12
 	c.Create(t, topic, n)

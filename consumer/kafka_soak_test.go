@@ -34,7 +34,7 @@ type soak struct {
 	t     *testing.T
 	c     *realCluster
 	rand  *rand.Rand
-	dead  int // the broker that is, -1
+	dead  int // the id of the killed broker, or -1
 	alive []*soaked
 	all   []*soaked
 
@@ -87,7 +87,7 @@ func kafkaSoak(t *testing.T, c *realCluster) {
 	s.checkCommits()
 }
 
-// act does one thing.
+// act performs one random action.
 func (s *soak) act() {
 	switch n := s.rand.IntN(10); {
 	case n < 3 && len(s.alive) < 4 || len(s.alive) == 0:
@@ -113,7 +113,7 @@ func (s *soak) act() {
 	}
 }
 
-// take takes a member out of those that live.
+// take removes a random member from s.alive and returns it.
 func (s *soak) take() *soaked {
 	i := s.rand.IntN(len(s.alive))
 	m := s.alive[i]
@@ -158,15 +158,16 @@ func (s *soak) end(member string, e callbacks.Event, removed []strategy.TopicPar
 	}
 }
 
-// checkCommits reads every commit of the group in Kafka's own log: none goes back. Asking the coordinator would not do: one that has just taken over
-// answers with what it knows to be replicated, which may be less than its predecessor has told.
+// checkCommits reads __consumer_offsets and checks that no offset of the group
+// decreases. OffsetFetch would not do, because a new coordinator may briefly
+// return older offsets than its predecessor.
 func (s *soak) checkCommits() {
 	const log = "__consumer_offsets"
 	partitions, err := s.c.Partitions(log)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	var hash int32 // Java's, by which Kafka places a group
+	var hash int32 // Java's string hash, which selects the group's partition
 	for _, r := range soakTopic {
 		hash = 31*hash + r
 	}
@@ -217,7 +218,7 @@ func (s *soak) checkCommits() {
 	s.t.Logf("%d commits", commits)
 }
 
-// check looks at what has happened when all is over.
+// check closes all members and verifies the run.
 func (s *soak) check() {
 	var closing sync.WaitGroup
 	for _, m := range s.all { // those that were cut off have not ended
@@ -259,7 +260,7 @@ func (s *soak) check() {
 	}
 }
 
-// A line is a member's network, for Sarama a proxy.
+// A line is one member's network. Sarama uses it as a proxy dialer.
 type line struct {
 	mu    sync.Mutex
 	conns map[net.Conn]bool

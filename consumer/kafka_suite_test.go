@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// A realCluster is one of real brokers, with what tests do to it from outside the group.
+// A realCluster is a cluster of real brokers, with a client for tests.
 type realCluster struct {
 	*kafkatest.Cluster
 	*kafkatest.Client
@@ -39,14 +39,16 @@ func (c *realCluster) config(group string, topics ...string) consumer.Config {
 	return cfg
 }
 
-// startKafka starts one. Many subtests share it, so they name topics and groups after themselves.
+// startKafka starts a cluster. Subtests share it, so they name topics and
+// groups after themselves.
 func startKafka(t *testing.T, config kafkatest.Config) *realCluster {
 	t.Helper()
 	c := kafkatest.Start(t, config)
 	return &realCluster{Cluster: c, Client: c.Client()}
 }
 
-// place makes a topic with partitions on the brokers named, the first of each leading.
+// place creates a topic with the given replicas. The first replica of each
+// partition is its leader.
 func (c *realCluster) place(t *testing.T, topic string, replicas ...[]int32) {
 	t.Helper()
 	detail := &sarama.TopicDetail{NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: map[int32][]int32{}}
@@ -104,7 +106,7 @@ func (c *realCluster) fill(t *testing.T, topic string, partitions int32, n int) 
 	}
 }
 
-// ends returns the offset behind the last record of each partition.
+// ends returns the log end offset of each partition.
 func (c *realCluster) ends(t *testing.T, topic string, partitions int32) map[int32]int64 {
 	t.Helper()
 	ends := map[int32]int64{}
@@ -140,17 +142,18 @@ func (c *realCluster) committed(group, topic string, partitions int32) (map[int3
 	return offsets, nil
 }
 
-// waitCommitted waits until a group has committed all there is.
+// waitCommitted waits until a group has committed the end of every partition.
 func (c *realCluster) waitCommitted(t *testing.T, group, topic string, partitions int32) {
 	t.Helper()
 	eventually(t, "commits of all of "+topic, func() (string, bool) {
-		want := c.ends(t, topic, partitions) // where a transaction's marker may still come
+		want := c.ends(t, topic, partitions) // a transaction marker may still arrive
 		got, err := c.committed(group, topic, partitions)
 		return fmt.Sprintf("%v of %v, %v", got, want, err), maps.Equal(got, want)
 	})
 }
 
-// members returns how many members a stable group has, 0 otherwise, and who has each partition, by the member's client id.
+// members returns a group's size, or 0 if it is not stable. It also returns the
+// client ids of each partition's owners.
 func (c *realCluster) members(group string) (n int, owners map[string][]string, err error) {
 	if c.protocol == consumer.GroupProtocolConsumer {
 		return c.consumerMembers(group)
@@ -162,7 +165,7 @@ func (c *realCluster) members(group string) (n int, owners map[string][]string, 
 	}
 	g := groups[0]
 	if g.State != "Stable" {
-		_ = c.RefreshCoordinator(group) // who is not the coordinator knows no members
+		_ = c.RefreshCoordinator(group) // the coordinator may have moved
 		return 0, nil, fmt.Errorf("the group is %s", g.State)
 	}
 	owners = map[string][]string{}
@@ -205,7 +208,8 @@ func (c *realCluster) consumerMembers(group string) (n int, owners map[string][]
 	return len(g.Members), owners, nil
 }
 
-// waitShared waits until a group is stable with n members that have so many partitions together, each one owner.
+// waitShared waits until a group is stable with n members, and each partition
+// has one owner.
 func (c *realCluster) waitShared(t *testing.T, group string, n, partitions int) (owners map[string][]string) {
 	t.Helper()
 	eventually(t, fmt.Sprintf("%d members of %s with %d partitions", n, group, partitions), func() (string, bool) {
@@ -286,7 +290,8 @@ func (y *tally) add(who string, records ...string) {
 	}
 }
 
-// once checks that all records of a topic were read, and by one member each. Who repeats may have read some that were read again, though.
+// once checks that each record of a topic was read exactly once. Records read
+// by the members in repeats may have been read again.
 func (y *tally) once(t *testing.T, topic string, ends map[int32]int64, repeats ...string) {
 	t.Helper()
 	y.mu.Lock()

@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// A trial is a test on a cluster that others use before and after it: a broker computes longer to start than most tests do.
+// A trial is a test on a shared cluster. Starting a broker costs more than most
+// tests do.
 type trial struct {
 	name string
 	run  func(*testing.T, *realCluster)
@@ -30,7 +31,7 @@ func (c *realCluster) tryAtOnce(t *testing.T, trials []trial) {
 	}
 }
 
-// TestKafka has all that needs no more than one broker that stays.
+// TestKafka runs the tests that need one broker and never stop it.
 func TestKafka(t *testing.T) {
 	startKafka(t, kafkatest.Config{Properties: map[string]string{"log.cleaner.backoff.ms": "100"}}).try(t, []trial{
 		{"accept", kafkaAccept}, {"balance strategy", kafkaBalanceStrategy}, {"poll", kafkaPoll}, {"pattern", kafkaPattern},
@@ -40,7 +41,8 @@ func TestKafka(t *testing.T) {
 	})
 }
 
-// TestKafkaBrokers has what goes on for a while on three. Each leaves all of them running.
+// TestKafkaBrokers runs the longer tests on three brokers. Each test must leave
+// all brokers running.
 func TestKafkaBrokers(t *testing.T) {
 	startKafka(t, kafkatest.Config{Brokers: 3}).try(t, []trial{{"rolling", kafkaRolling}, {"reader", kafkaReaderBrokers}, {"soak", kafkaSoak}})
 }

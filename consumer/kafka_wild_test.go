@@ -11,18 +11,23 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// Orders of events that have broken other clients' groups, and for which a real broker is needed. Each says what was wrong there.
+// These scenarios have broken other clients, and need a real broker. Each
+// comment describes the other client's bug.
 func kafkaWild(t *testing.T, c *realCluster) {
 	c.try(t, []trial{
-		// Elsewhere: a commit that met the second join of a rebalance was refused, and everything was declared lost.
+		// A commit was rejected during the second join of a rebalance, and all
+		// partitions were declared lost.
 		{"14 commits race rebalances", commitsRaceRebalances},
-		// Elsewhere: closing a static member made a rebalance, and there was no way to have it leave for good.
+		// Closing a static member caused a rebalance, and the member could not
+		// leave permanently.
 		{"18 static members close", staticRestart}, {"18 and leave if told to", staticLeaves},
-		// Elsewhere: a fenced member went on, alive and idle.
+		// A fenced member kept running without consuming.
 		{"19 fenced members end", fenced},
-		// Elsewhere: nobody was given new partitions, or their first records were skipped, as only a follower had noticed them.
+		// If only a follower noticed new partitions, they stayed unassigned or
+		// lost their first records.
 		{"20 partitions added", grown},
-		// Elsewhere: after several rebalances in quick succession some partitions were assigned and not read.
+		// After several quick rebalances, some assigned partitions were not
+		// read.
 		{"26 rebalances in quick succession", quickSuccession},
 	})
 }

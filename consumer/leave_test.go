@@ -9,8 +9,9 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestLeaveOnClose has members of both kinds close, each in all ways that there are. Who stays keeps its place, and its partitions from others, until
-// its session is over; what it has done is committed in any case.
+// Static and dynamic members close with each LeaveOnClose value. A member that
+// stays keeps its partitions until its session expires. Processed records are
+// always committed.
 func TestLeaveOnClose(t *testing.T) {
 	for name, test := range map[string]struct {
 		instance string

@@ -297,7 +297,7 @@ func (m *member) fetchReported(report fetch.Report) {
 	}
 }
 
-// newSink returns what delivers a worker's records.
+// newSink returns the sink that delivers a worker's records.
 func (m *member) newSink(w *partition.Worker) *sink {
 	return &sink{Partition: &w.Partition, runner: &m.runner, watch: w.Account.Stopwatch(),
 		commit: func(ctx context.Context, offsets commit.Offsets, epoch uint64) error {

@@ -24,7 +24,8 @@ func startCluster(t *testing.T, topics ...embedded.Topic) *embedded.Cluster {
 	return embeddedtest.Start(t, embedded.Options{}, topics...)
 }
 
-// A member is a consumer under test, with all that happened to it.
+// A member is a consumer under test. It records its callbacks, records and
+// events.
 type member struct {
 	*consumer.Consumer
 	t      *testing.T
@@ -35,13 +36,13 @@ type member struct {
 	mu      sync.Mutex
 	changed *sync.Cond
 	records []string       // topic-partition@offset, in the order of handling
-	log     []string       // callbacks and what else is noted
-	marks   map[string]int // what was noted -> how many records had been handled
-	owned   map[string]int // partition -> how many more OnAssigns than ends
+	log     []string       // callbacks and other notes
+	marks   map[string]int // the number of handled records at each note
+	owned   map[string]int // assignments minus revocations and losses, by partition
 	events  []consumer.Event
 }
 
-// config is one for tests: what is slow for good reason elsewhere is quick.
+// config returns a configuration with short intervals for tests.
 func config(brokers []string, group string, topics ...string) consumer.Config {
 	return consumer.Config{
 		Brokers: brokers, Group: group, Topics: topics, Sarama: embeddedtest.ConfigFor(brokers),
@@ -50,7 +51,8 @@ func config(brokers []string, group string, topics ...string) consumer.Config {
 	}
 }
 
-// newMember makes a member whose callbacks are noted, and then are those of cfg.
+// newMember makes a member that records each callback and also runs
+// cfg.Callbacks.
 func newMember(t *testing.T, name string, cfg consumer.Config) *member {
 	t.Helper()
 	m := &member{t: t, name: name, result: make(chan error, 1), marks: map[string]int{}, owned: map[string]int{}}
@@ -103,7 +105,8 @@ func newMember(t *testing.T, name string, cfg consumer.Config) *member {
 	return m
 }
 
-// start runs a member until the test ends. A nil handler accepts everything; what is handled without an error is noted.
+// start runs a member until the test ends, and records the messages that h
+// accepts. A nil handler accepts all.
 func start(t *testing.T, name string, cfg consumer.Config, h consumer.Handler) *member {
 	t.Helper()
 	m := newMember(t, name, cfg)
@@ -157,7 +160,7 @@ func text(list []strategy.TopicPartitions) string {
 	return strings.Join(parts, " ")
 }
 
-// wait waits until a condition, which is asked with m.mu held, is true.
+// wait blocks until condition returns true. It calls condition with m.mu held.
 func (m *member) wait(what string, condition func() bool) {
 	m.t.Helper()
 	timer := time.AfterFunc(embeddedtest.Patience, func() {
@@ -177,7 +180,7 @@ func (m *member) wait(what string, condition func() bool) {
 	}
 }
 
-// polls waits for what nobody tells.
+// polls waits for a condition that no event announces.
 func (m *member) polls(what string, condition func() bool) {
 	m.t.Helper()
 	for deadline := time.Now().Add(embeddedtest.Patience); !condition(); time.Sleep(5 * time.Millisecond) {
@@ -242,7 +245,7 @@ func (m *member) close() error {
 	return err
 }
 
-// closes closes the member, which nothing keeps from ending well.
+// closes closes the member and expects no error.
 func (m *member) closes() {
 	m.t.Helper()
 	if err := m.close(); err != nil {
@@ -263,7 +266,8 @@ func (m *member) ended() error {
 	}
 }
 
-// onceEach waits until members have handled so many records together, and checks that none was handled twice.
+// onceEach waits until the members have handled n records in total, and checks
+// that none was repeated.
 func onceEach(t *testing.T, n int, members ...*member) {
 	t.Helper()
 	var all []string

@@ -41,7 +41,7 @@ type Message struct {
 	offset    int64                   // as it was read
 	retries   int                     // earlier calls with the record
 	timestamp int64                   // in milliseconds since 1970
-	headers   *[]*sarama.RecordHeader // nil if there are none, which is what most have
+	headers   *[]*sarama.RecordHeader // nil if the record has no headers
 }
 
 // A Place is the topic and partition of a message. Messages may share one.

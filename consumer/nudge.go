@@ -30,7 +30,7 @@ type Nudge struct {
 	Advertise string
 }
 
-// validate is about both addresses.
+// validate checks Listen and Advertise.
 func (n *Nudge) validate() error {
 	if n.Listen == "" {
 		if n.Advertise != "" {

@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// seldom is a configuration of a member that learns of nothing by its heartbeats while a test runs.
+// seldom configures a member whose heartbeat interval is longer than the test.
 func seldom(brokers []string) consumer.Config {
 	cfg := config(brokers, "g", "orders")
 	cfg.HeartbeatInterval, cfg.SessionTimeout = 4*time.Minute, 5*time.Minute
@@ -25,7 +25,7 @@ func seldom(brokers []string) consumer.Config {
 	return cfg
 }
 
-// countHeartbeats counts those that a cluster gets.
+// countHeartbeats counts the heartbeats that a cluster receives.
 func countHeartbeats(c *kfake.Cluster) *atomic.Int64 {
 	n := &atomic.Int64{}
 	c.ControlKey(int16(kmsg.Heartbeat), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -36,7 +36,8 @@ func countHeartbeats(c *kfake.Cluster) *atomic.Int64 {
 	return n
 }
 
-// A member that leaves at once, and one that closes and hands over first, are noticed though heartbeats are minutes apart.
+// Members notice a departure, with or without hand-over, although heartbeats
+// are minutes apart.
 func TestNudgedByWhoLeaves(t *testing.T) {
 	t.Parallel()
 	for _, prompt := range []bool{true, false} {
@@ -44,7 +45,7 @@ func TestNudgedByWhoLeaves(t *testing.T) {
 		a := start(t, "a", seldom(cluster.Addrs()), nil)
 		a.waitOwned(4)
 		quick := seldom(cluster.Addrs())
-		quick.CloseTimeout = 5 * time.Minute // whose third a hand-over may take
+		quick.CloseTimeout = 5 * time.Minute // a hand-over may take a third of it
 		b := newMember(t, "b", quick)
 		joinBeside(t, a, b)
 		if prompt {
@@ -59,7 +60,7 @@ func TestNudgedByWhoLeaves(t *testing.T) {
 	}
 }
 
-// joinBeside has a member join, which the one that is there has to be told of.
+// joinBeside adds b to the group, and makes a take part in the rebalance.
 func joinBeside(t *testing.T, a, b *member) {
 	t.Helper()
 	b.run(nil)
@@ -68,7 +69,7 @@ func joinBeside(t *testing.T, a, b *member) {
 	a.waitOwned(2)
 }
 
-// Strangers are not heard, whatever they send.
+// Datagrams from outside the group are ignored.
 func TestNudgesOfStrangers(t *testing.T) {
 	t.Parallel()
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
@@ -88,7 +89,7 @@ func TestNudgesOfStrangers(t *testing.T) {
 	if n := beats.Load(); n != before {
 		t.Errorf("%d heartbeats", n-before)
 	}
-	b.cancel() // which a hears of, so it has heard all of the others
+	b.cancel() // once a gets this nudge, it has received all earlier datagrams
 	a.waitOwned(4)
 }
 
@@ -102,7 +103,7 @@ func freeUDP(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// A member that cannot listen consumes as ever.
+// A member that cannot listen for nudges still consumes.
 func TestNudgesUnheard(t *testing.T) { embeddedtest.Virtual(t, testNudgesUnheard) }
 
 func testNudgesUnheard(t *testing.T) {

@@ -26,14 +26,14 @@ func create(t *testing.T, cluster *embedded.Cluster, topic embedded.Topic) {
 	}
 }
 
-// patternConfig is one of a member that reads all topics of tenants that are not dead.
+// patternConfig subscribes to all tenant topics except the dead ones.
 func patternConfig(cluster *embedded.Cluster) consumer.Config {
 	cfg := config(cluster.Addrs(), "g")
 	cfg.Pattern = consumer.Pattern{Match: []string{"tenant-.*"}, Exclude: []string{".*-dead"}}
 	return cfg
 }
 
-// TestPatternFollowsTopics has topics that come, grow, go, and come again while others are read.
+// Topics are created, grown, deleted and recreated while others are read.
 func TestPatternFollowsTopics(t *testing.T) {
 	cases := map[string][]strategy.Assignor{"cooperative": nil, "eager": {roundrobin.Assignor{}}}
 	for name, assignors := range runnable(t, cases) {
@@ -51,7 +51,7 @@ func TestPatternFollowsTopics(t *testing.T) {
 			a.waitOwned(1)
 			b.waitOwned(1)
 
-			// One that comes is read from its beginning, though others start at their end.
+			// A new topic is read from its beginning, although Start is latest.
 			create(t, cluster, embedded.Topic{Name: "tenant-c", Partitions: 2, Records: []int{5}})
 			a.waitOwned(2)
 			b.waitOwned(2)
@@ -99,7 +99,7 @@ func TestPatternFollowsTopics(t *testing.T) {
 	}
 }
 
-// TestPatternRecreatedTopic has a topic made anew between two looks.
+// A topic is recreated between two metadata refreshes.
 func TestPatternRecreatedTopic(t *testing.T) { embeddedtest.Virtual(t, testPatternRecreatedTopic) }
 
 func testPatternRecreatedTopic(t *testing.T) {
@@ -119,7 +119,7 @@ func testPatternRecreatedTopic(t *testing.T) {
 	a.closes()
 }
 
-// TestPatternMatchesNothing waits in the group, and says so.
+// A member whose pattern matches nothing reports that, and stays in the group.
 func TestPatternMatchesNothing(t *testing.T) { embeddedtest.Virtual(t, testPatternMatchesNothing) }
 
 func testPatternMatchesNothing(t *testing.T) {
@@ -144,7 +144,7 @@ func testPatternMatchesNothing(t *testing.T) {
 	b.closes()
 }
 
-// TestPatternBesideTopics has a topic that is named, too, and one that is named and not there.
+// Beside the pattern, Topics lists excluded, internal and missing topics.
 func TestPatternBesideTopics(t *testing.T) { embeddedtest.Virtual(t, testPatternBesideTopics) }
 
 func testPatternBesideTopics(t *testing.T) {
@@ -167,7 +167,8 @@ func testPatternBesideTopics(t *testing.T) {
 	})
 }
 
-// TestRefreshTopics has members that do not look by themselves. One is asked to; the other looks as it hears of the rebalance.
+// Periodic refreshes are off. One member calls RefreshTopics, and the other
+// refreshes because of the rebalance.
 func TestRefreshTopics(t *testing.T) { embeddedtest.Virtual(t, testRefreshTopics) }
 
 func testRefreshTopics(t *testing.T) {
@@ -226,7 +227,7 @@ func testRefreshTopicsEndsWithRun(t *testing.T) {
 	}
 }
 
-// TestPatternAsksOnce counts requests: all topics are asked for with one, however many there are.
+// One Metadata request covers all topics.
 func TestPatternAsksOnce(t *testing.T) { embeddedtest.Virtual(t, testPatternAsksOnce) }
 
 func testPatternAsksOnce(t *testing.T) {
@@ -237,7 +238,7 @@ func testPatternAsksOnce(t *testing.T) {
 	cfg := patternConfig(cluster)
 	cfg.TopicInterval = 20 * time.Millisecond
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(1) // so that nobody but the look at topics asks
+	a.waitRecords(1) // from here on, only topic refreshes request metadata
 	fake := cluster.Fake()
 	all := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
 	named := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1, When: func(r kmsg.Request) bool { return r.(*kmsg.MetadataRequest).Topics != nil }})

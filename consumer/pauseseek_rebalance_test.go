@@ -28,7 +28,7 @@ func eager(cluster *embedded.Cluster) consumer.Config {
 	return cfg
 }
 
-// comesBack has the only partition of a member go away and come back.
+// comesBack revokes the member's only partition and assigns it again.
 func (m *member) comesBack() {
 	m.t.Helper()
 	assigned := func() (n int) {
@@ -49,7 +49,8 @@ func (m *member) comesBack() {
 	m.polls("it to be read", func() bool { return len(m.Stats().Partitions) == 1 })
 }
 
-// TestPauseIsOverWhenItComesBack has what is paused go away and come back to the same member.
+// A pause ends when the partition is revoked, even if the same member gets it
+// back.
 func TestPauseIsOverWhenItComesBack(t *testing.T) {
 	embeddedtest.Virtual(t, testPauseIsOverWhenItComesBack)
 }
@@ -66,8 +67,8 @@ func testPauseIsOverWhenItComesBack(t *testing.T) {
 	a.waitRecords(2)
 }
 
-// TestSeekIsOverWhenItComesBack has a partition that was sought, without a commit, go away and come back: it begins with what is committed, which
-// commits do not go back behind.
+// A revocation discards an uncommitted seek. The partition resumes at the
+// committed offset, and lower commits have no effect.
 func TestSeekIsOverWhenItComesBack(t *testing.T) {
 	embeddedtest.Virtual(t, testSeekIsOverWhenItComesBack)
 }
@@ -126,7 +127,8 @@ func testSeekInOnAssignThatFails(t *testing.T) {
 	}
 }
 
-// TestSeekWhileItGoes seeks while a partition is being revoked, when what is committed for its next owner may have been read already.
+// TestSeekWhileItGoes seeks during a revocation, when the offset for the last
+// commit may already have been chosen.
 func TestSeekWhileItGoes(t *testing.T) { embeddedtest.Virtual(t, testSeekWhileItGoes) }
 
 func testSeekWhileItGoes(t *testing.T) {
@@ -153,7 +155,8 @@ func testSeekWhileItGoes(t *testing.T) {
 	}
 }
 
-// TestSeekBackToWhatIsNotKnown goes back to the earliest record while the partition is paused: that is committed though nothing is delivered.
+// A paused partition seeks to its earliest record. That offset is committed
+// although no record is delivered.
 func TestSeekBackToWhatIsNotKnown(t *testing.T) {
 	embeddedtest.Virtual(t, testSeekBackToWhatIsNotKnown)
 }
@@ -173,7 +176,7 @@ func testSeekBackToWhatIsNotKnown(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@0")
 }
 
-// TestSeekBackIsCommittedAgain has the commit of the new place refused once.
+// The commit of the new position fails once.
 func TestSeekBackIsCommittedAgain(t *testing.T) {
 	embeddedtest.Virtual(t, testSeekBackIsCommittedAgain)
 }
@@ -193,12 +196,12 @@ func testSeekBackIsCommittedAgain(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@3")
 }
 
-// A counter of offsets is Sarama's interceptor.
+// An offsetCounter is a Sarama interceptor that counts its calls by offset.
 type offsetCounter [100]atomic.Int32
 
 func (c *offsetCounter) OnConsume(m *sarama.ConsumerMessage) { c[m.Offset].Add(1) }
 
-// TestShownOnce has interceptors shown each record once, also if it is given back.
+// Interceptors see each record once, even after GiveBack.
 func TestShownOnce(t *testing.T) { embeddedtest.Virtual(t, testShownOnce) }
 
 func testShownOnce(t *testing.T) {
@@ -226,8 +229,8 @@ func testShownOnce(t *testing.T) {
 	m.closePolled()
 }
 
-// TestSeekIsHeededAtOnce seeks while records wait to be polled: the next poll has none of them, however soon it comes, and a pause that ends at
-// the same time changes nothing about that.
+// A Poll right after a Seek returns no record from the old position, even if a
+// pause ends at the same time.
 func TestSeekIsHeededAtOnce(t *testing.T) { embeddedtest.Virtual(t, testSeekIsHeededAtOnce) }
 
 func testSeekIsHeededAtOnce(t *testing.T) {
@@ -254,7 +257,7 @@ func testSeekIsHeededAtOnce(t *testing.T) {
 	m.closePolled()
 }
 
-// TestGiveBackAfterSeek gives back what was in hand when the partition was sought: it does not come again.
+// Records that were held during a Seek are not redelivered after GiveBack.
 func TestGiveBackAfterSeek(t *testing.T) { embeddedtest.Virtual(t, testGiveBackAfterSeek) }
 
 func testGiveBackAfterSeek(t *testing.T) {

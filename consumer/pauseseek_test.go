@@ -22,7 +22,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// refused checks an error about a partition that is not the member's.
+// refused checks the error for a partition that the member does not own.
 func refused(t *testing.T, what string, err error) {
 	t.Helper()
 	var p *callbacks.PartitionError
@@ -70,7 +70,7 @@ func testPause(t *testing.T) {
 		}
 		return n > 1
 	})
-	time.Sleep(50 * time.Millisecond) // for who forgets it
+	time.Sleep(50 * time.Millisecond) // time for the pause to be dropped by mistake
 	if got := a.handled(); len(got) != 40 {
 		t.Errorf("%d records were handled", len(got))
 	}
@@ -79,7 +79,7 @@ func testPause(t *testing.T) {
 	}
 	a.waitRecords(50)
 	inOrder(t, a.handled())
-	if err := a.Pause(at(0), at(1)); err != nil { // which does not keep it from ending
+	if err := a.Pause(at(0), at(1)); err != nil { // a pause must not block shutdown
 		t.Error(err)
 	}
 	a.closes()
@@ -88,7 +88,8 @@ func testPause(t *testing.T) {
 	}
 }
 
-// TestPauseBetweenRecords pauses while a handler works on one of many records that are there.
+// TestPauseBetweenRecords pauses while one record is in flight and more are
+// prefetched.
 func TestPauseBetweenRecords(t *testing.T) { embeddedtest.Virtual(t, testPauseBetweenRecords) }
 
 func testPauseBetweenRecords(t *testing.T) {
@@ -112,7 +113,7 @@ func testPauseBetweenRecords(t *testing.T) {
 	}
 	close(release)
 	a.sees("the failure", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerFailed); return ok })
-	time.Sleep(2 * cfg.StuckAfter) // for who tries again, or takes it for stuck
+	time.Sleep(2 * cfg.StuckAfter) // time for a wrong retry or a false HandlerStuck
 	if got := a.handled(); len(got) != 2 {
 		t.Errorf("handled %q", got)
 	}
@@ -124,7 +125,7 @@ func testPauseBetweenRecords(t *testing.T) {
 	inOrder(t, a.handled())
 }
 
-// TestPauseEndsWithThePartition has what is paused go away and come back.
+// A paused partition moves away and comes back.
 func TestPauseEndsWithThePartition(t *testing.T) {
 	embeddedtest.Virtual(t, testPauseEndsWithThePartition)
 }
@@ -170,7 +171,7 @@ func testPauseInOnAssign(t *testing.T) {
 	a.waitRecords(10)
 }
 
-// A seeker has records by one of the ways there are.
+// A seeker receives records through one of the delivery APIs.
 type seeker struct {
 	way string
 	run func(m *member)
@@ -192,7 +193,7 @@ func seekers() []seeker {
 	}
 }
 
-// TestSeek goes to where each kind of start is, and on from there.
+// TestSeek seeks to each kind of position, and reads on from there.
 func TestSeek(t *testing.T) {
 	for _, s := range seekers() {
 		embeddedtest.RunVirtual(t, s.way, func(t *testing.T) {
@@ -275,7 +276,8 @@ func testSeekIsRefused(t *testing.T) {
 	}
 }
 
-// TestSeekInHandler has a handler go back once. The record in work is finished, those behind it that have been read are not handled.
+// A handler seeks back once. The record in flight is finished, and prefetched
+// records are discarded.
 func TestSeekInHandler(t *testing.T) { embeddedtest.Virtual(t, testSeekInHandler) }
 
 func testSeekInHandler(t *testing.T) {
@@ -304,7 +306,7 @@ func testSeekInHandler(t *testing.T) {
 	nextIsNone(t, cluster)
 }
 
-// TestSeekEndsRetries has a record that cannot be processed, and somebody who decides to go on behind it.
+// Seeking past a failing record ends its retries.
 func TestSeekEndsRetries(t *testing.T) { embeddedtest.Virtual(t, testSeekEndsRetries) }
 
 func testSeekEndsRetries(t *testing.T) {
@@ -326,7 +328,7 @@ func testSeekEndsRetries(t *testing.T) {
 	nextIsNone(t, cluster)
 }
 
-// TestSeekInOnAssign begins somewhere else, as in rebalance listeners of other clients. What SetStart says does not count then.
+// A Seek in OnAssign sets the start offset, and overrides SetStart.
 func TestSeekInOnAssign(t *testing.T) { embeddedtest.Virtual(t, testSeekInOnAssign) }
 
 func testSeekInOnAssign(t *testing.T) {
@@ -355,7 +357,8 @@ func (m *member) waitRecordsAndClose(n int) {
 	m.closes()
 }
 
-// TestSeekBackIsCommitted goes back and delivers nothing then. Who comes next goes on from there, although more had been committed.
+// The member seeks back and delivers nothing more. The next owner resumes
+// there, although a higher offset had been committed.
 func TestSeekBackIsCommitted(t *testing.T) {
 	for _, s := range seekers() {
 		embeddedtest.RunVirtual(t, s.way, func(t *testing.T) {
@@ -379,7 +382,8 @@ func TestSeekBackIsCommitted(t *testing.T) {
 	}
 }
 
-// TestSeekOvertakesCommits goes back while a commit of more is under way, and while another waits behind that.
+// TestSeekOvertakesCommits seeks back while one higher commit is in flight and
+// another is queued.
 func TestSeekOvertakesCommits(t *testing.T) { embeddedtest.Virtual(t, testSeekOvertakesCommits) }
 
 func testSeekOvertakesCommits(t *testing.T) {
@@ -397,7 +401,8 @@ func testSeekOvertakesCommits(t *testing.T) {
 		t.Fatal(err)
 	}
 	close(release)
-	if err := <-asked; err != nil && !strings.Contains(err.Error(), consumer.ErrSought.Error()) { // it comes before the new place, or not at all
+	// The commit is stored before the new position, or not at all.
+	if err := <-asked; err != nil && !strings.Contains(err.Error(), consumer.ErrSought.Error()) {
 		t.Error(err)
 	}
 	m.polls("the new place to be committed", func() bool { return m.Stats().Partitions[0].Committed == 3 })
@@ -405,7 +410,8 @@ func testSeekOvertakesCommits(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@3")
 }
 
-// TestSeekAndManualCommits has the application commit what it had before it went back, which is refused, and what it has then, which counts.
+// Committing a message from before a seek fails. Committing one from after the
+// seek succeeds.
 func TestSeekAndManualCommits(t *testing.T) { embeddedtest.Virtual(t, testSeekAndManualCommits) }
 
 func testSeekAndManualCommits(t *testing.T) {
@@ -434,7 +440,7 @@ func testSeekAndManualCommits(t *testing.T) {
 	if s := m.Stats().Partitions[0]; s.Committed != 5 {
 		t.Errorf("%d is committed", s.Committed)
 	}
-	if err := after.Messages[0].Commit(t.Context()); err != nil { // answered, and changes nothing: only the first may go back
+	if err := after.Messages[0].Commit(t.Context()); err != nil { // no effect: only the first commit may go back
 		t.Error(err)
 	}
 	m.GiveBack()
@@ -457,7 +463,7 @@ func testPauseSarama(t *testing.T) {
 	}
 	embeddedtest.Produce(t, cluster, "orders", 0, 5)
 	s.polls("it to be read ahead", func() bool { return s.Stats().Partitions[0].End == 10 })
-	time.Sleep(50 * time.Millisecond) // for who does not heed it
+	time.Sleep(50 * time.Millisecond) // time for a record to be delivered by mistake
 	if got := s.handled(); len(got) != 5 {
 		t.Errorf("handled %q", got)
 	}
@@ -468,7 +474,7 @@ func testPauseSarama(t *testing.T) {
 	inOrder(t, s.handled())
 }
 
-// A loopStop has a consumer's loop stand still in the log's first line that has a text.
+// A loopStop blocks the event loop at the first log line that contains a text.
 type loopStop struct {
 	text            string
 	stopped, goesOn chan struct{}
@@ -489,8 +495,9 @@ func (l *loopStop) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// TestPausedAtTheEnd ends the context of a consumer, which is slow to notice, while a partition is paused of which some records were handled, or one
-// was not and is to be tried again. What was not handled does not count as processed.
+// Run's context ends while a partition is paused, and the event loop is slow to
+// notice. Unhandled records, including one that awaits a retry, must not count
+// as processed.
 func TestPausedAtTheEnd(t *testing.T) {
 	fails := errors.New("not yet")
 	for _, test := range []struct {
@@ -530,12 +537,12 @@ func TestPausedAtTheEnd(t *testing.T) {
 			<-loop.stopped
 			time.Sleep(20 * time.Millisecond) // until it waits for Resume
 			cancel()
-			time.Sleep(20 * time.Millisecond) // for who goes on
+			time.Sleep(20 * time.Millisecond) // time for the partition to continue by mistake
 			close(loop.goesOn)
 			if err := a.ended(); err != nil {
 				t.Errorf("Run returned %v", err)
 			}
-			embeddedtest.Produce(t, cluster, "orders", 0, 1) // for who has none left
+			embeddedtest.Produce(t, cluster, "orders", 0, 1) // so that the next member always gets a record
 			nextBegins(t, cluster, fmt.Sprintf("orders-0@%d", test.next))
 		})
 	}

@@ -86,7 +86,7 @@ func (c *Consumer) release(processed bool) {
 	}
 }
 
-// polling returns the poller, and has the consumer run if it does not yet.
+// polling returns the poller, and starts the consumer if necessary.
 func (c *Consumer) polling(ctx context.Context) (*poller, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -19,8 +19,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// BenchmarkDelivery compares the ways to have records of 100 bytes. They have been read ahead, all of them, so that the time is that of giving them
-// out; ns/record says how long.
+// BenchmarkDelivery compares the delivery APIs on 100-byte records. All records
+// are prefetched, so ns/record measures only their delivery.
 func BenchmarkDelivery(b *testing.B) {
 	const partitions, records = 8, 20_000
 	cluster := embeddedtest.Start(b, embedded.Options{}, embedded.Topic{Name: "load", Partitions: partitions})
@@ -74,7 +74,7 @@ func BenchmarkDelivery(b *testing.B) {
 	}
 }
 
-// deliver says how long it takes to give out what was read ahead.
+// deliver returns the time taken to deliver the prefetched records.
 func deliver(b *testing.B, cluster *embedded.Cluster, group string, partitions, records int, run func(context.Context, *consumer.Consumer, func(int)) error) time.Duration {
 	b.Helper()
 	cfg := config(cluster.Addrs(), group, "load")

@@ -17,28 +17,30 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A pollGroup is members that poll, pause, seek and give back at random, and what all of them together have to keep to: each partition has one next
-// record, whoever has the partition, and it is in one hand at a time.
+// A pollGroup has members that poll, pause, seek and give back at random. It
+// checks that each partition continues at the expected offset across owners,
+// and that only one member holds its records at a time.
 type pollGroup struct {
 	t       *testing.T
 	cluster *embedded.Cluster
 
 	mu     sync.Mutex
 	next   map[strategy.TopicPartition]int64
-	hand   map[strategy.TopicPartition]string // who has records of it
+	hand   map[strategy.TopicPartition]string // the member that holds the partition's records
 	calm   bool                               // no more seeks
-	counts map[string]int                     // of what happened
+	counts map[string]int                     // how often each action happened
 }
 
-// A pollMember is one of them. Its methods are called on its own goroutine, but for callbacks.
+// A pollMember is a member of a pollGroup. Its methods, except callbacks, run
+// on its own goroutine.
 type pollMember struct {
 	*consumer.Consumer
 	group  *pollGroup
 	name   string
 	rng    *rand.Rand
-	stop   func()        // has it leave
-	leave  chan struct{} // closed by that
-	left   chan struct{} // closed when it has
+	stop   func()        // makes the member leave
+	leave  chan struct{} // closed by stop
+	left   chan struct{} // closed when the member has left
 	hand   map[strategy.TopicPartition]int64
 	paused map[strategy.TopicPartition]bool // guarded by the group's mutex
 }
@@ -80,7 +82,7 @@ func (g *pollGroup) join(name string, seed uint64) *pollMember {
 		g.t.Fatal(err)
 	}
 	go m.run()
-	g.t.Cleanup(func() { // also where the test has given up
+	g.t.Cleanup(func() { // runs even if the test fails early
 		m.stop()
 		<-m.left
 	})
@@ -114,7 +116,8 @@ func (m *pollMember) run() {
 	}
 }
 
-// poll takes records, which counts as the end of those before. It returns false where the member has ended by itself.
+// poll takes new records, which marks the previous ones as processed. It
+// returns false if the member has stopped.
 func (m *pollMember) poll() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(m.rng.IntN(5))*time.Millisecond)
 	defer cancel()
@@ -150,7 +153,7 @@ func (m *pollMember) poll() bool {
 	return true
 }
 
-// drop notes that nothing is in hand.
+// drop notes that the member holds no records.
 func (m *pollMember) drop() {
 	m.group.mu.Lock()
 	defer m.group.mu.Unlock()
@@ -160,7 +163,7 @@ func (m *pollMember) drop() {
 	clear(m.hand)
 }
 
-// giveOut says what has become of what is in hand.
+// giveOut releases the held records, as processed or not.
 func (m *pollMember) giveOut(processed bool) {
 	g := m.group
 	g.mu.Lock()
@@ -202,7 +205,7 @@ func (m *pollMember) meddle() {
 		}
 		if m.check(p, m.Seek(p, callbacks.Start{From: callbacks.FromOffset, Offset: to})) {
 			g.next[p] = to
-			delete(m.hand, p) // what is in hand of it counts for nothing any more
+			delete(m.hand, p) // the seek makes the held records obsolete
 			delete(g.hand, p)
 			g.counts["seeks"]++
 			if at, err := m.Position(p); err == nil && at != to {
@@ -212,7 +215,8 @@ func (m *pollMember) meddle() {
 	}
 }
 
-// check says whether something was done. It is refused for what is not owned, and before the member has begun.
+// check reports whether a call succeeded. It tolerates ErrNotOwned and
+// ErrNotRunning.
 func (m *pollMember) check(p strategy.TopicPartition, err error) bool {
 	if err != nil && !errors.Is(err, consumer.ErrNotOwned) && !errors.Is(err, consumer.ErrNotRunning) {
 		m.group.t.Errorf("%s: %v: %v", m.name, p, err)
@@ -231,7 +235,7 @@ func (g *pollGroup) finished(partitions int32, records int64) bool {
 	return true
 }
 
-// TestPollingMembers has members come and go that poll, pause, seek and give back.
+// Members join and leave while they poll, pause, seek and give back.
 func TestPollingMembers(t *testing.T) {
 	const partitions, records = 6, 240
 	for seed := range uint64(3) {
@@ -278,7 +282,8 @@ func TestPollingMembers(t *testing.T) {
 	}
 }
 
-// TestEverythingAtOnce has all of it called at any time, by anybody. Nothing may race, hang or stay behind.
+// Concurrent calls of the consumer's methods must not race, hang or leak
+// goroutines.
 func TestEverythingAtOnce(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{200}})
 	for n := range 4 {
@@ -307,7 +312,7 @@ func TestEverythingAtOnce(t *testing.T) {
 		if n%2 == 0 {
 			m.Stop()
 		}
-		_ = m.Close() // something may be in hand
+		_ = m.Close() // records may still be held
 		if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) && !errors.Is(err, consumer.ErrPolling) {
 			t.Errorf("a poll after Close: %v", err)
 		}

@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// pollOnce polls until there is something, and notes that as handled.
+// pollOnce waits for records, and notes them as handled.
 func (m *member) pollOnce(most int) []*consumer.Batch {
 	m.t.Helper()
 	ctx, cancel := context.WithTimeout(m.t.Context(), embeddedtest.Patience)
@@ -43,7 +43,8 @@ func (m *member) took(batches []*consumer.Batch) {
 	m.changed.Broadcast()
 }
 
-// pollLoop polls in the background until the consumer has ended, which member.ended tells.
+// pollLoop polls in the background until the consumer stops. member.ended
+// returns the result.
 func (m *member) pollLoop(most int) {
 	go func() {
 		for {
@@ -58,7 +59,7 @@ func (m *member) pollLoop(most int) {
 	m.t.Cleanup(func() { _ = m.Close() })
 }
 
-// closePolled closes a member by its poller, which has nothing in hand.
+// closePolled closes a polling member without held records.
 func (m *member) closePolled() {
 	m.t.Helper()
 	if err := m.Close(); err != nil {
@@ -74,14 +75,15 @@ func from(offset int64) callbacks.Start {
 	return callbacks.Start{From: callbacks.FromOffset, Offset: offset}
 }
 
-// ended is a context that has.
+// ended returns a cancelled context.
 func ended() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
 }
 
-// readAhead makes a member for Poll, for which everything is read ahead, so that polls return what there is and not what has come so far.
+// readAhead makes a polling member with all records prefetched, so that polls
+// do not depend on timing.
 func readAhead(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config, total int64) *member {
 	t.Helper()
 	var m *member
@@ -96,7 +98,7 @@ func readAhead(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config, tot
 	}, OnRevoke: inner.Revoked, OnLost: inner.Lost}
 	m = newMember(t, "a", cfg)
 	t.Cleanup(func() {
-		m.GiveBack() // is waited for otherwise
+		m.GiveBack() // otherwise Close waits for the held records
 		_ = m.Close()
 	})
 	if _, err := m.Poll(ended(), 1); !errors.Is(err, context.Canceled) {
@@ -157,7 +159,7 @@ func testPoll(t *testing.T) {
 		t.Errorf("callbacks %q, want %q", got, want)
 	}
 
-	// All of it was committed: who comes next has the new ones only.
+	// Everything was committed, so the next member gets only new records.
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 	b.waitOwned(3)
 	if _, err := b.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrRan) {
@@ -175,7 +177,8 @@ func testPoll(t *testing.T) {
 	}
 }
 
-// TestPollWithoutWaiting has a context that has ended. What has been read is there in every poll, although it came in one piece for each record.
+// With a cancelled context, every Poll still returns prefetched records, even
+// if each arrived in its own batch.
 func TestPollWithoutWaiting(t *testing.T) { embeddedtest.Virtual(t, testPollWithoutWaiting) }
 
 func testPollWithoutWaiting(t *testing.T) {
@@ -186,7 +189,7 @@ func testPollWithoutWaiting(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Sarama = embeddedtest.NewConfig()
 	cfg.Sarama.Consumer.Fetch.Default = 1
-	var all atomic.Bool // who asks for what is behind all of it has all of it
+	var all atomic.Bool // set by a fetch at the log's end, which shows that all records have arrived
 	cluster.Fake().ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.Fake().KeepControl()
 		for _, topic := range r.(*kmsg.FetchRequest).Topics {
@@ -200,7 +203,7 @@ func testPollWithoutWaiting(t *testing.T) {
 	})
 	m := readAhead(t, cluster, cfg, 50)
 	m.polls("all of it", all.Load)
-	ctx := t.Context() // what was paused may have to be waited for
+	ctx := t.Context() // the first poll after a pause may have to wait
 	for i := range 50 {
 		batches, err := m.Poll(ctx, 1)
 		ctx = ended()
@@ -213,7 +216,7 @@ func testPollWithoutWaiting(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@49")
 }
 
-// TestPollIsFair has more records than one poll may return, of partitions that have many and few.
+// Large and small partitions share the limit of one Poll.
 func TestPollIsFair(t *testing.T) { embeddedtest.Virtual(t, testPollIsFair) }
 
 func testPollIsFair(t *testing.T) {
@@ -227,7 +230,7 @@ func testPollIsFair(t *testing.T) {
 	}
 	var m *member
 	var got map[int32]int
-	for try := 0; len(got) < 3 && try < 10; try++ { // who was paused may come a moment later than another
+	for try := 0; len(got) < 3 && try < 10; try++ { // partitions may resume at slightly different times
 		m = readAhead(t, cluster, config(cluster.Addrs(), fmt.Sprint("g", try), "orders"), 203)
 		got = counts(m.pollOnce(30))
 	}
@@ -244,7 +247,7 @@ func testPollIsFair(t *testing.T) {
 	inOrder(t, m.handled())
 }
 
-// TestGiveBack has records come again that were not processed.
+// GiveBack makes Poll return unprocessed records again.
 func TestGiveBack(t *testing.T) { embeddedtest.Virtual(t, testGiveBack) }
 
 func testGiveBack(t *testing.T) {
@@ -283,7 +286,8 @@ func testGiveBack(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@9")
 }
 
-// TestRevokeWaitsForPoll has a partition move while records of it are in hand: OnRevoke waits for the next poll, nothing is lost or repeated.
+// A partition moves while its records are held. OnRevoke waits for the next
+// Poll, and no record is lost or repeated.
 func TestRevokeWaitsForPoll(t *testing.T) { embeddedtest.Virtual(t, testRevokeWaitsForPoll) }
 
 func testRevokeWaitsForPoll(t *testing.T) {
@@ -292,7 +296,7 @@ func testRevokeWaitsForPoll(t *testing.T) {
 	m.pollOnce(4)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 	b.sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
-	time.Sleep(100 * time.Millisecond) // for who does not wait
+	time.Sleep(100 * time.Millisecond) // time for OnRevoke to run too early
 	if got := m.noted(); len(got) != 1 {
 		t.Errorf("callbacks while records are in hand: %q", got)
 	}
@@ -307,7 +311,8 @@ func testRevokeWaitsForPoll(t *testing.T) {
 	m.closePolled()
 }
 
-// TestSlowPoll has a partition move away from who does not poll. It is lost for that, which is told, and comes back when there is a poll.
+// A member that does not poll during a revocation reports that and loses the
+// partition. It can get the partition back once it polls.
 func TestSlowPoll(t *testing.T) { embeddedtest.Virtual(t, testSlowPoll) }
 
 func testSlowPoll(t *testing.T) {
@@ -338,7 +343,8 @@ func testSlowPoll(t *testing.T) {
 	m.closePolled()
 }
 
-// TestNobodyPolls has records wait for a poll, and records in hand.
+// The application stops polling, first with waiting records and then with held
+// ones.
 func TestNobodyPolls(t *testing.T) { embeddedtest.Virtual(t, testNobodyPolls) }
 
 func testNobodyPolls(t *testing.T) {
@@ -361,17 +367,17 @@ func testNobodyPolls(t *testing.T) {
 			t.Errorf("ready: %v", err)
 		}
 	}
-	stuck(2, 0) // they wait
+	stuck(2, 0) // records are waiting
 	m.pollOnce(2)
 	m.pollOnce(2)
-	stuck(2, 1) // they are in hand
+	stuck(2, 1) // records are held
 	m.pollOnce(100)
 	m.Processed()
 	m.becomesReady() // nothing waits, so nobody needs to poll
 	m.closePolled()
 }
 
-// TestLeaveWhenNobodyPolls ends the consumer for it.
+// LeaveWhenStuck stops a consumer that is not polled.
 func TestLeaveWhenNobodyPolls(t *testing.T) { embeddedtest.Virtual(t, testLeaveWhenNobodyPolls) }
 
 func testLeaveWhenNobodyPolls(t *testing.T) {
@@ -408,7 +414,7 @@ func testTwoPolls(t *testing.T) {
 	nextIsNone(t, cluster)
 }
 
-// nextIsNone has another member of group g own what there is, and find no record.
+// nextIsNone checks that the next member of group g gets no old record.
 func nextIsNone(t *testing.T, cluster *embedded.Cluster) {
 	t.Helper()
 	embeddedtest.Produce(t, cluster, "orders", 0, 1)
@@ -419,13 +425,14 @@ func nextIsNone(t *testing.T, cluster *embedded.Cluster) {
 	}
 }
 
-// TestCloseWithRecordsInHand has nobody say what became of them. The end does not wait for ever, nothing stays behind, and they come again.
+// The application never releases its records. Close still returns without
+// leaks, and the next owner gets the records.
 func TestCloseWithRecordsInHand(t *testing.T) { embeddedtest.Virtual(t, testCloseWithRecordsInHand) }
 
 func testCloseWithRecordsInHand(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.CloseTimeout = 4 * time.Second // of which the application has the half
+	cfg.CloseTimeout = 4 * time.Second // the application gets half of it
 	m := readAhead(t, cluster, cfg, 10)
 	m.pollOnce(4)
 	if err := m.Close(); !errors.Is(err, consumer.ErrUnclean) || !strings.Contains(err.Error(), "GiveBack") {
@@ -439,7 +446,8 @@ func testCloseWithRecordsInHand(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@0")
 }
 
-// TestPollOfWhatFails has Poll tell what ends the consumer: a callback that panics, and brokers that are not there.
+// Poll returns the error that stopped the consumer, such as a callback's panic
+// or unreachable brokers.
 func TestPollOfWhatFails(t *testing.T) { embeddedtest.Virtual(t, testPollOfWhatFails) }
 
 func testPollOfWhatFails(t *testing.T) {

@@ -24,8 +24,8 @@ type poller struct {
 	mu       sync.Mutex
 	polls    uint64       // calls begun plus calls returned: odd during a Poll
 	returned time.Time    // when the last Poll returned
-	ready    []*offer     // that have records to take, oldest first
-	held     []*offer     // whose records the application holds
+	ready    []*offer     // offers with records to take, oldest first
+	held     []*offer     // offers whose records the application holds
 	refills  int          // how many offers are refilling
 	meter    *meter.Meter // nil if load is not measured
 	holding  meter.Span   // the time for which the application has the held records
@@ -40,7 +40,7 @@ type offer struct {
 	givenBack []Message
 	batch     *fetch.Batch // taken after givenBack; nil outside Dispatch
 	held      []Message    // returned by the last Poll; then a copy that the application cannot change
-	spare     *copier      // has that copy
+	spare     *copier      // owns the memory of the copy in held
 	withdrawn bool         // the worker waits for the held records, and offers no more
 	refilling bool         // the worker is about to offer more, or to find that there is none
 	listed    bool         // it is in poller.ready
@@ -203,7 +203,7 @@ func shareOut(limit int, from []*offer) []int {
 	return counts
 }
 
-// release is Processed and GiveBack.
+// release implements Processed and GiveBack.
 func (p *poller) release(processed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

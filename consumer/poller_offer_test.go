@@ -63,7 +63,8 @@ func TestGiveBackDuringChanges(t *testing.T) {
 	}
 }
 
-// Offering tells external tests of how many partitions the next Poll can take records.
+// Offering returns the number of partitions that have records for the next
+// Poll.
 func Offering(c *Consumer) int {
 	c.poller.mu.Lock()
 	defer c.poller.mu.Unlock()

@@ -16,8 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestReadAheadOutOfRange has records deleted that are read ahead from, while their owner is far behind them already. Where a partition goes on
-// at the latest record then, nothing is passed over for that.
+// The next owner prefetches from a deleted offset, which the current owner has
+// long passed. Even with OutOfRangeLatest, no record may be skipped.
 func TestReadAheadOutOfRange(t *testing.T) { embeddedtest.Virtual(t, testReadAheadOutOfRange) }
 
 func testReadAheadOutOfRange(t *testing.T) {
@@ -56,13 +56,14 @@ func testReadAheadOutOfRange(t *testing.T) {
 	}
 	b := start(t, "b", cfg, nil)
 	b.sees("an offset that is out of range", func(e consumer.Event) bool { _, ok := e.(consumer.OffsetOutOfRange); return ok })
-	a.polls("the round", func() bool { return a.Stats().State != "stable" }) // so that it stops behind this record
+	a.polls("the round", func() bool { return a.Stats().State != "stable" }) // so that a stops after this record
 	close(gate)
 	b.waitOwned(1)
 	onceEach(t, 100, a, b)
 }
 
-// TestReadAheadEnds has a member read ahead what is to come to it, and then drain, so that nothing comes.
+// A member prefetches an announced partition and then drains, which cancels the
+// move.
 func TestReadAheadEnds(t *testing.T) { embeddedtest.Virtual(t, testReadAheadEnds) }
 
 func testReadAheadEnds(t *testing.T) {
@@ -72,7 +73,7 @@ func testReadAheadEnds(t *testing.T) {
 	a := start(t, "a", cfg, nil)
 	a.waitRecords(10)
 	cfg.Sarama = embeddedtest.NewConfig()
-	cfg.Sarama.RackID = "of b" // by which its requests are known
+	cfg.Sarama.RackID = "of b" // identifies b's requests
 	cfg.Sarama.Consumer.MaxWaitTime = 10 * time.Millisecond
 	reads := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Observe: true, Count: -1, When: func(r kmsg.Request) bool {
 		return r.(*kmsg.FetchRequest).Rack == "of b"
@@ -81,10 +82,10 @@ func testReadAheadEnds(t *testing.T) {
 	b.polls("reading ahead", func() bool { return reads.Hits() > 0 })
 	began, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := b.Drain(began); !errors.Is(err, context.Canceled) { // it has begun, and waits for the round
+	if err := b.Drain(began); !errors.Is(err, context.Canceled) { // the drain has begun, and waits for a rebalance
 		t.Fatal(err)
 	}
-	start(t, "c", config(cluster.Addrs(), "g", "orders"), nil).waitOwned(1) // which is that in which this one comes
+	start(t, "c", config(cluster.Addrs(), "g", "orders"), nil).waitOwned(1) // triggers that rebalance
 	if err := b.Drain(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// maxQueued bounds what waits for an observer that is too slow.
+// maxQueued bounds the backlog of a slow observer.
 const maxQueued = 10_000
 
 // A queue calls functions in order on its own goroutine, so that adding one never
@@ -28,10 +28,11 @@ func newQueue() *queue {
 	return q
 }
 
-// add is for what must not be lost. It refuses once the queue is closed.
+// add queues a function that must not be dropped. It returns false once the
+// queue is closed.
 func (q *queue) add(f func()) (ok bool) { return q.put(f, false) }
 
-// offer is for what may be dropped if too much waits.
+// offer queues a function, or drops it if the queue is full.
 func (q *queue) offer(f func()) { q.put(f, true) }
 
 func (q *queue) put(f func(), mayDrop bool) (ok bool) {
@@ -49,7 +50,8 @@ func (q *queue) put(f func(), mayDrop bool) (ok bool) {
 	return true
 }
 
-// close lets what waits be called, and returns when it was, or when quit is closed; and how much was dropped.
+// close waits until all queued functions have run or quit is closed. It returns
+// the number of dropped functions.
 func (q *queue) close(quit <-chan struct{}) (dropped int) {
 	q.mu.Lock()
 	q.closed = true

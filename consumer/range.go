@@ -81,7 +81,7 @@ func (e End) Check() error {
 	return nil
 }
 
-// check refuses what cannot be meant, whatever the topic is like.
+// check rejects a range that is invalid for any topic.
 func (r *Range) check() error {
 	wrong := func(partition int32, err error) error {
 		return &RangeError{Topic: r.Topic, Partition: partition, Err: fmt.Errorf("%w: %w", ErrRange, err)}
@@ -119,7 +119,7 @@ func (r *Range) check() error {
 	return errors.Join(errs...)
 }
 
-// overlap refuses partitions that two ranges have.
+// overlap rejects ranges that share a partition.
 func overlap(ranges []Range) error {
 	var errs []error
 	for i := range ranges {

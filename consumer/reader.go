@@ -32,15 +32,15 @@ var (
 // failing partition does not hold up the others.
 type Reader struct {
 	cfg  ReaderConfig
-	base *Config // what a member would have of it
+	base *Config // the settings shared with a group member
 
 	mu      sync.Mutex
-	run     *readerRun // while it runs, and after
+	run     *readerRun // set once Run has started
 	ran     bool
 	running bool
 	closing bool
 	ended   chan struct{} // closed when Run has returned
-	endErr  error         // of Run
+	endErr  error         // Run's result
 }
 
 // NewReader validates the configuration and reports all errors in it. It does not
@@ -194,7 +194,7 @@ func (r *Reader) Stats() Stats {
 		return s
 	}
 	s.State = StateReading
-	read := map[string]bool{} // topics that have come to their end as far as is known
+	read := map[string]bool{} // topics that are known to be read to their end
 	var left []strategy.TopicPartition
 	for _, p := range r.Progress() {
 		at := p.Partition

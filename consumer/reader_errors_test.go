@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// What cannot be meant is refused before anything is connected to.
+// An invalid configuration is rejected before any connection is made.
 func TestReaderConfig(t *testing.T) {
 	one := []int32{0}
 	for _, test := range []struct {
@@ -80,7 +80,7 @@ func manyPartitions(n int32) (list []int32) {
 	return list
 }
 
-// What turns out to be wrong ends Run with an error that says what.
+// A range that cannot be read ends Run with an error that names the cause.
 func TestReaderRefuses(t *testing.T) {
 	deny := func(c *kfake.Cluster) {
 		c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Err: kerr.TopicAuthorizationFailed, Count: -1})
@@ -124,7 +124,7 @@ func TestReaderRefuses(t *testing.T) {
 	})
 }
 
-// Records that are gone are passed over as is configured, which is reported.
+// Deleted records are reported, and skipped according to OutOfRange.
 func TestReaderOutOfRange(t *testing.T) { embeddedtest.Virtual(t, testReaderOutOfRange) }
 
 func testReaderOutOfRange(t *testing.T) {
@@ -156,7 +156,8 @@ func testReaderOutOfRange(t *testing.T) {
 	}
 }
 
-// Records go while those before them are handled, and nothing comes behind them: a range that ends there is read to its end.
+// The log's last records are deleted while earlier ones are handled. A range
+// that ends there still completes.
 func TestReaderEndsBehindWhatIsGone(t *testing.T) {
 	for name, to := range map[string]consumer.End{"now": now, "offset": toOffset(8)} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
@@ -186,7 +187,7 @@ func TestReaderEndsBehindWhatIsGone(t *testing.T) {
 	}
 }
 
-// Failures of handlers are dealt with as those of members are.
+// The failure policy works as it does for a group member.
 func TestReaderFailures(t *testing.T) { embeddedtest.Virtual(t, testReaderFailures) }
 
 func testReaderFailures(t *testing.T) {
@@ -219,7 +220,7 @@ func testReaderFailures(t *testing.T) {
 	}
 }
 
-// Who stops it before the end is told that it is not complete.
+// Stopping a reader before the end of its range returns ErrIncomplete.
 func TestReaderIncomplete(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1000}})
 	gone := errors.New("gone home")
@@ -252,7 +253,7 @@ func TestReaderIncomplete(t *testing.T) {
 	}
 }
 
-// Who stops it before it has begun is told so, too.
+// A reader that is stopped before it starts is incomplete too.
 func TestReaderStoppedBefore(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
 	for _, test := range []struct {
@@ -282,7 +283,7 @@ func TestReaderStoppedBefore(t *testing.T) {
 	}
 }
 
-// A handler that does not return keeps nobody waiting for ever.
+// A handler that never returns does not block shutdown forever.
 func TestReaderUnclean(t *testing.T) { embeddedtest.Virtual(t, testReaderUnclean) }
 
 func testReaderUnclean(t *testing.T) {

@@ -36,7 +36,7 @@ func fromTime(t time.Time) callbacks.Start {
 }
 func toTime(t time.Time) consumer.End { return consumer.End{To: consumer.ToTimestamp, Time: t} }
 
-// readerConfig is one for tests: what is slow for good reason elsewhere is quick.
+// readerConfig returns a configuration with short intervals for tests.
 func readerConfig(brokers []string, ranges ...consumer.Range) consumer.ReaderConfig {
 	return consumer.ReaderConfig{
 		Brokers: brokers, Ranges: ranges, CommitInterval: 50 * time.Millisecond, TopicInterval: 100 * time.Millisecond,
@@ -44,7 +44,7 @@ func readerConfig(brokers []string, ranges ...consumer.Range) consumer.ReaderCon
 	}
 }
 
-// A reading is a reader under test, with all that happened to it.
+// A reading is a reader under test. It records its hooks, records and events.
 type reading struct {
 	*consumer.Reader
 	t      *testing.T
@@ -53,7 +53,7 @@ type reading struct {
 
 	mu      sync.Mutex
 	records map[string][]int64 // topic-partition -> offsets, in the order of handling
-	log     []string           // what it was told
+	log     []string           // calls of the hooks
 	events  []consumer.Event
 }
 
@@ -88,7 +88,8 @@ func (r *reading) note(m *consumer.Message) {
 	r.records[key] = append(r.records[key], m.Offset)
 }
 
-// start runs a reader until the test ends. A nil handler accepts everything; what is handled without an error is noted.
+// read runs a reader until the test ends, and records the messages that h
+// accepts. A nil handler accepts all.
 func read(t *testing.T, cfg consumer.ReaderConfig, h consumer.Handler) *reading {
 	t.Helper()
 	r := newReading(t, cfg)
@@ -124,7 +125,7 @@ func (r *reading) ends() error {
 	}
 }
 
-// completes waits for its end, which has to be that of all ranges.
+// completes waits for Run, which must have read all ranges to their ends.
 func (r *reading) completes() {
 	r.t.Helper()
 	if err := r.ends(); err != nil {
@@ -149,7 +150,7 @@ func (r *reading) noted() []string {
 	return slices.Clone(r.log)
 }
 
-// wants compares what was handled of a partition with the offsets from first to before last.
+// wants checks that a partition's handled offsets are [first, last).
 func (r *reading) wants(partition string, first, last int64) {
 	r.t.Helper()
 	want := []int64{}
@@ -227,7 +228,7 @@ func TestReaderBounds(t *testing.T) {
 	}
 }
 
-// A range may end where nothing is yet, by offset or time.
+// A range may end at a future offset or time.
 func TestReaderEndsInTheFuture(t *testing.T) { embeddedtest.Virtual(t, testReaderEndsInTheFuture) }
 
 func testReaderEndsInTheFuture(t *testing.T) {
@@ -253,7 +254,8 @@ func testReaderEndsInTheFuture(t *testing.T) {
 	}
 }
 
-// Without an end it follows, and says when it has caught up.
+// Without an end, a reader follows new records and reports when it has caught
+// up.
 func TestReaderFollows(t *testing.T) { embeddedtest.Virtual(t, testReaderFollows) }
 
 func testReaderFollows(t *testing.T) {
@@ -274,7 +276,7 @@ func testReaderFollows(t *testing.T) {
 	if len(r.noted()) != 2 {
 		t.Errorf("noted: %v", r.noted())
 	}
-	if strings.Contains(logged.String(), "WARN") { // such as that brokers cannot be read from, as it breaks its connections
+	if strings.Contains(logged.String(), "WARN") { // closing its own connections must not cause a warning
 		t.Errorf("logged:\n%s", &logged)
 	}
 }
@@ -299,8 +301,8 @@ func testReaderBatches(t *testing.T) {
 	}
 }
 
-// TestReaderAskedMeanwhile has readers asked for how they do, and for commits, while they begin, read and end. Nothing races, and each commit is
-// answered though nothing bounds it.
+// The test queries readers and commits while they start, run and stop. Nothing
+// may race, and each commit must return even without a deadline.
 func TestReaderAskedMeanwhile(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{200}})
 	offsets := map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: 3}, at(9): {Offset: 1}}

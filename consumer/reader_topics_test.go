@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Topics and partitions that come later are waited for if that is wanted, and read from their beginning.
+// With WaitMissing, topics and partitions that appear later are read from their
+// beginning.
 func TestReaderWaits(t *testing.T) { embeddedtest.Virtual(t, testReaderWaits) }
 
 func testReaderWaits(t *testing.T) {
@@ -69,7 +70,7 @@ func partitionOf(topic string, partition int32) strategy.TopicPartition {
 	return strategy.TopicPartition{Topic: topic, Partition: partition}
 }
 
-// A whole topic without an end has the partitions that are added; with one, those that there were.
+// A range over a whole topic includes added partitions only if it has no end.
 func TestReaderGrows(t *testing.T) { embeddedtest.Virtual(t, testReaderGrows) }
 
 func testReaderGrows(t *testing.T) {
@@ -93,7 +94,7 @@ func testReaderGrows(t *testing.T) {
 	follows.awaits("old ones are read", func() bool { return slices.Equal(follows.of("orders-0"), []int64{3, 4}) })
 }
 
-// remake deletes a topic and makes it anew.
+// remake deletes and recreates a topic.
 func remake(t *testing.T, admin sarama.ClusterAdmin, c *embedded.Cluster, topic string, partitions int32, records int) {
 	t.Helper()
 	if err := admin.DeleteTopic(topic); err != nil {
@@ -104,7 +105,8 @@ func remake(t *testing.T, admin sarama.ClusterAdmin, c *embedded.Cluster, topic 
 	}
 }
 
-// A topic that is deleted ends a reader, unless it is to wait and has no end: then the new one is read from its beginning.
+// Deleting a topic ends Run, unless WaitMissing is set and the range has no
+// end. In that case the recreated topic is read from its beginning.
 func TestReaderDeleted(t *testing.T) {
 	for _, test := range []struct {
 		name string
@@ -159,7 +161,7 @@ func TestReaderDeleted(t *testing.T) {
 	})
 }
 
-// Partitions are read on from whoever leads them.
+// Reading continues after a leader change.
 func TestReaderFollowsLeaders(t *testing.T) { embeddedtest.Virtual(t, testReaderFollowsLeaders) }
 
 func testReaderFollowsLeaders(t *testing.T) {
@@ -181,7 +183,8 @@ func testReaderFollowsLeaders(t *testing.T) {
 	r.wants("orders-1", 0, 1000)
 }
 
-// Where a leader has nothing before the end that it tells, there is nothing: what was there was compacted away.
+// If the leader returns no records below its reported log end, they were
+// compacted away.
 func TestReaderPassesOverWhatIsGone(t *testing.T) {
 	embeddedtest.Virtual(t, testReaderPassesOverWhatIsGone)
 }
@@ -216,7 +219,7 @@ func testReaderPassesOverWhatIsGone(t *testing.T) {
 	r.wants("orders-0", 0, 5)
 }
 
-// A broker that says nothing is asked again.
+// A fetch that gets no response is retried.
 func TestReaderStalls(t *testing.T) { embeddedtest.Virtual(t, testReaderStalls) }
 
 func testReaderStalls(t *testing.T) {
@@ -272,14 +275,15 @@ func transact(t *testing.T, c *embedded.Cluster, id, topic string, records int, 
 	}
 }
 
-// The end may be a marker, or records that nobody sees, or an open transaction.
+// A log may end in a transaction marker, aborted records or an open
+// transaction.
 func TestReaderTransactions(t *testing.T) {
 	commit, abort := sarama.SyncProducer.CommitTxn, sarama.SyncProducer.AbortTxn
 	for _, test := range []struct {
 		name           string
 		write          func(c *embedded.Cluster)
 		all, committed []int64
-		last, stable   int64 // where the log ends, and where what is committed does
+		last, stable   int64 // the log end offset and the last stable offset
 	}{
 		{"marker", func(c *embedded.Cluster) { transact(t, c, "a", "orders", 2, commit) }, []int64{0, 1}, []int64{0, 1}, 3, 3},
 		{"aborted", func(c *embedded.Cluster) {
@@ -317,7 +321,8 @@ func TestReaderTransactions(t *testing.T) {
 	}
 }
 
-// Where only committed records are read, the latest is the first one of an open transaction: it is the next that will be there.
+// With read-committed isolation, the latest offset is the first record of an
+// open transaction.
 func TestReaderLatestCommitted(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	transact(t, c, "a", "orders", 2, sarama.SyncProducer.CommitTxn)

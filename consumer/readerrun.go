@@ -97,7 +97,7 @@ func (r *readerRun) wireRanges(reader *Reader, deliver handlerDelivery) {
 	r.topics = topics.NewStatic(r.metadata, names, r.cfg.TopicInterval, r.log, r.ranges)
 }
 
-// newSink returns what delivers a partition's records.
+// newSink returns the sink that delivers a partition's records.
 func (r *readerRun) newSink(reader *Reader, p *partition.Partition) *sink {
 	return &sink{Partition: p, runner: &r.runner,
 		commit: func(ctx context.Context, offsets commit.Offsets, epoch uint64) error {

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestReaderStuck has a handler that does not return reported, once, and that it has returned after all.
+// A stuck handler is reported once, and may still return later.
 func TestReaderStuck(t *testing.T) { embeddedtest.Virtual(t, testReaderStuck) }
 
 func testReaderStuck(t *testing.T) {
@@ -30,7 +30,7 @@ func testReaderStuck(t *testing.T) {
 		})
 	})
 	r.awaits("the other partition is read", func() bool { return len(r.of("orders-0")) == 3 })
-	time.Sleep(2 * cfg.StuckAfter) // in which it could be reported again
+	time.Sleep(2 * cfg.StuckAfter) // time for a duplicate report
 	close(release)
 	if err := r.ends(); err != nil {
 		t.Error(err)
@@ -48,7 +48,7 @@ func testReaderStuck(t *testing.T) {
 	}
 }
 
-// TestReaderReturns has a handler return that was reported.
+// A handler returns after it was reported as stuck.
 func TestReaderReturns(t *testing.T) { embeddedtest.Virtual(t, testReaderReturns) }
 
 func testReaderReturns(t *testing.T) {

@@ -27,13 +27,13 @@ func blocking(release <-chan struct{}) consumer.Handler {
 	}
 }
 
-// becomesReady waits until it is.
+// becomesReady waits until Ready returns nil.
 func (m *member) becomesReady() {
 	m.t.Helper()
 	m.polls("to be ready", func() bool { return m.Ready() == nil })
 }
 
-// notReady checks that Ready says so, and why.
+// notReady checks that Ready fails with the given reason.
 func (m *member) notReady(why string) {
 	m.t.Helper()
 	if err := m.Ready(); err == nil || !strings.Contains(err.Error(), why) {
@@ -41,7 +41,7 @@ func (m *member) notReady(why string) {
 	}
 }
 
-// hold keeps answers to a kind of requests back until it is released.
+// hold delays the responses to one kind of request until release is closed.
 func hold(fake *kfake.Cluster, key kmsg.Key) (entered chan struct{}, release chan struct{}) {
 	entered, release = make(chan struct{}, 1000), make(chan struct{})
 	fake.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -96,13 +96,13 @@ func testReadyFenced(t *testing.T) {
 	}
 }
 
-// TestReadyExpired has a member that was put out of its group, and has to wait to be back.
+// A member that was removed from its group is not ready until it rejoins.
 func TestReadyExpired(t *testing.T) { embeddedtest.Virtual(t, testReadyExpired) }
 
 func testReadyExpired(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.RebalanceTimeout = time.Second // which the group waits for the member that it still knows
+	cfg.RebalanceTimeout = time.Second // the group waits this long for the old member id
 	m := start(t, "a", cfg, nil)
 	m.waitOwned(1)
 	m.becomesReady()
@@ -116,7 +116,7 @@ func testReadyExpired(t *testing.T) {
 	m.becomesReady()
 }
 
-// TestReadyWhileClosing has a handler that takes its time at the end.
+// A slow handler delays shutdown.
 func TestReadyWhileClosing(t *testing.T) { embeddedtest.Virtual(t, testReadyWhileClosing) }
 
 func testReadyWhileClosing(t *testing.T) {
@@ -135,7 +135,7 @@ func testReadyWhileClosing(t *testing.T) {
 	m.closes()
 }
 
-// TestReadyAfterADeletion is not ready for as long as a deleted topic is subscribed to.
+// A member is not ready while it subscribes to a deleted topic.
 func TestReadyAfterADeletion(t *testing.T) { embeddedtest.Virtual(t, testReadyAfterADeletion) }
 
 func testReadyAfterADeletion(t *testing.T) {

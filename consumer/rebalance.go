@@ -19,7 +19,7 @@ import (
 type rebalanceReporter struct {
 	member   *member
 	trace    *trace.Writer // nil for none
-	byBroker bool          // of the last rebalance; for the loop
+	byBroker bool          // the broker assigned in the last rebalance; used only by the event loop
 
 	mu        sync.Mutex
 	callbacks []trace.Callback // since the last rebalance ended

@@ -28,7 +28,8 @@ func recorded(t *testing.T, lines *bytes.Buffer) (list []*trace.Rebalance) {
 	return list
 }
 
-// TestTrace has rebalances recorded, by the leader with all that was asked and answered.
+// Rebalances are traced. The leader's lines include the assignor's input and
+// result.
 func TestTrace(t *testing.T) { embeddedtest.Virtual(t, testTrace) }
 
 func testTrace(t *testing.T) {
@@ -73,7 +74,7 @@ func testTrace(t *testing.T) {
 	}
 }
 
-// specified is an assignor that was made of a specification.
+// specified is an assignor that implements consumer.Specified.
 type specified struct {
 	strategy.Assignor
 	spec string
@@ -82,7 +83,7 @@ type specified struct {
 func (s specified) Unwrap() strategy.Assignor { return s.Assignor }
 func (s specified) Spec() string              { return s.spec }
 
-// TestTraceOfFailures has an assignor fail, and others decide instead.
+// The trace records a failed assignor and its fallback.
 func TestTraceOfFailures(t *testing.T) {
 	failing := func(err error) strategy.Assignor {
 		return badAssignor{func(context.Context, *strategy.Group) (strategy.Assignment, error) {
@@ -135,7 +136,7 @@ func TestTraceOfFailures(t *testing.T) {
 	}
 }
 
-// A badAssignor answers with a function.
+// A badAssignor delegates Assign to a function.
 type badAssignor struct {
 	f func(context.Context, *strategy.Group) (strategy.Assignment, error)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestEndWhileAssignIsRetried ends a member that cannot take its partitions over, as what OnAssign needs is away. That is not tried for as long as
-// the end may take.
+// Shutdown ends the retries of a failing OnAssign, instead of waiting for
+// CloseTimeout.
 func TestEndWhileAssignIsRetried(t *testing.T) {
 	for _, c := range []struct {
 		name string

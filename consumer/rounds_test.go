@@ -18,8 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestRoundsSeeTheSame has numbers change all the time, and an assignor that moves something by each change. All rounds of a rebalance are
-// planned by the same numbers, so that the second one is the last.
+// Signal values change constantly, and each change would move a partition. All
+// rounds of a rebalance use the same values, so the second round is the last.
 func TestRoundsSeeTheSame(t *testing.T) { embeddedtest.Virtual(t, testRoundsSeeTheSame) }
 
 func testRoundsSeeTheSame(t *testing.T) {
@@ -66,8 +66,9 @@ func testRoundsSeeTheSame(t *testing.T) {
 	})
 }
 
-// TestNoTryBeforeAPlan has another member join while something is measured of the group as it was. That is given up, and what the plan wants is
-// measured, without another try in between, for which the plan would have to wait.
+// A member joins during a measurement of the old group. The leader cancels that
+// measurement and measures for the new assignment. No trial run may delay the
+// assignment.
 func TestNoTryBeforeAPlan(t *testing.T) { embeddedtest.Virtual(t, testNoTryBeforeAPlan) }
 
 func testNoTryBeforeAPlan(t *testing.T) {
@@ -100,7 +101,7 @@ func testNoTryBeforeAPlan(t *testing.T) {
 	}
 }
 
-// A watched one counts how often it is asked about a group of one.
+// A watched assignor counts its calls for a group with one member.
 type watched struct {
 	*spy
 	tries atomic.Int64
@@ -113,7 +114,8 @@ func (w *watched) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	return w.spy.Assign(ctx, g)
 }
 
-// TestTriesOfAChainThatHangs has the first of several assignors hang always, so that another one decides. It is tried once, too.
+// The first assignor always hangs, so a fallback assigns. The chain gets only
+// one trial run.
 func TestTriesOfAChainThatHangs(t *testing.T) { embeddedtest.Virtual(t, testTriesOfAChainThatHangs) }
 
 func testTriesOfAChainThatHangs(t *testing.T) {

@@ -35,7 +35,7 @@ func inOrder(t *testing.T, records []string) {
 	}
 }
 
-// TestAskedWhileItBegins has everything asked that can be, before the member has connected.
+// TestAskedWhileItBegins calls the consumer's methods before it has connected.
 func TestAskedWhileItBegins(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
@@ -77,7 +77,7 @@ func testRun(t *testing.T) {
 		t.Errorf("a second run: %v", err)
 	}
 
-	// Who comes next begins where the first has ended.
+	// The next member resumes where the first one stopped.
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 	b.waitOwned(3)
 	embeddedtest.Produce(t, cluster, "orders", 1, 1)
@@ -143,7 +143,7 @@ func testDrain(t *testing.T) {
 	}
 }
 
-// TestHandlerOutlivesTheDrain has a handler that does not return when its partition is revoked, whatever its context says.
+// The handler of a revoked partition ignores its context and does not return.
 func TestHandlerOutlivesTheDrain(t *testing.T) { embeddedtest.Virtual(t, testHandlerOutlivesTheDrain) }
 
 func testHandlerOutlivesTheDrain(t *testing.T) {
@@ -197,7 +197,7 @@ func testHandlerOutlivesTheDrain(t *testing.T) {
 	}
 }
 
-// TestUnclean has a handler that does not heed its context. The end does not wait for it for ever.
+// Shutdown does not wait forever for a handler that ignores its context.
 func TestUnclean(t *testing.T) { embeddedtest.Virtual(t, testUnclean) }
 
 func testUnclean(t *testing.T) {
@@ -433,7 +433,7 @@ func testBatches(t *testing.T) {
 	}
 }
 
-// TestCloseInACallback has everybody call Close who could wait for himself by that.
+// Calling Close in a callback or handler must not deadlock.
 func TestCloseInACallback(t *testing.T) {
 	for _, where := range []string{"assign", "revoke", "handler"} {
 		embeddedtest.RunVirtual(t, where, func(t *testing.T) {
@@ -480,7 +480,7 @@ func testTopicThatComesLater(t *testing.T) {
 	a.waitRecords(10) // a new topic is read from its beginning
 }
 
-// TestAssignIsRetriedPastItsTime has OnAssign wait for what is away until its context ends. The next try has a context of its own.
+// OnAssign blocks until its context ends. The retry gets a new context.
 func TestAssignIsRetriedPastItsTime(t *testing.T) {
 	embeddedtest.Virtual(t, testAssignIsRetriedPastItsTime)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// clientID is how brokers know a consumer that says nothing else, in their logs and quotas.
+// clientID is the default client id, which brokers use in logs and quotas.
 const clientID = "assignkit"
 
 // A SaramaError names fields of [Config.Sarama] that differ from Sarama's default and cannot be honoured.
@@ -52,7 +52,8 @@ func (e *SaramaError) Error() string {
 	return "consumer: Config.Sarama has unsupported settings: " + strings.Join(parts, "; ")
 }
 
-// fromSarama takes over what Sarama's configuration says and Config does not, and refuses what cannot be honoured.
+// fromSarama fills unset fields of Config from Sarama's configuration, and
+// rejects unsupported settings.
 func (c *Config) fromSarama() error {
 	if c.Sarama == nil {
 		return nil
@@ -85,7 +86,7 @@ func (c *Config) fromSarama() error {
 	return errors.Join(refused(s, zero), checkVersion(s, zero), validSarama(s))
 }
 
-// refused reports what cannot be honoured.
+// refused returns an error that lists the unsupported settings.
 func refused(s, zero *sarama.Config) error {
 	var e SaramaError
 	g, zg := &s.Consumer.Group, &zero.Consumer.Group
@@ -122,7 +123,8 @@ func refused(s, zero *sarama.Config) error {
 	return nil
 }
 
-// checkVersion takes the newest version where none was set, and refuses brokers that are too old for the group protocol as it is spoken here.
+// checkVersion defaults to the newest Kafka version, and rejects one that is
+// too old for this consumer.
 func checkVersion(s, zero *sarama.Config) error {
 	if s.Version == zero.Version {
 		s.Version = sarama.MaxVersion
@@ -141,7 +143,8 @@ func validSarama(s *sarama.Config) error {
 	return nil
 }
 
-// saramaConfig is what clients and connections are made with. It may be changed.
+// saramaConfig returns the configuration for clients and connections. The
+// caller may change it.
 func (c *Config) saramaConfig() *sarama.Config {
 	conf := sarama.NewConfig()
 	if c.Sarama != nil {

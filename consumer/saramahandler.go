@@ -158,7 +158,7 @@ func hasOnAssign(cb callbacks.Callbacks) bool {
 // A saramaDelivery connects sessions to a member.
 type saramaDelivery struct {
 	*session.Run
-	autoCommit bool // of marks
+	autoCommit bool // marked offsets are committed automatically
 }
 
 func (d saramaDelivery) bind(m *member) {

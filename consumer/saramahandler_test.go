@@ -22,13 +22,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// saramaHandlerMember runs a handler as one writes it for Sarama, in a member, and notes what happens to it.
+// saramaHandlerMember runs a Sarama handler in a member, and records its calls.
 type saramaHandlerMember struct {
 	*member
 	accept  func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim, *sarama.ConsumerMessage) error // nil: marks
 	setup   func(sarama.ConsumerGroupSession) error
 	cleanup func(sarama.ConsumerGroupSession) error
-	claims  atomic.Int32 // that run
+	claims  atomic.Int32 // running ConsumeClaim calls
 }
 
 func (m *saramaHandlerMember) say(format string, args ...any) {
@@ -100,7 +100,8 @@ func (m *saramaHandlerMember) start() {
 	})
 }
 
-// startsAt says where the next member of the group begins to read a partition.
+// saramaHandlerStart returns the offset at which the group's next member starts
+// a partition.
 func saramaHandlerStart(t *testing.T, cluster *embedded.Cluster, p int32) int64 {
 	t.Helper()
 	offset := make(chan int64, 1)
@@ -178,7 +179,7 @@ func testSaramaHandlerRebalances(t *testing.T) {
 	for p := range int32(4) {
 		embeddedtest.Produce(t, cluster, "orders", p, 50)
 	}
-	b.waitRecords(100) // none again, none missing
+	b.waitRecords(100) // no repeats and no gaps
 	a.waitRecords(300)
 	b.closes()
 	a.waitOwned(4)
@@ -306,7 +307,8 @@ func testSaramaHandlerCommitsByItself(t *testing.T) {
 	}
 }
 
-// TestSaramaHandlerDoesNotRunAhead commits only marks, and hands out nothing that is not received: a handler that stands still after one record leaves the rest.
+// Only marked offsets are committed. If a handler blocks after one record, the
+// rest stay undelivered.
 func TestSaramaHandlerDoesNotRunAhead(t *testing.T) {
 	embeddedtest.Virtual(t, testSaramaHandlerDoesNotRunAhead)
 }
@@ -385,7 +387,8 @@ func (h saramaHandlerEarly) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama
 	return nil
 }
 
-// TestSaramaHandlerRetries has a handler called again, from its mark on, also with the last record there is.
+// A failed ConsumeClaim restarts at its marked offset, even if it failed on the
+// log's last record.
 func TestSaramaHandlerRetries(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerRetries) }
 
 func testSaramaHandlerRetries(t *testing.T) {
@@ -469,7 +472,8 @@ func testSaramaHandlerSetup(t *testing.T) {
 	}
 }
 
-// TestSaramaHandlerOutlivesTheDrain has ConsumeClaims that do not return when their partitions are revoked: one that works on a record, and one that never had any.
+// ConsumeClaim does not return on revocation, either with a record in flight or
+// without any.
 func TestSaramaHandlerOutlivesTheDrain(t *testing.T) {
 	for _, records := range []int{0, 5} {
 		embeddedtest.RunVirtual(t, fmt.Sprintf("%d records", records), func(t *testing.T) {
@@ -496,7 +500,7 @@ func TestSaramaHandlerOutlivesTheDrain(t *testing.T) {
 			if log := m.noted(); slices.Contains(log, "cleanup 1") {
 				t.Errorf("Cleanup did not wait: %q", log)
 			}
-			close(h.release) // and marks, which counts no more
+			close(h.release) // the handler's late mark is ignored
 			// A loss ends the session. After a cooperative revocation it goes on.
 			m.wait("Cleanup", func() bool { return slices.Contains(m.log, "cleanup 1") == (records > 0) })
 			m.sees("its return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
@@ -527,8 +531,8 @@ func (h saramaHandlerStuck) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama
 	return nil
 }
 
-// TestSaramaHandlerComesBack has a partition come back while the ConsumeClaim that did not give it up still runs: the next one waits for it, and what it
-// marks does not count.
+// A partition returns while its old ConsumeClaim still runs. The new claim
+// waits for the old one, whose marks are ignored.
 func TestSaramaHandlerComesBack(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerComesBack) }
 
 func testSaramaHandlerComesBack(t *testing.T) {
@@ -569,7 +573,7 @@ func testSaramaHandlerComesBack(t *testing.T) {
 type saramaHandlerLate struct {
 	*saramaHandlerMember
 	release chan struct{}
-	begun   map[int32]int // by partition, with mu
+	begun   map[int32]int // by partition; guarded by mu
 }
 
 func (h *saramaHandlerLate) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {

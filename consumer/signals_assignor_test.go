@@ -37,7 +37,7 @@ func (s *spy) Signals() []string {
 	return s.looksAt
 }
 
-// look has it look at one more signal from now on.
+// look adds a signal to those that the assignor uses.
 func (s *spy) look(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -61,7 +61,7 @@ func (s *spy) last() *strategy.Group {
 	return s.seen[len(s.seen)-1]
 }
 
-// signal is that of the last group's only topic.
+// signal returns a signal's values for the only topic of the last input.
 func (s *spy) signal(name string) []float64 {
 	if g := s.last(); len(g.Topics) == 1 {
 		return g.Topics[0].Signals[name]
@@ -105,7 +105,7 @@ func (s sharing) Assign(ctx context.Context, g *strategy.Group) (strategy.Assign
 	return answer, nil
 }
 
-// signalConfig is a configuration whose leader measures all the time, and has time to.
+// signalConfig makes the leader measure often, with a generous timeout.
 func signalConfig(cluster *embedded.Cluster, s strategy.Assignor, measure ...consumer.Signal) consumer.Config {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Assignors = []strategy.Assignor{s}
@@ -114,7 +114,7 @@ func signalConfig(cluster *embedded.Cluster, s strategy.Assignor, measure ...con
 	return cfg
 }
 
-// calm has no plan made but those that are asked for by others.
+// calm turns off periodic measurements, so that signals trigger no rebalance.
 func calm(cfg consumer.Config) consumer.Config {
 	cfg.Signals.Interval = time.Hour
 	return cfg

@@ -20,7 +20,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestBadSignals has functions of the application fail in every way. The group goes on without, and says why.
+// Signal functions fail in various ways. The leader reports the cause, and
+// assigns without the signal.
 func TestBadSignals(t *testing.T) {
 	var forever chan struct{} // made by each subtest, as a channel belongs to one bubble
 	for why, c := range map[string]struct {
@@ -98,7 +99,7 @@ func TestBadSignals(t *testing.T) {
 	}
 }
 
-// TestSignalComesBack has a function fail and then not: both is told, once.
+// A signal's failure and its recovery are each reported once.
 func TestSignalComesBack(t *testing.T) { embeddedtest.Virtual(t, testSignalComesBack) }
 
 func testSignalComesBack(t *testing.T) {
@@ -127,7 +128,7 @@ func testSignalComesBack(t *testing.T) {
 	}
 }
 
-// TestUnmeasuredSignal has an assignor look at what nobody measures.
+// The assignor uses a signal that nothing measures.
 func TestUnmeasuredSignal(t *testing.T) { embeddedtest.Virtual(t, testUnmeasuredSignal) }
 
 func testUnmeasuredSignal(t *testing.T) {
@@ -139,7 +140,8 @@ func testUnmeasuredSignal(t *testing.T) {
 	a.waitOwned(2)
 }
 
-// TestSilentBroker has one of three brokers say nothing about its logs: its partitions count as the others do.
+// One of three brokers does not report its offsets. Its partitions get the
+// average value.
 func TestSilentBroker(t *testing.T) { embeddedtest.Virtual(t, testSilentBroker) }
 
 func testSilentBroker(t *testing.T) {
@@ -172,7 +174,8 @@ func testSilentBroker(t *testing.T) {
 	}
 }
 
-// TestLeaderMovesBetweenMeasurements has another broker lead a partition than was known. It is found, and nothing is missing for that.
+// A partition's leader changes between measurements. The new leader is found,
+// and no value is missing.
 func TestLeaderMovesBetweenMeasurements(t *testing.T) {
 	embeddedtest.Virtual(t, testLeaderMovesBetweenMeasurements)
 }
@@ -199,7 +202,7 @@ func testLeaderMovesBetweenMeasurements(t *testing.T) {
 	}
 }
 
-// TestCommittedOffsetsAreRefused has the coordinator not tell what the group has committed. It does not count as nothing.
+// A denied OffsetFetch must not count as a group without committed offsets.
 func TestCommittedOffsetsAreRefused(t *testing.T) {
 	embeddedtest.Virtual(t, testCommittedOffsetsAreRefused)
 }
@@ -207,7 +210,7 @@ func TestCommittedOffsetsAreRefused(t *testing.T) {
 func testCommittedOffsetsAreRefused(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}})
 	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed, When: func(r kmsg.Request) bool {
-		return !r.(*kmsg.OffsetFetchRequest).RequireStable // who is to read asks in another way
+		return !r.(*kmsg.OffsetFetchRequest).RequireStable // only the lag measurement omits RequireStable
 	}})
 	s := newSpy(strategy.SignalLag)
 	a := start(t, "a", calm(signalConfig(cluster, s)), nil)
@@ -217,7 +220,7 @@ func testCommittedOffsetsAreRefused(t *testing.T) {
 	}
 }
 
-// TestLessIsKnown has a signal go missing that the group is assigned by. What the assignor would answer without it is no reason to rebalance.
+// A signal that goes missing must not trigger a rebalance.
 func TestLessIsKnown(t *testing.T) { embeddedtest.Virtual(t, testLessIsKnown) }
 
 func testLessIsKnown(t *testing.T) {
@@ -246,7 +249,7 @@ func testLessIsKnown(t *testing.T) {
 	}
 }
 
-// TestCommittedOffsetsAreSilent has nobody say what the group has committed. The plan goes without lag.
+// If OffsetFetch gets no response, the leader assigns without lag.
 func TestCommittedOffsetsAreSilent(t *testing.T) {
 	embeddedtest.Virtual(t, testCommittedOffsetsAreSilent)
 }
@@ -257,7 +260,7 @@ func testCommittedOffsetsAreSilent(t *testing.T) {
 	fake := cluster.Fake()
 	fake.ControlKey(int16(kmsg.OffsetFetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
-		if r.(*kmsg.OffsetFetchRequest).RequireStable { // who is to read asks so
+		if r.(*kmsg.OffsetFetchRequest).RequireStable { // a member that fetches its start offsets
 			return nil, nil, false
 		}
 		fake.SleepControl(func() { <-release })
@@ -274,7 +277,7 @@ func testCommittedOffsetsAreSilent(t *testing.T) {
 	}
 }
 
-// TestTriesThatHang has an assignor that answers plans and hangs when it is tried: it is tried once.
+// An assignor that hangs in a trial run gets no second trial.
 func TestTriesThatHang(t *testing.T) { embeddedtest.Virtual(t, testTriesThatHang) }
 
 func testTriesThatHang(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestLag has the leader see how far the group is behind: from where it has committed, and where it has not, from where it would begin.
+// Lag counts from the committed offset, or from Config.Start if there is none.
 func TestLag(t *testing.T) {
 	for _, c := range []struct {
 		start callbacks.Start
@@ -50,7 +50,7 @@ func TestLag(t *testing.T) {
 	}
 }
 
-// TestRate has records come, and the leader see how many in a second.
+// The leader measures how many records arrive per second.
 func TestRate(t *testing.T) { embeddedtest.Virtual(t, testRate) }
 
 func testRate(t *testing.T) {
@@ -69,8 +69,7 @@ func testRate(t *testing.T) {
 	})
 }
 
-// TestSignalsHaveTheGroupRebalance has the lag of a partition grow until the assignor would have it elsewhere. That is asked for once; another
-// change has to wait.
+// Growing lag triggers one rebalance. A further change must wait for HoldDown.
 func TestSignalsHaveTheGroupRebalance(t *testing.T) {
 	embeddedtest.Virtual(t, testSignalsHaveTheGroupRebalance)
 }
@@ -100,7 +99,7 @@ func testSignalsHaveTheGroupRebalance(t *testing.T) {
 		members[i].polls("partitions", func() bool { return strategy.Count(members[i].Owned()) > 0 })
 	}
 	a, b := members[0], members[1]
-	settled := func(heavy int) { // who has partition 0 has so many
+	settled := func(heavy int) { // heavy is the partition count of partition 0's owner
 		embeddedtest.Eventually(t, "the group is settled", func() bool {
 			x, y := a.Owned(), b.Owned()
 			if strategy.Count(x)+strategy.Count(y) != 4 {
@@ -130,19 +129,19 @@ func testSignalsHaveTheGroupRebalance(t *testing.T) {
 	}
 }
 
-// TestActive has an application say that partitions have work, and then that others do. Nothing has to show twice for that.
+// A change of the active partitions triggers a rebalance after one trial run.
 func TestActive(t *testing.T) { embeddedtest.Virtual(t, testActive) }
 
 func testActive(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-	var first atomic.Int64 // who is active
-	var since atomic.Int64 // how often that was measured since it is another
+	var first atomic.Int64 // selects the active partition
+	var since atomic.Int64 // measurements since the change
 	s := newSpy(strategy.SignalActive)
 	active := consumer.Signal{Name: strategy.SignalActive, Partitions: func(ctx context.Context, topics []strategy.Topic) (map[string][]float64, error) {
 		if topics[0].Name != "orders" || topics[0].Partitions != 2 {
 			t.Errorf("it is asked about %+v", topics)
 		}
-		topics[0].Name = "mine" // it may do with it what it likes
+		topics[0].Name = "mine" // the function may modify its argument
 		if first.Load() == 0 {
 			return map[string][]float64{"orders": {1, 0}}, nil
 		}
@@ -172,7 +171,8 @@ func testActive(t *testing.T) {
 	}
 }
 
-// TestNothingIsMeasuredInVain has assignors that look at nothing, and members that do not lead.
+// Followers measure nothing, and neither does a leader whose assignor uses no
+// signal.
 func TestNothingIsMeasuredInVain(t *testing.T) { embeddedtest.Virtual(t, testNothingIsMeasuredInVain) }
 
 func testNothingIsMeasuredInVain(t *testing.T) {
@@ -208,7 +208,7 @@ func testNothingIsMeasuredInVain(t *testing.T) {
 	}
 }
 
-// TestUptime has members say since when they run, where their assignors look at it, and only there.
+// Members report their uptime only if their assignor uses it.
 func TestUptime(t *testing.T) { embeddedtest.Virtual(t, testUptime) }
 
 func testUptime(t *testing.T) {
@@ -234,7 +234,8 @@ func testUptime(t *testing.T) {
 	}
 }
 
-// TestPlanTakesWhatIsKnown has a measurement begin with a rebalance and not end. The plan does not wait for it, as there is another one.
+// A measurement hangs during a rebalance. The leader uses the earlier values
+// instead of waiting.
 func TestPlanTakesWhatIsKnown(t *testing.T) { embeddedtest.Virtual(t, testPlanTakesWhatIsKnown) }
 
 func testPlanTakesWhatIsKnown(t *testing.T) {
@@ -266,7 +267,8 @@ func testPlanTakesWhatIsKnown(t *testing.T) {
 	embeddedtest.Eventually(t, "a measurement with the rebalance", func() bool { return calls.Load() == 2 })
 }
 
-// TestAssignorLooksElsewhere has an assignor look at another signal while the group is at peace, as when a file with rules is replaced.
+// The assignor starts using another signal while the group is stable, as when a
+// rules file is replaced.
 func TestAssignorLooksElsewhere(t *testing.T) { embeddedtest.Virtual(t, testAssignorLooksElsewhere) }
 
 func testAssignorLooksElsewhere(t *testing.T) {

@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// stalling is a configuration under which nothing but a restart of reading helps against a broker that does not answer.
+// stalling returns a configuration in which only a fetch restart recovers from
+// a silent broker.
 func stalling(cluster *embedded.Cluster) (consumer.Config, *embeddedtest.Network) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Sarama = sarama.NewConfig()
@@ -21,7 +22,7 @@ func stalling(cluster *embedded.Cluster) (consumer.Config, *embeddedtest.Network
 	return cfg, embeddedtest.Through(cfg.Sarama)
 }
 
-// TestStalledReadingIsBegunAnew has a broker that swallows its answers, on connections that stay open.
+// A broker stops responding, but its connections stay open.
 func TestStalledReadingIsBegunAnew(t *testing.T) {
 	for _, handler := range []string{"ours", "Sarama's"} {
 		embeddedtest.RunVirtual(t, handler, func(t *testing.T) {
@@ -73,7 +74,8 @@ func testReadyStalled(t *testing.T) {
 	a.closes()
 }
 
-// TestFullIsNotStalled has a handler that takes long: nobody reads then, and nothing is wrong.
+// A slow handler fills the buffer and so stops fetching. That does not count as
+// a stall.
 func TestFullIsNotStalled(t *testing.T) { embeddedtest.Virtual(t, testFullIsNotStalled) }
 
 func testFullIsNotStalled(t *testing.T) {

@@ -28,7 +28,7 @@ func modes() map[string]func(*consumer.Config) {
 	}
 }
 
-// waitPartitions waits until a member has just these.
+// waitPartitions waits until a member owns exactly these partitions.
 func (m *member) waitPartitions(want ...string) {
 	m.t.Helper()
 	m.wait(strings.Join(want, " "), func() bool {
@@ -43,7 +43,8 @@ func (m *member) waitPartitions(want ...string) {
 	})
 }
 
-// TestSubscribe has a member read other topics, which it does not leave its group for. What it gives up is revoked, and committed.
+// A member changes its topics without leaving the group. Dropped partitions are
+// committed and revoked.
 func TestSubscribe(t *testing.T) {
 	for name, mode := range runnable(t, modes()) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
@@ -76,12 +77,12 @@ func TestSubscribe(t *testing.T) {
 			if log := strings.Join(a.noted(), "; "); strings.Contains(log, "lost") {
 				t.Error(log)
 			}
-			onceEach(t, 12, a) // and nothing twice of the one that was given up and taken back
+			onceEach(t, 12, a) // the resubscribed topic repeats no record
 		})
 	}
 }
 
-// TestSubscribeRefused has subscriptions that are wrong. They change nothing.
+// An invalid subscription changes nothing.
 func TestSubscribeRefused(t *testing.T) { embeddedtest.Virtual(t, testSubscribeRefused) }
 
 func testSubscribeRefused(t *testing.T) {
@@ -155,7 +156,7 @@ func TestSubscribeInCallback(t *testing.T) {
 	}
 }
 
-// TestSubscribeConcurrently has many changes at once. The last one counts, and they are few rebalances.
+// Concurrent Subscribe calls cause few rebalances, and the last call wins.
 func TestSubscribeConcurrently(t *testing.T) { embeddedtest.Virtual(t, testSubscribeConcurrently) }
 
 func testSubscribeConcurrently(t *testing.T) {
@@ -181,15 +182,15 @@ func testSubscribeConcurrently(t *testing.T) {
 	took := time.Since(began)
 	a.waitPartitions("payments-0")
 	a.waitRecords(2)
-	// A window is a tenth of a second, and what is given up takes a second round.
+	// Changes are gathered for 100 ms, and a revocation takes a second round.
 	if n, most := a.Stats().Generation-before, 2*int32(2+took/(100*time.Millisecond)); n > most {
 		t.Errorf("%d rebalances for 33 changes within %v", n, took)
 	}
 	a.closes()
 }
 
-// TestSubscribeWhileOthersComeAndGo has members change what they read all the time. Each record is read, once where no member is lost, whoever
-// subscribes to it at the end.
+// Members keep changing their subscriptions. Every record of the final topics
+// is read, and only a lost partition may repeat any.
 func TestSubscribeWhileOthersComeAndGo(t *testing.T) {
 	for name, mode := range runnable(t, modes()) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {

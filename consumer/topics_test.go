@@ -27,7 +27,8 @@ func deleteTopic(t *testing.T, cluster *embedded.Cluster, topic string) {
 	}
 }
 
-// TestTopicGrows has partitions added that get records before their member begins to read them, where others start at the end.
+// Added partitions get records before they are assigned. Those records are read
+// although Start is latest.
 func TestTopicGrows(t *testing.T) { embeddedtest.Virtual(t, testTopicGrows) }
 
 func testTopicGrows(t *testing.T) {
@@ -58,7 +59,7 @@ func testTopicGrows(t *testing.T) {
 	a.waitRecords(4)
 }
 
-// TestBrokerThatIsBehind has a broker say once that a topic is not there.
+// A broker wrongly reports a topic as unknown, once.
 func TestBrokerThatIsBehind(t *testing.T) { embeddedtest.Virtual(t, testBrokerThatIsBehind) }
 
 func testBrokerThatIsBehind(t *testing.T) {
@@ -66,7 +67,7 @@ func testBrokerThatIsBehind(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.TopicInterval = 20 * time.Millisecond
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(1) // so that nobody but the look at topics asks
+	a.waitRecords(1) // from here on, only topic refreshes request metadata
 	fake := cluster.Fake()
 	behind := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.UnknownTopicOrPartition})
 	a.polls("the wrong answer", func() bool { return behind.Hits() == 1 })
@@ -83,7 +84,8 @@ func testBrokerThatIsBehind(t *testing.T) {
 	}
 }
 
-// TestDeletedTopicIsLostByAll has one member that looks for itself, and one that is told by the rebalance which the first begins.
+// One member sees the deletion in a metadata refresh. The other learns of it
+// through the rebalance.
 func TestDeletedTopicIsLostByAll(t *testing.T) {
 	cases := map[string][]strategy.Assignor{"cooperative": nil, "eager": {roundrobin.Assignor{}}}
 	for name, assignors := range runnable(t, cases) {
@@ -118,7 +120,8 @@ func TestDeletedTopicIsLostByAll(t *testing.T) {
 			a.waitOwned(1)
 			b.waitOwned(1)
 
-			// Made anew, it is read from its beginning, though the members start at the end elsewhere.
+			// The recreated topic is read from its beginning, although Start is
+			// latest.
 			if err := cluster.Create(t.Context(), embedded.Topic{Name: "gone", Partitions: 2, Records: []int{7}}); err != nil {
 				t.Fatal(err)
 			}
@@ -130,8 +133,9 @@ func TestDeletedTopicIsLostByAll(t *testing.T) {
 	}
 }
 
-// TestRecreatedTopic is made anew between two looks, so that nobody sees that there was none. What was read and committed of the new one before
-// it was known to be one is repeated: it may have been from the middle on.
+// The topic is recreated between two metadata refreshes, so it never appears
+// missing. Records that were read before the member noticed are repeated,
+// because reading may have begun mid-log.
 func TestRecreatedTopic(t *testing.T) {
 	for name, from := range map[string]callbacks.From{"read from the end": callbacks.FromLatest, "read from the beginning": callbacks.FromEarliest} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
@@ -150,7 +154,7 @@ func TestRecreatedTopic(t *testing.T) {
 			const loss = "lost(deleted) orders-0 orders-1"
 			a.wait("the loss", func() bool { return slices.Contains(a.log, loss) })
 			a.waitOwned(2)
-			for p := range 2 { // all of them behind the loss
+			for p := range 2 { // all records are handled after OnLost
 				for offset := range int64(7) {
 					record := fmt.Sprintf("orders-%d@%d", p, offset)
 					a.wait(record, func() bool { return slices.Contains(a.records[a.marks[loss]:], record) })

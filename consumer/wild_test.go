@@ -26,9 +26,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Tests in this file are of orders of events that have broken other clients' groups. Each says what was wrong there.
+// These scenarios have broken other clients. Each test's comment describes the
+// other client's bug.
 
-// Elsewhere: a rebalance began before the offsets of the last one had been fetched. What stayed was never read, or assigned twice.
+// In another client, a rebalance began before the previous one had fetched its
+// offsets. Retained partitions were never read, or were assigned twice.
 func TestWild01and02SecondRebalanceBeforeOffsetsAreFetched(t *testing.T) {
 	embeddedtest.Virtual(t, testWild01and02SecondRebalanceBeforeOffsetsAreFetched)
 }
@@ -52,7 +54,8 @@ func testWild01and02SecondRebalanceBeforeOffsetsAreFetched(t *testing.T) {
 	onceEach(t, 20, a, b)
 }
 
-// Elsewhere: Lost came before any Assigned when the first join failed.
+// Another client reported a loss before any assignment when the first join
+// failed.
 func TestWild03NoLossBeforeAnAssignment(t *testing.T) {
 	for code, want := range map[*kerr.Error]error{
 		kerr.GroupAuthorizationFailed:  consumer.ErrGroupUnauthorized,
@@ -75,7 +78,8 @@ func TestWild03NoLossBeforeAnAssignment(t *testing.T) {
 	}
 }
 
-// Elsewhere: and when the member was put out of the group before it had the offsets of what it was given.
+// Another client reported a loss before any assignment when the member was
+// removed during OffsetFetch.
 func TestWild03NoLossOfWhatWasNotAnnounced(t *testing.T) {
 	embeddedtest.Virtual(t, testWild03NoLossOfWhatWasNotAnnounced)
 }
@@ -84,7 +88,7 @@ func testWild03NoLossOfWhatWasNotAnnounced(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	fetching, release := hold(cluster.Fake(), kmsg.OffsetFetch)
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.RebalanceTimeout = time.Second // which the group waits for the member that it still knows
+	cfg.RebalanceTimeout = time.Second // the group waits this long for the old member id
 	a := start(t, "a", cfg, nil)
 	<-fetching
 	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
@@ -102,8 +106,8 @@ func testWild03NoLossOfWhatWasNotAnnounced(t *testing.T) {
 	}
 }
 
-// Elsewhere: the context ended while a slow OnRevoked ran, and it was run once more beside itself. And: the last commit used the context
-// that had ended.
+// Another client ran a slow revoke callback twice at once when the context
+// ended. Its last commit also used the cancelled context.
 func TestWild04and05ContextEndsInARevocation(t *testing.T) {
 	embeddedtest.Virtual(t, testWild04and05ContextEndsInARevocation)
 }
@@ -139,7 +143,8 @@ func testWild04and05ContextEndsInARevocation(t *testing.T) {
 	onceEach(t, 12, a, b) // so all was committed
 }
 
-// Elsewhere: a member whose list has an eager and a cooperative assignor was half of each, and read partitions twice or not at all.
+// Another client mixed both protocols when it offered eager and cooperative
+// assignors. It read partitions twice or not at all.
 func TestWild07and08MixedLists(t *testing.T) { embeddedtest.Virtual(t, testWild07and08MixedLists) }
 
 func testWild07and08MixedLists(t *testing.T) {
@@ -159,8 +164,8 @@ func testWild07and08MixedLists(t *testing.T) {
 	}
 }
 
-// Elsewhere: a commit's caller gave up while the coordinator was looked for, and took the search away from the heartbeats, which then
-// stopped for ever.
+// In another client, cancelling a commit also cancelled the shared coordinator
+// lookup, and heartbeats stopped forever.
 func TestWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
 	embeddedtest.Virtual(t, testWild09ASearchOutlivesTheCommitThatWaitsForIt)
 }
@@ -197,7 +202,7 @@ func testWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
 	}
 }
 
-// Elsewhere: a commit that waited for a rebalance did not return when its caller gave up.
+// In another client, a commit that waited for a rebalance ignored cancellation.
 func TestWild10CallerGivesACommitUp(t *testing.T) {
 	embeddedtest.Virtual(t, testWild10CallerGivesACommitUp)
 }
@@ -223,7 +228,8 @@ func testWild10CallerGivesACommitUp(t *testing.T) {
 	a.closes()
 }
 
-// Elsewhere: a member that learned from a commit that it was put out went on until the next heartbeat.
+// Another client kept consuming until the next heartbeat after a commit had
+// shown that the member was removed.
 func TestWild11CommitSaysThatTheMemberIsOut(t *testing.T) {
 	for name, code := range map[string]*kerr.Error{"expired": kerr.UnknownMemberID, "outrun": kerr.IllegalGeneration} {
 		if brokerAssigns(t) && name == "outrun" {
@@ -246,7 +252,7 @@ func TestWild11CommitSaysThatTheMemberIsOut(t *testing.T) {
 	}
 }
 
-// Elsewhere: a later commit of less took the group back.
+// In another client, a late commit of a lower offset moved the group back.
 func TestWild13CommitsOvertakeEachOther(t *testing.T) {
 	embeddedtest.Virtual(t, testWild13CommitsOvertakeEachOther)
 }
@@ -276,7 +282,8 @@ func testWild13CommitsOvertakeEachOther(t *testing.T) {
 	}
 }
 
-// Elsewhere: records of a batch, cut short by a revocation, were committed though they were dropped, or handled after it.
+// When a revocation interrupted a batch, another client committed the dropped
+// records or handled them too late.
 func TestWild16and22and23RevocationInABatch(t *testing.T) {
 	embeddedtest.Virtual(t, testWild16and22and23RevocationInABatch)
 }
@@ -314,7 +321,8 @@ func testWild16and22and23RevocationInABatch(t *testing.T) {
 	<-result
 }
 
-// Elsewhere: closing hung while an assignment or a revocation was under way, in one of ten deploys, with 256 partitions.
+// With 256 partitions, another client hung in one of ten deploys if it closed
+// during an assignment or revocation.
 func TestWild17CloseAtAnyTime(t *testing.T) {
 	t.Parallel()
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 256})
@@ -326,7 +334,8 @@ func TestWild17CloseAtAnyTime(t *testing.T) {
 	}
 }
 
-// Elsewhere: who took what was assigned for all there was lost what stayed.
+// Users of another client mistook the added partitions for the whole
+// assignment, and dropped the retained ones.
 func TestWild25CallbacksTellTheWholeToo(t *testing.T) {
 	embeddedtest.Virtual(t, testWild25CallbacksTellTheWholeToo)
 }
@@ -363,7 +372,8 @@ func testWild25CallbacksTellTheWholeToo(t *testing.T) {
 	a.closes()
 }
 
-// Elsewhere: a rebalance ended the loop, and who ran it again left the group and joined it, for ever.
+// In another client, each rebalance ended the consume loop. Restarting the loop
+// caused another rebalance, forever.
 func TestWild27RebalancesEnd(t *testing.T) { embeddedtest.Virtual(t, testWild27RebalancesEnd) }
 
 func testWild27RebalancesEnd(t *testing.T) {
@@ -382,7 +392,8 @@ func testWild27RebalancesEnd(t *testing.T) {
 	}
 }
 
-// Elsewhere: records came before the notice of the rebalance, and the notice of what goes after it had gone.
+// Another client delivered records before announcing the assignment, and
+// announced revocations too late.
 func TestWild29CallbacksBeforeRecords(t *testing.T) {
 	embeddedtest.Virtual(t, testWild29CallbacksBeforeRecords)
 }
@@ -390,7 +401,7 @@ func TestWild29CallbacksBeforeRecords(t *testing.T) {
 func testWild29CallbacksBeforeRecords(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{50}})
 	var mu sync.Mutex
-	owner := map[int32]string{} // who may handle a partition
+	owner := map[int32]string{} // the member that may handle each partition
 	configured := func(name string) (consumer.Config, consumer.Handler) {
 		cfg := config(cluster.Addrs(), "g", "orders")
 		set := func(list []strategy.TopicPartitions, before, after string) {
@@ -435,7 +446,8 @@ func testWild29CallbacksBeforeRecords(t *testing.T) {
 	b.waitOwned(2)
 }
 
-// Elsewhere: a member without partitions left the group, and got none when its turn came.
+// In another client, an idle member left the group and so never got partitions
+// later.
 func TestWild32IdleMembersStay(t *testing.T) { embeddedtest.Virtual(t, testWild32IdleMembersStay) }
 
 func testWild32IdleMembersStay(t *testing.T) {
@@ -453,7 +465,8 @@ func testWild32IdleMembersStay(t *testing.T) {
 	b.waitOwned(1)
 }
 
-// Elsewhere: handlers were cut off at each rebalance, their work was done twice, and nobody counted it.
+// Another client silently interrupted handlers at each rebalance, so their work
+// was repeated.
 func TestWild33DrainsThatTakeTooLongAreTold(t *testing.T) {
 	embeddedtest.Virtual(t, testWild33DrainsThatTakeTooLongAreTold)
 }

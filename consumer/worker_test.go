@@ -14,7 +14,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// nextBegins has another member of group g read on, and says with which record of orders-0 it is to begin.
+// nextBegins starts another member of group g, and checks its first record of
+// orders-0.
 func nextBegins(t *testing.T, cluster *embedded.Cluster, record string) {
 	t.Helper()
 	next := start(t, "next", config(cluster.Addrs(), "g", "orders"), nil)
@@ -24,7 +25,8 @@ func nextBegins(t *testing.T, cluster *embedded.Cluster, record string) {
 	}
 }
 
-// TestStopIsAfterTheRecordInWork closes a member whose handler works on one of many records that are there. It may finish that one.
+// Close lets the handler finish the record in flight, but not the prefetched
+// ones.
 func TestStopIsAfterTheRecordInWork(t *testing.T) {
 	embeddedtest.Virtual(t, testStopIsAfterTheRecordInWork)
 }
@@ -72,7 +74,7 @@ func testRetryIsCutShort(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@3")
 }
 
-// TestDeadLetter has dead letters that are not stored: the record counts as processed only when they are.
+// A failed record counts as processed only if DeadLetter stores it.
 func TestDeadLetter(t *testing.T) {
 	broken, full := errors.New("broken"), errors.New("full")
 	fails := func(_ context.Context, m *consumer.Message) error {
@@ -111,7 +113,8 @@ func TestDeadLetter(t *testing.T) {
 	})
 }
 
-// TestComesBackWhileItsHandlerWorks has a partition move and come back while its handler, which was given up, still works.
+// A partition moves away and returns while its abandoned handler is still
+// running.
 func TestComesBackWhileItsHandlerWorks(t *testing.T) {
 	embeddedtest.Virtual(t, testComesBackWhileItsHandlerWorks)
 }
@@ -142,7 +145,7 @@ func testComesBackWhileItsHandlerWorks(t *testing.T) {
 		t.Error(err)
 	}
 	a.wait("the partition", func() bool { return slices.Index(a.log, "lost(undrained) "+moved) >= 0 && a.owned[moved] == 1 })
-	time.Sleep(100 * time.Millisecond) // for who does not wait
+	time.Sleep(100 * time.Millisecond) // time for a second handler to start too early
 	close(release)
 	a.wait("its record, once more", func() bool {
 		n := 0

@@ -71,7 +71,7 @@ const (
 // A trial is one check on one release.
 type trial struct {
 	*testing.T
-	name    string // of its topic and its group
+	name    string // names both the topic and the group
 	version sarama.KafkaVersion
 	brokers []string
 	client  *kafkatest.Client
@@ -110,7 +110,7 @@ func (t *trial) await(what string, done func() bool) {
 	t.Fatalf("waited %v for %s", patience, what)
 }
 
-// value returns a new one, which has to be handled.
+// value returns a new record value, which the trial expects to be handled.
 func (t *trial) value() string {
 	v := fmt.Sprint("record-", len(t.written))
 	t.written = append(t.written, v)
@@ -131,7 +131,8 @@ func (t *trial) handle(_ context.Context, m *consumer.Message) error {
 	return nil
 }
 
-// handledOnce waits for all that was written, and wants no repeats and nothing else.
+// handledOnce waits for all written records, and fails on repeated or
+// unexpected ones.
 func (t *trial) handledOnce() {
 	t.Helper()
 	t.await("all records", func() bool { return len(t.handled) >= len(t.written) })
@@ -144,7 +145,7 @@ func (t *trial) handledOnce() {
 	t.equal("times handled", t.handled, want)
 }
 
-// config leaves everything at its default that has one, but for the logger.
+// config returns the default configuration with a test logger.
 func (t *trial) config() consumer.Config {
 	logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	return consumer.Config{Brokers: t.brokers, Group: t.name, Topics: []string{t.name}, Logger: logger}
@@ -153,7 +154,7 @@ func (t *trial) config() consumer.Config {
 type member struct {
 	*consumer.Consumer
 	owned, revoked, generation atomic.Int32
-	causes                     sync.Map // of its rebalances
+	causes                     sync.Map // the causes of its rebalances
 }
 
 // join runs a member, which fails the trial if it loses a partition or is given one that has an owner.

@@ -37,7 +37,8 @@ func eager(t *trial) {
 	t.settle(b)
 }
 
-// resume has each member go on where the last one has committed: automatically, then manually.
+// resume checks that each member starts at its predecessor's commit, automatic
+// or manual.
 func resume(t *trial) {
 	a := t.join(t.config())
 	t.settle(a)
@@ -122,7 +123,8 @@ func compression(t *trial) {
 	t.settle(t.join(t.config()))
 }
 
-// reader reads from a timestamp to the end, and then on from the offsets that it committed without being a member.
+// reader reads from a timestamp to the end, and then resumes from the offsets
+// that it committed.
 func reader(t *trial) {
 	t.client.Produce(t, t.name, 0, "too early")
 	time.Sleep(10 * time.Millisecond) // timestamps count milliseconds

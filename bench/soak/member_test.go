@@ -95,7 +95,7 @@ func (m mortal) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 	return sticky.Assignor{}.Assign(ctx, g)
 }
 
-// A role is what a member's process is told.
+// A role is the configuration of a member's process.
 type role struct {
 	Name     string
 	Instance string        // "" for a dynamic member

@@ -51,7 +51,7 @@ type process struct {
 	workers int
 	cmd     *exec.Cmd
 	stdin   io.Closer
-	asked   atomic.Bool // to end
+	asked   atomic.Bool // the process was asked to exit
 	done    chan error
 }
 
@@ -173,7 +173,8 @@ func (s *stage) kill(slot string) {
 	s.journal.add(entry{Kind: killed, Member: p.name})
 }
 
-// produce writes records until stop is called: in bursts, as it is requests that cost the brokers time.
+// produce writes records until stop is called. It writes in bursts, because
+// fewer requests cost the brokers less.
 func (s *stage) produce() (stop func()) {
 	var quit atomic.Bool
 	var running sync.WaitGroup

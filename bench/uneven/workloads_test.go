@@ -16,7 +16,7 @@ const (
 	targetUtilisation = 0.8
 )
 
-// A workload is the truth about a run. Times are seconds since the first
+// A workload defines the true load of a run. Times are seconds since the first
 // record. Partitions are numbered in the order of their first owners, so that a
 // seed gives every setup the same start.
 type workload struct {
@@ -77,7 +77,7 @@ var profiles = []profile{
 	}},
 	{"nolimit", func(w *workload, d draw) { w.rate, w.cost, w.unlimited = d.skewed, constant(0.015), true }},
 
-	// These check what the ones above were not made for.
+	// These profiles cover cases that the ones above do not.
 	{"bursts", func(w *workload, _ draw) { // 5 s of records arrive within one
 		w.rate = func(t float64, _ int) float64 { return step(math.Mod(t, 5) < 1, 5, 0) * totalRate / partitions }
 	}},

@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// member is the command of that name: a consumer whose group is assigned by pinned. Without brokers it is two of them on a cluster in this process.
+// member runs a consumer that assigns with pinned. Without brokers, it runs two
+// consumers on an in-process cluster.
 func member(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("member", flag.ContinueOnError)
 	brokers := flags.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
@@ -37,12 +38,12 @@ func member(ctx context.Context, args []string, out io.Writer) error {
 	return r.Run(r.CloseOn(signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)), r.handle)
 }
 
-// A reader is a consumer in a group that pinned assigns. It prints what it is given.
+// A reader is a consumer that uses pinned and prints its assignments.
 type reader struct {
 	*consumer.Consumer
 	name   string
 	out    *log.Logger
-	topics atomic.Int64 // that it has
+	topics atomic.Int64 // owned topics
 	read   atomic.Int64 // records
 }
 

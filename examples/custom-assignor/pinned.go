@@ -13,13 +13,14 @@ func init() {
 	})
 }
 
-// pinned keeps each topic together: topic n of those that are read goes to the n-th of its readers, over and over.
+// pinned keeps each topic on one member. The n-th subscribed topic goes to its
+// n-th subscriber, wrapping around.
 type pinned struct{}
 
 func (pinned) Name() string { return "pinned" }
 
 func (pinned) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	t, err := strategy.Tabulate(g) // members, topics and partitions by number, in an order that all agree on
+	t, err := strategy.Tabulate(g) // numbers the members, topics and partitions in a deterministic order
 	if err != nil {
 		return strategy.Assignment{}, err
 	}

@@ -14,7 +14,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden file")
 
-// TestRules holds the assignor to what every assignor has to do.
+// TestRules checks the contract that every assignor must meet.
 func TestRules(t *testing.T) {
 	strategytest.Run(t, func() strategy.Assignor { return pinned{} })
 }

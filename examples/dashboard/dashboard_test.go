@@ -16,7 +16,7 @@ import (
 	plugins "github.com/assignkit/assignkit/plugin/metrics"
 )
 
-// A dashboard is what the test looks at of one.
+// A dashboard has the fields of Grafana's JSON that the tests check.
 type dashboard struct {
 	SchemaVersion int     `json:"schemaVersion"`
 	Panels        []panel `json:"panels"`
@@ -103,13 +103,13 @@ func described(t *testing.T) (labels map[string][]string, metric map[string]stri
 		name := f.GetName()
 		labels[name+"_sum"], labels[name+"_count"], labels[name+"_bucket"] = labels[name], labels[name], append(slices.Clone(labels[name]), "le")
 		metric[name+"_sum"], metric[name+"_count"], metric[name+"_bucket"] = name, name, name
-		delete(labels, name) // which by itself is no series
+		delete(labels, name) // the bare name is not a series
 	}
 	describePlugins(t, labels, metric)
 	return labels, metric
 }
 
-// describePlugins adds those of plugins.
+// describePlugins adds the plugin metrics.
 func describePlugins(t *testing.T, labels map[string][]string, metric map[string]string) {
 	t.Helper()
 	descs := make(chan *prometheus.Desc, 100)
@@ -131,7 +131,7 @@ func describePlugins(t *testing.T, labels map[string][]string, metric map[string
 	}
 }
 
-// expression is what is checked of a query: its series with the labels that they are chosen by, and the labels that are named beside.
+// These expressions extract a query's series, selectors and other label names.
 var (
 	seriesIn = regexp.MustCompile(`(assignkit_(?:consumer|plugin)_[a-z_]+)(?:\{([^}]*)\})?`)
 	matcher  = regexp.MustCompile(`([a-z_]+)\s*(?:=~|!~|!=|=)\s*"`)
@@ -210,7 +210,7 @@ func TestQueries(t *testing.T) {
 	}
 }
 
-// TestVariables has everything that is named with a dollar be there.
+// Every $variable that the dashboard uses must be defined.
 func TestVariables(t *testing.T) {
 	d := read(t)
 	known := []string{"__rate_interval"}
@@ -241,7 +241,7 @@ func TestVariables(t *testing.T) {
 	}
 }
 
-// TestLayout has panels that cover each other, or that Grafana could not tell apart.
+// Panels must not overlap, and Grafana must be able to tell them apart.
 func TestLayout(t *testing.T) {
 	d := read(t)
 	if d.SchemaVersion < 39 { // that of Grafana 11

@@ -12,9 +12,10 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// embeddedCluster starts a cluster of three brokers in this process, so that the example runs without one. Where a coordinator is killed there, none is to be
-// had for as long as it would not be missed: who asks it anything is cut off, and who asks where it is hears that nobody knows. Then there is one again,
-// which knows the groups.
+// embeddedCluster starts three in-process brokers, so that the example needs no
+// Kafka. After a simulated kill, coordinator requests lose their connection and
+// FindCoordinator fails. After takeOver, a coordinator is available again with
+// the groups' state.
 func embeddedCluster(takeOver time.Duration) (at cluster, stop func(), err error) {
 	inside, err := embedded.Start(context.Background(), embeddedOptions)
 	if err != nil {

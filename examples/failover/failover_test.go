@@ -21,8 +21,9 @@ func virtualCluster(t *testing.T, takeOver time.Duration) cluster {
 	return at
 }
 
-// TestShow runs the example and checks what it prints, but for the times. Which of the two in the middle keep their partitions is a matter of less than
-// a second; whoever does is in the same generation, and is given nothing twice.
+// TestShow checks the example's output, except for the times. Whether the two
+// middle members keep their partitions depends on timing. A member that does
+// must keep its generation and repeat no record.
 func TestShow(t *testing.T) { embeddedtest.Virtual(t, testShow) }
 
 func testShow(t *testing.T) {
@@ -43,7 +44,7 @@ func testShow(t *testing.T) {
 	}
 }
 
-// What goes wrong is said, and nothing is waited for that cannot come.
+// The example reports failures instead of hanging.
 func TestShowFails(t *testing.T) {
 	t.Parallel()
 	embeddedtest.RunVirtual(t, "the broker cannot be killed", func(t *testing.T) {
@@ -68,7 +69,8 @@ func TestShowFails(t *testing.T) {
 	})
 }
 
-// A command is given the node id of the broker to kill, and what it says where it fails is passed on.
+// The kill command gets the broker's node id. If it fails, its output is
+// reported.
 func TestKiller(t *testing.T) {
 	t.Parallel()
 	if err := killer("go help nothing-{}")(t.Context(), 7); err == nil || !strings.Contains(err.Error(), "nothing-7") {

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// A member is one of a group of its own, and what it has noticed.
+// A member is the only consumer of its group, with its measurements.
 type member struct {
 	session, heartbeat time.Duration
 	consumer           *consumer.Consumer
@@ -18,14 +18,14 @@ type member struct {
 	mu     sync.Mutex
 	joined time.Time         // when it got its partitions
 	reads  map[int32]reading // by partition
-	lost   int               // partitions
-	twice  int               // records that it was given before
+	lost   int               // lost partitions
+	twice  int               // repeated records
 
-	killed        time.Time // the coordinator
+	killed        time.Time // when the coordinator was killed
 	before, after int32     // the member's generations
 	marks         map[int32]int64
-	silent        time.Duration // the longest time without a record of a partition since
-	away          time.Duration // until commits were answered again
+	silent        time.Duration // the longest gap between a partition's records since then
+	away          time.Duration // the time until commits succeeded again
 }
 
 // A reading is how far a member has come in a partition.
@@ -34,13 +34,14 @@ type reading struct {
 	at   time.Time
 }
 
-// start starts the member. It ends the experiment if it ends by itself.
+// start runs the member. If the member stops unexpectedly, the experiment
+// fails.
 func (m *member) start(at cluster, group, topic string, fail context.CancelCauseFunc) (err error) {
 	m.reads = map[int32]reading{}
 	m.consumer, err = consumer.New(consumer.Config{
 		Brokers: at.addrs, Group: group, Topics: []string{topic}, SessionTimeout: m.session, HeartbeatInterval: m.heartbeat,
 		Sarama:         at.config,
-		CommitInterval: 100 * time.Millisecond, // it shows soon when there is somebody who takes commits
+		CommitInterval: 100 * time.Millisecond, // frequent commits detect the new coordinator quickly
 		Callbacks:      callbacks.Funcs{OnLost: m.onLost}, Observer: consumer.ObserverFunc(m.observe), Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
@@ -92,15 +93,15 @@ func (m *member) readsAll() bool {
 	return len(m.reads) == partitions && !m.joined.IsZero()
 }
 
-// longSilent is when the member has not sent a heartbeat for long: it has sent its first one when between a half and all of the interval was over since it
-// has got its partitions, and is about to send the second.
+// longSilent returns a time shortly before the member's second heartbeat. The
+// first is sent between half an interval and a whole one after the assignment.
 func (m *member) longSilent() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.joined.Add(m.heartbeat * 29 / 20)
 }
 
-// watch has what happens to the member count from now on.
+// watch starts the member's measurement.
 func (m *member) watch() {
 	before := m.consumer.Stats().Generation
 	m.mu.Lock()
@@ -108,7 +109,8 @@ func (m *member) watch() {
 	m.killed, m.before = time.Now(), before
 }
 
-// mark notes how far the member is now that the coordinator is dead: nobody takes commits of more.
+// mark records the member's positions after the kill. Only a new coordinator
+// can store later offsets.
 func (m *member) mark() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -118,7 +120,7 @@ func (m *member) mark() {
 	}
 }
 
-// recovered says whether something that the member has read since then is committed.
+// recovered reports whether a record read after mark has been committed.
 func (m *member) recovered() bool {
 	stats := m.consumer.Stats()
 	m.mu.Lock()

@@ -9,8 +9,10 @@ import (
 	"time"
 )
 
-// members are those of the experiment. With brokers as they come, which miss one of them after nine seconds, the first is a member as members come, and the
-// last one has the shortest session that they take. The two between have the same session; the heartbeats of one of them are as rare as may be.
+// members returns the experiment's members. With default broker settings,
+// failover takes nine seconds. The first member then has the default timeouts,
+// and the last has the shortest allowed session. The middle two share a session
+// timeout, but one sends heartbeats as rarely as allowed.
 func members(at cluster) (list []*member, rare *member) {
 	session := func(d time.Duration) time.Duration { return max(d, at.shortest) }
 	rare = &member{session: session(at.takeOver * 7 / 4), heartbeat: at.takeOver * 33 / 20}
@@ -46,8 +48,8 @@ func show(ctx context.Context, at cluster, out io.Writer) (err error) {
 	return report(out, list)
 }
 
-// bereave starts members, kills their coordinator when the one whose heartbeats are rare has not sent any for a while, and waits until commits of all are
-// answered again.
+// bereave starts the members, and kills their coordinator long after rare's
+// last heartbeat. It then waits until every member can commit again.
 func (s *stage) bereave(ctx context.Context, at cluster, list []*member, rare *member, fail context.CancelCauseFunc) error {
 	groups, err := s.groups(ctx, len(list))
 	if err != nil {
@@ -76,7 +78,8 @@ func (s *stage) bereave(ctx context.Context, at cluster, list []*member, rare *m
 	return wait(ctx, "commits get responses again", func() bool { return all(list, (*member).recovered) })
 }
 
-// all says whether something is so of all members. It asks each of them.
+// all reports whether a condition holds for every member. It does not
+// short-circuit.
 func all(list []*member, is func(*member) bool) bool {
 	so := true
 	for _, m := range list {

@@ -10,29 +10,31 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// A cluster is one whose coordinators can be killed.
+// A cluster is a Kafka cluster whose brokers the example can kill.
 type cluster struct {
 	addrs    []string
 	config   *sarama.Config // how clients connect; nil for the defaults
-	takeOver time.Duration  // about how long it takes until there is another one
-	shortest time.Duration  // the shortest session that brokers take
+	takeOver time.Duration  // the approximate time for a coordinator failover
+	shortest time.Duration  // the brokers' minimum session timeout
 	kill     func(ctx context.Context, broker int32) error
 }
 
-// partitions is how many the topic of the experiment has.
+// partitions is the size of the experiment's topic.
 const partitions = 4
 
-// A stage is what an experiment takes place on: a topic that somebody writes to, and a broker that leads none of it.
+// A stage holds the experiment's topic, its producer, and a victim broker that
+// leads none of its partitions.
 type stage struct {
 	client   sarama.Client
 	admin    sarama.ClusterAdmin
 	producer sarama.AsyncProducer
-	topic    string // what the names of groups begin with as well
+	topic    string // also the prefix of the group names
 	victim   int32
-	written  chan struct{} // closed when nobody writes any more
+	written  chan struct{} // closed when the producer has stopped
 }
 
-// openStage makes one. The caller closes it, after ctx has ended. The name is of the topic, and must be new.
+// openStage creates a stage with a new topic of the given name. The caller
+// closes it after ctx has ended.
 func openStage(ctx context.Context, at cluster, name string) (s *stage, err error) {
 	conf := sarama.NewConfig()
 	if at.config != nil {
@@ -46,7 +48,7 @@ func openStage(ctx context.Context, at cluster, name string) (s *stage, err erro
 	}
 	defer func() {
 		if err != nil {
-			_ = s.client.Close() // for the other reason
+			_ = s.client.Close() // the earlier error is returned
 		}
 	}()
 	if s.admin, err = sarama.NewClusterAdminFromClient(s.client); err != nil {
@@ -93,7 +95,8 @@ func (s *stage) create(ctx context.Context) (err error) {
 	})
 }
 
-// coordinator asks for that of a group. The first who asks may have to wait until there is any.
+// coordinator returns a group's coordinator. On a new cluster, it may have to
+// wait for one.
 func (s *stage) coordinator(ctx context.Context, group string) (id int32, err error) {
 	waited := wait(ctx, "group "+group+" has a coordinator", func() bool {
 		if err = s.client.RefreshCoordinator(group); err != nil {
@@ -137,14 +140,14 @@ func (s *stage) write(ctx context.Context) {
 		for range partitions {
 			select {
 			case <-s.producer.Successes():
-			case <-s.producer.Errors(): // what does not come is not missed
+			case <-s.producer.Errors(): // failed writes do not matter here
 			}
 		}
 		_ = sleep(ctx, 10*time.Millisecond)
 	}
 }
 
-// close removes the topic. Groups go by themselves, as they have no members any more.
+// close deletes the topic. The empty groups expire by themselves.
 func (s *stage) close() error {
 	<-s.written
 	return errors.Join(s.producer.Close(), s.admin.DeleteTopic(s.topic), s.client.Close())
@@ -159,7 +162,7 @@ func wait(ctx context.Context, what string, is func() bool) error {
 	return nil
 }
 
-// sleep returns why ctx has ended, if it has before.
+// sleep waits for d. If ctx ends first, it returns the cause.
 func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

@@ -42,7 +42,7 @@ func hello(ctx context.Context, brokers []string, out io.Writer) error {
 	var seen atomic.Int32 // as each partition has a goroutine
 	return c.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
 		if ctx.Err() != nil {
-			return ctx.Err() // this record is not processed, and whoever comes next begins with it
+			return ctx.Err() // not processed: the next owner starts at this record
 		}
 		fmt.Fprintf(out, "%s-%d@%d: %s\n", m.Topic, m.Partition, m.Offset, m.Value)
 		if seen.Add(1) == 3 {

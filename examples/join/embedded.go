@@ -20,7 +20,8 @@ import (
 
 const partitions = 4
 
-// show lets members join on a cluster in this process, while some come and go.
+// show runs the stream join on an in-process cluster, while members start and
+// stop.
 func show(ctx context.Context, out io.Writer) error {
 	dir, err := os.MkdirTemp("", "join")
 	if err != nil {
@@ -42,12 +43,12 @@ func show(ctx context.Context, out io.Writer) error {
 	return s.compare(out)
 }
 
-// A stage is where the members are shown.
+// A stage holds the demo's cluster and state.
 type stage struct {
 	dir              string
 	cluster          *embedded.Cluster
 	taken, moved     atomic.Int64
-	orders, payments map[string]string // all that there are, by key
+	orders, payments map[string]string // all produced records, by key
 	late             []string          // keys of orders that are paid in the next act
 }
 
@@ -78,8 +79,8 @@ func (s *stage) join(ctx context.Context) (j *joiner, end func() error, err erro
 	return j, end, err
 }
 
-// act produces records and waits until they were taken: orders, the payments of some of them, some payments before their orders, and payments of
-// orders that were made in the act before.
+// act produces orders and payments, and waits until they are consumed. A
+// payment may come before its order, after it, in the next act, or never.
 func (s *stage) act(ctx context.Context, n int) error {
 	var first, then []*sarama.ProducerMessage
 	paid := s.late
@@ -113,7 +114,8 @@ func (s *stage) act(ctx context.Context, n int) error {
 	return embedded.Wait(ctx, func() bool { return s.taken.Load() == int64(len(s.orders)+len(s.payments)) })
 }
 
-// compare prints what was joined, and fails if that is not what a join of everything at once gives.
+// compare prints the joined records, and fails if a batch join gives another
+// result.
 func (s *stage) compare(out io.Writer) error {
 	var want, got []string
 	for key, order := range s.orders {

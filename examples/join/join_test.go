@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestShow runs the example, which compares with a join of everything at once by itself.
+// TestShow runs the example, which checks its own result against a batch join.
 func TestShow(t *testing.T) {
 	var out bytes.Buffer
 	if err := show(t.Context(), &out); err != nil {

@@ -19,23 +19,23 @@ import (
 
 const orders, payments = "orders", "payments"
 
-// A share is the join of the partitions of one number: what has no other half yet, what has been joined, and, so that this fits, which records are
-// next.
+// A share is the join state of one partition number. It holds the unmatched
+// records, the results, and the offsets to resume from.
 type share struct {
 	Next     map[string]int64  `json:"next"`     // by topic
 	Orders   map[string]string `json:"orders"`   // by key, not paid
-	Payments map[string]string `json:"payments"` // by key, of what was not ordered
+	Payments map[string]string `json:"payments"` // by key, still without an order
 	Joined   []string          `json:"joined"`
 }
 
-// A joiner is a member that joins.
+// A joiner is a member that matches orders with payments.
 type joiner struct {
 	dir   string
 	taken *atomic.Int64 // records, of all members
 	moved *atomic.Int64 // shares that were loaded, of all members
 	held  atomic.Int64  // shares
 
-	mu     sync.Mutex // as callbacks come while others are joined; a share is for who has records of it in hand, or its callback
+	mu     sync.Mutex // guards the map; Poll's caller and the callbacks never use one share at once
 	shares map[int32]*share
 }
 
@@ -53,7 +53,7 @@ func (j *joiner) config(brokers []string) (consumer.Config, error) {
 // run joins until the consumer is told to stop, or ctx ends.
 func (j *joiner) run(ctx context.Context, c *consumer.Consumer) error {
 	defer func() { _ = c.Close() }()
-	defer c.GiveBack() // what an error has left in hand
+	defer c.GiveBack() // records that an error has left unprocessed
 	for {
 		batches, err := c.Poll(ctx, 100)
 		switch {
@@ -68,7 +68,8 @@ func (j *joiner) run(ctx context.Context, c *consumer.Consumer) error {
 	}
 }
 
-// join takes records of one topic: each waits for its other half, or finds it waiting.
+// join matches each record with its counterpart, or stores it until that
+// arrives.
 func (j *joiner) join(b *consumer.Batch) {
 	j.mu.Lock()
 	s := j.shares[b.Partition]
@@ -98,7 +99,8 @@ func line(key, order, payment string) string {
 	return fmt.Sprintf("%s: %s, paid by %s", key, order, payment)
 }
 
-// load reads the shares of what was added, and has both topics start behind what is joined in them.
+// load reads the shares of the added partitions, and starts both topics at the
+// saved offsets.
 func (j *joiner) load(_ context.Context, a *callbacks.Assignment) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -124,7 +126,8 @@ func (j *joiner) load(_ context.Context, a *callbacks.Assignment) error {
 	return nil
 }
 
-// save writes the shares of what goes. As both partitions of a number go at one moment, nobody adds to a share after that.
+// save writes the shares of the revoked partitions. Both partitions of a share
+// are revoked together, so it cannot change afterwards.
 func (j *joiner) save(_ context.Context, r *callbacks.Revocation) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -147,7 +150,8 @@ func (j *joiner) save(_ context.Context, r *callbacks.Revocation) error {
 	return nil
 }
 
-// drop forgets what is lost: who has it now goes on from what was saved last.
+// drop discards the shares of lost partitions. Their new owner resumes from the
+// last save.
 func (j *joiner) drop(_ context.Context, l *callbacks.Loss) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -34,11 +34,11 @@ func main() {
 	}
 }
 
-// A reader reads what tenants send, and says what happens.
+// A reader consumes the tenants' topics and prints events.
 type reader struct {
 	mu     sync.Mutex
 	out    io.Writer
-	events chan string // what was said
+	events chan string // the printed lines
 }
 
 func (r *reader) say(format string, args ...any) {
@@ -88,7 +88,7 @@ func show(ctx context.Context, brokers []string, conf *sarama.Config, out io.Wri
 	if err != nil {
 		return err
 	}
-	defer func() { _ = admin.Close() }() // it was only asked
+	defer func() { _ = admin.Close() }()
 	result := make(chan error, 1)
 	go func() {
 		result <- c.Run(ctx, func(_ context.Context, m *consumer.Message) error {
@@ -98,7 +98,8 @@ func show(ctx context.Context, brokers []string, conf *sarama.Config, out io.Wri
 	}()
 	story := func() error {
 		r.await("tenant-ant: record tenant-ant-0-1")
-		// Who makes a topic may say so. Else it is found within Config.TopicInterval.
+		// After creating a topic, call RefreshTopics. Otherwise the consumer
+		// finds it within Config.TopicInterval.
 		if err := admin.CreateTopic("tenant-cat", &sarama.TopicDetail{NumPartitions: 1, ReplicationFactor: 1}, false); err != nil {
 			return err
 		}
@@ -113,7 +114,7 @@ func show(ctx context.Context, brokers []string, conf *sarama.Config, out io.Wri
 			return err
 		}
 		r.await("tenant-ant is gone: deleted")
-		// From now on the audit log instead, and the tenant that has retired.
+		// Switch to the audit log and the retired tenant's topic.
 		if err := c.Subscribe([]string{"audit", "tenant-bee-retired"}, consumer.Pattern{}); err != nil {
 			return err
 		}
@@ -129,12 +130,12 @@ func show(ctx context.Context, brokers []string, conf *sarama.Config, out io.Wri
 			return err
 		}
 		return closed
-	case err := <-result: // which it should not, before it is closed
+	case err := <-result: // Run ended before Close
 		return err
 	}
 }
 
-// await waits until all of these lines were said.
+// await waits until all of these lines have been printed.
 func (r *reader) await(lines ...string) {
 	left := map[string]bool{}
 	for _, l := range lines {

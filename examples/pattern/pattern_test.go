@@ -12,7 +12,7 @@ import (
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
-// TestPattern runs the example and checks what it prints, in whatever order where partitions go on beside each other.
+// TestPattern checks the example's output, allowing any order among partitions.
 // It runs on virtual time, as a consumer waits seconds to confirm a deletion.
 func TestPattern(t *testing.T) { embeddedtest.Virtual(t, testPattern) }
 

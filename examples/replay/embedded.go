@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// embeddedCluster starts a cluster in this process with a topic of orders, one a minute from a time on, so that the example runs without one.
-// A program of your own does not need this file.
+// embeddedCluster starts an in-process cluster with one order per minute,
+// beginning at from. Your own program does not need this file.
 func embeddedCluster(topic string, from time.Time) (addrs []string, stop func()) {
 	cluster, err := embedded.Start(context.Background(), embedded.Options{})
 	if err != nil {
@@ -33,6 +33,6 @@ func embeddedCluster(topic string, from time.Time) (addrs []string, stop func())
 			log.Fatal(err)
 		}
 	}
-	_ = producer.Close() // every record was answered
+	_ = producer.Close() // every record was acknowledged
 	return cluster.Addrs(), cluster.Close
 }

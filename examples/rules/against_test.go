@@ -8,15 +8,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What the recipe is to reach against the lag-based assignor that is in use elsewhere, over traces of each kind.
+// The recipe's targets against the reference assignor byLag, for each kind of
+// trace.
 const (
 	seeds     = 16
-	tolerance = 1.01 // the recipe's own: as good as this times the other's median is no worse
-	worstStep = 1.05 // by which it may be worse at a single rebalance
+	tolerance = 1.01 // the allowed ratio of the two median imbalances
+	worstStep = 1.05 // the allowed ratio at any single rebalance
 	fewer     = 5    // times fewer moves
 )
 
-// The recipe is no worse balanced and moves a fifth at most. Run with -v to see by how much.
+// The recipe balances as well as byLag, with at most a fifth of its moves. Run
+// with -v for the figures.
 func TestAgainst(t *testing.T) {
 	t.Parallel()
 	recipe, err := rules.Load("testdata/lag.yaml")
@@ -85,7 +87,8 @@ func (r *record) join(other *record) {
 func (r *record) median() float64 { return slices.Sorted(slices.Values(r.ratios))[len(r.ratios)/2] }
 func (r *record) worst() float64  { return slices.Max(r.ratios) }
 
-// against tells in which share of the rebalances r is better and in which it is worse, and the most by which, as a factor.
+// against returns the shares of rebalances in which r is better and worse than
+// other, and its worst ratio.
 func (r *record) against(other *record) (better, worse, most float64) {
 	for i, x := range r.ratios {
 		switch y := other.ratios[i]; {
@@ -100,7 +103,8 @@ func (r *record) against(other *record) (better, worse, most float64) {
 	return better * percent, worse * percent, max(1, most)
 }
 
-// ratio is the largest lag of a member over the mean, or that of counts where nobody is behind.
+// ratio returns the largest member lag divided by the mean. Without any lag, it
+// uses partition counts.
 func ratio(g *strategy.Group, a *strategy.Assignment) float64 {
 	most, all, count, partitions := 0.0, 0.0, 0, 0
 	for _, m := range g.Members {
@@ -114,7 +118,7 @@ func ratio(g *strategy.Group, a *strategy.Assignment) float64 {
 	return most * float64(len(g.Members)) / all
 }
 
-// moved counts the partitions that somebody had and somebody else has.
+// moved counts the partitions that changed owner.
 func moved(before, after *strategy.Assignment) (n int) {
 	owner := map[strategy.TopicPartition]string{}
 	for id, list := range before.Members {

@@ -8,8 +8,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// byLag is the lag-based assignor that is in use elsewhere, to compare with: it deals the partitions of each topic by falling lag, each to
-// the reader that has the fewest of that topic, then the least lag of it, then comes first. It neither looks at owners nor over topics.
+// byLag is a commonly used lag-based assignor, for comparison. It assigns each
+// topic's partitions in order of decreasing lag, to the subscriber with the
+// fewest of them. Ties go to the least lag, then to the first member. It
+// ignores current owners and other topics.
 type byLag struct{}
 
 func (byLag) Name() string { return "known-by-lag" }

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// promises is what must hold after every step of a recipe's scenario and its assertions cannot say.
+// promises holds each recipe's invariants that scenario assertions cannot
+// express.
 var promises = map[string]func(*view) bool{
 	"standby": func(v *view) bool {
 		members := v.step.Group.Members
@@ -65,14 +66,14 @@ func TestPromises(t *testing.T) {
 	}
 }
 
-// A view asks about one step.
+// A view provides queries on one step.
 type view struct{ step *simulation.Step }
 
 func (v *view) topic(name string) *strategy.Topic {
 	return &v.step.Group.Topics[slices.IndexFunc(v.step.Group.Topics, func(t strategy.Topic) bool { return t.Name == name })]
 }
 
-// owner is who has a partition, nil for nobody.
+// owner returns a partition's owner, or nil.
 func (v *view) owner(topic string, partition int) *strategy.Member {
 	for i := range v.step.Group.Members {
 		for _, tp := range v.step.Assignment.Members[v.step.Group.Members[i].ID] {
@@ -84,7 +85,7 @@ func (v *view) owner(topic string, partition int) *strategy.Member {
 	return nil
 }
 
-// each asks about all partitions and their owners.
+// each reports whether holds is true for every partition and its owner.
 func (v *view) each(holds func(topic string, partition int, owner *strategy.Member) bool) bool {
 	for _, t := range v.step.Group.Topics {
 		for p := range int(t.Partitions) {

@@ -14,7 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Every recipe does in its scenario what its file in testdata says, and is named in the README.
+// Each recipe's scenario matches its golden file, and the README lists the
+// recipe.
 func TestRecipes(t *testing.T) {
 	readme, err := os.ReadFile("README.md")
 	if err != nil {
@@ -31,7 +32,7 @@ func TestRecipes(t *testing.T) {
 	}
 }
 
-// recipes are the names of all there are.
+// recipes returns the names of all recipes.
 func recipes(t *testing.T) (names []string) {
 	t.Helper()
 	files, err := filepath.Glob("*.scenario.yaml")
@@ -67,7 +68,8 @@ func run(t *testing.T, name string, wrap func(strategy.Assignor) strategy.Assign
 	return s, result
 }
 
-// render shows each step: what each member has, with its weight, what nobody has, and how many moved.
+// render prints each step's assignment, member weights, unassigned partitions
+// and number of moves.
 func render(r *simulation.Result) string {
 	var b strings.Builder
 	for _, step := range r.Steps {

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A trace is a group over time: who is in it at each rebalance, and how far behind it is with each partition.
+// A trace holds a group's members and partition lags at each rebalance.
 type trace struct {
 	topics []string
 	steps  []moment
@@ -20,13 +20,14 @@ type moment struct {
 	lags    [][]float64 // by topic
 }
 
-// A kind of trace: the shape of the group, how often somebody comes or goes, and how lags go on from step to step.
+// A kind describes how to generate a trace: the group's size, its churn, and
+// how lags evolve.
 type kind struct {
 	name               string
 	topics, partitions int
 	members            int
 	changes            float64 // the probability that somebody comes or goes before a rebalance
-	moves              float64 // the share of the other's moves that the recipe may make, if that is not a fifth
+	moves              float64 // the allowed fraction of byLag's moves; 0 means a fifth
 	next               func(r *rand.Rand, step, topic, partition int, lag float64) float64
 }
 
@@ -35,8 +36,9 @@ var kinds = []kind{
 	{"zipf, three topics", 3, 40, 9, 0.3, 0, zipf},
 	{"zipf, coming and going", 2, 48, 8, 1, 0, zipf},
 	{"zipf, nobody comes or goes", 2, 48, 8, 0, 0, zipf},
-	// With two partitions a member, what one moves to another changes a lot: staying within one percent costs many moves. Without its
-	// options the recipe makes a tenth of the other's.
+	// With two partitions per member, each move has a large effect, so staying
+	// within one percent takes many moves. Without its options, the recipe
+	// makes a tenth of byLag's moves.
 	{"two partitions a member", 1, 20, 9, 0.3, 0.75, zipf},
 	{"alike within a fifth", 1, 60, 7, 0.3, 0, func(r *rand.Rand, _, _, _ int, _ float64) float64 { return 1000 * (0.8 + 0.4*r.Float64()) }},
 	{"alike, drifting", 1, 60, 7, 0.3, 0, func(r *rand.Rand, step, _, _ int, lag float64) float64 {
@@ -46,7 +48,7 @@ var kinds = []kind{
 		return lag * math.Exp(0.15*r.NormFloat64())
 	}},
 	{"one slow consumer", 1, 48, 6, 0.3, 0, func(r *rand.Rand, step, _, partition int, _ float64) float64 {
-		if partition%6 == 2 { // what it had in the beginning
+		if partition%6 == 2 { // one member's initial partitions
 			return float64(1000*(step+1)) * (0.9 + 0.2*r.Float64())
 		}
 		return 100 * r.Float64()
@@ -68,7 +70,8 @@ var kinds = []kind{
 	{"anything", 3, 32, 8, 0.3, 0, func(r *rand.Rand, _, _, _ int, _ float64) float64 { return math.Floor(1e4 * math.Pow(r.Float64(), 4)) }},
 }
 
-// zipf begins with lags of which the n-th largest is 1/n of the largest, and lets each walk.
+// zipf starts with Zipf-distributed lags, and then changes each by a random
+// walk.
 func zipf(r *rand.Rand, step, _, _ int, lag float64) float64 {
 	if step == 0 {
 		return 1e5 / float64(1+r.IntN(60))
@@ -78,7 +81,7 @@ func zipf(r *rand.Rand, step, _, _ int, lag float64) float64 {
 
 const rebalances = 24 // of a trace
 
-// trace makes one of a kind.
+// trace generates a trace from a seed.
 func (k *kind) trace(seed uint64) *trace {
 	r := rand.New(rand.NewPCG(seed, 14))
 	t := &trace{}
@@ -118,7 +121,7 @@ func (k *kind) trace(seed uint64) *trace {
 	return t
 }
 
-// group is the group at a step, where members own what an answer gave them before.
+// group returns the group at a step, with owners from the previous assignment.
 func (t *trace) group(step int, before *strategy.Assignment) *strategy.Group {
 	now := &t.steps[step]
 	g := &strategy.Group{Name: "group", Generation: int32(step + 1)}

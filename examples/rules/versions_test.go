@@ -29,7 +29,8 @@ func TestVersions(t *testing.T) {
 	upgrade(t, cluster.Addrs())
 }
 
-// upgrade has a group with capacities by processors upgraded member by member, from a version that sends no label cpu to one that does.
+// upgrade rolls a group from a version without the cpu label to one that sends
+// it. The label determines each member's capacity.
 func upgrade(t *testing.T, brokers []string) {
 	t.Helper()
 	var told log
@@ -87,7 +88,7 @@ func (g *upgraded) leave(name string) {
 	delete(g.members, name)
 }
 
-// settles waits until members have as many partitions each as said.
+// settles waits until each member has the wanted number of partitions.
 func (g *upgraded) settles(want map[string]int) {
 	g.t.Helper()
 	embeddedtest.Eventually(g.t, "partitions by processors", func() bool {
@@ -100,7 +101,7 @@ func (g *upgraded) settles(want map[string]int) {
 	})
 }
 
-// A log is what was told, for several goroutines.
+// A log collects messages. It is safe for concurrent use.
 type log struct {
 	mu sync.Mutex
 	b  strings.Builder

@@ -41,7 +41,8 @@ func (c *counter) config(brokers []string, topic string) consumer.Config {
 	return consumer.Config{Brokers: brokers, Group: "stateful", Topics: []string{topic}, Callbacks: c.tallies}
 }
 
-// handle counts a record. Nobody else has the tally at that time: handlers of a partition run one at a time, and it is saved when they are done.
+// handle counts a record. The tally needs no lock: a partition's handler calls
+// run one at a time, and finish before save.
 func (c *counter) handle(_ context.Context, m *consumer.Message) error {
 	t, ok := c.tallies.Get(m.At())
 	if !ok {
@@ -53,7 +54,7 @@ func (c *counter) handle(_ context.Context, m *consumer.Message) error {
 	return nil
 }
 
-// load reads a partition's tally and starts the partition behind what is counted in it.
+// load reads a partition's tally, and starts the partition at the saved offset.
 func (c *counter) load(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
 	t := &tally{Counts: map[string]int{}}
 	data, err := os.ReadFile(c.file(p))
@@ -75,8 +76,8 @@ func (c *counter) load(_ context.Context, a *callbacks.Assignment, p strategy.To
 	return t, nil
 }
 
-// save writes a partition's tally, before anybody else has the partition. A partition that is lost instead is not saved: its next owner goes on
-// from the file, and counts again what came after that.
+// save writes a partition's tally before the partition moves. A lost partition
+// is not saved, so its next owner recounts from the last file.
 func (c *counter) save(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, t *tally) error {
 	c.held.Add(-1)
 	data, err := json.Marshal(t)

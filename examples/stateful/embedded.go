@@ -38,12 +38,12 @@ func show(ctx context.Context, out io.Writer) error {
 	return errors.Join(s.play(ctx), s.total())
 }
 
-// A stage is where the members are shown.
+// A stage holds the demo's cluster and output.
 type stage struct {
 	out     io.Writer
 	dir     string
 	cluster *embedded.Cluster
-	mu      sync.Mutex // of out
+	mu      sync.Mutex // guards out
 }
 
 func (s *stage) play(ctx context.Context) error {
@@ -86,7 +86,7 @@ func (s *stage) produce(n int) error {
 	})
 }
 
-// total prints what all files say together.
+// total prints the sum of all saved tallies.
 func (s *stage) total() error {
 	names, err := filepath.Glob(filepath.Join(s.dir, "*.json"))
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestShow runs the example. Which partitions move is the group's choice; what is counted is not.
+// TestShow runs the example. The counts must be the same whichever partitions
+// move.
 func TestShow(t *testing.T) {
 	var out bytes.Buffer
 	if err := show(t.Context(), &out); err != nil {

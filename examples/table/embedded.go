@@ -40,7 +40,7 @@ func embeddedCluster() (addrs []string, change func(prices ...string), stop func
 	}
 	change(`apple {"cents": 30}`, `pear {"cents": 40}`, `apple {"cents": 35}`, `plum {"cents": 10}`, `pear`)
 	return cluster.Addrs(), change, func() {
-		_ = producer.Close() // every record was answered
+		_ = producer.Close() // every record was acknowledged
 		cluster.Close()
 	}
 }

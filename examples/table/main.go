@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/table"
 )
 
-// A price is what a record of the topic says.
+// A price is the value of a record in the topic.
 type price struct {
 	Cents int `json:"cents"`
 }
@@ -36,7 +36,7 @@ func main() {
 	}
 }
 
-// show answers questions before and after a change.
+// show looks up prices before and after an update.
 func show(ctx context.Context, brokers []string, change func(...string), out io.Writer) error {
 	changed := make(chan string, 16)
 	prices, err := table.New(table.Config[string, price]{
@@ -44,7 +44,7 @@ func show(ctx context.Context, brokers []string, change func(...string), out io.
 		OnChange: func(c table.Change[string, price]) {
 			select {
 			case changed <- c.Key:
-			default: // nobody looks: what counts is in the table
+			default: // drop the notification; the table has the value
 			}
 		},
 	})

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// embeddedCluster starts a cluster in this process, and somebody who writes to it, so that the example runs without one. A program of your own
+// embeddedCluster starts an in-process cluster and a producer. Your own program
 // does not need this file.
 func embeddedCluster(minSession time.Duration) (addrs []string, stop func()) {
 	const topic, partitions = "orders", 4

@@ -25,7 +25,7 @@ import (
 )
 
 func main() {
-	sentinel.Main() // first of all: the sentinel is this program as well
+	sentinel.Main() // must come first, because this program is also the sentinel
 	if len(os.Args) > 1 && os.Args[1] == "member" {
 		if err := member(os.Args[2:], os.Stdin, os.Stdout); err != nil {
 			log.Fatal(err)
@@ -37,7 +37,7 @@ func main() {
 	}
 }
 
-// play shows it on a cluster.
+// play parses the flags and runs the demo.
 func play() error {
 	brokers := flag.String("brokers", "", "comma-separated host:port addresses; "+
 		"topic orders needs two or more partitions, all receiving records "+
@@ -53,7 +53,8 @@ func play() error {
 	return show(ctx, addrs, timing{session: shortest, heartbeat: time.Second}, os.Stdout)
 }
 
-// member is what a program of your own would do. It tells where each record was, and ends when its input does.
+// member is the part that your own program would have. It prints a line for
+// each record, and stops when its input ends.
 func member(args []string, in io.Reader, out io.Writer) error {
 	var cfg consumer.Config
 	f := flag.NewFlagSet("takeover member", flag.ContinueOnError)
@@ -81,7 +82,7 @@ func member(args []string, in io.Reader, out io.Writer) error {
 	}
 	go func() {
 		_, _ = io.Copy(io.Discard, in)
-		_ = c.Close() // Run says how it went
+		_ = c.Close() // Run returns the same error
 	}()
 	return c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
 		_, err := fmt.Fprintln(out, m.Partition)

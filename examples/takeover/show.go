@@ -15,10 +15,11 @@ import (
 	"time"
 )
 
-// shortest is the shortest session that brokers take as they come.
+// shortest is the brokers' default minimum session timeout.
 const shortest = 6 * time.Second
 
-// patience is how long anything may take. It is shorter than a session as it comes: whoever takes over before has a sentinel to thank.
+// patience bounds each wait. It is below the default session timeout, so a
+// takeover within it shows that the sentinel worked.
 const patience = 30 * time.Second
 
 // A timing has the members' time settings.
@@ -48,7 +49,8 @@ func show(ctx context.Context, brokers []string, t timing, out io.Writer) error 
 	return nil
 }
 
-// crash has two members share the partitions, kills one of them, and returns how long the longest of its partitions was away.
+// crash starts two members and kills one. It returns the longest time for which
+// one of its partitions went unread.
 func crash(ctx context.Context, args []string) (gap time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -84,25 +86,25 @@ func crash(ctx context.Context, args []string) (gap time.Duration, err error) {
 	return gap, err
 }
 
-// A process is a member.
+// A process is a member that runs as a child process.
 type process struct {
 	cmd   *exec.Cmd
 	in    io.Closer
-	asked atomic.Bool   // it is to end
-	ended chan struct{} // closed when it has
-	err   error         // then
+	asked atomic.Bool   // the process was asked to exit
+	ended chan struct{} // closed when it has exited
+	err   error         // valid once ended is closed
 
 	mu      sync.Mutex
 	records []record
 }
 
-// A record is one that a member has told of.
+// A record is a member's report of one consumed record.
 type record struct {
 	partition int
 	at        time.Time
 }
 
-// start starts one. It calls fail if the process ends without being asked to.
+// start launches a member. It calls fail if the process exits unexpectedly.
 func start(args []string, fail func(error)) (*process, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -136,7 +138,7 @@ func start(args []string, fail func(error)) (*process, error) {
 	return p, nil
 }
 
-// kill is kill -9. It may be done again.
+// kill acts like kill -9. It is safe to call twice.
 func (p *process) kill() {
 	p.asked.Store(true)
 	_ = p.cmd.Process.Kill() // it may have ended
@@ -167,7 +169,8 @@ func (p *process) reads() map[int]time.Time {
 	return last
 }
 
-// since returns when it has read each partition first, after the times that it was read by another member last.
+// since returns when the member first read each partition after the time in
+// last.
 func (p *process) since(last map[int]time.Time) map[int]time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()

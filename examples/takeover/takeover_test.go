@@ -29,8 +29,8 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// TestShow runs the example and checks what it prints, but for the times: that partitions were taken over at all before sessions of 45 s are over,
-// it has waited for itself.
+// TestShow checks the example's output, except for the times. The example
+// itself fails if a takeover has to wait for the 45 s session timeout.
 func TestShow(t *testing.T) {
 	const session = time.Second // the example waits until it expires
 	addrs, stop := embeddedCluster(session)
@@ -48,7 +48,7 @@ $`)
 	}
 }
 
-// A member that cannot start is told of, and not waited for.
+// A member that cannot start is reported at once.
 func TestShowFails(t *testing.T) {
 	addrs, stop := embeddedCluster(shortest)
 	defer stop()

@@ -13,14 +13,15 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// movements are the records of the show.
+// movements are the demo's records.
 var movements = []struct {
 	partition int32
 	article   string
 	n         int
 }{{0, "bolts", 100}, {1, "nuts", 80}, {0, "bolts", -30}, {1, "nuts", -8}, {0, "bolts", 5}}
 
-// show has a stock kept on a cluster in this process. A program of your own does not need this file.
+// show runs the application on an in-process cluster. Your own program does not
+// need this file.
 func show(ctx context.Context, out io.Writer) error {
 	cluster, err := embedded.Start(ctx, embedded.Options{})
 	if err != nil {
@@ -45,7 +46,7 @@ func show(ctx context.Context, out io.Writer) error {
 		for range movements {
 			<-handled
 		}
-		member.Stop() // what is kept is saved on the way out
+		member.Stop() // shutdown saves the stock levels
 	}()
 	err = member.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
 		defer func() { handled <- struct{}{} }()
@@ -63,7 +64,7 @@ func produce(cluster *embedded.Cluster) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = producer.Close() }() // every record was answered
+	defer func() { _ = producer.Close() }() // every record was acknowledged
 	for _, m := range movements {
 		record := &sarama.ProducerMessage{
 			Topic: "movements", Partition: m.partition, Key: sarama.StringEncoder(m.article), Value: sarama.StringEncoder(strconv.Itoa(m.n)),

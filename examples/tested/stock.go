@@ -12,14 +12,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A stock keeps how many there are of each article, from records of movements: the key is an article, the value how many have come (or gone,
-// if it is negative). An article's movements are all in one partition.
+// A stock tracks the quantity of each article. A record's key is the article,
+// and its value is the change in quantity. All records of an article are in one
+// partition.
 type stock struct {
 	store  *store
 	levels *callbacks.PartitionState[*levels]
 }
 
-// levels are what is kept for a partition. The offset belongs to them, so that no movement is counted twice.
+// levels is a partition's state. It includes the offset, so that no movement is
+// counted twice.
 type levels struct {
 	next int64 // offset of the next movement
 	of   map[string]int
@@ -60,7 +62,8 @@ func (k *stock) save(_ context.Context, _ *callbacks.Revocation, p strategy.Topi
 	return nil
 }
 
-// A store is where levels are while nobody has their partition. It stands for a database.
+// A store stands in for a database. It keeps a partition's levels between
+// owners.
 type store struct {
 	mu    sync.Mutex
 	saved map[strategy.TopicPartition]levels
@@ -82,7 +85,7 @@ func (s *store) save(p strategy.TopicPartition, l *levels) {
 	s.saved[p] = *l
 }
 
-// level returns how many there are of an article, as far as it was saved.
+// level returns the saved quantity of an article.
 func (s *store) level(article string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,8 +19,9 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick"))
 }
 
-// TestCallbacks takes the callbacks through all that can happen to them, without a cluster. As it is told how records are handled and what
-// is kept, it also checks that every movement is counted once, whatever happens.
+// TestCallbacks runs the callbacks through many rebalance sequences, without a
+// cluster. Given the handler and the state, it also checks that each movement
+// is counted once.
 func TestCallbacks(t *testing.T) {
 	consumertest.TestCallbacks(t, func(*consumertest.Host) consumertest.Subject {
 		k := newStock(newStore())
@@ -73,7 +74,7 @@ func deliver(t *testing.T, c *consumertest.Cluster) {
 	}
 }
 
-// handled waits until so many movements of each partition were handled, by whoever has it.
+// handled waits until the group has handled n movements of each partition.
 func handled(t *testing.T, c *consumertest.Cluster, n int64) {
 	t.Helper()
 	c.Wait(t, fmt.Sprint(n, " movements of each partition are handled"), func() bool {
@@ -87,7 +88,7 @@ func handled(t *testing.T, c *consumertest.Cluster, n int64) {
 	})
 }
 
-// TestDeploy has a second process come and the first one go, with movements all the while.
+// TestDeploy replaces one process with another while movements arrive.
 func TestDeploy(t *testing.T) {
 	c, s := newCluster(t), newStore()
 	stopFirst := start(t, c, s)
@@ -107,7 +108,8 @@ func TestDeploy(t *testing.T) {
 	}
 }
 
-// TestExpired has the process lose its session: what it has not saved, it or another one counts again.
+// TestExpired expires the member's session. The next owner recounts the unsaved
+// movements.
 func TestExpired(t *testing.T) {
 	c, s := newCluster(t), newStore()
 	stop := start(t, c, s)
@@ -123,7 +125,7 @@ func TestExpired(t *testing.T) {
 	}
 }
 
-// TestCoordinatorDies has nothing happen to the application.
+// A coordinator failure does not affect the application.
 func TestCoordinatorDies(t *testing.T) {
 	c, s := newCluster(t), newStore()
 	stop := start(t, c, s)

@@ -43,7 +43,8 @@ func main() {
 	}
 }
 
-// show runs the members, one after the other has begun, until a reader has seen all bills.
+// show starts the members in turn, and runs until a consumer has seen all
+// bills.
 func show(ctx context.Context, brokers []string, out io.Writer) error {
 	b := &biller{half: make(chan struct{})}
 	b.left.Store(3)
@@ -61,7 +62,7 @@ func show(ctx context.Context, brokers []string, out io.Writer) error {
 		running.Go(func() { ended[i] = s.Run(ctx, b.bill) })
 	}
 	<-b.half
-	first.Stop() // in good order: what it has made is committed, and the other goes on behind it
+	first.Stop() // commits its bills; the second member resumes after them
 	seen, err := read(brokers)
 	second.Stop()
 	running.Wait()
@@ -89,7 +90,7 @@ func (b *biller) session(brokers []string) (*transact.Session, error) {
 	})
 }
 
-// fails says three times that something does.
+// fails returns true three times, to simulate failures.
 func (b *biller) fails() bool {
 	if b.left.Add(-1) < 0 {
 		return false
@@ -117,7 +118,8 @@ func (b *biller) bill(_ context.Context, batch *consumer.Batch, out *transact.Ou
 	return nil
 }
 
-// read counts the bills of each order, until there are as many as orders. The isolation level is what it takes to see only what is committed.
+// read counts the bills of each order, until there are as many as orders. It
+// uses read-committed isolation to skip aborted bills.
 func read(brokers []string) (map[string]int, error) {
 	conf := sarama.NewConfig()
 	conf.Version = sarama.V2_5_0_0
@@ -126,7 +128,7 @@ func read(brokers []string) (map[string]int, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = c.Close() }() // it has read
+	defer func() { _ = c.Close() }()
 	partitions, err := c.Partitions(bills)
 	if err != nil {
 		return nil, err

@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// eventFlags are the flags that make something happen. All append to one list, so that events come in the order of the command line.
+// eventFlags lists the flags that add events. All append to one list, so events
+// keep their command-line order.
 var eventFlags = []struct {
 	name, usage string
 	parse       func(string) (simulation.Event, error)
@@ -33,7 +34,7 @@ var eventFlags = []struct {
 		"uptime (such as 10m), label.KEY or signal.KEY", set},
 }
 
-// AddEventFlags adds the flags that make something happen.
+// AddEventFlags registers the flags that add events to a scenario.
 func (o *Options) AddEventFlags(cmd *cobra.Command) {
 	for _, f := range eventFlags {
 		cmd.Flags().Func(f.name, f.usage, func(text string) error {
@@ -155,7 +156,7 @@ func set(text string) (simulation.Event, error) {
 	return e, nil
 }
 
-// setOne is set for one key that is not a label's.
+// setOne parses one KEY=VALUE that is not a label.
 func setOne(e *simulation.Set, key, value string) error {
 	signal, isSignal := strings.CutPrefix(key, "signal.")
 	switch {

@@ -82,7 +82,7 @@ func (o *Options) choose(file string, groups []kafkacli.Group) (*kafkacli.Group,
 	return &groups[0], nil
 }
 
-// checkImported refuses a group that there is nothing to show of.
+// checkImported rejects an imported group that has nothing to simulate.
 func (o *Options) checkImported(file, name string, g *kafkacli.Group) error {
 	members := "has no active members"
 	if g.MembersUnknown {

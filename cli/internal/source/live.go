@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// FromCluster says whether the group is one of a running cluster. Which cluster that is, the environment may say.
+// FromCluster reports whether the group is to be read from a running cluster.
+// The brokers may come from the environment.
 func (o *Options) FromCluster() bool {
 	return o.Connect.Given() || o.Group != "" && o.Import == "" && o.Trace == "" && o.File == "" && o.Topics == nil && o.Members == nil
 }
@@ -24,7 +25,7 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = client.Close() }() // it was only asked
+	defer func() { _ = client.Close() }() // the client only read
 	g, err := live.Read(ctx, client, o.Group, live.Options{Load: true})
 	if err != nil {
 		return nil, err
@@ -51,7 +52,8 @@ func (o *Options) Say(note string) {
 	fmt.Fprintf(o.IO.Err, "%s\n", output.Terminal{Width: o.IO.Width}.Wrap(nil, output.Cell{Text: note}))
 }
 
-// take has a group weigh its partitions as --weights says, and returns what to say of its size and of its loads.
+// take applies --weights to a group, and returns descriptions of its size and
+// loads.
 func (o *Options) take(g *strategy.Group) (size, loads string) {
 	partitions := 0
 	for i := range g.Topics {
@@ -68,7 +70,8 @@ func (o *Options) take(g *strategy.Group) (size, loads string) {
 	return size, loads
 }
 
-// weighNothing takes weights and lags from a topic. Its signals may be those of other topics, too.
+// weighNothing removes a topic's weights and lags. Other topics may share its
+// signal map.
 func weighNothing(t *strategy.Topic) {
 	t.Weights = nil
 	if _, some := t.Signals[strategy.SignalLag]; some {
@@ -102,7 +105,7 @@ func (o *Options) liveNote(where string, g *live.Group, group *strategy.Group) s
 	return note + loads
 }
 
-// checkLive refuses a group that there is nothing to show of.
+// checkLive rejects a live group that has nothing to simulate.
 func (o *Options) checkLive(g *live.Group) error {
 	name := output.Clean(g.Name)
 	switch {

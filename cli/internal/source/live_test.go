@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What is said about a group depends on what there is to know before its preview is believed.
+// The note about a live group lists the caveats that apply to its preview.
 func TestLiveNote(t *testing.T) {
 	streams, _, _ := iostreams.Test("")
 	o := &Options{IO: streams, Events: []simulation.Event{simulation.Join{Count: 1}}}
@@ -37,7 +37,7 @@ func TestLiveNote(t *testing.T) {
 		"the broker assigns it (consumer protocol, uniform)")
 }
 
-// A group without members is worth something only if some join.
+// An empty group is accepted only if an event adds members.
 func TestCheckLive(t *testing.T) {
 	g := &live.Group{Name: "g"}
 	o := &Options{}

@@ -18,7 +18,8 @@ import (
 // Everything parsed from them stays in memory.
 const maxInput = 64 << 20
 
-// maxTrace is how many bytes of a trace are read. Most of them is not kept.
+// maxTrace limits the bytes read from a trace. Most of them are not kept in
+// memory.
 const maxTrace = 1 << 30
 
 // A Case is a loaded scenario, with the name that identifies it when the input
@@ -26,16 +27,16 @@ const maxTrace = 1 << 30
 type Case struct {
 	Name     string
 	Scenario simulation.Scenario
-	Recorded *simulation.Result // what really happened in it, nil where that is not known
-	// what a trace tells, nil if it comes from elsewhere. Its scenario is Scenario before flags add events
+	Recorded *simulation.Result // the recorded result, or nil if unknown
+	// Past is nil unless the case comes from a trace. Its scenario lacks the
+	// events that flags add.
 	Past      *replay.Past
 	Anonymous []byte  // the trace without its names, if that was asked for
 	Origin    *Origin // nil unless the group is live or imported
 }
 
-// Load returns what the command line names, at least one, with the events of
-// its flags. What people have to know about it, such as what was assumed, goes
-// to standard error.
+// Load returns the cases that the command line names, at least one, with the
+// events from its flags. It prints notes and assumptions to standard error.
 func (o *Options) Load(ctx context.Context) ([]Case, error) {
 	table, err := membertable.Open(o.MemberTable)
 	if err != nil {
@@ -118,7 +119,8 @@ func (o *Options) source(ctx context.Context) ([]Case, error) {
 	return []Case{{Scenario: simulation.Scenario{Group: strategy.Group{Topics: o.Topics, Members: members}}}}, nil
 }
 
-// read opens a file and has f read it, by the name that messages give it, up to so many bytes.
+// read opens a file and passes f its display name and a reader limited to most
+// bytes.
 func (o *Options) read(name string, most int64, f func(file string, in *bufio.Reader) ([]Case, error)) ([]Case, error) {
 	src, err := input.Open(name, o.IO.In)
 	if err != nil {

@@ -21,32 +21,32 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Options is what the command line says.
+// Options holds the command-line settings that select a scenario.
 type Options struct {
 	IO *iostreams.Streams
 
 	File          string // a scenario or cases, "-" for standard input, "" for none
-	Import        string // text of kafka-consumer-groups or a trace, likewise
-	Trace         string // a trace whose events happen again, likewise
+	Import        string // kafka-consumer-groups output or a trace; same form as File
+	Trace         string // a trace to replay; same form as File
 	Connect       connect.Options
-	Group         string // which of the groups in it, or of the cluster; "" for the only one
-	Subscriptions string // what its members are taken to subscribe to: all or owned
-	Weights       string // what its partitions weigh: lag or none
+	Group         string // the group in the input or cluster; "" if there is only one
+	Subscriptions string // the assumed subscriptions: all or owned
+	Weights       string // the source of partition weights: lag or none
 	Anonymise     bool   // the names in Trace are replaced
 
 	MemberTable string // the path of a member table, or ""
 
 	Topics  []strategy.Topic
 	Members []strategy.Member // nil: not given
-	Static  bool              // these have instance ids
+	Static  bool              // Members get instance ids
 	Events  []simulation.Event
 
-	Empty      string // a flag that is given and says nothing
+	Empty      string // the name of a flag that was given an empty value
 	AnyMembers bool   // a group without members will do
 	Counts     bool   // the output counts partitions unless --weights is given
 }
 
-// AddGroupFlags adds the flags that say which group it is.
+// AddGroupFlags registers the flags that select or describe the group.
 func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Func("topics", "the group's topics: `TOPIC=N`,... where N is the partition count", o.addTopics)
@@ -69,10 +69,10 @@ func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 		cobra.FixedCompletions([]string{"all", "owned"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// AddClusterFlags adds those that say how to reach a cluster.
+// AddClusterFlags registers the connection flags.
 func (o *Options) AddClusterFlags(cmd *cobra.Command) { connect.AddFlags(cmd, &o.Connect) }
 
-// Take takes in what a command was started with, before [Options.Check].
+// Take reads a command's arguments and flags. Call it before [Options.Check].
 func (o *Options) Take(cmd *cobra.Command, args []string) {
 	switch {
 	case len(args) == 0:
@@ -81,7 +81,7 @@ func (o *Options) Take(cmd *cobra.Command, args []string) {
 	default:
 		o.File = args[0]
 	}
-	cmd.Flags().Visit(func(f *pflag.Flag) { // an unset variable of a shell is such a value
+	cmd.Flags().Visit(func(f *pflag.Flag) { // an unset shell variable gives an empty value
 		if f.Value.Type() == "string" && f.Value.String() == "" {
 			o.Empty = f.Name
 		}
@@ -136,7 +136,7 @@ func (o *Options) addMembers(text string) error {
 	return err
 }
 
-// Check refuses what contradicts itself.
+// Check rejects conflicting options.
 func (o *Options) Check() error {
 	byFlags := o.Topics != nil || o.Members != nil
 	cluster := o.FromCluster()

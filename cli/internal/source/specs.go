@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// List is a flag's value that is separated by commas, without spaces around the items.
+// List splits a comma-separated flag value, and trims spaces around the items.
 func List(text string) ([]string, error) {
 	items := strings.Split(text, ",")
 	for i := range items {
@@ -37,7 +37,7 @@ func topics(text string) ([]strategy.Topic, error) {
 		if !ok || name == "" {
 			return nil, fmt.Errorf("%q is not TOPIC=PARTITIONS, such as orders=12", item)
 		}
-		n, err := strconv.ParseInt(number, 10, 64) // beyond its range: the nearest within it
+		n, err := strconv.ParseInt(number, 10, 64) // clamps a value that is out of range
 		switch {
 		case err != nil && !isRange(err):
 			return nil, fmt.Errorf("%s=%s: the partition count must be a number", name, number)
@@ -58,7 +58,8 @@ func topics(text string) ([]strategy.Topic, error) {
 
 func isRange(err error) bool { return errors.Is(err, strconv.ErrRange) }
 
-// members parses what --members takes: a number, or names. Those that are only counted are named by [simulation.NewMembers].
+// members parses --members, which is a count or a list of names. For a count,
+// [simulation.NewMembers] supplies the names.
 func members(text string) ([]strategy.Member, error) {
 	n, names, err := countOrNames(text)
 	if err != nil {

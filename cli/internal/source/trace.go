@@ -20,7 +20,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// RecordedName stands where a strategy would, for what the trace says that really happened.
+// RecordedName is shown in place of a strategy's name for a trace's recorded
+// assignments.
 const RecordedName = "recorded"
 
 // traceLine is more lenient than [trace.Is]: it accepts other versions, other
@@ -50,8 +51,8 @@ func (o *Options) importTrace(file string, text io.Reader) ([]Case, error) {
 	return []Case{{Scenario: simulation.Scenario{Group: p.Now}, Origin: origin}}, nil
 }
 
-// replayTrace has what happened to a group happen again. Beside the strategies stands what was recorded, as long as nothing is to happen
-// after it.
+// replayTrace turns a group's history into a scenario. It includes the recorded
+// result for comparison, unless flags add further events.
 func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) ([]Case, error) {
 	var plain, anonymous bytes.Buffer
 	if o.Anonymise {
@@ -72,7 +73,7 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 	o.Say(o.pastNote(p))
 	s := Case{Scenario: p.Scenario, Past: p, Anonymous: anonymous.Bytes()}
 	switch {
-	case len(o.Events) > 0: // only strategies know what would happen next
+	case len(o.Events) > 0: // the trace has no result for added events
 	case p.Answers == nil:
 		o.Say(fmt.Sprintf("%s: cannot show the recorded result: an assignment is missing from the trace", o.IO.Name))
 	default:
@@ -92,7 +93,8 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 	return []Case{s}, nil
 }
 
-// readPast reads what a trace tells of a group, "" being the only one.
+// readPast reads a group's history from a trace. If group is "", the trace must
+// have only one.
 func (o *Options) readPast(file string, text io.Reader, group string) (*replay.Past, error) {
 	p, err := replay.Read(file, text, group)
 	var other *replay.GroupError
@@ -111,12 +113,12 @@ func (o *Options) readPast(file string, text io.Reader, group string) (*replay.P
 	return p, nil
 }
 
-// Note is what there is to say about where a past comes from.
+// Note describes the origin of a group's history for the user.
 func (o *Options) Note(p *replay.Past) string {
 	return strings.TrimPrefix(o.pastNote(p), o.IO.Name+": ")
 }
 
-// pastNote says what of the group's past the trace has.
+// pastNote describes how much of the group's history the trace covers.
 func (o *Options) pastNote(p *replay.Past) string {
 	names := make([]string, len(p.Assignors))
 	for i, name := range p.Assignors {
@@ -151,7 +153,7 @@ func (o *Options) pastNote(p *replay.Past) string {
 	return note
 }
 
-// unweigh takes away what partitions weigh, and their lags.
+// unweigh removes all partition weights and lags.
 func unweigh(p *replay.Past) {
 	lists := [][]strategy.Topic{p.Now.Topics, p.Scenario.Group.Topics}
 	for _, e := range p.Scenario.Events {

@@ -45,7 +45,7 @@ func (a action) is(list ...func(*run)) bool {
 	})
 }
 
-// An ending takes a temporary fault back.
+// An ending undoes a temporary fault.
 type ending struct {
 	at time.Time
 	do func()

@@ -44,7 +44,7 @@ type setup struct {
 	handler consumer.Handler                  // replaces handle, and counts the records itself
 	serve   func(context.Context, *app) error // runs the consumer, in place of the handlers above
 	built   func(*consumer.Consumer)          // is called before the consumer runs
-	context context.Context                   // of Run, in place of one that crash cancels
+	context context.Context                   // Run's context; by default, one that crash cancels
 
 	to          consumer.End // of a Reader
 	waitMissing bool         // of a Reader

@@ -155,7 +155,8 @@ func TestChangingAMessageChangesNoLaterDelivery(t *testing.T) {
 	})
 }
 
-// A slowContext tells the contexts derived from it late, as one with many does.
+// A slowContext propagates cancellation late, like a context with many
+// children.
 type slowContext struct{ context.Context }
 
 func (c slowContext) Value(any) any { return nil }

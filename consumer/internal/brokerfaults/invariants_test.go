@@ -23,7 +23,7 @@ const (
 	maxShutdown = 32 * time.Second
 )
 
-// unhandled returns the offsets below end whose records the group still owes.
+// unhandled returns the offsets below end that the group has yet to handle.
 func (r *run) unhandled(log sim.Log, end int64) (offsets []int) {
 	for _, id := range r.handled.missing(log.Records[:min(end, log.End())]) {
 		if id > r.skipped {
@@ -61,7 +61,8 @@ func (r *run) mayGoBack(c sim.Commit) bool {
 		slices.ContainsFunc(r.actions, func(a action) bool { return a.is((*run).recreate) })
 }
 
-// A stall is a time in which a partition's first unhandled record stays so.
+// A stall is a period in which a partition's first unhandled record does not
+// change.
 type stall struct {
 	offset int
 	ready  time.Duration // how much of it the responsible members were ready

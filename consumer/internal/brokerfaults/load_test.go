@@ -46,7 +46,7 @@ func (s *service) lockBatches() {
 	}
 }
 
-// feed writes records ten times a second: to each partition so many on average.
+// feed writes ten times a second. records gives each partition's average count.
 func (w *world) feed(d time.Duration, records ...int) (ids []sim.RecordID) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for range d / (100 * time.Millisecond) {

@@ -42,8 +42,8 @@ type saramaProgram struct {
 	handle func(*sarama.ConsumerMessage) error     // may be nil
 	manual bool
 
-	claims   atomic.Int32 // that run
-	sessions atomic.Int32 // that are open
+	claims   atomic.Int32 // running claims
+	sessions atomic.Int32 // open sessions
 }
 
 func (p *saramaProgram) open(w *world, options saramagroup.Options, adjust func(*sarama.Config)) *saramaProgram {

@@ -25,8 +25,8 @@ type instance struct {
 	running context.Context // ends when the member is cancelled or crashes
 	signal  context.Context // ends when it is closed
 
-	doomed     atomic.Bool // it has done what ends Run
-	mustReport atomic.Bool // and that is what Run must return
+	doomed     atomic.Bool // the application has done something that ends Run
+	mustReport atomic.Bool // Run must return that failure
 	wasReady   bool        // for the test's goroutine
 	blocking   sync.Map    // the ids of records that only a seek gets past, by blocker
 	committed  sync.Map    // the offsets that the coordinator has stored for it
@@ -227,7 +227,7 @@ func (i *instance) changeBatch(b *consumer.Batch) {
 	}
 }
 
-// first reports whether the record's habit shows for the first time.
+// first reports whether this is the first time that the record's habit applies.
 func (i *instance) first(r record) bool {
 	_, before := i.acted.LoadOrStore(r.id, true)
 	return !before
@@ -286,7 +286,7 @@ func (i *instance) sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// act shows a record's habit, and reports whether the call ends with that.
+// act performs a record's habit, and reports whether the handler should return.
 func (i *instance) act(ctx context.Context, r record, leading, alone bool) (done bool, err error) {
 	switch h := i.habitOf(r.id); {
 	case h == poisoned || h == rejects:

@@ -69,7 +69,7 @@ type program struct {
 	design
 	seed uint64
 
-	acted     sync.Map // the records whose habit has shown
+	acted     sync.Map // the records whose habit has been performed
 	hung      sync.Map // partitions whose handlers hang
 	down      atomic.Bool
 	downCalls atomic.Int64
@@ -183,7 +183,7 @@ func (p *program) instanceOf(m *app) *instance {
 	return i.(*instance)
 }
 
-// mayEnd reports whether a member has done what ends Run.
+// mayEnd reports whether a member has done something that ends Run.
 func (p *program) mayEnd(m *app) bool {
 	return p != nil && m != p.reader && p.instanceOf(m).doomed.Load()
 }

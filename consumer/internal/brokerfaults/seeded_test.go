@@ -39,7 +39,7 @@ const (
 	fetchMaxWait   = 2 * time.Second
 )
 
-// shortSeeds is for the race detector, which makes a seed ten times dearer.
+// shortSeeds is for the race detector, which makes a seed ten times slower.
 const shortSeeds = 12
 
 var topics = []string{orders, "refunds"}

@@ -145,7 +145,8 @@ func TestStartWhileOneBrokerKnowsNoTopics(t *testing.T) {
 	})
 }
 
-// The leader plans with partitions that its periodic look has not seen yet.
+// The leader assigns partitions that its periodic metadata refresh has not seen
+// yet.
 func TestJoinAfterGrowthSettles(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		a := readThree(w, setup{config: consumer.Config{TopicInterval: time.Hour}})

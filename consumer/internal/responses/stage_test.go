@@ -60,7 +60,7 @@ type stage struct {
 	victimID [16]byte
 	first    int64       // the offset at which each partition must start
 	end      int64       // of each partition
-	damaged  atomic.Bool // a fault that hits once has hit
+	damaged  atomic.Bool // a one-time fault has been injected
 
 	ended  chan struct{}
 	result error // of Run, once ended is closed

@@ -44,8 +44,8 @@ type table struct {
 	key     kmsg.Key
 	cluster []kfake.Opt
 	prepare func(*stage) // before the consumer starts
-	// Each row runs with the fault there before Run, and with the fault
-	// beginning in a running member, as far as these allow.
+	// These select when each row's fault begins: before Run, in a running
+	// member, or both.
 	atStart, running bool
 	trigger          func(*stage) // makes a running member send the request
 	// bootstrap says that Run cannot begin without a response. Faults of whole
@@ -349,7 +349,7 @@ func (s *stage) named(p strategy.TopicPartition) bool {
 	})
 }
 
-// checkRates checks that nothing has spun.
+// checkRates checks that no request or dial was retried in a busy loop.
 func (s *stage) checkRates(since time.Time, rejoins, alternates bool) {
 	counts := map[string]int{"dial": len(s.dialled(since))}
 	for _, r := range s.sent(since) {

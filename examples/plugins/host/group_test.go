@@ -19,18 +19,18 @@ import (
 const (
 	goldTopic  = "gold.orders"
 	otherTopic = "orders"
-	partitions = 6 // of each
+	partitions = 6 // per topic
 )
 
-// A group is members whose plugin pins gold.orders to those of the tier gold.
+// A group has members whose plugin pins gold.orders to the gold tier.
 type group struct {
 	t       *testing.T
 	site    *site
 	cfg     consumer.Config
 	members map[string]*member
 	results map[string]chan error
-	read    int64        // by members that have gone
-	failed  atomic.Int32 // answers of the plugin that were not used
+	read    int64        // records read by members that have left
+	failed  atomic.Int32 // failed plugin calls
 }
 
 func newGroup(t *testing.T, s *site, brokers []string) *group {
@@ -96,7 +96,8 @@ func (g *group) owners(topic string) map[int32][]string {
 	return who
 }
 
-// settles waits until every partition has one owner, every member some, and all of a topic are with those who are to have it.
+// settles waits until each partition has one owner and no member is idle. The
+// named members must own all of the topic.
 func (g *group) settles(topic string, who ...string) {
 	g.t.Helper()
 	var last string
@@ -124,8 +125,8 @@ func (g *group) settles(topic string, who ...string) {
 // answers says how often the plugin has answered.
 func (g *group) answers() int64 { return g.site.state().Answers }
 
-// rehearse takes a group through a day: members join, the plugin is upgraded while they read, its process is killed in rebalances, members leave. The
-// plugin decides each time.
+// rehearse adds members, upgrades the plugin, kills it during rebalances and
+// removes members. The plugin must compute every assignment.
 func rehearse(t *testing.T, s *site, brokers []string, kills int) *group {
 	g := newGroup(t, s, brokers)
 	g.join("gold-1", "gold")
@@ -149,7 +150,7 @@ func rehearse(t *testing.T, s *site, brokers []string, kills int) *group {
 			g.leave("gold-3")
 		}
 		time.Sleep(time.Duration(i) * 12 * time.Millisecond) // at another moment of the rebalance each time
-		_ = doomed.Kill()                                    // unless an earlier one has gone, and none was needed since
+		_ = doomed.Kill()                                    // it may be dead already
 		if i%2 == 0 {
 			g.settles(goldTopic, "gold-1", "gold-2", "gold-3")
 		} else {
@@ -165,7 +166,8 @@ func rehearse(t *testing.T, s *site, brokers []string, kills int) *group {
 	return g
 }
 
-// end checks that the plugin has decided every time, and has all members leave, having read all records.
+// end checks that no fallback was used and all records were read, and stops the
+// members.
 func (g *group) end(records int64) {
 	g.t.Helper()
 	if n := g.failed.Load(); n > 0 {

@@ -27,7 +27,8 @@ func main() {
 	}
 }
 
-// host is the program. Without brokers it is two members on a cluster in this process.
+// host runs the consumer. Without brokers, it runs two members on an in-process
+// cluster.
 func host(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("host", flag.ContinueOnError)
 	lock := flags.String("lock", plugin.DefaultLock, "path of the lock file; plugins are in the same directory")
@@ -56,14 +57,14 @@ func host(ctx context.Context, args []string, out io.Writer) error {
 	return m.run(m.CloseOn(signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)))
 }
 
-// reloadOnHangup has the lock file read again on SIGHUP, until stop is called.
+// reloadOnHangup reloads the lock file on SIGHUP, until stop is called.
 func reloadOnHangup(ctx context.Context, catalog *plugin.Catalog) (stop func()) {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	go func() {
 		for range hangups {
 			if err := catalog.Reload(ctx); err != nil {
-				log.Print(err) // and everything goes on as it was
+				log.Print(err) // the current plugin stays in use
 			}
 		}
 	}()

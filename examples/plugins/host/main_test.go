@@ -23,19 +23,21 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// A site is a folder with the plugin, as an operator keeps it, and a catalog of it. It knows the plugin's processes from the log.
+// A site is a plugin directory and its catalog. It finds the plugin's processes
+// in the log.
 type site struct {
 	*plugin.Catalog
 	t       *testing.T
 	dir     string // of the plugins and their lock file
-	private string // of what runs
+	private string // holds the private copies that are executed
 
 	mu        sync.Mutex
 	logged    bytes.Buffer
 	processes []*os.Process // in the order in which they were started
 }
 
-// newSite installs the plugin, locks it and opens a catalog. When the test ends nothing may be left of it.
+// newSite installs and locks the plugin, and opens a catalog. Its cleanup
+// checks for leaked processes and files.
 func newSite(t *testing.T) *site {
 	t.Helper()
 	s := &site{t: t, dir: filepath.Join(t.TempDir(), "plugins"), private: filepath.Join(t.TempDir(), "private")}
@@ -126,7 +128,7 @@ func (s *site) log() string {
 	return s.logged.String()
 }
 
-// process returns the one that was started last.
+// process returns the newest plugin process.
 func (s *site) process() *os.Process {
 	s.t.Helper()
 	s.mu.Lock()
@@ -137,7 +139,7 @@ func (s *site) process() *os.Process {
 	return s.processes[len(s.processes)-1]
 }
 
-// state returns how the plugin does.
+// state returns the plugin's statistics.
 func (s *site) state() plugin.Stats {
 	s.t.Helper()
 	all := s.Stats()
@@ -166,7 +168,7 @@ func (s *site) close() {
 	}
 }
 
-// TestHost runs the program as its documentation has it.
+// TestHost runs the program as documented.
 func TestHost(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
@@ -180,7 +182,7 @@ func TestHost(t *testing.T) {
 	}
 }
 
-// TestHostIsTold has the program say what is wrong.
+// TestHostIsTold checks the program's error messages.
 func TestHostIsTold(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member is a consumer in a group that a plugin assigns. It prints what it is given.
+// A member is a consumer that assigns with a plugin and prints its assignments.
 type member struct {
 	*consumer.Consumer
 	assignor *plugin.Assignor
@@ -22,7 +22,8 @@ type member struct {
 	read     atomic.Int64 // records
 }
 
-// newMember makes one. Members of one catalog share the plugin's process, which is started when one of them leads the group.
+// newMember creates a member. Members of one catalog share the plugin's
+// process, which starts when one of them leads the group.
 func newMember(catalog *plugin.Catalog, plugin, name string, cfg consumer.Config, out *log.Logger) (*member, error) {
 	assignor, err := catalog.Load(plugin)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestHungPlugin stops the plugin's process before a rebalance: the group gets the plan of the assignor behind it, one line of the log says why, and
-// the plugin decides again as soon as it is asked again.
+// TestHungPlugin suspends the plugin's process before a rebalance. The fallback
+// assigns, and the log says why. The next call uses the plugin again.
 func TestHungPlugin(t *testing.T) {
 	t.Parallel()
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: goldTopic, Partitions: partitions},

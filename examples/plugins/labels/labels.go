@@ -9,20 +9,21 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// label is the one that members are told apart by.
+// label is the member label that names the tier.
 const label = "tier"
 
-// labels pins topics to members: one whose name begins with a tier and a dot, as gold.orders does, is read by members with the label tier=gold alone. Every
-// other topic is read by all who subscribe to it, and so is a topic of a tier that none of them has: records that the wrong member reads are better
-// than records that nobody does.
+// labels pins topics to tiers of members. For example, only members with the
+// label tier=gold read gold.orders. Any subscriber may read a topic without a
+// tier prefix. The same applies if no subscriber has the topic's tier, so that
+// no topic goes unread.
 //
-// Within that it balances, and members keep what they have, as sticky has it: a member that may not have a topic is to sticky one that does
-// not subscribe to it.
+// It removes the forbidden topics from each member's subscription, and then
+// lets sticky balance the group.
 type labels struct{}
 
 func (labels) Name() string { return "labels" }
 
-// Version is what the lock file says of the plugin, and its log.
+// Version returns the version that appears in the lock file and the log.
 func (labels) Version() string { return version }
 
 func (labels) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
@@ -38,7 +39,8 @@ func (labels) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	return sticky.Assignor{}.Assign(ctx, own)
 }
 
-// readersByTier says for each tier which topics somebody of that tier subscribes to who stays.
+// readersByTier returns the topics that each tier's members subscribe to. It
+// ignores draining members.
 func readersByTier(g *strategy.Group) map[string]map[string]bool {
 	readers := map[string]map[string]bool{}
 	for i := range g.Members {
@@ -57,7 +59,8 @@ func readersByTier(g *strategy.Group) map[string]map[string]bool {
 	return readers
 }
 
-// tier is what a topic's name begins with, "" if it has no dot.
+// tier returns the part of a topic's name before the first dot, or "" without a
+// dot.
 func tier(topic string) string {
 	before, _, found := strings.Cut(topic, ".")
 	if !found {

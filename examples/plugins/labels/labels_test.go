@@ -9,12 +9,14 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// TestRules holds the assignor to what every assignor has to do, as it is served.
+// TestRules checks the assignor contract, with the cooperative wrapper that
+// main uses.
 func TestRules(t *testing.T) {
 	strategytest.Run(t, func() strategy.Assignor { return strategy.Cooperative(labels{}) })
 }
 
-// TestPins has topics of two tiers and one of none. gold-1 and gold-2 have the tier gold, and nobody has silver.
+// TestPins uses a gold topic, a silver topic and one without a tier. Two
+// members are gold, and none is silver.
 func TestPins(t *testing.T) {
 	list := func(topic string, partitions ...int32) strategy.TopicPartitions {
 		return strategy.TopicPartitions{Topic: topic, Partitions: partitions}

@@ -10,9 +10,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// version is set by who builds a release: -ldflags "-X main.version=1.2.0".
+// version is set at build time: -ldflags "-X main.version=1.2.0".
 var version = "1.0.0"
 
 func main() {
-	plugin.Serve(strategy.Cooperative(labels{})) // cooperative: what stays is read through every rebalance
+	plugin.Serve(strategy.Cooperative(labels{})) // partitions that do not move are never interrupted
 }

@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
-// TestConsumers has members of a group join and leave, whose leader asks the plugin, and no other assignor.
+// Members join and leave, and the plugin computes every assignment.
 func TestConsumers(t *testing.T) {
 	const partitions = 6
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: partitions})

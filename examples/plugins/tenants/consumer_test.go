@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
-// sizes are the topics that groups read.
+// sizes has the partition count of each topic.
 var sizes = map[string]int32{"acme.orders": 6, "acme.payments": 4, "globex.orders": 5}
 
 // TestConsumers has a group on the embedded cluster assigned by the plugin.
@@ -36,7 +36,7 @@ func TestConsumers(t *testing.T) {
 	g.comeAndGo()
 }
 
-// A group is one of consumers whose leader asks the plugin.
+// A group is a consumer group that assigns with the plugin.
 type group struct {
 	t        *testing.T
 	brokers  []string
@@ -55,8 +55,8 @@ type member struct {
 	result chan error
 }
 
-// comeAndGo has members join and leave. Each time all records that are written then are delivered, partitions are where the plugin says,
-// and no other assignor was needed.
+// comeAndGo adds and removes members. After each change, it checks the
+// assignment, that new records arrive, and that no fallback was used.
 func (g *group) comeAndGo() {
 	g.records = map[string]int{}
 	for _, n := range []int{1, 2, 3, 2, 1} {
@@ -109,7 +109,7 @@ func (g *group) join() {
 	g.members = append(g.members, m)
 }
 
-// leave has the member go that came first, which leads.
+// leave stops the oldest member, which is the leader.
 func (g *group) leave() {
 	m := g.members[0]
 	g.members = g.members[1:]

@@ -46,7 +46,7 @@ func TestLarge(t *testing.T) {
 	}
 	g.Members = g.Members[:99]
 	after := ask("one has left")
-	if n := moved(&before, &after); n < 100 || n > 250 { // what it had, and what evens the others out
+	if n := moved(&before, &after); n < 100 || n > 250 { // the leaver's partitions, plus moves for balance
 		t.Errorf("%d partitions move where a member with 100 has left", n)
 	}
 }

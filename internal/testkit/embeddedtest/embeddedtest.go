@@ -19,16 +19,22 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// Patience is how long anything is waited for that has to happen. It takes milliseconds, unless the machine is very busy.
+// Patience bounds each wait for an expected event. Such waits take
+// milliseconds, unless the machine is very busy.
 const Patience = 30 * time.Second
 
 // Main runs the tests of a package and fails if they leave goroutines behind.
 func Main(m *testing.M) {
 	code := m.Run()
 	ignored := slices.Concat(left, []goleak.Option{
-		goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick"),             // one for all clients of a process
-		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).beginSleptControl"), // waits for ever where a cluster is closed just when a request is put to sleep
-		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).runControl.func1"),  // of two requests that sleep when a cluster is closed, one waits for ever for a lock
+		// All Sarama clients of a process share this goroutine.
+		goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick"),
+		// This blocks forever if kfake is closed just as a request starts to
+		// sleep.
+		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).beginSleptControl"),
+		// If two requests are asleep when kfake is closed, one waits forever
+		// for a lock.
+		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).runControl.func1"),
 		// Sarama's producer leaves this asleep for 10 s after repeated errors.
 		goleak.IgnoreAnyFunction("github.com/eapache/go-resiliency/breaker.(*Breaker).timer"),
 		// It misses Close while it wakes a request. A cluster that is not closed still shows by its listeners.
@@ -41,10 +47,11 @@ func Main(m *testing.M) {
 	os.Exit(code)
 }
 
-// left are goroutines that nothing ends.
+// left lists the goroutines that the leak check ignores.
 var left []goleak.Option
 
-// Leave lets a test end with goroutines that nothing ends, such as those of Sarama's that wait because a broker has asked for a pause.
+// Leave lets a test leak goroutines that cannot be stopped, such as Sarama's
+// while a broker throttles it.
 func Leave(t testing.TB) {
 	t.Cleanup(func() { left = append(left, goleak.IgnoreCurrent()) })
 }
@@ -124,7 +131,7 @@ func Move(t testing.TB, c *embedded.Cluster, topic string, partition, to int32) 
 	}
 }
 
-// Admin returns who may do to a cluster what its own methods do not, until the test ends.
+// Admin returns an admin client, which is closed when the test ends.
 func Admin(t testing.TB, c *embedded.Cluster) sarama.ClusterAdmin {
 	t.Helper()
 	admin, err := sarama.NewClusterAdmin(c.Addrs(), c.Config("admin"))
@@ -145,14 +152,15 @@ func Eventually(t testing.TB, what string, is func() bool) {
 	}
 }
 
-// Silent returns the address of somebody who takes connections and says nothing, like a machine that hangs.
+// Silent returns an address that accepts connections and never responds.
 func Silent(t testing.TB) string {
 	t.Helper()
 	return Listen(t).Addr().String()
 }
 
-// Nobody returns an address at which connections are refused. It is the near end of a connection that lasts as long as the test: a port that
-// was merely closed may be given to the next listener, of any process.
+// Nobody returns an address that refuses connections. It is the local end of a
+// connection that lasts for the whole test, because another process could reuse
+// a closed port.
 func Nobody(t testing.TB) string {
 	t.Helper()
 	if isVirtual(t) {

@@ -11,17 +11,19 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// A Network is a client's, for Sarama a proxy. It can lose what brokers answer, as if a machine had gone without a word, and break.
+// A Network is one client's proxy dialer for Sarama. It can drop responses
+// silently, or break connections.
 type Network struct {
 	mu     sync.Mutex
 	conns  map[*connection]bool
-	deaf   bool            // connections for records to come are mute, too
-	frozen map[string]bool // brokers of which nothing comes any more
-	down   map[string]bool // brokers that are not reached
+	deaf   bool            // future fetch connections are muted too
+	frozen map[string]bool // brokers whose responses are dropped
+	down   map[string]bool // unreachable brokers
 	bytes  map[string]int  // read, by broker
 }
 
-// Through has conf use a new network, and wait for answers for longer than any test takes.
+// Through makes conf use a new Network, and wait for responses longer than any
+// test runs.
 func Through(conf *sarama.Config) *Network {
 	n := &Network{conns: map[*connection]bool{}, frozen: map[string]bool{}, down: map[string]bool{}, bytes: map[string]int{}}
 	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, n
@@ -46,7 +48,8 @@ func (n *Network) Dial(kind, addr string) (net.Conn, error) {
 	return c, nil
 }
 
-// Mute loses all that comes over the connections for records that there are, and over those to come if forGood is set.
+// Mute drops all responses on the open fetch connections. With forGood, it also
+// mutes future ones.
 func (n *Network) Mute(forGood bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -56,14 +59,15 @@ func (n *Network) Mute(forGood bool) {
 	}
 }
 
-// Freeze loses all that comes from a broker.
+// Freeze drops all responses from a broker.
 func (n *Network) Freeze(addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.frozen[addr] = true
 }
 
-// Break breaks all connections to a broker and lets no more through, or mends that.
+// Break closes a broker's connections and refuses new ones. With broken false,
+// it allows them again.
 func (n *Network) Break(addr string, broken bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -89,12 +93,12 @@ type connection struct {
 	once    sync.Once
 	closed  chan struct{}
 
-	records  bool // it was asked for some; all guarded by the network's mutex
+	records  bool // has carried a Fetch; the network's mutex guards these fields
 	mute     bool
 	deadline time.Time
 }
 
-// fetchKey is that of requests for records, behind their size.
+// fetchKey is the API key of Fetch. It follows the size in a request.
 const fetchKey = 1
 
 func (c *connection) Write(b []byte) (int, error) {

@@ -8,22 +8,22 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An application is what processes records: it works on the partitions that are delivered and commits what it has done.
+// An application processes the delivered partitions and commits its progress.
 type application struct {
 	p         *Process
 	positions map[strategy.TopicPartition]int64
-	of        map[strategy.TopicPartition][16]byte // the topic that the partition was part of when it was assigned
+	of        map[strategy.TopicPartition][16]byte // the topic id at the time of assignment
 	delivered map[strategy.TopicPartition]bool
 	running   *membership.Callback
 	commits   uint64
-	waiting   map[uint64]func() // for answers
+	waiting   map[uint64]func() // called when a commit's result arrives
 	asked     map[uint64]membership.Commit
-	confirmed map[strategy.TopicPartition]int64 // what the last answer said is stored
+	confirmed map[strategy.TopicPartition]int64 // the last acknowledged offsets
 	rewinds   map[strategy.TopicPartition]rewind
 	preparing map[strategy.TopicPartition]*bool // whether it is done; the pointer tells preparations apart
 }
 
-// A rewind is one that is not answered yet.
+// A rewind is a backward commit that has no result yet.
 type rewind struct {
 	offset int64
 	id     uint64
@@ -38,7 +38,7 @@ func (a *application) init(p *Process) {
 	a.asked, a.confirmed, a.rewinds = map[uint64]membership.Commit{}, map[strategy.TopicPartition]int64{}, map[strategy.TopicPartition]rewind{}
 }
 
-// take carries out what concerns the application.
+// take applies the parts of a machine's output that concern the application.
 func (a *application) take(out *membership.Output) {
 	w := a.p.w
 	for _, tp := range out.Stop {
@@ -65,7 +65,8 @@ func (a *application) take(out *membership.Output) {
 	a.prepare(out)
 }
 
-// call runs a callback. An assign reads where to start; a revoke commits what was done, and waits for the answer.
+// call runs a callback. An assign callback reads the start offsets. A revoke
+// callback commits and waits for the result.
 func (a *application) call(c membership.Callback) {
 	w := a.p.w
 	for _, check := range w.checks {
@@ -112,7 +113,7 @@ func (a *application) done(c membership.Callback) {
 	a.p.step(in)
 }
 
-// work goes through records of all that is delivered, and commits now and then.
+// work advances all delivered partitions, and commits occasionally.
 func (a *application) work() {
 	if !a.p.alive || a.p.w.opts.Idle {
 		return

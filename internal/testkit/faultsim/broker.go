@@ -7,18 +7,18 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// groupName is the group that all histories are about.
+// groupName is the group that every simulation uses.
 const groupName = "g"
 
 // A broker is a node that may coordinate.
 type broker struct {
 	w       *World
 	node    int
-	life    int // grows with each death
+	life    int // incremented each time the broker is killed
 	alive   bool
-	deposed bool // another coordinates, and this one does not know
+	deposed bool // it has been replaced as coordinator, and does not know
 	machine *coordinator.Machine
-	stale   *ConsumerGroup // what a deposed one remembers
+	stale   *ConsumerGroup // a deposed coordinator's copy of the group
 	wakeAt  time.Duration
 }
 
@@ -78,7 +78,8 @@ func (b *broker) step(in coordinator.Input) {
 	}
 }
 
-// elect makes a node the coordinator after a while, in which there is none.
+// elect makes a node the coordinator after a delay. Until then there is no
+// coordinator.
 func (w *World) elect(node int, after time.Duration) {
 	w.leader = -1
 	w.epoch++
@@ -103,7 +104,8 @@ func (w *World) elect(node int, after time.Duration) {
 	})
 }
 
-// KillCoordinator ends the broker that coordinates. Another takes over in some time, and it comes back as a follower.
+// KillCoordinator kills the coordinator's broker. Another takes over after a
+// delay, and the killed one restarts as a follower.
 func (w *World) KillCoordinator() {
 	if w.leader < 0 {
 		return

@@ -5,12 +5,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A checker observes a history and says what must not be. It changes nothing.
+// A checker observes a simulation and reports violated invariants. It does not
+// change the world.
 type checker interface {
-	after(w *World) error                                 // each event
-	begun(p *Process, c *membership.Callback) error       // a callback
-	ended(p *Process, c *membership.Callback) error       // a callback
-	started(p *Process, tp strategy.TopicPartition) error // delivery of a partition
+	after(w *World) error                                 // called after each event
+	begun(p *Process, c *membership.Callback) error       // called when a callback begins
+	ended(p *Process, c *membership.Callback) error       // called when a callback ends
+	started(p *Process, tp strategy.TopicPartition) error // called when delivery of a partition starts
 }
 
 // A noopChecker reports nothing. Checkers embed it and override the methods

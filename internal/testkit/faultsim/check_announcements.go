@@ -20,11 +20,11 @@ type announcementChecker struct {
 // announcements holds what a leader announced in one rebalance.
 type announcements struct {
 	generation int32
-	group      string // who was in it, and what for
+	group      string // the result of describeGroup
 	coming     map[strategy.TopicPartition]string
 }
 
-// received notes what a process is told is coming.
+// received records the partitions that were announced to a process.
 func (p *Process) received(a *membership.Assigned) {
 	u, _, err := protocol.DecodeUserData(a.UserData)
 	if err != nil {
@@ -52,7 +52,8 @@ func (c *announcementChecker) planned(w *World, g *strategy.Group, answer *strat
 	}
 	for _, p := range w.living() {
 		id, _, _ := p.Machine.Identity()
-		if p.toldIn != last.generation || p.Machine.Generation() != last.generation { // who gives a generation up forgets its promises
+		// A member that abandons a generation forgets its announcements.
+		if p.toldIn != last.generation || p.Machine.Generation() != last.generation {
 			continue
 		}
 		for _, tp := range p.told {
@@ -67,7 +68,7 @@ func (c *announcementChecker) planned(w *World, g *strategy.Group, answer *strat
 	return nil
 }
 
-// describeGroup is what a plan depends on beside what members own.
+// describeGroup formats the assignor's input, except for owned partitions.
 func describeGroup(g *strategy.Group) string {
 	text := []any{g.Topics}
 	for _, m := range g.Members {

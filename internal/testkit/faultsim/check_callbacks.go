@@ -8,16 +8,20 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// callbackChecker checks that callbacks are serial, never empty, and paired: each Assign of a partition with one Revoke or Lost. What was lost
-// does not come back in the same generation, by which applications fence.
+// callbackChecker checks that callbacks are serial and never empty, and that
+// each Assign of a partition is paired with one Revoke or Lost. A lost
+// partition must not return in the same generation, because applications fence
+// by generation.
 type callbackChecker struct {
 	procs map[*Process]*paired
 }
 
 type paired struct {
 	running bool
-	state   map[strategy.TopicPartition]membership.Kind // Assign: had one; Revoke or Lost: in one that runs; none: not announced
-	lost    map[strategy.TopicPartition]ownership       // the last time
+	// state is Assign for an owned partition, and Revoke or Lost while that
+	// callback runs. Other partitions are absent.
+	state map[strategy.TopicPartition]membership.Kind
+	lost  map[strategy.TopicPartition]ownership // at the most recent loss
 }
 
 // An ownership is the member ID and generation under which a process owns a
@@ -64,7 +68,8 @@ func (c *callbackChecker) begun(p *Process, call *membership.Callback) error {
 		if call.Kind == membership.Assign && s.lost[tp] == as {
 			return fmt.Errorf("%s: has %s-%d again in generation %d, in which it has lost it", p.Name, tp.Topic, tp.Partition, call.Generation)
 		}
-		if call.Kind == membership.Lost && !slices.Contains(call.Gone, tp) { // the successor of a deleted partition is another one
+		// a recreated partition counts as a new one
+		if call.Kind == membership.Lost && !slices.Contains(call.Gone, tp) {
 			s.lost[tp] = as
 		}
 		was := s.state[tp]

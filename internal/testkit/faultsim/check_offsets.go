@@ -7,12 +7,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// offsetChecker checks that committed offsets never go back, but where the application rewinds, the partition is another one of that name,
-// or a commit is carried out that its own member abandoned with a connection, or made for the topic before. [World.Unsettled] demands that this
-// be mended.
+// offsetChecker checks that committed offsets never decrease, except after a
+// rewind or a topic's recreation. It also tolerates a late commit from a broken
+// connection or for a deleted topic. [World.Unsettled] requires the member to
+// repair those.
 type offsetChecker struct {
 	noopChecker
-	read int // records of the log
+	read int // the number of log records checked so far
 	last map[strategy.TopicPartition]stored
 
 	overwritten map[strategy.TopicPartition]bool // see [World.checkCommitter]
@@ -63,7 +64,7 @@ func (c *offsetChecker) record(r *coordinator.OffsetRecord, from source) error {
 	return nil
 }
 
-// at is what is stored of a partition.
+// at returns a partition's committed offset.
 func (c *offsetChecker) at(w *World, tp strategy.TopicPartition) int64 {
 	_ = c.after(w)
 	return c.last[tp].offset

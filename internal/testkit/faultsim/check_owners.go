@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ownerChecker looks for two members that work on one partition and may both commit. In a strict world, for two that work on it at all.
+// ownerChecker reports two members that process one partition and can both
+// commit it. In strict mode, it reports any overlap.
 type ownerChecker struct {
 	noopChecker
 	owner map[strategy.TopicPartition]*Process
@@ -33,7 +34,8 @@ func (c *ownerChecker) after(w *World) error {
 				continue
 			}
 			if other := c.owner[tp]; other != nil {
-				return fmt.Errorf("%s and %s both work on %s-%d:\n  %s\n  %s", other.Name, p.Name, tp.Topic, tp.Partition, other.Machine.Describe(), p.Machine.Describe())
+				return fmt.Errorf("%s and %s both work on %s-%d:\n  %s\n  %s",
+					other.Name, p.Name, tp.Topic, tp.Partition, other.Machine.Describe(), p.Machine.Describe())
 			}
 			c.owner[tp] = p
 		}

@@ -11,8 +11,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Unsettled says what is still to be done until the group is as it should be, or "": the coordinator serves, every living member is stable
-// and agrees with it, every partition is delivered to exactly one of them, and all have just what the assignor says.
+// Unsettled returns why the group has not settled, or "". In a settled group,
+// every live member is stable and agrees with a working coordinator. Each
+// partition is delivered to exactly one member, the one that the assignor
+// chooses.
 func (w *World) Unsettled() string {
 	m := w.coordinator()
 	if m == nil || m.Phase() != coordinator.Ready {
@@ -66,7 +68,7 @@ func (w *World) Unsettled() string {
 	return w.disagrees(m, alive)
 }
 
-// disagrees compares what members have with what the assignor says now, given their present claims.
+// disagrees compares the members' partitions with a fresh run of the assignor.
 func (w *World) disagrees(m *coordinator.Machine, alive []*Process) string {
 	a := assignors[m.Protocol(groupName)]
 	g := &strategy.Group{Name: groupName, Topics: describeTopics(w.counts())}
@@ -92,7 +94,7 @@ func (p *Process) claims() []strategy.TopicPartitions {
 	return p.Machine.(*membership.Machine).Claims()
 }
 
-// living are the processes that live.
+// living returns the running processes.
 func (w *World) living() []*Process {
 	var out []*Process
 	for _, p := range w.procs {

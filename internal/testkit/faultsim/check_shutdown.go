@@ -27,17 +27,18 @@ func (c *shutdownChecker) after(w *World) error {
 		since, ok := c.since[p]
 		if !ok {
 			since = w.now
-			if p.leftAt > 0 { // handing over is part of it
+			if p.leftAt > 0 { // the hand-over counts towards the deadline
 				since = p.leftAt
 			}
 		}
-		c.since[p] = max(since, p.paused) // all of it stands still then
+		c.since[p] = max(since, p.paused) // a paused process makes no progress
 		slowest := p.spec.Callback
 		for _, d := range p.spec.Slow {
 			slowest = max(slowest, d)
 		}
 		if took, limit := w.now-c.since[p], leaveTimeout+2*slowest+50*time.Millisecond; took > limit {
-			return fmt.Errorf("%s has been leaving for %v, longer than %v: %s", p.Name, took, limit, p.Machine.Describe())
+			return fmt.Errorf("%s has been leaving for %v, longer than %v: %s",
+				p.Name, took, limit, p.Machine.Describe())
 		}
 	}
 	return nil

@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 )
 
-// zombieChecker looks for a process that is cut off from the group, works on, and should have noticed: its session has ended, also where a
-// join was under way when it was cut off, for which the connection waits longer.
+// zombieChecker reports a disconnected process that keeps processing after its
+// session has expired. That also applies during a JoinGroup, which has a longer
+// timeout.
 type zombieChecker struct{ noopChecker }
 
 func (zombieChecker) after(w *World) error {

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ask commits, and does something when there is an answer.
+// ask submits a commit, and calls then when the result arrives.
 func (a *application) ask(in membership.Commit, then func()) {
 	a.commits++
 	in.ID = a.commits
@@ -26,7 +26,7 @@ func (a *application) ask(in membership.Commit, then func()) {
 	a.p.step(in)
 }
 
-// answered takes note of what is stored now.
+// answered records the result of a commit.
 func (a *application) answered(answer membership.Answer) {
 	if answer.ID == foreignCommit {
 		if answer.Codes[0] != wire.UnknownMemberID {
@@ -54,8 +54,8 @@ func (a *application) answered(answer membership.Answer) {
 	}
 }
 
-// misses says whether the partition is of a topic that is not any more, or something else is stored of it than the application was told,
-// though it waits for nothing.
+// misses describes a problem if the partition's topic was deleted, or if the
+// stored offset differs from the acknowledged one while no commit is pending.
 func (a *application) misses(tp strategy.TopicPartition) string {
 	if a.of[tp] != a.p.w.topics[tp.Topic].id {
 		return fmt.Sprintf("%s works on %s-%d of a topic that was deleted", a.p.Name, tp.Topic, tp.Partition)
@@ -68,7 +68,7 @@ func (a *application) misses(tp strategy.TopicPartition) string {
 	return ""
 }
 
-// at is a commit of partitions' positions, or so much before them.
+// at returns a commit of the partitions' positions minus before.
 func (a *application) at(list []strategy.TopicPartition, before int64) membership.Commit {
 	var in membership.Commit
 	for _, tp := range list {
@@ -77,10 +77,11 @@ func (a *application) at(list []strategy.TopicPartition, before int64) membershi
 	return in
 }
 
-// commit stores the positions of partitions, then does something.
+// commit commits the partitions' positions, and calls then once the result
+// arrives.
 func (a *application) commit(list []strategy.TopicPartition, then func()) { a.ask(a.at(list, 0), then) }
 
-// commitLate asks for offsets that an earlier commit has overtaken, as a slow part of the application may.
+// commitLate commits outdated offsets, as a slow part of an application might.
 func (a *application) commitLate(list []strategy.TopicPartition) { a.ask(a.at(list, 1), nil) }
 
 // rewind goes back in a partition.
@@ -118,7 +119,7 @@ func parseOffset(s string) (wire.Offset, error) {
 	return wire.Offset{TopicPartition: strategy.TopicPartition{Topic: topic, Partition: int32(n)}, Offset: int64(o)}, nil
 }
 
-// isStored returns an error unless this offset, as of parseOffset, is stored.
+// isStored returns an error unless the offset TOPIC-N@OFFSET is committed.
 func (w *World) isStored(s string) error {
 	want, err := parseOffset(s)
 	if got := w.offsets.at(w, want.TopicPartition); err == nil && got != want.Offset {

@@ -9,8 +9,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// In some histories leaders announce and members say what is not so, as other programs may: partitions that there are not, or that are somebody
-// else's, and rounds that do not come. Nothing that must hold depends on what is announced.
+// In some simulations, leaders and members send false hand-over hints, as other
+// programs might. The hints name unknown or foreign partitions, and rounds that
+// never happen. No invariant may depend on hints.
 
 // lie makes up partitions.
 func (w *World) lie() (list []strategy.TopicPartitions) {
@@ -49,7 +50,7 @@ func (w *World) lieOfRounds(j *protocol.Join, hints map[string]protocol.UserData
 	return out
 }
 
-// lieOfPartitions changes what a member says to others' leaders.
+// lieOfPartitions falsifies the hints in a member's JoinGroup request.
 func (w *World) lieOfPartitions(j wire.Join) wire.Join {
 	if w.rng.IntN(3) > 0 {
 		return j

@@ -17,12 +17,12 @@ type generator struct {
 	rng    *rand.Rand
 	strict bool
 	names  int
-	offers [][]string // that processes may have
+	offers [][]string // the assignor lists that processes may offer
 	two    bool       // there are two topics
 	plain  bool       // nobody takes part in hand-overs
 	racks  bool       // some processes have racks
 
-	pattern bool // most processes subscribe only to topics that there are, which come and go
+	pattern bool // most processes use a pattern, and topics are created and deleted
 }
 
 func newGenerator(seed uint64, strict bool) *generator {
@@ -33,7 +33,8 @@ func (d *generator) below(n int) int { return d.rng.IntN(n) }
 
 func (d *generator) one(of ...string) string { return of[d.below(len(of))] }
 
-// pools are what the processes of one history may offer: all the same, or different assignors of which they have one in common.
+// pools lists the choices of assignors for one simulation. All lists in a pool
+// have an assignor in common.
 var pools = [][][]string{
 	{nil}, {nil}, {nil}, {nil}, {{"range"}}, {{"sticky"}}, {{"cooperative-sticky", "range"}}, {{"cooperative-range"}}, {{"own-sticky"}},
 	{nil, {"cooperative-sticky", "range"}},
@@ -42,15 +43,17 @@ var pools = [][][]string{
 	{nil, {"cooperative-range", "cooperative-sticky"}},
 }
 
-// eager says whether some process may run eager. It cannot join while a callback runs, so callbacks must not be slower than the group's
-// patience, or the group would never settle.
+// eager reports whether any process may rebalance eagerly. Such a process
+// cannot rejoin during a callback, so its callbacks must fit in the rebalance
+// timeout for the group to settle.
 func (d *generator) eager() bool {
 	return slices.ContainsFunc(d.offers, func(names []string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return !strings.HasPrefix(name, "cooperative-") })
 	})
 }
 
-// spec draws a process. A strict history's callbacks are never slower than the group's patience.
+// spec generates a process. In strict mode, its callbacks fit in the rebalance
+// timeout.
 func (d *generator) spec() Spec {
 	d.names++
 	s := Spec{Name: fmt.Sprintf("m%d", d.names), Offers: d.offers[d.below(len(d.offers))], Seed: d.rng.Uint64(), Callback: time.Duration(1+d.below(50)) * time.Millisecond}
@@ -87,7 +90,7 @@ func (d *generator) spec() Spec {
 	return s
 }
 
-// says draws what a process says of itself, and when.
+// says chooses a process's member metadata, and when it is sent.
 func (d *generator) says(s *Spec) {
 	s.Pattern = d.pattern && (s.Instance == "" || !slices.Contains(s.Offers, protocol.StickyName)) && d.below(5) > 0
 	if d.below(3) == 0 {
@@ -101,7 +104,7 @@ func (d *generator) says(s *Spec) {
 	}
 }
 
-// odd draws what a process does wrong.
+// odd occasionally makes a process misbehave.
 func (d *generator) odd(s *Spec) {
 	switch d.below(40) {
 	case 0:
@@ -152,7 +155,7 @@ func (d *generator) trouble() string {
 	return d.fault(some)
 }
 
-// fault draws one.
+// fault generates a command that injects a fault.
 func (d *generator) fault(some string) string {
 	switch d.below(13) {
 	case 0:
@@ -183,7 +186,7 @@ func (d *generator) fault(some string) string {
 	return "kill coordinator in " + d.one("empty", "preparing", "completing", "stable")
 }
 
-// onTopic draws the end of a topic, or that there is one again.
+// onTopic generates a command that deletes or recreates a topic.
 func (d *generator) onTopic() string {
 	name := "t"
 	switch {
@@ -203,7 +206,8 @@ func (d *generator) onTopic() string {
 	return fmt.Sprintf("topic %s %d", name, 1+d.below(9))
 }
 
-// changes draws how one process is told to read other topics and to take other shares, one after another, while others come and go.
+// changes generates subscription and capacity changes for one process, while
+// others join and leave.
 func (d *generator) changes() (list []string) {
 	some := fmt.Sprintf("#%d", d.below(100))
 	for range 2 + d.below(5) {
@@ -231,8 +235,9 @@ func (d *generator) lateCommit() []string {
 	return list
 }
 
-// upgrade draws how all processes go over to other offers one after another, in two rounds: first those that have the old and the new ones
-// in common, then the new ones alone; and perhaps back.
+// upgrade generates two rolling deploys that switch assignors. The first offers
+// the old and the new assignor, and the second only the new one. A rollback may
+// follow.
 func (d *generator) upgrade(names int) (commands []string) {
 	old := d.one("sticky", "range")
 	d.offers = [][]string{{old}}
@@ -247,7 +252,7 @@ func (d *generator) upgrade(names int) (commands []string) {
 				commands = append(commands, d.fault(fmt.Sprintf("#%d", d.below(100))))
 			}
 		}
-		commands = append(commands, "run 6s") // so that none is left with what it had before
+		commands = append(commands, "run 6s") // lets every process finish the deploy
 	}
 	return commands
 }

@@ -11,7 +11,8 @@ var (
 	seed  = flag.Uint64("seed", 0, "run the history of this seed only, and print it")
 )
 
-// Whatever happens, what must hold does; and when nothing more happens, the group settles.
+// The invariants hold under any faults, and the group settles once the faults
+// stop.
 func TestHistories(t *testing.T) {
 	if *seed != 0 {
 		report(t, NewPlan(*seed), Faulty{})

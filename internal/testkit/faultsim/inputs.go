@@ -8,9 +8,10 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 )
 
-// What a process tells its machine about topics and about itself.
+// This file feeds topic metadata and member settings to a process's state
+// machine.
 
-// subscribe has a process read other topics; none are all.
+// subscribe changes a process's topics. An empty list means all topics.
 func (p *Process) subscribe(topics []string) {
 	p.spec.Topics = topics
 	if p.spec.Pattern {
@@ -24,7 +25,7 @@ func (p *Process) subscribe(topics []string) {
 	p.step(membership.Subscribe{Topics: topics})
 }
 
-// match subscribes to what there is of the topics that the process is to read.
+// match subscribes the process to those of its topics that exist.
 func (p *Process) match() {
 	var topics, gone []string
 	for _, t := range p.w.counts() {
@@ -41,7 +42,7 @@ func (p *Process) match() {
 	p.step(membership.Subscribe{Topics: topics, Gone: gone, Known: append([]membership.TopicCount{}, p.knows...)})
 }
 
-// look has the process look at the topics.
+// look refreshes the process's topic metadata.
 func (p *Process) look() {
 	if p.spec.Pattern {
 		p.match()
@@ -51,19 +52,19 @@ func (p *Process) look() {
 	p.step(membership.Metadata{Topics: p.knows})
 }
 
-// lookFirst is look of a process whose join waits for it.
+// lookFirst refreshes metadata for a join that is waiting for it.
 func (p *Process) lookFirst() {
 	p.look()
 	p.step(membership.Looked{})
 }
 
-// refresh has the process look at the topics now and then.
+// refresh refreshes metadata periodically.
 func (p *Process) refresh() {
 	p.look()
 	p.w.at(p.w.now+cmp.Or(p.spec.Looks, 500*time.Millisecond)+p.w.delay(), func() { p.whenAwake(p.refresh) })
 }
 
-// reads are the topics that the group knows the process to subscribe to.
+// reads returns the process's subscription as the group sees it.
 func (p *Process) reads() []string {
 	if p.w.group == nil && p.spec.Garbage || p.w.group != nil && p.draining {
 		return nil
@@ -71,7 +72,7 @@ func (p *Process) reads() []string {
 	return p.topics
 }
 
-// saidCapacity is what the group knows of how much the process takes.
+// saidCapacity returns the process's capacity as the group sees it.
 func (p *Process) saidCapacity() int32 {
 	if p.spec.Garbage {
 		return 0
@@ -87,7 +88,8 @@ func (p *Process) Drain() {
 	})
 }
 
-// SetCapacity has the process say how much it takes, where its assignors can be told; 0 is Drain.
+// SetCapacity changes the process's capacity, if its assignors support that.
+// Capacity 0 drains it.
 func (p *Process) SetCapacity(n int32) {
 	if p.w.group != nil {
 		n = min(n, 1)

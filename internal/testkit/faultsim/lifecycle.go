@@ -27,8 +27,8 @@ func (p *Process) Leave(farewell, promptly bool) {
 	})
 }
 
-// relaunch starts a process again, unless it is there already, or still: two at once with one instance id would be a mistake of who
-// runs them.
+// relaunch restarts a process unless it is running. Two processes with one
+// instance id would be an operator's mistake.
 func (w *World) relaunch(s Spec) {
 	for _, p := range w.living() {
 		if p.Name == s.Name {
@@ -37,17 +37,19 @@ func (w *World) relaunch(s Spec) {
 	}
 	s.Drain = s.Drain && w.drains(s.Name)
 	if former := w.lastOf(s.Name); former != nil && former.unheard() {
-		s.Topics = former.topics // as its successor may not be heard to read others
+		s.Topics = former.topics // the group might not notice a changed subscription
 	}
 	w.Launch(s)
 }
 
-// unheard says that a process does not hear what the group takes it for: a static one, as Java's sticky has no room for that.
+// unheard reports whether a process is static and offers Java's sticky. That
+// format cannot tell a member which metadata the group has for it.
 func (p *Process) unheard() bool {
 	return p.Instance != "" && slices.Contains(p.spec.Offers, protocol.StickyName)
 }
 
-// deployed starts a process anew a second later, or when its former self has gone.
+// deployed restarts a process after a second, or once its predecessor has
+// exited.
 func (w *World) deployed(s Spec) {
 	w.at(w.now+time.Second, func() {
 		for _, p := range w.living() {
@@ -60,7 +62,8 @@ func (w *World) deployed(s Spec) {
 	})
 }
 
-// drains says whether the last process of that name was killed while it drained: a static one would find what it had, nothing.
+// drains reports whether the last process with that name was killed while
+// draining. A static successor would inherit its empty assignment.
 func (w *World) drains(name string) bool {
 	p := w.lastOf(name)
 	return p != nil && p.draining && p.ended == nil

@@ -18,7 +18,7 @@ type conn struct {
 	lane     membership.Lane
 	node     int // -1 for any
 	broken   bool
-	up, down time.Duration // arrival of the last message each way: later ones come later
+	up, down time.Duration // when the last message in each direction arrives, to keep the order
 }
 
 // An origin is where a request at a broker came from.
@@ -27,7 +27,8 @@ type origin struct {
 	id uint64
 }
 
-// A message is a request on its way, with what its process knew of topics when it was sent.
+// A message is a request in flight, with the sender's topic metadata at that
+// time.
 type message struct {
 	c     *conn
 	r     membership.Request
@@ -41,7 +42,8 @@ type source struct {
 	knows []membership.TopicCount
 }
 
-// stray says that what the request says of a partition comes late, or is about an earlier topic of that name.
+// stray reports whether the request is late, or refers to a deleted topic of
+// that name.
 func (s source) stray(w *World, topic string) bool {
 	return s.late || slices.ContainsFunc(s.knows, func(t membership.TopicCount) bool { return t.Topic == topic && t.ID != w.topics[topic].id })
 }
@@ -78,7 +80,7 @@ func (w *World) send(p *Process, r membership.Request) {
 		c.broken = true
 	}
 	if c.broken {
-		return // on a connection that is dead already, though the process does not know
+		return // the connection is dead, but the process does not know yet
 	}
 	if c.node >= 0 && !w.brokers[c.node].alive {
 		c.breakOff(w.delay())
@@ -89,8 +91,9 @@ func (w *World) send(p *Process, r membership.Request) {
 	w.at(c.up, func() { w.arrive(m) })
 }
 
-// arrive is a request at its broker. One whose connection broke on the way is carried out or lost, as chance has it, and perhaps much
-// later: a broker handles what it has read, whatever has become of the connection.
+// arrive delivers a request to its broker. If the connection has broken, the
+// request is randomly lost or applied, perhaps much later. A real broker also
+// handles requests that it read before a disconnect.
 func (w *World) arrive(m message) {
 	c, r := m.c, m.r
 	if c.broken {
@@ -189,7 +192,7 @@ func (c *conn) breakOff(after time.Duration) {
 	})
 }
 
-// Break breaks a lane of a process.
+// Break breaks one of a process's coordinator connections.
 func (w *World) Break(p *Process, lane membership.Lane) {
 	if c := p.lanes[lane]; c != nil {
 		w.note("%s: its %v connection breaks", p.Name, lane)
@@ -207,7 +210,7 @@ func (w *World) Hold(member, name string) {
 	w.holding = append(w.holding, rule{member: member, name: name})
 }
 
-// Unblock lets go what was kept back or is held.
+// Unblock releases all blocked and held requests.
 func (w *World) Unblock() {
 	w.blocked, w.holding = nil, nil
 	for _, handle := range w.held {
@@ -216,12 +219,13 @@ func (w *World) Unblock() {
 	w.held = nil
 }
 
-// LoseReply loses the next answer to a request of a kind, and the connection with it.
+// LoseReply drops the next response to a kind of request, and breaks its
+// connection.
 func (w *World) LoseReply(member, name string) {
 	w.losing = append(w.losing, rule{member: member, name: name})
 }
 
-// garble makes a join say nothing that makes sense.
+// garble corrupts the metadata of a JoinGroup request.
 func (w *World) garble(j wire.Join) wire.Join {
 	j.Offers = slices.Clone(j.Offers)
 	for i := range j.Offers {
@@ -234,7 +238,8 @@ func (w *World) garble(j wire.Join) wire.Join {
 	return j
 }
 
-// someStatic says whether there ever was a static member: one may leave without a word and without a fault.
+// someStatic reports whether any process was ever static. A static member may
+// stop without LeaveGroup even if there is no fault.
 func (w *World) someStatic() bool {
 	for _, p := range w.procs {
 		if p.Instance != "" {
@@ -244,7 +249,7 @@ func (w *World) someStatic() bool {
 	return false
 }
 
-// noteRefusal notes an answer that is not just success.
+// noteRefusal logs a response that has an error.
 func (w *World) noteRefusal(p *Process, body wire.Reply) {
 	if !w.opts.Verbose {
 		return

@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
-// A Plan is a history before it is run: the commands of a [Script]. Any part of it can be left out.
+// A Plan lists the [Script] commands of one simulation. Any of them can be
+// omitted.
 type Plan struct {
 	Seed     uint64
 	Strict   bool
-	Lies     bool   // members say what is not so
+	Lies     bool   // members send false hints
 	Consumer string // see [Options.Consumer]
 	Setup    []string
 	Troubles []string
@@ -82,7 +83,7 @@ func (p *Plan) newWorld(faulty Faulty, verbose bool) *World {
 	})
 }
 
-// Script renders the history as a script, which does what it did.
+// Script returns a script that reproduces the simulation.
 func (p *Plan) Script() string {
 	first := fmt.Sprintf("seed %d", p.Seed)
 	if p.Strict {
@@ -97,13 +98,14 @@ func (p *Plan) Script() string {
 	return strings.Join(slices.Concat([]string{first}, p.Setup, p.Troubles, []string{"heal", "settle"}), "\n") + "\n"
 }
 
-// Run carries a history out and returns its world, in which Faults tells how it went.
+// Run executes the plan. The returned world's Faults method lists any
+// violations.
 func (p *Plan) Run(faulty Faulty, verbose bool) *World {
 	s := &Script{w: p.newWorld(faulty, verbose), faulty: faulty}
 	s.w.Run(0)
 	for _, line := range slices.Concat(p.Setup, p.Troubles, []string{"heal", "settle"}) {
 		f := strings.Fields(line)
-		if err := s.command(f); err != nil && !errors.Is(err, errNoProcess) { // which was left out
+		if err := s.command(f); err != nil && !errors.Is(err, errNoProcess) { // shrinking may have removed its start
 			panic(fmt.Sprintf("histories: %q: %v", line, err))
 		}
 		if f[0] != "run" && f[0] != "settle" {
@@ -113,8 +115,9 @@ func (p *Plan) Run(faulty Faulty, verbose bool) *World {
 	return s.w
 }
 
-// heal ends what would go on for ever. In every other history that is also what applications do of themselves: what is stored has to be
-// right all the same.
+// heal ends all lasting faults. In half of the simulations it also stops the
+// applications' periodic work, because stored offsets must be right without
+// further commits.
 func (w *World) heal() {
 	w.Unblock()
 	w.losing, w.killNext, w.lying = nil, false, false

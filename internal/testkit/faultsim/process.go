@@ -26,16 +26,16 @@ type Process struct {
 	alive          bool
 	draining       bool
 	capacity       int32
-	refused        bool          // the last input was
+	refused        bool          // the machine rejected the last input
 	leftAt         time.Duration // when it was told to leave, 0 if it was not
 	plans          int
-	topics         []string                   // that it subscribes to
-	told           []strategy.TopicPartitions // to be coming, in the generation toldIn
+	topics         []string                   // its subscription
+	told           []strategy.TopicPartitions // partitions announced to it in generation toldIn
 	toldIn         int32
-	knows          []membership.TopicCount // as it saw them last
+	knows          []membership.TopicCount // its latest topic metadata
 	ended          *membership.End
-	paused         time.Duration // until then
-	cutFrom, cutTo time.Duration // nothing reaches it or comes from it in between
+	paused         time.Duration // the time at which its pause ends
+	cutFrom, cutTo time.Duration // the period in which all its traffic is dropped
 	lanes          [3]*conn
 	wakeAt         time.Duration
 	app            application
@@ -105,7 +105,7 @@ func (w *World) Launch(s Spec) *Process {
 	return p
 }
 
-// Kill ends a process without a word.
+// Kill crashes a process, without a LeaveGroup.
 func (p *Process) Kill() {
 	p.w.note("%s is killed", p.Name)
 	p.alive = false
@@ -117,7 +117,8 @@ func (p *Process) Kill() {
 	p.lanes = [3]*conn{}
 }
 
-// Pause stops the whole process for a while, as a debugger or a long collection does.
+// Pause suspends the whole process for d, as a debugger or a long GC pause
+// does.
 func (p *Process) Pause(d time.Duration) {
 	p.w.note("%s stands still for %v", p.Name, d)
 	if p.w.group != nil {
@@ -126,7 +127,7 @@ func (p *Process) Pause(d time.Duration) {
 	p.paused = p.w.now + d
 }
 
-// Cut loses all that the process sends or is sent for a while, without anybody being told.
+// Cut silently drops all traffic to and from the process for d.
 func (p *Process) Cut(d time.Duration) {
 	p.w.note("%s is cut off for %v", p.Name, d)
 	p.cutFrom, p.cutTo = p.w.now, p.w.now+d
@@ -137,7 +138,7 @@ func (p *Process) Cut(d time.Duration) {
 	}
 }
 
-// whenAwake does something now, or when the process goes on.
+// whenAwake calls do now, or when the process's pause ends.
 func (p *Process) whenAwake(do func()) {
 	switch {
 	case !p.alive:
@@ -148,7 +149,8 @@ func (p *Process) whenAwake(do func()) {
 	}
 }
 
-// step is the driver: it steps the machine and carries out what it says.
+// step acts as the event loop: it feeds an input to the machine and executes
+// the output.
 func (p *Process) step(in membership.Input) {
 	if !p.alive {
 		return
@@ -229,7 +231,7 @@ var (
 	errPlan       = errors.New("no plan")
 )
 
-// plan is what a leader's assignor answers, by what the process knows of topics.
+// plan runs the leader's assignor on the process's topic metadata.
 func (p *Process) plan(c *membership.Compute) membership.Computed {
 	counts := p.knows
 	in := membership.Computed{Generation: c.Generation, Topics: counts}
@@ -266,7 +268,8 @@ func (p *Process) plan(c *membership.Compute) membership.Computed {
 	return in
 }
 
-// unknown are those of the topics that a leader is asked for which it knows nothing of.
+// unknown returns the requested topics that are missing from the leader's
+// metadata.
 func unknown(names []string, counts []membership.TopicCount) (list []membership.TopicCount) {
 	for _, n := range names {
 		if !slices.ContainsFunc(counts, func(t membership.TopicCount) bool { return t.Topic == n }) {

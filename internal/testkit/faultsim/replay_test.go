@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// What a failing history prints as its script does what the history did.
+// The script that a failed simulation prints reproduces that simulation.
 func TestScriptOfPlanReplays(t *testing.T) {
 	for seed := range uint64(30) {
 		p := NewPlan(seed + 1)

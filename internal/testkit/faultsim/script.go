@@ -12,8 +12,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 )
 
-// A Script plays a history, a command a line. Unless it says otherwise, the network is one of 1 ms without jitter, and applications do nothing
-// of themselves. Processes go by their name, or by #N: of those that live, the one that N falls on counting round.
+// A Script runs a simulation with one command per line. By default, messages
+// take exactly 1 ms and applications are idle. A command selects a process by
+// name, or by #N for the N-th live process, wrapping around.
 //
 //	seed N [strict] [lies]       as a first command: a world as of the histories, with that seed
 //	seed N ... 4.3,sticky        the same under the consumer protocol; see Options.Consumer
@@ -58,7 +59,7 @@ type Script struct {
 	faulty Faulty
 }
 
-// NewScript returns a world to play in.
+// NewScript returns a script with a new world.
 func NewScript(faulty Faulty) *Script {
 	s := &Script{w: NewWorld(Options{Seed: 1, Verbose: true, Idle: true, Faulty: faulty}), faulty: faulty}
 	s.w.Run(0)
@@ -71,7 +72,7 @@ var (
 	errNoProcess = errors.New("no process")
 )
 
-// Do carries a command out and returns what happened, a line each.
+// Do executes a command, and returns one line for each resulting event.
 func (s *Script) Do(line string) []string {
 	f := strings.Fields(line)
 	if len(f) > 1 && f[0] == "quietly" {
@@ -94,7 +95,7 @@ func (s *Script) Do(line string) []string {
 	return out
 }
 
-// Faults is what was found that must not be.
+// Faults returns the invariant violations found so far.
 func (s *Script) Faults() []error { return s.w.Faults() }
 
 func (s *Script) command(f []string) error {
@@ -260,7 +261,7 @@ func onProcess(p *Process, verb string, args []string) error {
 	return nil
 }
 
-// show notes all machines.
+// show logs the state of all machines.
 func (w *World) show() {
 	if m := w.coordinator(); m != nil {
 		for _, line := range strings.Split(strings.TrimSpace(m.Describe()), "\n") {

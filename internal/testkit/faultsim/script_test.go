@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/golden"
 )
 
-// Each script teaches one thing. Blocks are separated by blank lines: commands, a line of dashes, and what then happens.
+// Each script covers one behaviour. Blank lines separate its blocks, which have
+// commands, a line of dashes and the expected output.
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {

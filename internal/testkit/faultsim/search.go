@@ -15,8 +15,9 @@ type Faulty struct {
 	Wrap        func(Machine) Machine // for the consumer protocol only
 }
 
-// FirstBad runs the histories of the seeds from 1 to n, on all cores, until one fails: the one with the lowest seed of those that were
-// under way. It returns nil if none does. Likely seeds, which have failed before, are tried first.
+// FirstBad simulates seeds 1 to n on all cores, and stops at the first failure.
+// It returns the failed plan with the lowest seed, or nil. The likely seeds,
+// which have failed before, are tried first.
 func FirstBad(n int, faulty Faulty, likely ...uint64) *Plan {
 	return firstBad(NewPlan, n, faulty, likely)
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Spec is how a process is started.
+// A Spec configures a process.
 type Spec struct {
 	Name, Instance string
 	Offers         []string      // wire names; cooperative-sticky if empty
-	Topics         []string      // all that there are or were when it starts, if empty
-	Pattern        bool          // it subscribes to those of its topics that there are, as it sees them
+	Topics         []string      // if empty, all topics created before it starts
+	Pattern        bool          // it subscribes only to those Topics that its metadata shows
 	Callback       time.Duration // how long its callbacks take; 1 ms if 0
 	Slow           map[membership.Kind]time.Duration
 	Seed           uint64
@@ -25,14 +25,14 @@ type Spec struct {
 	Drain          bool          // it drains from the beginning
 	Plan           time.Duration // how long its assignor takes the first time
 	FailPlan       bool          // its assignor fails
-	Looks          time.Duration // between looks at the topics; 500 ms if 0
-	Garbage        bool          // what it says when it joins makes no sense
+	Looks          time.Duration // the time between metadata refreshes; 500 ms if 0
+	Garbage        bool          // its JoinGroup metadata is corrupt
 	HandOver       bool          // it takes part in hand-overs
 	Prepare        time.Duration // how long its OnPrepare takes at most; it has none if 0
 	Rack           string
 	Capacity       int32
-	Gather         time.Duration // what changes waits so long for more
-	First          time.Duration // a join waits so long for a look at the topics
+	Gather         time.Duration // how long a change waits for further changes
+	First          time.Duration // how long a join waits for a metadata refresh
 	Denied         bool          // it may not describe the group
 	Throttle       time.Duration // of each heartbeat and describe response
 }
@@ -43,7 +43,8 @@ const (
 	leaveTimeout     = 5 * time.Second
 )
 
-// config returns the timings of members in histories, short so that much happens.
+// config returns the member's configuration. Timeouts are short, so that a
+// simulation has many events.
 func (s *Spec) config() membership.Config {
 	offers := s.Offers
 	if len(offers) == 0 {

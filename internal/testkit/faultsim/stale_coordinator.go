@@ -8,8 +8,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// Depose makes another broker the coordinator without the present one knowing, for so long or until it wants to write: as a broker
-// that the controller has given up and that still has its clients' connections. It answers what it can from memory.
+// Depose elects another coordinator without telling the current one, like a
+// fenced broker that keeps its client connections. The old coordinator responds
+// from memory until lasts has passed or it tries to write.
 func (w *World) Depose(lasts time.Duration) {
 	if w.leader < 0 {
 		return
@@ -29,7 +30,7 @@ func (w *World) Depose(lasts time.Duration) {
 	})
 }
 
-// resign ends what a deposed coordinator still does.
+// resign makes a deposed coordinator stop serving.
 func (b *broker) resign() {
 	if b.deposed {
 		b.deposed = false
@@ -37,7 +38,8 @@ func (b *broker) resign() {
 	}
 }
 
-// learn is that the log refuses what a deposed coordinator writes: nothing of that step happens, and it resigns.
+// learn handles a deposed coordinator's rejected write. It discards the step
+// and resigns.
 func (b *broker) learn(out *coordinator.Output) {
 	b.deposed = false
 	b.w.note("broker %d learns that it is deposed", b.node)
@@ -50,7 +52,7 @@ func (b *broker) learn(out *coordinator.Output) {
 	out.Wake = rest.Wake
 }
 
-// notCoordinator is the refusal that takes the place of an answer.
+// notCoordinator returns the NOT_COORDINATOR response that replaces body.
 func notCoordinator(body wire.Reply) wire.Reply {
 	const code = wire.NotCoordinator
 	switch r := body.(type) {

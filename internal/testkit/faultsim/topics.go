@@ -13,13 +13,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A topic is one that there is, or was: then it has no partitions.
+// A topic is an existing or deleted topic. A deleted one has no partitions.
 type topic struct {
 	partitions int32
 	id         [16]byte
 }
 
-// SetTopic creates a topic or lets it grow to so many partitions.
+// SetTopic creates a topic, or grows it to the given size.
 func (w *World) SetTopic(name string, partitions int32) {
 	t := w.topics[name]
 	if t.partitions == 0 {
@@ -32,7 +32,7 @@ func (w *World) SetTopic(name string, partitions int32) {
 	w.tellBrokers()
 }
 
-// DeleteTopic ends a topic, if there is one of that name, with what is stored of it.
+// DeleteTopic deletes a topic and its committed offsets, if it exists.
 func (w *World) DeleteTopic(name string) {
 	if t, ok := w.topics[name]; ok {
 		for n := int32(0); n < t.partitions && w.group != nil; n++ {
@@ -45,7 +45,7 @@ func (w *World) DeleteTopic(name string) {
 	}
 }
 
-// topicText does what a script says of a topic.
+// topicText executes a script's topic command.
 func (w *World) topicText(verb, name, count string) error {
 	n, err := strconv.Atoi(count)
 	if err != nil {
@@ -79,7 +79,7 @@ func (w *World) partitionCounts() map[string]int32 {
 	return counts
 }
 
-// counts are the topics that there are, sorted.
+// counts returns the existing topics, sorted.
 func (w *World) counts() []membership.TopicCount {
 	var out []membership.TopicCount
 	for name, t := range w.topics {
@@ -91,10 +91,10 @@ func (w *World) counts() []membership.TopicCount {
 	return out
 }
 
-// names are those of all topics that there are or were, sorted.
+// names returns the names of all existing and deleted topics, sorted.
 func (w *World) names() []string { return slices.Sorted(maps.Keys(w.topics)) }
 
-// partitions lists all there are.
+// partitions lists all existing partitions.
 func (w *World) partitions() []strategy.TopicPartition {
 	var out []strategy.TopicPartition
 	for _, t := range w.counts() {
@@ -105,7 +105,8 @@ func (w *World) partitions() []strategy.TopicPartition {
 	return out
 }
 
-// describeTopics is what a leader knows of topics. Each partition is in two of three racks.
+// describeTopics returns the topics for an assignor's input. Each partition is
+// in two of three racks.
 func describeTopics(counts []membership.TopicCount) []strategy.Topic {
 	racks := []string{"a", "b", "c", "a"}
 	topics := make([]strategy.Topic, len(counts))

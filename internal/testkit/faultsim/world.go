@@ -10,16 +10,16 @@ import (
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 )
 
-// Options decide about a world.
+// Options configures a [World].
 type Options struct {
 	Seed    uint64
-	Delay   time.Duration // of a message, at least; 1 ms
-	Jitter  time.Duration // and up to so much more
-	Brokers int           // 3
-	Strict  bool          // no faults that excuse two members working on one partition, whoever may commit
-	Lies    bool          // members say what is not so, until the history heals
+	Delay   time.Duration // the minimum message latency; 0: 1 ms
+	Jitter  time.Duration // the maximum extra latency
+	Brokers int           // 0: 3
+	Strict  bool          // no faults, so two members must never process one partition at once
+	Lies    bool          // members send false hints until the faults end
 	Faulty  Faulty
-	Idle    bool // applications do nothing of themselves
+	Idle    bool // applications act only on script commands
 	Verbose bool // keep the log of everything but heartbeats
 
 	// Consumer selects the consumer protocol. It is Kafka's version and the
@@ -27,7 +27,8 @@ type Options struct {
 	Consumer string
 }
 
-// A World is a cluster, its clients and the time. It stands still unless it is run.
+// A World holds a simulated cluster, its clients and a clock. Time advances
+// only in Run.
 type World struct {
 	opts    Options
 	now     time.Duration
@@ -36,26 +37,26 @@ type World struct {
 	steps   int
 	topics  map[string]topic
 	sorted  []Topic // caches counts()
-	made    int     // topics
+	made    int     // the number of topics created
 	brokers []*broker
-	log     []coordinator.Record // of the group, durable
-	sources []source             // of each record
-	source  source               // of what is being handled
+	log     []coordinator.Record // the group's durable log
+	sources []source             // the source of each log record
+	source  source               // the source of the current request
 	leader  int                  // the node that coordinates, or -1
 	epoch   int
-	procs   []*Process // in the order in which they came, dead ones included
+	procs   []*Process // in start order, including dead ones
 	pending map[uint64]origin
 	ids     uint64
 
 	blocked  []rule // requests that are kept back
 	losing   []rule // answers that are lost with their connection
-	holding  []rule // requests of which the next is held by its broker
+	holding  []rule // the broker holds the next request that matches
 	held     []func()
 	killIn   coordinator.State
 	lying    bool
 	killNext bool // the coordinator dies when the group is next in killIn
 
-	lines         []string // since they were last taken
+	lines         []string // logged since the last call of Lines
 	checks        []checker
 	offsets       *offsetChecker
 	announcements announcementChecker
@@ -76,7 +77,8 @@ func NewWorld(opts Options) *World {
 	if opts.Brokers == 0 {
 		opts.Brokers = 3
 	}
-	w := &World{opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 1)), topics: map[string]topic{}, pending: map[uint64]origin{}, leader: -1, lying: opts.Lies}
+	w := &World{opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 1)), topics: map[string]topic{},
+		pending: map[uint64]origin{}, leader: -1, lying: opts.Lies}
 	if version, assignor, ok := strings.Cut(opts.Consumer, ","); ok {
 		w.group = NewConsumerGroup(ConsumerConfig{
 			Kafka40: version == "4.0", Assignor: assignor, AssignmentInterval: assignmentInterval,
@@ -96,10 +98,10 @@ func NewWorld(opts Options) *World {
 // at schedules do for time t, or for now if t has passed.
 func (w *World) at(t time.Duration, do func()) { w.events.Push(max(t, w.now), do) }
 
-// maxSteps bounds a history: more is a loop.
+// maxSteps limits a simulation, to catch endless loops.
 const maxSteps = 200_000
 
-// Run lets time pass until a moment, or until something is found that must not be.
+// Run advances to the given time, or until an invariant is violated.
 func (w *World) Run(until time.Duration) {
 	for w.events.Due(until) && len(w.faults) == 0 {
 		at, do := w.events.Pop()
@@ -120,10 +122,10 @@ func (w *World) Run(until time.Duration) {
 	}
 }
 
-// Now is the time.
+// Now returns the simulated time.
 func (w *World) Now() time.Duration { return w.now }
 
-// Faults is what was found that must not be.
+// Faults returns the invariant violations found so far.
 func (w *World) Faults() []error { return w.faults }
 
 func (w *World) fault(format string, args ...any) {
@@ -132,14 +134,14 @@ func (w *World) fault(format string, args ...any) {
 	w.note("FAULT %v", err)
 }
 
-// note keeps a line for who reads the history.
+// note adds a line to the log in verbose mode.
 func (w *World) note(format string, args ...any) {
 	if w.opts.Verbose {
 		w.lines = append(w.lines, fmt.Sprintf("%6d ms  ", w.now.Milliseconds())+fmt.Sprintf(format, args...))
 	}
 }
 
-// Lines returns what was noted since it was last asked.
+// Lines returns the lines logged since its last call.
 func (w *World) Lines() []string {
 	lines := w.lines
 	w.lines = nil

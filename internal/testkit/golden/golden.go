@@ -12,7 +12,8 @@ import (
 
 var update = flag.Bool("update", false, "write what comes out into the files that say what it has to be")
 
-// Check fails a test unless a file says what it got. With -update the file says so from now on.
+// Check fails the test unless got equals the file's content. With -update, it
+// rewrites the file.
 func Check[T string | []byte](t testing.TB, file string, got T) {
 	t.Helper()
 	if *update {

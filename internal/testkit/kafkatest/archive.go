@@ -9,9 +9,10 @@ import (
 	"sync"
 )
 
-// archive returns where this machine's Java keeps the classes that a broker uses, as it has read and checked them: with them a broker computes half
-// as long until it answers, and tools two thirds. The first broker that ends in an orderly way writes the file, which lies where the system keeps
-// caches; a Java that cannot use it does without. The result is "" where there can be none.
+// archive returns the path of the JVM's class data sharing archive in the
+// user's cache, or "" if there can be none. The archive cuts start-up CPU time
+// by half for a broker and by a third for tools. The first broker that shuts
+// down cleanly writes it. A JVM that cannot use it ignores it.
 var archive = sync.OnceValue(func() string {
 	dir, err := cache()
 	if err != nil {
@@ -19,7 +20,7 @@ var archive = sync.OnceValue(func() string {
 	}
 	libs, err := jars()
 	if err != nil {
-		return "" // which whoever starts a broker says
+		return "" // Start reports this error
 	}
 	version, err := exec.Command("java", "-version").CombinedOutput()
 	if err != nil {
@@ -29,14 +30,14 @@ var archive = sync.OnceValue(func() string {
 	return filepath.Join(dir, fmt.Sprintf("kafka-%s-%x.jsa", Version, key[:6]))
 })
 
-// archived reports whether that file is there.
+// archived reports whether the archive exists.
 func archived() bool {
 	_, err := os.Stat(archive())
 	return err == nil
 }
 
-// share are the arguments for a Java process that uses the archive if there is one. The virtual machine's own warnings go to standard error: tools'
-// output is read.
+// share returns the JVM options that use the archive, if it exists. JVM
+// warnings go to standard error, because tests parse the tools' output.
 func share() []string {
 	args := []string{"-Xshare:auto", "-Xlog:disable", "-Xlog:all=warning:stderr"}
 	if archived() {
@@ -45,8 +46,9 @@ func share() []string {
 	return args
 }
 
-// archives has a broker that is about to start write the archive when it ends, if there is none. It does so beside the file's place, where several
-// may at once, and keep moves it there.
+// archives returns the JVM options that make a broker write a missing archive
+// on exit. Several brokers may do that at once, so each writes a temporary
+// file, which keep renames.
 func (b *broker) archives() []string {
 	if b.id != 0 || b.otherClasses || archive() == "" || archived() {
 		b.dump = ""
@@ -56,7 +58,7 @@ func (b *broker) archives() []string {
 	return []string{"-XX:ArchiveClassesAtExit=" + b.dump}
 }
 
-// keep moves the archive that an orderly end has written to its place. Whoever cannot goes without.
+// keep moves a newly written archive into place. It ignores failures.
 func (b *broker) keep() {
 	if b.dump != "" && os.Rename(b.dump, archive()) != nil {
 		_ = os.Remove(b.dump)

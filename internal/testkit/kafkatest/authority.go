@@ -25,10 +25,11 @@ type Authority struct {
 	made int64
 }
 
-// A Pair is a certificate with its private key, in files, PEM. Java and Go read both.
+// A Pair names the PEM files of a certificate and its private key. Java and Go
+// can both read them.
 type Pair struct{ Cert, Key string }
 
-// NewAuthority makes one.
+// NewAuthority creates a certificate authority.
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
 	a := &Authority{dir: t.TempDir()}
@@ -49,7 +50,8 @@ func NewAuthority(t testing.TB) *Authority {
 	return a
 }
 
-// Issue makes a certificate for a name, valid for servers on the hosts and for clients, until notAfter or, if that is zero, for a day.
+// Issue creates a certificate for clients and for servers on the given hosts.
+// It expires at notAfter, or after a day if that is zero.
 func (a *Authority) Issue(t testing.TB, name string, notAfter time.Time, hosts ...string) Pair {
 	t.Helper()
 	if notAfter.IsZero() {

@@ -14,20 +14,20 @@ import (
 	"time"
 )
 
-// A broker is one process at a time, and the files that outlive it.
+// A broker is a Kafka process and its files, which survive restarts.
 type broker struct {
 	id                               int
 	dir                              string
 	port, controllerPort, securePort int
 	mutualPort                       int
-	otherClasses                     bool   // they must not go into the archive, which is that of Version alone
+	otherClasses                     bool   // it loads classes from outside Version, which must not be archived
 	keystore                         string // "" without a secure listener
 	dump                             string // where the process writes the archive of classes when it ends, "" if it does not
 
 	cmd   *exec.Cmd
 	done  chan struct{} // closed when cmd has ended
-	ended time.Time     // when it did, once done is closed
-	asked bool          // somebody has ended it
+	ended time.Time     // the exit time; valid once done is closed
+	asked bool          // the test has stopped or killed it
 }
 
 func (b *broker) path(name string) string { return filepath.Join(b.dir, name) }
@@ -46,8 +46,8 @@ func (b *broker) writeKeystore(p Pair) error {
 	return os.WriteFile(b.keystore, append(key, cert...), 0o600)
 }
 
-// java returns a command that runs a class, in a process group of its own, with options of the virtual machine's. Code is compiled quickly rather
-// than well, as no test runs for long.
+// java returns a command that runs a class with the given JVM options, in its
+// own process group. The JIT favours fast start-up, because tests are short.
 func java(classPath string, options []string, class string, args ...string) *exec.Cmd {
 	all := append([]string{"-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}, options...)
 	all = append(all, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classPath, class)
@@ -74,15 +74,16 @@ func (b *broker) start(libs string, extra ...string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = log.Close() }() // the process has it
+	defer func() { _ = log.Close() }() // the child has its own descriptor
 	options := slices.Concat(share(), b.archives(), groupLines)
 	cmd := java(classPath(libs, extra...), options, "kafka.Kafka", b.path("server.properties"))
 	cmd.Stdout, cmd.Stderr = log, log
 	return b.run(cmd)
 }
 
-// run runs the process on a thread that lives as long as the process does: Linux ends it with the thread that has started it, and Go has
-// threads end with goroutines that have locked them.
+// run starts the process on a thread that lives as long as the process. Linux
+// kills the child when its parent thread exits, and Go ends a thread when a
+// goroutine that has locked it returns.
 func (b *broker) run(cmd *exec.Cmd) error {
 	started, done := make(chan error), make(chan struct{})
 	go func() {
@@ -94,7 +95,7 @@ func (b *broker) run(cmd *exec.Cmd) error {
 		}
 		started <- err
 		if err == nil {
-			_ = cmd.Wait() // cmd knows
+			_ = cmd.Wait() // cmd.ProcessState has the result
 			b.ended = time.Now()
 			close(done)
 		}
@@ -102,7 +103,7 @@ func (b *broker) run(cmd *exec.Cmd) error {
 	return <-started
 }
 
-// running reports whether the process does.
+// running reports whether the process is alive.
 func (b *broker) running() bool {
 	if b.cmd == nil {
 		return false
@@ -115,7 +116,8 @@ func (b *broker) running() bool {
 	}
 }
 
-// failure says how the process ended if nobody has asked it to, with the end of its log; "" if somebody has, and while it runs.
+// failure describes an unexpected exit, with the end of the log. It returns ""
+// if the process is running or was stopped on purpose.
 func (b *broker) failure() string {
 	if b.cmd == nil || b.asked || b.running() {
 		return ""
@@ -127,7 +129,7 @@ func (b *broker) failure() string {
 func (b *broker) kill() {
 	if b.running() {
 		b.asked = true
-		_ = signal(b.cmd, syscall.SIGKILL) // if it has just ended by itself, that is what is wanted
+		_ = signal(b.cmd, syscall.SIGKILL) // it may have just exited
 		<-b.done
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// program is a broker that is a shell script instead, whose output is its log.
+// program returns a fake broker that runs a shell script and logs its output.
 func program(t *testing.T, dir, script string) *broker {
 	t.Helper()
 	b := &broker{id: 7, dir: dir}
@@ -31,7 +31,7 @@ func program(t *testing.T, dir, script string) *broker {
 	return b
 }
 
-// A quiet test keeps what a cluster says about it.
+// A quiet test records the cluster's messages instead of printing them.
 type quiet struct {
 	testing.TB
 	errors, logs []string
@@ -45,7 +45,8 @@ func (q *quiet) Logf(format string, args ...any) {
 }
 func (q *quiet) Failed() bool { return len(q.errors) > 0 }
 
-// At a test's end it is said which brokers have ended by themselves, how, and with what last words. Those that were stopped are not.
+// Cleanup reports each broker that exited unexpectedly, with its status and
+// last log lines. It does not report stopped brokers.
 func TestEndedByItself(t *testing.T) {
 	const lives = "trap 'exit 0' TERM; echo ready; while :; do sleep 0.01; done"
 	for _, test := range []struct {
@@ -107,7 +108,7 @@ func TestEndedByItself(t *testing.T) {
 	}
 }
 
-// A broker that is started again after its end is watched again.
+// A restarted broker's unexpected exit is reported too.
 func TestEndedByItselfLater(t *testing.T) {
 	b := program(t, t.TempDir(), "sleep 60")
 	b.kill()

@@ -5,7 +5,8 @@ import (
 	"path/filepath"
 )
 
-// cache returns the folder for what takes long to make and serves all tests, where the system keeps caches.
+// cache returns the directory in the user's cache for expensive files that all
+// tests share.
 func cache() (string, error) {
 	dir, err := os.UserCacheDir()
 	if err != nil {
@@ -15,8 +16,9 @@ func cache() (string, error) {
 	return dir, os.MkdirAll(dir, 0o755)
 }
 
-// fill has dir appear complete or not at all: produce is given an empty folder beside it, and returns the one in there that is to become dir.
-// Several processes may do so at the same time.
+// fill creates dir atomically. produce gets an empty work directory, and
+// returns the directory in it to rename to dir. Several processes may call fill
+// at once.
 func fill(dir string, produce func(work string) (string, error)) error {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err
@@ -25,13 +27,13 @@ func fill(dir string, produce func(work string) (string, error)) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(work) }() // what counts was moved
+	defer func() { _ = os.RemoveAll(work) }() // the result has been moved out
 	made, err := produce(work)
 	if err != nil {
 		return err
 	}
 	err = os.Rename(made, dir)
-	if entries, _ := os.ReadDir(dir); len(entries) > 0 { // if not by this process, by one that was faster
+	if entries, _ := os.ReadDir(dir); len(entries) > 0 { // another process may have won the race
 		return nil
 	}
 	return err

@@ -8,13 +8,13 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// ClientConfig returns the configuration of clients that help a test and are not what it is about: they outlast the death of a broker,
-// and write to the partitions that they are told to.
+// ClientConfig returns the configuration for a test's auxiliary clients. They
+// survive a broker failure, and use manual partitioning.
 func ClientConfig() *sarama.Config {
 	conf := sarama.NewConfig()
 	conf.Version, conf.ClientID = sarama.MaxVersion, "outsider"
 	conf.Producer.Partitioner = sarama.NewManualPartitioner
-	conf.Producer.RequiredAcks = sarama.WaitForAll // else what the leader alone has dies with it
+	conf.Producer.RequiredAcks = sarama.WaitForAll // so that killing a leader loses no record
 	conf.Producer.Return.Successes = true
 	conf.Producer.MaxMessageBytes = 32 << 20
 	conf.Producer.Retry.Max, conf.Producer.Retry.Backoff = 300, 100*time.Millisecond
@@ -24,7 +24,8 @@ func ClientConfig() *sarama.Config {
 	return conf
 }
 
-// A Client does to a cluster what a test wants done from outside a group. It is safe for concurrent use.
+// A Client administers a cluster and produces records for a test. It is safe
+// for concurrent use.
 type Client struct {
 	sarama.Client
 	Admin    sarama.ClusterAdmin
@@ -33,7 +34,7 @@ type Client struct {
 	replicas int16
 }
 
-// Client connects one, until the end of the test that the cluster was started for.
+// Client returns a new client, which is closed when the cluster's test ends.
 func (c *Cluster) Client() *Client {
 	c.t.Helper()
 	client, err := sarama.NewClient(c.Addrs(), ClientConfig())
@@ -44,7 +45,7 @@ func (c *Cluster) Client() *Client {
 	for _, b := range client.Brokers() {
 		_ = b.Open(client.Config()) // now, as Sarama may break a connection that two goroutines open at once, and then produce twice
 	}
-	admin, err := sarama.NewClusterAdminFromClient(client) // which closing would close
+	admin, err := sarama.NewClusterAdminFromClient(client) // closing admin would close client too
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -59,7 +60,8 @@ func (c *Cluster) Client() *Client {
 // Transactional returns a producer with a transactional id, which the caller closes.
 func (c *Client) Transactional(t testing.TB, id string) sarama.SyncProducer {
 	t.Helper()
-	// Until a group has been asked for there is no __consumer_offsets, on which Sarama spends all its retries when it looks for any coordinator.
+	// Look up a group first, to create __consumer_offsets. Without that topic,
+	// Sarama uses up its retries on any coordinator lookup.
 	coordinator, err := c.Coordinator(id)
 	if err != nil {
 		t.Fatal(err)
@@ -73,7 +75,8 @@ func (c *Client) Transactional(t testing.TB, id string) sarama.SyncProducer {
 	return p
 }
 
-// Create creates a topic that all brokers have, and waits until it can be written to. Settings are name=value.
+// Create creates a topic with a replica on every broker, and waits until it is
+// writable. Settings are name=value.
 func (c *Client) Create(t testing.TB, topic string, partitions int32, settings ...string) {
 	t.Helper()
 	detail := &sarama.TopicDetail{NumPartitions: partitions, ReplicationFactor: c.replicas, ConfigEntries: map[string]*string{}}

@@ -12,11 +12,12 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// patience is how long brokers have to answer, on a machine that does other things as well.
+// patience is how long brokers may take to respond on a busy machine.
 const patience = 2 * time.Minute
 
-// A Cluster is one that runs until the end of the test that it was started for. Its methods fail that test when something goes wrong,
-// and are for its goroutine, but for Addrs, SecureAddrs and Tool.
+// A Cluster is a set of brokers that run until their test ends. Its methods
+// fail that test on an error. Call them on the test's goroutine, except for
+// Addrs, SecureAddrs and Tool.
 type Cluster struct {
 	// Authority signed the certificates of the brokers. It is nil without users.
 	Authority *Authority
@@ -28,9 +29,10 @@ type Cluster struct {
 	brokers []*broker
 }
 
-// Start starts a cluster and waits until all its brokers answer. Where it cannot, the test fails and says what is missing. At the end
-// of the test all processes are killed; files are removed, unless the test has failed, which then says where the logs are. A broker that has
-// ended though nobody stopped it fails the test, which says how it ended.
+// Start starts a cluster and waits until all brokers respond, or fails the test
+// with the cause. Cleanup kills all processes and removes their files. A failed
+// test keeps the files and prints where the logs are. A broker that exits
+// unexpectedly fails the test.
 func Start(t testing.TB, config Config) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t, config: config}
@@ -91,12 +93,14 @@ func (c *Cluster) prepare() error {
 	return c.format()
 }
 
-// Addrs returns where the brokers take plain connections, by their ids, whether they run or not.
+// Addrs returns the plaintext listeners by broker id, including those of
+// stopped brokers.
 func (c *Cluster) Addrs() []string {
 	return c.addrs(func(b *broker) int { return b.port })
 }
 
-// SecureAddrs returns where they take connections with TLS and a login, nil without users.
+// SecureAddrs returns the listeners with TLS and SASL, or nil if there are no
+// users.
 func (c *Cluster) SecureAddrs() []string {
 	if c.Authority == nil {
 		return nil
@@ -124,10 +128,11 @@ func (c *Cluster) addrs(port func(*broker) int) []string {
 	return addrs
 }
 
-// Log returns the file that a broker writes its warnings to, and what happens to groups.
+// Log returns the path of a broker's log, which has warnings and group events.
 func (c *Cluster) Log(id int) string { return c.brokers[id].path("log") }
 
-// Turns is how many of three brokers a test kills one after the other: all, or with -short one, as each takes seconds to come back.
+// Turns returns how many of three brokers a test should kill in turn. With
+// -short it is one, because a restart takes seconds.
 func Turns() int {
 	if testing.Short() {
 		return 1
@@ -141,7 +146,7 @@ func (c *Cluster) Kill(id int) {
 	c.brokers[id].kill()
 }
 
-// Stop ends a broker in an orderly way and waits until it has.
+// Stop shuts a broker down gracefully, and waits for it to exit.
 func (c *Cluster) Stop(id int) {
 	c.t.Helper()
 	if err := c.brokers[id].stop(patience); err != nil {
@@ -166,7 +171,8 @@ func (c *Cluster) boot(b *broker) {
 	}
 }
 
-// Wait waits until every broker that nobody has stopped tells of all those, and of a leader for each partition that one of them has.
+// Wait blocks until each running broker's metadata lists all running brokers,
+// and a leader for each of their partitions.
 func (c *Cluster) Wait() {
 	c.t.Helper()
 	var want []int32
@@ -188,12 +194,13 @@ func (c *Cluster) Wait() {
 			time.Sleep(50 * time.Millisecond)
 		}
 		if b.failure() != "" {
-			c.t.Fatalf("kafkatest: broker %d has ended; how is said below", b.id) // by end
+			c.t.Fatalf("kafkatest: broker %d has ended; how is said below", b.id) // Cluster.end prints the details
 		}
 	}
 }
 
-// tellsOf asks a broker for metadata and returns nil if it knows those brokers, no others, and leaders of all their partitions.
+// tellsOf checks that a broker's metadata lists exactly these brokers, and a
+// leader for each of their partitions.
 func (b *broker) tellsOf(ids []int32) error {
 	conf := sarama.NewConfig()
 	conf.Version = sarama.MaxVersion
@@ -205,7 +212,7 @@ func (b *broker) tellsOf(ids []int32) error {
 	if _, err := conn.Connected(); err != nil {
 		return err
 	}
-	defer func() { _ = conn.Close() }() // it was only asked
+	defer func() { _ = conn.Close() }()
 	resp, err := conn.GetMetadata(sarama.NewMetadataRequest(conf.Version, nil))
 	if err != nil {
 		return err
@@ -228,7 +235,7 @@ func (b *broker) tellsOf(ids []int32) error {
 	return nil
 }
 
-// end kills what runs and removes what is not needed any more.
+// end kills the running brokers and removes unneeded files.
 func (c *Cluster) end() {
 	for _, b := range c.brokers {
 		if failure := b.failure(); failure != "" {

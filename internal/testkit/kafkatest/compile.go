@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// Compile compiles a Java program against Kafka's jars, into a new folder that the caller removes. Java finds the program and the jars
-// by the class path.
+// Compile compiles a Java program against Kafka's jars, into a new folder that
+// the caller removes. The returned class path has both the program and the
+// jars.
 func Compile(ctx context.Context, file string, source []byte) (folder, classPath string, err error) {
 	libs, err := jars()
 	if err != nil {

@@ -11,25 +11,28 @@ import (
 
 // Config says what cluster to start. The zero value is one broker that takes plain connections from anybody.
 type Config struct {
-	// Brokers is 1 or 3; 0 is 1. Each is a controller as well. Topics of Kafka's own are replicated to all.
+	// Brokers is 1 or 3; 0 means 1. Each broker is also a controller. Internal
+	// topics are replicated to all brokers.
 	Brokers int
 	// Release is the Kafka to run, such as "3.9.2"; "" is Version. A 2.x release runs with ZooKeeper, and cannot have Users.
 	Release string
-	// Properties are for server.properties of each broker. They go before those that Start sets.
-	// In a value, [OwnAddr] stands for the broker's plain listener.
+	// Properties are added to each broker's server.properties, and override
+	// those that Start sets. In a value, [OwnAddr] stands for the broker's
+	// plain listener.
 	Properties map[string]string
 	// ClassPath lists further jars and folders for the brokers and for
 	// [Cluster.Java].
 	ClassPath []string
-	// Users have passwords by their names. If there are any, brokers also listen at SecureAddrs, with TLS and a login by PLAIN,
-	// SCRAM-SHA-256 or SCRAM-SHA-512. The cluster's Authority has signed their certificates.
+	// Users maps user names to passwords. If it is not empty, brokers also
+	// listen at SecureAddrs, with TLS and SASL PLAIN, SCRAM-SHA-256 or
+	// SCRAM-SHA-512. The cluster's Authority signs their certificates.
 	Users map[string]string
 }
 
 // OwnAddr is a placeholder in [Config.Properties].
 const OwnAddr = "{addr}"
 
-// sasl is what the secure listener offers.
+// sasl lists the secure listener's mechanisms.
 var sasl = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
 
 // properties returns the text of one broker's server.properties.
@@ -70,7 +73,7 @@ func (c *Cluster) properties(b *broker) string {
 		"group.consumer.min.heartbeat.interval.ms":         "100", // see ConfigureGroup
 		"group.consumer.min.session.timeout.ms":            "1000",
 		"broker.heartbeat.interval.ms":                     "500",
-		"broker.session.timeout.ms":                        "4000", // a broker that was killed is missed, and may come back, after this
+		"broker.session.timeout.ms":                        "4000", // a killed broker can restart after this
 		"controlled.shutdown.enable":                       "true",
 		"num.network.threads":                              "2",
 		"num.io.threads":                                   "4",
@@ -123,7 +126,7 @@ func (c *Cluster) secure(p map[string]string, b *broker) {
 	}
 }
 
-// scram are the arguments that make the users known to a cluster that is being formatted.
+// scram returns the storage tool's arguments that create the SCRAM users.
 func (c *Cluster) scram() []string {
 	var args []string
 	for _, name := range slices.Sorted(maps.Keys(c.config.Users)) {

@@ -29,8 +29,9 @@ func (c *Cluster) format() error {
 	return nil
 }
 
-// blank returns a folder that Kafka has formatted for the cluster's release and users. That takes a Java process, so the folder is kept where
-// the system keeps caches. Several processes may ask at the same time.
+// blank returns a data folder that Kafka has formatted for the cluster's
+// release and users. Formatting needs a JVM, so the result is cached. Several
+// processes may call blank at once.
 func (c *Cluster) blank() (string, error) {
 	dir, err := cache()
 	if err != nil {
@@ -55,7 +56,8 @@ func (c *Cluster) blank() (string, error) {
 	})
 }
 
-// uuid returns a random one, as Kafka writes them. It does not begin with a dash, which would make it an option.
+// uuid returns a random UUID in Kafka's format. It never begins with a dash,
+// which would look like an option.
 func uuid() string {
 	for random := make([]byte, 16); ; {
 		_, _ = rand.Read(random) // never fails

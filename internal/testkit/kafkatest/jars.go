@@ -15,14 +15,15 @@ import (
 // Version is the Kafka that Start runs.
 const Version = "4.3.1"
 
-// installTimeout bounds the download, which takes some seconds where the network does.
+// installTimeout bounds the download, which normally takes seconds.
 const installTimeout = 5 * time.Minute
 
 //go:embed pom.xml
 var pom []byte
 
-// jars returns the folder with the jars. The first call of a process looks for it, and fills it if it is not there: in
-// $ASSIGNKIT_KAFKA_LIBS, or where the system keeps caches. Several processes may do so at the same time.
+// jars returns the folder with Kafka's jars: $ASSIGNKIT_KAFKA_LIBS, or one in
+// the user's cache. The first call downloads them if necessary. Several
+// processes may call it at once.
 var jars = sync.OnceValues(func() (string, error) {
 	if _, err := exec.LookPath("java"); err != nil {
 		return "", fmt.Errorf("real brokers need Java 17 or newer on the path, such as OpenJDK: %w", err)

@@ -9,8 +9,8 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// Console has one of Kafka's console consumers in a group, until leave is called or the test ends. It is killed then, and read, if it is not
-// nil, is called with what it has printed.
+// Console runs Kafka's console consumer until leave is called or the test ends.
+// It then kills the consumer and passes its output to read, unless read is nil.
 func (c *Cluster) Console(t testing.TB, read func(out string), args ...string) (leave func()) {
 	return member(t, func(ctx context.Context) {
 		out, err := c.ConsoleConsumer(ctx, args...)
@@ -23,7 +23,7 @@ func (c *Cluster) Console(t testing.TB, read func(out string), args ...string) (
 	})
 }
 
-// Sarama has one of Sarama's consumers in a group, until leave is called or the test ends.
+// Sarama runs a Sarama group member until leave is called or the test ends.
 func (c *Cluster) Sarama(t testing.TB, conf *sarama.Config, group string, topics []string, h sarama.ConsumerGroupHandler) (leave func()) {
 	t.Helper()
 	conf.Version = sarama.MaxVersion
@@ -34,13 +34,14 @@ func (c *Cluster) Sarama(t testing.TB, conf *sarama.Config, group string, topics
 	}
 	return member(t, func(ctx context.Context) {
 		for ctx.Err() == nil {
-			_ = g.Consume(ctx, topics, h) // where it fails the group does not settle, which the test says
+			_ = g.Consume(ctx, topics, h) // a failure shows as a group that does not settle
 		}
 		_ = g.Close()
 	})
 }
 
-// member runs one under a context that ends when leave is called, or the test ends. Leave waits for it.
+// member calls run in the background until leave is called or the test ends.
+// leave waits for run to return.
 func member(t testing.TB, run func(context.Context)) (leave func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	var running sync.WaitGroup

@@ -6,7 +6,8 @@ import (
 	"net"
 )
 
-// Ports come from below those that systems give to outgoing connections: one of those could take the port of a broker that is down.
+// These ports are below the ephemeral range, so an outgoing connection cannot
+// take the port of a stopped broker.
 const (
 	firstPort = 15000
 	lastPort  = 31000

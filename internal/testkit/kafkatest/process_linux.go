@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// group gives a command a process group of its own, so that a terminal's interrupt does not reach it, and has the system kill it if this
-// process dies before it can.
+// group gives a command its own process group, so that Ctrl-C does not reach
+// it. The kernel kills the command if this process dies.
 func group(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

@@ -10,7 +10,7 @@ import (
 
 func group(*exec.Cmd) {}
 
-// signal can only kill where there are no process groups.
+// signal supports only SIGKILL on systems without process groups.
 func signal(cmd *exec.Cmd, s syscall.Signal) error {
 	if s == syscall.SIGKILL {
 		return cmd.Process.Kill()

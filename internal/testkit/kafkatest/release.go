@@ -40,7 +40,7 @@ func (c *Cluster) useZooKeeper(p map[string]string) {
 	}
 }
 
-// startZooKeeper runs the server among the release's own jars until the test ends.
+// startZooKeeper runs the release's bundled ZooKeeper until the test ends.
 func (c *Cluster) startZooKeeper() error {
 	if len(c.config.Users) > 0 {
 		return errors.New("a cluster with ZooKeeper cannot have users; leave Config.Users empty")
@@ -55,7 +55,7 @@ func (c *Cluster) startZooKeeper() error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = log.Close() }() // the process has it
+	defer func() { _ = log.Close() }() // the child has its own descriptor
 	options := []string{"-Dzookeeper.jmx.log4j.disable=true"}
 	cmd := java(classPath(c.libs), options, "org.apache.zookeeper.server.ZooKeeperServerMain", z.path("zoo.cfg"))
 	cmd.Stdout, cmd.Stderr = log, log

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// A broker outlives the thread of who has started it: that of a goroutine which has locked it ends with that goroutine.
+// A broker must survive the exit of the OS thread that asked for its start.
 func TestRunOutlivesThread(t *testing.T) {
 	cmd := exec.Command("cat")
 	in, err := cmd.StdinPipe()
@@ -40,7 +40,8 @@ func TestRunOutlivesThread(t *testing.T) {
 	}
 }
 
-// onLockedThread runs f on a thread that ends then, and returns its number.
+// onLockedThread runs f on a thread that exits afterwards, and returns the
+// thread's id.
 func onLockedThread(f func()) int {
 	thread := make(chan int)
 	go func() {
@@ -50,7 +51,7 @@ func onLockedThread(f func()) int {
 			thread <- id
 			return
 		}
-		thread <- onLockedThread(f) // a process's first thread does not end: another one, while this one is locked
+		thread <- onLockedThread(f) // the main thread never exits, so keep it locked and use another
 	}()
 	return <-thread
 }

@@ -15,8 +15,9 @@ func (c *Cluster) Java(class string, args ...string) *exec.Cmd {
 	return java(classPath(c.libs, c.config.ClassPath...), share(), class, args...)
 }
 
-// Tool runs the main of a Java class of Kafka's and returns what it writes on standard output. The error has what it writes on the
-// other. When ctx ends, so does the process. It is safe for concurrent use.
+// Tool runs a Kafka class and returns its standard output. An error includes
+// its standard error. The process is killed when ctx ends. Tool is safe for
+// concurrent use.
 func (c *Cluster) Tool(ctx context.Context, class string, args ...string) (string, error) {
 	cmd := c.Java(class, args...)
 	var out, errs bytes.Buffer

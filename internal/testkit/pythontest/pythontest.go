@@ -20,13 +20,15 @@ import (
 	"github.com/assignkit/assignkit/plugin"
 )
 
-// Environment is what a plugin in Python gets of the host's environment.
+// Environment names the host's environment variables that a Python plugin
+// inherits.
 const Environment = "PATH"
 
-// modules are those of the requirements.
+// modules imports the packages in requirements.txt.
 const modules = "import cryptography, google.protobuf, grpc"
 
-// Use has the test run plugins with the interpreter. Where it is missing, or what plugins import, the test fails.
+// Use selects the Python interpreter for a test. It fails the test if Python or
+// a required package is missing.
 func Use(t *testing.T) {
 	t.Helper()
 	if folder := os.Getenv("ASSIGNKIT_PYTHON"); folder != "" {
@@ -47,7 +49,8 @@ func sdk(t *testing.T) string {
 	return filepath.Join(filepath.Dir(strings.TrimSpace(string(mod))), "plugin", "python")
 }
 
-// Run runs python3 in a folder, with the package assignkit_plugin in reach, and returns what it prints.
+// Run runs python3 in a folder, with assignkit_plugin importable, and returns
+// its output.
 func Run(t *testing.T, folder string, args ...string) string {
 	t.Helper()
 	return run(t, folder, "PYTHONPATH="+sdk(t), args)
@@ -71,7 +74,8 @@ func run(t *testing.T, folder, path string, args []string) string {
 	return string(out)
 }
 
-// Build builds the plugin of a folder as "assignor-" and a name, in a folder of the test's own, and returns its path.
+// Build builds the plugin in folder as assignor-NAME in a temporary directory,
+// and returns its path.
 func Build(t *testing.T, folder, name string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "assignor-"+name)
@@ -79,7 +83,8 @@ func Build(t *testing.T, folder, name string) string {
 	return path
 }
 
-// Open builds the plugin of the folder that the test is in, and has it run as long as the test does.
+// Open builds the plugin in the test's directory, and runs it until the test
+// ends.
 func Open(t *testing.T, name string) *plugin.Assignor {
 	t.Helper()
 	Use(t)
@@ -99,7 +104,7 @@ type Shared struct{ *plugin.Assignor }
 // Close leaves the plugin running.
 func (Shared) Close() error { return nil }
 
-// Write writes a plugin whose main is a text, builds it, and returns its path.
+// Write builds a plugin from the source text main, and returns its path.
 func Write(t *testing.T, name, main string) string {
 	t.Helper()
 	folder := t.TempDir()

@@ -16,8 +16,10 @@ import (
 
 const root, module = "../../..", "github.com/assignkit/assignkit/"
 
-// TestErrorsAreAskedFor finds exported errors that no test gets out of the code: each ErrX has to stand in a test function that calls
-// errors.Is, each type ...Error in one that calls errors.As or errors.AsType. Of internal packages as well.
+// TestErrorsAreAskedFor finds untested exported errors, including those of
+// internal packages. Each ErrX must appear in a test function that calls
+// errors.Is. Each error type must appear in one that calls errors.As or
+// errors.AsType.
 func TestErrorsAreAskedFor(t *testing.T) {
 	declared, asked := map[string]bool{}, map[string]bool{}
 	aliases := map[string]string{} // a test for a re-exported error counts for the original
@@ -104,7 +106,7 @@ func importsOf(file *ast.File) map[string]string {
 	return imports
 }
 
-// ask adds what the functions of a test file name that ask for errors.
+// ask adds the names that appear in a test file's error-checking functions.
 func ask(file *ast.File, pkg string, names map[string]bool) {
 	imports := importsOf(file)
 	for _, d := range file.Decls {
@@ -113,7 +115,7 @@ func ask(file *ast.File, pkg string, names map[string]bool) {
 			continue
 		}
 		is, as := false, false
-		mentioned := map[string]string{} // what stands there, to its last name
+		mentioned := map[string]string{} // maps a qualified name to its last part
 		ast.Inspect(f, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.SelectorExpr:

@@ -155,7 +155,7 @@ func replaceAll(pattern, by string) func(string) string {
 	return func(text string) string { return regexp.MustCompile(pattern).ReplaceAllString(text, by) }
 }
 
-// changes are what happens to a text on its way into a ticket.
+// changes lists ways in which text is mangled when it is pasted into a ticket.
 var changes = map[string]func(string) string{
 	"none":    func(s string) string { return s },
 	"prompts": func(s string) string { return "ops@jump:~$ ./check.sh\n" + s + "ops@jump:~$ exit\nexit code 1\n" },

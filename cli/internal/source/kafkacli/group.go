@@ -17,7 +17,8 @@ type Group struct {
 	Name       string   // "" if the text does not show it
 	Generation int32    // the highest epoch that is shown, else [strategy.NoGeneration]: classic groups show none
 	Members    []Member // in the order of the text
-	// Rebalancing says that the group was, so that what the text says of members is not what will be.
+	// Rebalancing is true if the group was rebalancing, so its members and
+	// assignment may be about to change.
 	Rebalancing bool
 	Topics      []Topic // by name
 	// Protocol is the assignment strategy as the text names it, such as
@@ -47,27 +48,28 @@ type Member struct {
 	Owned      []strategy.TopicPartitions // by topic and number
 }
 
-// A Topic is one that the group has partitions or offsets of.
+// A Topic is a topic for which the group has assigned partitions or offsets.
 type Topic struct {
 	Name       string
-	Partitions int32 // the highest number that is shown, and one
+	Partitions int32 // the highest partition number shown, plus one
 	// Lag has the lag of each partition, -1 where it is not known. It is nil if the text has no lags of this topic.
 	Lag []int64
 }
 
-// Subscriptions says what members are taken to read.
+// Subscriptions says which topics the members are assumed to read.
 type Subscriptions uint8
 
-// What there is to assume.
+// Values of [Subscriptions].
 const (
 	AllTopics   Subscriptions = iota // every member reads every topic of the group
 	OwnedTopics                      // every member reads the topics that it has partitions of
 	ShownTopics                      // every member reads what the text says, see [Group.ShowsSubscriptions]
 )
 
-// Strategy returns the group as an assignor sees it, sharing memory with g. Lags become [strategy.SignalLag], unknown ones 0, of the topics
-// that have lags, and weights; where no partition of the group lags, there are no weights, as members that all carry nothing cannot be told
-// apart.
+// Strategy returns the group as an assignor sees it, sharing memory with g. A
+// topic's lags become its weights and its [strategy.SignalLag]; unknown lags
+// count as 0. If no partition lags, there are no weights, because all
+// assignments would look equally balanced.
 func (g Group) Strategy(s Subscriptions) strategy.Group {
 	out := strategy.Group{Name: g.Name, Generation: g.Generation + 1}
 	all := make([]string, len(g.Topics))
@@ -107,7 +109,7 @@ func (g Group) Strategy(s Subscriptions) strategy.Group {
 	return out
 }
 
-// sortOwned orders partitions, each once.
+// sortOwned sorts partitions and removes duplicates.
 func sortOwned(list []strategy.TopicPartition) []strategy.TopicPartitions {
 	slices.SortFunc(list, strategy.TopicPartition.Compare)
 	return strategy.ByTopic(slices.Compact(list))

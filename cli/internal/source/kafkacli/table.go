@@ -37,7 +37,7 @@ const (
 // cells are the values of one row, "" where there is none.
 type cells [fields]string
 
-// A column says what may stand under a header.
+// A column describes the valid values under a header.
 type column struct {
 	field   field
 	pattern string // of its values; "" for a name
@@ -95,7 +95,7 @@ type table struct {
 	starts  []int            // of columns, in characters
 	values  []*regexp.Regexp // of each column
 	words   *regexp.Regexp   // a row whose values are separated by any spaces
-	prefix  *regexp.Regexp   // what stands before the header, and so before rows
+	prefix  *regexp.Regexp   // matches the text before the header, which also precedes each row
 	unknown []string         // words of the header that name no known column
 	borders bool             // pipes separate the columns
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// build makes the scenario of lines, of which there is one at least.
+// build converts trace lines to a scenario. There must be at least one line.
 func (p *Past) build(lines []*trace.Rebalance) {
 	ids := identities{}
 	complete := true
@@ -45,7 +45,8 @@ func (p *Past) build(lines []*trace.Rebalance) {
 	}
 }
 
-// identities are the ids that static members were first seen with: after a restart they come with another one, and are the same.
+// identities holds the first member id of each static member, so that the
+// member keeps its name across restarts.
 type identities map[string]string
 
 // of returns the names of members by their ids.
@@ -72,7 +73,9 @@ func (s identities) of(members []strategy.Member) map[string]string {
 	return names
 }
 
-// renamed is a group with other ids, in their order. A member without topics reads nothing, where in a scenario it would read all.
+// renamed returns a copy of g with its members renamed and sorted. A member
+// without topics subscribes to none, although a scenario's default is all
+// topics.
 func renamed(g *strategy.Group, names map[string]string) *strategy.Group {
 	c := strategy.Group{Name: g.Name, Generation: g.Generation, Leader: cmp.Or(names[g.Leader], g.Leader), Topics: g.Topics}
 	c.Members = slices.Clone(g.Members)
@@ -87,7 +90,8 @@ func renamed(g *strategy.Group, names map[string]string) *strategy.Group {
 	return &c
 }
 
-// renamedAnswer is an answer with other ids. Members that it says nothing of get nothing.
+// renamedAnswer returns a copy of an assignment with its members renamed.
+// Members that it omits get no partitions.
 func renamedAnswer(a *strategy.Assignment, g *strategy.Group, names map[string]string) strategy.Assignment {
 	c := *a
 	c.Members = make(map[string][]strategy.TopicPartitions, len(g.Members))
@@ -100,7 +104,7 @@ func renamedAnswer(a *strategy.Assignment, g *strategy.Group, names map[string]s
 	return c
 }
 
-// after is the group once an answer has taken effect.
+// after returns the group after an assignment has been applied.
 func after(g *strategy.Group, recorded, answer *strategy.Assignment) strategy.Group {
 	c := strategy.Group{Name: g.Name, Generation: g.Generation, Leader: g.Leader, Topics: g.Topics, Members: slices.Clone(g.Members)}
 	if recorded == nil {
@@ -141,13 +145,15 @@ func compare(before, after *strategy.Group, load bool) (e simulation.Change, cha
 	return e, len(e.Leave)+len(e.Set)+len(e.Join) > 0 || e.Topics != nil
 }
 
-// newcomer is a member that joins. What it claimed is of no use where another strategy decides.
+// newcomer clears a joining member's owned partitions, which are meaningless
+// under another strategy.
 func newcomer(m strategy.Member) strategy.Member {
 	m.Owned, m.Generation = nil, strategy.NoGeneration
 	return m
 }
 
-// sameMember says whether two of one id say the same about themselves. Uptimes and signals are measured, and differ each time.
+// sameMember compares the settings of two members. It ignores uptimes and
+// signals, which change with every measurement.
 func sameMember(a, b *strategy.Member) bool {
 	return a.Rack == b.Rack && a.Share() == b.Share() && maps.Equal(a.Labels, b.Labels) && sameSet(a.Topics, b.Topics)
 }
@@ -187,8 +193,8 @@ func sameSet(a, b []string) bool {
 	return slices.Equal(sorted(a), sorted(b))
 }
 
-// sameTopics compares topics in any order. Weights, signals and racks of leaders are measured, and differ each time: by themselves they
-// are no change.
+// sameTopics compares topics in any order. It ignores weights, signals and
+// leader racks, which change with every measurement.
 func sameTopics(a, b []strategy.Topic) bool {
 	was := make(map[string]*strategy.Topic, len(a))
 	for i := range a {

@@ -14,27 +14,31 @@ import (
 // maxMembers is how many members all generations of a trace may have together.
 const maxMembers = 4_000_000
 
-// Generations are the lines of one group's leaders, in order, each once. Members write when their callbacks have returned, so a slow leader's line may
-// stand behind that of its successor; and their clocks may differ, so it is not times that tell.
+// Generations holds the trace lines of one group's leaders, sorted by
+// generation and without duplicates. File order is unreliable, because a leader
+// writes only after its callbacks return. So are timestamps, because clocks
+// differ.
 type Generations struct {
 	list  []*trace.Rebalance
-	first int // where the group's present life begins in list: a coordinator that has forgotten a group counts from 1 again
+	first int // where the group's current incarnation begins in list; a recreated group restarts at generation 1
 
 	members, partitions int64
 }
 
-// sameLife is by how much the clock of a late line's writer may be ahead. What is later, and has a lower generation, is of a group that began anew.
+// sameLife is the tolerated clock skew. A line with a lower generation that is
+// later by more than this belongs to a recreated group.
 const sameLife = time.Hour
 
-// List returns the lines, with who wrote them when, the group and the answer.
+// List returns the lines. Each has its writer, time, group and assignment.
 func (g *Generations) List() []*trace.Rebalance { return g.list }
 
-// Add puts a line that has the group where it belongs. If all lines together are too large the error is a [*SizeError] about file.
+// Add inserts a leader's line in order. It returns a [*SizeError] for file if
+// the lines exceed a size limit.
 func (g *Generations) Add(file string, r *trace.Rebalance) error {
 	at, known := slices.BinarySearchFunc(g.list[g.first:], r.Generation, func(r *trace.Rebalance, n int32) int { return int(r.Generation) - int(n) })
 	at += g.first
 	switch n := len(g.list); {
-	case known && g.list[at].Source != r.Source: // of two that know, the first one told
+	case known && g.list[at].Source != r.Source: // if two sources have a generation, the first wins
 		return nil
 	case known && g.list[at].Time.Equal(r.Time) && g.list[at].Member == r.Member:
 		return nil
@@ -60,7 +64,7 @@ func (g *Generations) Add(file string, r *trace.Rebalance) error {
 	return nil
 }
 
-// begin leaves out what the group was before it read anything.
+// begin drops the initial generations in which the group had no topics.
 func (g *Generations) begin() {
 	from := slices.IndexFunc(g.list, func(r *trace.Rebalance) bool { return len(r.Asked.Topics) > 0 })
 	if from > 0 {
@@ -68,7 +72,7 @@ func (g *Generations) begin() {
 	}
 }
 
-// share has a group share what is as it was one generation before: nearly everything.
+// share saves memory by reusing the unchanged parts of the previous generation.
 func share(g *strategy.Group, before *trace.Rebalance) {
 	if reflect.DeepEqual(g.Topics, before.Asked.Topics) {
 		g.Topics = before.Asked.Topics

@@ -21,15 +21,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Past is what a trace tells of one group.
+// A Past is the history of one group in a trace.
 type Past struct {
 	Group       string
-	Generations int      // that the trace has the group of
-	Missing     int      // further ones between them: led by a member that does not record
-	Backwards   int      // of these, as many have begun before the one before them: clocks of leaders differ
+	Generations int      // generations that have a leader's line
+	Missing     int      // generations in between whose leader wrote no trace
+	Backwards   int      // generations dated before their predecessor, due to clock skew
 	First, Last int32    // generations
 	Assignors   []string // by name on the wire, in the order of their first use
-	Sources     []string // of lines, likewise; "" is a consumer
+	Sources     []string // the lines' sources, in order of first use; "" is a consumer
 	From, To    time.Time
 	Cut         error // says where the last line was cut off, nil if it was not
 
@@ -37,23 +37,24 @@ type Past struct {
 	Scenario simulation.Scenario
 	// Moments has the first generation of each step of Scenario.
 	Moments []Moment
-	// Answers are those that were given, for each step of Scenario one or several; nil if one is not recorded.
+	// Answers holds the recorded assignments, one or more for each step of
+	// Scenario. It is nil if any is missing.
 	Answers [][]strategy.Assignment
 	// Now is the group as the last generation has left it: members own what they were given.
 	Now strategy.Group
 }
 
-// A Moment is when something happened.
+// A Moment locates a step in the trace.
 type Moment struct {
 	Generation int32
 	Time       time.Time
 }
 
-// A SizeError says that a trace has more of a group than is kept.
+// A SizeError says that a group's history exceeds a size limit.
 type SizeError struct {
 	File, Group string
-	Generation  int32  // the first one that is too much
-	What        string // there is too much of
+	Generation  int32  // the first generation over the limit
+	What        string // the quantity that is limited
 	Most        int64
 }
 
@@ -63,11 +64,12 @@ func (e *SizeError) Error() string {
 		e.File, e.Group, e.What, e.Most, e.Generation)
 }
 
-// GroupError says that a trace has not the one group that is wanted.
+// GroupError says that the requested group is missing from a trace, or is
+// ambiguous.
 type GroupError struct {
 	File   string
-	Wanted string   // "" is the only one
-	Groups []string // that are in it, sorted
+	Wanted string   // "" if no group was named
+	Groups []string // the groups in the trace, sorted
 
 	ByBroker bool // the wanted group has lines of the consumer protocol, and none of a leader
 }
@@ -85,9 +87,10 @@ func (e *GroupError) Error() string {
 	return fmt.Sprintf("%s: no group %q; available groups: %s", e.File, e.Wanted, strings.Join(e.Groups, ", "))
 }
 
-// Read reads what a trace tells of a group, "" being the only one in it. file is how errors name the trace; they are [*trace.Error],
-// [*GroupError], [*SizeError], or that of a history that cannot be. Lines are read one at a time, and of those that count only the group and the
-// answer are kept.
+// Read reads one group's history from a trace. If group is "", the trace must
+// have only one. Errors name the trace as file; they are a [*trace.Error], a
+// [*GroupError] or a [*SizeError], or describe an impossible history. Read
+// streams the lines, and keeps only each leader's input and assignment.
 func Read(file string, in io.Reader, group string) (*Past, error) {
 	lines, cut, err := leaders(file, in, group)
 	if err != nil {
@@ -118,7 +121,7 @@ func Read(file string, in io.Reader, group string) (*Past, error) {
 	return p, nil
 }
 
-// leaders reads the lines that have the group.
+// leaders reads the lines that the group's leaders wrote.
 func leaders(file string, in io.Reader, group string) (lines *Generations, cut, err error) {
 	groups := map[string]bool{}
 	wanted, byBroker := group, false

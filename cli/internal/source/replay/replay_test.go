@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A group is one whose leader records.
+// A group is a simulated group whose leader writes a trace.
 type group struct {
 	t        *testing.T
 	name     string
@@ -50,7 +50,7 @@ func (g *group) leave(id string) {
 	g.members = slices.DeleteFunc(g.members, func(m strategy.Member) bool { return m.ID == id })
 }
 
-// rebalance has one generation, which the first member leads.
+// rebalance runs one generation, led by the first member.
 func (g *group) rebalance() {
 	g.generation++
 	asked := (&strategy.Group{Name: g.name, Generation: g.generation, Leader: g.members[0].ID, Topics: g.topics, Members: g.members}).Clone()
@@ -91,7 +91,7 @@ func past(t *testing.T, lines ...*trace.Rebalance) *replay.Past {
 	return p
 }
 
-// story is what happens to a group in the tests, in a line for each generation.
+// story builds the tests' group history, with one trace line per generation.
 func story(t *testing.T, assignor strategy.Assignor) *group {
 	g := newGroup(t, "billing", assignor, 6)
 	g.join("a", "s-1=s")
@@ -100,7 +100,7 @@ func story(t *testing.T, assignor strategy.Assignor) *group {
 	g.rebalance() // 2: b joins
 	g.topics[0].Signals, g.topics[0].LeaderRacks = map[string][]float64{strategy.SignalLag: {9, 8, 7, 6, 5, 4}}, []string{"r", "", "", "", "", ""}
 	g.member("b").Uptime, g.member("b").Signals = time.Minute, map[string]float64{"cpu": 1}
-	g.rebalance() // 3: and gets its partitions, if the group is cooperative; what is measured is no change
+	g.rebalance() // 3: b gets its partitions if the group is cooperative; new signals are not an event
 	g.topics[0].Signals, g.topics[0].LeaderRacks = nil, nil
 	g.members[1].ID = "s-2"
 	g.topics[0].Partitions = 9
@@ -139,10 +139,10 @@ func TestScenario(t *testing.T) {
 	}
 }
 
-// owners is a step's assignment as text, in which nothing is written in one way.
+// owners returns a step's assignment as canonical text.
 func owners(s *simulation.Step) string { return string(groupjson.AppendAssignment(nil, &s.Assignment)) }
 
-// TestSimulated has the strategy that was recorded, asked again, do what it did: the scenario is what happened.
+// Replaying with the recorded strategy reproduces the recorded assignments.
 func TestSimulated(t *testing.T) {
 	for _, assignor := range []strategy.Assignor{&sticky.Assignor{}, strategy.Cooperative(&sticky.Assignor{})} {
 		p := past(t, story(t, assignor).lines...)
@@ -174,7 +174,7 @@ func TestSimulated(t *testing.T) {
 	}
 }
 
-// TestOrder has lines of several members in a file: late ones, twice the same, and those that do not lead.
+// The trace has late lines, duplicates and followers' lines.
 func TestOrder(t *testing.T) {
 	lines := story(t, strategy.Cooperative(&sticky.Assignor{})).lines
 	want := past(t, lines...)
@@ -185,7 +185,7 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// TestClocks has leaders whose clocks differ, and lines that come late: what counts is the generation.
+// Lines are ordered by generation, despite clock skew and late writes.
 func TestClocks(t *testing.T) {
 	lines := story(t, strategy.Cooperative(&sticky.Assignor{})).lines
 	want := past(t, lines...)
@@ -207,7 +207,8 @@ func TestClocks(t *testing.T) {
 	}
 }
 
-// TestSources has a generation told by its leader and by what a broker has stored. The leader's line is used, if it comes first.
+// Both the leader and the broker's log describe a generation. The leader's line
+// is used if it comes first.
 func TestSources(t *testing.T) {
 	lines := story(t, strategy.Cooperative(&sticky.Assignor{})).lines
 	want := past(t, lines...)
@@ -222,7 +223,7 @@ func TestSources(t *testing.T) {
 	}
 }
 
-// TestEmptyGroup has a group that nobody is in any more, and at first.
+// The group is empty at the end of a trace, or at its start.
 func TestEmptyGroup(t *testing.T) {
 	lines := story(t, &sticky.Assignor{}).lines[:2]
 	empty := func(generation int32) *trace.Rebalance {
@@ -240,7 +241,7 @@ func TestEmptyGroup(t *testing.T) {
 	}
 }
 
-// TestTooLarge has more generations than are kept.
+// The trace exceeds the size limit.
 func TestTooLarge(t *testing.T) {
 	g := newGroup(t, "g", &sticky.Assignor{}, strategy.MaxPartitions)
 	g.join("a")
@@ -257,7 +258,7 @@ func TestTooLarge(t *testing.T) {
 	}
 }
 
-// TestGaps leaves generations out that members led that do not record.
+// TestGaps omits generations whose leader wrote no trace.
 func TestGaps(t *testing.T) {
 	lines := story(t, strategy.Cooperative(&sticky.Assignor{})).lines
 	p := past(t, lines[0], lines[4], lines[6])
@@ -273,7 +274,7 @@ func TestGaps(t *testing.T) {
 	}
 }
 
-// TestMembers has what a line says of members mean what it meant to the leader.
+// A replayed member's fields keep the meaning that they had for the leader.
 func TestMembers(t *testing.T) {
 	g := newGroup(t, "g", &sticky.Assignor{}, 4)
 	g.join("a", "idle")
@@ -355,7 +356,7 @@ func TestCut(t *testing.T) {
 	}
 }
 
-// TestNonsense has histories that cannot be.
+// TestNonsense reads impossible histories.
 func TestNonsense(t *testing.T) {
 	g := newGroup(t, "g", &sticky.Assignor{}, 2)
 	g.join("a=i", "b")
@@ -389,7 +390,7 @@ func TestNonsense(t *testing.T) {
 	}
 }
 
-// FuzzRead has no history end in a panic, whatever the trace says.
+// FuzzRead checks that no trace causes a panic.
 func FuzzRead(f *testing.F) {
 	g := newGroup(nil, "g", &sticky.Assignor{}, 2)
 	g.join("a=i", "b")

@@ -16,8 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// writeLong writes a trace of a group that changes in every generation: somebody leaves, comes, or comes back as a static member does. Every
-// member records.
+// writeLong writes a trace in which a member leaves, joins or restarts as a
+// static member in each generation. Every member writes lines.
 func writeLong(tb testing.TB, out io.Writer, generations, members int, partitions int32) {
 	tb.Helper()
 	random := rand.New(rand.NewPCG(1, 2))
