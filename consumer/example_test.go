@@ -108,8 +108,9 @@ func ExampleConfig_workers() {
 	// plum
 }
 
-// OnPrepare fills a cache while a partition's old owner keeps processing. The first
-// member of a group takes over from nobody, so OnAssign must work without it.
+// OnPrepare fills a cache while a partition's old owner keeps processing. The
+// first member's partitions have no old owner, so OnAssign must also work when
+// OnPrepare has not run.
 func ExampleConfig_onPrepare() {
 	cluster := exampleCluster("apple", "pear", "plum")
 	defer cluster.Close()

@@ -160,8 +160,10 @@ func (s *sink) callReset(f callbacks.ResetFunc, r callbacks.Reset) bool {
 	}
 }
 
-// retryOrStop applies the policy where no record can be given up. It counts the
-// attempt, and returns the delay before the next one. Otherwise it ends Run.
+// retryOrStop applies the failure policy where no record can be skipped. If the
+// policy allows another attempt, it returns the delay and true. Otherwise it
+// ends Run. It increments *attempt for a retry, but not for a call postponed by
+// NotBefore.
 func (r *runner) retryOrStop(key any, err *HandlerError, attempt *int) (delay time.Duration, again bool) {
 	next, delay := r.cfg.Failure.next(err, *attempt, r.cfg.Failure.Retries)
 	switch next {

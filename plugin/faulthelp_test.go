@@ -139,7 +139,7 @@ func (second) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment,
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	owners := make([]int32, t.Len()) // all to the first
+	owners := make([]int32, t.Len()) // assigns every partition to the first member
 	return t.Assignment(owners), nil
 }
 

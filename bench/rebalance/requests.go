@@ -62,8 +62,8 @@ func countExtra(list []request) Count {
 	return c
 }
 
-// protocolRequests counts the requests of small and large groups. Java has no
-// large one, because each of its members is a JVM.
+// protocolRequests counts the requests of small and large groups. Java clients
+// run only in small groups, because each member needs its own JVM.
 func (m *runner) protocolRequests(ctx context.Context, brokers []string, inProcess, java []client, cycles int) {
 	small := protocolSettings(m.options.settings)
 	small.Every = 250 * time.Millisecond // all groups run at once

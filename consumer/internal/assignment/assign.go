@@ -87,7 +87,8 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 	outdated := m.dropOutdated(ctx, t, offsets)
 	m.settle(t.Partitions, true)
 	m.opts.Table.Track(t.Partitions, offsets)
-	// Otherwise the next owner would resume at the outdated offsets.
+	// Overwrite offsets committed before the topic was recreated, so that the
+	// next owner does not resume from them.
 	m.opts.Committer.Overwrite(outdated, func(err error) {
 		if err != nil {
 			m.opts.Log.Warn("resetting the offsets of a recreated topic failed", "error", err)

@@ -130,8 +130,9 @@ func (m *Manager) awaitCancelled(ctx context.Context, workers []*partition.Worke
 	return await(ctx, workers, shutdown.Grace, nil)
 }
 
-// DrainTimeout returns how long handlers get in a revocation with that context.
-// Half of the remaining time is kept for the commit and OnRevoke.
+// DrainTimeout returns how long handlers may take to finish during a
+// revocation. If ctx has a deadline, at least half of the remaining time is
+// kept for the commit and OnRevoke.
 func DrainTimeout(ctx context.Context, revokeTimeout time.Duration) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return min(revokeTimeout, time.Until(deadline)/2)

@@ -102,7 +102,8 @@ func (f *Fetcher) relead(p *Partition, err error) {
 	f.again(p, err)
 }
 
-// troubled notes a transient error, and reports the first one.
+// troubled records a transient error. It reports the first error since the last
+// successful fetch, and any change to ErrMissing.
 func (p *Partition) troubled(err error) {
 	// A missing topic is reported even after another error, because the caller
 	// then checks whether it was deleted.

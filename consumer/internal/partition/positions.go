@@ -196,7 +196,8 @@ func (at *position) truncated(offset int64) bool {
 	return offset > at.through && offset <= at.rewoundFrom
 }
 
-// Gap returns the last commit again, moved past a gap that was read since.
+// Gap returns the last committed offset, advanced past fetched offsets that
+// have no records, such as transaction markers. ok reports whether it advanced.
 func (s *Positions) Gap(p strategy.TopicPartition) (o wire.Offset, ok bool) {
 	s.with(p, func(at *position) {
 		o = at.stored

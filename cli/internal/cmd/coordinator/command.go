@@ -117,7 +117,7 @@ func (o *options) offline() bool {
 	return !o.connect.Given() && os.Getenv("ASSIGNKIT_BROKERS")+os.Getenv("ASSIGNKIT_PROFILE") == ""
 }
 
-// counts are numbers of partitions.
+// counts is a flag value that holds a list of partition counts.
 type counts []int32
 
 // Set parses comma-separated numbers.

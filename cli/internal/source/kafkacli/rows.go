@@ -24,7 +24,7 @@ const (
 	kinds
 )
 
-// A history is everything that a text says about one group.
+// A history holds everything parsed from the input about one group.
 type history struct {
 	sections []*section
 	own      *ownDocument // the latest, if any
