@@ -22,9 +22,9 @@ func exitCodes() *cobra.Command {
   0    success
   1    an error, such as an unreadable file, a failed assignor or a failed write
   2    invalid command line; nothing was done
-  3    an assertion or check failed in simulate --assert, bench --assert, group
-       check, group describe --assert-owned, coordinator, migrate, plugin verify
-       or plugin test
+  3    an assertion or check failed in simulate --assert, bench, replay, group
+       check, group describe --assert-owned, group reassign, coordinator,
+       migrate, plugin verify or plugin test
   130  interrupted
 
 After an error, standard output is empty, with these exceptions:
