@@ -20,6 +20,8 @@ import (
 func TestKafkaBrokers(t *testing.T) {
 	k := start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}})
 	t.Run("killed", func(t *testing.T) { k.in(t).killed() })
+	k.Client = k.Cluster.Client() // the old one has connections to killed brokers
+
 	t.Run("rack", func(t *testing.T) { k.in(t).rack() }) // runs last, because it leaves only two brokers
 }
 
