@@ -256,3 +256,63 @@ func TestPollReturnsWhileOnResetRuns(t *testing.T) {
 		}
 	})
 }
+
+// A seek discards the fetch that has noticed the truncation, so the next fetch
+// must notice it again.
+func TestTruncationBeforeASeek(t *testing.T) {
+	forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama, "workers"}, func(t *testing.T, via api) {
+		forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+			simulate(t, sim.Options{}, func(w *world) {
+				w.CreateTopic(orders, 1)
+				w.Produce(at(0), 100)
+				var c *consumer.Consumer
+				var seeked atomic.Bool
+				elected := make(chan struct{})
+				s := setup{api: via, built: func(built *consumer.Consumer) { c = built }}
+				s.config.GroupProtocol = protocol
+				s.handle = func(m *consumer.Message) {
+					if m.Offset != 90 || seeked.Swap(true) {
+						return
+					}
+					if <-elected; via == viaSarama {
+						panic("the retry seeks to the mark")
+					}
+					w.must(c.Seek(at(0), callbacks.Start{From: callbacks.FromOffset, Offset: 80}))
+				}
+				if via == viaSarama {
+					s.config.Failure.Retries = -1
+				}
+				if via == "workers" {
+					s.api, s.config.Workers = viaRun, 4
+				}
+				w.start(s)
+				time.Sleep(10 * time.Second)
+				ids := w.ElectUnclean(at(0), 1, 60, 70)
+				time.Sleep(5 * time.Second)
+				close(elected)
+				w.expectHandled(time.Minute, ids)
+				w.expectCommitted(at(0), 130)
+			})
+		})
+	})
+}
+
+func TestOnResetMaySeekPastATruncation(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		var c *consumer.Consumer
+		var resets atomic.Int32
+		s := setup{api: viaRun, built: func(built *consumer.Consumer) { c = built }}
+		s.config.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+			return a.OnReset(func(_ context.Context, r callbacks.Reset) error {
+				resets.Add(1)
+				return c.Seek(r.Partition, callbacks.Start{From: callbacks.FromOffset, Offset: 90})
+			})
+		}}
+		readHundred(w, s)
+		ids := w.ElectUnclean(at(0), 1, 60, 70)
+		w.expectHandled(time.Minute, ids[30:])
+		if skipped := len(w.handled.missing(ids)); skipped != 30 || resets.Load() != 1 {
+			t.Errorf("%d records were skipped, with %d resets", skipped, resets.Load())
+		}
+	})
+}

@@ -95,7 +95,13 @@ func (w *Worker) followSeek() error {
 		w.Progress.Advance(to.Offset)
 	}
 	w.SeekEpoch.Store(w.targetEpoch)
-	w.Positions.Begin(w.At, NoOffset, NoOffset)
+	// The old fetch may have had a truncation queued. The target's leader epoch
+	// lets the new fetch detect it.
+	if epoch := w.leaderEpochAt(to); epoch != NoOffset {
+		w.Positions.Begin(w.At, to.Offset, epoch)
+	} else {
+		w.Positions.Begin(w.At, NoOffset, NoOffset)
+	}
 	return w.open(to)
 }
 
@@ -107,6 +113,7 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 	}
 	t := w.table
 	if w.onReset != nil {
+		before := w.pendingSeek()
 		w.Dispatcher.Idle()
 		t.mu.Lock()
 		t.entry(w.At).rewind = true // OnReset may commit the lower offset
@@ -114,6 +121,9 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 		w.Positions.setFloor(w.At, NoOffset)
 		if !t.opts.CallReset(w, w.onReset, callbacks.Reset{Partition: w.At, Next: b.Next, Diverged: b.Diverged}) {
 			return false
+		}
+		if w.pendingSeek() != before {
+			w.Positions.Read(w.At, b) // a seek by OnReset refers to the new log
 		}
 	}
 	t.mu.Lock()
@@ -130,6 +140,13 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 	w.skip = 0
 	w.reset(b.Next)
 	return true
+}
+
+// pendingSeek returns a distinct pointer for each seek, or nil if none is due.
+func (w *Worker) pendingSeek() *callbacks.Start {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.target
 }
 
 // ResolveSeeks prepares the seeks of revoked partitions for their last commit. It

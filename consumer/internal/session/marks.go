@@ -78,6 +78,10 @@ func (r *Run) truncated(_ context.Context, reset callbacks.Reset) error {
 	defer f.handing.Unlock()
 	if w := r.member.Table.Worker(f.at); w != nil && !w.Repositioned() {
 		f.position = partition.AtOffset(next)
+	} else if f.position.From == callbacks.FromOffset && f.position.Offset > next {
+		// A new attempt has just moved to a mark in the old log.
+		f.position = partition.AtOffset(next)
+		_ = r.member.Table.Seek(f.at, f.position) // it fails only for a stopped worker
 	}
 	if f.first == none || f.first > next {
 		f.first = next
