@@ -9,7 +9,7 @@ import (
 type classWord struct {
 	row   uint64 // subscribers
 	holds uint64 // members with units of the class
-	free  uint64 // members that hold fewer units than they own, so the next is free
+	free  uint64 // members that hold fewer units than they own, so one more unit costs no move
 	place int32
 	first int32 // pair index of the lowest bit of row
 }
@@ -60,10 +60,10 @@ type network struct {
 	limit       []int32 // maximum load of each member in the current phase
 	low, high   []int32 // bounds of a member's load in its block
 
-	capacities []int32 // distinct ones, ascending; 0 counts as 1
+	capacities []int32 // the members' distinct capacities, ascending; 0 counts as 1
 	capacity   []int32 // per member, index in capacities
 	blocks     []block
-	blockOf    []int32 // of a member, index in blocks
+	blockOf    []int32 // per member, index in blocks
 	stopped    Stage
 
 	thresholdState
@@ -108,7 +108,8 @@ func newNetwork(p *Problem, k *classes, work *meter) *network {
 	return n
 }
 
-// arrange numbers the members and lays out the rows of both sides.
+// arrange numbers the members and builds the adjacency bit sets of the classes
+// and of the members.
 func (n *network) arrange() {
 	C, M := n.count, n.problem.Members
 	mem := n.problem.memory
@@ -240,7 +241,8 @@ func (n *network) countOwnersSparse(c int32, bases []int32) {
 // unchanged reports whether every unit stays with its owner.
 func (n *network) unchanged() bool { return slices.Equal(n.held, n.owned) }
 
-// wordOf finds the word of a class's row, nil if it is empty.
+// wordOf returns the word at place in class c's row, or nil if none of the
+// word's 64 members subscribes to c.
 func (n *network) wordOf(c, place int32) *classWord {
 	a, b := n.rowStart[c], n.rowStart[c+1]
 	if int(b-a) == n.memWords {
@@ -260,7 +262,8 @@ func (n *network) wordOf(c, place int32) *classWord {
 	return &n.row[a]
 }
 
-// columnOf finds the word of a member's row, which must not be empty.
+// columnOf returns the word at place in member m's column. m must subscribe to
+// one of the word's 64 classes.
 func (n *network) columnOf(m, place int32) *memberWord {
 	a, b := n.columnStart[m], n.columnStart[m+1]
 	if int(b-a) == n.claWords {

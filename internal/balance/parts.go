@@ -5,8 +5,8 @@ package balance
 var undivided bool
 
 // A division splits the members into independent parts with a union-find
-// structure. All takers of a topic are in the same part, so each part can be
-// optimized on its own.
+// structure. All members that may get partitions of a topic are in the same
+// part, so each part can be optimized on its own.
 type division struct {
 	*placement
 	takers [][]int32 // per topic, the members that may get its partitions
@@ -58,7 +58,7 @@ func (s *placement) findParts(bounds *limits) *division {
 	return d
 }
 
-// inBlock is the list without members of other blocks.
+// inBlock returns the members of list that belong to the given block.
 func (d *division) inBlock(list, blockOf []int32, block int32) []int32 {
 	n := 0
 	for _, m := range list {
@@ -80,7 +80,7 @@ func (d *division) root(m int32) int32 {
 	return m
 }
 
-// join makes the takers of a topic one part.
+// join merges the parts of the given members into one part.
 func (d *division) join(takers []int32) {
 	root := d.root(takers[0])
 	for _, m := range takers[1:] {

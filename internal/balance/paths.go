@@ -75,7 +75,8 @@ func (r *router) unbalance() {
 	r.work.spend(2 * len(costs))
 }
 
-// span returns how many units a side can carry at its current cost.
+// span returns how many units a side (one direction of an arc) can carry at its
+// current cost.
 func (r *router) span(side int32) int32 {
 	a := &r.arcs[side>>1]
 	switch {
@@ -87,7 +88,7 @@ func (r *router) span(side int32) int32 {
 	return a.high - a.flow
 }
 
-// pass sends units along a side.
+// pass sends units along one direction of an arc.
 func (r *router) pass(side, units int32) {
 	if side&1 != 0 {
 		units = -units

@@ -14,15 +14,15 @@ type placement struct {
 	quota     []int32 // per member, its allotment of the current class; zero between classes
 	owned     []int32 // per member, its count of the current class; zero between classes
 	seen      []int32 // per member, its count of the current topic; zero between topics
-	pooled    []int32 // per topic of the current class, partitions to be dealt
+	pooled    []int32 // per topic of the current class, the number of partitions that need an owner
 	member    []uint64
-	ring      []int32 // next receiver of each member
+	ring      []int32 // circular list of the members that receive partitions
 	pool      []int32
 	loads     []int32 // result
 	items     []item  // partitions of members with more than their quota
 	runs      []run   // memory for giveUp
 	highest   []int32 // memory for dropLevel
-	end       []int32 // per member: end of its items, -1: none; all -1 between classes
+	end       []int32 // per member, the end of its range in items, or -1; all -1 between classes
 
 	voluntary, placed int64
 }
@@ -41,7 +41,8 @@ func newPlacement(p *Problem, bases []int32) *placement {
 	return s
 }
 
-// offsets returns where each topic starts in Owner, and the end.
+// offsets returns the index in Owner at which each topic starts, followed by
+// the total number of partitions.
 func (p *Problem) offsets() []int32 {
 	bases := p.memory.int32s(len(p.Partitions) + 1)
 	for t, n := range p.Partitions {

@@ -1,7 +1,7 @@
 package balance
 
-// polishWork is the budget for polishing, which often saves the costlier
-// exchange.
+// polishWork is the work budget of a polisher. Polishing often makes the
+// slower, exact optimization unnecessary.
 const polishWork = 300_000
 
 // A polisher improves racks and spread with transfers and swaps between two
@@ -12,7 +12,7 @@ type polisher struct {
 	bounds *limits
 	share  *meter
 	count  []int32   // per topic and member
-	topic  []int32   // of each partition
+	topic  []int32   // per partition, its topic
 	lists  [][]int32 // partitions of each member
 	done   []bool    // per topic, whether all its partitions are settled
 }
@@ -27,8 +27,8 @@ func (s *placement) worthPolishing(r *Result) bool {
 }
 
 // polish applies improving steps until none is left or its budget runs out. It
-// reports whether it ran at all. It skips mixed parts, where improvements
-// usually involve more than two members.
+// reports whether it ran at all. It skips parts whose topics have different
+// takers, because improvements there usually involve more than two members.
 func (s *division) polish(bounds *limits, work *meter) (begun bool) {
 	topics, members := len(s.problem.Partitions), s.problem.Members
 	var todo []int32

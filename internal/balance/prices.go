@@ -24,13 +24,13 @@ type holding struct {
 	surplus int32 // sign of held minus owned
 }
 
-// maxPasses bounds findPrices, which needs about one pass per member on the
-// longest chain of transfers.
+// maxPasses limits the Bellman-Ford passes in findPrices, which needs about one
+// pass per member on the longest chain of transfers.
 var maxPasses = 64
 
 // noMovePrices returns the prices of an assignment without moves. Owners keep
-// everything, and any taker may gain unowned partitions. They are valid with
-// hosts and tolerance too.
+// all their partitions, and any taker may gain unowned partitions. These prices
+// are also valid if the problem has hosts or a tolerance.
 func noMovePrices(p *Problem) *prices {
 	c := &prices{topic: p.memory.int32s(len(p.Partitions)), member: p.memory.int32s(p.Members)}
 	fill(c.topic, -1)

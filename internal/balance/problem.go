@@ -16,8 +16,8 @@ type Problem struct {
 	Partitions []int32
 	// Members is the number of members.
 	Members int
-	// Capacity of each member, below 1<<20. Nil: all 1. A member with capacity
-	// 0 is draining.
+	// Capacity holds each member's capacity, which must be below 1<<20. If it
+	// is nil, every capacity is 1. A member with capacity 0 is draining.
 	Capacity []int32
 	// The subscribers of topic t are Subscribers[Start[t]:Start[t+1]], strictly
 	// ascending. If Start is nil, every member subscribes to every topic.
@@ -33,8 +33,9 @@ type Problem struct {
 	// The racks of partition i are PartitionRacks[RackStart[i]:RackStart[i+1]].
 	// An empty list means that they are unknown.
 	RackStart, PartitionRacks []int32
-	// Host of each member, negative if unknown (the member counts as a host of
-	// its own). Nil: hosts play no role.
+	// Host holds each member's host. A negative value means unknown, and the
+	// member then counts as alone on its host. If Host is nil, hosts are
+	// ignored.
 	Host []int32
 
 	memory *memory // scratch space; set only on the copy that borrow returns
@@ -51,13 +52,14 @@ func (p *Problem) Base(t int) int {
 
 // Options limit what Solve may do.
 type Options struct {
-	// Tolerance is how far loads may lie outside the range of the optimal ones,
-	// in favour of fewer moves.
+	// Tolerance is the number of partitions by which a member's load may lie
+	// outside its optimal range, if that saves moves.
 	Tolerance int32
-	// Budget is the number of units of work (about a nanosecond each). 0:
-	// DefaultBudget; negative: no limit.
+	// Budget limits the work, in units of about a nanosecond. Zero selects
+	// DefaultBudget, and a negative value means no limit.
 	Budget int64
-	// Locality ranks racks above moves. It cannot be combined with hosts.
+	// Locality gives rack locality priority over minimizing moves. It cannot be
+	// combined with Problem.Host.
 	Locality bool
 	// LocalityMoves limits the moves that Locality adds. Zero means no limit,
 	// and a negative value allows none. A positive limit also allows none if
@@ -107,7 +109,7 @@ func (p *Problem) total() int {
 	return p.Base(len(p.Partitions))
 }
 
-// Validate checks what Solve checks before it starts.
+// Validate returns an error if p is malformed. Solve makes the same checks.
 func (p *Problem) Validate() error {
 	return p.validate(Options{})
 }
@@ -205,7 +207,8 @@ func ascending(what string, offsets []int32, length int) error {
 	return nil
 }
 
-// subscribers returns the subscribers of topic t. all must come from everyone.
+// subscribers returns the subscribers of topic t. The argument all must be the
+// result of everyone(p).
 func (p *Problem) subscribers(t int32, all []int32) []int32 {
 	if p.Start == nil {
 		return all

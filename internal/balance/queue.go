@@ -14,7 +14,8 @@ type queue struct {
 	cycle       []int32
 }
 
-// A link is an entry in a node's adjacency list: a side and its end node.
+// A link is an entry in a node's adjacency list: one direction of an arc, and
+// the node that it leads to.
 type link struct{ side, to int32 }
 
 // cancelCycles sends units around negative cycles until none is left. It

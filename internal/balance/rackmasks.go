@@ -35,8 +35,8 @@ func newRackMasks(p *Problem) rackMasks {
 	return h
 }
 
-// misses is [Problem.misses], short enough to be inlined as long as lookUp is
-// not.
+// misses is a faster [Problem.misses]. The slow path is kept in lookUp so that
+// the compiler can inline misses.
 func (h *rackMasks) misses(i, m int32) bool {
 	return h.ofPartition[i]&h.ofMember[m] == 0 || h.collisions && h.lookUp(i, m)
 }

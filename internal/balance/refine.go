@@ -6,7 +6,8 @@ import "slices"
 const refineWork = 4_000_000
 
 // refineArcs is the most subscriptions that a group may have to be refined
-// exactly. The limit on lanes is 4 times this, and that on partitions 32 times.
+// exactly. Exact refinement also allows at most 4*refineArcs lanes in the
+// exchange, and 32*refineArcs partitions.
 var refineArcs = 2048
 
 // refine optimizes racks and spread. It is exact if the group is small or the

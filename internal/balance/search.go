@@ -3,12 +3,12 @@ package balance
 // searchState is the state of the breadth-first searches and blocking flows.
 type searchState struct {
 	costs      bool     // follow only arcs of reduced cost 0
-	inMembers  []uint64 // the block or component worked on
+	inMembers  []uint64 // members of the current block or component
 	inClasses  []uint64
 	room       []uint64 // members below their limit
 	target     []uint64 // members a search may end at
 	nothing    []uint64
-	newMembers []uint64 // not reached by the search
+	newMembers []uint64 // members that the search has not reached
 	newClasses []uint64
 	memberLvl  [][]uint64 // levels of the search: member level k is reached from class level k-1
 	classLvl   [][]uint64

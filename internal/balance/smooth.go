@@ -2,9 +2,10 @@ package balance
 
 import "math/bits"
 
-// A smoother is a cheap heuristic for spread. If a member holds at least two
-// more units of a class than another member, it transfers or swaps one. Neither
-// balance nor the number of moves gets worse.
+// A smoother is a cheap heuristic that spreads each class evenly over its
+// subscribers. If a member holds at least two more units of a class than
+// another member, the smoother transfers or swaps one unit. Neither balance nor
+// the number of moves gets worse.
 type smoother struct {
 	*network
 	share *meter
@@ -128,8 +129,9 @@ func (s *smoother) moreCost(pair int32) int {
 	return 1
 }
 
-// swap makes the return half of a swap, from a class of which from holds more
-// than to. moves is the cost of the first half; together they must add no move.
+// swap completes a swap by moving one unit back between the two members. It
+// picks a class of which the giver holds more units than the receiver. moves is
+// the cost of the swap's first half; the two halves together must add no move.
 func (s *smoother) swap(from, to int32, moves int) bool {
 	a, b := s.column[s.columnStart[from]:s.columnStart[from+1]], s.column[s.columnStart[to]:s.columnStart[to+1]]
 	s.share.spend(2 * min(len(a), len(b)))
@@ -145,7 +147,7 @@ func (s *smoother) swap(from, to int32, moves int) bool {
 		}
 		i, j = i+1, j+1
 		hold := u.saves
-		if moves < 2 { // else only units that save a move can make up for it
+		if moves < 2 { // at a higher cost, only units that save a move can compensate
 			hold |= u.returns
 		}
 		for x := hold & v.row & s.inClasses[u.place]; x != 0; x &= x - 1 {

@@ -79,7 +79,8 @@ func Optimum(p *Problem, o Options) (Optimal, error) {
 	return r, nil
 }
 
-// everyone lists all members if all subscribe to everything.
+// everyone lists all members if p.Start is nil, which means that each
+// subscribes to every topic. It returns nil if p.Start is set.
 func everyone(p *Problem) []int32 {
 	if p.Start != nil {
 		return nil
@@ -145,8 +146,8 @@ func (n *network) limits(to *limits) {
 	}
 }
 
-// quotas counts owners and finds the members' loads where all subscriptions are
-// equal.
+// quotas counts each member's owned partitions and computes its new load. It
+// requires that all members have the same subscription.
 func (s *placement) quotas(members, topics, bases []int32, tolerance int32, bounds *limits) {
 	p := s.problem
 	if p.Start != nil {
@@ -196,7 +197,8 @@ func (s *placement) keepsAll(topics, members []int32) bool {
 	return true
 }
 
-// equal places all partitions where all subscriptions are equal.
+// equal places all partitions of a group whose members have the same
+// subscription.
 func (s *placement) equal(members, topics []int32, tolerance int32, bounds *limits) {
 	s.quotas(members, topics, s.bases, tolerance, bounds)
 	s.loads = slices.Clone(s.quota)

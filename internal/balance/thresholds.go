@@ -5,7 +5,7 @@ import "cmp"
 // thresholdState is scratch space for thresholds, indexed like capacities.
 type thresholdState struct {
 	members  []int64 // members with this capacity
-	level    []int64 // units that each of them takes for certain
+	level    []int64 // units that each member with this capacity is certain to get
 	raised   []bool  // the next unit costs exactly the threshold
 	cheapest []bool
 }

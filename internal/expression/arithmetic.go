@@ -73,8 +73,8 @@ func (a arithmetic) Visit(n *ast.Node) {
 			}
 			*n = call("·sum", node, list)
 		case "mean", "median", "min", "max", "first", "last", "find":
-			// The call also erases the type that expr infers. That is wrong for
-			// max(1, 2.5) or first([]), and == would panic on it.
+			// The call also erases the type that expr infers. The inferred type
+			// is wrong for max(1, 2.5) or first([]), which would make == panic.
 			if t := node.Type(); isScalar(t) || t.Kind() == reflect.Interface {
 				*n = call("·finite", node, node)
 			}

@@ -71,7 +71,7 @@ type Options struct {
 	Want      Kind
 	At        Position
 	Functions []Function
-	Elsewhere []string // variables that other expressions have and this one does not, for errors
+	Elsewhere []string // variables available only in other expressions; used in error messages
 	FromText  string   // text-to-number conversion that hints suggest; default "float(...)"
 
 	// Missing reports whether a field of a variable holds a stand-in for an
@@ -268,7 +268,7 @@ func checkResult(n ast.Node, source string, o Options, line, column int) error {
 	return nil
 }
 
-// check compares the type of a result with what is wanted.
+// check returns a problem and a hint if t is not a valid result type for k.
 func (k Kind) check(t reflect.Type, fromText string) (problem, hint string) {
 	number := isNumber(t)
 	switch {

@@ -18,8 +18,8 @@ type Position struct {
 type Error struct {
 	Position        // where the problem is
 	Problem  string // what is wrong
-	Hint     string // what to do about it, "" if that is not known
-	Source   string // the line of the source, "" if the fault is in none
+	Hint     string // suggested fix, or ""
+	Source   string // the offending source line, or "" if the error concerns no single line
 	Mark     int    // 0-based index of the offending character in Source
 	Err      error  // the context's error, ErrBudget or nil
 }

@@ -31,16 +31,16 @@ const (
 // A guard visits a type-checked expression from the leaves up. It records the
 // first forbidden node, counts variable reads, and adds step counters to loops.
 type guard struct {
-	problem  string // the first, "" if there is none
+	problem  string // the first problem found, or ""
 	hint     string
-	offset   int                 // of the problem, in characters
+	offset   int                 // position of the problem, in characters
 	looks    map[string]int      // reads of each path
 	inner    map[string]int      // reads that only select a field
 	through  map[string]int      // reads through an Entry function
 	optional map[string]bool     // paths that are tested for nil
 	declared map[string]bool     // names of let variables
 	seen     map[ast.Node]bool   // a < b < c visits the node b twice
-	root     file.Location       // of the outermost node
+	root     file.Location       // location of the outermost node
 	fromText string              // see Options
 	hosts    map[string]Function // the caller's functions, by name
 }
@@ -268,7 +268,7 @@ func differ(left, right ast.Node) bool {
 	return isScalar(a) && isScalar(b) && typeName(a) != typeName(b)
 }
 
-// presentType returns the type that a node has when ?? needs no default.
+// presentType returns n's type. For x ?? y, it returns the type of x.
 func presentType(n ast.Node) reflect.Type {
 	if node, ok := n.(*ast.BinaryNode); ok && node.Operator == "??" {
 		return presentType(node.Left)

@@ -42,7 +42,7 @@ func (m missing) Visit(n *ast.Node) {
 		if m.take(node.Name) {
 			twin := &ast.VariableDeclaratorNode{Name: "·" + node.Name, Value: node.Value, Expr: node.Expr}
 			if ast.Find(node.Value, is[*ast.VariableDeclaratorNode]) != nil {
-				twin.Value = &ast.IdentifierNode{Value: node.Name} // or nested lets would double at each level
+				twin.Value = &ast.IdentifierNode{Value: node.Name} // copying would double nested lets at each level
 			} else {
 				m.nullable(&twin.Value)
 			}
@@ -81,8 +81,8 @@ func (m missing) binary(node *ast.BinaryNode) {
 	}
 }
 
-// nullable replaces a node with one that gives nil for an absent value. It
-// leaves the original unchanged, as a let uses both.
+// nullable replaces *n with a node that yields nil for an absent value. It does
+// not modify the original node, because a let declaration uses both versions.
 func (m missing) nullable(n *ast.Node) {
 	switch node := (*n).(type) {
 	case *ast.MemberNode:

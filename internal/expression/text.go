@@ -12,7 +12,7 @@ import (
 )
 
 // characters makes slices, indexOf and lastIndexOf count characters, as len
-// does. Those of expr count bytes.
+// does. The versions built into expr count bytes.
 type characters struct{}
 
 // Visit implements [ast.Visitor].

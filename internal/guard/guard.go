@@ -58,8 +58,8 @@ type limit struct {
 	mu       sync.Mutex
 	timer    *time.Timer
 	pauses   int
-	deadline time.Time     // while the clock runs
-	left     time.Duration // while it is paused
+	deadline time.Time     // valid while the timer runs
+	left     time.Duration // remaining time; valid while the timer is paused
 }
 
 func (l *limit) pause(by int) {

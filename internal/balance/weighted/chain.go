@@ -8,10 +8,11 @@ import (
 
 func lowestBit(mask int) int { return bits.TrailingZeros(uint(mask)) }
 
-// chain relieves a through the shortest chain of members in which each passes
-// an item to the next. All receivers must stay below ceiling. It visits each
-// class once, so its cost is linear in the sizes of the classes. If all items
-// weigh the same, it finds a chain whenever one exists.
+// chain lowers member a's load through the shortest chain of members in which
+// each passes an item to the next. Every receiver's ratio must stay below
+// ceiling. The search visits each class once, so its cost is linear in the
+// sizes of the classes. If all items weigh the same, it finds a chain whenever
+// one exists.
 func (s *solver) chain(a int32, ceiling float64) bool {
 	if s.classes.len() == 1 || s.left < 0 || !s.roomBelow(ceiling) {
 		return false
@@ -62,7 +63,8 @@ func (s *solver) chain(a int32, ceiling float64) bool {
 	return false
 }
 
-// roomBelow reports whether any member could end a chain.
+// roomBelow reports whether any member could take the lightest item of positive
+// weight and keep its ratio below ceiling.
 func (s *solver) roomBelow(ceiling float64) bool {
 	least := s.leastWeight()
 	for b := range s.load {

@@ -19,7 +19,7 @@ type proposal struct {
 	score       float64
 	cost        int64
 	preference  int64
-	ceiling     float64 // ratio that both sides have to stay below
+	ceiling     float64 // ratio that both giver and receiver must stay below
 	gainCeiling float64 // see solver.gainCeiling
 	found       bool
 }
@@ -63,7 +63,8 @@ func (s *solver) idealTransfer(a, b int32, excess float64) float64 {
 	return x
 }
 
-// tryMoves proposes the items of a that are closest to the ideal transfer to b.
+// tryMoves proposes moves from member a to member b. It tries the items whose
+// weights are closest to idealTransfer.
 func (s *solver) tryMoves(best *proposal, a, b int32, excess float64) {
 	x := s.idealTransfer(a, b, excess)
 	room := min(x, s.goal(b)-float64(s.load[b]))
@@ -96,7 +97,7 @@ func (s *solver) trySwaps(best *proposal, a, b int32, x float64) {
 	}
 }
 
-// listMovable fills list with the items of a that b may get.
+// listMovable fills list with member a's items that may move to member b.
 func (s *solver) listMovable(a, b int32, list []int32) []int32 {
 	list = list[:0]
 	for _, i := range s.held[a] {
@@ -178,14 +179,15 @@ func (s *solver) try(best *proposal, why Reason, a, b int32, w int64, hops []hop
 	}
 }
 
-// gainCeiling returns the ratio that a receiver must stay below if items from a
-// push it above its own goal.
+// gainCeiling returns the ratio that a receiver must stay below if member a's
+// items push the receiver above its goal.
 func (s *solver) gainCeiling(a int32) float64 {
 	return float64(s.ratio[a] * (1 - max(s.o.tolerance, s.o.gain)))
 }
 
-// beatsNoise reports whether b stays within its goal, or below gainCeiling even
-// with noise added. Otherwise giver and receiver might only trade places.
+// beatsNoise reports whether receiver b stays within its goal, or below
+// gainCeiling even with noise added. A transfer that fails this test might only
+// shift the overload to b.
 func (s *solver) beatsNoise(gainCeiling float64, b int32, w int64, hops []hop) bool {
 	if s.o.noise == 0 || s.free || float64(s.load[b]+w) <= s.goal(b) {
 		return true

@@ -12,7 +12,7 @@ type item struct {
 	homeWeight int64 // weight of the item's partitions that home owns
 	class      int32
 	home       int32 // previous owner if it may keep the item, or None
-	owner      int32 // where the item is now, or None
+	owner      int32 // member that holds the item now, or None
 	first      int32 // its partitions are parts[first : first+size]
 	size       int32
 	own        int32 // number of the item's partitions that home owns

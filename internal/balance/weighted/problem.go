@@ -103,8 +103,8 @@ type Result struct {
 	// Targets is the load that each member would have if partitions were
 	// divisible. It is nil if Solve delegated to package balance.
 	Targets []float64
-	// Moves are the partitions whose owner changed, ascending. Those without
-	// owner now are in Unassigned instead.
+	// Moves lists the partitions whose owner changed, ascending. Partitions
+	// left without an owner are in Unassigned instead.
 	Moves []Move
 	// Voluntary and VoluntaryWeight sum up the moves that are not forced.
 	Voluntary       int64
@@ -154,8 +154,9 @@ type Move struct {
 	// Step is the sequence number of the decision. The moves of one swap or
 	// chain share it.
 	Step int32
-	// Member is the member that the step helped: the overloaded one, or the
-	// underloaded one for Pulled. Otherwise it is the new owner.
+	// Member is the member that the step helped: the overloaded member for Shed
+	// and its variants, and the underloaded member for Pulled. For most other
+	// reasons it is the new owner.
 	Member int32
 	// Giver had the partition before that step. It differs from From if the
 	// partition moved more than once; None for Placed.
@@ -169,15 +170,15 @@ type Reason uint8
 
 // The reasons for a move.
 const (
-	Placed    Reason = iota + 1 // it had no owner that could keep it
-	Joined                      // it joined the partitions with the same Together key
-	Made                        // it made room for a partition that fitted nowhere else
+	Placed    Reason = iota + 1 // the partition had no owner that could keep it
+	Joined                      // the partition joined others with the same Together key
+	Made                        // the move made room for a partition that fitted nowhere else
 	Shed                        // Member had more than its share
 	Swapped                     // like Shed, and Member got a lighter item in return
 	Chained                     // like Shed, and the receiver passed another item on
 	Divided                     // like Shed, and two members' items were redistributed
 	Pulled                      // Member had less than its share
-	Returned                    // it was part of a swap that returned an item to Member
+	Returned                    // the move was part of a swap that returned an item to Member
 	Evened                      // package balance evened out the partition counts
 	Localized                   // package balance reduced the rack misses
 )

@@ -79,7 +79,8 @@ func (s *solver) fill(b int32, givers []int32, choose func(a, b int32, room floa
 	}
 }
 
-// pickSpare picks an item that a can give up while staying near its target.
+// pickSpare picks an item that member a can give up while staying near its
+// target.
 func (s *solver) pickSpare(a, b int32, room float64) int32 {
 	spare := float64(s.load[a]) - s.target[a] + float64(s.target[a]*max(s.o.tolerance, s.o.gain/2))
 	return s.pick(a, b, min(room, spare), false)

@@ -1,8 +1,8 @@
 package weighted
 
 // revertNeedless undoes moves that proved unnecessary, heaviest first. If
-// mayReturn allows it, an item goes home, either alone or in a swap for an item
-// that has moved there.
+// mayReturn allows it, an item returns to its previous owner, either alone or
+// in a swap for an item that this owner has gained.
 func (s *solver) revertNeedless() {
 	for i := int32(len(s.item)) - 1; i >= 0; i-- {
 		x := &s.item[i]
@@ -47,9 +47,9 @@ func (s *solver) goHome(h hop) {
 	}
 }
 
-// mayReturn reports whether weight w may move from member now to member home.
-// The larger of their ratios must not rise, unless both stay within their
-// goals.
+// mayReturn reports whether weight w may move from the current owner (now) back
+// to the previous owner (home). The larger of their ratios must not rise,
+// unless both members stay within their goals.
 func (s *solver) mayReturn(home, now int32, w int64) bool {
 	rh, rn := s.ratioWith(home, w), s.ratioWith(now, -w)
 	t := s.o.tolerance

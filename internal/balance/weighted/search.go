@@ -58,8 +58,8 @@ func (r *search) makeRoom(i int32) bool {
 	return true
 }
 
-// reach adds the members that may have an item to the queue; it returns the
-// first that has room.
+// reach queues the members that are eligible for item i. It returns the first
+// member that has room for the item, or None.
 func (r *search) reach(i int32) int32 {
 	s, x := r.s, &r.s.item[i]
 	if r.seen[x.class] {

@@ -88,10 +88,10 @@ func (s *solver) descend() {
 	}
 }
 
-// shed relieves the members above their trigger, most loaded first. A member's
+// shed moves items away from overloaded members, most loaded first. A member's
 // steps are undone unless its load falls by more than Gain plus noise. Gain is
-// relative to the target, not the load. Otherwise a member with one hot
-// partition could never shed its light ones.
+// relative to the target. If it were relative to the load, a member with one
+// hot partition could never shed its light partitions.
 func (s *solver) shed() {
 	for range maxPasses {
 		more := false

@@ -31,13 +31,13 @@ type solver struct {
 	drains   []bool
 	load     []int64
 	ratio    []float64 // load over capacity
-	count    []int32   // partitions
-	held     [][]int32 // items, ascending and so by rising weight
+	count    []int32   // number of partitions per member
+	held     [][]int32 // item indexes per member, ascending, which sorts them by weight
 	target   []float64 // ideal load
 	limit    []int32   // most partitions per member; math.MaxInt32 if unlimited
 	limited  bool      // some member has a limit
 
-	free        bool // only items that are not at home may move
+	free        bool // items that are still with their previous owner must not move
 	moved       int64
 	movedWeight int64
 	step        int32
@@ -167,7 +167,7 @@ func (o Options) settings(p *Problem) settings {
 	return t
 }
 
-// spend counts work.
+// spend subtracts steps from the remaining budget.
 func (s *solver) spend(steps int) { s.left -= int64(steps) }
 
 // mustStop reports whether the budget ran out or the context is done. It
@@ -195,7 +195,7 @@ func (s *solver) checkCancelled() bool {
 	return s.cancelled
 }
 
-// ratioWith returns the ratio that m would have with more added to its load.
+// ratioWith returns m's ratio of load to capacity with the given extra load.
 func (s *solver) ratioWith(m int32, more int64) float64 {
 	return float64(s.load[m]+more) / s.capacity[m]
 }

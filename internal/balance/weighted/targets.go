@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	fillRounds  = 24   // most rounds of looking for giants
+	fillRounds  = 24   // most rounds of looking for giants (oversized items; see setTargets)
 	fillSweeps  = 8    // most sweeps over all classes per round
 	innerSweeps = 30   // most sweeps over the changed classes after each full sweep
 	fillCoarse  = 0.05 // precision while giants are still being found
@@ -19,7 +19,7 @@ const (
 // same ratio, and its other members have no lower one.
 type filling struct {
 	s       *solver
-	weight  []float64 // of each class, without giants
+	weight  []float64 // total weight of each class, without giants
 	level   []float64 // ratio of the members that a class fills
 	widest  []float64 // per class, the largest member load, not counting giants
 	share   []float64 // weight that a class puts on a member; indexed like classes.members
@@ -28,7 +28,7 @@ type filling struct {
 	giant   []bool
 	order   []int32 // classes, heaviest first, so that light ones fill the gaps
 	active  []int32 // classes whose shares changed
-	clock   int32   // fills so far
+	clock   int32   // number of updates so far; the time base of filled and moved
 	filled  []int32 // when each class was filled
 	moved   []int32 // when the load of each member last changed by more than precise
 	precise float64 // smaller changes of a share, relative to the level, are ignored

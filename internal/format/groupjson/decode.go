@@ -41,7 +41,7 @@ type decoder struct {
 	result strategy.Group
 	topics map[string]int // indexes into result.Topics
 
-	signalValues int // total so far, checked against limit
+	signalValues int // number of signal values read so far, checked against limit
 
 	warnings map[string]string // keyed by subject; nil disables warnings
 

@@ -17,11 +17,13 @@ var (
 	}
 )
 
-// maxWarnings bounds the search for similar names in one group.
+// maxWarnings limits the warnings for one group, because each needs a search
+// for a similar name.
 const maxWarnings = 10
 
-// Inspect is [Decode] with warnings about what is valid but probably a mistake:
-// unknown topics, misspelled fields, and fields that only scenarios have.
+// Inspect is like [Decode], but also warns about valid input that is probably a
+// mistake: unknown topics, misspelled fields, and fields that only scenarios
+// have.
 func Inspect(line []byte) (g *strategy.Group, warnings []string, err error) {
 	d := decoder{limit: strategy.MaxPartitions, warnings: map[string]string{}}
 	if g, err = d.decode(line); err != nil {
@@ -57,7 +59,8 @@ func (d *decoder) checkTopic(member, verb, topic string) {
 	d.warnings["topic "+topic] = warning
 }
 
-// skipField skips the value of a field that is not among the known ones.
+// skipField skips the value of an unknown field. It warns if the key looks
+// misspelled or belongs in a scenario.
 func (d *decoder) skipField(key string, known []string) {
 	d.Skip()
 	if d.warnings == nil || len(d.warnings) >= maxWarnings {

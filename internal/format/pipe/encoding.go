@@ -34,11 +34,12 @@ func Read(in io.Reader) ([]byte, error) {
 type reader struct {
 	data   []byte
 	offset int
-	topics int               // the bound of topic indexes
-	racks  map[string]string // a few names occur for every partition
+	topics int               // number of topics; every topic index must be lower
+	racks  map[string]string // interned rack names, which repeat for every partition
 	err    error
 
-	// Most members have the same subscription as the one before.
+	// The previous member's subscription, decoded and raw. It is cached because
+	// most members have the same subscription.
 	subscribed    []int32
 	subscribedRaw []byte
 }
@@ -135,7 +136,7 @@ func readList[T any](r *reader, size int, element func() T) []T {
 
 type writer struct{ data []byte }
 
-// newWriter leaves room for the size.
+// newWriter returns a writer with four bytes reserved for the message's size.
 func newWriter() *writer { return &writer{data: make([]byte, 4)} }
 
 func (w *writer) message() []byte {

@@ -14,18 +14,19 @@ const (
 	Assigned Kind = 5 // reports an assignment
 )
 
-// A MemberRequest comes from any member of a classic group. Each describes the
-// member in full, so members can share a process and survive its restart.
+// A MemberRequest comes from any member of a classic group. Each request
+// describes the member in full, so members can share a process and survive its
+// restart.
 type MemberRequest struct {
 	Kind       Kind
 	Timeout    time.Duration
 	Labels     []string // KEY=VALUE
 	Capacity   int32
 	Conversion string // "auto", "allow" or "refuse"
-	Rack       string // for Assigned, the one in the subscription; else one for the user data
+	Rack       string // the rack to put in the user data; for Assigned, the subscription's rack
 	Topics     []string
 
-	// The rest is for Assigned.
+	// The remaining fields are set only if Kind is Assigned.
 	Group, Member string
 	Generation    int32
 	Partitions    []strategy.TopicPartitions
@@ -36,12 +37,12 @@ type MemberRequest struct {
 type MemberResponse struct {
 	Error    string
 	UserData []byte
-	// Changed says that a static member's assignment may have been computed for
-	// another description of it.
+	// Changed reports that a static member's assignment may be based on
+	// outdated labels, capacity, rack or topics.
 	Changed bool
 }
 
-// IsMemberRequest reports whether body is for [DecodeMemberRequest].
+// IsMemberRequest reports whether body holds a [MemberRequest].
 func IsMemberRequest(body []byte) bool {
 	return len(body) > 0 && Kind(body[0]) >= Describe && Kind(body[0]) <= Assigned
 }

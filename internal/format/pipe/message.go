@@ -18,16 +18,17 @@ type Greeting struct {
 	Features    Features
 }
 
-// Features has a bit for each addition to version 1 that applies to a process.
+// Features is a bit set of the extensions to protocol version 1 that a process
+// supports or needs.
 type Features int8
 
 // The bits of [Features].
 const (
-	MemberRequests Features = 1 << iota // it responds to a [MemberRequest]
-	Hooks                               // its strategy needs every Join and Assigned
+	MemberRequests Features = 1 << iota // the process responds to a [MemberRequest]
+	Hooks                               // the strategy needs every Join and Assigned request
 )
 
-// A Kind says who asks for an assignment.
+// A Kind is the type of a request.
 type Kind int8
 
 // The kinds of request.
@@ -75,7 +76,7 @@ type Response struct {
 	Degraded       bool // the strategy failed, so a fallback or the last resort assigned
 }
 
-// An Assignment is what one member gets.
+// An Assignment holds the partitions and user data for one member.
 type Assignment struct {
 	Partitions []Partitions
 	UserData   []byte

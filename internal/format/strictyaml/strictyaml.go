@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// A Reader holds what differs between file formats.
+// A Reader parses YAML with the settings of one file format.
 type Reader struct {
 	// Fail builds the format's error. The line is 0 if it is unknown.
 	Fail func(line, column int, format string, args ...any) error
@@ -68,7 +68,7 @@ func (r Reader) Explain(text []byte, err error) error {
 	if at.Line == 0 {
 		at = e.ContextMark
 	}
-	message, _, _ := strings.Cut(e.Message, " in type ") // a Go type
+	message, _, _ := strings.Cut(e.Message, " in type ") // drop the name of the Go type
 	says := func(part string) bool { return strings.Contains(e.ContextMsg+" "+e.Message, part) }
 	switch {
 	case says("anchor '"), says("scanning an alias"), says("scanning an anchor"):
@@ -129,7 +129,8 @@ func (r Reader) Each(n *yaml.Node, f func(key, value *yaml.Node) error) error {
 	return nil
 }
 
-// Suggest returns advice for a key that is not among the known ones.
+// Suggest returns advice for an unknown key: the nearest known key, or a list
+// of all known keys.
 func Suggest(key string, known []string) string {
 	if near := suggest.Nearest(key, known); near != "" {
 		return fmt.Sprintf("did you mean %q?", near)

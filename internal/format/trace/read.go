@@ -98,7 +98,7 @@ func scanLines(data []byte, atEOF bool) (advance int, token []byte, err error) {
 // read decodes one line. It returns nil for a line that should be skipped.
 func read(text []byte, names map[string]string) (*Rebalance, *Error) {
 	text, ended := bytes.CutSuffix(text, []byte("\n"))
-	if len(bytes.TrimSpace(text)) == 0 || bytes.HasPrefix(text, []byte("```")) { // or a Markdown fence
+	if len(bytes.TrimSpace(text)) == 0 || bytes.HasPrefix(text, []byte("```")) { // skip blank lines and Markdown fences
 		return nil, nil
 	}
 	if !json.Valid(text) {

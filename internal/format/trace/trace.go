@@ -55,8 +55,8 @@ type Rebalance struct {
 	Leader     bool      `json:"leader"`              // this member ran the assignor
 	LeaderID   string    `json:"leader_id,omitempty"` // "" if unknown
 
-	JoinedMS float64 `json:"joined_ms,omitempty"` // until the assignment was received; 0 if it is not known
-	TookMS   float64 `json:"took_ms,omitempty"`   // until the callbacks returned; 0 if unknown
+	JoinedMS float64 `json:"joined_ms,omitempty"` // time until the assignment was received; 0 if unknown
+	TookMS   float64 `json:"took_ms,omitempty"`   // time until the callbacks returned; 0 if unknown
 
 	Assigned  Partitions `json:"assigned"`
 	Added     Partitions `json:"added"`

@@ -22,7 +22,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// DefaultTimeout limits a call whose time [Options.Timeout] does not.
+// DefaultTimeout limits assignor hooks, retries and metadata lookups if no
+// timeout is configured.
 const DefaultTimeout = 5 * time.Second
 
 // ErrSticky rejects options that need user data under the name "sticky".
@@ -46,10 +47,12 @@ type Options struct {
 	Minimal bool
 	// Conversion is "auto" (or ""), "allow" or "refuse".
 	Conversion string
-	// Fix tells the user how to start a rebalance that the host cannot start. It
-	// is empty if the caller starts those.
+	// Fix is advice, shown in warnings, on how the user can start a rebalance
+	// when the host cannot. It is empty if the caller starts such rebalances
+	// itself.
 	Fix string
-	// MayBeEager says that the client may be eager under a cooperative assignor.
+	// MayBeEager says that the client may use the eager protocol even if the
+	// assignor is cooperative.
 	MayBeEager bool
 	// Static says that the member is known to have an instance id.
 	Static bool
@@ -70,10 +73,10 @@ type Host struct {
 	recovery policy.Recovery
 	client   atomic.Pointer[Client]
 	restart  sync.Once
-	led      atomic.Bool // it has assigned, and so has read its own settings
+	led      atomic.Bool // this host has assigned as leader, so its current settings were applied
 
 	mu       sync.Mutex
-	topics   []string          // of the last join, sorted
+	topics   []string          // subscribed topics at the last join, sorted
 	previous protocol.Previous // the member's last assignment
 }
 

@@ -31,7 +31,7 @@ func (h *Host) Decode(members []protocol.JoinMember) *protocol.Join {
 	return join
 }
 
-// A Round is what the leader knows of a rebalance, besides the members.
+// A Round holds the leader's inputs for one rebalance, except for the members.
 type Round struct {
 	Group      string
 	Generation int32 // [strategy.NoGeneration] if unknown
@@ -64,14 +64,14 @@ func SetRacks(t *strategy.Topic, partition, leader int32, replicas []int32, rack
 	}
 }
 
-// A Result is a valid assignment and how it came about.
+// A Result holds a valid assignment, with its input, failures and duration.
 type Result struct {
 	Group      *strategy.Group
 	Assignment strategy.Assignment
-	Failures   []strategy.Failure // of the assignors that were tried first
+	Failures   []strategy.Failure // failures of the assignors that were tried first
 	Took       time.Duration
 
-	missing []string // inputs that were not reported before
+	missing []string // missing assignor inputs that no earlier warning has named
 	host    *Host
 	join    *protocol.Join
 }
@@ -86,7 +86,8 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 		defer cancel()
 	}
 	h.led.Store(true)
-	// Pin keeps the moves that an earlier leader had members warm up for.
+	// Pin preserves the moves that members began to prepare for under an
+	// earlier leader.
 	g := handover.Pin(join, join.Group(round.Group, round.Generation, round.Leader, round.Topics))
 	r := &Result{Group: g, host: h, join: join}
 	f := *h.assignor

@@ -18,7 +18,7 @@ func (h *Host) description() *protocol.UserData {
 }
 
 // UserData returns the user data for the member's next subscription. It logs
-// and leaves out what cannot be sent.
+// and omits any part that cannot be encoded.
 func (h *Host) UserData(topics []string) []byte {
 	h.recovery.Stop()
 	topics = slices.Sorted(slices.Values(topics))
@@ -84,7 +84,8 @@ func (h *Host) OnAssignment(generation int32, topics map[string][]int32, userDat
 }
 
 // SetGeneration supplies the generation of the last assignment, if
-// [Host.OnAssignment] got none. Only the first call after it has an effect.
+// [Host.OnAssignment] was called without a generation. Only the first call
+// after each assignment has an effect.
 func (h *Host) SetGeneration(generation int32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -103,7 +104,8 @@ func (h *Host) call(name string, f func()) {
 	}
 }
 
-// runHook calls one of the assignor's hooks, and reports whether it has ended.
+// runHook calls one of the assignor's hooks, and reports whether the hook
+// finished before its timeout.
 func (h *Host) runHook(name string, hook func()) bool {
 	done, ok := h.hooks.Add(name, func() { h.call(name, hook) })
 	if ok = ok && h.hooks.Await(done); !ok {

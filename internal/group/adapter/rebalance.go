@@ -8,21 +8,24 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
-// A Client is what a client may reveal beyond its interface for assignors.
+// A Client gives a [Host] access to parts of the Kafka client that the client's
+// assignor interface does not expose.
 type Client struct {
 	Context   context.Context // ends when the client closes
 	Group     string
-	Rack      string // in the subscription
+	Rack      string // the rack in the client's subscription
 	Static    bool
 	Member    func() (id string, generation int32)
 	Rebalance func()
 }
 
-// Attach lets the host start rebalances. Without it, the host warns instead.
+// Attach lets the host start rebalances through c. A host without a client logs
+// a warning when it needs a rebalance.
 func (h *Host) Attach(c *Client) { h.client.Store(c) }
 
-// checkRestart looks at the member's first assignment. The broker gives a
-// restarted static member its old one, without asking the leader.
+// checkRestart starts a rebalance, or warns, if the member's first assignment
+// may be based on outdated settings. The broker gives a restarted static member
+// its old assignment without asking the leader.
 func (h *Host) checkRestart(topics []string, userData []byte) {
 	c, self := cmp.Or(h.client.Load(), &Client{Static: h.opts.Static && !h.led.Load()}), h.description()
 	changed := protocol.Contradicts(userData, topics, c.Rack, self) || c.Static && policy.Unconfirmed(userData, self) ||
@@ -37,7 +40,7 @@ func (h *Host) checkRestart(topics []string, userData []byte) {
 	}
 }
 
-// retry has the group rebalance when an assignor that failed works again.
+// retry arranges a rebalance for when a failed assignor works again.
 func (h *Host) retry(r *Result) {
 	switch c := h.client.Load(); {
 	case len(r.Failures) == 0:

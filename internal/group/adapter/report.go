@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/policy"
 )
 
-// log reports all but failures, which the FallbackAssignor has logged.
+// log logs the result and its warnings. It omits assignor failures, which the
+// FallbackAssignor has already logged.
 func (r *Result) log() {
 	log := r.host.Logger().With("group", r.Group.Name, "generation", r.Group.Generation, "assignor", r.host.name)
 	if len(r.missing) > 0 {

@@ -16,14 +16,14 @@ type group struct {
 	name       string
 	state      State
 	generation int32  // incremented by each completed join phase
-	protocol   string // of that generation
-	leader     string // its leader's member id
+	protocol   string // the assignor chosen for the current generation
+	leader     string // the leader's member id
 	members    []*member
 	pending    []pendingMember // issued ids that have not joined yet; a rebalance waits for them
-	deadline   Time            // of the join while preparing, of the sync while completing
+	deadline   Time            // end of the join phase, and afterwards of the sync phase
 	initial    bool            // the group was empty, so the join phase lasts until the deadline
 	grew       bool            // a member joined during the initial delay, which extends it
-	latest     Time            // the limit for those extensions
+	latest     Time            // the initial delay is never extended beyond this time
 	offsets    map[strategy.TopicPartition]wire.Offset
 }
 

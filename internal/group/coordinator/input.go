@@ -24,7 +24,7 @@ type Received struct {
 // [Replayed].
 type Elected struct{ Epoch int }
 
-// Replayed brings the whole log, oldest first.
+// Replayed delivers all records of the group log, oldest first.
 type Replayed struct{ Records []Record }
 
 // Resigned reports that another broker is the coordinator. Pending requests get

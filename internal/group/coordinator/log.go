@@ -7,9 +7,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// A Record is an entry of the log: a [GroupRecord] or an [OffsetRecord]. Later
-// ones of the same group, or of the same group and partition, replace earlier
-// ones.
+// A Record is an entry of the log: a [GroupRecord] or an [OffsetRecord]. A
+// record replaces earlier records with the same key. The key is the group, plus
+// the partition for an OffsetRecord.
 type Record interface{ record() }
 
 // GroupRecord is a group as it was when a generation got its assignment, or
@@ -27,7 +27,7 @@ type GroupRecord struct {
 type MemberRecord struct {
 	ID, InstanceID, ClientID string
 	Session, Rebalance       time.Duration
-	Metadata                 []byte // for the group's protocol, the only one that is kept
+	Metadata                 []byte // subscription for the chosen assignor; the others are not stored
 	Assignment               []byte
 }
 

@@ -23,7 +23,7 @@ type Machine struct {
 	out Output
 }
 
-// New returns a machine that is down.
+// New returns a machine in phase [Down].
 func New(cfg Config) *Machine {
 	cfg.setDefaults()
 	return &Machine{cfg: cfg, groups: map[string]*group{}}

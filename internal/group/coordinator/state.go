@@ -23,7 +23,7 @@ const (
 	Empty      State = iota // no members; offsets may be left
 	Preparing               // waiting for members to join, until all have or the time is up
 	Completing              // joins have their responses; waiting for the leader's assignment
-	Stable                  // all have, or may fetch, their assignment
+	Stable                  // every member has its assignment or can fetch it
 )
 
 func (s State) String() string {

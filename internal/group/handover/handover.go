@@ -102,7 +102,7 @@ type withheldPartitions struct {
 	coming    map[string][]strategy.TopicPartition // incoming partitions, by member
 
 	fresh  bool // an owner first learns of a revocation from this assignment
-	atOnce bool // such an owner ignores hints, and so revokes immediately
+	atOnce bool // a newly revoking owner ignores hints, and so revokes immediately
 }
 
 // members records which members support hints, and which partitions they are

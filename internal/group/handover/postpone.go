@@ -5,7 +5,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A postponer chooses the moves that wait for a preparation.
+// A postponer chooses the moves that must wait until the new owner has
+// prepared.
 type postponer struct {
 	join  *protocol.Join
 	table *strategy.Table
@@ -16,8 +17,8 @@ type postponer struct {
 	releasing map[strategy.TopicPartition]bool
 }
 
-// A move is the partitions that go to one member together: a unit, or a single
-// partition.
+// A move identifies partitions that go to one member together: either a unit
+// (see [strategy.UnitProvider]) or a single partition.
 type move struct {
 	to, unit  string
 	partition strategy.TopicPartition
@@ -41,7 +42,8 @@ func newPostponer(j *protocol.Join, t *strategy.Table, units strategy.UnitProvid
 	return p
 }
 
-// postpone returns the withheld partitions that stay for now, with their owners.
+// postpone selects the withheld partitions whose move must wait. It maps each
+// to its current owner, which keeps the partition for now.
 func (p *postponer) postpone(a *strategy.Assignment) map[strategy.TopicPartition]string {
 	t := p.table
 	moves, unprepared, begun := map[move][]strategy.TopicPartition{}, map[move]bool{}, map[move]bool{}
@@ -76,8 +78,8 @@ func (p *postponer) postpone(a *strategy.Assignment) map[strategy.TopicPartition
 }
 
 // detours maps partitions to a temporary owner. That member has already
-// prepared them, but the assignor has now chosen one that has not. Partitions
-// in units take no detour.
+// prepared the partition, but the assignor has now chosen a member that has
+// not. Partitions that belong to a unit never get a temporary owner.
 func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]string {
 	t, prepared := p.table, map[strategy.TopicPartition]string{}
 	for i, prep := range p.join.Preparations {
@@ -101,7 +103,7 @@ func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]
 	}
 	for to, list := range a.Members {
 		for _, at := range flatten(list) {
-			if ownerOf(t, at) == strategy.NoOwner { // else it returns to the member that is releasing it
+			if ownerOf(t, at) == strategy.NoOwner { // an owned partition returns to the member releasing it
 				consider(to, at)
 			}
 		}

@@ -9,9 +9,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Pin returns the group for the assignor. In it, the moves that members are
-// preparing look like announced ones, so that a sticky assignor confirms them
-// instead of choosing others. Without such moves it returns g.
+// Pin returns the group to pass to the assignor. It marks each partition that a
+// member is preparing as expected by that member and released by its owner. A
+// sticky assignor then confirms those moves instead of choosing others. If no
+// member is preparing, Pin returns g.
 func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 	preparing := func(p protocol.Preparation) bool { return len(p.Running)+len(p.Done) > 0 }
 	if !slices.ContainsFunc(j.Preparations, preparing) {
@@ -19,7 +20,7 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 	}
 	t, err := strategy.Tabulate(g)
 	if err != nil {
-		return g // the assignor reports it
+		return g // the assignor reports the invalid group
 	}
 	expecting, releasing := map[int][]strategy.TopicPartition{}, map[int][]strategy.TopicPartition{}
 	for i, prep := range j.Preparations {
@@ -44,8 +45,8 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 // new owner has yet to prepare is postponed: the old owner keeps the partition.
 // Other moves are announced.
 //
-// The group and the assignment are those of the assignor. Partitions of a unit
-// are postponed together; units may be nil.
+// g and a are the assignor's input and result. Partitions of a unit are
+// postponed together; units may be nil.
 func Arrange(
 	j *protocol.Join, g *strategy.Group, a *strategy.Assignment, units strategy.UnitProvider, timing Timing,
 ) (*strategy.Assignment, map[string]protocol.UserData) {
@@ -128,7 +129,8 @@ func flatten(lists ...[]strategy.TopicPartitions) (flat []strategy.TopicPartitio
 	return flat
 }
 
-// plus returns a sorted list with more partitions. It changes neither argument.
+// plus returns the sorted union of list and more, or list itself if more is
+// empty. It changes neither argument.
 func plus(list []strategy.TopicPartitions, more []strategy.TopicPartition) []strategy.TopicPartitions {
 	if len(more) == 0 {
 		return list

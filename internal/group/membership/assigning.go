@@ -34,7 +34,7 @@ func (m *Machine) computed(in Computed) {
 		}
 		return
 	}
-	m.plan = []assignedTopic{} // a leader's is never nil
+	m.plan = []assignedTopic{} // non-nil marks this member as the leader
 	for _, t := range sortedCounts(in.Topics) {
 		m.plan = append(m.plan, assignedTopic{TopicCount: t})
 	}

@@ -11,9 +11,9 @@ func (m *member) assign(s set) {
 	m.assigned, m.unsettled, m.prefetchStale = s, true, true
 }
 
-// loseSome marks announced partitions as lost. in is the last generation in
-// which the member owned them. Partitions in a running Revoke get no Lost
-// callback.
+// loseSome marks the partitions s, whose Assign has begun, as lost. The
+// parameter in is the last generation in which the member owned them.
+// Partitions in a running Revoke get no Lost callback.
 func (m *member) loseSome(s set, in int32) {
 	if len(s) == 0 {
 		return
@@ -159,7 +159,7 @@ func (m *member) retainable(s set) set {
 	return s
 }
 
-// release lets the retained partitions be revoked.
+// release allows the revocation of partitions that were kept for a hand-over.
 func (m *member) release() {
 	m.retained, m.unsettled = nil, true
 }
@@ -168,7 +168,8 @@ func (m *member) release() {
 func (m *member) keeps() set { return m.assigned.plus(m.retained) }
 
 // emitPrefetch sets Output.Coming if the partitions to prefetch have changed.
-// They are the incoming ones and those that still wait for Assign.
+// The member prefetches partitions that are being handed over to it, and
+// assigned partitions whose Assign callback has not begun.
 func (m *member) emitPrefetch() {
 	if !m.prefetchStale || !m.cfg.handsOver() {
 		return

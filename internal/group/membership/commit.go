@@ -81,10 +81,10 @@ func (m *member) answerCommits() {
 	})
 }
 
-// pumpCommits sends each partition's highest open offset. If they do not fit in
-// one request, those that have waited longest go first. It holds commits back
-// while none can succeed: without a coordinator or a generation, and between a
-// join's response and the assignment.
+// pumpCommits sends each partition's highest pending offset. If one request
+// cannot hold them all, the offsets that have waited longest go first. It sends
+// nothing while no commit can succeed: without a coordinator or a generation,
+// and between the JoinGroup response and the assignment.
 func (m *member) pumpCommits() {
 	if len(m.linger.reserved) > 0 && m.linger.generation != m.generation {
 		m.endReservation()
@@ -135,8 +135,8 @@ type dueOffset struct {
 	since  uint64 // the number of the partition's first open commit
 }
 
-// due returns each partition's highest open offset since its last rewind. It
-// settles offsets that are not above the stored one as successful.
+// due returns each partition's highest pending offset since its last rewind. An
+// offset that is not above the stored offset succeeds at once.
 func (m *member) due() map[strategy.TopicPartition]dueOffset {
 	most := 0
 	for _, c := range m.commits {
@@ -154,7 +154,7 @@ func (m *member) due() map[strategy.TopicPartition]dueOffset {
 			switch {
 			case c.rewind:
 				due[o.TopicPartition] = dueOffset{o, true, since}
-			case asked && o.Offset < d.Offset.Offset: // settled with d
+			case asked && o.Offset < d.Offset.Offset: // this offset gets the result of the higher offset d
 			case asked:
 				due[o.TopicPartition] = dueOffset{o, d.rewind, since}
 			case stored && o.Offset <= high.Offset:
@@ -215,7 +215,7 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 	return retriable
 }
 
-// recordResult updates high and doubtful with an offset's final result.
+// recordResult updates m.high and m.doubtful with an offset's final result.
 func (m *member) recordResult(f *inFlightRequest, o wire.Offset, code wire.Code) {
 	p := o.TopicPartition
 	if f.lost.has(p) {

@@ -16,7 +16,7 @@ import (
 type Config struct {
 	Group      string
 	ClientID   string // prefix of the member id that the coordinator generates
-	InstanceID string // of a static member; "" for a dynamic one
+	InstanceID string // group.instance.id of a static member; "" for a dynamic member
 	Rack       string
 
 	// Offers lists the member's assignors in order of preference. The classic
@@ -40,16 +40,17 @@ type Config struct {
 	// prepared. It needs HandOver. See [Output.Prepare].
 	Prepares bool
 
-	// Conversion is what a classic member tells its leader.
+	// Conversion tells the leader whether this classic member allows the
+	// group's conversion to the consumer protocol.
 	Conversion protocol.Conversion
 	// OwnAssignors says that the assignors may read more than topics, such as
 	// the rack.
 	OwnAssignors bool
 
-	// These are for the consumer protocol. ServerAssignor is "" for the broker's
-	// default. A member keeps processing revoked partitions for HoldAfter from when
-	// their next owners know of them, but for at most MaxHold in all; a third of
-	// Rebalance by default.
+	// The next fields apply only to the consumer protocol. ServerAssignor is ""
+	// for the broker's default. Once the next owners know of a move, the member
+	// keeps processing the outgoing partitions for HoldAfter. MaxHold limits
+	// the total delay of the revocation, and defaults to a third of Rebalance.
 	ServerAssignor     string
 	HoldAfter, MaxHold time.Duration
 
@@ -95,7 +96,7 @@ type Config struct {
 
 // An Offer is an assignor that the member supports.
 type Offer struct {
-	Name     string // on the wire
+	Name     string // protocol name in JoinGroup
 	Protocol strategy.Protocol
 	Raw      bool   // see [protocol.IsRaw]
 	UserData []byte // initial user data; [Subscribe] changes it
@@ -123,7 +124,8 @@ func (c *Config) validate() error {
 
 const defaultSession = 45 * time.Second
 
-// setDefaults also checks the settings that both protocols have.
+// setDefaults fills in the default durations, and validates the settings that
+// both protocols share.
 func (c *Config) setDefaults() error {
 	var errs []error
 	if c.Group == "" {

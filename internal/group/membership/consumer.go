@@ -17,14 +17,14 @@ var ErrBrokerAssigns = errors.New("membership: the broker assigns the partitions
 // A ConsumerMachine is a member of the consumer protocol (KIP-848). Its epoch
 // takes the place of the generation. It is not safe for concurrent use.
 //
-// Heartbeats and describe requests take turns on the [Group] lane, so each
-// response is newer than the one before it.
+// Only one heartbeat or describe request is in flight at a time, on the [Group]
+// connection. Each response is therefore newer than the previous response.
 type ConsumerMachine struct {
 	member
 
 	// The broker names topics by id, and so do these sets; see byID.
-	granted    set // what the broker allows the member to own
-	unreleased set // no longer granted, but the broker waits for the member
+	granted    set // partitions that the broker allows the member to own
+	unreleased set // partitions that the broker has revoked and the member has yet to release
 
 	denied     []string          // subscribed topics that the user may not describe
 	matched    []string          // subscribed topics that only a pattern selects
@@ -32,7 +32,7 @@ type ConsumerMachine struct {
 	unacked    bool              // a heartbeat may have been applied without a response
 	askedAt    Time              // earliest time at which such a heartbeat started the rebalance timeout
 	repeated   bool              // unacked was already set when the last heartbeat was sent
-	beatAt     Time              // when the last response came
+	beatAt     Time              // time of the last successful heartbeat response
 	urgent     bool              // the next heartbeat does not wait for its interval
 	interval   Time              // the broker's heartbeat interval
 	inGroup    bool              // the broker may know the member id
@@ -41,7 +41,7 @@ type ConsumerMachine struct {
 	mutedUntil Time              // the broker throttles the member until then
 	refusedAt  Time              // when the broker began to refuse joins, or 0
 	refreshAt  Time              // no metadata refresh is requested before then
-	metadataBy Time              // the assignment waits for metadata until then; 0 if it does not
+	metadataBy Time              // deadline for the metadata that the assignment waits for, or 0
 
 	reported *Assigned // the last Output.Assigned
 	move     move
@@ -49,15 +49,15 @@ type ConsumerMachine struct {
 	regex    regexSubscription
 
 	unreadAt     Time  // when granted first had a partition of an unknown topic, or 0
-	unread       error // set once that has lasted too long
+	unread       error // set once that topic has been unknown for too long
 	rackReported bool
 }
 
 // brokerChanged is the reason of a rebalance that the member did not cause.
 var brokerChanged = Reason{GroupRebalances, "the broker changed the assignment"}
 
-// NewConsumer returns a member that is down. Its heartbeats follow the broker's
-// interval, unless [Config.Heartbeat] is shorter.
+// NewConsumer returns a member in state [Down]. Its heartbeats follow the
+// broker's interval, unless [Config.Heartbeat] is shorter.
 func NewConsumer(cfg Config) (*ConsumerMachine, error) {
 	cfg.Heartbeat = cmp.Or(cfg.Heartbeat, cmp.Or(cfg.Session, defaultSession)/3)
 	if err := cfg.setDefaults(); err != nil {
@@ -167,7 +167,7 @@ func (m *ConsumerMachine) handleInput(in Input) {
 		m.reserve(sorted(slices.Clone(in.Partitions)))
 	case EndLinger:
 		m.endLinger()
-	case Tick, UserData, Looked, Nudged, Prepared: // nobody can be told of a preparation
+	case Tick, UserData, Looked, Nudged, Prepared: // these inputs need no action under the consumer protocol
 	default:
 		panic(fmt.Sprintf("membership: input %T", in))
 	}
@@ -202,7 +202,7 @@ func (m *ConsumerMachine) settle() {
 		m.hold()
 		m.advanceParting()
 		m.reconcile()
-		m.pumpCommits() // first, as it may settle the commits that a release waits for
+		m.pumpCommits() // runs first, as it may complete the commits that a revocation waits for
 		switch m.state {
 		case Discovering, Rediscovering:
 			m.locate()
@@ -210,7 +210,7 @@ func (m *ConsumerMachine) settle() {
 			if m.describeBeforeJoin() {
 				break
 			}
-			if m.move.hasTurn { // or a throttled member might never describe
+			if m.move.hasTurn { // alternate with heartbeats, so that throttling cannot starve describes
 				m.describeGroup()
 			}
 			m.maybeHeartbeat()
@@ -263,8 +263,9 @@ func (m *ConsumerMachine) resolve() {
 	m.expect()
 }
 
-// checkUnread reports granted partitions whose topic the member cannot name. It
-// first gives the metadata and the broker two heartbeats to agree.
+// checkUnread reports a problem if the broker has assigned partitions of a
+// topic id that is missing from the member's metadata. It first waits two
+// heartbeat intervals for the metadata to catch up.
 func (m *ConsumerMachine) checkUnread() {
 	switch {
 	case len(m.assigned) >= len(m.granted) || m.state == Leaving:
@@ -278,15 +279,16 @@ func (m *ConsumerMachine) checkUnread() {
 					"not read: it has not subscribed to that topic, or gets no metadata for it",
 					base64.RawURLEncoding.EncodeToString(t.ID[:]))
 				m.out.Trouble = append(m.out.Trouble, m.unread)
-				m.regex.dropped = m.regex.text // another member's ACLs may have resolved it
+				m.regex.dropped = m.regex.text // the broker may have resolved it with another member's ACLs
 				break
 			}
 		}
 	}
 }
 
-// reportAssignment tells observers of a new epoch or assignment. A member
-// without partitions first finds out whether some are coming.
+// reportAssignment notifies observers of a new epoch or assignment. If the
+// first assignment is empty, it waits until the member knows its target
+// assignment.
 func (m *ConsumerMachine) reportAssignment() {
 	last := m.reported
 	switch {
@@ -316,12 +318,13 @@ func (m *ConsumerMachine) handleCommit(f *inFlightRequest, codes []wire.Code) {
 		m.fail(code)
 	case f.generation != m.generation: // a heartbeat has overtaken the commit
 		m.commitAt = m.now
-	default: // a heartbeat tells the new epoch
+	default: // the next heartbeat response has the new epoch
 		m.urgent = true
 	}
 }
 
-// byID makes a set in which each topic's name is its id.
+// byID converts list to a set whose Topic fields hold topic ids instead of
+// names.
 func byID(list []wire.TopicPartitions) set {
 	var s set
 	for _, t := range list {
@@ -342,7 +345,8 @@ func toWire(s set) []wire.TopicPartitions {
 	return list
 }
 
-// byName returns those partitions of a byID set whose topics are known.
+// byName replaces the topic ids in s with names. It drops the partitions of
+// unknown topics.
 func (m *ConsumerMachine) byName(s set) set {
 	if len(s) == 0 {
 		return nil

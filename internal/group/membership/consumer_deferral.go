@@ -7,12 +7,13 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// maxDeferral is how long running members may take to get a new topic.
+// maxDeferral is the longest that a new member delays subscribing to a topic.
 const maxDeferral = regexPatience
 
-// A deferral keeps a new member from subscribing to [Subscribe.Unmarked] topics.
-// A running member may have seen such a topic appear. That member gets its
-// partitions meanwhile, and stores what it knows in the group's offsets.
+// A deferral delays a new member's subscription to [Subscribe.Unmarked] topics.
+// Only a running member can know whether such a topic was created after the
+// group started. The delay lets that member get the topic's partitions and
+// record the fact in the group's committed offsets.
 type deferral struct {
 	topics     []string // sorted
 	describing bool     // a describe request is checking for running members
@@ -25,7 +26,8 @@ func contains(sorted []string, topic string) bool {
 	return ok
 }
 
-// deferTopics takes the unmarked topics. After the start it only drops topics.
+// deferTopics sets the topics whose subscription is delayed. Once the member
+// has started, the list can only shrink.
 func (m *ConsumerMachine) deferTopics(unmarked []string) {
 	d := &m.deferred
 	if m.state == Down {
@@ -34,7 +36,8 @@ func (m *ConsumerMachine) deferTopics(unmarked []string) {
 	d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return !contains(unmarked, t) })
 }
 
-// describeBeforeJoin reports whether the join must wait for a description.
+// describeBeforeJoin sends a ConsumerGroupDescribe request if topics are
+// deferred. It reports whether the join must wait for the response.
 func (m *ConsumerMachine) describeBeforeJoin() bool {
 	d := &m.deferred
 	switch {
@@ -53,9 +56,9 @@ func (m *ConsumerMachine) describeBeforeJoin() bool {
 }
 
 // describedBeforeJoin ends the deferral of topics that no running member can
-// know. A description does not show members' patterns, so any member may know a
-// topic that this member's pattern selects. One that is handing over before it
-// leaves shows no subscription, so it may know any topic.
+// know. The response does not show members' patterns, so any member may know a
+// topic that this member's pattern selects. A member that is handing over
+// before it leaves shows no subscription, so it may know any topic.
 func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 	d := &m.deferred

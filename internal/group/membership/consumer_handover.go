@@ -24,7 +24,8 @@ import (
 //     until the next owners have the current epoch. It releases the partitions
 //     [Config.HoldAfter] later.
 //
-// A peer is a member that does the same. Its member id says so.
+// A peer is another member that follows these steps. Peers recognize each other
+// by the prefix and length of their member ids.
 
 const (
 	// A classic member's id may have the same prefix, but is longer.
@@ -37,21 +38,24 @@ const (
 	groupPulse = 2 * time.Millisecond
 	// earlyPulse is the longest heartbeat delay before the partitions are due.
 	earlyPulse = time.Second
-	// outdatedPulse is for targets that the broker has yet to compute. It does so
-	// only within a heartbeat, and at most once a second.
+	// outdatedPulse is the shortest heartbeat interval while a member waits for
+	// the broker to compute a new target assignment. The broker does that only
+	// while handling a heartbeat, and at most once a second.
 	outdatedPulse = 250 * time.Millisecond
 
-	// Every member describes the group in each epoch, and a description has every
-	// member's topics. describeBudget bounds the bytes of such a round.
+	// describeBudget limits the total response bytes when every member
+	// describes the group once, as happens in each epoch. Each response lists
+	// every member's topics.
 	describeBudget = 2 << 20
-	// A member that holds partitions describes the group every describePause, or
-	// less often if all members together would exceed one budget per second.
+	// A member that delays a revocation describes the group every
+	// describePause. The pause is longer if all members together would exceed
+	// describeBudget bytes per second.
 	describePause = 200 * time.Millisecond
 	// describeTimeout is how long a describe request may delay the next heartbeat.
 	describeTimeout = 5 * time.Second
-	// A member that cannot describe the group uses the plain protocol, and tries
-	// again after describeRetry. It waits that long for each budget that a round
-	// would cost, but not beyond maxDescribeRetry.
+	// A member that cannot describe the group stops using hand-overs, and tries
+	// again after describeRetry. If the group exceeds describeBudget, the wait
+	// grows in proportion, up to maxDescribeRetry.
 	describeRetry    = 10 * time.Minute
 	maxDescribeRetry = 4 * time.Hour
 
@@ -60,7 +64,7 @@ const (
 	noticeSlack = 2 * time.Second
 )
 
-// A move is the member's part in pending hand-overs.
+// A move holds the member's state for pending hand-overs.
 type move struct {
 	wanted      bool // describe the group as soon as possible
 	describeAt  Time // when to describe it next, or 0
@@ -70,9 +74,9 @@ type move struct {
 	outdatedAt  Time // when the member began to wait for a target, or 0
 
 	holdUntil Time  // when retained partitions are released
-	readyIn   int32 // the epoch in which their next owners know of them; 0 if they do not
+	readyIn   int32 // the epoch in which all next owners know of the move, or 0
 
-	incoming       set  // by id
+	incoming       set  // partitions expected from other members, by topic id
 	due, until     Time // the period in which incoming partitions should arrive
 	heartbeatDelay Time // heartbeat interval in that period
 }
@@ -102,7 +106,8 @@ func (m *ConsumerMachine) describing() (is bool) {
 	return is
 }
 
-// awaitsTarget reports whether the member will soon know more of its target.
+// awaitsTarget reports whether the member is waiting to learn its target
+// assignment.
 func (m *ConsumerMachine) awaitsTarget() bool {
 	return m.describing() || m.move.wanted || m.move.outdatedAt > 0
 }
@@ -149,7 +154,8 @@ func budgets(r *wire.ConsumerDescribeReply) float64 {
 	return float64(len(r.Members)) * float64(r.Bytes) / describeBudget
 }
 
-// abandonDescribe gives up the describe request in flight, but not the coordinator.
+// abandonDescribe abandons the describe request in flight. It closes the
+// connection, but does not rediscover the coordinator.
 func (m *ConsumerMachine) abandonDescribe(code wire.Code) {
 	if m.closeLane(Group); !m.deferred.describing && m.state != Leaving {
 		m.describeFailed(code)
@@ -167,17 +173,17 @@ func (m *ConsumerMachine) describeFailed(code wire.Code) {
 	m.retry()
 }
 
-// usePlain ends the member's hand-overs for a while.
+// usePlain disables the member's hand-overs for the given time.
 func (m *ConsumerMachine) usePlain(pause Time, why Plain) {
 	m.move, m.out.Plain = move{pausedUntil: m.now + pause}, &why
 	m.expect()
 }
 
-// follow applies a description of the group.
+// follow updates the hand-over state from a ConsumerGroupDescribe response.
 func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.DescribedMember) {
 	v := &m.move
 	missing := byID(self.Target).minus(m.granted).minus(m.unreleased)
-	var owned, ownedByPeers set // of the missing partitions
+	var owned, ownedByPeers set // subsets of missing
 	var peers, receivers, behind, next, unaware int
 	for i := range r.Members {
 		d := &r.Members[i]
@@ -220,7 +226,7 @@ func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.Descr
 	switch {
 	case len(m.retained) == 0:
 		return
-	case free, peers == 0, next == 0 && !outdated: // a member gets no partition while it holds others
+	case free, peers == 0, next == 0 && !outdated: // the broker grants nothing until the member has revoked
 		v.holdUntil = m.now
 	case unaware == 0 && !outdated:
 		if v.readyIn != r.AssignmentEpoch {
@@ -258,7 +264,7 @@ func (m *ConsumerMachine) retain(taken, given set) {
 
 func (m *ConsumerMachine) holdFor(d Time) Time { return min(m.now+d, m.rebalanceFrom+m.cfg.MaxHold) }
 
-// hold releases the retained partitions when it is time.
+// hold lets the outgoing partitions be revoked once holdUntil has passed.
 func (m *ConsumerMachine) hold() {
 	v := &m.move
 	if len(m.retained) > 0 && m.now >= v.holdUntil {
@@ -269,7 +275,7 @@ func (m *ConsumerMachine) hold() {
 	}
 }
 
-// expect has the incoming partitions prefetched and prepared.
+// expect marks the incoming partitions for prefetching and preparation.
 func (m *ConsumerMachine) expect() {
 	m.move.incoming = m.move.incoming.minus(m.granted)
 	incoming := m.byName(m.move.incoming)

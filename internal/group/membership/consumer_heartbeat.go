@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// conversionPatience is how long a classic group may refuse to be converted.
-	// A group of ours does so for a moment during each hand-over.
+	// conversionPatience is how long a member retries joining a classic group
+	// that refuses conversion to the consumer protocol. A group of assignkit
+	// members refuses briefly during each hand-over.
 	conversionPatience = 10 * time.Second
 	// refreshPause is the least time between metadata refreshes for topic ids.
 	refreshPause = time.Second
@@ -49,8 +50,9 @@ func (m *ConsumerMachine) maybeHeartbeat() {
 	}
 	switch m.repeated = m.unacked; {
 	case m.unacked:
-		// The previous heartbeat may have been applied, or may still be. Only the
-		// response to a full one would show what it has changed.
+		// The broker may have applied the previous heartbeat, or may still
+		// apply it. Only a heartbeat with all fields set gets a response that
+		// shows the resulting assignment.
 		m.inGroup, m.fullUntil = true, m.now+m.cfg.Session
 	case m.now >= m.fullUntil && reflect.DeepEqual(request.State, m.acked):
 		request.State = nil
@@ -74,9 +76,10 @@ func (m *ConsumerMachine) sendToGroup(request wire.Request) {
 	m.send(slotGroup, Group, m.generation, timeout, request)
 }
 
-// subscription leaves out topics that the user may not describe, because the
-// broker would refuse the whole heartbeat. It also leaves out deferred topics, and
-// those that the regex implies.
+// subscription returns the topic names to send in heartbeats. It omits topics
+// that the user may not describe, because the broker would refuse the whole
+// heartbeat. It also omits deferred topics, and new topics that the regex
+// covers.
 func (m *ConsumerMachine) subscription() []string {
 	if m.draining {
 		return m.linger.topics
@@ -90,7 +93,8 @@ func (m *ConsumerMachine) subscription() []string {
 	})
 }
 
-// unsubscribed reports whether the broker knows that the member wants nothing.
+// unsubscribed reports whether the broker has acknowledged an empty
+// subscription.
 func (m *ConsumerMachine) unsubscribed() bool {
 	return m.acked != nil && len(m.acked.Topics) == 0 && m.acked.Regex == ""
 }
@@ -121,9 +125,10 @@ func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHe
 	m.throttle(r.Throttle)
 }
 
-// discountRefused notes that a heartbeat has changed nothing, if its code proves
-// that. NOT_COORDINATOR and COORDINATOR_NOT_AVAILABLE do not: they also follow a
-// write whose outcome is unknown.
+// discountRefused records that the broker did not apply a heartbeat, if the
+// error code proves that. NOT_COORDINATOR and COORDINATOR_NOT_AVAILABLE prove
+// nothing, because the broker also returns them after a write whose outcome is
+// unknown.
 func (m *ConsumerMachine) discountRefused(sent Time, code wire.Code) {
 	if code != wire.CoordinatorLoading && code != wire.TopicAuthorizationFailed {
 		return
@@ -134,7 +139,8 @@ func (m *ConsumerMachine) discountRefused(sent Time, code wire.Code) {
 	}
 }
 
-// throttle holds back the lane's next request, but not until the session is over.
+// throttle delays the next heartbeat or describe request by d, but by at most a
+// third of the session timeout.
 func (m *ConsumerMachine) throttle(d time.Duration) {
 	m.mutedUntil = m.now + min(d, m.cfg.Session/3)
 }
@@ -156,7 +162,7 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 	}
 	owned := byID(m.acked.Owned)
 	if len(m.unreleased.and(owned)) == 0 {
-		m.rebalanceFrom = m.askedAt // else the rebalance timeout is running already
+		m.rebalanceFrom = m.askedAt // no earlier revocation has started the rebalance timeout
 	}
 	before := m.granted
 	if r.Assignment != nil {
@@ -172,9 +178,10 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 	}
 }
 
-// suspectDeletion has a revocation wait for fresh metadata if it takes a whole
-// topic away. The application must learn that a topic was deleted, and a commit,
-// which names its topic, would overwrite the offsets of a successor.
+// suspectDeletion delays a revocation until a metadata refresh, if the member
+// loses all its partitions of a topic. The topic may have been deleted, which
+// the application must learn. Commits identify topics by name, so a commit
+// could also overwrite the offsets of a recreated topic.
 func (m *ConsumerMachine) suspectDeletion(before set) {
 	if m.cfg.Look == 0 || m.metadataBy > 0 || m.draining || m.state == Leaving {
 		return
@@ -191,7 +198,7 @@ func (m *ConsumerMachine) suspectDeletion(before set) {
 
 func (m *ConsumerMachine) unheardOf(p strategy.TopicPartition) bool { return !m.mayCome(p) }
 
-// refresh asks for metadata, as the broker knows topics better than the member.
+// refresh requests a metadata refresh, at most once per refreshPause.
 func (m *ConsumerMachine) refresh() {
 	if m.now >= m.refreshAt && m.state != Leaving {
 		m.out.Refresh, m.refreshAt = true, m.now+refreshPause
@@ -210,7 +217,7 @@ func (m *ConsumerMachine) heartbeatRefused(r *wire.ConsumerHeartbeatReply, joini
 		// The broker still has this member id. Static members cannot replace
 		// themselves, nor can any member on Kafka 4.0.
 		m.evict = m.leaveEpoch(false)
-	case code == wire.UnreleasedInstanceID: // its last holder may have died
+	case code == wire.UnreleasedInstanceID: // the previous member with this instance id may have died
 		m.retryJoin(err, max(m.cfg.Session, defaultSession)*5/4)
 	case joining && code == wire.GroupIDNotFound:
 		m.retryJoin(err, conversionPatience)
@@ -227,7 +234,7 @@ func (m *ConsumerMachine) heartbeatRefused(r *wire.ConsumerHeartbeatReply, joini
 		m.refresh()
 	case code.Kind() == wire.Final || code == wire.UnsupportedAssignor || code == wire.InvalidRequest:
 		m.fail(err)
-	default: // such as UNKNOWN_SERVER_ERROR, which another coordinator may not have
+	default: // such as UNKNOWN_SERVER_ERROR, which another coordinator may not return
 		m.out.Unexpected = code
 		m.loseCoordinator()
 	}

@@ -32,9 +32,10 @@ func (m *ConsumerMachine) becomeLeaving(l leaving) {
 	m.move, m.metadataBy = move{}, 0
 }
 
-// advanceLeaving leaves the group once all is revoked and committed. After the
-// deadline it waits only for callbacks. A static member that stays must say so,
-// or its successor could not join.
+// advanceLeaving leaves the group once all partitions are revoked and
+// committed. After the deadline it waits only for callbacks. A static member
+// that keeps its assignment must still send StaticLeaveEpoch, or the restarted
+// instance could not join.
 func (m *ConsumerMachine) advanceLeaving() {
 	late := m.now >= m.leave.deadline
 	if late && m.generation != strategy.NoGeneration {

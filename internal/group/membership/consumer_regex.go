@@ -9,15 +9,16 @@ import (
 // It resolves regexes at most every 10 s, and each further step takes a heartbeat.
 const regexPatience = 30 * time.Second
 
-// A regexSubscription lets the broker add a new topic for all members at once. If
-// they named it one after another, the first would get all its partitions, and
-// would lose those of other topics in exchange.
+// A regexSubscription lets the broker add a new topic for all members at once.
+// If members subscribed by name one after another, the first member would get
+// all the topic's partitions, and lose partitions of other topics in exchange.
 //
-// Existing topics are still named, because a new regex selects nothing at first.
+// Members still subscribe to existing topics by name, because a new regex
+// matches nothing until the broker has resolved it.
 type regexSubscription struct {
 	text    string
 	dropped string          // a regex that has failed
-	implied map[string]Time // topics left to the regex, each with a deadline
+	implied map[string]Time // topics subscribed only through the regex, each with a deadline
 }
 
 // activeRegex returns the regex to state in heartbeats.
@@ -32,7 +33,8 @@ func (m *ConsumerMachine) regexStated() bool {
 	return m.acked != nil && m.acked.Regex == m.activeRegex()
 }
 
-// setRegex leaves newly created topics to the regex. It runs before setTopics.
+// setRegex records the regex, and the newly created topics that are subscribed
+// only through it. It must run before setTopics.
 func (m *ConsumerMachine) setRegex(in *Subscribe) {
 	implied := map[string]Time{}
 	for _, t := range in.Created {
@@ -45,9 +47,11 @@ func (m *ConsumerMachine) setRegex(in *Subscribe) {
 	m.regex.text, m.regex.implied = in.Regex, implied
 }
 
-// followRegex names the topics of which the member has had no partition for a
-// while. The broker may not have resolved them: it applies one member's ACLs, and
-// does not watch for changed ones. If it has resolved them, nothing moves.
+// followRegex subscribes to a topic by name if the regex has brought the member
+// none of its partitions for regexPatience. The broker may have missed the
+// topic, because it resolves a regex with one member's ACLs and ignores ACL
+// changes. If the broker did match the topic, adding the name moves no
+// partition.
 func (m *ConsumerMachine) followRegex() {
 	implied := m.regex.implied
 	if m.activeRegex() == "" || !m.regexStated() {

@@ -5,15 +5,17 @@ import "github.com/assignkit/assignkit/strategy"
 // When a member of the consumer protocol joins a classic group, the broker
 // converts the group. It then translates for the classic members: it answers
 // each join at once, names no leader, and gives the member's own epoch as the
-// generation. When the last such member leaves, the broker downgrades the group
-// to a classic one, whose generation is the group's epoch.
+// generation. When the last member of the consumer protocol leaves, the broker
+// downgrades the group to the classic protocol. The group's epoch then becomes
+// its generation.
 
 // converted reports whether the last join response came from a converted group.
 func (m *Machine) converted() bool { return m.round != strategy.NoGeneration && m.leader == "" }
 
-// keepsThroughDowngrade reports whether the member still owns its partitions if
-// the group is in a later generation. Its epoch may have lagged at a downgrade,
-// and the rebalance after that waits for it until the rebalance timeout.
+// keepsThroughDowngrade reports whether the member still owns its partitions
+// even if the group is in a later generation. The member's epoch may have been
+// behind when the group returned to the classic protocol. The next rebalance
+// then waits for the member until the rebalance timeout.
 func (m *Machine) keepsThroughDowngrade() bool {
 	return m.converted() && m.now-m.rebalanceFrom < m.cfg.Rebalance
 }
@@ -21,9 +23,11 @@ func (m *Machine) keepsThroughDowngrade() bool {
 // maxEpochLag bounds the search for a downgraded group's generation.
 const maxEpochLag = 64
 
-// followDowngrade handles ILLEGAL_GENERATION after a downgrade, and reports whether
-// it has. A cooperative member joins with its partitions. Any other must commit
-// first, and no response names the generation, so it tries the next one.
+// followDowngrade handles ILLEGAL_GENERATION after the group has returned to
+// the classic protocol, and reports whether it handled the error. A cooperative
+// member rejoins with its partitions. An eager or leaving member must commit
+// first. No response names the current generation, so that member tries the
+// next higher number.
 func (m *Machine) followDowngrade() bool {
 	reason := Reason{GroupRebalances, "the group became classic again"}
 	switch {
@@ -41,6 +45,7 @@ func (m *Machine) followDowngrade() bool {
 	return true
 }
 
-// drainsByBroker reports whether the member must subscribe to nothing, as the
-// broker does not read that it is draining. A member that shuts down just leaves.
+// drainsByBroker reports whether the member must drain by subscribing to no
+// topics. In a converted group the broker assigns, and it ignores the draining
+// flag in the user data. A member that shuts down just leaves.
 func (m *Machine) drainsByBroker() bool { return m.draining && m.parting == nil && m.converted() }

@@ -26,8 +26,8 @@ import (
 
 // An announcedRound is the follow-up rebalance that the leader has announced.
 type announcedRound struct {
-	since Time          // when it was announced; 0 if none was
-	at    Time          // when to join it; 0 if the group does not know yet when it will be
+	since Time          // when the leader announced the rebalance, or 0
+	at    Time          // when to rejoin; 0 if the leader has set no time
 	grace time.Duration // extra delay for a member that has partitions to revoke
 }
 
@@ -82,7 +82,8 @@ func (m *Machine) schedule(f *protocol.FollowUp) {
 	m.heartbeatAt = m.now + m.heartbeatDelay()
 }
 
-// followUp joins the round that was announced, or leaves in its place.
+// followUp joins the follow-up rebalance that the leader announced. A member
+// that is shutting down leaves the group instead.
 func (m *Machine) followUp() {
 	switch {
 	case m.parting != nil && m.drainReported && !m.preparation.outgoing:
@@ -102,8 +103,9 @@ const (
 	shortRevoke = 10 * time.Millisecond
 	longRevoke  = 100 * time.Millisecond
 
-	// foreignRevoke replaces both limits if a member ignores announcements. An
-	// extra round would then leave the partition idle for a heartbeat interval.
+	// foreignRevoke replaces shortRevoke and longRevoke if some member ignores
+	// the leader's hand-over hints. An extra rebalance would then leave the
+	// partition idle for a heartbeat interval.
 	foreignRevoke = time.Second
 
 	slowSync     = 50 * time.Millisecond
@@ -124,10 +126,10 @@ func (m *Machine) revokeWait() time.Duration {
 	return max(wait, m.roundCost())
 }
 
-// roundCost estimates how long one more round would keep a partition idle, if
-// the group is slow, as on an overloaded machine. Otherwise it is 0. Waiting that
-// long for other members or for a commit is cheaper than the round. The last sync
-// was one of about four requests that a round takes.
+// roundCost estimates how long an extra rebalance would keep a partition idle.
+// Waiting that long for other members or for a commit is cheaper than the
+// rebalance. A rebalance takes about four requests, so the estimate is four
+// times the duration of the last SyncGroup. It is 0 if that SyncGroup was fast.
 func (m *Machine) roundCost() time.Duration {
 	if m.syncTook < slowSync {
 		return 0

@@ -27,13 +27,14 @@ type Subscribe struct {
 	// Gone lists topics that left the subscription because they were deleted.
 	// Their partitions appear in [Callback.Gone].
 	Gone []string
-	// Denied are those of Topics that the user may not describe.
+	// Denied lists the entries of Topics that the user may not describe.
 	Denied []string
-	// Matched are those of Topics that only a pattern selects.
+	// Matched lists the entries of Topics that only a pattern selects.
 	Matched []string
-	// Created are those of Matched that appeared while the member had the pattern.
+	// Created lists the entries of Matched that were created while the member
+	// was subscribed to the pattern.
 	Created []string
-	// Regex selects the same topics as the pattern, on a broker; "" for none.
+	// Regex is the pattern in a form that a broker can evaluate, or "".
 	Regex string
 	// Unmarked lists topics that may be newer than the group, which only
 	// running members can know. A new [ConsumerMachine] defers subscribing to
@@ -52,7 +53,8 @@ type Looked struct{}
 // [protocol.ErrLimit].
 type Capacity struct{ To int32 }
 
-// Labels sets [Config.Labels]. It is refused as [Capacity] is.
+// Labels sets [Config.Labels]. Labels that cannot be encoded are refused with
+// the same errors as a [Capacity].
 type Labels struct{ To map[string]string }
 
 // UserData sets the user data for the next join, by assignor name. It does not
@@ -135,11 +137,12 @@ type Leave struct {
 	Linger   bool // stay in the group until EndLinger, if there is time
 }
 
-// Reserve asks for partitions that a lingering member may commit; see
-// [Output.Reserved].
+// Reserve asks for the right to commit these partitions during a shutdown with
+// [Leave.Linger]. The result is in [Output.Reserved].
 type Reserve struct{ Partitions []strategy.TopicPartition }
 
-// EndLinger lets a lingering member leave.
+// EndLinger ends the wait that [Leave.Linger] requested, so that the member
+// leaves.
 type EndLinger struct{}
 
 // Nudged reports another member's hint that a rebalance has begun. The hint may

@@ -55,7 +55,8 @@ func (m *Machine) handleJoin(r wire.JoinReply) {
 		return
 	}
 	m.memberID, m.joinedWithoutID = r.MemberID, false
-	// The epochs of a converted group's member skip numbers.
+	// After a conversion to the consumer protocol, the generation is the
+	// member's epoch, which may skip numbers.
 	skipped := m.seen != strategy.NoGeneration && r.Generation > m.seen+1
 	m.missed = m.missed || skipped && r.Leader != "" && !m.keepsThroughDowngrade()
 	drained := m.drainsByBroker()
@@ -85,9 +86,10 @@ func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
 		// gone, so a topic change could go unnoticed.
 		m.requestRejoin(Reason{LeaderRestarted, "the leader restarted"})
 	case r.Leader == "":
-		// If this member replaced the last one of the consumer protocol, the group
-		// is classic again, but keeps the broker's assignment. In a group that is
-		// still converted, another join disturbs nobody.
+		// If this member replaced the last member of the consumer protocol, the
+		// group is classic again, but keeps the broker's assignment. If the
+		// group still uses the consumer protocol, another join affects no other
+		// member.
 		m.requestRejoin(Reason{SaysOther, "the group may have become classic again"})
 	case m.draining:
 		m.requestRejoin(Reason{Draining, "draining"})
@@ -113,7 +115,7 @@ func (m *Machine) handleError(code wire.Code, what string) {
 		m.startOver(Reason{OtherGeneration, what + ": the group is in another generation"})
 	case code.Kind() == wire.Final:
 		m.fail(code)
-	default: // such as UNKNOWN_SERVER_ERROR, which another coordinator may not have
+	default: // such as UNKNOWN_SERVER_ERROR, which another coordinator may not return
 		m.out.Unexpected = code
 		m.loseCoordinator()
 	}

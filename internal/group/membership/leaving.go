@@ -55,9 +55,9 @@ func (m *Machine) quitRound() {
 	m.completing = false
 }
 
-// awaitsMemberID reports whether a leaving member's first join is in flight. It
-// needs the id from that response for LeaveGroup. Otherwise the group would
-// wait a session timeout for that id.
+// awaitsMemberID reports whether a leaving member's first join is in flight.
+// The member needs the id from that response for LeaveGroup. Without
+// LeaveGroup, the group would wait a session timeout for that id.
 func (m *Machine) awaitsMemberID() bool {
 	return m.memberID == "" && m.cfg.InstanceID == "" && m.leave.leaveGroup && m.awaitsRound()
 }
@@ -94,8 +94,8 @@ func (m *Machine) adopt(round int32) bool {
 	return true
 }
 
-// sendLeaveGroup uses the connection for commits, so that LeaveGroup cannot
-// overtake the last one.
+// sendLeaveGroup sends LeaveGroup on the same connection as commits, so that it
+// cannot overtake the last commit.
 func (m *Machine) sendLeaveGroup() {
 	if m.inFlight[slotLeave] != nil || m.now < m.retryAt {
 		return

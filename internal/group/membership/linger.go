@@ -7,19 +7,21 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// reservePatience is how long a member of the consumer protocol waits for
-// partitions. Another member that gets them needs a heartbeat interval.
+// reservePatience is how long a leaving member of the consumer protocol waits
+// to be assigned the partitions in a [Reserve]. If the broker chooses another
+// member, that member needs a heartbeat interval to get them.
 const reservePatience = 7 * time.Second
 
 // A linger keeps a leaving member in the group after its last revocation, so
-// that it can commit partitions for which no callback has run. It gets only
-// those that no other member can commit in its generation.
+// that it can commit partitions for which no callback has run. The member may
+// commit only partitions that no other member can commit in the same
+// generation.
 type linger struct {
 	on         bool
 	until      Time     // 0 before the first reservation
-	topics     []string // to subscribe to
+	topics     []string // topics to subscribe to while lingering
 	reserved   set
-	generation int32 // in which they were reserved
+	generation int32 // generation in which the partitions were reserved
 }
 
 // lingering reports whether the member must not leave the group yet.
@@ -43,7 +45,8 @@ func (m *member) setReserved(s set) {
 	m.linger.reserved, m.linger.generation, m.out.Reserved = s, m.generation, s
 }
 
-// endReservation refuses reserved partitions, with their open commits.
+// endReservation gives up the reserved partitions, and fails their pending
+// commits.
 func (m *member) endReservation() {
 	m.settleCommits(m.linger.reserved)
 	m.linger.reserved = nil
@@ -54,8 +57,9 @@ func (m *member) endLinger() {
 	m.linger.on = false
 }
 
-// reserve subscribes to the topics of partitions, and takes what the broker has
-// granted. The member cannot release a partition without a new epoch.
+// reserve subscribes to the topics of the wanted partitions, and reserves each
+// partition that the broker has granted. A partition cannot move to another
+// member without a new epoch.
 func (m *ConsumerMachine) reserve(wanted set) {
 	if !m.mayReserve() {
 		return
@@ -71,14 +75,16 @@ func (m *ConsumerMachine) reserve(wanted set) {
 	m.urgent, m.out.ReserveAgain = true, m.now < m.linger.until
 }
 
-// An appliedRound is what a classic member knows of its last assignment.
+// An appliedRound describes the rebalance that produced a classic member's last
+// assignment.
 type appliedRound struct {
 	generation int32
-	plan       []assignedTopic // nil unless the member computed it
+	plan       []assignedTopic // topic metadata used by the assignor; nil on a follower
 }
 
-// reserve takes the member's last assignment. A leader also takes the
-// partitions that it did not know when it assigned, as they have no owner.
+// reserve reserves the wanted partitions that were in the member's last
+// assignment. A leader also reserves partitions that it did not know when it
+// assigned, as they have no owner.
 func (m *Machine) reserve(wanted set) {
 	if !m.mayReserve() || m.applied.generation != m.generation {
 		return

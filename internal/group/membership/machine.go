@@ -26,9 +26,9 @@ type Machine struct {
 	next     announcedRound
 	joinedAt Time         // when the last join was answered
 	syncTook Time         // time from joinedAt to the assignment
-	claimed  set          // in the last join that was sent
+	claimed  set          // partitions listed as owned in the last JoinGroup
 	previous set          // the last assignment, which eager assignors need after revocation
-	applied  appliedRound // the round that assigned previous
+	applied  appliedRound // the rebalance that produced the last assignment
 
 	// The contents and timing of the next join.
 	userData      map[string][]byte
@@ -48,7 +48,7 @@ type Machine struct {
 	bounces int
 }
 
-// New returns a member that is down.
+// New returns a member in state [Down].
 func New(cfg Config) (*Machine, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -200,11 +200,13 @@ func (m *Machine) Claims() []strategy.TopicPartitions {
 	return m.announced.minus(m.lost).plus(m.assigned).lists()
 }
 
-// freeBounces is how often in a row a member joins again at once. Members that
-// arrive together interrupt a few rounds; more than that would be a busy loop.
+// freeBounces is the number of consecutive rejoins that need no backoff.
+// Members that start together interrupt a few rebalances, but unlimited rejoins
+// could become a busy loop.
 const freeBounces = 8
 
-// bounce notes a response that asks for another join at once.
+// bounce counts a response that requires an immediate rejoin, and backs off if
+// there have been too many.
 func (m *Machine) bounce() {
 	if m.bounces++; m.bounces > freeBounces {
 		m.retry()

@@ -20,15 +20,15 @@ type member struct {
 	memberID   string
 	generation int32  // generation or member epoch for commits, or NoGeneration
 	completing bool   // between a join response and the assignment, when the group takes no commits
-	node       int32  // of the coordinator, or -1
+	node       int32  // the coordinator's node id, or -1
 	reason     Reason // why the member is joining
 	draining   bool
 
-	// Partitions go through callbacks one at a time, so these sets differ while
-	// callbacks are behind.
-	assigned      set // by the group
-	announced     set // had an Assign, and no Revoke or Lost that has ended
-	started       set // records are delivered; within announced
+	// Callbacks run one at a time, so these partition sets differ until the
+	// callbacks have caught up with the assignment.
+	assigned      set // the group's current assignment for this member
+	announced     set // Assign has begun, and no Revoke or Lost has returned since
+	started       set // records are being delivered; a subset of announced
 	lost          set // announced, no longer owned, waiting for Lost to end
 	replaced      set // announced, and of a topic that was recreated
 	refused       set // in a running Revoke, and lost meanwhile
@@ -39,7 +39,7 @@ type member struct {
 	unsettled     bool // reconcile has work to do
 	running       *Callback
 	runSince      Time
-	cancelled     bool      // running was told to end
+	cancelled     bool      // the running callback was cancelled
 	revokeTook    Time      // how long the last Revoke took
 	lostIn        int32     // the last generation in which the member owned the lost partitions
 	lossCode      wire.Code // the error that caused the last loss; [wire.None] for a timeout
@@ -47,7 +47,7 @@ type member struct {
 
 	topics   []string
 	known    []TopicCount        // sorted
-	ids      map[string][16]byte // of subscribed topics, as last known
+	ids      map[string][16]byte // last known id of each subscribed topic
 	ended    map[string]bool     // deleted topics, no longer subscribed, of which the member has partitions
 	vanished set                 // owned or assigned partitions that were deleted
 
@@ -62,13 +62,13 @@ type member struct {
 	attempt        int
 
 	commits     []*commit
-	asked       uint64 // counts commits
+	asked       uint64 // sequence number of the last Commit input
 	commitAt    Time
 	commitTries int
 	commitLimit wire.CommitLimit
 	commitTook  Time                                    // how long commits took lately
 	high        map[strategy.TopicPartition]wire.Offset // highest offset stored since Assign or the last rewind
-	doubtful    map[strategy.TopicPartition]int64       // sent on a connection that broke; see commit_unknown.go
+	doubtful    map[strategy.TopicPartition]int64       // offsets sent without a response; see commit_unknown.go
 	repairAt    Time
 
 	linger  linger
@@ -81,7 +81,8 @@ type member struct {
 type machine interface {
 	// lose ends the membership, as the partitions may have other owners.
 	lose()
-	// beginParting has the group move the partitions away before shutdown.
+	// beginParting asks the group to move the member's partitions away before
+	// shutdown.
 	beginParting()
 	becomeLeaving(leaving)
 }
@@ -107,7 +108,7 @@ func (m *member) loseAll() {
 	}
 }
 
-// A Status is what the event loop needs to know of a member after a step.
+// A Status is a snapshot of the member's state, for the event loop.
 type Status struct {
 	State       State
 	MemberID    string
@@ -117,7 +118,7 @@ type Status struct {
 	Protocol    strategy.Protocol
 	Reason      Reason
 	LossCode    wire.Code
-	Problem     error // why the member does not read all that it should; nil if it does
+	Problem     error // why some topics or partitions are not being read, or nil
 }
 
 func (m *member) status(p strategy.Protocol) Status {
@@ -130,8 +131,8 @@ func (m *member) status(p strategy.Protocol) Status {
 func (m *member) State() State { return m.state }
 
 // Identity returns the member id and generation for commits, and whether
-// commits are possible now. They are not between a join response and the
-// assignment.
+// commits are possible now. Commits are impossible without a generation, and
+// between a JoinGroup response and the assignment.
 func (m *member) Identity() (memberID string, generation int32, commits bool) {
 	return m.memberID, m.generation, m.generation != strategy.NoGeneration && !m.completing
 }

@@ -61,10 +61,11 @@ type Output struct {
 	// Looked in either case: a classic member's next join waits for it.
 	Look bool
 
-	// Refresh asks for a metadata refresh, whose result comes as usual.
+	// Refresh asks for a metadata refresh. Report the result with [Metadata] or
+	// [Subscribe].
 	Refresh bool
 
-	// Retrying is a refused heartbeat that may succeed later.
+	// Retrying is the error of a rejected heartbeat that the member will retry.
 	Retrying error
 
 	// Trouble has problems to report that do not end the membership.
@@ -75,7 +76,8 @@ type Output struct {
 	Reserved     []strategy.TopicPartition
 	ReserveAgain bool
 
-	// Deferred has the topics for whose markers a new member begins to wait.
+	// Deferred lists the topics whose subscription a new member begins to
+	// delay; see [Subscribe.Unmarked].
 	Deferred []string
 
 	// Plain is set when the member stops handing partitions over for a while.
@@ -111,7 +113,7 @@ type Output struct {
 type Plain struct {
 	Code    wire.Code // [wire.None] if the group is too large
 	Members int
-	Bytes   int // of one description
+	Bytes   int // size of one ConsumerGroupDescribe response
 }
 
 // A Lane is a connection. Requests of different lanes do not wait for each other.
@@ -146,13 +148,13 @@ const (
 
 func (k Kind) String() string { return [...]string{"none", "assign", "revoke", "lost"}[k] }
 
-// A Callback is one call of the application.
+// A Callback is one call of the application's rebalance callbacks.
 type Callback struct {
 	ID         uint64
 	Kind       Kind
 	Partitions []strategy.TopicPartition // sorted, never empty
 	Deadline   Time                      // when the group stops waiting for the member; Never for Lost
-	Generation int32                     // at the callback's start; for Lost, the last in which they were owned
+	Generation int32                     // generation at the start; for Lost, the last before the loss
 
 	// Gone lists the partitions of a Revoke or Lost whose topic was deleted or
 	// recreated. Their commits fail with [wire.UnknownTopicOrPartition]. It

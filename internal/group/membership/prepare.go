@@ -8,17 +8,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// preparation is the member's part in moves that the leader has postponed until
-// their new owners are prepared. A member reports that by joining again.
+// preparation holds the member's state for moves that the leader has postponed
+// until the new owners are prepared. A new owner reports that it is prepared by
+// rejoining.
 type preparation struct {
-	since    Time // when the leader postponed moves; 0 if none waits
+	since    Time // when the leader postponed moves; 0 if no move is postponed
 	outgoing bool // a postponed move takes a partition from this member
 	incoming set  // partitions of postponed moves to this member
 
-	wanted   set // to prepare; kept until assigned or cancelled
+	wanted   set // partitions to prepare; kept until assigned or cancelled
 	running  set // the last Output.Prepare
 	done     set // prepared, or impossible to prepare
-	reported set // done as of the last join
+	reported set // the value of done at the last join
 }
 
 const (

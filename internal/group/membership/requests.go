@@ -13,16 +13,16 @@ type inFlightRequest struct {
 	id         uint64
 	lane       Lane
 	body       wire.Request
-	memberID   string // under which it was sent
+	memberID   string // the member id at the time of sending
 	generation int32
 	sent       Time
 	deadline   Time
-	void       bool // the membership was lost since, so ignore the response
+	void       bool // the membership was lost after sending, so ignore the response
 
 	// For commits only.
 	upTo    uint64                           // number of the last commit that the request covers
 	rewinds map[strategy.TopicPartition]bool // partitions whose offset may decrease
-	lost    set                              // partitions lost since; their results must not update high
+	lost    set                              // partitions lost after sending; their results are not recorded
 }
 
 const (
@@ -139,7 +139,8 @@ func (m *member) sessionOver() bool {
 	return m.generation != strategy.NoGeneration && !m.awaitsRound() && m.now >= m.contact+m.cfg.Session
 }
 
-// wakeAt returns the earliest future time among the shared timers and times.
+// wakeAt returns the earliest future time among its arguments and the timers
+// that both protocols share.
 func (m *member) wakeAt(times ...Time) Time {
 	at := Never
 	if m.state == Ended {

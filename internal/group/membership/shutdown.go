@@ -19,7 +19,7 @@ type leaving struct {
 	err        error
 
 	hurried bool      // leaveBy has passed, and open commits were failed
-	code    wire.Code // why the group may still have the member
+	code    wire.Code // the error of a failed attempt to leave
 }
 
 func (m *member) handleLeaveInput(in Leave) {
@@ -42,7 +42,7 @@ func (m *member) handleLeaveInput(in Leave) {
 	}
 }
 
-// beginLeaving has all partitions revoked.
+// beginLeaving enters state Leaving and starts revoking all partitions.
 func (m *member) beginLeaving(l leaving) {
 	m.state = Leaving
 	l.deadline = m.now + m.cfg.Leave
@@ -58,9 +58,10 @@ func (m *member) beginLeaving(l leaving) {
 // leaveBy is when the member stops waiting for commits.
 func (m *member) leaveBy() Time { return m.leave.deadline - m.cfg.Leave/LeaveShare }
 
-// hurry settles the commits that change nothing, even without a coordinator.
-// When only the time for leaving is left, it fails the others and abandons the
-// requests that the leave would wait for. It reports whether it did that now.
+// hurry completes the commits whose offsets are already stored, which needs no
+// coordinator. Once leaveBy has passed and revocation is complete, it fails the
+// remaining commits and abandons the requests that would delay leaving. It
+// reports whether this call did so.
 func (m *member) hurry() bool {
 	m.due()
 	if m.leave.hurried || m.now < m.leaveBy() || len(m.announced) > len(m.lost) {

@@ -13,7 +13,8 @@ func (m *Machine) advanceStable() {
 	switch {
 	case m.overdue == 0 || m.now < m.overdue:
 	case m.preparation.since > 0:
-		// A static member may have restarted as a release that never reports.
+		// A static member may have restarted with an older release that never
+		// reports its preparations.
 		m.requestRejoin(Reason{Preparing, "checking on postponed moves"})
 	default:
 		// The member that should have revoked and rejoined may be a static one
@@ -55,8 +56,9 @@ func (m *Machine) maybeHeartbeat() {
 // nudgePause is the minimum interval between heartbeats caused by nudges.
 const nudgePause = 200 * time.Millisecond
 
-// nudged schedules a heartbeat. A joining member needs none. A syncing member
-// does, because the nudge may have overtaken its assignment.
+// nudged schedules a heartbeat after another member's notification of a
+// rebalance. A joining member needs no heartbeat. A syncing member does,
+// because the notification may have overtaken its assignment.
 func (m *Machine) nudged() {
 	m.nudge = m.state == Stable || m.state == Syncing
 }

@@ -62,7 +62,7 @@ func (m *Machine) handleSync(f *inFlightRequest, r wire.SyncReply) {
 // enter sets the generation for claims and commits.
 func (m *Machine) enter(generation int32) {
 	if m.generation != generation {
-		m.repairAt = m.now                   // the broker now rejects the commits in doubt
+		m.repairAt = m.now                   // the broker now rejects unanswered older commits
 		m.commitAt, m.commitTries = m.now, 0 // retry rejected commits at once
 	}
 	m.generation = generation
@@ -102,8 +102,9 @@ func (m *Machine) compareWithFormer(given set, a *protocol.Assignment, encoded [
 	}
 }
 
-// mayHaveChanged reports whether an assignment may be for a member that differs
-// from this one. See [protocol.Conversion] for those without a checksum.
+// mayHaveChanged reports whether the assignment may have been computed from
+// outdated metadata of this member. See [protocol.Conversion] for assignments
+// without a checksum.
 func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 	if slices.ContainsFunc(m.cfg.Offers, func(o Offer) bool { return o.Raw && o.Name == m.protocol }) {
 		return false // raw user data carries no checksum

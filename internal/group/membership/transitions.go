@@ -56,7 +56,7 @@ func (m *Machine) becomeLeaving(l leaving) {
 }
 
 // lose gives up the generation, because the partitions may have other owners.
-// It does not change m.state. The next join clears plan and next.
+// It does not change m.state. The next join clears m.plan and m.next.
 func (m *Machine) lose() {
 	if m.generation != strategy.NoGeneration {
 		m.lostGeneration = m.generation

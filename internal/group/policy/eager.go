@@ -10,9 +10,11 @@ import (
 type partitionSet = map[strategy.TopicPartition]bool
 
 // WithEager lets a cooperative assignor serve eager members too. A member is
-// eager if any of its assignors is. It joins without claims, so the assignor
-// sees its last assignment instead. It would not rejoin for what is withheld
-// from that, so WithEager calls assign again until nothing of it is.
+// eager if any of its assignors is. An eager member owns nothing when it joins,
+// so WithEager presents its last assignment as owned. Such a member would not
+// start a second rebalance for partitions that the assignor withholds from it.
+// WithEager therefore marks those partitions as unowned and calls assign again,
+// until none is withheld.
 func WithEager(
 	p strategy.Protocol, join *protocol.Join, g *strategy.Group,
 	assign func(*strategy.Group) (*strategy.Assignment, error),
@@ -38,7 +40,8 @@ func WithEager(
 	}
 }
 
-// restoreClaims gives members what they released, except what others hold.
+// restoreClaims returns a copy of g in which each eager member owns its last
+// assignment, except for partitions that cooperative members own.
 func restoreClaims(join *protocol.Join, g *strategy.Group) *strategy.Group {
 	g, held := g.Clone(), partitionSet{}
 	for i := range g.Members {

@@ -6,9 +6,10 @@ import (
 )
 
 // A HookQueue runs an assignor's UserData and OnAssignment hooks in order, on
-// its own goroutine. While one hangs, it accepts no more. Hooks must not panic.
+// its own goroutine. While a hook hangs, the queue rejects new hooks. Hooks
+// must not panic.
 type HookQueue struct {
-	Timeout time.Duration     // after which a hook counts as hanging
+	Timeout time.Duration     // a hook that runs this long counts as hanging
 	OnHang  func(hook string) // may be nil
 
 	mu      sync.Mutex

@@ -1,5 +1,6 @@
-// Package policy has what all hosts of an assignor share: calling its hooks,
-// and reporting missing inputs and unassigned partitions.
+// Package policy holds code that is shared by everything that runs an assignor.
+// It calls the assignor's hooks, and reports missing inputs and unassigned
+// partitions.
 package policy
 
 import (
@@ -15,8 +16,8 @@ const MissingMessage = "the assignor reads inputs that are missing here"
 
 const signalPrefix = "signal "
 
-// Reads returns the inputs and signals that a reads. A signal is named as in
-// "signal lag".
+// Reads returns the names of the inputs and signals that the assignor reads.
+// Signal names have a prefix, as in "signal lag".
 func Reads(a strategy.Assignor) []string {
 	names := strategy.InputsOf(a)
 	for _, name := range strategy.SignalsOf(a) {
@@ -26,8 +27,8 @@ func Reads(a strategy.Assignor) []string {
 }
 
 // Has reports whether any member or topic of g has an input that [Reads] named.
-// It looks at the group and not at the kind of host, because much depends on
-// versions and settings. A group with nothing to assign lacks nothing.
+// It inspects the group, because the inputs that a client supplies depend on
+// its version and settings. It returns true for a group with nothing to assign.
 func Has(g *strategy.Group, input string) bool {
 	member := func(has func(strategy.Member) bool) bool { return slices.ContainsFunc(g.Members, has) }
 	topic := func(has func(strategy.Topic) bool) bool { return slices.ContainsFunc(g.Topics, has) }

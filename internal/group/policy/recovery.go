@@ -11,8 +11,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// FallbackOf returns a as a FallbackAssignor, and whether it had fallbacks. It
-// moves a [strategy.Cooperative] wrapper inside, or that would hide failures.
+// FallbackOf converts an assignor to a FallbackAssignor, and reports whether it
+// already had fallbacks. It moves an outer [strategy.Cooperative] wrapper
+// inside the FallbackAssignor, because the wrapper would hide failures.
 func FallbackOf(a strategy.Assignor) (*strategy.FallbackAssignor, bool) {
 	if f, ok := a.(*strategy.FallbackAssignor); ok {
 		return f, true
@@ -35,7 +36,8 @@ const minRetry, maxRetry = 2 * time.Second, time.Minute
 type Recovery struct {
 	mu     sync.Mutex
 	cancel context.CancelFunc
-	// delay keeps growing over failed rebalances, in case only retries succeed.
+	// delay grows with each failed rebalance. That limits the rebalances caused
+	// by an assignor that succeeds only in background retries.
 	delay time.Duration
 }
 
@@ -43,7 +45,7 @@ type Recovery struct {
 type Retry struct {
 	Assignor  strategy.Assignor
 	Group     *strategy.Group
-	Used      *strategy.Assignment // the fallback's
+	Used      *strategy.Assignment // the fallback's assignment
 	Timeout   time.Duration
 	Rebalance func() // called once the assignor works, if it assigns differently
 }

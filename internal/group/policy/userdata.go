@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Hooks names the hooks that a has, for a host that cannot call them.
+// Hooks returns the names of the assignor's hooks, so that a caller that cannot
+// run them can report that.
 func Hooks(a strategy.Assignor) (names []string) {
 	_, userData := strategy.As[strategy.UserDataProvider](a)
 	_, onAssignment := strategy.As[strategy.Notifier](a)
@@ -23,7 +24,7 @@ func Hooks(a strategy.Assignor) (names []string) {
 	return names
 }
 
-// JoinData returns what an assignor sends with a join; nothing if it fails.
+// JoinData returns a copy of the assignor's user data for a JoinGroup request.
 func JoinData(a strategy.Assignor, topics []string) ([]byte, error) {
 	data, err := strategy.UserDataFor(a, topics)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 // It is never 0.
 //
 // A restarted static member gets its old assignment without a rebalance. It
-// compares its checksum with [UserData.Heard] to find out whether it needs one.
+// requests a rebalance if its checksum differs from [UserData.Heard].
 func Checksum(topics []string, rack string, u *UserData) uint64 {
 	h := fnv.New64a()
 	var length [4]byte

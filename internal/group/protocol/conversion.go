@@ -7,28 +7,33 @@ import (
 )
 
 // A Conversion says whether a member lets the broker convert its group to the
-// consumer protocol of KIP-848. The broker refuses that while any assignment
-// has user data, so a static member may do without its [Checksum]. Its
-// assignment then lists every subscribed topic, also those without partitions.
-// Its user data is null if the member was [Plain], and otherwise empty.
+// consumer protocol of KIP-848. The broker refuses to convert while any
+// assignment has user data, so a static member may ask the leader to omit its
+// [Checksum]. The member's assignment then lists every subscribed topic, even
+// topics without partitions. The assignment's user data is null if the member
+// was [Plain], and empty if it was not.
 type Conversion uint8
 
 // Values of [UserData.Conversion]. Zero is not written.
 const (
-	// ConversionAllowed gives up the checksum, baselines and peers.
+	// ConversionAllowed asks the leader to omit the checksum,
+	// [UserData.FirstAdded] and [UserData.Peers] from the assignment.
 	ConversionAllowed Conversion = 1
 	ConversionRefused Conversion = 2
-	// ConversionUnstated is the leader's reply to a static member that sent
-	// nothing. It shows that this leader would have understood.
+	// ConversionUnstated is the leader's reply to a static member that sent no
+	// Conversion. It shows that the leader supports the field.
 	ConversionUnstated Conversion = 3
-	// ConversionIfPlain gives up the checksum while the member is [Plain].
+	// ConversionIfPlain asks the leader to omit the checksum while the member
+	// is [Plain].
 	ConversionIfPlain Conversion = 4
 )
 
-// Plain reports whether m has no labels and the default share.
+// Plain reports whether m has no labels, has the default capacity and is not
+// draining.
 func Plain(m *strategy.Member) bool { return len(m.Labels) == 0 && m.Capacity <= 1 && !m.Draining }
 
-// DropsChecksum reports whether m, if static, does without its checksum.
+// DropsChecksum reports whether the leader may omit the checksum from the
+// assignment of static member m.
 func (c Conversion) DropsChecksum(m *strategy.Member) bool {
 	return c == ConversionAllowed || c == ConversionIfPlain && Plain(m)
 }

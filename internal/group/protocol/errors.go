@@ -32,7 +32,7 @@ var (
 type DecodeError struct {
 	Format string // "subscription", "assignment", "sticky user data" or "user data"
 	Field  string // such as "topics[3]"
-	Offset int    // of the field, in bytes
+	Offset int    // position of the field, in bytes
 	Err    error  // ErrTruncated, ErrLength, ErrVersion, ErrText, ErrOrder or ErrLimit
 }
 

@@ -36,7 +36,7 @@ type Join struct {
 	Nudge []netip.AddrPort
 	// Preparations has each member's preparation state.
 	Preparations []Preparation
-	// Conversions has each member's choice; zero if it does not say.
+	// Conversions has each member's [Conversion], or zero if it sent none.
 	Conversions []Conversion
 	// Released has, by id, the last assignment of each member that claims nothing.
 	Released map[string]*Previous

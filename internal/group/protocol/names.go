@@ -10,7 +10,7 @@ import "unicode/utf8"
 type names struct {
 	list   []string
 	number map[string]int32
-	read   []bool  // a member subscribes to it
+	read   []bool  // per name, whether a member subscribes to the topic
 	first  int32   // head of the linked list
 	next   []int32 // each name's successor, or end
 }
@@ -93,8 +93,8 @@ func (n *names) strings(numbers []int32) []string {
 	return list
 }
 
-// is says whether name i is raw. Neighbours in a sorted list mostly differ in
-// their last letter.
+// is reports whether name i equals raw. It compares the last byte first,
+// because neighbours in a sorted list mostly differ there.
 func (n *names) is(i int32, raw []byte) bool {
 	name := n.list[i]
 	last := len(raw) - 1

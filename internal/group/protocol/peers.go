@@ -83,7 +83,7 @@ func (r *reader) addr(field string) netip.AddrPort {
 	return a
 }
 
-// peers reads to the end of the data.
+// peers decodes a [Peers] from all the remaining data.
 func (r *reader) peers() *Peers {
 	p := &Peers{}
 	if r.left() < len(p.Key) {

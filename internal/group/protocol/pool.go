@@ -62,8 +62,8 @@ func (p *pool) consume(entries, numbers int) {
 	p.free, p.spare = p.free[entries:], p.spare[numbers:]
 }
 
-// written returns the bytes that the list was read from, nil unless it was read
-// last and all its topics have partitions.
+// written returns the bytes that list was decoded from. It returns nil unless
+// list is the most recently decoded list and all its topics had partitions.
 func (p *pool) written(list []strategy.TopicPartitions) []byte {
 	if !same(list, p.partitions) {
 		return nil
@@ -76,7 +76,7 @@ func same(a, b []strategy.TopicPartitions) bool {
 	return len(a) > 0 && len(a) == len(b) && &a[0] == &b[0]
 }
 
-// rack returns a string for raw, the same one for equal racks.
+// rack returns the rack name in raw as an interned string.
 func (p *pool) rack(raw []byte) string {
 	if known, ok := p.racks[string(raw)]; ok {
 		return known
@@ -155,7 +155,7 @@ func (p *pool) shared(r *reader, field string) []string {
 	return l.topics
 }
 
-// accept notes that a member subscribes to the list that shared read last.
+// accept marks the topics of the most recently read list as subscribed.
 func (p *pool) accept() {
 	l := &p.lists[p.last]
 	for _, i := range l.unmarked {

@@ -9,17 +9,18 @@ import (
 // Preparation is a member's progress in warming up for incoming partitions. It
 // is encoded only if Known is set.
 type Preparation struct {
-	Known   bool // the member follows [Postponed]
-	Enabled bool // it wants to prepare its incoming partitions
-	// Running and Done are the partitions that it is preparing and has prepared.
+	Known   bool // the member supports [Postponed]
+	Enabled bool // the member wants to prepare its incoming partitions
+	// Running and Done are the partitions that the member is preparing and has
+	// prepared.
 	Running, Done []strategy.TopicPartitions
 }
 
-// Postponed tells a member that some of the group's moves wait for a
-// preparation. A rebalance follows when one is done.
+// Postponed tells a member that some of the group's moves wait until the new
+// owners have prepared. A rebalance follows when a new owner is ready.
 type Postponed struct {
-	Outgoing bool                       // the member keeps a partition only until then
-	Incoming []strategy.TopicPartitions // the member is to prepare these
+	Outgoing bool                       // a postponed move will take a partition from the member
+	Incoming []strategy.TopicPartitions // partitions that the member should prepare
 }
 
 // encodePreparation returns the items for u's Preparation and Postponed.

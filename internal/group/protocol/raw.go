@@ -4,13 +4,13 @@ import "github.com/assignkit/assignkit/strategy"
 
 // Foreign is an assignor that another client also runs, under the same name.
 type Foreign interface {
-	// ForeignName returns that name.
+	// ForeignName returns the protocol name that the other client uses.
 	ForeignName() string
 }
 
-// IsRaw reports whether an assignor's user data goes on the wire as it is, with no
-// [UserData] around it. The other client could not read that envelope. A wrapper
-// that changes the name makes the protocol ours.
+// IsRaw reports whether an assignor's user data is sent without a [UserData]
+// envelope, which other clients cannot read. That is true of a [Foreign]
+// assignor, unless a wrapper has changed its protocol name.
 func IsRaw(a strategy.Assignor) bool {
 	f, ok := strategy.As[Foreign](a)
 	return ok && f.ForeignName() == a.Name()

@@ -19,14 +19,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Names of assignors whose user data is Java's.
+// Names of the assignors that use the Java client's user data formats.
 const (
 	StickyName            = "sticky"
 	CooperativeStickyName = "cooperative-sticky"
 )
 
-// cooperativePrefix begins the wire names of cooperative assignors. Their
-// members keep what they have and claim it in the subscription.
+// cooperativePrefix begins the protocol names of cooperative assignors. Their
+// members keep their partitions during a rebalance, and list them in the
+// subscription.
 const cooperativePrefix = "cooperative-"
 
 // AppendSticky appends an eager sticky member's user data. It keeps the order
@@ -107,6 +108,7 @@ func (s *Subscription) claims(name string, p *pool) ([]strategy.TopicPartitions,
 	return s.Owned, s.Generation, nil
 }
 
-// NamedCooperative reports whether a protocol name marks a cooperative assignor.
-// Under any other name, older leaders take [UserData.Previous] for claims.
+// NamedCooperative reports whether a protocol name marks a cooperative
+// assignor. Under any other name, leaders of older releases treat
+// [UserData.Previous] as partitions that the member still owns.
 func NamedCooperative(name string) bool { return strings.HasPrefix(name, cooperativePrefix) }

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A MemberAssignment is what SyncGroup sends for one member.
+// A MemberAssignment is one member's entry in the leader's SyncGroup request.
 type MemberAssignment struct {
 	ID         string
 	Assignment []byte // an [Assignment] of version [Newest]
@@ -30,7 +30,9 @@ type MemberAssignment struct {
 //
 // An error names the member. It wraps [ErrLimit] or an error from
 // [UserData.AppendBinary].
-func (j *Join) EncodeAssignments(generation int32, a *strategy.Assignment, hints map[string]UserData) ([]MemberAssignment, error) {
+func (j *Join) EncodeAssignments(
+	generation int32, a *strategy.Assignment, hints map[string]UserData,
+) ([]MemberAssignment, error) {
 	parts := make([]memberPart, len(j.Members))
 	size := 0
 	for i := range parts {
@@ -54,13 +56,13 @@ type memberPart struct {
 	partitions []strategy.TopicPartitions
 	topics     int    // number of topics with partitions
 	written    []byte // the member's encoded claim, if the assignment equals it
-	list       int    // size of the partitions
+	list       int    // encoded size of the partitions
 	sticky     bool
 	user       *UserData // nil for null
 	userSizes  userDataSizes
 	idle       []string // topics to list without partitions
 	empty      []byte   // user data if user is nil
-	size       int      // of the whole assignment
+	size       int      // encoded size of the whole assignment
 }
 
 func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints map[string]UserData) error {

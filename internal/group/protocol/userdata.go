@@ -63,9 +63,9 @@ const (
 // are exceptions: they fill their whole value.
 type UserData struct {
 	// Members send these in subscriptions.
-	Labels    map[string]string          // for the assignor
-	Capacity  int32                      // its share relative to others; 0 is not written and means 1
-	Draining  bool                       // it is about to leave
+	Labels    map[string]string          // the member's labels, which the assignor reads
+	Capacity  int32                      // the member's relative share; 0 is not written and means 1
+	Draining  bool                       // the member wants its partitions moved away
 	Releasing []strategy.TopicPartitions // still owned, but being revoked
 	Previous  *Previous                  // an eager member's last assignment, or nil
 	Expecting []strategy.TopicPartitions // announced in Coming, and being prefetched
@@ -74,24 +74,27 @@ type UserData struct {
 
 	Nudge netip.AddrPort // address for rebalance notifications; optional
 
-	// Rack is for clients whose subscriptions are too old to have one.
+	// Rack is the member's rack, for clients whose subscription version has no
+	// rack field.
 	Rack string
 
 	Preparation Preparation
 
-	// Conversion is the member's choice. The leader sends it back to members that
-	// are static or refuse.
+	// Conversion says whether the member allows conversion to the consumer
+	// protocol. The leader echoes it to static members and to members that
+	// refuse conversion.
 	Conversion Conversion
 
 	// The leader sends these in assignments.
-	FollowUp *FollowUp                  // the round that follows, nil if none does
-	Coming   []strategy.TopicPartitions // partitions that the member will get in that round
+	FollowUp *FollowUp                  // the announced second rebalance, or nil
+	Coming   []strategy.TopicPartitions // partitions that the member will get in that rebalance
 	Heard    uint64                     // [Checksum] of the metadata that the leader saw; optional
 	Peers    *Peers                     // the members to nudge, or nil
-	// FirstAdded has the lowest partition of each topic that was added after
-	// the group began to read it. It need not exist yet.
+	// FirstAdded holds one partition number per topic. Partitions from that
+	// number on were added after the group began to read the topic. The
+	// partition need not exist yet.
 	FirstAdded []strategy.TopicPartitions
-	Postponed  *Postponed // nil if no move waits
+	Postponed  *Postponed // nil if no move is postponed
 
 	// Assignor is the assignor's own user data, or nil.
 	Assignor []byte
@@ -100,7 +103,7 @@ type UserData struct {
 // Previous is an eager member's last assignment. The member revokes everything
 // before it joins, so a sticky assignor needs this to keep partitions in place.
 type Previous struct {
-	Generation int32 // in which the member was given the partitions
+	Generation int32 // the generation of the assignment
 	Partitions []strategy.TopicPartitions
 }
 
@@ -151,7 +154,7 @@ func (u *UserData) AppendBinary(b []byte) ([]byte, error) {
 
 // userDataSizes holds the results of measure for append.
 type userDataSizes struct {
-	keys                                               []string // of the labels, sorted
+	keys                                               []string // label keys, sorted
 	labels                                             int
 	coming, releasing, previous, expecting, firstAdded listSize
 	preparation                                        []byte // the encoded items
@@ -397,7 +400,7 @@ func decodeUserData(data []byte, p *pool) (UserData, bool, error) {
 	return u, true, nil
 }
 
-// items reads the framework's part.
+// items decodes the tagged items that precede the assignor's user data.
 func (u *UserData) items(r *reader, p *pool) {
 	last := uint8(0)
 	for first := true; r.left() > 0; first = false {

@@ -75,8 +75,8 @@ func appendTopics(b []byte, list []string) []byte {
 	return b
 }
 
-// appendPartitions writes a list in its own order; topics is what
-// sizePartitions counted.
+// appendPartitions appends list without sorting it. topics must be the topic
+// count that sizePartitions returned.
 func appendPartitions(b []byte, list []strategy.TopicPartitions, topics int) []byte {
 	b = binary.BigEndian.AppendUint32(b, uint32(topics))
 	for i := range list {

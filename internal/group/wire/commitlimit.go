@@ -18,7 +18,7 @@ const (
 )
 
 // MayBeTooLarge reports whether a coordinator uses the code to refuse a commit
-// for its total size. That of Kafka 4 uses [UnknownServerError].
+// for its total size. Kafka 4 uses [UnknownServerError] for that.
 func (c Code) MayBeTooLarge() bool { return c == InvalidCommitOffsetSize || c == UnknownServerError }
 
 // A CommitLimit bounds the size of commits. A coordinator writes each commit as
@@ -26,11 +26,11 @@ func (c Code) MayBeTooLarge() bool { return c == InvalidCommitOffsetSize || c ==
 // lower setting than the default. The zero value is ready for use.
 type CommitLimit struct {
 	bytes     int // 0: maxCommitBytes
-	responses int // since bytes was lowered
+	responses int // number of responses since the limit was lowered
 }
 
-// Fit returns how many of the first offsets fit in one commit. The first always
-// does.
+// Fit returns how many leading offsets fit in one commit. The first offset
+// always counts as fitting.
 func (l *CommitLimit) Fit(group string, offsets []Offset) int {
 	room := cmp.Or(l.bytes, maxCommitBytes)
 	for i := range offsets {
@@ -41,9 +41,9 @@ func (l *CommitLimit) Fit(group string, offsets []Offset) int {
 	return len(offsets)
 }
 
-// Observe takes the response to a commit. If a smaller one may succeed, it lowers
-// the limit and returns true. The caller then resends the offsets whose codes
-// are [Code.MayBeTooLarge].
+// Observe records the response to a commit. If a smaller commit may succeed, it
+// lowers the limit and returns true. The caller then resends the offsets whose
+// codes are [Code.MayBeTooLarge].
 func (l *CommitLimit) Observe(group string, sent []Offset, codes []Code) (split bool) {
 	if len(sent) > 1 && slices.ContainsFunc(codes, Code.MayBeTooLarge) {
 		if size := commitBytes(group, sent); size > minCommitBytes {

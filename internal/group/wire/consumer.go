@@ -15,8 +15,8 @@ type TopicPartitions struct {
 	Partitions []int32
 }
 
-// ConsumerHeartbeat is the ConsumerGroupHeartbeat request. It joins, keeps and
-// leaves a group.
+// ConsumerHeartbeat is the ConsumerGroupHeartbeat request. A member uses it to
+// join a group, to stay in it and to leave it.
 type ConsumerHeartbeat struct {
 	Group, MemberID, InstanceID string
 	Epoch                       int32
@@ -40,7 +40,7 @@ type ConsumerHeartbeatReply struct {
 	Epoch      int32
 	Interval   time.Duration
 	Throttle   time.Duration
-	Assignment *[]TopicPartitions // all that the member may own now; nil if unchanged
+	Assignment *[]TopicPartitions // all partitions that the member may own now; nil if unchanged
 }
 
 // ConsumerDescribe is the ConsumerGroupDescribe request.
@@ -61,8 +61,8 @@ type DescribedMember struct {
 	ID     string
 	Epoch  int32
 	Rack   string
-	Topics []string          // subscribed to by name
-	Owned  []TopicPartitions // later brokers include those that it still has to release
+	Topics []string          // topics that the member subscribes to by name
+	Owned  []TopicPartitions // newer brokers include partitions pending revocation
 	Target []TopicPartitions
 }
 

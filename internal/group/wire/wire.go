@@ -75,7 +75,7 @@ type Offset struct {
 	Offset      int64
 	LeaderEpoch int32 // leader epoch of the previous record; -1 if unknown
 	Metadata    string
-	TopicID     [16]byte // of the topic that was read; zero if unknown
+	TopicID     [16]byte // id of the topic that was read; zero if unknown
 }
 
 // Fetch asks for stored offsets.

@@ -11,7 +11,8 @@ import (
 // TargetUtilisation is the utilisation that [Model.MembersNeeded] aims for.
 const TargetUtilisation = 0.8
 
-// HotAdvice says what helps a partition that no member can keep up with.
+// HotAdvice is the advice shown for a partition that no member can keep up
+// with.
 const HotAdvice = "use (more) Workers, or a key that spreads its records over more partitions"
 
 // A Member holds a member's load signals.
@@ -37,7 +38,7 @@ type Model struct {
 }
 
 // ModelOf returns the model of a group, or nil if no partition has measured
-// work. A member without signals is taken for a typical one.
+// work. A member without signals gets the median signals of the other members.
 func ModelOf(t *strategy.Table) *Model {
 	g := t.Group
 	measured := func(t strategy.Topic) bool {
@@ -67,7 +68,8 @@ func ModelOf(t *strategy.Table) *Model {
 	return m
 }
 
-// isPositive leaves out numbers so small that their quotients could overflow.
+// isPositive reports whether n is positive and large enough to divide by
+// without overflow.
 func isPositive(n float64) bool { return n > 1e-30 }
 
 func signalOf(t *strategy.Table, name string) []float64 {
@@ -80,7 +82,8 @@ func signalOf(t *strategy.Table, name string) []float64 {
 	return values
 }
 
-// fillUnknown gives each member without a speed the typical one for its capacity.
+// fillUnknown gives each member without a measured speed the median speed,
+// scaled by the member's capacity.
 func fillUnknown(list []Member, members []strategy.Member) {
 	capacity := func(i int) float64 { return float64(max(1, members[i].Capacity)) }
 	var known []Member
@@ -98,8 +101,9 @@ func fillUnknown(list []Member, members []strategy.Member) {
 	}
 }
 
-// typical returns the median of each signal. Of two in the middle it takes the
-// better, as one slow member of two says nothing about the group.
+// typical returns the median of each signal. For an even count it takes the
+// better of the two middle values, because one slow member in two says nothing
+// about the group.
 func typical(members []Member) Member {
 	if len(members) == 0 {
 		return Member{1, 1, 1}
@@ -136,9 +140,9 @@ func (m *Model) Utilisation(owner []int32) []float64 {
 }
 
 // MembersNeeded returns how many typical members the arriving work needs, at
-// TargetUtilisation. It is at least 1. A partition counts as one member at most.
-// Members count with their usual speed, because more of them would not help if
-// all have slowed down together.
+// TargetUtilisation. It is at least 1. No partition needs more than one member.
+// The estimate uses the members' speed before any slowdown, because adding
+// members would not help if all have slowed down together.
 func (m *Model) MembersNeeded() float64 {
 	before := make([]Member, len(m.Members))
 	for i, member := range m.Members {
@@ -152,7 +156,7 @@ func (m *Model) MembersNeeded() float64 {
 	for _, work := range m.Work {
 		share := t.Utilisation(work)
 		if needed += min(1, share/TargetUtilisation); share > 0.5 {
-			large++ // no two of these fit on one member
+			large++ // no two such partitions fit on one member
 		}
 	}
 	return max(1, needed, large)

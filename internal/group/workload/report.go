@@ -42,7 +42,7 @@ func WriterOf(memberID, instanceID string) Writer {
 	return Writer(h.Sum64())
 }
 
-// A Report is what a member has measured of one partition, and of itself.
+// A Report holds a member's measurements of one partition and of its own speed.
 type Report struct {
 	Writer Writer
 	At     time.Time
@@ -52,9 +52,10 @@ type Report struct {
 	Waiting  float64 // records that wait for the handler
 
 	Slowness float64 // the member's handler time, relative to normal
-	Slowdown float64 // the part of Slowness that arose while it was running
-	Slots    float64 // handler calls that it serves at once
-	// PartitionSlots is how many of those one partition can use.
+	Slowdown float64 // the part of Slowness that arose while the member was running
+	Slots    float64 // number of handler calls that the member runs concurrently
+	// PartitionSlots is the number of concurrent handler calls that one
+	// partition can use.
 	PartitionSlots float64
 }
 

@@ -69,8 +69,8 @@ func NewSurvey(reports Reports, members []strategy.Member, now time.Time) *Surve
 }
 
 // Apply adds the load signals to a group, in new maps. A partition without a
-// report gets the mean arrivals and cost of those with one. A member without
-// reports is taken for a typical one.
+// report gets the mean arrivals and cost of the reported partitions. A member
+// without reports gets the median signals of the other members.
 func (s *Survey) Apply(g *strategy.Group) {
 	mean := s.meanReport(g)
 	for i := range g.Topics {
@@ -111,7 +111,8 @@ func cloneOrMake[V any](m map[string]V) map[string]V {
 	return clone
 }
 
-// meanReport sums in the group's order, so that the result is reproducible.
+// meanReport returns the mean arrivals and cost of the reported partitions. It
+// sums in the group's order, so that rounding is reproducible.
 func (s *Survey) meanReport(g *strategy.Group) Report {
 	var arrivals, work, n float64
 	for i := range g.Topics {
@@ -127,8 +128,8 @@ func (s *Survey) meanReport(g *strategy.Group) Report {
 	return Report{Arrivals: arrivals / n, Cost: work / arrivals}
 }
 
-// Model returns the model of all partitions with a report, in no group's order. It
-// has only Work and Members.
+// Model returns the model of all partitions with a report. Only Work and
+// Members are set, and their indexes do not match any [strategy.Table].
 func (s *Survey) Model() *Model {
 	m := &Model{Members: slices.Collect(maps.Values(s.Members))}
 	for _, r := range s.Reports {

@@ -19,8 +19,8 @@ import (
 var SaramaDefaults = sync.OnceValue(sarama.NewConfig)
 
 // A Directory holds the bootstrap addresses and the last known address of each
-// broker. All parts of a consumer share one, so what one learns helps the
-// others. It is safe for concurrent use.
+// broker. All parts of a consumer share one Directory, so each can use the
+// addresses that the others discover. It is safe for concurrent use.
 type Directory struct {
 	// OnReset breaks the connections to the old brokers. It may be nil. Set it
 	// before the first use.
@@ -29,7 +29,7 @@ type Directory struct {
 	mu    sync.Mutex
 	seeds []string
 	nodes map[int32]string
-	named map[int32]string // by Set; they outlast Replace, as stale metadata may lack a coordinator
+	named map[int32]string // addresses from Set; Replace keeps them, as stale metadata may lack a coordinator
 	turn  int
 }
 
@@ -48,7 +48,7 @@ func (d *Directory) SetSeeds(seeds []string) {
 	d.seeds = slices.Clone(seeds)
 }
 
-// Replace takes over the brokers of a metadata response.
+// Replace replaces the known brokers with the brokers of a metadata response.
 func (d *Directory) Replace(nodes map[int32]string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -31,12 +31,13 @@ type openedError struct{ error }
 func (e openedError) Unwrap() error { return e.error }
 
 // AfterOpen marks the error of a request on an open connection, for
-// [ExplainOpen]. Opening includes ApiVersions, so the TLS settings fit the port.
+// [ExplainOpen]. An open connection has completed ApiVersions, which rules out
+// wrong TLS settings.
 func AfterOpen(err error) error { return openedError{err} }
 
-// ExplainOpen is like [Explain], but for a first connection. A broker closes
-// one that uses the wrong security protocol: at once if TLS does not fit, and
-// after ApiVersions if SASL is missing.
+// ExplainOpen is like [Explain], but for a first connection. A broker closes a
+// connection that uses the wrong security protocol: at once if the TLS setting
+// is wrong, and after ApiVersions if SASL is missing.
 func ExplainOpen(err error, conf *sarama.Config) error {
 	_, opened := errors.AsType[openedError](err)
 	switch {

@@ -62,7 +62,7 @@ func (g *Gate) Shut(cause error) {
 	g.Break()
 }
 
-// Break breaks the present connections. New ones can be made.
+// Break closes all open connections. Later dials still work.
 func (g *Gate) Break() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

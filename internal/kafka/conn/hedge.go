@@ -11,8 +11,8 @@ import (
 const (
 	// hedgeDelay is how long one broker is awaited before another is asked too.
 	hedgeDelay = time.Second
-	// maxAge bounds how long one broker is asked, because a broker that is cut
-	// off from the controller keeps answering with old metadata.
+	// maxAge limits how long requests keep going to the same broker, because a
+	// broker that is cut off from the controller keeps returning old metadata.
 	maxAge = time.Minute
 )
 

@@ -22,7 +22,7 @@ func (r *Registry) GetOrRegister(name string, metric any) any {
 	return r.Registry.GetOrRegister(name, metric)
 }
 
-// Unregister does nothing before Release.
+// Unregister does nothing. Only Release unregisters metrics.
 func (r *Registry) Unregister(string) {}
 
 // Release unregisters all metrics that were registered through r.

@@ -43,7 +43,8 @@ func (t *Timeout) Observe(waited time.Duration, err error) {
 	}
 }
 
-// Timed calls send with the next timeout, and observes how it ends.
+// Timed calls send with the current timeout, and adjusts the timeout from the
+// call's duration and error.
 func Timed[T any](t *Timeout, send func(timeout time.Duration) (T, error)) (T, error) {
 	began := time.Now()
 	response, err := send(t.Get())

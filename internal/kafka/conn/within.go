@@ -1,5 +1,6 @@
-// Package conn has what connections to brokers share: dialling, the brokers'
-// addresses, timeouts, hedged requests, and ways to cut Sarama's own connections.
+// Package conn holds shared code for broker connections: dialling, the brokers'
+// addresses, timeouts, hedged requests, and ways to close Sarama's own
+// connections.
 package conn
 
 import (
@@ -23,10 +24,10 @@ var grace atomic.Int64
 // notice that its connection is cut. Zero restores the default.
 func SetGrace(d time.Duration) { grace.Store(int64(d)) }
 
-// Within returns send's result, or [ErrCut] if gone is closed and send does not
-// notice. Sarama holds a request back for as long as the broker has throttled it,
-// and nothing ends that. Such a call is left behind, so send must not write to
-// anything that is used again.
+// Within returns send's result, or [ErrCut] if the channel gone is closed and
+// send does not return soon afterwards. Sarama delays a request for the
+// broker's whole throttle time, and cannot be interrupted. An abandoned send
+// keeps running, so it must not write to anything that is used again.
 func Within[T any](gone <-chan struct{}, send func() (T, error)) (answer T, err error) {
 	type result struct {
 		answer T

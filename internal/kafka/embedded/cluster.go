@@ -97,7 +97,7 @@ func (c *Cluster) Close() {
 type Topic struct {
 	Name       string
 	Partitions int32
-	Records    []int // how many to produce to each partition, a shorter list repeats; none if empty
+	Records    []int // record count per partition; a shorter list repeats, and empty means no records
 }
 
 // Create creates topics and the records in them. It returns when they can be read.
@@ -155,8 +155,8 @@ func (c *Cluster) Produce(ctx context.Context, topic string, partition int32, re
 	return ctx.Err()
 }
 
-// Send produces messages, each once, by a producer with that configuration. Its
-// errors are those of [sarama.SyncProducer.SendMessages].
+// Send produces each message once, with a new producer that uses conf. It
+// returns the error of [sarama.SyncProducer.SendMessages].
 func (c *Cluster) Send(conf *sarama.Config, messages []*sarama.ProducerMessage) error {
 	client, err := sarama.NewClient(c.Addrs(), conf)
 	if err != nil {

@@ -98,7 +98,7 @@ func (m *member) run(ctx context.Context) error {
 // Setup is called when the member has been assigned partitions.
 func (m *member) Setup(sarama.ConsumerGroupSession) error { return nil }
 
-// Cleanup is called when it loses them.
+// Cleanup is called when the member's session ends.
 func (m *member) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 // ConsumeClaim commits the offset that gives the configured lag, and holds the

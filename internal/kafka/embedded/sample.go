@@ -61,7 +61,7 @@ func (c *Cluster) fill(ctx context.Context) error {
 	if err := c.Store(ctx, sampleStoredGroup); err != nil {
 		return err
 	}
-	members, end := context.WithCancel(context.Background()) // they outlive ctx
+	members, end := context.WithCancel(context.Background()) // the members outlive ctx
 	c.end = end
 	joining, ctx := errgroup.WithContext(ctx)
 	for _, g := range sampleGroups {

@@ -24,7 +24,7 @@ type StoredGroup struct {
 // A Generation is one generation of a [StoredGroup].
 type Generation struct {
 	Number  int32
-	At      time.Duration // after the time of the sample records
+	At      time.Duration // time since the timestamp of the sample records
 	Members []string      // member ids: the client id, a dash, and a suffix that changes with each start
 }
 

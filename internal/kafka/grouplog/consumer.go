@@ -46,7 +46,7 @@ type ConsumerMetadata struct {
 	Pattern                          string // "" without one
 	RebalanceTimeout                 time.Duration
 	Assignor                         string // the requested server-side assignor; "" for any
-	Classic                          bool   // it speaks the classic protocol
+	Classic                          bool   // the member uses the classic protocol
 	SessionTimeout                   time.Duration
 }
 

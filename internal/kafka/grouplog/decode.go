@@ -41,7 +41,7 @@ type Record struct {
 // A CommitValue is an offset as it was committed.
 type CommitValue struct {
 	Offset      int64
-	LeaderEpoch int32 // of the last record processed; -1 if that is not known
+	LeaderEpoch int32 // leader epoch of the last processed record; -1 if unknown
 	Metadata    string
 	Time        time.Time // by the coordinator's clock
 	Topic       TopicID   // zero before Kafka 4.2
@@ -52,7 +52,7 @@ type GroupValue struct {
 	ProtocolType     string
 	Generation       int32
 	Protocol, Leader string    // empty if the group has no members
-	Since            time.Time // when it came into this state; zero if that is not known
+	Since            time.Time // when the group entered this state; zero if unknown
 	Members          []GroupMember
 }
 

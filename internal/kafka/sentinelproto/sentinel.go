@@ -17,7 +17,7 @@ import (
 type Outcome struct {
 	Group, Member string
 	Died          bool  // the stream ended without a Goodbye
-	Left          bool  // it was taken out of the group, or was not in it any more
+	Left          bool  // the member was removed from the group, or had already left
 	Err           error // why leaving failed, or why a message was invalid
 }
 

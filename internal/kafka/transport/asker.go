@@ -20,7 +20,8 @@ func NewAsker(conf *sarama.Config, timeout func() time.Duration) *Asker {
 	}}
 }
 
-// Ask is [conn.Hedge] on connections that are closed afterwards.
+// Ask is like [conn.Hedge], but opens its own connections and closes them
+// before it returns.
 func Ask[T any](
 	ctx context.Context, conf *sarama.Config, addrs []string, timeout time.Duration,
 	send func(context.Context, *Conn) (T, error),

@@ -13,17 +13,17 @@ const (
 	ErrRebootstrapRequired sarama.KError = 129 // KIP-1102
 )
 
-// A Kind is what a broker's error code says about a topic or a partition. Package
-// wire has the coordinator's codes.
+// A Kind classifies a broker's error code for a topic or a partition. Package
+// wire classifies the coordinator's codes.
 type Kind uint8
 
 // Values of [Kind].
 const (
-	Other       Kind = iota // no error, or one that a retry may mend
+	Other       Kind = iota // no error, or an error that a retry may fix
 	Denied                  // an ACL is missing
 	Missing                 // the broker does not know the topic or partition
-	Leaderless              // it exists, but nobody serves it for now
-	Moved                   // another broker leads it
+	Leaderless              // the partition exists, but no broker serves it now
+	Moved                   // another broker leads the partition
 	SessionLost             // the broker has dropped the fetch session
 	Rejected                // the broker will never accept these records
 )

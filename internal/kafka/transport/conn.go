@@ -26,9 +26,10 @@ var ErrTooLarge = errors.New("response exceeds sarama.MaxResponseSize")
 
 // A Conn carries one request at a time. After an error it must be closed.
 type Conn struct {
-	// OnRecords receives the record batches of each partition of a fetch response,
-	// in order, as soon as they have arrived. The decoded response lacks them.
-	// Each has memory of its own, so a slow partition keeps no other's alive.
+	// OnRecords receives the record batches of each partition of a fetch
+	// response, in order, as soon as they have arrived. The decoded response
+	// omits them. Each partition gets its own buffer, so a slow partition does
+	// not keep other partitions' records in memory.
 	OnRecords func([]byte)
 
 	conf      *sarama.Config

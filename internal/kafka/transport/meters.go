@@ -83,8 +83,8 @@ func (c *Conn) CountJoin(group string, failed bool) { c.meters.attempt("join", g
 // CountSync counts a SyncGroup request.
 func (c *Conn) CountSync(group string, failed bool) { c.meters.attempt("sync", group, failed) }
 
-// attempt counts a group request. It also registers the counter of failures,
-// so that this reads 0 before the first one.
+// attempt counts a group request. It always registers the failure counter, so
+// that the counter reads 0 before the first failure.
 func (m *meters) attempt(request, group string, failed bool) {
 	metrics.GetOrRegisterCounter("consumer-group-"+request+"-total-"+group, m.registry).Inc(1)
 	failures := metrics.GetOrRegisterCounter("consumer-group-"+request+"-failed-"+group, m.registry)

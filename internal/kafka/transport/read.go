@@ -21,7 +21,7 @@ var errMalformed = errors.New("malformed response: a length exceeds its size")
 // A body is a response without its header, as it is being read. After an error
 // its methods read nothing.
 type body struct {
-	fields []byte // what kmsg decodes: all but the records of a fetch response
+	fields []byte // the bytes for kmsg to decode; excludes the records of a fetch response
 	size   int
 
 	from     *bufio.Reader
@@ -118,12 +118,12 @@ func (b *body) uvarint() int {
 	at := len(b.fields)
 	for b.take(1) && b.fields[len(b.fields)-1] >= 0x80 && len(b.fields)-at < binary.MaxVarintLen32 {
 	}
-	n, _ := binary.Uvarint(b.fields[at:]) // kmsg reports a bad one
+	n, _ := binary.Uvarint(b.fields[at:]) // kmsg reports an invalid varint later
 	return int(min(n, uint64(b.size)+2))
 }
 
-// length reads the length of a string or an array, which has width bytes in old
-// versions. That of null is 0.
+// length reads the length of a string or an array, and returns 0 for null. In
+// non-flexible versions, the length takes width bytes.
 func (b *body) length(width int) int {
 	switch at := len(b.fields); {
 	case b.flexible:

@@ -34,10 +34,11 @@ var releases = map[kmsg.Key][]release{
 		{sarama.V0_11_0_0, 4}, {sarama.V2_1_0_0, 7}, {sarama.V2_3_0_0, 8}, {sarama.V2_4_0_0, 9}, {sarama.V2_8_0_0, 11},
 		{sarama.V3_1_0_0, 12}, {sarama.V4_0_0_0, 13},
 	},
-	// Before version 3 it needs a cluster ACL, which consumers lack.
+	// Before version 3, this request needs a cluster ACL, which consumers lack.
 	kmsg.OffsetForLeaderEpoch: {{sarama.V2_3_0_0, 3}, {sarama.V2_8_0_0, 4}},
-	// Other brokers than Kafka may offer only older versions of the group requests.
-	// JoinGroup 9 would hide from a static leader that it has replaced itself.
+	// Kafka-compatible brokers may offer only older versions of the group
+	// requests. JoinGroup stops at version 8, because version 9 does not show a
+	// restarted static leader that it has replaced its previous instance.
 	kmsg.FindCoordinator: {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 3}},
 	kmsg.JoinGroup:       {{sarama.V0_11_0_0, 2}, {sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_2_0_0, 8}},
 	kmsg.SyncGroup:       {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}, {sarama.V2_5_0_0, 5}},

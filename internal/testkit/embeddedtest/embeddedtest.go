@@ -37,7 +37,8 @@ func Main(m *testing.M) {
 		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).runControl.func1"),
 		// Sarama's producer leaves this asleep for 10 s after repeated errors.
 		goleak.IgnoreAnyFunction("github.com/eapache/go-resiliency/breaker.(*Breaker).timer"),
-		// It misses Close while it wakes a request. A cluster that is not closed still shows by its listeners.
+		// kfake's main loop can miss Close while it wakes a request. A cluster
+		// that was never closed is still detected by its listener goroutines.
 		goleak.IgnoreTopFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).run"),
 	})
 	if err := goleak.Find(ignored...); err != nil && code == 0 {
@@ -65,8 +66,8 @@ func Throttled(t testing.TB) {
 	t.Cleanup(func() { conn.SetGrace(0) })
 }
 
-// OnNetwork returns o for the test's network, which on virtual time is the
-// in-memory one.
+// OnNetwork returns o with the in-memory network added if the test runs on
+// virtual time, and unchanged if it does not.
 func OnNetwork(t testing.TB, o embedded.Options) embedded.Options {
 	if isVirtual(t) {
 		o.Fake, o.Dialer = append(slices.Clip(o.Fake), kfake.ListenFn(ListenInMemory)), Dialer{}
@@ -123,7 +124,7 @@ func Send(t testing.TB, addrs []string, conf *sarama.Config, messages ...*sarama
 	}
 }
 
-// Move has another broker lead a partition.
+// Move makes another broker the leader of a partition.
 func Move(t testing.TB, c *embedded.Cluster, topic string, partition, to int32) {
 	t.Helper()
 	if err := c.Fake().MoveTopicPartition(topic, partition, to); err != nil {

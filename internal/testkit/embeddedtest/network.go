@@ -19,7 +19,7 @@ type Network struct {
 	deaf   bool            // future fetch connections are muted too
 	frozen map[string]bool // brokers whose responses are dropped
 	down   map[string]bool // unreachable brokers
-	bytes  map[string]int  // read, by broker
+	bytes  map[string]int  // bytes read, by broker address
 }
 
 // Through makes conf use a new Network, and wait for responses longer than any

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// WithTimeout tests a timeout on real sockets, where the steps before the one
-// that hangs must finish within it too. No short timeout is enough for them on
-// every busy machine. So while check fails, it runs again with a longer timeout,
+// WithTimeout tests a timeout on real sockets. The steps before the intended
+// hang must also finish within the timeout, and a busy machine may be too slow
+// for that. WithTimeout therefore repeats a failing check with longer timeouts,
 // up to [Patience].
 func WithTimeout(t testing.TB, check func(timeout time.Duration) error) {
 	t.Helper()

@@ -40,7 +40,8 @@ func Virtual(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	startMeters()
 	defer func() {
-		// kfake leaks goroutines. Main knows those, and reports all others.
+		// kfake leaks goroutines. Main ignores those leaks and reports all
+		// others.
 		if r := recover(); r != nil && !strings.Contains(fmt.Sprint(r), "blocked goroutines remain") {
 			panic(r)
 		}

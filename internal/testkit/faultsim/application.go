@@ -20,7 +20,7 @@ type application struct {
 	asked     map[uint64]membership.Commit
 	confirmed map[strategy.TopicPartition]int64 // the last acknowledged offsets
 	rewinds   map[strategy.TopicPartition]rewind
-	preparing map[strategy.TopicPartition]*bool // whether it is done; the pointer tells preparations apart
+	preparing map[strategy.TopicPartition]*bool // true once prepared; each preparation has its own pointer
 }
 
 // A rewind is a backward commit that has no result yet.

@@ -10,13 +10,13 @@ import (
 // groupName is the group that every simulation uses.
 const groupName = "g"
 
-// A broker is a node that may coordinate.
+// A broker is a simulated node that can become the group coordinator.
 type broker struct {
 	w       *World
 	node    int
 	life    int // incremented each time the broker is killed
 	alive   bool
-	deposed bool // it has been replaced as coordinator, and does not know
+	deposed bool // the broker was replaced as coordinator, but has not noticed
 	machine *coordinator.Machine
 	stale   *ConsumerGroup // a deposed coordinator's copy of the group
 	wakeAt  time.Duration
@@ -135,7 +135,7 @@ func (w *World) KillCoordinator() {
 	})
 }
 
-// KillCoordinatorIn has the coordinator die as soon as the group is in a state.
+// KillCoordinatorIn kills the coordinator when the group next enters state s.
 func (w *World) KillCoordinatorIn(s coordinator.State) { w.killIn, w.killNext = s, true }
 
 // MoveCoordinator makes another broker the coordinator, in an orderly way.

@@ -10,14 +10,15 @@ import (
 )
 
 // announcementChecker checks that a partition announced to a member is assigned
-// to that member, unless the group has changed. Otherwise its prefetch is
-// wasted.
+// to that member, unless the group has changed. A wrong announcement wastes the
+// member's prefetch.
 type announcementChecker struct {
 	noopChecker
 	last announcements
 }
 
-// announcements holds what a leader announced in one rebalance.
+// announcements holds the next owners that the leader announced in one
+// rebalance.
 type announcements struct {
 	generation int32
 	group      string // the result of describeGroup
@@ -35,7 +36,8 @@ func (p *Process) received(a *membership.Assigned) {
 	}
 }
 
-// planned compares a plan with what was announced before.
+// planned checks a new assignment against the next owners that the leader
+// announced in the previous rebalance.
 func (c *announcementChecker) planned(w *World, g *strategy.Group, answer *strategy.Assignment) error {
 	now := announcements{generation: g.Generation, group: describeGroup(g),
 		coming: map[strategy.TopicPartition]string{}}

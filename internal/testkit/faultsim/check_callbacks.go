@@ -21,7 +21,7 @@ type paired struct {
 	// state is Assign for an owned partition, and Revoke or Lost while that
 	// callback runs. Other partitions are absent.
 	state map[strategy.TopicPartition]membership.Kind
-	lost  map[strategy.TopicPartition]ownership // at the most recent loss
+	lost  map[strategy.TopicPartition]ownership // member ID and generation at the most recent loss
 }
 
 // An ownership is the member ID and generation under which a process owns a

@@ -24,7 +24,8 @@ func (g *ConsumerGroup) unreconciled() string {
 	return ""
 }
 
-// disagrees names a process that does not process exactly its target.
+// disagrees describes the first process whose partitions or subscription differ
+// from the broker's view, or returns "".
 func (g *ConsumerGroup) disagrees(alive []*Process) string {
 	for _, p := range alive {
 		id, _, _ := p.Machine.Identity()
@@ -42,8 +43,8 @@ func (g *ConsumerGroup) disagrees(alive []*Process) string {
 	return ""
 }
 
-// checkCommitter checks a commit that the broker accepts. The broker does not
-// ask whose partition it is, so the member has to.
+// checkCommitter checks that an accepted commit comes from the partition's
+// owner. The broker does not check ownership, so the member must.
 func (w *World) checkCommitter(id string, tp strategy.TopicPartition) {
 	h := w.group.holders[idOf(w.topics[tp.Topic].id, tp.Partition)]
 	p := w.source.p
@@ -52,8 +53,9 @@ func (w *World) checkCommitter(id string, tp strategy.TopicPartition) {
 	switch {
 	case h.member == id:
 	case !watched && p.app.of[tp] != w.topics[tp.Topic].id, w.source.stray(w, tp.Topic):
-		// A commit names its topic. One for a deleted topic counts for the successor,
-		// whose owner cannot know that.
+		// Commits identify topics by name. A commit for a deleted topic
+		// therefore overwrites the offset of the recreated topic, and the new
+		// owner cannot detect that.
 		w.offsets.overwritten[tp] = true
 	default:
 		w.fault("%s commits %s-%d, which belongs to %q", p.Name, tp.Topic, tp.Partition, h.member)
@@ -70,10 +72,10 @@ func (a *application) commitForeign() {
 	}
 }
 
-// foreignCommit is the ID of such commits.
+// foreignCommit is the ID of the commits that commitForeign makes.
 const foreignCommit = 0
 
-// checkEnd reports an error that ends a member without a cause.
+// checkEnd reports a fault if a member ends with an unexpected error.
 func (p *Process) checkEnd(err error) {
 	replaced := errors.Is(err, wire.UnreleasedInstanceID) || errors.Is(err, wire.FencedInstanceID)
 	if err != nil && (p.w.opts.Strict || !replaced && !errors.Is(err, errAssign)) {
@@ -85,15 +87,15 @@ func (p *Process) checkEnd(err error) {
 type traffic struct {
 	heartbeats, describes int
 	epoch                 int32
-	beatsAt, describesAt  []time.Duration // in the last second, in that epoch
+	beatsAt, describesAt  []time.Duration // request times in the last second of the current epoch
 	throttledUntil        time.Duration
 	asking                bool // no heartbeat has succeeded since askedAt
 	askedAt               time.Duration
 }
 
-// A member polls at most every 50 ms and describes at most every 200 ms. A
-// description may cause one more heartbeat, and a new assignment one more
-// description.
+// A member sends a heartbeat at most every 50 ms, and a describe request at
+// most every 200 ms. A describe response may cause one more heartbeat, and a
+// new assignment one more describe request.
 const (
 	maxDescribesPerSecond  = 5 + 3
 	maxHeartbeatsPerSecond = 20 + maxDescribesPerSecond
