@@ -28,7 +28,8 @@ type description struct {
 	signals      []string // sorted, without duplicates
 }
 
-// nameSize truncates a plugin's name and version. Valid ones are shorter.
+// nameSize is the length to which a plugin's name and version are truncated.
+// Valid names and versions are shorter.
 const nameSize = 300
 
 func described(r *pluginproto.DescribeResponse) description {
@@ -36,7 +37,8 @@ func described(r *pluginproto.DescribeResponse) description {
 	if r.GetRebalanceProtocol() == pluginproto.RebalanceProtocol_REBALANCE_PROTOCOL_COOPERATIVE {
 		d.protocol = strategy.ProtocolCooperative
 	}
-	for _, name := range r.GetSignals()[:min(len(r.GetSignals()), maxSignals+1)] { // one more than check allows
+	// keep one extra, so that check sees the excess
+	for _, name := range r.GetSignals()[:min(len(r.GetSignals()), maxSignals+1)] {
 		d.signals = append(d.signals, printable(name, nameSize))
 	}
 	slices.Sort(d.signals)
@@ -52,10 +54,10 @@ func (d description) check() error {
 	return checkSignals(d.signals)
 }
 
-// maxSignals is how many signals a plugin may look at.
+// maxSignals is the maximum number of signals that a plugin may use.
 const maxSignals = 64
 
-// checkSignals checks names of signals, which are sorted.
+// checkSignals checks that signal names are valid, sorted and unique.
 func checkSignals(names []string) error {
 	if len(names) > maxSignals {
 		return fmt.Errorf("too many signals: at least %d, and the maximum is %d", len(names), maxSignals)
@@ -71,7 +73,6 @@ func checkSignals(names []string) error {
 	return nil
 }
 
-// equal says whether two descriptions say the same.
 func (d description) equal(other description) bool {
 	return d.name == other.name && d.version == other.version && d.protocol == other.protocol && d.onAssignment == other.onAssignment &&
 		d.userData == other.userData && slices.Equal(d.signals, other.signals)
@@ -178,7 +179,7 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (answer strate
 	return answer, err
 }
 
-// askAssign asks for the assignment of a group, and reads the answer.
+// askAssign sends an Assign request and decodes the response.
 func askAssign(ctx context.Context, c pluginproto.AssignorServiceClient, t *strategy.Table, request *pluginproto.AssignRequest, options ...grpc.CallOption) (strategy.Assignment, error) {
 	r, err := c.Assign(ctx, request, options...)
 	if err != nil {
@@ -260,7 +261,7 @@ const (
 	leadShare = 10
 )
 
-// callTime is how long a call may take.
+// callTime returns the timeout for a call, allowing for ctx's deadline.
 func callTime(ctx context.Context, most time.Duration) time.Duration {
 	deadline, ok := ctx.Deadline()
 	if !ok {

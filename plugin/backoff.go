@@ -2,7 +2,8 @@ package plugin
 
 import "time"
 
-// Bounds of the restart delay, which starts with the second failure.
+// Bounds of the restart delay, which applies from the second consecutive
+// failure on.
 const (
 	backoffFirst = 100 * time.Millisecond
 	backoffMost  = 30 * time.Second

@@ -27,13 +27,13 @@ type Catalog struct {
 	closed bool
 }
 
-// hosted is a plugin that somebody uses.
+// hosted is a loaded plugin, shared by all its open assignors.
 type hosted struct {
 	catalog    *Catalog
 	name       string
 	supervisor *supervisor
 
-	// Under the catalog's lock.
+	// Guarded by the catalog's mutex.
 	users int
 	entry *Locked // the current or most recent version
 	path  string  // path of its executable
@@ -86,7 +86,7 @@ func (c *Catalog) Load(name string) (*Assignor, error) {
 	return newAssignor(h.supervisor, h.entry.description(), c.cfg, h.leave), nil
 }
 
-// resolve finds a plugin in the lock and in the folders.
+// resolve returns a plugin's lock file entry and the path of its executable.
 func (c *Catalog) resolve(name string) (*Locked, string, error) {
 	entry, err := c.lock.entry(name, c.cfg.Lock)
 	if err != nil {
@@ -182,8 +182,8 @@ func (c *Catalog) Reload(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// reread takes one plugin's entry from the lock file as it is now, and reports
-// whether there is one. The caller holds c.mu.
+// reread reloads one plugin's entry from the lock file, and reports whether the
+// entry exists. The caller holds c.mu.
 func (c *Catalog) reread(name string) bool {
 	lock, err := ReadLock(c.cfg.Lock)
 	if err != nil {
@@ -198,8 +198,8 @@ func (c *Catalog) reread(name string) bool {
 	return ok
 }
 
-// relock reloads one plugin whose executable does not match its entry. Both
-// may have been replaced since the lock file was read.
+// relock reloads a plugin whose executable does not match its lock file entry.
+// A deployment may have replaced both files since the lock file was read.
 func (h *hosted) relock(ctx context.Context) error {
 	c := h.catalog
 	select {
@@ -265,14 +265,16 @@ func (h *hosted) reload(ctx context.Context) error {
 	return nil
 }
 
-// unused reports whether everybody has let go of the plugin, but not because the catalog was closed.
+// unused reports whether all of the plugin's assignors have been closed while
+// the catalog is still open.
 func (h *hosted) unused() bool {
 	h.catalog.mu.Lock()
 	defer h.catalog.mu.Unlock()
 	return !h.catalog.closed && h.users == 0
 }
 
-// sameFile says whether two entries lock the same file for this platform, to be run the same way.
+// sameFile reports whether two entries have the same checksum for this platform
+// and the same environment variables.
 func sameFile(a, b *Locked) bool {
 	sumA, errA := a.sum(Platform())
 	sumB, errB := b.sum(Platform())

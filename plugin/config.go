@@ -40,7 +40,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// withDefaults fills in what is not set.
+// withDefaults replaces unset fields with their defaults.
 func (c Config) withDefaults() Config {
 	c.Lock = cmp.Or(c.Lock, DefaultLock)
 	if len(c.Folders) == 0 {

@@ -18,7 +18,8 @@ func confine(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// limitMemory bounds the private memory that a process may write to. (RLIMIT_AS would count what Go only reserves.)
+// limitMemory limits a process's private writable memory. RLIMIT_AS is
+// unsuitable, because it counts address space that Go reserves but never uses.
 func limitMemory(pid int, bytes int64) error {
 	if bytes <= 0 {
 		return nil
@@ -30,8 +31,8 @@ func limitMemory(pid int, bytes int64) error {
 	return nil
 }
 
-// waitFor waits for a process to exit. It calls ended before reaping the
-// process, while its PID cannot be reused.
+// waitFor waits for a process to exit. It runs the callback before reaping the
+// process, while the PID cannot be reused.
 func waitFor(cmd *exec.Cmd, ended func()) error {
 	for {
 		err := unix.Waitid(unix.P_PID, cmd.Process.Pid, nil, unix.WEXITED|unix.WNOWAIT, nil)
@@ -43,7 +44,7 @@ func waitFor(cmd *exec.Cmd, ended func()) error {
 	return cmd.Wait()
 }
 
-// killGroup kills a process and those of its group.
+// killGroup kills a process and its process group.
 func killGroup(pid int) {
 	_ = unix.Kill(-pid, unix.SIGKILL)
 	_ = unix.Kill(pid, unix.SIGKILL)

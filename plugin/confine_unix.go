@@ -14,18 +14,19 @@ func confine(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: tr
 // limitMemory does nothing, as there is no way to limit another process.
 func limitMemory(int, int64) error { return nil }
 
-// waitFor waits for the end of a process, and calls ended.
+// waitFor waits for a process to exit, and then runs the callback.
 func waitFor(cmd *exec.Cmd, ended func()) error {
 	err := cmd.Wait()
 	ended()
 	return err
 }
 
-// killGroup kills a process and those of its group.
+// killGroup kills a process and its process group.
 func killGroup(pid int) {
 	_ = syscall.Kill(-pid, syscall.SIGKILL)
 	_ = syscall.Kill(pid, syscall.SIGKILL)
 }
 
-// killMarked does nothing: the environment of other processes cannot be read everywhere.
+// killMarked does nothing, because there is no portable way to read another
+// process's environment.
 func killMarked(string) {}

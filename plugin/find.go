@@ -56,7 +56,7 @@ func checkExecutable(path string) error {
 		return err
 	}
 	target, err := realPath(path)
-	if errors.Is(err, fs.ErrNotExist) { // a link to nothing, or gone since it was found
+	if errors.Is(err, fs.ErrNotExist) { // a dangling link, or the file was just deleted
 		return fmt.Errorf("%w: %w", ErrNotFound, err)
 	}
 	if err != nil {
@@ -79,7 +79,8 @@ func checkExecutable(path string) error {
 	return checkPlace(path, target, info)
 }
 
-// checkPlace refuses a file that everybody may write to or swap, at its path or where a link there leads to.
+// checkPlace rejects a file that any user can modify or replace. For a symbolic
+// link, it checks the folders of both the link and its target.
 func checkPlace(path, target string, info fs.FileInfo) error {
 	if everybodyWrites(target, info) {
 		return fmt.Errorf("%w: %s is world-writable: chmod o-w %s", ErrUnsafe, path, path)
@@ -113,7 +114,7 @@ func checkFolder(folder string) error {
 	}
 }
 
-// realPath is an absolute path without links.
+// realPath returns the absolute path, with symbolic links resolved.
 func realPath(path string) (string, error) {
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil {

@@ -17,7 +17,8 @@ func openNow(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }
 
-// everybodyWrites says whether every user may write to a file or folder. Nobody may where the file system is read-only, as with volumes of containers.
+// everybodyWrites reports whether a file or folder is world-writable. It
+// returns false on a read-only file system, such as some container volumes.
 func everybodyWrites(path string, info fs.FileInfo) bool {
 	return info.Mode().Perm()&0o002 != 0 && !errors.Is(unix.Access(path, unix.W_OK), unix.EROFS)
 }

@@ -21,7 +21,7 @@ var handshake = goplugin.HandshakeConfig{
 	MagicCookieValue: "b0a1d1c5f8714e0e9d2d5c3f6f0e4a77",
 }
 
-// pluginName is what go-plugin calls the one thing that a plugin offers.
+// pluginName is the name under which go-plugin registers the assignor service.
 const pluginName = "assignor"
 
 // grpcPlugin adapts an assignor to go-plugin. On the host side it has no

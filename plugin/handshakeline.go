@@ -6,7 +6,9 @@ import (
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
-// A handshakeLine is what go-plugin's protocol has a plugin print: core version, version, network, address, protocol, certificate.
+// A handshakeLine is the parsed form of the line that a plugin prints at
+// startup. go-plugin defines its fields: core version, version, network,
+// address, protocol and certificate.
 type handshakeLine struct {
 	version  int
 	network  string
@@ -27,6 +29,6 @@ func parseHandshake(line string) (before string, shake handshakeLine, ok bool) {
 	if m[8] >= 0 {
 		shake.protocol = line[m[8]:m[9]]
 	}
-	shake.version, _ = strconv.Atoi(line[m[2]:m[3]]) // has at most nine digits
+	shake.version, _ = strconv.Atoi(line[m[2]:m[3]]) // cannot fail: the pattern allows at most nine digits
 	return line[:m[0]], shake, true
 }

@@ -18,13 +18,13 @@ import (
 type image struct {
 	cfg         Config
 	private     *private
-	path        string   // of the executable
+	path        string   // path of the original executable
 	entry       *Locked  // the executable must match it; nil if unlocked
 	environment []string // names of host variables to pass on
 
 	mu     sync.Mutex
 	copied string // path of the private copy; "" before the first start
-	sum    []byte // its sha256, when it was made
+	sum    []byte // SHA-256 of the copy when it was made
 
 	saying sync.Mutex   // separate from mu, which is held during file I/O
 	says   *description // nil until known
@@ -62,8 +62,8 @@ func (i *image) launch(ctx context.Context) (*launch, error) {
 	return l, nil
 }
 
-// check compares a process's description with the lock file or, if unlocked,
-// with that of the first process.
+// check compares a process's description with the lock file. For a plugin
+// without a lock file entry, it compares with the first process's description.
 func (i *image) check(r *pluginproto.DescribeResponse) error {
 	said := described(r)
 	i.saying.Lock()
@@ -84,7 +84,7 @@ func (i *image) description() description {
 	return *i.says
 }
 
-// drop removes the copy, which nobody runs any more.
+// drop removes the private copy. Call it once no process runs the copy.
 func (i *image) drop() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -115,7 +115,8 @@ func (i *image) intact() bool {
 	return err == nil && bytes.Equal(hash.Sum(nil), i.sum)
 }
 
-// identity returns the sha256 of what was copied, in hexadecimal, and the platform that it runs on. A plugin that has changed its copy since is refused.
+// identity returns the platform and the hexadecimal SHA-256 of the private
+// copy. It fails if the plugin has modified that copy.
 func (i *image) identity() (platform, sum string, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -116,7 +116,7 @@ func Describe(ctx context.Context, cfg Config, path string, environment ...strin
 	if err != nil {
 		return Locked{}, err
 	}
-	defer a.Close() //nolint:errcheck // what it has said is known
+	defer a.Close() //nolint:errcheck // the description has been read
 	if err := a.supervisor.test(ctx, cfg.withDefaults().CallTimeout); err != nil {
 		return Locked{}, err
 	}

@@ -144,7 +144,8 @@ func (l *Lock) entry(name, path string) (*Locked, error) {
 	return &p, nil
 }
 
-// compare says whether the executable at a path is the one that is locked for this platform, by its sha256.
+// compare returns an error unless the given SHA-256 matches the lock file's
+// checksum for this platform.
 func (p *Locked) compare(path string, is []byte) error {
 	expected, err := p.sum(Platform())
 	if err != nil || bytes.Equal(is, expected) {

@@ -18,9 +18,9 @@ import (
 
 const (
 	maxLock     = 1 << 20 // the size of the largest lock file that is read, in bytes
-	maxLockDeep = 8       // how deep it may be nested
+	maxLockDeep = 8       // maximum nesting depth
 	maxFields   = 64      // fields per mapping; the YAML library takes quadratic time
-	maxPlugins  = 1000    // how long a list in it may be
+	maxPlugins  = 1000    // maximum length of a list
 )
 
 const lockHead = `# Allowed assignor plugins. An executable runs only if its SHA-256 is listed here.
@@ -105,7 +105,7 @@ func parseLock(data []byte) (*Lock, error) {
 	return l, l.check()
 }
 
-// checkDocument requires a single YAML mapping that passes plain.
+// checkDocument requires a single YAML mapping that [plain] accepts.
 func checkDocument(data []byte) error {
 	root, err := lockReader.Load(data)
 	switch {

@@ -17,7 +17,8 @@ const (
 	levelKey   = "@level"
 )
 
-// newLogHandler writes records as lines of JSON that hosts read: the form of go-hclog, which plugins in other languages may write too.
+// newLogHandler returns a handler that writes JSON lines for the host to parse.
+// The format is go-hclog's, which plugins in other languages may also use.
 func newLogHandler(w io.Writer) slog.Handler {
 	return slog.NewJSONHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
 		if len(groups) > 0 {
@@ -42,8 +43,8 @@ type logLine struct {
 	attrs   []slog.Attr
 }
 
-// parseLogLine reads a line of JSON as [newLogHandler] and go-hclog write it; any other is a message of level Info. The time that it was written
-// at is left out.
+// parseLogLine parses a JSON log line in go-hclog's format, and drops its
+// timestamp. Any other line becomes a message at level Info.
 func parseLogLine(line string) logLine {
 	plain := logLine{level: slog.LevelInfo, message: line}
 	if !strings.HasPrefix(line, "{") {
@@ -102,7 +103,7 @@ func levelOf(name string) (level slog.Level) {
 	return slog.LevelInfo
 }
 
-// decodeAttrs reads an object as attributes, in its order.
+// decodeAttrs converts a JSON object to log attributes, keeping their order.
 func decodeAttrs(object []byte) ([]slog.Attr, error) {
 	d := json.NewDecoder(bytes.NewReader(object))
 	d.UseNumber()
@@ -119,7 +120,7 @@ func decodeAttrs(object []byte) ([]slog.Attr, error) {
 	return attrs, nil
 }
 
-// decodeGroup reads what is left of an object.
+// decodeGroup decodes a JSON object whose opening brace has been read.
 func decodeGroup(d *json.Decoder) ([]slog.Attr, error) {
 	var attrs []slog.Attr
 	for d.More() {
@@ -167,7 +168,7 @@ func decodeValue(d *json.Decoder) (slog.Value, error) {
 	return slog.AnyValue(nil), nil
 }
 
-// decodeList reads what is left of a list.
+// decodeList decodes a JSON array whose opening bracket has been read.
 func decodeList(d *json.Decoder) (slog.Value, error) {
 	list := []any{}
 	for d.More() {

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// noticesMost is how many notices wait at most.
+// noticesMost is the maximum number of queued OnAssignment calls.
 const noticesMost = 64
 
 // notices runs OnAssignment calls in order, in the background. It is safe for
@@ -16,8 +16,8 @@ type notices struct {
 	idle  chan struct{} // closed when the queue drains; nil while idle
 }
 
-// add queues a call, and drops the oldest if the queue is full. It uses
-// background to start the worker, and queues nothing if that fails.
+// add queues a call, and drops the oldest call if the queue is full. It starts
+// the worker through the background function, and queues nothing if that fails.
 func (n *notices) add(background func(func()) bool, call func()) (dropped, queued bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -21,7 +21,8 @@ const (
 	linesASpell = 200     // maximum lines logged per second
 )
 
-// output takes the lines that a plugin's process writes: it logs them, and keeps the last ones for errors. It is safe for concurrent use.
+// output logs the lines that a plugin process writes, and keeps the most recent
+// lines for error messages. It is safe for concurrent use.
 type output struct {
 	log   *slog.Logger
 	spell *spell
@@ -49,7 +50,8 @@ func (o *output) line(now time.Time, text string) {
 	}
 }
 
-// keep adds a line to the tail, and says whether the process is crashing: then long stacks follow.
+// keep adds a line to the recent output. It reports whether the process has
+// printed a crash message, which long stack traces will follow.
 func (o *output) keep(text string) (crashing bool) {
 	text = printable(text, lineSize)
 	o.mu.Lock()
@@ -70,7 +72,8 @@ var crashLine = lazy.Regexp(`^(panic|fatal error|runtime|runtime/cgo|SIG[A-Z]+):
 
 func isCause(line string) bool { return crashLine().MatchString(line) }
 
-// last returns what was written last, at most tailSize bytes.
+// last returns up to tailSize bytes of recent output, including any crash
+// message.
 func (o *output) last() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -82,7 +85,7 @@ func (o *output) last() string {
 	return head + strings.ToValidUTF8(tail[max(0, len(tail)-tailSize+len(head)):], "")
 }
 
-// end is called when everything has been written.
+// end reports any remaining dropped lines after the process has exited.
 func (o *output) end() {
 	if dropped := o.spell.end(); dropped > 0 {
 		o.reportDropped(dropped)
@@ -93,9 +96,9 @@ func (o *output) reportDropped(lines int) {
 	o.log.Warn("plugin output exceeds the rate limit; dropped lines", "lines", lines)
 }
 
-// read handles lines until r ends. The optional see gets each line first, and
-// returns true to consume it. If a line is too long, see gets its end and the
-// log gets its start.
+// read handles lines until r ends. The optional callback gets each line first,
+// and returns true to keep it out of the log. If a line is too long, the
+// callback gets its end and the log gets its start.
 func (o *output) read(r io.Reader, see func(line string) bool) {
 	lines := bufio.NewReaderSize(r, lineSize)
 	for {

@@ -21,7 +21,7 @@ const AnyPlatform = "any"
 // "linux/amd64".
 func Platform() string { return runtime.GOOS + "/" + runtime.GOARCH }
 
-// platformOf says which platform an executable is for, by its first bytes.
+// platformOf detects an executable's platform from its header.
 func platformOf(f io.ReaderAt) (string, error) {
 	head := make([]byte, 64)
 	n, err := f.ReadAt(head, 0)

@@ -17,7 +17,8 @@ import (
 // socket path has about 100 bytes, and macOS's temp folder takes half of them.
 const privatePrefix = "ak-"
 
-// markName is an empty file that tells private folders from others whose names begin alike.
+// markName is the name of an empty marker file. It distinguishes private
+// folders from unrelated folders with the same prefix.
 const markName = ".assignkit"
 
 // maxFolder is the longest folder path that keeps a socket path within 103
@@ -31,20 +32,21 @@ type private struct {
 	base string // parent folder; "" for os.TempDir()
 
 	mu      sync.Mutex
-	path    string // "" before it is needed
+	path    string // "" until the folder is created
 	held    io.Closer
 	removed bool
-	short   *private // for sockets, if path is too long for them
+	short   *private // a second folder for sockets, if path is too long for them
 }
 
-// dir returns the folder, which copy has made.
+// dir returns the folder's path, or "" if it has not been created.
 func (p *private) dir() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.path
 }
 
-// shortBases are tried in order for sockets that do not fit the private folder.
+// shortBases lists the folders to try for sockets if the private folder's path
+// is too long.
 var shortBases = []string{"/tmp", "/var/tmp", "/dev/shm"}
 
 // socketDir returns a private folder whose path is short enough for sockets.
@@ -114,7 +116,7 @@ func (p *private) copy(ctx context.Context, path string, entry *Locked) (copied 
 
 // untilDone reads until a context ends.
 type untilDone struct {
-	ctx  context.Context //nolint:containedctx // of one copy
+	ctx  context.Context //nolint:containedctx // lives for one file copy
 	from io.Reader
 }
 
@@ -125,7 +127,8 @@ func (u untilDone) Read(p []byte) (int, error) {
 	return u.from.Read(p)
 }
 
-// notCopied tells a folder that cannot be written to from a file that cannot be read.
+// notCopied wraps a copy error in ErrPrivate if writing the destination failed.
+// It returns read errors unchanged.
 func notCopied(to string, err error) error {
 	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Path == to {
 		return unusable(err)
@@ -137,7 +140,8 @@ func unusable(err error) error {
 	return fmt.Errorf("%w: %w: set Private, or TMPDIR, to another folder", ErrPrivate, err)
 }
 
-// make makes the folder unless there is one, and removes those of hosts that have died.
+// make creates the folder if it does not exist. Before that, it removes folders
+// that dead hosts have left behind.
 func (p *private) make() (string, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// hold locks a new private folder for the life of the process, and then marks
-// it. A folder that cannot be locked stays unmarked, so it is never swept.
-// systemd-tmpfiles also respects the lock.
+// hold locks a new private folder until the result is closed, and then writes
+// the marker file. A folder that cannot be locked gets no marker, so other
+// hosts never remove it. systemd-tmpfiles also respects the lock.
 func hold(path string) (io.Closer, error) {
 	f, locked, err := lockFolder(path)
 	if err != nil || !locked {
@@ -28,7 +28,7 @@ func hold(path string) (io.Closer, error) {
 	return f, nil
 }
 
-// lockFolder opens a folder, and locks it unless somebody else has.
+// lockFolder opens a folder and tries to lock it, without blocking.
 func lockFolder(path string) (f *os.File, locked bool, err error) {
 	f, err = os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_DIRECTORY, 0)
 	if err != nil {
@@ -37,7 +37,8 @@ func lockFolder(path string) (f *os.File, locked bool, err error) {
 	return f, unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) == nil, nil
 }
 
-// sweep removes the private folders of this user's hosts that were killed. One that is just being made has no mark, and is left alone.
+// sweep removes the private folders that this user's killed hosts left behind.
+// It skips a folder that is still being created, which has no marker file yet.
 func sweep(base string) {
 	entries, err := os.ReadDir(base)
 	if err != nil {
@@ -59,14 +60,14 @@ func sweep(base string) {
 		if err != nil {
 			continue
 		}
-		if info, err := f.Stat(); locked && err == nil && ours(info) { // so that nobody else can swap it
+		if info, err := f.Stat(); locked && err == nil && ours(info) { // another owner could swap the folder
 			_ = removeMarked(folder)
 		}
 		_ = f.Close()
 	}
 }
 
-// ours says whether a file is this user's.
+// ours reports whether the current user owns a file.
 func ours(info fs.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	return ok && int(stat.Uid) == os.Getuid()

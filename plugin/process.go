@@ -24,7 +24,8 @@ import (
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
-// instanceVariable marks a plugin's process and its children.
+// instanceVariable is the environment variable that identifies a plugin process
+// and its children.
 const instanceVariable = "ASSIGNKIT_PLUGIN_INSTANCE"
 
 // endTime is the grace period for a plugin to exit.
@@ -32,8 +33,8 @@ const endTime = 500 * time.Millisecond
 
 // A launch holds the parameters for starting a plugin.
 type launch struct {
-	path    string   // of the executable, which nobody else can write to
-	dir     string   // a private folder, in which the plugin gets one for its socket
+	path    string   // the private copy of the executable
+	dir     string   // the parent of the plugin's socket folder
 	env     []string // environment, excluding handshake variables
 	memory  int64    // in bytes, 0 for no limit
 	timeout time.Duration
@@ -54,7 +55,7 @@ type process struct {
 	reap    sync.Once
 
 	mu          sync.Mutex
-	connections []*grpc.ClientConn // those that go-plugin has opened
+	connections []*grpc.ClientConn // opened by go-plugin
 
 	// Guarded by the supervisor's mutex.
 	image      *image
@@ -64,7 +65,8 @@ type process struct {
 	unreported error // exit cause that has not been reported yet
 }
 
-// start starts a plugin and has it describe itself. It returns within the launch's timeout, and leaves nothing behind if it fails.
+// start starts a plugin process and calls Describe. It returns within the start
+// timeout, and cleans up if it fails.
 func (l *launch) start(ctx context.Context) (*process, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
@@ -183,7 +185,7 @@ func (p *process) whyNot(ctx context.Context, l *launch, err error) error {
 	return err
 }
 
-// notExecuted says more about an error of exec.
+// notExecuted adds the likely cause to an exec error.
 func notExecuted(path string, err error) error {
 	if failed, ok := errors.AsType[*fs.PathError](err); !ok || failed.Op != "fork/exec" {
 		return err

@@ -6,8 +6,8 @@ import (
 )
 
 // restartLater starts a process in the background once the backoff allows it.
-// A start can outlast the next call's deadline, and a broker does not repeat
-// that call. The caller holds the lock.
+// Starting it during the next call could exceed that call's deadline, and a
+// broker does not retry the call. The caller holds s.mu.
 func (s *supervisor) restartLater() {
 	if !s.keepRunning || s.restarting || s.closed.Err() != nil {
 		return

@@ -37,17 +37,17 @@ type runner struct {
 	memory int64  // 0 for no limit
 	out    *output
 
-	lines   *io.PipeReader // what go-plugin reads: the handshake, and nothing else
+	lines   *io.PipeReader // passes only the handshake line to go-plugin
 	linesIn *io.PipeWriter
 	exited  chan struct{} // closed when the process has ended and all that it wrote has been read
 	waited  error         // result of Wait, valid once exited is closed
 
 	mu     sync.Mutex
 	pid    int            // 0 before the start
-	stdin  *os.File       // kept open for as long as the plugin is wanted
-	killed bool           // by its host
+	stdin  *os.File       // closing it asks the plugin to exit
+	killed bool           // the host has killed the process
 	gone   bool           // exited, so its PID may be reused
-	shake  *handshakeLine // once it was seen
+	shake  *handshakeLine // nil until the plugin prints its handshake
 }
 
 var _ hcrunner.Runner = (*runner)(nil)
@@ -74,7 +74,7 @@ func (r *runner) Start(context.Context) error {
 	return <-started
 }
 
-// run starts the process and waits for its end.
+// run starts the process and waits for it to exit.
 func (r *runner) run(started chan<- error) {
 	pipes, err := newPipes()
 	if err != nil {
@@ -122,7 +122,7 @@ func (r *runner) run(started chan<- error) {
 	close(r.exited)
 }
 
-// began notes that the process runs, and kills it if it is not wanted any more.
+// began records the started process, and kills it if kill was already called.
 func (r *runner) began(pid int, stdin *os.File) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -156,7 +156,8 @@ func startFresh(cmd *exec.Cmd) error {
 	}
 }
 
-// handshake looks for the handshake in a line of standard output, whatever was printed before it, and passes it on to go-plugin.
+// handshake looks for the handshake at the end of an output line, and forwards
+// it to go-plugin. It reports whether it found the handshake.
 func (r *runner) handshake(line string) bool {
 	if r.shaken() != nil {
 		return false
@@ -173,7 +174,7 @@ func (r *runner) handshake(line string) bool {
 	return true
 }
 
-// shaken returns the handshake, nil before there was one.
+// shaken returns the handshake, or nil if the plugin has not printed it yet.
 func (r *runner) shaken() *handshakeLine {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -209,7 +210,7 @@ func (r *runner) kill() {
 	}
 }
 
-// finish kills the process, and waits for a moment, until all that it wrote has been read.
+// finish kills the process, and waits briefly for its remaining output.
 func (r *runner) finish() {
 	r.kill()
 	if r.ID() == "" {
@@ -233,7 +234,8 @@ func (r *runner) ending(ctx context.Context) string {
 	return r.how()
 }
 
-// how says how the process ended, "" if it runs or was ended by its host.
+// how describes the process's exit. It returns "" if the process is still
+// running or the host killed it.
 func (r *runner) how() string {
 	select {
 	case <-r.exited:
@@ -258,7 +260,8 @@ func (r *runner) Wait(context.Context) error { <-r.exited; return r.waited }
 func (r *runner) Kill(context.Context) error { r.kill(); return nil }
 func (r *runner) Stdout() io.ReadCloser      { return r.lines }
 
-// Stderr is read by the runner itself.
+// Stderr returns an empty reader, because the runner logs standard error
+// itself.
 func (r *runner) Stderr() io.ReadCloser           { return io.NopCloser(strings.NewReader("")) }
 func (r *runner) Name() string                    { return r.cmd.Path }
 func (r *runner) Diagnose(context.Context) string { return "" }
@@ -273,7 +276,7 @@ func (r *runner) ID() string {
 	return strconv.Itoa(r.pid)
 }
 
-// PluginToHost refuses any address but a Unix socket in the folder that is the plugin's own.
+// PluginToHost accepts only a Unix socket in the plugin's own socket folder.
 func (r *runner) PluginToHost(network, address string) (string, string, error) {
 	dir := r.socketDir()
 	if network != "unix" || filepath.Dir(filepath.Clean(address)) != dir {
@@ -288,7 +291,7 @@ func (r *runner) HostToPlugin(network, address string) (string, string, error) {
 }
 
 func (r *runner) socketDir() string {
-	for _, e := range slices.Backward(r.cmd.Env) { // the last one is what the process gets
+	for _, e := range slices.Backward(r.cmd.Env) { // if a variable is set twice, the last value wins
 		if dir, ok := strings.CutPrefix(e, "PLUGIN_UNIX_SOCKET_DIR="); ok {
 			return filepath.Clean(dir)
 		}

@@ -12,9 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// selfTest validates a plugin's assignments for a few small groups, before it
-// is locked or upgraded to. The timeout applies per call. Package strategytest
-// checks the full contract.
+// selfTest validates a plugin's assignments for a few small groups. It runs
+// before a plugin is added to the lock file, and before an upgrade. The timeout
+// applies per call. Package strategytest checks the full contract.
 func selfTest(ctx context.Context, p *process, timeout time.Duration) error {
 	for i, g := range testGroups() {
 		a, err := tryGroup(ctx, p, g, timeout)
@@ -48,7 +48,8 @@ func tryGroup(ctx context.Context, p *process, g *strategy.Group, timeout time.D
 	return answer, err
 }
 
-// testGroups returns a new group, a growing one, and one with irregular claims.
+// testGroups returns a new group, a group that gains a member, and a group
+// whose members report inconsistent owned partitions.
 func testGroups() []*strategy.Group {
 	topics := []strategy.Topic{{Name: "orders", Partitions: 6}, {Name: "payments", Partitions: 3}}
 	both := []string{"orders", "payments"}

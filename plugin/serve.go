@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// closeTime is what an assignor's Close may take when the plugin ends.
+// closeTime limits how long an assignor's Close may take at shutdown.
 const closeTime = 300 * time.Millisecond
 
 // Serve is a plugin's entire main function. It passes the host's calls to the

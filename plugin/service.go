@@ -36,11 +36,12 @@ func compresses(size int) bool { return size > compressAbove && size <= compress
 // window is the HTTP/2 flow control window, in bytes.
 const window = 8 << 20
 
-// service answers a host's calls by asking an assignor. Calls run concurrently.
+// service handles a host's calls by forwarding them to an assignor. Calls run
+// concurrently.
 type service struct {
 	pluginproto.UnimplementedAssignorServiceServer
 	assignor strategy.Assignor
-	began    func() // called before the first answer
+	began    func() // called before the first response
 }
 
 func newService(a strategy.Assignor, began func()) *service {
@@ -122,7 +123,8 @@ func (s *service) UserData(_ context.Context, r *pluginproto.UserDataRequest) (_
 	return &pluginproto.UserDataResponse{UserData: data}, nil
 }
 
-// stackSize is the most that is logged of a panic's stack, so that its line is not too long for the host.
+// stackSize limits the logged stack of a panic, so that the host does not
+// truncate the log line.
 const stackSize = 4 << 10
 
 // statusOf converts an assignor's error to a gRPC status.
@@ -136,7 +138,8 @@ func statusOf(err error) error {
 	return status.Error(codes.Unknown, err.Error())
 }
 
-// answerPanic makes a panic of the assignor an error of the call, and logs its stack.
+// answerPanic converts a panic in the assignor to a gRPC error, and logs the
+// stack.
 func answerPanic(err *error) {
 	if v := recover(); v != nil {
 		text := printable(fmt.Sprint(v), messageSize)

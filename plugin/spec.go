@@ -46,7 +46,7 @@ func Definition(cfg Config) strategy.Definition {
 	}
 }
 
-// sharing makes the assignors of one [Definition].
+// sharing creates the assignors of one [Definition], which share catalogs.
 type sharing struct{ cfg Config }
 
 // parsed creates the assignor for a specification.
@@ -68,7 +68,8 @@ func (s *sharing) parsed(spec strategy.Spec) (strategy.Assignor, error) {
 	return f, nil
 }
 
-// load takes the plugin from the catalog of its lock file and folder.
+// load loads a specification's plugin from the shared catalog for its lock file
+// and folder.
 func (s *sharing) load(spec strategy.Spec) (*Assignor, error) {
 	ms := spec.Int("timeout", 1)
 	if ms <= 0 || ms > math.MaxInt32 {
@@ -98,10 +99,10 @@ func (s *sharing) load(spec strategy.Spec) (*Assignor, error) {
 	return a, nil
 }
 
-// A sharedCatalog is one that several assignors use.
+// A sharedCatalog is a catalog with a count of the assignors that use it.
 type sharedCatalog struct {
 	by      *sharing
-	lock    string // absolute, as are the folders
+	lock    string // lock and folders are absolute paths
 	folders []string
 	catalog *Catalog
 	users   int
@@ -167,7 +168,7 @@ func ReloadAll(ctx context.Context) error {
 	catalogs.mu.Lock()
 	list := slices.Clone(catalogs.list)
 	for _, c := range list {
-		c.users++ // so that none is closed meanwhile
+		c.users++ // keep the catalog open during the reload
 	}
 	catalogs.mu.Unlock()
 	var errs []error

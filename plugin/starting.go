@@ -8,15 +8,17 @@ import (
 	"time"
 )
 
-// An attempt is one start, which several callers may wait for.
+// An attempt is one try at starting the plugin. Several callers may wait for
+// it.
 type attempt struct {
 	image *image
 	out   *output
-	done  chan struct{} // closed at its end
-	err   error         // nil if there is a process, or it is to be tried again
+	done  chan struct{} // closed when the attempt finishes
+	err   error         // nil if the start succeeded or callers should retry
 }
 
-// acquire returns the running process, and starts one if there is none. It waits until ctx ends. The caller releases it.
+// acquire returns the running process. If necessary, it starts the process and
+// waits until it is ready or ctx ends. The caller must release the process.
 func (s *supervisor) acquire(ctx context.Context) (*process, error) {
 	for {
 		if err := ctx.Err(); err != nil {
@@ -43,7 +45,8 @@ func (s *supervisor) acquire(ctx context.Context) (*process, error) {
 	}
 }
 
-// enter returns the running process, or the attempt to start one, which it begins if there is none.
+// enter returns the running process or, if there is none, a start attempt to
+// wait for. It begins an attempt unless one is in progress.
 func (s *supervisor) enter() (*process, *attempt, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -122,7 +125,7 @@ func (s *supervisor) start(ctx context.Context, op string, i *image, out *output
 	return nil, e
 }
 
-// discard kills a process that was not adopted.
+// discard kills a process that never became the current process.
 func (s *supervisor) discard(p *process) {
 	p.runner.kill()
 	s.clearing.Go(p.clear)

@@ -37,7 +37,7 @@ type Causes struct {
 	Other        int64
 }
 
-// refusals are the errors of plugins that must not run, or are not there.
+// refusals lists the errors for a plugin that is missing or not allowed to run.
 var refusals = []error{ErrNotFound, ErrNotLocked, ErrChanged, ErrUnsafe}
 
 func (c *Causes) count(err error) {
@@ -61,7 +61,7 @@ func isAny(err error, these ...error) bool {
 	return slices.ContainsFunc(these, func(e error) bool { return errors.Is(err, e) })
 }
 
-// took notes a call of Assign.
+// took counts an Assign call and its duration.
 func (s *supervisor) took(began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -25,22 +25,22 @@ type supervisor struct {
 
 	// relock, if set, upgrades the plugin to a changed entry of the lock file.
 	relock func(context.Context) error
-	// longestCall is the longest timeout of a specification that names the
-	// plugin, in nanoseconds. A start may take as long.
+	// longestCall is the longest call timeout that any specification sets for
+	// this plugin, in nanoseconds. The start timeout is at least this long.
 	longestCall atomic.Int64
 
-	closed   context.Context // ends starts in progress
+	closed   context.Context // cancelled by close, which aborts starts in progress
 	end      context.CancelFunc
-	clearing sync.WaitGroup // all goroutines
+	clearing sync.WaitGroup // tracks the goroutines that close waits for
 
 	mu       sync.Mutex
-	image    *image // what is started; nil after dismiss
+	image    *image // the executable to start; nil after dismiss
 	gone     error  // why image is nil
 	backoff  backoff
-	cause    error             // of the last failure
-	current  *process          // nil if there is none
+	cause    error             // the most recent failure
+	current  *process          // the process that gets new calls, or nil
 	running  map[*process]bool // includes processes retired by an upgrade
-	starting *attempt          // nil if none is being started
+	starting *attempt          // the start in progress, or nil
 	stats    Stats
 
 	keepRunning bool // the plugin has run, or Start was called
@@ -56,7 +56,7 @@ func newSupervisor(name string, log *slog.Logger, i *image) *supervisor {
 // call runs f against the plugin. If the process has died, it retries once with
 // a new process.
 func (s *supervisor) call(ctx context.Context, op string, f func(context.Context, pluginproto.AssignorServiceClient) error) error {
-	var crash *Error // of the first process
+	var crash *Error // set if the first process crashed
 	if err := ctx.Err(); err != nil {
 		return s.fail(op, err)
 	}
@@ -154,7 +154,8 @@ func (s *supervisor) release(p *process) {
 	s.reportEnd(p)
 }
 
-// reportEnd logs the end of a process, unless a call has found out about it or is about to.
+// reportEnd logs a process's unexpected exit. It logs nothing if a call has
+// reported the exit, or is in flight and may still report it.
 func (s *supervisor) reportEnd(p *process) {
 	s.mu.Lock()
 	cause := p.unreported
@@ -192,13 +193,13 @@ func (s *supervisor) lost(p *process, cause error) {
 		cause = fmt.Errorf("%w: %s", ErrCrashed, p.runner.how())
 		p.unreported = cause
 		if p.calls == 0 && time.Since(p.adopted) > backoffMost {
-			s.backoff = backoff{} // this is no crash loop
+			s.backoff = backoff{} // a process that ran this long is not in a crash loop
 		}
 	}
 	s.failed(cause)
 }
 
-// failed notes a failure. The caller holds the lock.
+// failed records a failure and schedules a restart. The caller holds s.mu.
 func (s *supervisor) failed(err error) {
 	now := time.Now()
 	s.backoff.failed(now)
@@ -258,7 +259,8 @@ func (s *supervisor) enterClearing() bool {
 	return true
 }
 
-// close ends the plugin. When it returns nothing is left of it.
+// close stops the plugin's processes, and waits up to clearTime for their
+// cleanup.
 func (s *supervisor) close() {
 	s.mu.Lock()
 	s.end()
@@ -277,7 +279,7 @@ func (s *supervisor) close() {
 }
 
 func (s *supervisor) fail(op string, err error) *Error {
-	if known, ok := err.(*Error); ok { //nolint:errorlint // one that is wrapped is another's
+	if known, ok := err.(*Error); ok { //nolint:errorlint // a wrapped Error is from another operation
 		return known
 	}
 	return &Error{Plugin: s.name, Op: op, Err: err}

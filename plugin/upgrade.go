@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// replace starts next, and switches to it if it passes the self-test. The old
-// process finishes its calls and exits.
+// replace starts a new version of the plugin, and switches to it if it passes
+// the self-test. The old process finishes its calls and exits.
 func (s *supervisor) replace(ctx context.Context, next *image, timeout time.Duration) error {
 	if !s.enterClearing() {
 		return s.fail("upgrade", ErrClosed)

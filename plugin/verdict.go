@@ -11,13 +11,13 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// A verdict says what an error of a call means for the process.
+// A verdict classifies the state of a plugin process after a failed call.
 type verdict int
 
 const (
-	verdictAnswered  verdict = iota // it works
-	verdictAbandoned                // nobody waits for its answer any more; it may still be busy with it
-	verdictUseless                  // it crashed, hung or sent an invalid response
+	verdictAnswered  verdict = iota // the process responded and is healthy
+	verdictAbandoned                // the caller cancelled, and the process may still be busy
+	verdictUseless                  // the process crashed, hung or sent an invalid response
 )
 
 func judge(ctx context.Context, p *process, err error) (verdict, error) {
@@ -52,7 +52,7 @@ func isOurs(text string) bool {
 	return strings.HasPrefix(text, "grpc: ") || strings.HasPrefix(text, "cardinality violation") || text == io.ErrUnexpectedEOF.Error()
 }
 
-// messageSize truncates a plugin's error messages.
+// messageSize is the length to which a plugin's error messages are truncated.
 const messageSize = 1 << 10
 
 // cleanStatus strips the gRPC prefix from an error.

@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// watchdogScript waits for the end of its input, which only the host holds
-// open. It then kills the processes that have $1 in their environment, where
-// /proc shows that, and its own process group.
+// watchdogScript waits until its standard input closes, which happens when the
+// host dies. On systems with /proc, it then kills the processes that have $1 in
+// their environment. Finally, it kills its own process group.
 const watchdogScript = `trap '' HUP INT QUIT TERM USR1 USR2
 read -r _
 for _ in 1 2 3 4 5 6 7 8 9 10; do
@@ -26,7 +26,7 @@ func startWatchdog(pid int, id string) (stop func(), err error) {
 	cmd := exec.Command("/bin/sh", "-c", watchdogScript, "plugin-watchdog", instanceVariable+"="+id)
 	cmd.Dir, cmd.Env = "/", []string{"PATH=/usr/bin:/bin"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: pid}
-	if _, err = cmd.StdinPipe(); err == nil { // Wait closes it
+	if _, err = cmd.StdinPipe(); err == nil { // cmd.Wait closes the pipe
 		err = cmd.Start()
 	}
 	if err != nil {

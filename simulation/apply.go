@@ -12,7 +12,7 @@ import (
 // A change is one step of an event. Members leave, are replaced and join, in this order.
 type change struct {
 	text    string
-	leave   []string          // ids
+	leave   []string          // member ids
 	replace []strategy.Member // new metadata for existing members; nil Topics means all topics
 	join    []strategy.Member
 	topics  func(t *state) error // changes the topics
@@ -277,7 +277,7 @@ func (t *state) grow(to map[string]int32) error {
 }
 
 // replacement returns a restarted dynamic member, which has a new id and no
-// partitions. It avoids the ids in taken, and adds the new one.
+// partitions. It picks an id that is not in the taken set, and adds it there.
 func (t *state) replacement(m *strategy.Member, taken map[string]bool) strategy.Member {
 	base, n := incarnation(m.ID)
 	for {

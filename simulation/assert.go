@@ -16,7 +16,7 @@ const (
 	MaxAssertions = 1000
 	MaxChecks     = 1_000_000 // steps times assertions
 
-	maxDetailed = 1000 // failures per result that list their values
+	maxDetailed = 1000 // only this many failures include the variables' values
 	maxSource   = 200  // characters of an expression shown in a failure
 )
 
@@ -25,7 +25,7 @@ const (
 // and safe for concurrent use.
 type Assertion struct {
 	program *expression.Program
-	text    string // in one line
+	text    string // the expression, on one line
 }
 
 // ParseAssertion compiles an expression. A compile error spans several lines
@@ -181,8 +181,8 @@ func (f *Failure) check(
 	return !holds, nil
 }
 
-// budget allows each assertion several passes over every step's members and
-// partitions.
+// budget returns the limit on evaluation steps. It lets each assertion loop
+// several times over the members and partitions of every simulation step.
 func budget(r *Result, assertions int) int64 {
 	size := int64(0)
 	for i := range r.Steps {

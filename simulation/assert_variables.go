@@ -40,7 +40,7 @@ type variables struct {
 	Partitions []partitionVariable `expr:"partitions"`
 
 	table  *strategy.Table
-	owners []int32                // by partition number of the table
+	owners []int32                // member index for each of the table's partitions
 	topics func() map[string]bool // topics that exist in at least one step
 	asked  []string               // results of owner calls, for failure messages
 }
@@ -115,7 +115,7 @@ func newVariables(r *Result, number int, assertions []*Assertion) (*variables, e
 	return v, nil
 }
 
-// addMembers lists the members, in natural order of their ids, as tables do.
+// addMembers lists the members in natural id order (a-2 before a-10).
 func (v *variables) addMembers() {
 	g := v.table.Group
 	v.Members = make([]memberVariable, len(g.Members))

@@ -17,8 +17,8 @@ import (
 type Change struct {
 	Label string   // an optional prefix for the description, such as "generation 7"
 	Leave []string // ids, not patterns
-	// Set holds new metadata for existing members. Their claims and instance
-	// ids do not change.
+	// Set holds new metadata for existing members. Their owned partitions and
+	// instance ids do not change.
 	Set  []strategy.Member
 	Join []strategy.Member // new members, as in [Join.Members]
 	// Topics, if not nil, replaces all topics. Partition counts may shrink.

@@ -52,7 +52,7 @@ func (d *decoder) name(n *node, what string) (string, error) {
 	return n.text, nil
 }
 
-// items returns a list's items. It treats any other value as a list of one.
+// items returns a list's items. It treats any other value as a one-item list.
 func items(n *node) []*node {
 	if n.kind == list {
 		return n.items

@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/internal/expression"
 )
 
-// assertions decodes expressions: one, or a list.
+// assertions decodes a single expression or a list of expressions.
 func (d *decoder) assertions(n *node) ([]*Assertion, error) {
 	list := items(n)
 	if len(list) > MaxAssertions {

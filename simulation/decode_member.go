@@ -89,8 +89,8 @@ func (d *decoder) capacity(n *node) (int32, error) {
 	return int32(x), err
 }
 
-// subscription decodes a member's topics. references later checks that they
-// exist.
+// subscription decodes a member's topics. [decoder.references] later checks
+// that they exist.
 func (d *decoder) subscription(n *node) ([]string, error) {
 	if n.kind == null {
 		return nil, d.at(n, "topics has no value; omit it to subscribe to all topics, or write topics: [] for none")
@@ -117,8 +117,8 @@ func (d *decoder) labels(n *node) (map[string]string, error) {
 	return labels, nil
 }
 
-// owned decodes claims. It accepts nonexistent partitions, as claims may be
-// stale.
+// owned decodes the partitions that a member claims to own. It accepts
+// nonexistent partitions, because a claim may be stale.
 func (d *decoder) owned(n *node) ([]strategy.TopicPartitions, error) {
 	if n.kind != mapping {
 		return nil, d.at(n, "owned must be a mapping of topics to lists of partitions, not %s", n)

@@ -15,7 +15,7 @@ type SyntaxError struct {
 	Excerpt      string // the offending line from the file, or ""
 }
 
-// Error returns file:line:column: problem, one line.
+// Error returns one line in the form "file:line:column: problem".
 func (e *SyntaxError) Error() string {
 	if e.Line == 0 {
 		return fmt.Sprintf("%s: %s", e.File, e.Problem)
@@ -25,8 +25,8 @@ func (e *SyntaxError) Error() string {
 
 // EventError reports an event that cannot be applied to the group.
 type EventError struct {
-	Event   int    // 1-based; 0 is the start
-	Text    string // the event
+	Event   int    // the event's number, from 1; 0 is the initial state
+	Text    string // the event's description
 	Problem string
 
 	subject string // the offending pattern, member or topic; Read looks up its position

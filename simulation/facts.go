@@ -78,7 +78,8 @@ func repeat[T any](list []T, n int, equal func(a, b T) bool) []T {
 	if len(list) == 0 {
 		return nil
 	}
-	// border[i] is the length of the longest proper prefix of list[:i+1] that also ends it.
+	// border[i] is the length of the longest proper prefix of list[:i+1] that
+	// is also its suffix.
 	border := make([]int, len(list))
 	for i := 1; i < len(list); i++ {
 		k := border[i-1]

@@ -109,7 +109,8 @@ func (t *state) enter(topic *strategy.Topic, m Measured) (err error) {
 	return nil
 }
 
-// numbers applies n to a copy of before. It returns nil for unknown values.
+// numbers returns a copy of the previous values, updated from n. It returns nil
+// if n marks the values as unknown.
 func (t *state) numbers(topic *strategy.Topic, what string, n Numbers, before []float64) ([]float64, error) {
 	size := int(topic.Partitions)
 	if err := t.spend(size); err != nil {

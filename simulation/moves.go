@@ -69,9 +69,10 @@ func (m Move) MarshalJSON() ([]byte, error) {
 	}{m.Topic, m.Partition, m.From, to, m.Kind})
 }
 
-// moves compares an assignment with the previous owners, including the departed
-// members in gone. The moves reuse buffer, and are sorted by topic and
-// partition. placed counts the assigned partitions that had no owner.
+// moves compares an assignment with the previous owners, including members that
+// have left. The returned moves reuse the buffer, and are sorted by topic and
+// partition. The second result counts the assigned partitions that had no
+// owner.
 func moves(t *strategy.Table, gone []strategy.Member, a *strategy.Assignment, buffer []Move) (moved []Move, placed int) {
 	left := owners(t, gone)
 	moved = buffer[:0]
@@ -129,7 +130,7 @@ func owners(t *strategy.Table, members []strategy.Member) []int32 {
 	return owner
 }
 
-// retain copies moves out of a buffer that is used again.
+// retain copies moves out of a buffer that will be reused.
 func retain(moved []Move) []Move {
 	if len(moved) == 0 {
 		return nil

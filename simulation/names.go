@@ -78,7 +78,8 @@ func numbered(id string) (prefix string, number, width int, ok bool) {
 	return id[:i], number, width, true
 }
 
-// incarnation splits billing-1~2 into billing-1 and 2. An id without such an ending is the first incarnation.
+// incarnation splits a restarted member's id, such as billing-1~2, into
+// billing-1 and 2. For an id without that suffix, it returns the id and 1.
 func incarnation(id string) (base string, n int) {
 	i := strings.LastIndexByte(id, '~')
 	if i <= 0 || len(id)-i-1 > 9 || len(id)-i-1 == 0 {

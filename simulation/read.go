@@ -39,10 +39,10 @@ func Read(file string, r io.Reader) (*Scenario, error) {
 // A decoder turns nodes into a scenario.
 type decoder struct {
 	*source
-	facts  int             // partitions with racks, weights or signals
+	facts  int             // per-partition values so far, limited by maxFacts
 	topics map[string]bool // topics that exist in at least one step
 	named  []*node         // topics that members name
-	places []place         // one for the start, then one per event
+	places []place         // positions of the initial state and of each event
 }
 
 // A place holds an event's position in the file. subjects holds the last
@@ -52,7 +52,8 @@ type place struct {
 	subjects map[string]*node
 }
 
-// begin starts collecting the subjects of the start or of an event.
+// begin starts recording file positions for the initial state or the next
+// event.
 func (d *decoder) begin(n *node) {
 	d.places = append(d.places, place{node: n, subjects: map[string]*node{}})
 }

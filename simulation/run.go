@@ -15,7 +15,7 @@ const MaxRounds = 5
 // A Result is the outcome of running a scenario with one strategy.
 type Result struct {
 	Strategy string // the strategy's specification
-	Steps    []Step // the first is the start
+	Steps    []Step // the first step is the initial assignment
 }
 
 // A Step is the state of the group after one event, or after one leave or join
@@ -93,11 +93,11 @@ func (r *runner) run(ctx context.Context, s *Scenario, spec string) (*Result, er
 type runner struct {
 	state    *state
 	assignor strategy.Assignor
-	played   bool                    // use recorded instead of assignor
+	played   bool                    // replay recorded assignments instead of calling the assignor
 	recorded [][]strategy.Assignment // indexed by step and round
 	result   *Result
 	table    *strategy.Table // the group in the current step's first round
-	moved    []Move          // a buffer
+	moved    []Move          // reused between steps
 }
 
 // step rebalances after a change has been applied, and records the step.
@@ -123,7 +123,7 @@ func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) er
 	if err != nil {
 		return fail(err)
 	}
-	table := r.table // of step.Group, if there was a round
+	table := r.table // describes step.Group, if the step had a rebalance
 	if step.Rounds == 0 {
 		if table, err = strategy.Tabulate(step.Group); err != nil {
 			return fail(err)
@@ -145,7 +145,7 @@ func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) er
 	return nil
 }
 
-// rebalance asks the assignor until nothing is withheld.
+// rebalance runs the assignor in rounds until it withholds no partition.
 func (r *runner) rebalance(ctx context.Context, step *Step) error {
 	for step.Rounds < MaxRounds {
 		r.state.generation++

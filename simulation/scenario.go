@@ -9,7 +9,7 @@ import (
 // Limits on a scenario. They keep a wrong number from using excessive memory or
 // time.
 const (
-	MaxMembers = 100_000  // at any time
+	MaxMembers = 100_000  // members in the group at any time
 	MaxSteps   = 100_000  // counting each leave and join of a deploy
 	MaxFile    = 16 << 20 // bytes
 	MaxName    = 1024     // bytes in a member id, topic name or pattern in a file
@@ -19,7 +19,7 @@ const (
 
 	maxEffort     = 1 << 24   // items that all events may process; see state.spend
 	maxFacts      = 1 << 22   // partitions whose racks, weights or signals a file lists
-	maxNesting    = 32        // depth of a file's lists and mappings
+	maxNesting    = 32        // nesting depth of a file's lists and mappings
 	maxDelimiters = 2_000_000 // line ends, commas, colons, quotes and brackets of a file
 )
 
@@ -53,7 +53,7 @@ type Scenario struct {
 	// or modify its maps and slices in place.
 	Describe func(*strategy.Member)
 
-	strategiesAt []string // file:line:column of each of Strategies, if they were read
+	strategiesAt []string // file:line:column of each strategy, if read from a file
 }
 
 // StrategyError prefixes err with the file position of Strategies[i]. If s was

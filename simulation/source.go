@@ -10,14 +10,14 @@ import (
 	"github.com/assignkit/assignkit/internal/format/plaintext"
 )
 
-// A node is a value of a YAML document, with its place in the file.
+// A node is a value in a YAML document, with its position in the file.
 type node struct {
 	kind         kind
 	line, column int
-	text         string  // of a scalar
+	text         string  // a scalar's value
 	quoted       bool    // a quoted or block scalar, which is always a string
-	items        []*node // of a list
-	pairs        []pair  // of a mapping
+	items        []*node // a list's items
+	pairs        []pair  // a mapping's entries
 }
 
 type pair struct{ key, value *node }

@@ -15,21 +15,21 @@ import (
 // changed in place.
 type state struct {
 	name       string
-	generation int32 // of the last rebalance
+	generation int32 // generation of the last rebalance
 	leader     string
 
-	topics     []strategy.Topic // by name
+	topics     []strategy.Topic // sorted by name
 	topicNames []string
-	partitions int64 // of all topics
+	partitions int64 // total partition count
 
-	members   []strategy.Member // in canonical order, with the claims they would join with
-	known     map[string]member // by id
+	members   []strategy.Member // in canonical order, with the partitions that they own
+	known     map[string]member // keyed by member id
 	instances map[string]string // instance id -> member id
 
 	describe func(*strategy.Member) // see Scenario.Describe
 
 	effort int64
-	size   int64 // partitions of all steps so far
+	size   int64 // partition count, summed over the steps so far
 }
 
 // member holds the simulation's own data about a [strategy.Member].
@@ -176,7 +176,7 @@ func (t *state) match(patterns []string) ([]*strategy.Member, error) {
 			return nil, t.unknownMember(p)
 		}
 	}
-	if err := t.spend(4 * len(found)); err != nil { // each is compared, copied and named
+	if err := t.spend(4 * len(found)); err != nil { // each member is compared, copied and named
 		return nil, err
 	}
 	slices.SortFunc(found, func(a, b *strategy.Member) int { return compareIDs(a.ID, b.ID) })

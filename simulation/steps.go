@@ -81,7 +81,7 @@ type deployment struct {
 	steps []change
 }
 
-// batch replaces a few members.
+// batch adds the steps that replace one batch of members.
 func (d *deployment) batch(members []*strategy.Member, surge int) {
 	var later []*strategy.Member // members whose replacements join last
 	for i, m := range members {
@@ -112,7 +112,8 @@ func (d *deployment) join(m *strategy.Member) {
 	d.steps = append(d.steps, change{text: "join " + r.ID, join: []strategy.Member{r}})
 }
 
-// number puts "deploy 3/12: " before the texts.
+// number prefixes each step's description with its position, such as "deploy
+// 3/12: ".
 func number(steps []change) {
 	for i := range steps {
 		steps[i].text = fmt.Sprintf("deploy %d/%d: %s", i+1, len(steps), steps[i].text)
@@ -193,7 +194,8 @@ func (e Set) changes(s *state) ([]change, error) {
 	return []change{c}, nil
 }
 
-// overlaid merges two maps without modifying them. Entries of others win.
+// overlaid merges two maps without modifying them. If both have a key, the
+// second map wins.
 func overlaid[T any](before, others map[string]T) map[string]T {
 	if len(others) == 0 {
 		return before

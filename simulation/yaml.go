@@ -11,8 +11,8 @@ import (
 // parse converts the text to nodes, or to nil for an empty document. It rejects
 // anchors, aliases, merge keys, tags, non-scalar keys and a second document.
 func (s *source) parse() (*node, error) {
-	// Count delimiters first: the YAML library needs hundreds of bytes for
-	// each.
+	// Count delimiters first, because the YAML library allocates hundreds of
+	// bytes per delimiter.
 	signs := 0
 	for i := range len(s.text) {
 		if strings.IndexByte("\n,:\"'[]{}", s.text[i]) >= 0 {

@@ -44,9 +44,10 @@ type draft struct {
 	from          int32 // start of that entry in listWriter.numbers
 }
 
-// draft compares owner with the current owners and decides how to build each
-// list. If at most a quarter of the partitions change owner, it also returns
-// their numbers. Only then are lists patched, and only tidy ones (see Tidy).
+// draft compares the new owners with the current owners, and decides how to
+// build each member's list. If at most a quarter of the partitions change
+// owner, it also returns their numbers. A list is patched only in that case,
+// and only if [Table.Tidy] is true for its member.
 func (t *Table) draft(owner []int32) (drafts []draft, changed []int32) {
 	drafts = make([]draft, len(t.tidy))
 	most := len(owner) / 4
@@ -65,7 +66,7 @@ func (t *Table) draft(owner []int32) (drafts []draft, changed []int32) {
 }
 
 // countChanges counts each member's gains and losses. It returns the numbers of
-// the partitions that change owner, truncated to the limit most.
+// the partitions that change owner, up to the given limit.
 func countChanges(drafts []draft, was, now []int32, most int) (changed []int32) {
 	const block = 32 // arrays compare as raw memory, which is faster than slices
 	for from := 0; from < len(now); from += block {

@@ -118,7 +118,7 @@ func (t *Topic) check() error {
 	return nil
 }
 
-// firstName returns the lowest key of a map whose value matches.
+// firstName returns the lowest key whose value satisfies match.
 func firstName[V any](m map[string]V, match func(V) bool) (first string, found bool) {
 	if len(m) == 0 { // the common case; avoids setting up an iterator
 		return "", false

@@ -21,8 +21,8 @@ import (
 // round promised it to, and stops a partition from moving back while it is
 // being released.
 //
-// If a is a [UnitProvider], each unit is withheld as a whole. If a is already
-// cooperative, it is returned unchanged.
+// If the assignor is a [UnitProvider], partitions that must move together are
+// withheld together. If it is already cooperative, it is returned unchanged.
 func Cooperative(a Assignor) Assignor {
 	if ProtocolOf(a) == ProtocolCooperative {
 		return a

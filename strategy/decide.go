@@ -38,7 +38,7 @@ func (d *derivation) decideUnassigned(e *Explanation) Objective {
 	return ObjectiveUnknown
 }
 
-// onlyCandidate reports whether no member but the holder is eligible.
+// onlyCandidate reports whether only the partition's new owner is eligible.
 func (d *derivation) onlyCandidate(e *Explanation) bool {
 	return !slices.ContainsFunc(e.Members, func(c Candidate) bool { return c.Effect != "" })
 }
@@ -54,8 +54,9 @@ func (d *derivation) decideOnlyCandidate(e *Explanation) Objective {
 	return ObjectiveSubscription
 }
 
-// best sets d.alternative to the member with the lowest RatioThen among those
-// with the given effect. It reports whether there is such a member.
+// best considers the members to which a move would have the given effect, and
+// sets d.alternative to the member with the lowest RatioThen. It reports
+// whether there is such a member.
 func (d *derivation) best(e *Explanation, effect Effect) bool {
 	found := NoOwner
 	for m := range e.Members {
@@ -103,7 +104,7 @@ func (d *derivation) decidePlaced(e *Explanation) Objective {
 	return ObjectiveBalance
 }
 
-// decideTie returns the tie-breaker that favours the holder over the members
+// decideTie returns the tie-breaker that favours the new owner over the members
 // that are equally good for balance.
 func (d *derivation) decideTie(e *Explanation) Objective {
 	holder := &e.Members[d.holder]
@@ -130,8 +131,8 @@ func (d *derivation) decideTie(e *Explanation) Objective {
 	return ObjectiveOrder
 }
 
-// score rates a member by one objective; higher is better. own is added to the
-// member's partition count in the topic.
+// score rates a member by one objective; higher is better. The last argument is
+// added to the member's partition count in the topic.
 func score(o Objective, c *Candidate, own int) float64 {
 	switch {
 	case o == ObjectivePreference && c.Prefer != nil:

@@ -79,7 +79,7 @@ type derivation struct {
 	owner       []int32 // result of Table.intended
 	holder      int     // owner[number]: a member index or NoOwner
 	unit        []int32 // partition numbers that move together, ascending
-	alternative int     // member that the text compares the holder with, or NoOwner
+	alternative int     // member that the explanation compares the new owner with, or NoOwner
 }
 
 // setFate fills in the partition's fate and its previous and new owners.
@@ -134,7 +134,8 @@ func (d *derivation) weight(i int32) float64 {
 	return 1
 }
 
-// together sets d.unit, e.Together and e.Weight.
+// together records which partitions move with this partition, and their total
+// weight.
 func (d *derivation) together(e *Explanation) {
 	d.unit = d.Together
 	if _, in := slices.BinarySearch(d.unit, int32(d.number)); !in {
@@ -224,8 +225,8 @@ func (d *derivation) loads(e *Explanation) {
 	}
 }
 
-// share sums the weights of the unit's partitions that member m owns. If has is
-// false, it sums the unit's other partitions.
+// share sums weights over the partitions that move together. The flag selects
+// either the partitions that member m owns (true) or the rest (false).
 func (d *derivation) share(m int, has bool) (sum float64) {
 	for _, i := range d.unit {
 		if (int(d.owner[i]) == m) == has {

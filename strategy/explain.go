@@ -52,9 +52,9 @@ func (t *Table) partition(of TopicPartition) (int, error) {
 	return t.Base(topic) + int(of.Partition), nil
 }
 
-// Explain reconstructs the wrapped assignor's result, in which nothing is
-// withheld, and asks that assignor to explain it. It then adds promises and
-// withholding to the explanation.
+// Explain reconstructs the wrapped assignor's result, in which no partition is
+// withheld, and asks that assignor to explain it. It then adds whether the
+// partition was promised in an earlier round or waits for the next round.
 func (c cooperative) Explain(ctx context.Context, g *Group, answer *Assignment, of TopicPartition) (Explanation, error) {
 	t, err := Tabulate(g)
 	if err != nil {
@@ -133,5 +133,6 @@ func (f *FallbackAssignor) Explain(ctx context.Context, g *Group, answer *Assign
 	return e, err
 }
 
-// lastResortName names lastResort in failures and explanations.
+// lastResortName is the name shown for [lastResort] in failures and
+// explanations.
 const lastResortName = "last resort"

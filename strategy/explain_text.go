@@ -11,7 +11,7 @@ func (e *Explanation) name() string { return nameOf(TopicPartition{e.Topic, e.Pa
 
 func nameOf(p TopicPartition) string { return p.Topic + "-" + strconv.Itoa(int(p.Partition)) }
 
-// setSentences sets e.Why and each candidate's Says.
+// setSentences writes the text of e.Why and of each candidate's Says field.
 func (e *Explanation) setSentences(d *derivation) {
 	e.Why = e.sentence(d)
 	for m := range e.Members {
@@ -44,7 +44,7 @@ func (e *Explanation) sentence(d *derivation) string {
 	return fmt.Sprintf("%s gets %s, which had no owner%s.", holder, name, e.reasonClause(d))
 }
 
-// reasonClause compares the holder with the best alternative member.
+// reasonClause compares the new owner with the best alternative member.
 func (e *Explanation) reasonClause(d *derivation) string {
 	holder := &e.Members[d.holder]
 	if d.alternative < 0 {
@@ -136,7 +136,8 @@ func (e *Explanation) candidateSentence(c *Candidate) string {
 		holder.Member, e.formatLoad(holder.LoadThen, holder.Capacity), formatNumber(holder.Load), result)
 }
 
-// barredClause says why a member is ineligible. It follows "it" or "which".
+// barredClause returns a phrase that says why a member is ineligible, such as
+// "is draining".
 func (e *Explanation) barredClause(o Objective) string {
 	switch o {
 	case ObjectiveSubscription:
@@ -153,7 +154,8 @@ func (e *Explanation) barredClause(o Objective) string {
 	return "is excluded (" + string(o) + ")"
 }
 
-// barredSummary counts the ineligible members by reason, except the holder.
+// barredSummary counts the ineligible members by reason, excluding the new
+// owner.
 func (e *Explanation) barredSummary(holder string) string {
 	count := map[Objective]int{}
 	for m := range e.Members {
@@ -212,8 +214,9 @@ func formatNumber(x float64) string {
 	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(x, 'f', 2, 64), "0"), ".")
 }
 
-// promise rewrites the explanation if an earlier round's promise decided the
-// placement. kept is the member that the wrapped assignor saw as the owner.
+// promise rewrites the explanation if the partition goes to the member that an
+// earlier round promised it to. The argument is the member that the wrapped
+// assignor saw as the owner.
 func (e *Explanation) promise(kept string) {
 	if holder := e.Holder(); holder != nil && holder.Member == kept && kept != e.Before {
 		e.Decided = ObjectivePromise

@@ -16,9 +16,9 @@ type Explanation struct {
 	// For is the member that gets a withheld partition ([FateWithheld]) in the
 	// next round. It is "" if the assignor does not say.
 	For string `json:"for,omitempty"`
-	// With is set if the partition is withheld ([FateWithheld]) only because
-	// another partition of the same unit is still owned. It names that other
-	// partition.
+	// With is set if the partition is withheld ([FateWithheld]) only because it
+	// moves together with another partition that is still owned. It names that
+	// other partition.
 	With *TopicPartition `json:"with,omitempty"`
 
 	Fate    Fate      `json:"fate"`
@@ -125,7 +125,7 @@ type Objective string
 const (
 	ObjectiveSubscription Objective = "subscription" // only subscribers are eligible
 	ObjectiveEligibility  Objective = "eligibility"  // the assignor's own eligibility rules
-	ObjectiveTogether     Objective = "together"     // the partition moves with its unit
+	ObjectiveTogether     Objective = "together"     // the partition moves together with others
 	ObjectiveLimit        Objective = "limit"        // the maximum partitions per member
 	ObjectiveDraining     Objective = "draining"     // draining members are the last choice
 	ObjectiveBalance      Objective = "balance"      // even loads across members
@@ -137,7 +137,7 @@ const (
 	ObjectiveRacks        Objective = "racks"        // a member in the same rack as a replica
 	ObjectiveSpread       Objective = "spread"       // each topic spread over many members
 	ObjectiveOrder        Objective = "order"        // the sort order of members and partitions
-	ObjectivePromise      Objective = "promise"      // a promise from an earlier round
+	ObjectivePromise      Objective = "promise"      // an earlier round chose the new owner
 	ObjectiveDispute      Objective = "dispute"      // two members claim the partition
 	ObjectiveBudget       Objective = "budget"       // the assignor's work budget ran out
 	ObjectiveUnknown      Objective = "unknown"      // the reason could not be determined

@@ -30,10 +30,12 @@ type Failure struct {
 	Generation int32
 	Assignor   string // the name of the assignor that failed
 	Position   int    // its index in the chain; 0 is First
-	Next       string // the name of the next assignor, or after the last one "last resort" ("none" in Try)
-	Cause      Cause
-	Err        error // an [*InvalidError], a [*PanicError], [ErrUnanswered], or what Assign returned
-	Took       time.Duration
+	// Next names the assignor that is tried next. After the last assignor, it
+	// is "last resort", or "none" if the caller used Try.
+	Next  string
+	Cause Cause
+	Err   error // an [*InvalidError], a [*PanicError], [ErrUnanswered], or Assign's own error
+	Took  time.Duration
 }
 
 // FallbackAssignor tries assignors in order until one returns a valid
@@ -197,7 +199,7 @@ func (f *FallbackAssignor) runAssignor(
 	}
 }
 
-// timeout returns the next assignor's time limit. left counts the assignors
+// timeout returns the next assignor's time limit, given the number of assignors
 // that have not run yet.
 func (f *FallbackAssignor) timeout(ctx context.Context, left int) time.Duration {
 	if f.Timeout > 0 {

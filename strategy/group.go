@@ -82,7 +82,7 @@ type Member struct {
 	Signals map[string]float64
 
 	Labels   map[string]string // labels that the member reports, such as host, zone or tier
-	UserData []byte            // what the member's assignor sent, see [UserDataProvider]
+	UserData []byte            // data from the member's assignor; see [UserDataProvider]
 }
 
 // TopicPartitions lists partitions of one topic.

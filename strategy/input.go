@@ -15,19 +15,21 @@ const (
 	InputWeights     = "partition.weight"
 )
 
-// InputUser is an optional interface for an [Assignor] that depends on inputs
-// that not every client or broker has. The code that runs the assignor warns
-// once about each one that is missing.
+// InputUser is an optional interface for an [Assignor] that needs inputs, such
+// as racks, that some clients or brokers do not provide. The code that runs the
+// assignor warns once about each missing input.
 type InputUser interface {
 	// Inputs returns names such as [InputRacks]. It may be called concurrently
 	// with Assign, and must not block.
 	Inputs() []string
 }
 
-// InputsOf is like [SignalsOf], for an [InputUser].
+// InputsOf returns the sorted names of the inputs that an assignor and its
+// fallbacks need; see [InputUser].
 func InputsOf(a Assignor) []string { return collectNames[InputUser](a, InputUser.Inputs) }
 
-// collectNames returns the sorted names that a and its fallbacks list.
+// collectNames calls list on an assignor and its fallbacks, and returns the
+// names sorted and without duplicates.
 func collectNames[T any](a Assignor, list func(T) []string) []string {
 	var names []string
 	if u, ok := As[T](a); ok {

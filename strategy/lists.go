@@ -7,10 +7,11 @@ import "slices"
 type listWriter struct {
 	entries []TopicPartitions
 	numbers []int32 // backing array of the entries' Partitions
-	taken   int32   // number of entries that next has returned
+	taken   int32   // number of entries already returned
 }
 
-// newListWriter writes the lists of the drafts that have rebuild set.
+// newListWriter builds the partition lists of the members whose draft is marked
+// for a rebuild.
 func (t *Table) newListWriter(owner []int32, drafts []draft) (w listWriter) {
 	if !slices.ContainsFunc(drafts, func(d draft) bool { return d.rebuild }) {
 		return w
@@ -37,7 +38,8 @@ func (t *Table) newListWriter(owner []int32, drafts []draft) (w listWriter) {
 	return w
 }
 
-// countEntries adds the space that one topic needs to its owners' drafts.
+// countEntries counts the list entries and partitions that each member needs
+// for one topic, and adds them to the member's draft.
 func countEntries(drafts []draft, topic int32, owner []int32) {
 	for _, o := range owner {
 		if o < 0 {

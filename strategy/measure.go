@@ -247,9 +247,9 @@ func (m *measurement) squares(sum *big.Rat, units []int64) {
 	}
 }
 
-// misplacement returns a penalty for partitions left on draining members. It is
-// the highest cost of adding them all to one other member. Without it, leaving
-// them there would improve the score.
+// misplacement returns a penalty for partitions left on draining members. The
+// penalty is the highest cost of adding them all to one other member. Without a
+// penalty, leaving partitions on draining members would improve the score.
 func (m *measurement) misplacement() float64 {
 	if m.Misplaced == 0 {
 		return 0

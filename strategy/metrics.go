@@ -7,7 +7,7 @@ package strategy
 type Metrics struct {
 	Members    int `json:"members"`
 	Partitions int `json:"partitions"` // partitions of topics that have a subscriber
-	Unassigned int `json:"unassigned"` // how many of those are unassigned
+	Unassigned int `json:"unassigned"` // subscribed partitions that are unassigned
 
 	// Max, Min and Mean summarize the members' load/capacity ratios.
 	Max  float64 `json:"max"`

@@ -6,7 +6,7 @@ type Received struct {
 	Generation int32
 	Member     string
 	Partitions []TopicPartitions // the member's full assignment, sorted
-	UserData   []byte            // what the leader's assignor added for this member
+	UserData   []byte            // data from the leader's assignor for this member
 }
 
 // Notifier is an optional interface for an [Assignor] that needs to be notified

@@ -41,7 +41,7 @@ func (t *Table) newPatcher(owner []int32, drafts []draft, changed []int32) patch
 	return w
 }
 
-// next merges a member's claims with its changes.
+// next returns a member's new list, by applying its changes to its Owned list.
 func (w *patcher) next(d *draft, owned []TopicPartitions) []TopicPartitions {
 	changes, out, n := w.changes[d.change-d.gains-d.losses:d.change], w.entries, 0
 	for len(changes) > 0 {
@@ -69,8 +69,8 @@ func (w *patcher) next(d *draft, owned []TopicPartitions) []TopicPartitions {
 	return out[:n:n]
 }
 
-// merge applies one topic's changes to the sorted list had. It writes to dst,
-// whose capacity must be at least len(had)+len(changes).
+// merge applies one topic's changes to a sorted list of partitions. It writes
+// to dst, whose capacity must be at least len(had)+len(changes).
 func merge(dst, had []int32, changes []change) []int32 {
 	list, n, k := dst[:cap(dst)], 0, 0
 	for _, c := range changes {

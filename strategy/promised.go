@@ -7,9 +7,9 @@ import (
 
 type promisesKey struct{}
 
-// HasPromises reports whether [Cooperative] called the assignor with promised
-// partitions shown as owned. The call is then a follow-up round of a rebalance,
-// although the group looks stable.
+// HasPromises reports whether an Assign call is a follow-up round in which
+// [Cooperative] shows moving partitions as already owned by their next owner.
+// The group then looks stable, although a rebalance is in progress.
 func HasPromises(ctx context.Context) bool { return ctx.Value(promisesKey{}) != nil }
 
 func notePromises(ctx context.Context, some bool) context.Context {

@@ -29,7 +29,7 @@ type Protocoler interface {
 	Protocol() Protocol
 }
 
-// ProtocolOf returns the rebalance protocol of a. A member rebalances
+// ProtocolOf returns an assignor's rebalance protocol. A member rebalances
 // cooperatively only if all its assignors are cooperative.
 func ProtocolOf(a Assignor) Protocol {
 	if p, ok := As[Protocoler](a); ok {

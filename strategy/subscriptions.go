@@ -7,9 +7,9 @@ import (
 
 // subscriptions indexes the group's subscriptions by member and by topic.
 //
-// If all members subscribe to all topics, everybody and ready hold the results
-// of Subscribers and Readers, and the other slices are nil. Otherwise the
-// subscribers of topic t are subscribers[start[t]:start[t+1]].
+// If all members subscribe to all topics, only the fields everybody and ready
+// are allocated. They hold the results of Subscribers and Readers. In any other
+// group, the subscribers of topic t are subscribers[start[t]:start[t+1]].
 type subscriptions struct {
 	// topics holds each member's topic indexes, in ascending order.
 	topics             [][]int32
@@ -179,7 +179,8 @@ func (t *Table) topicCursor(member int32) topicCursor {
 	return topicCursor{first: topics[0], topics: topics}
 }
 
-// next predicts the next query from the last topic and the last stride.
+// next predicts which topic is looked up next, from the last topic and the
+// distance between the last two.
 func (r *topicCursor) next(topic, step int32) int32 {
 	if r.at < len(r.topics) {
 		return r.topics[r.at]

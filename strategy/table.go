@@ -210,8 +210,9 @@ func (t *Table) claim(member int32, disputes *disputes) {
 	t.tidy[member] = tidy
 }
 
-// contest is the slow path for claims on one topic. They may be unsorted, out
-// of range, or in conflict with another member's.
+// contest is the slow path for recording a member's claims on one topic. The
+// claims may be unsorted, out of range, or in conflict with another member's
+// claims.
 func (t *Table) contest(topic int32, claims []int32, mine int32, disputes *disputes) {
 	base, count := t.base[topic], t.base[topic+1]-t.base[topic]
 	for _, p := range claims {
@@ -239,8 +240,8 @@ func claimFree(owner, claims []int32, member int32) []int32 {
 	return nil
 }
 
-// A dispute holds the rank of tied claims, which a later claim must exceed to
-// win the partition.
+// A dispute holds the generation and subscription status of the members that
+// tie for a partition. Another member must outrank them to own it.
 type dispute struct {
 	generation int32
 	subscribed bool
@@ -266,7 +267,7 @@ func (t *Table) compare(holder, claimant, i int32, disputes *disputes) int32 {
 		return holder
 	}
 	if holder >= 0 {
-		t.tidy[holder] = false // claim does the same for the claimant
+		t.tidy[holder] = false // Table.claim clears the claimant's flag
 	}
 	if now.generation > was.generation || now.subscribed && !was.subscribed {
 		return claimant

@@ -78,8 +78,9 @@ func (n *topicNames) guess(guess int32, name string) int32 {
 	return n.find(name)
 }
 
-// is reports whether the topic at an index has this name. Hot loops call it and
-// find directly, because guess is too large to be inlined.
+// is reports whether the topic at an index has this name. Hot loops use it
+// together with [topicNames.find], because [topicNames.guess] is too large to
+// be inlined.
 func (n *topicNames) is(number int32, name string) bool {
 	return uint(number) < uint(len(n.names)) && n.names[number] == name
 }
@@ -92,8 +93,9 @@ type nameSearch struct {
 	every  []int32 // 0, 1, 2 and so on
 }
 
-// run returns the indexes of names if they are consecutive topics. That is true
-// of a subscription to all topics, or to all with one prefix.
+// run returns the indexes of the named topics if those indexes are consecutive.
+// That is true of a subscription to all topics, or to all topics with one
+// prefix.
 func (s *nameSearch) run(names []string) (numbers []int32, ok bool) {
 	if len(names) == 0 {
 		return nil, false

@@ -133,7 +133,7 @@ type validator struct {
 	found    []Violation
 	more     int
 
-	withholds bool // something is withheld in this round
+	withholds bool // the assignment withholds at least one partition
 }
 
 // listedUnassigned marks a partition that is listed in Unassigned.
@@ -279,7 +279,8 @@ func (v *validator) checkReason(u *Unassigned, topic, i int32) string {
 	case ReasonIneligible:
 		return ""
 	case ReasonLimit:
-		// A member may be empty only because its partitions are withheld.
+		// A member may have no partitions merely because they are withheld in
+		// this round.
 		if !v.withholds && v.subscriberCounts(topic).empty > 0 {
 			return "a subscribed member has no partitions at all"
 		}
@@ -295,8 +296,9 @@ func (v *validator) checkReason(u *Unassigned, topic, i int32) string {
 	return fmt.Sprintf("unknown reason; choose from %v", Reasons())
 }
 
-// subscriberCounts describes one topic. live counts the subscribers that are
-// not draining, and empty counts the live ones without partitions.
+// subscriberCounts counts one topic's subscribers. The live field excludes
+// draining members, and the empty field counts live subscribers without
+// partitions.
 type subscriberCounts struct{ subscribers, live, empty int }
 
 func (v *validator) subscriberCounts(topic int32) subscriberCounts {

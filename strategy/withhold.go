@@ -19,7 +19,8 @@ type withheldPartition struct {
 	with           int32 // partition of the same unit that blocks this one, or NoOwner
 }
 
-// A unitKey identifies the partitions of one unit that go to one member.
+// A unitKey identifies partitions that move together to one member; see
+// [UnitProvider].
 type unitKey struct {
 	member int32
 	name   string
@@ -37,7 +38,8 @@ func (w *withholder) unit(member, i int32) unitKey {
 	return unitKey{member, w.provider.Unit(w.table.Group, &w.table.Group.Topics[topic], p)}
 }
 
-// findWithheldUnits fills in w.units.
+// findWithheldUnits finds the sets of partitions that must move together but
+// are still partly owned by another member, and stores them in w.units.
 func (w *withholder) findWithheldUnits(a *Assignment) {
 	w.units = map[unitKey]int32{}
 	for m := range w.table.Group.Members {
@@ -58,8 +60,8 @@ func (w *withholder) findWithheldUnits(a *Assignment) {
 	}
 }
 
-// waitsForUnit reports whether partition number i is blocked by another
-// partition of its unit, and returns that partition.
+// waitsForUnit reports whether partition number i must wait for a partition
+// that moves together with it, and returns that other partition.
 func (w *withholder) waitsForUnit(member, i int32) (wait bool, with int32) {
 	if w.table.Owner(int(i)) == int(member) {
 		return false, NoOwner // never withhold a partition from its current owner
@@ -117,8 +119,9 @@ func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicP
 	return append(left, list[taken:]...), true
 }
 
-// keptAt returns the index of the claim that shares tp's partition slice, or
-// -1. It checks only the first three claims. A match has nothing to withhold.
+// keptAt returns the index of the owned entry that shares tp's partition slice,
+// or -1. It checks only the first three entries. A match means that the member
+// already owns all those partitions, so none is withheld.
 func keptAt(mine []TopicPartitions, tp *TopicPartitions) int {
 	if len(tp.Partitions) == 0 {
 		return -1
@@ -132,7 +135,7 @@ func keptAt(mine []TopicPartitions, tp *TopicPartitions) int {
 }
 
 // allFree reports whether every listed partition is unowned or owned by member.
-// A product tests both cases without an unpredictable branch.
+// A multiplication tests both cases without an unpredictable branch.
 func allFree(owner, list []int32, member int32) bool {
 	for _, p := range list {
 		if uint(p) >= uint(len(owner)) || int64(owner[p]-member)*int64(owner[p]-NoOwner) != 0 {

@@ -11,7 +11,7 @@ import "embed"
 //go:embed assignkit_plugin/*.py requirements.txt
 var Files embed.FS
 
-// The generated code is made by grpcio-tools, which is in no requirements as nobody else needs it.
+// grpcio-tools is needed only to generate code, so requirements.txt omits it.
 //
 //go:generate pip install --quiet grpcio-tools==1.85.1
 //go:generate python3 -m grpc_tools.protoc -I ../proto/assignkit/plugin/v1 --python_out assignkit_plugin assignor.proto

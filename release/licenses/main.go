@@ -17,7 +17,7 @@ import (
 	"strings"
 )
 
-// heading begins the generated table, which ends the page.
+// heading is the header of the generated table at the end of docs/licenses.md.
 const heading = "| module | licences | used by |\n|---|---|---|\n"
 
 func main() {
@@ -60,7 +60,8 @@ func run(root string, update bool, texts string) error {
 	return nil
 }
 
-// table has no versions, so that an upgrade changes it only if it changes a licence.
+// table returns the rows of the licence table. It omits versions, so that
+// upgrading a dependency changes the table only if a licence changes.
 func table(deps dependencies) (string, error) {
 	var rows strings.Builder
 	var errs []error
@@ -74,7 +75,8 @@ func table(deps dependencies) (string, error) {
 	return rows.String(), errors.Join(errs...)
 }
 
-// preface says where the source is, as MPL-2.0 requires of those who distribute an executable.
+// preface tells users where to get the source code. MPL-2.0 requires that when
+// distributing an executable.
 const preface = `assignctl contains the Go standard library and, depending on the platform, the
 modules below, all unmodified. The source of each module is available under its
 licence with "go mod download MODULE@VERSION".

@@ -23,10 +23,11 @@ type dependency struct {
 	dirs map[string]bool // folders whose licence files apply, across packages and versions
 }
 
-// dependencies are kept by module path.
+// dependencies maps module paths to dependencies.
 type dependencies map[string]*dependency
 
-// add notes that dir, a folder of m, is used.
+// add records that a folder of module m is used. Licence files in that folder
+// and its parents within the module apply.
 func (deps dependencies) add(m module, dir, user string) {
 	if m.Path == "" || strings.HasPrefix(m.Path+"/", project+"/") {
 		return
@@ -56,7 +57,7 @@ func (deps dependencies) addLinked(root string) error {
 	return nil
 }
 
-// addRequired adds what any go.mod of the repository requires.
+// addRequired adds the modules that any go.mod in the repository requires.
 func (deps dependencies) addRequired(root string) error {
 	if err := deps.addModule(root, "root module"); err != nil {
 		return err
@@ -65,7 +66,8 @@ func (deps dependencies) addRequired(root string) error {
 		if err != nil || path == "." {
 			return err
 		}
-		// assignor-* is what "assignctl plugin init" leaves in a clone.
+		// "assignctl plugin init" may have created assignor-* folders in the
+		// working tree.
 		if name := e.Name(); e.IsDir() && (name[0] == '.' || name == "testdata" || name == "node_modules" || strings.HasPrefix(path, "assignor-")) {
 			return fs.SkipDir
 		}

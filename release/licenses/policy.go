@@ -12,21 +12,24 @@ import (
 	"github.com/google/licensecheck"
 )
 
-// permissive licences ask of a distributor only that notices are kept.
+// permissive lists the licences that only require distributors to keep notices.
 var permissive = []string{"Apache-2.0", "BSD-2-Clause", "BSD-2-Clause-Views", "BSD-3-Clause", "ISC", "MIT"}
 
-// mozilla lists the modules that may be under MPL-2.0. That puts a duty on our users too, so each is a decision, explained in docs/licenses.md.
+// mozilla lists the modules that may be under MPL-2.0. That licence also binds
+// our users, so docs/licenses.md justifies each module.
 var mozilla = []string{"github.com/hashicorp/go-plugin", "github.com/hashicorp/go-uuid", "github.com/hashicorp/yamux", "pgregory.net/rapid"}
 
-// prose lists files that are named like licences and cannot be matched. All belong to the SQLite driver, which only tests and an example use.
+// prose lists files that are named like licences but match no known licence
+// text. All belong to the SQLite driver, which only tests and an example use.
 var prose = []string{
-	"modernc.org/libc/LICENSE-3RD-PARTY.md",   // an inventory: MIT and BSD
+	"modernc.org/libc/LICENSE-3RD-PARTY.md",   // lists third-party code under MIT and BSD
 	"modernc.org/memory/LICENSE-LOGO",         // a link to a picture
-	"modernc.org/sqlite/LICENSE-3RD-PARTY.md", // an inventory: what is linked is MIT, BSD or in the public domain
+	"modernc.org/sqlite/LICENSE-3RD-PARTY.md", // the code that we link is MIT, BSD or public domain
 	"modernc.org/sqlite/LICENSE-SQLITE",       // public domain
 }
 
-// minKnown is the percentage of a licence file that has to be known text, as the rest may add conditions.
+// minKnown is the percentage of a licence file that must match known licence
+// text. Unrecognized text could add conditions.
 const minKnown = 80
 
 var (
@@ -60,7 +63,8 @@ func (d *dependency) notices() (list []notice, err error) {
 	return list, nil
 }
 
-// licences returns the SPDX identifiers of a dependency's licences, or why it is refused.
+// licences returns the SPDX identifiers of a dependency's licences. It fails if
+// a licence is missing, unknown or not allowed.
 func (d *dependency) licences() (ids []string, err error) {
 	notices, err := d.notices()
 	if err != nil {

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// underfilled is the share of the even load below which a member is filled up.
+// A member gets more partitions if its load is below this fraction of a
+// perfectly even load.
 const underfilled = 0.75
 
 // underused returns the members that should get more work even if no member is
@@ -51,8 +52,9 @@ func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
 	}
 }
 
-// probeFor returns one light partition with which to try a slow member again,
-// or -1 if the member could not keep up with any.
+// probeFor returns a light partition to give to a slow member, so that its
+// speed is measured again. It returns -1 if the member could not keep up with
+// any partition.
 func (p *plan) probeFor(to int32) int32 {
 	best := int32(-1)
 	for i, from := range p.owner {
@@ -89,9 +91,9 @@ func (p *plan) bestFor(to int32) int32 {
 	return best
 }
 
-// fits reports whether an underused member may take a partition, which would
-// bring it to a level. Going far past the even load would only cause more
-// moves.
+// fits reports whether an underused member may take partition i, given the
+// member's resulting [plan.level]. Going far past an even load would only cause
+// more moves.
 func (p *plan) fits(i, to int32, level float64) bool {
 	return (level <= goal*p.evenLevel() || len(p.owned[to]) == 0) &&
 		!p.tooSlow(i, to, p.Members[p.owner[i]].PartitionSpeed) && p.table.Subscribed(int(to), int(p.topic[i]))

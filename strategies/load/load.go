@@ -16,7 +16,8 @@ import (
 )
 
 // Assignor is the load assignor. It is stateless and safe for concurrent use.
-// Without measured work, it assigns as [sticky.Assignor] does. Otherwise:
+// Without load measurements, it assigns as [sticky.Assignor] does. With
+// measurements, it takes these steps:
 //
 //  1. Partitions without an owner, and those of draining members, go to the
 //     least utilised subscribers.
@@ -64,7 +65,7 @@ func solve(ctx context.Context, t *strategy.Table, model *workload.Model) (*plan
 	p := newPlan(t, model)
 	underused := p.underused()
 	placed := p.place(ctx)
-	// A follow-up round only completes the moves of the one before.
+	// A follow-up round only completes the moves of the previous round.
 	if !strategy.HasPromises(ctx) {
 		if p.fill(ctx, underused, placed); !placed {
 			p.relieve(ctx)

@@ -12,12 +12,14 @@ import (
 const (
 	// catchUp is the time allowed for clearing a backlog, in seconds.
 	catchUp = 20
-	// reserve is the fraction of the group's total speed that is added as work,
-	// evenly over all partitions. It makes idle partitions balance by count.
+	// reserve gives every partition a little extra work, so that idle
+	// partitions are balanced by count. In total, the extra work is this
+	// fraction of the group's speed.
 	reserve = 0.01
 	// comfortable is the highest load at which a member still has spare room.
 	comfortable = workload.TargetUtilisation
-	// leastGain is what a move must gain, as a share of the even load.
+	// leastGain is the smallest improvement that justifies a move, as a
+	// fraction of a perfectly even load.
 	leastGain = 0.02
 )
 
@@ -26,11 +28,11 @@ type cause uint8
 
 const (
 	causeNone     cause = iota
-	causeUnowned        // or its owner is draining
+	causeUnowned        // it had no owner, or its owner is draining
 	causeFill           // its new owner had less than its share
 	causeOverload       // its owner was behind
 	causeTooSlow        // its owner was too slow for this one partition
-	causeMakeRoom       // its owner takes a larger one
+	causeMakeRoom       // its owner needs room for a larger partition
 )
 
 // A plan is an assignment under construction. A member's load is its
@@ -39,18 +41,18 @@ type plan struct {
 	*workload.Model
 	table *strategy.Table
 
-	demand []float64 // of each partition: its work and a part of its backlog
+	demand []float64 // each partition's incoming work plus part of its backlog
 	topic  []int32
 	owner  []int32
 	causes []cause
 
-	owned   [][]int32 // of each member
+	owned   [][]int32 // each member's partitions
 	load    []float64
 	active  []int32   // the members that are not draining
-	weight  []float64 // turns a load into a share of the member's Capacity; nil if all are equal
-	steep   float64   // offset that ranks busy members above all comfortable ones
+	weight  []float64 // scales each member's load by its Capacity; nil if capacities are equal
+	steep   float64   // added to the level of members whose load exceeds comfortable
 	even    float64   // the load of each member if work could be divided freely
-	reserve float64   // work per partition
+	reserve float64   // extra work added to each partition
 }
 
 func newPlan(t *strategy.Table, model *workload.Model) *plan {
@@ -97,9 +99,9 @@ func (p *plan) share(i, m int32) float64 {
 	return (min(p.demand[i], member.PartitionSpeed) + p.reserve) / member.Speed
 }
 
-// level returns the value that place and fill equalize. Up to the comfortable
-// load, it is scaled by the configured Capacity. Above that, only the measured
-// load counts.
+// level returns the value that [plan.place] and [plan.fill] equalize across
+// members. While a member has spare room, its level is its load scaled by its
+// configured Capacity. For a busier member, only the measured load counts.
 func (p *plan) level(m int32, load float64) float64 {
 	if p.weight == nil {
 		return load
@@ -127,8 +129,8 @@ func (p *plan) move(i, to int32, why cause) {
 	p.owned[to], p.load[to] = append(p.owned[to], i), p.load[to]+p.share(i, to)
 }
 
-// tooSlow reports whether partition i alone would strain member m, and the
-// speed other is clearly higher than m's.
+// tooSlow reports whether partition i alone would strain member m, while
+// another member with the given speed would be clearly faster.
 func (p *plan) tooSlow(i, m int32, other float64) bool {
 	speed := p.Members[m].PartitionSpeed
 	return p.Work[i] > comfortable*speed && other > clearlyFaster*speed

@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	// A member gives up partitions if its load exceeds both overloaded and
-	// uneven times the even load. Its backlog must also exceed behind seconds
-	// and reach queue records, which rules out random bursts.
-	overloaded = 0.9
-	uneven     = 1.1
-	behind     = 0.4
-	queue      = 8
+	// A member gives up partitions only if it passes all four thresholds. The
+	// thresholds on its backlog rule out random bursts.
+	overloaded = 0.9 // load
+	uneven     = 1.1 // load, relative to a perfectly even load
+	behind     = 0.4 // backlog in seconds
+	queue      = 8   // backlog in records
 	// Shedding stops at a load of max(goal * even load, relaxed).
 	goal    = 1.05
 	relaxed = 0.7
-	// clearlyFaster is a ratio of speeds that noise does not explain.
+	// clearlyFaster is the speed ratio above which a difference is not just
+	// noise.
 	clearlyFaster = 1.3
 )
 
@@ -27,8 +27,8 @@ func (p *plan) relieve(ctx context.Context) {
 	var shedding []int32
 	shared := p.Typical().Slowdown
 	for _, m := range p.active {
-		// If most members have slowed down and lack room, moves do not cure the
-		// cause.
+		// If most members have slowed down and have no spare room, the cause is
+		// shared, and moving partitions would not help.
 		if shared > clearlyFaster && p.even > relaxed && p.Members[m].Slowdown < 2*shared {
 			continue
 		}
@@ -69,14 +69,14 @@ func (p *plan) isOverloaded(m int32) bool {
 			backlog, records = backlog+p.Backlog[i], records+p.waiting(i)
 		}
 	}
-	if p.load[m] > 1 { // it will not catch up by itself
+	if p.load[m] > 1 { // the member will not catch up by itself
 		backlog *= 2
 	}
 	return p.load[m] > max(overloaded, uneven*p.even) && backlog > behind*p.Members[m].Speed && records >= queue
 }
 
 // waiting returns a partition's backlog in records. If the cost per record is
-// unknown, any backlog counts as at least queue records.
+// unknown, any backlog counts as enough to reach the [queue] threshold.
 func (p *plan) waiting(i int32) float64 {
 	if p.Cost[i] == 0 {
 		return math.Ceil(p.Backlog[i]) * queue
@@ -84,8 +84,8 @@ func (p *plan) waiting(i int32) float64 {
 	return p.Backlog[i] / p.Cost[i]
 }
 
-// rescue moves the partitions that are behind because their member is too slow
-// even for one of them.
+// rescue moves a lagging partition to a faster member if its owner is too slow
+// even for that partition alone.
 func (p *plan) rescue(from int32) {
 	speed := p.Members[from].PartitionSpeed
 	for _, i := range slices.Clone(p.owned[from]) {
@@ -104,15 +104,16 @@ func (p *plan) rescue(from int32) {
 	}
 }
 
-// isSaturated reports whether a partition is behind although it gets nearly all
-// that its member can do for one partition.
+// isSaturated reports whether a partition lags although its owner processes it
+// at nearly the maximum speed for one partition.
 func (p *plan) isSaturated(i int32) bool {
 	speed := p.Members[p.owner[i]].PartitionSpeed
 	return p.Work[i] > overloaded*speed && p.Backlog[i] > behind*speed && p.waiting(i) >= queue/2
 }
 
-// separate spreads saturated partitions over the members. A member cannot tell
-// whether they hold each other up, as it never sees one run alone.
+// separate spreads a member's saturated partitions (see [plan.isSaturated])
+// over other members. They may be slowing each other down, which their owner
+// cannot measure because none of them ever runs alone.
 func (p *plan) separate(from int32) {
 	saturated := func(m int32) []int32 {
 		return slices.DeleteFunc(slices.Clone(p.owned[m]), func(i int32) bool { return !p.isSaturated(i) })
@@ -134,8 +135,9 @@ func (p *plan) separate(from int32) {
 	}
 }
 
-// lightest returns the other member that would have the least load with
-// partition i, and that load. It returns -1 if all would have limit or more.
+// lightest returns the member, other than the owner, whose load would be lowest
+// after taking partition i, and that load. It returns -1 if no member would
+// stay below the limit.
 func (p *plan) lightest(i int32, limit float64) (best int32, load float64) {
 	best, from := -1, p.owner[i]
 	for _, m := range p.table.Readers(int(p.topic[i])) {
@@ -149,8 +151,9 @@ func (p *plan) lightest(i int32, limit float64) (best int32, load float64) {
 	return best, limit
 }
 
-// shed makes the one move that lowers the higher of the two loads most. It
-// returns the receiver, or -1.
+// shed moves one partition off a member. It picks the move that minimizes the
+// higher of the old and new owners' loads. It returns the new owner, or -1 if
+// no move helps.
 func (p *plan) shed(from int32, why cause) int32 {
 	best, to, peak := int32(-1), int32(-1), p.load[from]-leastGain*p.even
 	// Try large partitions first, so that the loop can stop early.
@@ -181,7 +184,7 @@ func (p *plan) exchange(from int32) bool {
 	if len(p.owned[from]) < 2 || p.load[from] <= max(overloaded, uneven*p.even) {
 		return false
 	}
-	i, to, room := p.owned[from][1], int32(-1), 0.0 // shed has sorted them
+	i, to, room := p.owned[from][1], int32(-1), 0.0 // shed has sorted the partitions, largest first
 	for _, m := range p.table.Readers(int(p.topic[i])) {
 		if m == from || len(p.owned[m]) == 0 || p.tooSlow(i, m, p.Members[from].PartitionSpeed) {
 			continue

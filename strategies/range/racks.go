@@ -46,11 +46,12 @@ func (d *division) alignRacks(ctx context.Context) (done bool, err error) {
 type cohort struct {
 	topics  []int
 	readers []int32
-	racks   map[string]bool // of the readers
+	racks   map[string]bool // the subscribers' racks
 	matters bool            // racksMatter is true for at least one topic
 }
 
-// cohorts sorts the topics that have partitions and readers into cohorts.
+// cohorts groups the topics into sets of co-partitioned topics. It skips topics
+// without partitions or subscribers.
 func (d *division) cohorts() []*cohort {
 	type shape struct{ partitions, readers int }
 	var all []*cohort
@@ -78,8 +79,8 @@ func (d *division) cohorts() []*cohort {
 }
 
 // racksMatter reports whether racks can affect a topic's assignment. Some
-// reader must be in one of the topic's racks, and some partition must lack a
-// replica in one of them.
+// subscriber must be in one of the topic's racks, and some partition must lack
+// a replica in one of those racks.
 func racksMatter(topic *strategy.Topic, readers map[string]bool) bool {
 	if len(readers) == 0 || len(topic.Racks) == 0 {
 		return false
@@ -109,8 +110,8 @@ func racksMatter(topic *strategy.Topic, readers map[string]bool) bool {
 	return false
 }
 
-// divideCohort computes one division for all topics of a cohort. It assigns
-// rack-local partitions first, then the rest.
+// divideCohort assigns a set of co-partitioned topics, all in the same way. It
+// assigns rack-local partitions first, then the rest.
 func (d *division) divideCohort(c *cohort) {
 	s := newShares(d, c)
 	switch {
@@ -125,15 +126,15 @@ func (d *division) divideCohort(c *cohort) {
 	}
 }
 
-// shares keeps a division even while partitions are assigned out of order. Each
-// reader gets size partitions, and the first extra readers to exceed that get
-// one more.
+// shares keeps the split even while partitions are assigned out of order. With
+// P partitions and C subscribers, each subscriber gets ⌊P/C⌋ partitions. The
+// first P mod C subscribers to exceed that number get one more.
 type shares struct {
 	*cohort
-	topicRacks  [][][]string // of each topic of the cohort
-	readerRacks []string     // of each reader
+	topicRacks  [][][]string // replica racks, by topic and partition
+	readerRacks []string     // each subscriber's rack
 	place       []int32      // member assigned to each partition
-	has         []int        // partitions that each reader has so far
+	has         []int        // each subscriber's partition count so far
 	size, extra int
 }
 
@@ -159,7 +160,8 @@ func newShares(d *division, c *cohort) *shares {
 	return s
 }
 
-// room returns how many more partitions a reader may get. It never grows.
+// room returns how many more partitions a subscriber may get. That number never
+// increases.
 func (s *shares) room(reader int) int {
 	room := s.size - s.has[reader]
 	if s.extra > 0 {
@@ -176,10 +178,10 @@ func (s *shares) give(p int, reader int) {
 	}
 }
 
-// alignTogether gives each partition number to the first reader that has room
-// and is in a rack of that partition of every topic.
+// alignTogether assigns partition n of all co-partitioned topics to the first
+// subscriber that has room and is rack-local to all of those partitions.
 func (s *shares) alignTogether() {
-	waiting := map[string][]int{} // readers by rack, in order; those at the front may have no room left
+	waiting := map[string][]int{} // subscribers by rack, in order; the first few may be full
 	for i, rack := range s.readerRacks {
 		waiting[rack] = append(waiting[rack], i)
 	}
@@ -205,8 +207,8 @@ func (s *shares) alignTogether() {
 	}
 }
 
-// common returns the readers' racks in which partition number p of every topic
-// has a replica.
+// common returns the subscribers' racks that hold a replica of partition p of
+// every topic.
 func (s *shares) common(p int) []string {
 	var common []string
 	for k, racks := range s.topicRacks {
@@ -222,8 +224,9 @@ func (s *shares) common(p int) []string {
 	return common
 }
 
-// alignAlone handles a cohort of one topic. It fills each reader in turn with
-// the lowest free partitions in its rack.
+// alignAlone handles a topic that is not co-partitioned with any other. It
+// fills each subscriber in turn with the lowest unassigned partitions in its
+// rack.
 func (s *shares) alignAlone() {
 	within := map[string][]int{} // partitions by rack, ascending; some may be assigned already
 	for p, racks := range s.topicRacks[0] {
@@ -258,8 +261,8 @@ func (s *shares) fill() {
 	}
 }
 
-// take fills a reader with free partitions, starting at next. It returns the
-// partition at which it stopped.
+// take fills a subscriber with unassigned partitions, starting at the given
+// partition. It returns the partition at which it stopped.
 func (s *shares) take(reader, next int) int {
 	for room := s.room(reader); room > 0 && next < len(s.place); next++ {
 		if s.place[next] == strategy.NoOwner {

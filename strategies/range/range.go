@@ -79,7 +79,7 @@ func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 // A division is the state of one Assign call.
 type division struct {
 	table   *strategy.Table
-	readers [][]int32 // of each topic: the members that may get its partitions, in order
+	readers [][]int32 // each topic's eligible subscribers, in order
 	owner   []int32   // member assigned to each partition
 }
 
@@ -115,7 +115,8 @@ func (d *division) part(topic int) []int32 {
 	return d.owner[d.table.Base(topic):d.table.Base(topic+1)]
 }
 
-// cutChunks gives each reader ⌈P/C⌉ partitions until none are left.
+// cutChunks gives each of C subscribers ⌈P/C⌉ of the P partitions, until none
+// are left.
 func cutChunks(part, readers []int32) {
 	if len(readers) == 0 {
 		return
@@ -126,7 +127,8 @@ func cutChunks(part, readers []int32) {
 	}
 }
 
-// cutEven gives each reader ⌊P/C⌋ partitions, and the first P mod C one more.
+// cutEven gives each of C subscribers ⌊P/C⌋ of the P partitions. The first P
+// mod C subscribers get one more.
 func cutEven(part, readers []int32) {
 	if len(readers) == 0 {
 		return

@@ -40,7 +40,7 @@ func (Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 		return strategy.Assignment{}, err
 	}
 	owner := t.Unowned()
-	next := int32(0) // whose turn it is
+	next := int32(0) // index of the member whose turn is next
 	for n := range t.Group.Topics {
 		if n%1024 == 1023 && ctx.Err() != nil {
 			return strategy.Assignment{}, ctx.Err()
@@ -51,8 +51,8 @@ func (Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 }
 
 // deal assigns one topic's partitions round-robin, starting with the first
-// reader at or after next. It returns the value of next for the following
-// topic.
+// subscriber at or after the given member index. It returns the index at which
+// the following topic starts.
 func deal(part, readers []int32, next int32) int32 {
 	if len(readers) == 0 {
 		return next

@@ -12,8 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// each calls f once per class of a topic's partitions; see classes. It first
-// sets the partition variables from the class's first partition.
+// each calls f once for every set of a topic's partitions that rule p cannot
+// tell apart; see [classes]. Before each call, it sets the partition variables
+// from the set's first partition.
 func (r *run) each(p *expression.Program, topic int, f func(class []int32) error) error {
 	t := &r.t.Group.Topics[topic]
 	base := int32(r.t.Base(topic))

@@ -63,12 +63,13 @@ type Config struct {
 	// MaxMoves limits how many partitions one rebalance takes from owners that
 	// could keep them. 0 means no limit. A negative value allows no such moves.
 	MaxMoves int
-	// Locality ranks rack locality above moves, as the sticky assignor's option
-	// does. It works with Eligible and Capacity. [New] refuses it with any
-	// other rule, with MaxMoves, and with a positive Tolerance or Hysteresis.
+	// Locality puts rack locality before stickiness, as the sticky assignor's
+	// option does. It works with Eligible and Capacity. [New] refuses it with
+	// any other rule, with MaxMoves, and with a positive Tolerance or
+	// Hysteresis.
 	Locality bool
-	// LocalityMoves limits the moves that Locality adds to those that balance
-	// needs, in each rebalance. 0 means no limit.
+	// LocalityMoves limits how many extra partitions each rebalance moves for
+	// Locality, beyond the moves needed for balance. 0 means no limit.
 	LocalityMoves int
 	// LeaderRacks makes Locality count only the leader's rack as local. Where
 	// that rack is unknown, all replicas count.
@@ -87,9 +88,9 @@ type Config struct {
 // are rounded to thousandths.
 const MaxPreference = 1000
 
-// Bounds of numbers in a Config.
+// Limits and defaults for a Config.
 const (
-	maxOption     = 10 // of Tolerance and Hysteresis
+	maxOption     = 10 // maximum Tolerance and Hysteresis
 	defaultBudget = 500_000_000
 	maxName       = 200
 )
@@ -101,7 +102,7 @@ type places map[string]expression.Position
 // New compiles rules. The error lists every problem found.
 func New(c Config) (*Assignor, error) { return compile(c, nil) }
 
-// compile is New for a config that may have been read from a file.
+// compile is like New, but adds the fields' file positions to errors.
 func compile(c Config, at places) (*Assignor, error) {
 	a := &Assignor{config: c, reports: &reports{logger: c.Logger, rules: c.Name, told: map[string]bool{}}}
 	if c.Wire == "" {

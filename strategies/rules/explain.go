@@ -74,9 +74,9 @@ func (f *File) Explain(ctx context.Context, g *strategy.Group, answer *strategy.
 // An explainer is the state of one Explain call.
 type explainer struct {
 	*Assignor
-	ctx    context.Context //nolint:containedctx // of the one call that it is the work of
+	ctx    context.Context //nolint:containedctx // lives for one Explain call
 	t      *strategy.Table
-	number int   // of the partition
+	number int   // number of the partition being explained
 	holder int32 // member that has the partition or will get it
 	p      *weighted.Problem
 	got    weighted.Result
@@ -133,8 +133,8 @@ func largest[T int32 | int64](list []T) int {
 	return at
 }
 
-// unit returns the power of two that converts scaled back to raw, or 1 if there
-// is none.
+// unit returns the power of two that converts a solver's integer back to the
+// rule's value, or 1 if there is no such power.
 func unit(raw, scaled float64) float64 {
 	exponent := math.Round(math.Log2(raw / scaled))
 	if u := math.Ldexp(1, int(exponent)); raw > 0 && math.Abs(scaled*u-raw) <= 1e-5*raw {
@@ -171,8 +171,9 @@ func (x *explainer) terms() strategy.Terms {
 	return terms
 }
 
-// companions lists the partitions that share this partition's together key. It
-// returns nil if there is no such rule or the key was split.
+// companions lists the partitions that the "together" rule groups with this
+// partition. It returns nil if there is no such rule or the solver had to split
+// them up.
 func (x *explainer) companions() (unit []int32) {
 	if x.p.Together == nil || slices.Contains(x.got.Split, x.p.Together[x.number]) {
 		return nil

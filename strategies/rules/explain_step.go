@@ -59,8 +59,9 @@ func how(r weighted.Reason) string {
 	return ""
 }
 
-// say replaces the derived reason. If the previous owner could not keep the
-// partition, that remains the reason, and say only appends its text.
+// say replaces the explanation's reason. If the previous owner was not allowed
+// to keep the partition, that remains the reason, and the new text is only
+// appended.
 func (x *explainer) say(o strategy.Objective, format string, args ...any) {
 	if before := x.e.Find(x.e.Before); before != nil && before.Barred != "" && x.e.Before != x.name(x.holder) {
 		x.e.Why += " " + fmt.Sprintf(format, args...)
@@ -78,7 +79,8 @@ func (x *explainer) name(m int32) string {
 
 func (x *explainer) partition() string { return fmt.Sprintf("%s-%d", x.e.Topic, x.e.Partition) }
 
-// loads describes how the step of a move changed both members' loads.
+// loads describes how a solver step changed the loads of the old and new
+// owners.
 func (x *explainer) loads(m *weighted.Move) string {
 	number := func(load int64) string {
 		if x.p.Weight == nil {

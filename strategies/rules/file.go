@@ -28,7 +28,7 @@ type File struct {
 
 	mu     sync.Mutex
 	rules  *Assignor
-	used   *Assignor   // by the last Assign
+	used   *Assignor   // the rules that the last Assign used
 	seen   os.FileInfo // the version read last, even if it was invalid
 	unread string      // last read error, so that it is logged only once
 }

@@ -2,8 +2,9 @@ package rules
 
 import "github.com/assignkit/assignkit/strategy"
 
-// missing reports whether a variable's field holds only a stand-in for an
-// unknown value. Rules then see nil before ?? and in a comparison with nil.
+// missing reports whether a variable's field holds a default in place of an
+// unknown value. Such a field evaluates to nil on the left of the ?? operator
+// and in a comparison with nil.
 func missing(env, variable any, field string) bool {
 	switch v := variable.(type) {
 	case *memberVariables:

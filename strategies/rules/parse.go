@@ -93,7 +93,7 @@ func (p *parser) fail(line, column int, format string, args ...any) error {
 const quotes = "quote an expression, or put it in a | block, if it contains \": \" or \" #\" or begins with one of " +
 	"\" ' [ { ! & * > | % @ `"
 
-// mapping hands each value of a mapping to the function of its key.
+// mapping decodes each value of a YAML mapping with the function for its key.
 func (p *parser) mapping(n *yaml.Node, what string, fields map[string]func(*yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode || p.Plain(n) != nil {
 		return p.At(n, "%s must be a mapping of fields to values, such as name: my-rules", what)
@@ -112,7 +112,7 @@ func (p *parser) mapping(n *yaml.Node, what string, fields map[string]func(*yaml
 	})
 }
 
-// text reads a scalar as it is written.
+// text returns a decoder that stores a scalar verbatim.
 func (p *parser) text(to *string) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		if n.Kind != yaml.ScalarNode {
@@ -164,7 +164,7 @@ func (p *parser) whole(field string, to *int) func(*yaml.Node) error {
 	}
 }
 
-// either reads one of two words.
+// either returns a decoder for a boolean that is written as one of two words.
 func (p *parser) either(field, off, on string, to *bool) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		if n.Kind != yaml.ScalarNode || !strings.EqualFold(n.Value, on) && !strings.EqualFold(n.Value, off) {

@@ -30,7 +30,8 @@ import (
 //  4. Partitions that need a new owner go to the preferred member.
 //
 // With [Config.Locality], as few partitions as possible are outside their
-// replicas' racks. That ranks between 2 and 3, and all three are exact.
+// replicas' racks. This objective ranks between objectives 2 and 3, and all
+// three are then solved exactly.
 //
 // With equal weights and no rule other than capacity, the result matches the
 // sticky assignor. With unequal weights it is close to optimal; see
@@ -104,9 +105,9 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	return answer, nil
 }
 
-// unassigned converts the solver's reasons for unassigned partitions. If a live
-// subscriber got no partitions, it is ineligible or has limit 0, so the reason
-// is never ReasonLimit.
+// unassigned converts the solver's reasons for unassigned partitions. It
+// reports ReasonLimit only if every non-draining subscriber has a partition,
+// because Validate rejects that reason if a subscriber has none.
 func unassigned(t *strategy.Table, r *weighted.Result) (list []strategy.Unassigned) {
 	last, full := -1, false
 	for _, u := range r.Unassigned {
@@ -149,7 +150,7 @@ func (a *Assignor) Unit(g *strategy.Group, t *strategy.Topic, partition int32) s
 	return key
 }
 
-// problem evaluates the rules on a group.
+// problem evaluates the rules on a group, and returns the solver's input.
 func (a *Assignor) problem(ctx context.Context, t *strategy.Table) (*weighted.Problem, error) {
 	e := expression.NewEvaluator(ctx, cmp.Or(a.config.Budget, defaultBudget))
 	defer e.Close()

@@ -115,7 +115,8 @@ func (r *run) limits(p *weighted.Problem) error {
 	return nil
 }
 
-// units evaluates the together rule, and numbers its keys by first appearance.
+// units evaluates the "together" rule, and numbers its distinct values in order
+// of first appearance.
 func (r *run) units(p *weighted.Problem) error {
 	if r.together == nil {
 		return nil
@@ -155,7 +156,7 @@ func (r *run) eligibility(p *weighted.Problem) error {
 	rows := make([]uint64, r.t.Len()*words)
 	kinds, count := r.kinds(r.eligible)
 	const yes, no = 1, 2
-	results := make([]uint8, count) // cached per kind of member; 0 if not evaluated yet
+	results := make([]uint8, count) // shared by members that the rule cannot tell apart; 0 if not evaluated
 	row := make([]uint64, words)
 	everything := true
 	for topic := range r.t.Group.Topics {

@@ -109,7 +109,8 @@ func (v *partitionVariables) set(t *strategy.Topic, number int32, signals bool) 
 	}
 }
 
-// of returns a partition's entry in list, or otherwise if the list is empty.
+// of returns a partition's entry in list, or the given default if the list is
+// empty.
 func of[T any](list []T, number int32, otherwise T) T {
 	if int(number) < len(list) {
 		return list[number]
@@ -117,7 +118,8 @@ func of[T any](list []T, number int32, otherwise T) T {
 	return otherwise
 }
 
-// set fills MembersWith only if one of the rules reads it.
+// set fills in the group's variables. It builds MembersWith only if a rule
+// reads it.
 func (v *groupVariables) set(g *strategy.Group, rules ...*expression.Program) {
 	*v = groupVariables{Name: g.Name, Members: len(g.Members)}
 	reads := func(p *expression.Program) bool { return p != nil && p.LooksAt("group.members_with") }
@@ -149,8 +151,8 @@ type reports struct {
 	told   map[string]bool
 }
 
-// maxKinds bounds how many kinds are remembered, as names of labels may be
-// computed.
+// maxKinds limits the number of distinct warnings, because a rule can compute
+// any number of label names.
 const maxKinds = 100
 
 func (r *reports) logTo(logger *slog.Logger) {

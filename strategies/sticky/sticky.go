@@ -56,10 +56,11 @@ type Assignor struct {
 	// spread of topics is not. With Tolerance, locality may use the whole
 	// tolerance. Locality cannot be combined with Host.
 	Locality bool
-	// LocalityMoves limits the moves that Locality adds to those that balance
-	// needs, in each rebalance. 0 means no limit. Partitions mostly trade
-	// places, and a trade that needs more moves than this is never made. With a
-	// limit, a round that has partitions without an owner makes no trades.
+	// LocalityMoves limits how many extra partitions each rebalance moves for
+	// Locality, beyond the moves needed for balance. 0 means no limit. Members
+	// usually have to swap partitions, and a swap that needs more moves than
+	// the limit is never made. With a limit, a round that has unowned
+	// partitions makes no swaps.
 	LocalityMoves int32
 	// LeaderRacks counts only the leader's rack as local, for members that
 	// fetch from leaders. Where that rack is unknown, all replicas count.
@@ -97,7 +98,7 @@ func init() {
 	})
 }
 
-// check refuses parameters that do not go together.
+// check rejects invalid or conflicting parameters.
 func (a Assignor) check() error {
 	switch {
 	case a.LocalityMoves < 0:
@@ -150,7 +151,8 @@ func (a Assignor) solve(ctx context.Context, t *strategy.Table) (balance.Result,
 	})
 }
 
-// hosts numbers the hosts of members, in the order of the members.
+// hosts returns a host index for each member, or -1 for a member without the
+// host label.
 func (a Assignor) hosts(g *strategy.Group) []int32 {
 	if a.Host == "" {
 		return nil

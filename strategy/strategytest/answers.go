@@ -68,8 +68,8 @@ func checkValid(c *checker) {
 	}
 }
 
-// checkReasons rejects reasons that Options does not allow. Validate checks the
-// other reasons.
+// checkReasons checks that partitions are unassigned only for reasons that
+// Options allows. Validate checks the reasons that need no option.
 func checkReasons(c *checker) {
 	for _, g := range c.groups {
 		a, ok := c.answer(g)

@@ -135,7 +135,8 @@ func (c *checker) close() error {
 // errHang is wrapped by the error for a call that timed out.
 var errHang = errors.New("does not return")
 
-// maxHangs is the number of hung calls after which the checker makes no more.
+// maxHangs is the number of hung calls after which the checker stops calling
+// the assignor.
 const maxHangs = 2
 
 // A panicError is a panic recovered from the assignor.
@@ -169,7 +170,7 @@ func trimStack(stack string) string {
 	return strings.Join(lines[:min(len(lines), 12)], "\n")
 }
 
-// callWithTimeout runs f and waits for at most Patience; what names the call.
+// callWithTimeout runs f as the named call, and waits for at most Patience.
 // After a timeout f keeps running, so the caller must not access the variables
 // that f writes.
 func (c *checker) callWithTimeout(what string, f func()) error {
@@ -226,13 +227,14 @@ func (c *checker) first(g testGroup) (strategy.Assignment, error) {
 	return a, err
 }
 
-// answer is like first, but drops the error, which checkAnswers reports.
+// answer returns the shared assignor's first assignment for g, and whether
+// Assign succeeded. checkAnswers reports any error.
 func (c *checker) answer(g testGroup) (strategy.Assignment, bool) {
 	a, err := c.first(g)
 	return a, err == nil
 }
 
-// name returns a's name, "" if it fails.
+// name returns the assignor's name, or "" if Name panics or hangs.
 func (c *checker) name(a strategy.Assignor) string {
 	name := new(string)
 	if err := c.callWithTimeout("Name", func() { *name = a.Name() }); err != nil {
@@ -241,7 +243,8 @@ func (c *checker) name(a strategy.Assignor) string {
 	return *name
 }
 
-// protocol returns a's rebalance protocol, eager if it fails.
+// protocol returns the assignor's rebalance protocol, or eager if Protocol
+// panics or hangs.
 func (c *checker) protocol(a strategy.Assignor) strategy.Protocol {
 	p := new(strategy.Protocol)
 	if err := c.callWithTimeout("Protocol", func() { *p = strategy.ProtocolOf(a) }); err != nil {

@@ -27,7 +27,7 @@ func equalLists(a, b []strategy.TopicPartitions) bool {
 	return slices.EqualFunc(a, b, strategy.TopicPartitions.Equal)
 }
 
-// reason is an entry of Unassigned that can be compared.
+// reason is a comparable form of [strategy.Unassigned].
 type reason struct {
 	strategy.TopicPartition
 	reason strategy.Reason
@@ -36,7 +36,8 @@ type reason struct {
 
 func equalReasons(a, b *strategy.Assignment) bool {
 	x, y := reasons(a), reasons(b)
-	return slices.Equal(x, y) || slices.Equal(sortReasons(x), sortReasons(y)) // most are in the same order
+	// the order usually matches without sorting
+	return slices.Equal(x, y) || slices.Equal(sortReasons(x), sortReasons(y))
 }
 
 func reasons(a *strategy.Assignment) []reason {

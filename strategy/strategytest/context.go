@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkContext cancels the context before a call and, for large groups, during
-// one.
+// checkContext cancels the context before calling Assign. For large groups, it
+// also cancels during the call.
 func checkContext(c *checker) {
 	for i, g := range c.groups {
 		if i%8 != 0 && !g.large() {
@@ -34,8 +34,8 @@ func checkContext(c *checker) {
 	}
 }
 
-// checkCancel calls Assign with the context from begin. It expects a valid
-// assignment or the context's error.
+// checkCancel creates a context with the given function, and calls Assign. It
+// expects a valid assignment or the context's error.
 func (c *checker) checkCancel(g testGroup, when string, begin func() (context.Context, context.CancelFunc)) {
 	ctx, cancel := begin()
 	defer cancel()

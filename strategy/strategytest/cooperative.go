@@ -9,8 +9,8 @@ import (
 )
 
 // maxRounds limits the consecutive rounds that may change the assignment. A
-// move takes two: one to revoke and one to assign. The third allows for an
-// assignor that changes its target in between.
+// move takes two rounds: one to revoke and one to assign. The third round
+// allows for an assignor that changes its target in between.
 const maxRounds = 3
 
 // checkCooperative repeats rebalances until the assignment is stable. In each
@@ -62,7 +62,8 @@ func nextRound(g *strategy.Group, a *strategy.Assignment) *strategy.Group {
 	return next.Clone()
 }
 
-// owns reports whether a assigns every member exactly its Owned list.
+// owns reports whether the assignment gives every member exactly its Owned
+// list.
 func owns(g *strategy.Group, a *strategy.Assignment) bool {
 	for i := range g.Members {
 		if m := &g.Members[i]; !equalLists(m.Owned, a.Members[m.ID]) {

@@ -45,7 +45,7 @@ type expectation struct {
 	table  *strategy.Table
 	answer *strategy.Assignment
 	given  []int32 // each partition's owner in the assignment
-	owner  []int32 // like given, plus the future owners of withheld partitions
+	owner  []int32 // the owners, including future owners of withheld partitions
 	count  []int
 }
 

@@ -103,7 +103,7 @@ func (s shape) claim(r *rand.Rand, g *strategy.Group) {
 	}
 }
 
-// own adds a claim.
+// own adds a partition to a member's Owned list.
 func own(m *strategy.Member, topic string, partition int32) {
 	for k := len(m.Owned) - 1; k >= 0; k-- {
 		if m.Owned[k].Topic == topic {
@@ -114,7 +114,8 @@ func own(m *strategy.Member, topic string, partition int32) {
 	m.Owned = append(m.Owned, strategy.TopicPartitions{Topic: topic, Partitions: []int32{partition}})
 }
 
-// disturb adds stale, conflicting and unknown claims, racks and weights.
+// disturb adds ownership claims that are stale, conflict or name unknown
+// partitions. It also adds racks and weights.
 func (s shape) disturb(r *rand.Rand, g *strategy.Group) {
 	for i := range g.Members {
 		m := &g.Members[i]

@@ -1,8 +1,8 @@
 package strategytest
 
-// A rule is a requirement for every assignor. Its check records violations with
-// fault and faultAt. If Assign always fails for a group, the rule "answers"
-// reports that.
+// A rule is a requirement for every assignor. Its check function records
+// violations with [checker.fault] and [checker.faultAt]. If Assign always fails
+// for a group, the rule "answers" reports that.
 type rule struct {
 	name        string
 	explanation string

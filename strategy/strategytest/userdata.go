@@ -87,7 +87,7 @@ func (c *checker) join(a strategy.Assignor, g testGroup) (testGroup, bool) {
 		given := slices.Clone(topics)
 		data := new([]byte)
 		err := c.callWithTimeout("UserData", func() {
-			// An error is allowed: the member then sends none.
+			// An error is allowed: the member then sends no user data.
 			*data, _ = strategy.UserDataFor(a, given)
 		})
 		switch {

@@ -10,7 +10,7 @@ import (
 // offsetChecker checks that committed offsets never decrease, except after a
 // rewind or a topic's recreation. It also tolerates a late commit from a broken
 // connection or for a deleted topic. [World.Unsettled] requires the member to
-// repair those.
+// restore the right offset after such a commit.
 type offsetChecker struct {
 	noopChecker
 	read int // the number of log records checked so far

@@ -43,15 +43,16 @@ func (c *ownerChecker) after(w *World) error {
 	return nil
 }
 
-// excused reports whether a member of the consumer protocol cannot know that a
-// partition is no longer its own. Otherwise it must stop before the broker
-// gives the partition away.
+// excused reports whether a member of the consumer protocol cannot know that it
+// has lost a partition. A member that can know must stop processing before the
+// broker reassigns the partition.
 func (w *World) excused(p *Process, tp strategy.TopicPartition) bool {
 	if p.app.of[tp] != w.topics[tp.Topic].id || w.now == p.paused {
 		return true
 	}
 	id, epoch, _ := p.Machine.Identity()
-	// A response that never came may have started the rebalance timeout.
+	// The broker may have started the rebalance timeout with a response that
+	// the member never received.
 	unaware := w.misled || w.now >= p.traffic.askedAt+rebalanceTimeout && p.traffic.asking
 	return unaware && w.group.mayCommit(id, epoch, idOf(p.app.of[tp], tp.Partition)) != wire.None
 }

@@ -105,7 +105,8 @@ func (w *World) living() []*Process {
 	return out
 }
 
-// Settle lets time pass until the group is settled and has stayed so for a moment, within a bound.
+// Settle advances time until the group has stayed settled for about a second.
+// It records a violation if the group does not settle within the given time.
 func (w *World) Settle(within time.Duration) {
 	const step, calm = 250 * time.Millisecond, 4
 	for end, quiet := w.now+within, 0; quiet < calm; {

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ask submits a commit, and calls then when the result arrives.
+// ask submits a commit. The optional callback runs when the result arrives.
 func (a *application) ask(in membership.Commit, then func()) {
 	a.commits++
 	in.ID = a.commits
@@ -68,7 +68,8 @@ func (a *application) misses(tp strategy.TopicPartition) string {
 	return ""
 }
 
-// at returns a commit of the partitions' positions minus before.
+// at returns a commit whose offsets lie the given number of records before the
+// partitions' positions.
 func (a *application) at(list []strategy.TopicPartition, before int64) membership.Commit {
 	var in membership.Commit
 	for _, tp := range list {
@@ -77,14 +78,14 @@ func (a *application) at(list []strategy.TopicPartition, before int64) membershi
 	return in
 }
 
-// commit commits the partitions' positions, and calls then once the result
-// arrives.
+// commit commits the partitions' positions, and runs the callback when the
+// result arrives.
 func (a *application) commit(list []strategy.TopicPartition, then func()) { a.ask(a.at(list, 0), then) }
 
 // commitLate commits outdated offsets, as a slow part of an application might.
 func (a *application) commitLate(list []strategy.TopicPartition) { a.ask(a.at(list, 1), nil) }
 
-// rewind goes back in a partition.
+// rewind moves a partition's position back and commits the lower offset.
 func (a *application) rewind(tp strategy.TopicPartition, by int64) {
 	a.positions[tp] = max(0, a.positions[tp]-by)
 	in := a.at([]strategy.TopicPartition{tp}, 0)

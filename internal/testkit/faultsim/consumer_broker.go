@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// serveConsumer handles a request of the consumer protocol. The broker's classic
-// machine only says whether it coordinates.
+// serveConsumer handles a request of the consumer protocol. It uses the classic
+// state machine only to decide whether this broker is the coordinator.
 func (b *broker) serveConsumer(body wire.Request) wire.Reply {
 	w, g := b.w, b.w.group
 	switch {
@@ -17,7 +17,7 @@ func (b *broker) serveConsumer(body wire.Request) wire.Reply {
 		return g.serve(w, body, wire.NotCoordinator)
 	case b.machine.Phase() == coordinator.CatchingUp:
 		return g.serve(w, body, wire.CoordinatorLoading)
-	case b.deposed: // it responds from memory until it has to write
+	case b.deposed: // a deposed coordinator responds from memory until it has to write
 		if _, writes := body.(wire.Commit); !writes {
 			before := b.stale.clone()
 			b.stale.Expire()
@@ -40,7 +40,8 @@ func (b *broker) serveConsumer(body wire.Request) wire.Reply {
 	return reply
 }
 
-// classicState names the group's state in the terms of "kill coordinator in".
+// classicState maps the group's state to a classic group state, which the
+// script command "kill coordinator in" needs.
 func (g *ConsumerGroup) classicState() coordinator.State {
 	switch {
 	case len(g.members) == 0:

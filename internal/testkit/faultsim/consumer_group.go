@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// The broker's settings for the consumer protocol. Members use the same.
+// The broker's settings for the consumer protocol. Members use the same session
+// timeout and heartbeat interval.
 const (
 	sessionTimeout     = 6 * time.Second
 	heartbeatInterval  = time.Second
@@ -23,7 +24,7 @@ type Topic = membership.TopicCount
 
 // ConsumerConfig has the settings and the environment of a [ConsumerGroup].
 type ConsumerConfig struct {
-	Kafka40  bool   // false: Kafka 4.3
+	Kafka40  bool   // behave like Kafka 4.0 instead of 4.3
 	Assignor string // "sticky", "range", "roundrobin" or "rotating"
 
 	SessionTimeout, HeartbeatInterval, AssignmentInterval time.Duration
@@ -34,25 +35,25 @@ type ConsumerConfig struct {
 }
 
 // A ConsumerGroup is the coordinator's side of the consumer protocol (KIP-848).
-// Kafka logs every change, so one value serves all coordinators in turn. It has
-// no timers: call Expire before each request.
+// Kafka persists every change to a group, so successive coordinators can share
+// one ConsumerGroup. It has no timers: call Expire before each request.
 type ConsumerGroup struct {
 	groupState
 	cfg        ConsumerConfig
 	resolved   map[string][]string // the topics of each regex
 	resolvedAt time.Duration
-	assignAt   time.Duration // no target is computed before then
+	assignAt   time.Duration // the earliest time to compute the next target assignment
 	sessions   map[string]time.Duration
 	rebalances map[string]time.Duration // deadlines of members that must revoke
 }
 
-// groupState is what the coordinator logs.
+// groupState is the state that the coordinator persists in its log.
 type groupState struct {
 	epoch, assignmentEpoch int32 // 0 if there is no group
 	members                map[string]groupMember
 	holders                map[partitionID]holder
 	targets                map[partitionID]string
-	metadata               []membership.TopicCount // of subscribed topics
+	metadata               []membership.TopicCount // the subscribed topics
 }
 
 type groupMember struct {
@@ -68,14 +69,14 @@ type memberState uint8
 
 const (
 	reconciled memberState = iota
-	unrevoked              // the broker waits for the member
-	unreleased             // the member waits for others
+	unrevoked              // the member has yet to revoke partitions
+	unreleased             // the member waits for other members to revoke partitions
 )
 
-// A holder is the member that a partition is assigned to, or must be revoked by.
+// A holder identifies the member that owns a partition or has yet to revoke it.
 type holder struct {
 	member   string
-	since    int32 // the epoch
+	since    int32 // the member epoch at which the partition was assigned
 	revoking bool
 }
 
@@ -275,8 +276,9 @@ func (g *ConsumerGroup) replace(former, id string) {
 	}
 }
 
-// reconcile moves a member one step towards its target. With prune, it loses
-// unsubscribed topics even if the targets are out of date.
+// reconcile moves a member one step towards its target assignment. If prune is
+// set, the member loses partitions of unsubscribed topics even if the target
+// assignment is out of date.
 func (g *ConsumerGroup) reconcile(id string, said *wire.MemberState, prune bool) {
 	m := g.members[id]
 	claims := func(ids []partitionID) bool {
@@ -354,8 +356,9 @@ func (g *ConsumerGroup) CheckEpoch(id string, epoch int32) wire.Code {
 	return g.mayCommit(id, epoch, partitionID{})
 }
 
-// mayCommit accepts any partition at the member's epoch. Kafka 4.3 also accepts
-// an older epoch for a partition that the member has held since (KIP-1251).
+// mayCommit accepts a commit for any partition at the member's current epoch.
+// Kafka 4.3 also accepts an older epoch if the member has owned the partition
+// ever since that epoch (KIP-1251).
 func (g *ConsumerGroup) mayCommit(id string, epoch int32, p partitionID) wire.Code {
 	m, known := g.members[id]
 	switch h := g.holders[p]; {

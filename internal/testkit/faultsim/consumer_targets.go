@@ -7,12 +7,14 @@ import (
 	"time"
 )
 
-// serverAssignors are those that seeds draw. "rotating" moves nearly all
-// partitions in each epoch, so that moves form chains and cycles.
+// serverAssignors lists the broker-side assignors that a simulation picks from.
+// "rotating" moves nearly all partitions in each epoch, so that members wait
+// for each other's revocations, sometimes in a cycle.
 var serverAssignors = []string{"sticky", "range", "rotating"}
 
 // updateTargets raises the group's epoch if subscriptions or topics have
-// changed, and computes the targets. Kafka 4.3 does that once per interval.
+// changed, and computes the target assignment. Kafka 4.3 computes it at most
+// once per AssignmentInterval.
 func (g *ConsumerGroup) updateTargets(resubscribed bool) {
 	metadata := slices.DeleteFunc(slices.Clone(g.cfg.Topics()), func(t Topic) bool {
 		return len(g.subscribers(t.Topic)) == 0

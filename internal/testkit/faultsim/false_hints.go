@@ -9,11 +9,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// In some simulations, leaders and members send false hand-over hints, as other
-// programs might. The hints name unknown or foreign partitions, and rounds that
-// never happen. No invariant may depend on hints.
+// In some simulations, leaders and members send false hand-over hints in their
+// user data, as other programs might. The hints name partitions that do not
+// exist or belong to other members, and rebalances that never happen. No
+// invariant may depend on hints.
 
-// lie makes up partitions.
+// lie returns random partitions, which need not exist.
 func (w *World) lie() (list []strategy.TopicPartitions) {
 	for range w.rng.IntN(4) {
 		tp := strategy.TopicPartitions{Topic: []string{"t", "u", "", "zz", "t"}[w.rng.IntN(5)]}
@@ -25,7 +26,8 @@ func (w *World) lie() (list []strategy.TopicPartitions) {
 	return list
 }
 
-// lieOfRounds makes up what a leader announces to some of the members.
+// lieOfRounds randomly keeps, drops or falsifies the hints that a leader sends
+// to each member.
 func (w *World) lieOfRounds(j *protocol.Join, hints map[string]protocol.UserData) map[string]protocol.UserData {
 	times := []time.Duration{0, time.Millisecond, 60 * time.Millisecond, 400 * time.Millisecond, 3 * time.Second, 24 * 24 * time.Hour}
 	out := map[string]protocol.UserData{}

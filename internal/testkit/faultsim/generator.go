@@ -19,7 +19,7 @@ type generator struct {
 	names  int
 	offers [][]string // the assignor lists that processes may offer
 	two    bool       // there are two topics
-	plain  bool       // nobody takes part in hand-overs
+	plain  bool       // hand-over is disabled for all processes
 	racks  bool       // some processes have racks
 
 	pattern bool // most processes use a pattern, and topics are created and deleted
@@ -33,8 +33,8 @@ func (d *generator) below(n int) int { return d.rng.IntN(n) }
 
 func (d *generator) one(of ...string) string { return of[d.below(len(of))] }
 
-// pools lists the choices of assignors for one simulation. All lists in a pool
-// have an assignor in common.
+// pools has the sets of assignor lists that processes may offer. A simulation
+// uses one set, and all lists in a set have an assignor in common.
 var pools = [][][]string{
 	{nil}, {nil}, {nil}, {nil}, {{"range"}}, {{"sticky"}}, {{"cooperative-sticky", "range"}}, {{"cooperative-range"}}, {{"own-sticky"}},
 	{nil, {"cooperative-sticky", "range"}},
@@ -78,7 +78,7 @@ func (d *generator) spec() Spec {
 		s.Rack = d.one("", "a", "b")
 	}
 	s.HandOver = !d.plain && d.below(6) > 0
-	if s.Seed%2 == 0 { // by its seed, so that the rest of the history does not depend on it
+	if s.Seed%2 == 0 { // uses the process's seed, to leave the other random choices unchanged
 		s.Prepare = time.Duration(1+s.Seed/2%6000) * time.Millisecond
 	}
 	if d.below(6) == 0 {
@@ -118,7 +118,7 @@ func (d *generator) odd(s *Spec) {
 	}
 }
 
-// trouble draws a command that changes something, or a fault.
+// trouble generates a random command that changes the group or injects a fault.
 func (d *generator) trouble() string {
 	some := fmt.Sprintf("#%d", d.below(100))
 	kinds := 26
@@ -226,7 +226,8 @@ func (d *generator) changes() (list []string) {
 	return list
 }
 
-// lateCommit draws a commit that its broker holds while its connection breaks and the member goes on.
+// lateCommit generates commands that delay a commit at the broker. Meanwhile,
+// the member loses that connection and keeps working.
 func (d *generator) lateCommit() []string {
 	list := []string{"hold m1 Commit", "run 400ms", "break m1 offsets", fmt.Sprintf("run %dms", d.below(1200)), "unblock"}
 	if d.below(2) == 0 {
@@ -257,8 +258,8 @@ func (d *generator) upgrade(names int) (commands []string) {
 	return commands
 }
 
-// lateHeartbeat draws a heartbeat that is lost or applied late while partitions
-// move.
+// lateHeartbeat generates commands that delay a heartbeat, or lose its
+// response, while partitions move.
 func (d *generator) lateHeartbeat() []string {
 	run := func() string { return fmt.Sprintf("run %dms", d.below(1500)) }
 	return []string{
@@ -267,7 +268,7 @@ func (d *generator) lateHeartbeat() []string {
 	}
 }
 
-// consumerSpec adapts a drawn process to the consumer protocol.
+// consumerSpec adapts a generated process to the consumer protocol.
 func (d *generator) consumerSpec(fields []string, rotating bool) Spec {
 	s, err := parseSpec(fields)
 	if err != nil {
@@ -278,8 +279,9 @@ func (d *generator) consumerSpec(fields []string, rotating bool) Spec {
 	if s.Denied = d.below(10) == 0; d.below(8) == 0 {
 		s.Throttle = time.Duration(1+d.below(300)) * time.Millisecond
 	}
-	// The hold and two callbacks must fit into the rebalance timeout. A rotating
-	// assignor would otherwise have members fenced for ever.
+	// The hand-over delay and two callbacks must fit into the rebalance
+	// timeout. If they did not, the rotating assignor would get members fenced
+	// again and again.
 	if d.strict || rotating {
 		for kind := range s.Slow {
 			s.Slow[kind] %= 750 * time.Millisecond

@@ -80,7 +80,7 @@ func (p *Process) saidCapacity() int32 {
 	return p.capacity
 }
 
-// Drain has the process give its partitions to others.
+// Drain makes the process give its partitions to other members.
 func (p *Process) Drain() {
 	p.whenAwake(func() {
 		p.draining, p.spec.Drain = true, true
@@ -103,8 +103,9 @@ func (p *Process) SetCapacity(n int32) {
 	})
 }
 
-// topicID returns the incarnation of a topic that an Assign callback is about.
-// Only the consumer protocol names it.
+// topicID returns the id of the topic that an Assign callback refers to.
+// Classic assignments carry no topic ids, so they refer to the current topic of
+// that name.
 func (p *Process) topicID(name string) [16]byte {
 	for _, t := range p.knows {
 		if t.Topic == name && p.w.group != nil {

@@ -42,8 +42,9 @@ func (w *World) relaunch(s Spec) {
 	w.Launch(s)
 }
 
-// unheard reports whether a process is static and offers Java's sticky. That
-// format cannot tell a member which metadata the group has for it.
+// unheard reports whether a process is a static member that offers Java's
+// sticky assignor. With that assignor's user data, a restarted member cannot
+// learn which subscription the group has stored for it.
 func (p *Process) unheard() bool {
 	return p.Instance != "" && slices.Contains(p.spec.Offers, protocol.StickyName)
 }
@@ -69,7 +70,7 @@ func (w *World) drains(name string) bool {
 	return p != nil && p.draining && p.ended == nil
 }
 
-// lastOf is the last process of that name, or nil.
+// lastOf returns the most recently started process with that name, or nil.
 func (w *World) lastOf(name string) *Process {
 	for i := len(w.procs) - 1; i >= 0; i-- {
 		if p := w.procs[i]; p.Name == name {

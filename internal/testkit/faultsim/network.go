@@ -16,12 +16,12 @@ type conn struct {
 	w        *World
 	p        *Process
 	lane     membership.Lane
-	node     int // -1 for any
+	node     int // the broker's id, or -1 for any broker
 	broken   bool
 	up, down time.Duration // when the last message in each direction arrives, to keep the order
 }
 
-// An origin is where a request at a broker came from.
+// An origin identifies the connection and request that a response belongs to.
 type origin struct {
 	c  *conn
 	id uint64
@@ -35,20 +35,21 @@ type message struct {
 	knows []membership.TopicCount
 }
 
-// A source is where a request that is being handled came from.
+// A source describes the sender of the request that a broker is handling.
 type source struct {
 	p     *Process
-	late  bool // its connection had broken
+	late  bool // the connection broke before the broker handled the request
 	knows []membership.TopicCount
 }
 
-// stray reports whether the request is late, or refers to a deleted topic of
-// that name.
+// stray reports whether the request is late, or was meant for an incarnation of
+// the topic that has since been deleted.
 func (s source) stray(w *World, topic string) bool {
 	return s.late || slices.ContainsFunc(s.knows, func(t membership.TopicCount) bool { return t.Topic == topic && t.ID != w.topics[topic].id })
 }
 
-// A rule picks requests, or the answers to them, by member and name; "*" is any.
+// A rule matches requests or responses by member and request type. The member
+// "*" matches all members.
 type rule struct {
 	member, name string
 }
@@ -58,7 +59,7 @@ func (r rule) fits(p *Process, body any) bool {
 	return (r.member == "*" || r.member == p.Name) && strings.EqualFold(r.name, kind)
 }
 
-// send carries a request to its broker, over a new connection if the lane has none.
+// send carries a request to its broker, and opens a connection if necessary.
 func (w *World) send(p *Process, r membership.Request) {
 	if j, ok := r.Body.(wire.Join); ok && w.opts.Strict && j.Reason == "the follow-up did not come" && !w.someStatic() {
 		w.fault("%s: %s, though nothing went wrong", p.Name, j.Reason)
@@ -121,7 +122,7 @@ func (w *World) arrive(m message) {
 	w.handle(m)
 }
 
-// handle has a broker deal with a request.
+// handle makes a broker process a request.
 func (w *World) handle(m message) {
 	c, r := m.c, m.r
 	if _, ok := r.Body.(wire.FindCoordinator); ok {
@@ -144,7 +145,7 @@ func (w *World) handle(m message) {
 	w.source = source{}
 }
 
-// answer carries a reply back.
+// answer sends a response to the process that made the request.
 func (w *World) answer(id uint64, body wire.Reply) {
 	o := w.pending[id]
 	delete(w.pending, id)
@@ -166,7 +167,7 @@ func (w *World) deliver(c *conn, id uint64, body wire.Reply) {
 			c.p.whenAwake(func() {
 				if !c.broken {
 					w.noteRefusal(c.p, body)
-					if w.now > c.p.paused { // else the member may have given up on it
+					if w.now > c.p.paused { // after a pause, the request may already have timed out
 						c.p.traffic.received(w.now, body)
 					}
 					c.p.step(membership.Replied{ID: id, Body: body})
@@ -200,12 +201,13 @@ func (w *World) Break(p *Process, lane membership.Lane) {
 	}
 }
 
-// Block keeps requests of a kind back, until [World.Unblock].
+// Block delays a member's requests of the named type until [World.Unblock].
 func (w *World) Block(member, name string) {
 	w.blocked = append(w.blocked, rule{member: member, name: name})
 }
 
-// Hold has a broker hold the next request of a kind, whatever becomes of its connection, until [World.Unblock].
+// Hold delays a member's next request of the named type until [World.Unblock].
+// The broker then handles the request even if its connection has broken.
 func (w *World) Hold(member, name string) {
 	w.holding = append(w.holding, rule{member: member, name: name})
 }

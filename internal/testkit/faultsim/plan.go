@@ -19,7 +19,8 @@ type Plan struct {
 	Troubles []string
 }
 
-// NewPlan draws a history from its seed. One in five has no faults, and is judged strictly.
+// NewPlan generates a simulation from a seed. One in five simulations has no
+// faults, and is checked with [Options.Strict].
 func NewPlan(seed uint64) *Plan {
 	p := &Plan{Seed: seed, Strict: seed%5 == 0, Lies: seed%10 == 7}
 	d := newGenerator(seed, p.Strict)
@@ -56,7 +57,7 @@ func NewPlan(seed uint64) *Plan {
 	return p
 }
 
-// NewConsumerPlan is [NewPlan] under the consumer protocol.
+// NewConsumerPlan is like [NewPlan], but uses the consumer protocol.
 func NewConsumerPlan(seed uint64) *Plan {
 	p, d := NewPlan(seed), newGenerator(^seed, seed%5 == 0)
 	p.Lies, p.Consumer = false, d.one("4.0", "4.3")+","+d.one(serverAssignors...)
@@ -105,7 +106,8 @@ func (p *Plan) Run(faulty Faulty, verbose bool) *World {
 	s.w.Run(0)
 	for _, line := range slices.Concat(p.Setup, p.Troubles, []string{"heal", "settle"}) {
 		f := strings.Fields(line)
-		if err := s.command(f); err != nil && !errors.Is(err, errNoProcess) { // shrinking may have removed its start
+		// Shrink may have removed the command that starts the process.
+		if err := s.command(f); err != nil && !errors.Is(err, errNoProcess) {
 			panic(fmt.Sprintf("histories: %q: %v", line, err))
 		}
 		if f[0] != "run" && f[0] != "settle" {
@@ -126,7 +128,7 @@ func (w *World) heal() {
 	}
 }
 
-// Shrink takes commands away as long as the history still fails.
+// Shrink removes commands for as long as the simulation still fails.
 func (p *Plan) Shrink(faulty Faulty) *Plan {
 	fails := func(q *Plan) bool { return len(q.Run(faulty, false).Faults()) > 0 }
 	for again := true; again; {

@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// prepare runs the preparations that a step begins, and checks that none
-// overlaps the process's own use of the partition or outlives the process.
+// prepare simulates the OnPrepare calls that the state machine requests. It
+// checks that a process never prepares a partition that it is consuming, and
+// has no preparation left when it exits.
 func (a *application) prepare(out *membership.Output) {
 	p, w := a.p, a.p.w
 	if out.Prepare != nil {

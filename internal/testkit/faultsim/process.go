@@ -30,7 +30,7 @@ type Process struct {
 	leftAt         time.Duration // when it was told to leave, 0 if it was not
 	plans          int
 	topics         []string                   // its subscription
-	told           []strategy.TopicPartitions // partitions announced to it in generation toldIn
+	told           []strategy.TopicPartitions // partitions that the leader promised it in generation toldIn
 	toldIn         int32
 	knows          []membership.TopicCount // its latest topic metadata
 	ended          *membership.End
@@ -42,7 +42,7 @@ type Process struct {
 	traffic        traffic
 }
 
-// A Machine is a member of either protocol.
+// A Machine is a member's state machine, for the classic or consumer protocol.
 type Machine interface {
 	Step(now membership.Time, in membership.Input) membership.Output
 	State() membership.State
@@ -68,7 +68,7 @@ type customAssignor struct{ strategy.Assignor }
 
 func (o customAssignor) Name() string { return "own-" + o.Assignor.Name() }
 
-// assignors are those that processes may offer.
+// assignors holds the assignors that processes may offer, by name.
 var assignors = func() map[string]strategy.Assignor {
 	all := map[string]strategy.Assignor{}
 	for _, a := range []strategy.Assignor{strategy.Cooperative(sticky.Assignor{}), sticky.Assignor{}, rangeassign.Assignor{Even: true},
@@ -122,7 +122,7 @@ func (p *Process) Kill() {
 func (p *Process) Pause(d time.Duration) {
 	p.w.note("%s stands still for %v", p.Name, d)
 	if p.w.group != nil {
-		d = max(d, p.paused-p.w.now) // events that wait for an earlier pause stay late
+		d = max(d, p.paused-p.w.now) // a new pause must not shorten the current pause
 	}
 	p.paused = p.w.now + d
 }

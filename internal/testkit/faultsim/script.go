@@ -16,44 +16,40 @@ import (
 // take exactly 1 ms and applications are idle. A command selects a process by
 // name, or by #N for the N-th live process, wrapping around.
 //
-//	seed N [strict] [lies]       as a first command: a world as of the histories, with that seed
-//	seed N ... 4.3,sticky        the same under the consumer protocol; see Options.Consumer
-//	topic NAME COUNT             create a topic, or let it grow
-//	grow NAME COUNT              let a topic grow by so much, if there is one
+//	seed N [strict] [lies]       (first command) use seeded jitter and busy applications
+//	seed N ... 4.3,sticky        also use the consumer protocol; see Options.Consumer
+//	topic NAME COUNT             create a topic, or grow it to COUNT partitions
+//	grow NAME COUNT              add COUNT partitions, if the topic exists
 //	delete NAME                  delete a topic
-//	recreate NAME COUNT          delete a topic, and create one of that name at once
+//	recreate NAME COUNT          delete a topic and create it again at once
 //	delete group                 delete the group, if it has no members
-//	member NAME [KEY=VALUE ...]  start a process: instance, rack, offers, topics, callback, assign, revoke, lost (how long callbacks take), fail (its
-//	                             Assign does), plan (how long its first plan takes), failplan, looks (between looks at the topics), garbage (what
-//	                             it says to the group), handover (takes part in hand-overs), pattern (subscribes only to topics that there are),
-//	                             gather (how long what changes waits for more), first (how long a join waits for a look at the topics), capacity
-//	                             and for the consumer protocol: denied (may not describe the group), throttle
+//	member NAME [KEY=VALUE ...]  start a process; see Spec and parseSpec for the keys
 //	run DURATION                 let time pass
-//	settle                       let time pass until the group is as it should be
-//	leave NAME [for good]        have a process leave; a static one leaves the group only for good
-//	leave NAME promptly          have it leave without handing over
-//	kill NAME                    end a process without a word
-//	restart NAME [DURATION]      the same, and start it again, with the settings it had
-//	deploy NAME [OFFERS]         have a process leave, and start it again a second later, with these offers
-//	pause NAME D, cut NAME D     stop a process, or all of its traffic, for a while
+//	settle                       advance time until the group has settled
+//	leave NAME [for good]        shut down; a static member leaves only with "for good"
+//	leave NAME promptly          shut down without a hand-over
+//	kill NAME                    crash a process, without LeaveGroup
+//	restart NAME [DURATION]      crash a process and restart it with the same settings
+//	deploy NAME [OFFERS]         shut down, and restart with these assignors after 1 s
+//	pause NAME D, cut NAME D     suspend a process, or drop its traffic, for D
 //	rejoin NAME, drain NAME      ask for a rebalance; give partitions away before leaving
 //	subscribe NAME TOPIC ...     change the topics of a process
-//	capacity NAME N              have it say how much it takes; 0 is drain
-//	commit NAME TOPIC-N@OFFSET   commit
-//	rewind NAME TOPIC-N@OFFSET   commit, also where that goes back
-//	stored TOPIC-N@OFFSET        fail unless that is stored
+//	capacity NAME N              set a process's capacity; 0 drains it
+//	commit NAME TOPIC-N@OFFSET   commit an offset
+//	rewind NAME TOPIC-N@OFFSET   commit an offset, even if it is lower than before
+//	stored TOPIC-N@OFFSET        fail unless this offset is committed
 //	break NAME LANE              break a connection: group, offsets
-//	lose NAME REQUEST            lose the next answer to a request (Join, Sync, ...) and its connection
-//	block NAME REQUEST, unblock  keep requests back; let them go
-//	hold NAME REQUEST            have the broker hold the next such request, whatever becomes of its connection, until unblock
-//	kill coordinator [in STATE]  end the broker that coordinates, now or when the group comes into a state
+//	lose NAME REQUEST            drop the next such response and break its connection
+//	block NAME REQUEST, unblock  delay such requests (Join, Sync, ...); release them
+//	hold NAME REQUEST            delay one request until unblock, despite a disconnect
+//	kill coordinator [in STATE]  kill it now, or when the group enters STATE
 //	move coordinator             make another broker the coordinator
-//	depose coordinator D         the same without the present one knowing, for so long
-//	owns NAME PARTITIONS         fail unless the process works on just these, such as t[0-2]
-//	idle                         have applications do nothing of themselves any more
-//	heal                         end what is blocked, and troubles that wait for their moment
-//	show                         print all machines
-//	quietly COMMAND              say nothing of what happens
+//	depose coordinator D         move it, but let the old coordinator respond for D
+//	owns NAME PARTITIONS         fail unless it owns exactly PARTITIONS, such as t[0-2]
+//	idle                         stop the applications' periodic work
+//	heal                         release blocked requests and cancel pending faults
+//	show                         print all state machines
+//	quietly COMMAND              run COMMAND without output, unless it fails
 type Script struct {
 	w      *World
 	faulty Faulty
@@ -143,7 +139,7 @@ func (s *Script) command(f []string) error {
 		w.Block(f[1], f[2])
 	case len(f) == 3 && f[0] == "hold":
 		w.Hold(f[1], f[2])
-	case len(f) == 3 && f[0] == "lose" && f[1][0] != '#': // perhaps one that has not started yet
+	case len(f) == 3 && f[0] == "lose" && f[1][0] != '#': // the process may not have started yet
 		w.LoseReply(f[1], f[2])
 	case len(f) >= 2 && f[1][0] == '#':
 		n, err := strconv.Atoi(f[1][1:])

@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 )
 
-// Faulty changes configurations, for tests that put a deliberate fault into a machine. Its zero value changes nothing.
+// Faulty lets a test inject a deliberate bug into a state machine. Its zero
+// value changes nothing.
 type Faulty struct {
 	Member      func(*membership.Config)
 	Coordinator func(*coordinator.Config)
@@ -22,7 +23,7 @@ func FirstBad(n int, faulty Faulty, likely ...uint64) *Plan {
 	return firstBad(NewPlan, n, faulty, likely)
 }
 
-// FirstBadConsumer is [FirstBad] under the consumer protocol.
+// FirstBadConsumer is like [FirstBad], but uses the consumer protocol.
 func FirstBadConsumer(n int, faulty Faulty, likely ...uint64) *Plan {
 	return firstBad(NewConsumerPlan, n, faulty, likely)
 }

@@ -15,7 +15,7 @@ import (
 // A Spec configures a process.
 type Spec struct {
 	Name, Instance string
-	Offers         []string      // wire names; cooperative-sticky if empty
+	Offers         []string      // assignor names; cooperative-sticky if empty
 	Topics         []string      // if empty, all topics created before it starts
 	Pattern        bool          // it subscribes only to those Topics that its metadata shows
 	Callback       time.Duration // how long its callbacks take; 1 ms if 0
@@ -28,13 +28,13 @@ type Spec struct {
 	Looks          time.Duration // the time between metadata refreshes; 500 ms if 0
 	Garbage        bool          // its JoinGroup metadata is corrupt
 	HandOver       bool          // it takes part in hand-overs
-	Prepare        time.Duration // how long its OnPrepare takes at most; it has none if 0
+	Prepare        time.Duration // the longest duration of OnPrepare; 0 disables the callback
 	Rack           string
 	Capacity       int32
-	Gather         time.Duration // how long a change waits for further changes
+	Gather         time.Duration // how long it collects metadata changes before rejoining
 	First          time.Duration // how long a join waits for a metadata refresh
 	Denied         bool          // it may not describe the group
-	Throttle       time.Duration // of each heartbeat and describe response
+	Throttle       time.Duration // the throttle time in heartbeat and describe responses
 }
 
 // Timeouts of every member.
@@ -56,7 +56,7 @@ func (s *Spec) config() membership.Config {
 		Request:   2 * time.Second, Leave: leaveTimeout,
 		Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, Look: s.First}
 	cfg.Prepares = s.Prepare > 0
-	if s.Rack == "" { // only a checksum covers the rack
+	if s.Rack == "" { // conversion drops the checksum that detects a changed rack
 		cfg.Conversion = []protocol.Conversion{0, protocol.ConversionIfPlain, protocol.ConversionAllowed}[s.Seed%3]
 	}
 	if !slices.Contains(offers, protocol.StickyName) {
@@ -117,7 +117,7 @@ func (s Spec) String() string {
 	return b.String()
 }
 
-// parseSpec reads what [Spec.String] writes.
+// parseSpec parses the output of [Spec.String].
 func parseSpec(f []string) (Spec, error) {
 	s := Spec{Name: f[0], Slow: map[membership.Kind]time.Duration{}}
 	for _, arg := range f[1:] {

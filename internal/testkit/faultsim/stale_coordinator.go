@@ -10,7 +10,7 @@ import (
 
 // Depose elects another coordinator without telling the current one, like a
 // fenced broker that keeps its client connections. The old coordinator responds
-// from memory until lasts has passed or it tries to write.
+// from memory for the given duration, or until it tries to write.
 func (w *World) Depose(lasts time.Duration) {
 	if w.leader < 0 {
 		return
@@ -38,8 +38,8 @@ func (b *broker) resign() {
 	}
 }
 
-// learn handles a deposed coordinator's rejected write. It discards the step
-// and resigns.
+// learn handles a deposed coordinator's rejected write. It discards the new log
+// records, responds with NOT_COORDINATOR and resigns.
 func (b *broker) learn(out *coordinator.Output) {
 	b.deposed = false
 	b.w.note("broker %d learns that it is deposed", b.node)

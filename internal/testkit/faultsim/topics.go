@@ -56,7 +56,7 @@ func (w *World) topicText(verb, name, count string) error {
 	case verb == "recreate":
 		w.DeleteTopic(name)
 	case verb == "grow" && before == 0:
-		return nil // deleted meanwhile
+		return nil // the topic has been deleted
 	case verb == "grow":
 		n += int(before)
 	}

@@ -42,19 +42,19 @@ type World struct {
 	log     []coordinator.Record // the group's durable log
 	sources []source             // the source of each log record
 	source  source               // the source of the current request
-	leader  int                  // the node that coordinates, or -1
+	leader  int                  // the coordinator's broker id, or -1
 	epoch   int
 	procs   []*Process // in start order, including dead ones
 	pending map[uint64]origin
 	ids     uint64
 
-	blocked  []rule // requests that are kept back
-	losing   []rule // answers that are lost with their connection
+	blocked  []rule // matching requests are delayed until Unblock
+	losing   []rule // the next matching response is lost, and its connection breaks
 	holding  []rule // the broker holds the next request that matches
 	held     []func()
 	killIn   coordinator.State
 	lying    bool
-	killNext bool // the coordinator dies when the group is next in killIn
+	killNext bool // kill the coordinator when the group next enters state killIn
 
 	lines         []string // logged since the last call of Lines
 	checks        []checker
@@ -64,8 +64,9 @@ type World struct {
 	faults        []error
 
 	group *ConsumerGroup // nil under the classic protocol
-	// misled is set once a deposed coordinator or an abandoned heartbeat may have
-	// hidden from a member that its partitions have moved.
+	// misled means that a member may not know that its partitions have moved.
+	// It is set once a coordinator is deposed, or handles a heartbeat from a
+	// broken connection.
 	misled bool
 }
 
@@ -148,7 +149,7 @@ func (w *World) Lines() []string {
 	return lines
 }
 
-// delay draws how long a message takes.
+// delay returns a random message latency.
 func (w *World) delay() time.Duration {
 	if w.opts.Jitter == 0 {
 		return w.opts.Delay
@@ -156,7 +157,7 @@ func (w *World) delay() time.Duration {
 	return w.opts.Delay + time.Duration(w.rng.Int64N(int64(w.opts.Jitter)))
 }
 
-// coordinator returns the machine that coordinates, or nil.
+// coordinator returns the current coordinator's state machine, or nil.
 func (w *World) coordinator() *coordinator.Machine {
 	if w.leader < 0 {
 		return nil

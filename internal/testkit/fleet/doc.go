@@ -7,5 +7,5 @@
 //	pip install -r internal/testkit/fleet/testdata/requirements.txt
 //	go test -tags 'kafka python' ./internal/testkit/fleet
 //
-// If pip belongs to a virtual environment, set ASSIGNKIT_PYTHON to its bin.
+// If you use a virtual environment, set ASSIGNKIT_PYTHON to its bin directory.
 package fleet

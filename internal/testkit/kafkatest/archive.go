@@ -46,9 +46,9 @@ func share() []string {
 	return args
 }
 
-// archives returns the JVM options that make a broker write a missing archive
-// on exit. Several brokers may do that at once, so each writes a temporary
-// file, which keep renames.
+// archives returns the JVM options that make a broker write the class archive
+// on exit, if the archive is missing. Several brokers may do that at once, so
+// each writes a temporary file, which [broker.keep] renames.
 func (b *broker) archives() []string {
 	if b.id != 0 || b.otherClasses || archive() == "" || archived() {
 		b.dump = ""

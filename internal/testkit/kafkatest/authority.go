@@ -15,9 +15,10 @@ import (
 	"time"
 )
 
-// An Authority signs certificates for a test. Its files are removed with the test.
+// An Authority signs certificates for a test. Its files are removed when the
+// test ends.
 type Authority struct {
-	File string // its own certificate, PEM
+	File string // the path of the CA certificate, in PEM format
 
 	dir  string
 	cert *x509.Certificate

@@ -20,9 +20,11 @@ type broker struct {
 	dir                              string
 	port, controllerPort, securePort int
 	mutualPort                       int
-	otherClasses                     bool   // it loads classes from outside Version, which must not be archived
-	keystore                         string // "" without a secure listener
-	dump                             string // where the process writes the archive of classes when it ends, "" if it does not
+	// it runs another release or extra jars, so it must not write the class
+	// archive
+	otherClasses bool
+	keystore     string // "" without a secure listener
+	dump         string // where the JVM writes the class archive on exit, or ""
 
 	cmd   *exec.Cmd
 	done  chan struct{} // closed when cmd has ended
@@ -32,7 +34,8 @@ type broker struct {
 
 func (b *broker) path(name string) string { return filepath.Join(b.dir, name) }
 
-// writeKeystore puts key and certificate into the one file that Kafka wants.
+// writeKeystore writes the key and the certificate to a single PEM file, as
+// Kafka requires.
 func (b *broker) writeKeystore(p Pair) error {
 	key, err := os.ReadFile(p.Key)
 	if err != nil {
@@ -57,12 +60,13 @@ func java(classPath string, options []string, class string, args ...string) *exe
 	return cmd
 }
 
-// classPath lists Kafka's jars first, as the archive of classes requires.
+// classPath lists Kafka's jars first, as the JVM's class archive requires.
 func classPath(libs string, extra ...string) string {
 	return strings.Join(append([]string{filepath.Join(libs, "*")}, extra...), string(os.PathListSeparator))
 }
 
-// groupLines has a broker log what happens to groups, with times.
+// groupLines holds the JVM options that make a broker log group events with
+// timestamps.
 var groupLines = []string{
 	"-Dorg.slf4j.simpleLogger.log.org.apache.kafka.coordinator.group.GroupMetadataManager=info", "-Dorg.slf4j.simpleLogger.showThreadName=false",
 	"-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=[yyyy-MM-dd HH:mm:ss,SSSXXX]",
@@ -134,7 +138,7 @@ func (b *broker) kill() {
 	}
 }
 
-// stop asks the process to end.
+// stop shuts the process down gracefully, and kills it if that takes too long.
 func (b *broker) stop(patience time.Duration) error {
 	if !b.running() {
 		return errors.New("it does not run")
@@ -153,7 +157,7 @@ func (b *broker) stop(patience time.Duration) error {
 	}
 }
 
-// tail returns the end of the log, to show.
+// tail returns the end of the log, for error messages.
 func (b *broker) tail() []byte {
 	const most = 4 << 10
 	text, err := os.ReadFile(b.path("log"))

@@ -43,7 +43,9 @@ func (c *Cluster) Client() *Client {
 	}
 	c.t.Cleanup(func() { _ = client.Close() })
 	for _, b := range client.Brokers() {
-		_ = b.Open(client.Config()) // now, as Sarama may break a connection that two goroutines open at once, and then produce twice
+		// Connect now. If two goroutines open a connection at once, Sarama may
+		// break it and then produce duplicates.
+		_ = b.Open(client.Config())
 	}
 	admin, err := sarama.NewClusterAdminFromClient(client) // closing admin would close client too
 	if err != nil {
@@ -57,7 +59,7 @@ func (c *Cluster) Client() *Client {
 	return &Client{Client: client, Admin: admin, Producer: producer, replicas: int16(len(c.brokers))}
 }
 
-// Transactional returns a producer with a transactional id, which the caller closes.
+// Transactional returns a transactional producer. The caller must close it.
 func (c *Client) Transactional(t testing.TB, id string) sarama.SyncProducer {
 	t.Helper()
 	// Look up a group first, to create __consumer_offsets. Without that topic,

@@ -19,7 +19,8 @@ const patience = 2 * time.Minute
 // fail that test on an error. Call them on the test's goroutine, except for
 // Addrs, SecureAddrs and Tool.
 type Cluster struct {
-	// Authority signed the certificates of the brokers. It is nil without users.
+	// Authority signed the brokers' certificates. It is nil if Config.Users is
+	// empty.
 	Authority *Authority
 
 	t       testing.TB
@@ -71,7 +72,7 @@ func Start(t testing.TB, config Config) *Cluster {
 	return c
 }
 
-// prepare writes what brokers need to start.
+// prepare writes the files that brokers need to start.
 func (c *Cluster) prepare() error {
 	for _, b := range c.brokers {
 		if err := os.MkdirAll(b.dir, 0o700); err != nil {
@@ -154,7 +155,8 @@ func (c *Cluster) Stop(id int) {
 	}
 }
 
-// Restart starts a broker that was killed or stopped, with what it has on disk, and waits until it answers.
+// Restart starts a killed or stopped broker with its existing data, and waits
+// until it responds.
 func (c *Cluster) Restart(id int) {
 	c.t.Helper()
 	if c.brokers[id].running() {
@@ -244,7 +246,7 @@ func (c *Cluster) end() {
 	}
 	for _, b := range c.brokers {
 		if b.dump != "" && !c.t.Failed() {
-			_ = b.stop(patience) // for the archive, which it writes as it ends
+			_ = b.stop(patience) // only a clean shutdown writes the class archive
 		}
 		b.kill()
 	}

@@ -29,8 +29,8 @@ func Compile(ctx context.Context, file string, source []byte) (folder, classPath
 	if err := os.WriteFile(path, source, 0o600); err != nil {
 		return folder, "", err
 	}
-	// javac ends before optimized code would pay off. Without -proc:none it
-	// searches every jar for annotation processors.
+	// javac exits too soon to benefit from the optimizing JIT. Without
+	// -proc:none it searches every jar for annotation processors.
 	cmd := exec.CommandContext(ctx, "javac", "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-proc:none",
 		"-nowarn", "-cp", all, "-d", folder, path)
 	cmd.WaitDelay = 5 * time.Second

@@ -9,12 +9,14 @@ import (
 	"unicode/utf16"
 )
 
-// Config says what cluster to start. The zero value is one broker that takes plain connections from anybody.
+// Config describes the cluster to start. The zero value is one broker with a
+// plaintext listener and no authentication.
 type Config struct {
 	// Brokers is 1 or 3; 0 means 1. Each broker is also a controller. Internal
 	// topics are replicated to all brokers.
 	Brokers int
-	// Release is the Kafka to run, such as "3.9.2"; "" is Version. A 2.x release runs with ZooKeeper, and cannot have Users.
+	// Release is the Kafka version to run, such as "3.9.2". The default is
+	// [Version]. A 2.x release runs with ZooKeeper, and cannot have Users.
 	Release string
 	// Properties are added to each broker's server.properties, and override
 	// those that Start sets. In a value, [OwnAddr] stands for the broker's
@@ -63,7 +65,7 @@ func (c *Cluster) properties(b *broker) string {
 		"default.replication.factor":                       strconv.Itoa(n),
 		"min.insync.replicas":                              "1",
 		"offsets.topic.replication.factor":                 strconv.Itoa(n),
-		"offsets.topic.num.partitions":                     "4", // each is a folder that has to be made
+		"offsets.topic.num.partitions":                     "4", // fewer partitions are faster to create
 		"transaction.state.log.replication.factor":         strconv.Itoa(n),
 		"transaction.state.log.min.isr":                    "1",
 		"transaction.state.log.num.partitions":             "4",
@@ -108,7 +110,7 @@ func escape(value string) string {
 	return text.String()
 }
 
-// secure adds the listeners with TLS and logins.
+// secure configures the listeners that use TLS and SASL.
 func (c *Cluster) secure(p map[string]string, b *broker) {
 	const prefix = "listener.name.secure."
 	p["ssl.keystore.type"], p["ssl.keystore.location"] = "PEM", b.keystore

@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// format prepares the brokers' data folders, as copies of one that Kafka has formatted. Only the ids of cluster, broker and folder differ.
+// format creates each broker's data folder by copying a folder that Kafka has
+// formatted. Only the cluster, node and directory ids differ.
 func (c *Cluster) format() error {
 	blank, err := c.blank()
 	if err != nil {
@@ -46,7 +47,7 @@ func (c *Cluster) blank() (string, error) {
 		b := *c.brokers[0]
 		b.dir = work
 		plain := *c
-		plain.config.Properties = nil // the tool would start the plugins that they name
+		plain.config.Properties = nil // the storage tool would start any plugins that the properties name
 		if err := os.WriteFile(b.path("server.properties"), []byte(plain.properties(&b)), 0o600); err != nil {
 			return "", err
 		}

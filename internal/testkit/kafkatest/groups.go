@@ -39,7 +39,7 @@ func AskCoordinator[R kmsg.Response](ctx context.Context, c *Client, group strin
 		return none, err
 	}
 	defer conn.Close()
-	if request.GetVersion() == 0 { // otherwise keep the caller's version
+	if request.GetVersion() == 0 { // the caller has not chosen a version
 		request.SetVersion(conn.Version(kmsg.Key(request.Key())))
 	}
 	return transport.Do[R](ctx, conn, request, patience)

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Version is the Kafka that Start runs.
+// Version is the Kafka version that Start runs by default.
 const Version = "4.3.1"
 
 // installTimeout bounds the download, which normally takes seconds.
@@ -31,7 +31,8 @@ var jars = sync.OnceValues(func() (string, error) {
 	return installed(os.Getenv("ASSIGNKIT_KAFKA_LIBS"), Version)
 })
 
-// installed returns a folder that has the jars of a version: dir, or one in the system's cache if that is "".
+// installed returns a folder with the jars of a Kafka version, and downloads
+// them if necessary. It uses dir, or the user's cache if dir is empty.
 func installed(dir, version string) (string, error) {
 	if dir == "" {
 		parent, err := cache()

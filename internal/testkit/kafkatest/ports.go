@@ -22,7 +22,7 @@ func freePorts(n int) ([]int, error) {
 		if err != nil {
 			continue
 		}
-		defer func() { _ = l.Close() }() // held until all are found, so that none is found twice
+		defer func() { _ = l.Close() }() // keep the port open until the end, so that it is not picked twice
 		if ports = append(ports, port); len(ports) == n {
 			return ports, nil
 		}

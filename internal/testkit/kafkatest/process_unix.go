@@ -7,8 +7,9 @@ import (
 	"syscall"
 )
 
-// group gives a command a process group of its own, so that a terminal's interrupt does not reach it.
+// group gives a command its own process group, so that Ctrl-C does not reach
+// it.
 func group(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }
 
-// signal sends a signal to the group of a command that was started.
+// signal sends a signal to a running command's process group.
 func signal(cmd *exec.Cmd, s syscall.Signal) error { return syscall.Kill(-cmd.Process.Pid, s) }

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// jars returns the folder with the jars of the configured release, which it fetches the first time.
+// jars returns the folder with the jars of the configured release. It downloads
+// them on first use.
 func (c Config) jars() (string, error) {
 	if c.Release == "" {
 		return jars()
@@ -18,7 +19,8 @@ func (c Config) jars() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	// Releases before 4.0 bring a binding to log4j, which would win over slf4j-simple and, having no configuration, log nothing.
+	// Releases before 4.0 include a log4j binding. It would override
+	// slf4j-simple and log nothing, because log4j is not configured.
 	bindings, err := filepath.Glob(filepath.Join(dir, "slf4j-*4j*.jar"))
 	for _, jar := range bindings {
 		err = errors.Join(err, os.RemoveAll(jar))
@@ -29,11 +31,13 @@ func (c Config) jars() (string, error) {
 // zooKeeper reports whether the release is too old for KRaft.
 func (c Config) zooKeeper() bool { return strings.HasPrefix(c.Release, "2.") }
 
-// useZooKeeper turns the properties of a KRaft broker into those of one with ZooKeeper, which takes the first controller's port.
+// useZooKeeper converts a KRaft broker's properties for use with ZooKeeper.
+// ZooKeeper listens on the port reserved for the first controller.
 func (c *Cluster) useZooKeeper(p map[string]string) {
 	p["broker.id"], p["listeners"] = p["node.id"], p["advertised.listeners"]
 	p["zookeeper.connect"] = fmt.Sprintf("127.0.0.1:%d", c.brokers[0].controllerPort)
-	p["zookeeper.connection.timeout.ms"] = strconv.FormatInt(patience.Milliseconds(), 10) // both start at once
+	// The brokers do not wait for ZooKeeper to start.
+	p["zookeeper.connection.timeout.ms"] = strconv.FormatInt(patience.Milliseconds(), 10)
 	p["zookeeper.session.timeout.ms"] = "30000"
 	for _, key := range []string{"node.id", "process.roles", "controller.quorum.voters", "controller.listener.names"} {
 		delete(p, key)

@@ -10,7 +10,8 @@ import (
 	"syscall"
 )
 
-// Java returns a command that runs a class of Kafka's or of [Config.ClassPath].
+// Java returns a command that runs a class from Kafka's jars or from
+// [Config.ClassPath].
 func (c *Cluster) Java(class string, args ...string) *exec.Cmd {
 	return java(classPath(c.libs, c.config.ClassPath...), share(), class, args...)
 }

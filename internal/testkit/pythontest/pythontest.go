@@ -56,7 +56,7 @@ func Run(t *testing.T, folder string, args ...string) string {
 	return run(t, folder, "PYTHONPATH="+sdk(t), args)
 }
 
-// Alone runs python3 in a folder that has a package assignkit_plugin of its own.
+// Alone runs python3 in a folder that has its own copy of assignkit_plugin.
 func Alone(t *testing.T, folder string, args ...string) string {
 	t.Helper()
 	return run(t, folder, "PYTHONPATH=", args)
@@ -104,7 +104,7 @@ type Shared struct{ *plugin.Assignor }
 // Close leaves the plugin running.
 func (Shared) Close() error { return nil }
 
-// Write builds a plugin from the source text main, and returns its path.
+// Write builds a plugin from the given Python source, and returns its path.
 func Write(t *testing.T, name, main string) string {
 	t.Helper()
 	folder := t.TempDir()

@@ -29,8 +29,9 @@ func main() {
 	}
 }
 
-// dealer is roundrobin under a plugin's name. It fails for topics with certain
-// names. One called "slow" does not close, and one called "stuck" does not answer.
+// dealer is the round-robin assignor under a plugin's name. It fails for topics
+// with certain names. Close blocks forever if the plugin is named "slow", and
+// Assign does if it is named "stuck".
 type dealer struct{ name string }
 
 var _ io.Closer = dealer{}
@@ -66,7 +67,8 @@ func (d dealer) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 	return roundrobin.Assignor{}.Assign(ctx, g)
 }
 
-// unfair gives everything to the first member, and after 20 calls to the last.
+// unfair assigns all partitions of a topic to its first subscriber. After 20
+// calls, it switches to the last subscriber.
 type unfair struct{ calls *atomic.Int32 }
 
 func (unfair) Name() string { return "unfair" }

@@ -148,7 +148,7 @@ func (w *answerWriter) unassigned(list []strategy.Unassigned) (*pluginproto.Unas
 	return c, nil
 }
 
-// set sets an entry of a column, which is nil as long as all its entries are 0.
+// set sets an entry of a column, and allocates the column on first use.
 func set(column []int32, length, i int, v int32) []int32 {
 	if column == nil {
 		column = make([]int32, length)
@@ -205,7 +205,7 @@ func Assignment(t *strategy.Table, r *pluginproto.AssignResponse) (strategy.Assi
 	return a, nil
 }
 
-// shortened truncates a text for display.
+// shortened truncates a string for display.
 func shortened(text string) string {
 	const most = 200
 	return strings.ToValidUTF8(text[:min(len(text), most)], "")

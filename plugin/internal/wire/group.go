@@ -79,7 +79,7 @@ func detail(topic int32, t *strategy.Topic, racks *names) *pluginproto.TopicDeta
 	return d
 }
 
-// describe is the inverse of detail.
+// describe decodes a topic's weights, racks and signals into t.
 func describe(t *strategy.Topic, d *pluginproto.TopicDetail, racks []string) (err error) {
 	t.Weights = d.Weights
 	if t.Racks, err = runs(d.RackCounts, d.Racks, racks); err != nil {
@@ -113,7 +113,7 @@ func describe(t *strategy.Topic, d *pluginproto.TopicDetail, racks []string) (er
 // subscriptions gives each distinct topic list an index.
 type subscriptions struct {
 	topics     *names
-	known      map[string]int32 // by the topics' numbers, as bytes
+	known      map[string]int32 // index in list, keyed by the encoded topic indexes
 	list       []*pluginproto.Subscription
 	last       []string // the previous member's list, which usually matches
 	lastNumber int32
@@ -223,7 +223,7 @@ func member(m *pluginproto.Member, topics []string, lists [][]string) (to strate
 	return to, err
 }
 
-// partitions decodes a partition list whose indexes refer to topics.
+// partitions decodes a partition list, and looks up its topic names in topics.
 func partitions(c *pluginproto.Partitions, topics []string) ([]strategy.TopicPartitions, error) {
 	if c == nil {
 		return nil, nil
@@ -253,7 +253,8 @@ func partitions(c *pluginproto.Partitions, topics []string) ([]strategy.TopicPar
 	return out, nil
 }
 
-// runs cuts a list of numbers into lists of names.
+// runs resolves name indexes, and splits the names into lists whose lengths are
+// given by counts.
 func runs(counts, numbers []int32, list []string) ([][]string, error) {
 	if len(counts) == 0 && len(numbers) == 0 {
 		return nil, nil
@@ -275,7 +276,7 @@ func runs(counts, numbers []int32, list []string) ([][]string, error) {
 	return out, nil
 }
 
-// pick looks up names by their numbers.
+// pick looks up names by their indexes.
 func pick(numbers []int32, list []string) ([]string, error) {
 	out := make([]string, len(numbers))
 	for i, n := range numbers {

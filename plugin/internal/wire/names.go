@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// names numbers strings in the order in which they come.
+// names gives each distinct string an index, in order of first appearance.
 type names struct {
 	index map[string]int32
 	list  []string
@@ -18,7 +18,7 @@ func newNames(room int) *names {
 	return &names{index: make(map[string]int32, room), list: make([]string, 0, room), last: -1, step: 1}
 }
 
-// number returns the number of a name, a new one if it has none.
+// number returns a name's index, and adds the name if it is new.
 func (n *names) number(name string) int32 {
 	i := n.find(name)
 	if i < 0 {
@@ -58,7 +58,7 @@ func text(name string) string {
 	return name
 }
 
-// raw is the inverse of text. It returns any other input unchanged.
+// raw undoes the quoting of [text]. It returns an unquoted name unchanged.
 func raw(text string) string {
 	if !quoted(text) {
 		return text
@@ -72,12 +72,13 @@ func raw(text string) string {
 
 func quoted(text string) bool { return text != "" && text[0] == '"' }
 
-// texts applies text to a list, copying it only if a name changes.
+// texts encodes each name with [text]. It copies the list only if a name
+// changes.
 func texts(list []string) []string {
 	return changed(list, text, func(s string) bool { return quoted(s) || !utf8.ValidString(s) })
 }
 
-// raws is the inverse of texts.
+// raws decodes each name with [raw].
 func raws(list []string) []string { return changed(list, raw, quoted) }
 
 func changed(list []string, f func(string) string, changes func(string) bool) []string {
@@ -91,7 +92,8 @@ func changed(list []string, f func(string) string, changes func(string) bool) []
 	return out
 }
 
-// labels applies text or raw to keys and values. It returns the map itself where that changes nothing.
+// labels applies f to all keys and values. It copies the map only if one of
+// them changes.
 func labels(all map[string]string, f func(string) string) map[string]string {
 	for k, v := range all {
 		if f(k) != k || f(v) != v {
@@ -105,7 +107,7 @@ func labels(all map[string]string, f func(string) string) map[string]string {
 	return all
 }
 
-// signals applies text or raw to names. It returns the map itself where that changes nothing.
+// signals applies f to all keys. It copies the map only if a key changes.
 func signals(all map[string]float64, f func(string) string) map[string]float64 {
 	for name := range all {
 		if f(name) != name {

@@ -6,9 +6,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// owners returns the column of undisputed owners, or nil if there are none. It
-// is half the size of per-member lists, and avoids their lookups and
-// allocations.
+// owners encodes undisputed ownership as one member index per partition, plus
+// 1. It returns nil if there is no such owner. This column is half the size of
+// per-member lists, and avoids their lookups and allocations.
 func owners(t *strategy.Table) []int32 {
 	var column []int32
 	for i, m := range t.Keepers() {
@@ -19,7 +19,8 @@ func owners(t *strategy.Table) []int32 {
 	return column
 }
 
-// own prepends the claims in an owners column to the members' existing claims.
+// own decodes the column that [owners] encodes, and prepends the partitions to
+// each member's Owned list.
 func own(g *strategy.Group, column []int32) error {
 	if len(column) == 0 {
 		return nil
@@ -60,10 +61,10 @@ func own(g *strategy.Group, column []int32) error {
 	return nil
 }
 
-// A writer makes the list of one member.
+// A writer builds one member's list of owned partitions.
 type writer struct {
-	topic         int32 // the last one, plus 1; 0 before the first
-	lists, counts int32 // required capacities
+	topic         int32 // index of the current topic plus 1, or 0 before the first topic
+	lists, counts int32 // the member's numbers of topics and partitions
 	list          []strategy.TopicPartitions
 	begin, end    int32 // the last topic's range in the shared partition array
 }

@@ -19,7 +19,8 @@ func Of(t *strategy.Table) *balance.Problem {
 	return p
 }
 
-// OfLeaders is [Of] with the racks of [ByLeader].
+// OfLeaders is like [Of], but counts only the leader's rack as local to a
+// partition. See [ByLeader].
 func OfLeaders(t *strategy.Table) *balance.Problem {
 	p := Of(t)
 	p.MemberRack, p.RackStart, p.PartitionRacks = racks(ByLeader(t.Group), t.Len())
@@ -37,9 +38,10 @@ func claimed(members []strategy.Member) bool {
 	return false
 }
 
-// racks numbers the racks of members and partitions. It returns nil if either
-// side has no racks. Disjoint sets of racks still matter, because a member
-// without a rack is local to every partition.
+// racks numbers the racks of members and partitions. It returns nil if no
+// member or no partition has a rack. Racks matter even if members and
+// partitions share none, because a member without a rack is local to every
+// partition.
 func racks(g *strategy.Group, total int) (members, start, partitions []int32) {
 	if !rackAware(g.Topics) {
 		return nil, nil, nil
@@ -85,7 +87,7 @@ type rackNames struct {
 
 const fewRacks = 8
 
-// add returns the number of a rack, a new one if it has none.
+// add returns a rack's number, and adds the rack if it is new.
 func (r *rackNames) add(rack string) int32 {
 	n := r.find(rack)
 	if n < int32(len(r.list)) {
@@ -109,7 +111,9 @@ func (r *rackNames) add(rack string) int32 {
 func (r *rackNames) find(rack string) int32 {
 	if r.number == nil {
 		for i, name := range r.list {
-			if len(name) == len(rack) && name[len(name)-1] == rack[len(name)-1] && name == rack { // mostly they differ in their last letters
+			// Rack names usually differ in their last byte, so compare that
+			// first.
+			if len(name) == len(rack) && name[len(name)-1] == rack[len(name)-1] && name == rack {
 				return int32(i)
 			}
 		}

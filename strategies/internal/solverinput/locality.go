@@ -8,8 +8,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// LocalityMoves returns the solver's limit for this round. A rebalance spends
-// its limit in the first round.
+// LocalityMoves returns the solver's limit on moves for rack locality. The
+// limit applies to a whole rebalance, so follow-up rounds get -1, which allows
+// no such moves.
 func LocalityMoves(ctx context.Context, limit int32) int32 {
 	if limit > 0 && strategy.HasPromises(ctx) {
 		return -1
@@ -39,9 +40,9 @@ func ByLeader(g *strategy.Group) *strategy.Group {
 	return &c
 }
 
-// ExplainLocality corrects an explanation for an assignor that ranks racks
-// above moves, and reports whether locality decided. localized says that the
-// partition would have stayed with its owner without that ranking.
+// ExplainLocality corrects an explanation for an assignor that puts rack
+// locality before stickiness. It reports whether locality decided the
+// placement. Set localized if the partition moved only because of locality.
 func ExplainLocality(e *strategy.Explanation, localized bool) bool {
 	from, to := e.Find(e.Before), e.Holder()
 	if to == nil {
