@@ -1,10 +1,11 @@
-// Package cmdutil has what all commands share: checks of their arguments, and
-// the errors from which package cli chooses an exit code.
+// Package cmdutil provides the argument checks that commands share, and the
+// error types from which package cli chooses an exit code.
 package cmdutil
 
 import "fmt"
 
-// A UsageError says that the command line itself is wrong, whatever the files it names contain.
+// A UsageError reports an invalid command line, as opposed to invalid file
+// contents.
 type UsageError struct{ Err error }
 
 func (e *UsageError) Error() string { return e.Err.Error() }
@@ -12,7 +13,7 @@ func (e *UsageError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *UsageError) Unwrap() error { return e.Err }
 
-// Usage makes a [*UsageError] from a format.
+// Usage returns a [*UsageError] with a formatted message.
 func Usage(format string, args ...any) error {
 	return &UsageError{Err: fmt.Errorf(format, args...)}
 }
@@ -22,7 +23,7 @@ type AssertionError struct{ Text string }
 
 func (e *AssertionError) Error() string { return e.Text }
 
-// Assertion makes an [*AssertionError] from a format.
+// Assertion returns an [*AssertionError] with a formatted message.
 func Assertion(format string, args ...any) error {
 	return &AssertionError{Text: fmt.Sprintf(format, args...)}
 }

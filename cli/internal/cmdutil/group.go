@@ -2,8 +2,8 @@ package cmdutil
 
 import "github.com/spf13/cobra"
 
-// GroupArgument lets a command take its group as an argument as well as with
-// --group. It is the command's Args.
+// GroupArgument lets a command accept the group name as a positional argument
+// as well as with --group. Use it as the Args function of a cobra.Command.
 func GroupArgument(cmd *cobra.Command, args []string) error {
 	flag := cmd.Flags().Lookup("group")
 	switch {

@@ -26,7 +26,7 @@ func New(ctx context.Context, group string, snapshots []*Snapshot, notes []*Note
 	return h, nil
 }
 
-// An entry is a snapshot, a note on it, or both.
+// An entry holds one generation's snapshot, its note, or both.
 type entry struct {
 	snapshot *Snapshot
 	note     *Note
@@ -81,8 +81,9 @@ func mergeEntries(snapshots []*Snapshot, notes []*Note) []*entry {
 	return append(out, more...)
 }
 
-// absorb merges the exits and reason of n into the entry's note. The entry
-// already shows these membership changes, so a separate one would repeat them.
+// absorb merges the departures and rebalance reason of n into the entry's note.
+// The entry already shows these membership changes, so a separate entry for n
+// would repeat them.
 func (e *entry) absorb(n *Note) {
 	both := *cmp.Or(e.note, &Note{})
 	exits := map[string]Exit{}
@@ -209,9 +210,9 @@ func (b *builder) compare(g *Generation, note *Note) {
 	b.recognise(g)
 }
 
-// recognise marks an arrival as returned if a member with the same Place has
-// left. It counts departures first, because a quick restart leaves and joins in
-// one generation.
+// recognise marks a joining member as returned if a member with the same
+// [Member.Place] left earlier. It processes departures first, because a member
+// that restarts quickly leaves and joins in the same generation.
 func (b *builder) recognise(g *Generation) {
 	slices.SortFunc(g.Gone, func(a, b Departure) int { return compareMembers(a.Member, b.Member) })
 	for _, d := range g.Gone {
@@ -323,8 +324,9 @@ func (b *builder) cause(g *Generation) Cause {
 	return Unknown
 }
 
-// Keep selects the last generations, and none before since. A zero argument
-// sets no limit. Earlier generations remain as the baseline for moves.
+// Keep selects the newest generations: at most last of them, and none older
+// than since. A zero argument sets no limit. Earlier generations remain as the
+// baseline for counting moves.
 func (h *History) Keep(since time.Time, last int) {
 	from := 0
 	for from < len(h.Generations) && h.Generations[from].Time.Before(since) {

@@ -34,7 +34,7 @@ func (c *classic) snapshot(g *grouplog.GroupValue, at time.Time, offset int64) *
 		Generation: g.Generation, Time: g.Since, Offset: offset, Protocol: Classic, Type: c.intern(g.ProtocolType),
 		Assignor: c.intern(g.Protocol), Leader: c.intern(g.Leader), Members: make([]*Member, 0, len(g.Members)),
 	}
-	if g.Since.IsZero() || g.Since.Equal(c.since) { // a static member that restarts changes no state
+	if g.Since.IsZero() || g.Since.Equal(c.since) { // a static member's restart keeps the old state timestamp
 		s.Time = at
 	}
 	c.since = g.Since

@@ -16,7 +16,7 @@ import (
 type consumer struct {
 	members map[string]*consumerMember
 	last    *Snapshot
-	ids     map[string]grouplog.TopicID // by string form, which serves as the name until rename
+	ids     map[string]grouplog.TopicID // keyed by the ID's string form, which is the topic's temporary name
 	topics  map[string]bool             // every topic that a member ever subscribed to
 }
 
@@ -38,7 +38,8 @@ func (c *consumer) forget() { c.members, c.last = map[string]*consumerMember{}, 
 // maxMembers limits the members tracked for one group.
 const maxMembers = 1 << 16
 
-// add takes in a record, and returns a snapshot if that completes one.
+// add processes a record. It returns a snapshot if the record completes an
+// epoch, or else nil.
 func (c *consumer) add(rec *grouplog.Record, at time.Time, offset int64) *Snapshot {
 	v := rec.Consumer
 	switch rec.Kind {
@@ -152,7 +153,7 @@ func (c *consumer) partitions(list []grouplog.TopicNumbers) []strategy.TopicPart
 	return normalise(out)
 }
 
-// unnamed says whether there is an id without a name.
+// unnamed reports whether any assigned topic ID is missing from names.
 func (c *consumer) unnamed(names map[grouplog.TopicID]string) bool {
 	for _, id := range c.ids {
 		if names[id] == "" {

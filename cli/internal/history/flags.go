@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A Flag is something in a history that an operator would want to look at.
+// A Flag reports a suspicious pattern in a group's history.
 type Flag struct {
 	Kind     FlagKind
 	Member   string // [Member.Place] for Flapping, the member id for Idle
@@ -21,8 +21,9 @@ type FlagKind string
 
 // The kinds of flags.
 const (
-	// Flapping: a member returned [FlapTimes] times within [FlapWindow]. The
-	// threshold is multiplied by the members that share its client id and host.
+	// Flapping means that a member rejoined [FlapTimes] times within
+	// [FlapWindow]. The threshold is multiplied by the number of members that
+	// share its client ID and host.
 	Flapping FlagKind = "flapping"
 	// Storm: at least [StormTimes] generations within [StormWindow].
 	Storm FlagKind = "storm"
@@ -47,7 +48,7 @@ func (h *History) Flags() []Flag {
 	return slices.Concat(flapping(selected), storms(selected), idle(selected), avoidable(selected))
 }
 
-// flapping flags the worst burst of returns for each member.
+// flapping flags each member's longest burst of rejoins.
 func flapping(selected []*Generation) (flags []Flag) {
 	returns, most := map[string][]*Generation{}, map[string]int{}
 	for _, g := range selected {
@@ -61,7 +62,7 @@ func flapping(selected []*Generation) (flags []Flag) {
 			}
 			place := a.Place()
 			returns[place], most[place] = append(returns[place], g), max(most[place], at[place])
-			if g.Noted { // all its members may have this client id
+			if g.Noted { // the members are unknown, so assume that all share this client ID
 				most[place] = max(most[place], g.Count)
 			}
 		}
@@ -86,8 +87,8 @@ func places(g *Generation) map[string]int {
 	return at
 }
 
-// bursts flags each run of generations that sustains a rate of times per
-// window. A negative interval counts as zero.
+// bursts flags each run of generations in which at least the given number of
+// generations fall within each window. A negative interval counts as zero.
 func bursts(kind FlagKind, list []*Generation, times int, window time.Duration) (flags []Flag) {
 	for i := 0; i+times <= len(list); {
 		if list[i+times-1].Time.Sub(list[i].Time) > window {
@@ -104,7 +105,7 @@ func bursts(kind FlagKind, list []*Generation, times int, window time.Duration) 
 	return flags
 }
 
-// storms looks for generations that follow each other too fast, the latest first.
+// storms flags bursts of rebalances, with the latest burst first.
 func storms(selected []*Generation) []Flag {
 	flags := bursts(Storm, selected, StormTimes, StormWindow)
 	for i := range flags {
@@ -142,7 +143,8 @@ func idle(selected []*Generation) (flags []Flag) {
 	return flags
 }
 
-// avoidable adds up what moved beyond the minimum, and shows the worst generation.
+// avoidable sums the moves beyond the necessary minimum. The flag points to the
+// generation with the most such moves.
 func avoidable(selected []*Generation) []Flag {
 	f := Flag{Kind: Avoidable}
 	for _, g := range selected {
@@ -164,7 +166,7 @@ func avoidable(selected []*Generation) []Flag {
 type Summary struct {
 	Generations int       // known generations
 	Missing     int       // unknown generations between them
-	From, To    time.Time // the earliest and the latest
+	From, To    time.Time // times of the earliest and the latest generation
 	Joined      int       // first-time joins
 	Returned    int
 	Left, Lost  int
@@ -172,7 +174,7 @@ type Summary struct {
 	Voluntary   int
 	Forced      int
 	Excess      int // avoidable voluntary moves
-	Backwards   int // generations that are earlier than the one before
+	Backwards   int // generations with an earlier timestamp than their predecessor
 	Anew        int // times that the group was recreated
 }
 

@@ -6,7 +6,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A History is what happened to one group.
+// A History lists the past generations of one group.
 type History struct {
 	Group       string
 	Generations []*Generation // oldest first
@@ -14,13 +14,14 @@ type History struct {
 	from int // index of the first generation that Keep selected
 }
 
-// A Generation is a snapshot, and what had changed since the one before.
+// A Generation is a snapshot of the group, with the changes since the previous
+// snapshot.
 type Generation struct {
 	*Snapshot
-	// Noted means that the generation has notes but no snapshot. Only the
-	// members named in those notes are known.
+	// Noted means that the generation is known only from a [Note], without a
+	// snapshot. Only the members that the note names are known.
 	Noted bool
-	// Count is how many members it has, -1 if that is not known.
+	// Count is the number of members, or -1 if unknown.
 	Count int
 
 	Cause   Cause
@@ -65,10 +66,10 @@ const (
 	Switched      Cause = "assignor"      // the group chose another assignor
 	Grew          Cause = "topics"        // a topic's partition count changed
 	Round         Cause = "round"         // the follow-up round of a cooperative rebalance
-	Unknown       Cause = "unknown"       // nothing visible changed; a member may have requested it
+	Unknown       Cause = "unknown"       // no visible change; a member may have requested the rebalance
 )
 
-// An Arrival is a member that was not there before.
+// An Arrival is a member that joined since the previous generation.
 type Arrival struct {
 	*Member
 	// Returned means that the member was in the group earlier. Static members
@@ -79,7 +80,8 @@ type Arrival struct {
 	Instead string
 }
 
-// A Departure is a member that is not there any more.
+// A Departure is a member that left or was removed since the previous
+// generation.
 type Departure struct {
 	*Member
 	Exit
@@ -107,7 +109,8 @@ type Modification struct {
 	What string
 }
 
-// A Growth is a topic with more partitions than were seen before.
+// A Growth is a change in a topic's partition count. The count can also fall,
+// if the topic was recreated.
 type Growth struct {
 	Topic    string
 	From, To int32
@@ -124,7 +127,7 @@ type Note struct {
 	Count      int // number of members, or -1 if unknown
 	Joined     []string
 	Exits      map[string]Exit // by member id
-	// Held means that the rebalance completed. Otherwise only its start is
+	// Held is true if the rebalance completed, and false if only its start is
 	// known.
 	Held bool
 	// Logged means that the note comes from a broker log. A broker reports each

@@ -18,8 +18,9 @@ type Records struct {
 
 	classic  *classic
 	consumer *consumer
-	// gone is a pending deletion. A conversion to the other protocol also
-	// writes a tombstone, so the next record decides whether this one counts.
+	// gone is a deletion that is not confirmed yet. Converting a group between
+	// the classic and KIP-848 protocols also writes a tombstone, so only the
+	// next record shows whether the group was really deleted.
 	gone   *Snapshot
 	goneOf grouplog.Kind
 
@@ -27,8 +28,8 @@ type Records struct {
 	Skipped int
 }
 
-// NewRecords returns an empty Records for a group. limit bounds its memory, in
-// the units of [Limit], which is the default for 0.
+// NewRecords returns an empty Records for a group. limit is the memory budget
+// in units of four bytes; 0 selects [Limit].
 func NewRecords(group string, limit int) *Records {
 	k := &snapshotBuffer{limit: cmp.Or(limit, Limit)}
 	return &Records{group: group, kept: k, names: map[grouplog.TopicID]string{}, classic: newClassic(), consumer: newConsumer()}
@@ -72,8 +73,9 @@ func (r *Records) ofConsumer(rec *grouplog.Record, at time.Time, offset int64) {
 	r.kept.add(r.consumer.add(rec, at, offset))
 }
 
-// alive resolves a pending deletion when a new record arrives. The same kind
-// means that the group was recreated; the other kind means a conversion.
+// alive resolves a pending deletion when a new record arrives. A record of the
+// same protocol means that the group was recreated. A record of the other
+// protocol means that the group was converted.
 func (r *Records) alive(kind grouplog.Kind) {
 	if r.gone != nil && r.goneOf == kind {
 		r.kept.add(r.gone)

@@ -16,7 +16,8 @@ const (
 	Consumer Protocol = "consumer" // KIP-848; a generation is an epoch with a target assignment
 )
 
-// A Snapshot is a group in one generation. It is not changed once it has been made.
+// A Snapshot is the state of a group in one generation. Callers must not modify
+// it.
 type Snapshot struct {
 	Generation int32
 	Time       time.Time // by the coordinator's clock

@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A tracker follows each partition's owner across generations. A withheld
-// partition keeps its last owner, so a cooperative move counts once.
+// A tracker follows each partition's owner across generations. A partition that
+// is unassigned between two cooperative rounds keeps its last owner, so that
+// its move counts once.
 type tracker struct {
 	topics map[string]*trackedTopic
 	number map[string]int32 // member number by [Member.Key]
@@ -24,7 +25,7 @@ const maxTracked = 1 << 21
 // A trackedTopic holds per-partition state, and grows as partitions appear.
 type trackedTopic struct {
 	owner []int32 // member number, or -1 if unowned
-	held  []int32 // the step in which it was assigned last
+	held  []int32 // the last step in which each partition had an owner
 	reads bool    // the topic has a subscriber in this step
 }
 
@@ -32,7 +33,8 @@ func newTracker() *tracker {
 	return &tracker{topics: map[string]*trackedTopic{}, number: map[string]int32{}, room: maxTracked}
 }
 
-// A change is what a generation does to partitions.
+// A change describes how one generation changed the partitions and their
+// owners.
 type change struct {
 	moves            []Move
 	placed, withheld int
@@ -105,7 +107,8 @@ func (t *tracker) setTopics(topics []strategy.Topic) {
 	}
 }
 
-// resize gives a topic n partitions, if there is room for them.
+// resize sets a topic's partition count to n. It returns false if that would
+// exceed maxTracked.
 func (t *tracker) resize(topic *trackedTopic, n int) bool {
 	more := n - len(topic.owner)
 	if more > t.room {
@@ -185,8 +188,8 @@ func (t *tracker) growth(before map[string]int32) (list []Growth) {
 	return list
 }
 
-// group reconstructs the assignor's input for s. Members own the partitions
-// that they had in before.
+// group reconstructs the assignor's input for s. Each member owns the
+// partitions that it had in the previous snapshot.
 func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 	g := &strategy.Group{Name: name, Generation: s.Generation, Leader: s.Leader, Members: make([]strategy.Member, len(s.Members))}
 	had := map[string]*Member{}

@@ -21,7 +21,7 @@ import (
 // without terminal escapes, and cleaned by a [plaintext.Cleaner]. It never
 // waits for more than the current line, so a pipe can be answered line by line.
 func (s *Source) Read(p []byte) (int, error) {
-	if s.text == nil { // not in Open, where waiting could not be interrupted
+	if s.text == nil { // decode may block, so it runs here, where the caller can interrupt it, and not in Open
 		s.text = s.decode()
 	}
 	return s.text.Read(p)
@@ -52,8 +52,9 @@ func (s *Source) decode() io.Reader {
 	return transform.NewReader(transform.NewReader(in, &escapeStripper{}), &cleaner{})
 }
 
-// expandsPastLimit measures a gzipped file, which is much faster than parsing
-// it up to the limit. The size in its trailer is no help: it wraps at 4 GiB.
+// expandsPastLimit reports whether a gzipped file exceeds the limit when
+// decompressed. Decompressing alone is much faster than parsing up to the
+// limit. The size in the gzip trailer is unreliable, because it wraps at 4 GiB.
 func (s *Source) expandsPastLimit() bool {
 	const sample = 32 << 20
 	file, ok := s.raw.(io.ReaderAt)
@@ -64,7 +65,7 @@ func (s *Source) expandsPastLimit() bool {
 	text := gunzip(s.Name, packed)
 	n, _ := io.CopyN(io.Discard, text, sample) // Read reports any damage
 	used, _ := packed.Seek(0, io.SeekCurrent)
-	if float64(n)*float64(s.Size) <= float64(s.limit.left)*float64(used) { // it will probably fit
+	if float64(n)*float64(s.Size) <= float64(s.limit.left)*float64(used) { // the sample's ratio suggests that it fits
 		return false
 	}
 	rest, _ := io.CopyN(io.Discard, text, s.limit.left-n+1)
@@ -76,7 +77,7 @@ func (s *Source) expandsPastLimit() bool {
 func sniff(r io.Reader) ([]byte, io.Reader) {
 	in := bufio.NewReaderSize(r, 64<<10)
 	start, err := in.Peek(2)
-	if err != nil { // a terminal reports its end only once
+	if err != nil { // remember the error: a terminal reports EOF only once
 		return start, io.MultiReader(bytes.NewReader(start), failing(err))
 	}
 	start, _ = in.Peek(in.Buffered())

@@ -19,16 +19,16 @@ func (e *LongLineError) Error() string {
 	return fmt.Sprintf("the line is longer than %d bytes", e.Limit)
 }
 
-// Lines reads lines, however long they are up to a limit.
+// Lines reads lines of any length up to a limit.
 type Lines struct {
-	Number int // of the line that Next returned, from 1
+	Number int // number of the line that Next last returned, counted from 1
 
 	in    *bufio.Reader
 	limit int
-	line  []byte // with the spaces around it
+	line  []byte // the current line, before whitespace is trimmed
 }
 
-// NewLines returns the lines of r.
+// NewLines returns a reader for the lines of r, each of at most limit bytes.
 func NewLines(r io.Reader, limit int) *Lines {
 	return &Lines{in: bufio.NewReaderSize(r, 64<<10), limit: limit}
 }
@@ -36,8 +36,9 @@ func NewLines(r io.Reader, limit int) *Lines {
 // Idle reports whether reading the next line may block.
 func (l *Lines) Idle() bool { return l.in.Buffered() == 0 }
 
-// Next returns the next line that is not blank, without spaces around it; it is valid until the next call. The error is io.EOF at the
-// end, a [*LongLineError], or that of the reader.
+// Next returns the next non-blank line, with surrounding whitespace trimmed.
+// The line is valid until the next call. The error is io.EOF, a
+// [*LongLineError], or an error from the underlying reader.
 func (l *Lines) Next() ([]byte, error) {
 	for {
 		l.line = l.line[:0]

@@ -11,13 +11,14 @@ import (
 // several lines, or in an array. It does not check them, so that the caller can
 // report a damaged object and go on with the next.
 type Objects struct {
-	Number int // of the line in which the latest object begins
-	// Interactive is for a writer that may be waiting for an answer. An
-	// unfinished line is then returned at once, unless it is only "{".
+	Number int // number of the line on which the latest object begins
+	// Interactive means that the sender may be waiting for a response. Next
+	// then returns a line with an incomplete object at once, unless the line is
+	// just "{".
 	Interactive bool
 
 	lines   *Lines
-	rest    []byte // of the current line
+	rest    []byte // unread part of the current line
 	object  []byte
 	inArray bool
 }
@@ -25,7 +26,7 @@ type Objects struct {
 // NewObjects returns the objects of r, each of at most limit bytes.
 func NewObjects(r io.Reader, limit int) *Objects { return &Objects{lines: NewLines(r, limit)} }
 
-// Idle reports whether the next object has to be waited for.
+// Idle reports whether reading the next object may block.
 func (o *Objects) Idle() bool { return len(o.rest) == 0 && o.lines.Idle() }
 
 var (
@@ -33,9 +34,9 @@ var (
 	objectStart = regexp.MustCompile(`^\{\s*"`)
 )
 
-// Next returns the next object, or the line that stands in its place. The
-// result is valid until the next call. Errors are those of [Lines.Next], or say
-// that an array is not closed.
+// Next returns the next object. A line that is not an object is returned as it
+// is. The result is valid until the next call. Next fails if [Lines.Next] fails
+// or an array is not closed.
 func (o *Objects) Next() (_ []byte, err error) {
 	for {
 		o.rest, o.Number = bytes.TrimSpace(o.rest), o.lines.Number
@@ -61,7 +62,7 @@ func (o *Objects) Next() (_ []byte, err error) {
 	}
 }
 
-// gather reads up to the brace that closes the object at hand.
+// gather reads up to the closing brace of the current object.
 func (o *Objects) gather() (_ []byte, err error) {
 	o.object = o.object[:0]
 	for depth := 0; ; {

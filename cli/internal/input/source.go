@@ -21,14 +21,14 @@ const Stdin = "-"
 
 // A Source is a file, or standard input, open for reading.
 type Source struct {
-	Name string // for messages
-	Size int64  // in bytes, -1 where that is not known
+	Name string // the name to use in messages
+	Size int64  // size in bytes, or -1 if unknown
 
 	raw      io.Reader
-	text     io.Reader // raw, decoded; nil before the first Read
+	text     io.Reader // decodes the raw reader; nil before the first Read
 	limit    *limited  // nil without a limit
 	closer   io.Closer
-	consumed atomic.Int64 // bytes of raw
+	consumed atomic.Int64 // bytes read from the raw reader
 }
 
 // Open opens a file, or standard input for "-". The caller closes it.
@@ -57,7 +57,7 @@ func Open(name string, stdin io.Reader) (*Source, error) {
 
 var errDirectory = errors.New("it is a directory")
 
-// unreadable words a file error the same way for every system call.
+// unreadable formats a file error without the name of the failed system call.
 func unreadable(name string, err error) error {
 	var path *fs.PathError
 	if errors.As(err, &path) {
@@ -66,9 +66,9 @@ func unreadable(name string, err error) error {
 	return fmt.Errorf("cannot read %s: %w", name, err)
 }
 
-// Limit returns a reader that fails, rather than truncates, after most bytes.
-// If the size is known, Limit itself fails. Bytes are counted after
-// decompression. Call it before Read.
+// Limit returns a reader that fails, rather than truncates, once the input
+// exceeds the given number of bytes after decompression. Limit fails at once if
+// the file is already known to be too large. Call it before Read.
 func (s *Source) Limit(most int64) (io.Reader, error) {
 	tooLarge := fmt.Errorf("%s is larger than %d MiB", s.Name, most>>20)
 	if s.Size > most {
@@ -100,7 +100,8 @@ func (s *Source) Close() error {
 	return s.closer.Close()
 }
 
-// CheckFiles finds out before any work is done whether all files are there, and that standard input is not named twice.
+// CheckFiles checks that all files exist and that standard input is named at
+// most once, so that a command can fail before doing any work.
 func CheckFiles(names []string) error {
 	stdin := false
 	for _, name := range names {
@@ -138,7 +139,8 @@ func CheckOutputs(read []string, written ...string) error {
 	return nil
 }
 
-// sameFile says whether two names are of one file, which need not exist yet.
+// sameFile reports whether two paths refer to the same file, which need not
+// exist yet.
 func sameFile(a, b string) bool {
 	identical := func(a, b string) bool {
 		x, errA := os.Stat(a)

@@ -18,7 +18,7 @@ type interruptible struct {
 	result chan read
 }
 
-// A read is what one call of Read has returned.
+// A read is the result of one Read call.
 type read struct {
 	n   int
 	err error

@@ -12,7 +12,7 @@ func (s *Streams) Command() string {
 	return strings.Join(words, " ")
 }
 
-// plain are the characters, beside letters and digits, that mean nothing to a shell.
+// plain lists the punctuation characters that need no shell quoting.
 const plain = "-_./:=,@%+"
 
 func quote(word string) string {

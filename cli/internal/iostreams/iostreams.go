@@ -8,9 +8,10 @@ import (
 	"sync/atomic"
 )
 
-// Streams are the streams of one run of the program. They are used by one goroutine.
+// Streams holds the standard streams for one run of the program. Only one
+// goroutine may use them.
 type Streams struct {
-	Name string   // of the program
+	Name string   // the program's name
 	Args []string // arguments after the name
 
 	In  io.Reader
@@ -28,8 +29,8 @@ type Streams struct {
 	Size func() (columns, rows int)
 
 	// Linger is the time that the command needs to shut down after an
-	// interrupt, in nanoseconds. A command that has cleanup to do sets it
-	// first.
+	// interrupt, in nanoseconds. A command sets it before starting work that
+	// needs cleanup.
 	Linger atomic.Int64
 }
 

@@ -25,7 +25,7 @@ func (e *WriteError) Error() string { return "writing output: " + e.Err.Error() 
 // Unwrap returns the cause.
 func (e *WriteError) Unwrap() error { return e.Err }
 
-// Write takes all of p. Its errors are of type [*WriteError].
+// Write buffers or writes all of p. Its errors are of type [*WriteError].
 func (w *Writer) Write(p []byte) (int, error) {
 	if w.err != nil {
 		return 0, w.err

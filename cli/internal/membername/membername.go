@@ -9,18 +9,20 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// Help lists the names, for a flag's usage.
+// Help lists the accepted kinds of member name, for use in a flag's help text.
 const Help = "a member ID (full or as shortened in tables), an instance ID or a client ID"
 
 // A Member has the names of one member. Only ID is required.
 type Member struct{ ID, Instance, Client string }
 
-// Brokers append this to a classic member's instance id or client id.
+// uuid matches the suffix that brokers append to an instance ID or client ID to
+// form a classic member ID.
 var uuid = regexp.MustCompile(`-[0-9a-f]{8}(-?[0-9a-f]{4}){3}-?[0-9a-f]{12}$`)
 
-// Find returns the ids of the members with that name. Member ids win over
-// instance ids, and those over client ids. Three dots may replace the ellipsis
-// of a shortened id. A prefix is no name: worker-1 must never mean worker-10.
+// Find returns the IDs of the members that match name. It tries member IDs
+// first, then instance IDs, then client IDs, then shortened IDs. Three dots may
+// replace the ellipsis of a shortened ID. Prefixes do not match, so that
+// worker-1 never selects worker-10.
 func Find(name string, members []Member) (ids []string) {
 	head, tail, shortened := strings.Cut(strings.Replace(name, "...", "…", 1), "…")
 	fits := func(id string) bool {
@@ -48,7 +50,8 @@ func Find(name string, members []Member) (ids []string) {
 	return ids
 }
 
-// One is [Find] for a name that must be unique. It returns "" if nobody has it.
+// One is like [Find], but fails if several members match. It returns "" if no
+// member matches.
 func One(name string, members []Member) (string, error) {
 	switch ids := Find(name, members); len(ids) {
 	case 0:

@@ -17,15 +17,16 @@ func AddFlag(cmd *cobra.Command, path *string) {
 		"give labels and capacities to members by instance ID or rack, as `FILE` says; see 'help serve'")
 }
 
-// A File is a table that can be read again. It is not safe for concurrent use.
+// A File is a member table that can be reloaded from disk. It is not safe for
+// concurrent use.
 type File struct {
-	*Table // the last valid one
+	*Table // the last version that was valid
 
-	path string // "" if there is nothing to read again
-	text []byte // of Table
+	path string // "" if the table cannot be reloaded
+	text []byte // the contents from which Table was parsed
 }
 
-// Open reads a table. The path "" gives an empty one.
+// Open reads a member table. An empty path gives an empty table.
 func Open(path string) (*File, error) {
 	f := &File{path: path}
 	if err := f.Reload(); err != nil {
@@ -61,7 +62,7 @@ func read(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = in.Close() }() // it was only read
+	defer func() { _ = in.Close() }() // the file was only read
 	text, err := io.ReadAll(io.LimitReader(in, maxFile+1))
 	if len(text) > maxFile {
 		return nil, fmt.Errorf("%s is larger than %d MiB", path, maxFile>>20)

@@ -104,7 +104,8 @@ func parsePattern(key, n *yaml.Node) (pattern, error) {
 	return p, checkSpaces(key, n)
 }
 
-// checkSpaces rejects a typing error that is hard to see.
+// checkSpaces rejects leading or trailing whitespace, which is easy to
+// overlook.
 func checkSpaces(key, n *yaml.Node) error {
 	if strings.TrimSpace(n.Value) != n.Value {
 		return reader.At(n, "%s %.40q begins or ends with a space", key.Value, n.Value)

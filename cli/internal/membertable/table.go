@@ -104,7 +104,7 @@ func (t *Table) Apply(m *strategy.Member) {
 	}
 }
 
-// ApplyAll is [Table.Apply] for each member.
+// ApplyAll calls [Table.Apply] for each member.
 func (t *Table) ApplyAll(members []strategy.Member) {
 	for i := range members {
 		t.Apply(&members[i])
@@ -114,7 +114,7 @@ func (t *Table) ApplyAll(members []strategy.Member) {
 // A pattern is a glob. The zero pattern matches everything.
 type pattern struct {
 	text string
-	glob bool // a table may list thousands of plain names
+	glob bool // text has wildcards; plain names are compared directly, for speed
 }
 
 func newPattern(text string) (pattern, error) {
@@ -126,7 +126,8 @@ func (p pattern) matches(name string) bool {
 	if !p.glob {
 		return p.text == "" || p.text == name
 	}
-	// A slash is an ordinary character in a rack.
+	// Rack names may contain slashes, which path.Match must not treat as
+	// separators.
 	ok, _ := path.Match(strings.ReplaceAll(p.text, "/", "\x00"), strings.ReplaceAll(name, "/", "\x00"))
 	return ok && name != ""
 }

@@ -11,18 +11,19 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// A Format is what -o names.
+// A Format is an output format, as selected with -o.
 type Format string
 
-// The formats. Not every command has all.
+// The output formats. Some commands support only a subset.
 const (
-	Table Format = "table" // for reading, within the width of the terminal
-	Wide  Format = "wide"  // for reading, all columns, nothing shortened
+	Table Format = "table" // a table that fits the terminal's width
+	Wide  Format = "wide"  // a table with all columns and no shortened values
 	JSON  Format = "json"
 	YAML  Format = "yaml"
 )
 
-// AddFlag gives cmd the flag -o, which takes one of the formats given; the first is the default.
+// AddFlag adds the -o flag to cmd. The flag accepts the given formats, and
+// defaults to the first.
 func AddFlag(cmd *cobra.Command, target *Format, formats ...Format) {
 	*target = formats[0]
 	flag := &formatValue{target: target, formats: formats}
@@ -36,7 +37,7 @@ func AddFlag(cmd *cobra.Command, target *Format, formats ...Format) {
 	})
 }
 
-// formatValue is the flag's value.
+// formatValue implements pflag.Value for the -o flag.
 type formatValue struct {
 	target  *Format
 	formats []Format

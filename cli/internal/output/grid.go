@@ -20,7 +20,7 @@ type Column struct {
 	Group string // a title over this column and its neighbours of the same group
 }
 
-// A Cell is a text with its style.
+// A Cell is a piece of styled text.
 type Cell struct {
 	Text  string
 	Style Style
@@ -38,7 +38,7 @@ const gap = 2
 // Row adds a row. Cells that are missing at its end are empty.
 func (g *Grid) Row(cells ...Cell) { g.rows = append(g.rows, row{cells: cells}) }
 
-// Heading adds a text that belongs to no column.
+// Heading adds a row of text that spans all columns.
 func (g *Grid) Heading(text string) { g.rows = append(g.rows, row{heading: text}) }
 
 // Width returns the grid's preferred width, counting at most 24 for a wrapping
@@ -105,7 +105,7 @@ func (g *Grid) appendRows(dst []byte, p Terminal) []byte {
 	return dst
 }
 
-// groups writes the titles that stand over several columns, if there are any.
+// groups writes the row of titles that span several columns, if there are any.
 func (g *Grid) groups(dst []byte, widths []int, p Terminal) []byte {
 	var b strings.Builder
 	named := false
@@ -127,7 +127,7 @@ func (g *Grid) groups(dst []byte, widths []int, p Terminal) []byte {
 	return append(p.append(dst, Cell{Text: strings.TrimRight(b.String(), " "), Style: Bold}), '\n')
 }
 
-// folded writes a row, on several lines if its last cell has too much text for one.
+// folded writes a row, wrapping its last cell onto further lines if necessary.
 func (g *Grid) folded(dst []byte, widths []int, cells []Cell, p Terminal) []byte {
 	last := len(g.Columns) - 1
 	if !g.Columns[last].Fold || len(cells) <= last || width(cells[last].Text) <= widths[last] {

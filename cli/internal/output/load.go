@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Utilisation shows a share of what a member can do, highlighted if the member
-// cannot keep up.
+// Utilisation formats a fraction of a member's capacity as a percentage. It
+// highlights 100% and above, where the member cannot keep up.
 func Utilisation(share float64) Cell {
 	c := Cell{Text: fmt.Sprintf("%.0f%%", 100*share)}
 	if share >= 1 {
@@ -17,14 +17,15 @@ func Utilisation(share float64) Cell {
 	return c
 }
 
-// MembersNeeded compares the members that a group needs with those that it has.
+// MembersNeeded returns a sentence that compares the required number of members
+// with the actual number.
 func MembersNeeded(needed float64, members int) string {
 	return fmt.Sprintf("the measured load needs %.1f members at %.0f%% utilisation; the group has %d",
 		needed, 100*workload.TargetUtilisation, members)
 }
 
-// TooHot names the partitions that no member can keep up with, and says what
-// helps. Unless full is set, it only counts those of a long list.
+// TooHot returns a warning, with advice, about partitions that no member can
+// keep up with. A long list is replaced by a count, unless full is set.
 func TooHot(partitions []strategy.TopicPartitions, full bool) string {
 	text := Partitions("", partitions)
 	if len(text) > 160 && !full {

@@ -6,7 +6,7 @@ import (
 	"io"
 )
 
-// Print writes a JSON document as JSON or YAML, in one piece.
+// Print writes a JSON document as JSON or YAML, in a single Write call.
 func Print(w io.Writer, format Format, json []byte) error {
 	doc := bytes.TrimRight(json, "\n")
 	if format == YAML {

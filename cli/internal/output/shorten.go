@@ -8,17 +8,18 @@ import (
 	"unicode/utf8"
 )
 
-// ellipsis stands for what a shortened name leaves out.
+// ellipsis replaces the omitted part of a shortened name.
 const ellipsis = "…"
 
 // Names maps names to printable forms, eliding the middle of long ones. Each
 // name has one form, and different names stay distinct.
 type Names struct {
 	shown  map[string]string
-	within *strings.Replacer // nil if none is shortened
+	within *strings.Replacer // nil if no name is shortened
 }
 
-// ShortNames decides how to show names in a terminal of the width given.
+// ShortNames chooses distinct short forms of names for the given terminal
+// width.
 func ShortNames(names []string, columns int) *Names {
 	most, step := min(max(columns/4, 16), 48), 4
 	for whole := longest(names); most < whole; {
@@ -43,8 +44,9 @@ func ShortNames(names []string, columns int) *Names {
 	return FullNames()
 }
 
-// Prefixed shows some ids as a name followed by the id's first characters. A
-// replacement's ending, such as ~2, stays.
+// Prefixed returns Names that show each ID in the map as its mapped name
+// followed by the ID's first characters. It keeps the suffix, such as ~2, that
+// a simulated deploy adds to an ID.
 func (n *Names) Prefixed(names map[string]string) *Names {
 	if len(names) == 0 {
 		return n
@@ -65,7 +67,7 @@ func (n *Names) Prefixed(names map[string]string) *Names {
 // FullNames shows every name in full.
 func FullNames() *Names { return &Names{} }
 
-// Show returns name as it is to be shown.
+// Show returns the display form of name.
 func (n *Names) Show(name string) string {
 	if s, ok := n.shown[name]; ok {
 		return s

@@ -9,21 +9,21 @@ type Terminal struct {
 	Color bool
 }
 
-// A Style is the role of a text, which determines its appearance.
+// A Style determines the colour and weight of a piece of text.
 type Style uint8
 
 // The styles.
 const (
 	Plain   Style = iota
-	Title         // of a column
+	Title         // a column title
 	Bold          // a heading
-	Good          // gained, optimal
-	Bad           // lost, invalid
-	Changed       // differs from before
-	Faint         // of less interest
+	Good          // a gained partition or an optimal value
+	Bad           // a lost partition or an invalid value
+	Changed       // a value that has changed
+	Faint         // less important text
 )
 
-// styles uses the sixteen colours that every terminal has and lets its user choose.
+// styles uses only the 16 standard ANSI colours, which follow the user's theme.
 var styles = map[Style]ansi.Style{
 	Title:   ansi.Style{}.Bold(),
 	Bold:    ansi.Style{}.Bold(),
@@ -33,7 +33,7 @@ var styles = map[Style]ansi.Style{
 	Faint:   ansi.Style{}.Faint(),
 }
 
-// Append writes one text in its style.
+// Append appends text to dst in the given style.
 func (p Terminal) Append(dst []byte, style Style, text string) []byte {
 	return p.append(dst, Cell{Text: text, Style: style})
 }

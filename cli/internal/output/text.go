@@ -26,7 +26,7 @@ func Clean(name string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// CleanText is Clean for a text that may have several lines.
+// CleanText is like [Clean], but preserves newlines.
 func CleanText(text string) string {
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
@@ -37,7 +37,7 @@ func CleanText(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// Count is a number with its noun, as in "1 member" and "3 members".
+// Count formats a number with a noun, as in "1 member" and "3 members".
 func Count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -45,13 +45,15 @@ func Count(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// Number prints a measured number as briefly as two decimals allow: "4", "1.5", "0.33".
+// Number formats x with at most two decimals and no trailing zeros: "4", "1.5",
+// "0.33".
 func Number(x float64) string {
 	s := strconv.FormatFloat(x, 'f', 2, 64)
 	return strings.TrimSuffix(strings.TrimRight(s, "0"), ".")
 }
 
-// Numbers prints ascending partition numbers, with runs of three and more as "0-5".
+// Numbers formats sorted partition numbers. Three or more consecutive numbers
+// become a range, such as "0-5".
 func Numbers(partitions []int32) string {
 	var b strings.Builder
 	for i := 0; i < len(partitions); {
@@ -84,8 +86,8 @@ func width(text string) int {
 	return len(text)
 }
 
-// fold breaks text at spaces, or within longer words after commas, into lines of at most the width given. A word that cannot be broken
-// stands alone on a line that is too long.
+// fold wraps text into lines of at most limit columns, breaking after spaces
+// and commas. A word that is longer than the limit gets a line of its own.
 func fold(text string, limit int) []string {
 	var lines []string
 	line := ""

@@ -11,7 +11,7 @@ const maxWarnings = 20
 
 // A Warner prints the first few warnings about an input.
 type Warner struct {
-	Name  string // of the program
+	Name  string // the program's name
 	To    io.Writer
 	count int
 }

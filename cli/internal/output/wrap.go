@@ -5,9 +5,8 @@ import "strings"
 // indent is the prefix of continuation lines.
 const indent = "  "
 
-// Wrap writes a text whose pieces have styles of their own, broken at spaces
-// into lines that fit the terminal. A word that is longer than a line stands
-// alone.
+// Wrap appends styled text to dst, breaking it at spaces into lines that fit
+// the terminal. A word that is wider than the terminal gets a line of its own.
 func (p Terminal) Wrap(dst []byte, pieces ...Cell) []byte {
 	var line phrase
 	column := 0

@@ -9,8 +9,9 @@ import (
 // errJSON reports malformed JSON, which would be a bug in a command.
 var errJSON = errors.New("not JSON")
 
-// AppendYAML writes a JSON value as YAML: the same fields in the same order, lists of plain values on one line. Commands write
-// JSON only, so that the two cannot differ.
+// AppendYAML converts a JSON value to YAML, preserving the field order. Lists
+// of numbers or booleans stay on one line. Commands derive all YAML from their
+// JSON, so that the two formats cannot diverge.
 func AppendYAML(dst, json []byte) ([]byte, error) {
 	y := yamlWriter{in: json, out: dst}
 	if err := y.value(0, true); err != nil {
@@ -26,7 +27,7 @@ type yamlWriter struct{ in, out []byte }
 
 func (y *yamlWriter) space() { y.in = bytes.TrimLeft(y.in, " \t\r\n") }
 
-// peek returns the next byte that is not a space, 0 at the end.
+// peek returns the next non-whitespace byte, or 0 at the end of the input.
 func (y *yamlWriter) peek() byte {
 	y.space()
 	if len(y.in) == 0 {
@@ -159,7 +160,9 @@ func (y *yamlWriter) more(end byte) (bool, error) {
 	return false, errJSON
 }
 
-// scalar copies a number, a word, or a string. JSON's strings are YAML's double-quoted ones; plain words need no quotes.
+// scalar copies a number, boolean, null or string. A JSON string is also a
+// valid double-quoted YAML string, and scalar drops the quotes where that is
+// safe.
 func (y *yamlWriter) scalar() error {
 	if y.peek() != '"' {
 		n := bytes.IndexAny(y.in, ",]} \t\r\n")

@@ -20,9 +20,9 @@ func (c *classic) processesByID() map[string]*process {
 	return byID
 }
 
-// decide runs the assignor on the scenario's member names and metadata. Only
-// the owned partitions come from the JoinGroup requests. The result is keyed by
-// the coordinator's member ids again.
+// decide runs the assignor on the scenario's member names and metadata, with
+// the owned partitions from the JoinGroup requests. It then translates the
+// names in the result back to the coordinator's member IDs.
 func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 	byID := c.processesByID()
 	asked := *group
@@ -68,7 +68,7 @@ func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 }
 
 // runAssignor returns a validated assignment. During bootstrap, it returns the
-// members' initial claims instead.
+// partitions that the members own in the scenario instead.
 func (c *classic) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 	if c.owners != nil {
 		return claimed(c.owners, g), nil
@@ -101,7 +101,7 @@ func claimed(t *strategy.Table, g *strategy.Group) strategy.Assignment {
 }
 
 // markWanted records which partitions should have an owner. A partition that
-// the assignor leaves unassigned on purpose does not count as a gap.
+// the assignor leaves unassigned on purpose does not count towards downtime.
 func (c *classic) markWanted(a *strategy.Assignment) {
 	for _, list := range a.Members {
 		for _, tp := range list {
@@ -133,7 +133,8 @@ func (c *classic) encode(
 	return out, nil
 }
 
-// adaptAssignor makes a eager or cooperative, as the protocol requires.
+// adaptAssignor returns an eager or cooperative version of the assignor, as the
+// protocol requires.
 func adaptAssignor(p Protocol, a strategy.Assignor) (strategy.Assignor, error) {
 	cooperative := strategy.ProtocolOf(a) == strategy.ProtocolCooperative
 	switch {

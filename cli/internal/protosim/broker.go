@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// initialDelay is how long the first round of an empty group waits for more members, by Kafka's default.
+// initialDelay is how long an empty group's first rebalance waits for more
+// members. It is Kafka's default for group.initial.rebalance.delay.ms.
 const initialDelay = 3 * time.Second
 
 // A broker hosts the group coordinator.
@@ -24,7 +25,7 @@ type broker struct {
 	crashPlan *crashPlan // nil if the coordinator never crashes
 }
 
-// An origin is where a request came from.
+// An origin identifies the process and connection that sent a request.
 type origin struct {
 	p      *process
 	lane   int

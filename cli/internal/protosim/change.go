@@ -49,7 +49,8 @@ func (c *Change) claims() bool {
 	return slices.ContainsFunc(c.Join, func(m strategy.Member) bool { return len(m.Owned) > 0 })
 }
 
-// owners resolves the joining members' claims to one owner per partition.
+// owners determines one owner per partition from the joining members' Owned
+// fields.
 func (c *Change) owners(topics []strategy.Topic) (*strategy.Table, error) {
 	group := &strategy.Group{Name: groupName, Topics: topics, Members: slices.Clone(c.Join)}
 	slices.SortFunc(group.Members, func(a, b strategy.Member) int { return a.Compare(&b) })

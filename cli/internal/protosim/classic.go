@@ -35,7 +35,7 @@ type classic struct {
 
 	requests  int
 	refreshes int             // metadata updates in flight
-	owners    *strategy.Table // initial claims; nil except during bootstrap
+	owners    *strategy.Table // initial partition owners; nil except during bootstrap
 	withheld  bool            // the last assignment needs another round
 	err       error           // stops the simulation
 
@@ -80,8 +80,9 @@ func (c *classic) apply(ctx context.Context, change *Change) (Cost, error) {
 	return c.simulate(func() { c.trigger(change) })
 }
 
-// bootstrap recreates a running group. Members first receive the partitions
-// that they claim. Only the rebalance after that counts towards the cost.
+// bootstrap recreates a running group. A first rebalance gives members the
+// partitions that they own in the scenario. Only the second rebalance counts
+// towards the cost.
 func (c *classic) bootstrap(change *Change) (Cost, error) {
 	owners, err := change.owners(c.topics)
 	if err != nil {
@@ -131,8 +132,9 @@ func (c *classic) simulate(trigger func()) (Cost, error) {
 	return cost, c.err
 }
 
-// spreadHeartbeats advances to a random point in the heartbeat interval. Each
-// member gets its own phase, unless Config.Aligned is set.
+// spreadHeartbeats advances the clock to a random point in the heartbeat
+// interval. It staggers the members' heartbeats randomly, unless Config.Aligned
+// is set.
 func (c *classic) spreadHeartbeats() {
 	randomPhase := func() time.Duration { return time.Duration(c.rng.Int64N(int64(c.cfg.Heartbeat))) }
 	for _, p := range c.order {
@@ -213,7 +215,7 @@ func (c *classic) settled() bool {
 			members--
 		}
 	}
-	return members == 0 // otherwise a crashed member's session has yet to expire
+	return members == 0 // any extra member has crashed, and its session has not expired yet
 }
 
 // forget drops the processes that have exited.

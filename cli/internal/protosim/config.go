@@ -41,12 +41,14 @@ type Config struct {
 	// Poll is the poll interval of clients that rebalance only inside poll, as
 	// Java's does. Zero models a client that rebalances in the background.
 	Poll time.Duration
-	// Prepare is the time to load a partition's state. Under [HandOver] it passes
-	// in OnPrepare where possible. Otherwise it adds to Assign.
+	// Prepare is the time to load a partition's state. Under [HandOver], the
+	// new owner loads it in OnPrepare before the move, where possible. Any
+	// remaining load time is added to Assign.
 	Prepare time.Duration
 
 	// Aligned makes all members send heartbeats at the same time, as they do
-	// soon after a rebalance. Otherwise each member has a random phase.
+	// soon after a rebalance. If it is false, heartbeats are staggered
+	// randomly.
 	Aligned bool
 
 	Heartbeat time.Duration // heartbeat interval (3 s; 5 s for [Consumer])

@@ -42,7 +42,7 @@ type server struct {
 	computed time.Duration
 	due      bool // a target computation is scheduled
 	holders  map[strategy.TopicPartition]*client
-	owners   *strategy.Table // initial claims; nil except during bootstrap
+	owners   *strategy.Table // initial partition owners; nil except during bootstrap
 
 	requests int
 	events   int // pending events that keep the group unstable
@@ -81,8 +81,9 @@ func newServer(cfg Config, topics []strategy.Topic, a strategy.Assignor) *server
 	return s
 }
 
-// serverAssignor returns the broker's uniform or range assignor if a has that
-// name. Otherwise sticky stands in for uniform.
+// serverAssignor picks the assignor for the simulated broker. It uses uniform
+// or range if the given assignor has that name. For any other assignor, it uses
+// sticky as an approximation of uniform.
 func serverAssignor(a strategy.Assignor) strategy.Assignor {
 	if a != nil && a.Name() == (brokerassign.Uniform{}).Name() {
 		return brokerassign.Uniform{}
@@ -101,8 +102,8 @@ func (s *server) apply(ctx context.Context, change *Change) (Cost, error) {
 	if len(s.order) > 0 || !change.claims() {
 		return s.simulate(ctx, change)
 	}
-	// Bootstrap a running group from its claims. Only the next target
-	// assignment counts towards the cost.
+	// Recreate a running group from the members' owned partitions. Only the
+	// next target assignment counts towards the cost.
 	var err error
 	if s.owners, err = change.owners(s.topics); err == nil {
 		_, err = s.simulate(ctx, change)
@@ -239,7 +240,7 @@ func (s *server) changed() {
 	s.afterPending(wait, s.compute)
 }
 
-// compute sets the target of the epoch.
+// compute computes the target assignment for the current group epoch.
 func (s *server) compute() {
 	s.due, s.computed = false, s.now
 	g := &strategy.Group{Name: groupName, Generation: int32(s.epoch), Topics: slices.Clone(s.topics)}
@@ -282,7 +283,7 @@ func (s *server) compute() {
 }
 
 // runAssignor returns the target assignment. During bootstrap, it returns the
-// members' initial claims instead.
+// partitions that the members own in the scenario instead.
 func (s *server) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 	if s.owners != nil {
 		return claimed(s.owners, g), nil

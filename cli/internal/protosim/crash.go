@@ -24,7 +24,8 @@ const (
 // Phases returns all phases in chronological order.
 func Phases() []Phase { return []Phase{Noticed, Heartbeats, Joins, Stored, Answers} }
 
-// A crashPlan says when the coordinator crashes, and records its state then.
+// A crashPlan specifies when the coordinator crashes, and records the group's
+// state at the crash.
 type crashPlan struct {
 	phase    Phase
 	takeover time.Duration // delay before the new coordinator starts

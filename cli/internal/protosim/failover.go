@@ -53,7 +53,7 @@ type Message struct {
 }
 
 // Failover forms a group of members and applies change. The coordinator crashes
-// in the given phase, and a new one starts after takeover.
+// in the given phase, and a new coordinator starts after the takeover delay.
 func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strategy.Assignor,
 	members []strategy.Member, change Change, phase Phase, takeover time.Duration) (*Story, error) {
 	if !cfg.Protocol.Classic() {
@@ -117,7 +117,8 @@ func (p *process) observe(text string) {
 	}
 }
 
-// describeMessage labels a request or response. It returns "" for routine ones.
+// describeMessage labels a request or response. It returns "" for routine
+// heartbeats, offset commits and offset fetches.
 func describeMessage(body any) string {
 	switch r := body.(type) {
 	case wire.HeartbeatReply:

@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Group is a consumer group that lives under one protocol. It is not safe for concurrent use.
+// A Group is a simulated consumer group that uses one rebalance protocol. It is
+// not safe for concurrent use.
 type Group struct {
 	simulator simulator
 }
@@ -30,8 +31,9 @@ var (
 		"or the assignor keeps moving partitions)")
 )
 
-// New returns an empty group. Under a classic protocol, the leader runs a.
-// [Consumer] uses the closest broker-side assignor, and [ZooKeeper] ignores a.
+// New returns an empty group. Under a classic protocol, the leader runs the
+// given assignor. [Consumer] uses the closest broker-side assignor, and
+// [ZooKeeper] ignores the assignor.
 func New(cfg Config, topics []strategy.Topic, a strategy.Assignor) (*Group, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {

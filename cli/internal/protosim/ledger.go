@@ -25,9 +25,9 @@ type ledger struct {
 
 type entry struct {
 	workers int
-	idle    bool          // needs no owner, so gaps do not count
-	since   time.Duration // start of the current gap
-	longest time.Duration // longest completed gap
+	idle    bool          // the partition needs no owner, so unowned time is not counted
+	since   time.Duration // when the partition last became unowned
+	longest time.Duration // longest finished period without an owner
 }
 
 func newLedger() *ledger {
@@ -57,7 +57,8 @@ func (l *ledger) setTopics(before, after []strategy.Topic, now time.Duration) {
 	}
 }
 
-// read records which topics have subscribers. Only their gaps count.
+// read records which topics have subscribers. Unowned time is counted only for
+// those topics.
 func (l *ledger) read(topics []strategy.Topic, by func(topic string) bool, now time.Duration) {
 	for i := range topics {
 		for p := range topics[i].Partitions {
@@ -90,7 +91,7 @@ func (l *ledger) want(tp strategy.TopicPartition, wanted bool, now time.Duration
 	if e == nil || e.idle != wanted {
 		return
 	}
-	l.work(e, 0, now) // closes the current gap
+	l.work(e, 0, now) // ends any current unowned period
 	l.count(e, -1)
 	e.idle = !wanted
 	l.count(e, 1)
@@ -145,7 +146,8 @@ func (l *ledger) advance(now time.Duration) {
 	l.last = now
 }
 
-// account writes the totals to c and resets them. Open gaps count up to now.
+// account writes the totals to c and resets them. A partition that is still
+// unowned counts as unowned until now.
 func (l *ledger) account(c *Cost, now time.Duration) {
 	l.advance(now)
 	c.Unowned, c.Double, c.Disturbed = l.unowned, l.double, len(l.stopped)
@@ -164,7 +166,7 @@ func (l *ledger) account(c *Cost, now time.Duration) {
 	clear(l.stopped)
 }
 
-// orphans are the partitions that nobody processes.
+// orphans returns the partitions that should have an owner but have none.
 func (l *ledger) orphans() []strategy.TopicPartition {
 	var list []strategy.TopicPartition
 	for tp, e := range l.entries {

@@ -13,8 +13,9 @@ import (
 // MaxMembers is the size limit of a simulated group.
 const MaxMembers = 5_000
 
-// Play returns the cost of each step of r, which assignor a produced. In step
-// 0, all members join a new group; any claims become their initial assignment.
+// Play returns the cost of each step of r, which the given assignor produced.
+// In step 0, all members join a new group and start with any partitions that
+// they own in the scenario.
 //
 // If crash is set, departing members send no LeaveGroup. If a is nil, each step
 // ends in its recorded assignment.

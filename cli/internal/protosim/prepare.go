@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// prepare starts the warm-up of the partitions that are new in parts, and calls
-// off those that are missing from it.
+// prepare starts loading state for the partitions in parts that are not loading
+// yet. It cancels the loading of all other partitions.
 func (p *process) prepare(parts []strategy.TopicPartition) {
 	before := p.warmAt
 	p.warmAt = make(map[strategy.TopicPartition]time.Duration, len(parts))
@@ -26,8 +26,8 @@ func (p *process) prepare(parts []strategy.TopicPartition) {
 	}
 }
 
-// warmUpLeft returns how much of the warm-up the assign callback of parts must
-// do itself. Partitions warm up in parallel.
+// warmUpLeft returns how long the assign callback still needs to load the state
+// of the given partitions. Partitions load in parallel.
 func (p *process) warmUpLeft(parts []strategy.TopicPartition) (left time.Duration) {
 	for _, tp := range parts {
 		at, begun := p.warmAt[tp]

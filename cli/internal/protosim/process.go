@@ -27,7 +27,7 @@ type process struct {
 	older      bool // joined before the current change
 	seen       []Observation
 
-	warmAt map[strategy.TopicPartition]time.Duration // when each preparation is done
+	warmAt map[strategy.TopicPartition]time.Duration // when each partition's state finishes loading
 }
 
 // launch starts a process.
@@ -67,7 +67,8 @@ func (p *process) update(spec strategy.Member) {
 	p.step(membership.Rejoin{Reason: "the member says something else of itself", Cause: membership.SaysOther})
 }
 
-// beats schedules an extra heartbeat, which shifts the member's phase.
+// beats schedules an extra heartbeat, which shifts the timing of later
+// heartbeats.
 func (p *process) beats(at time.Duration) { p.c.at(at, func() { p.step(membership.Nudged{}) }) }
 
 // crash ends the process without sending LeaveGroup.

@@ -13,7 +13,7 @@ type worker struct {
 	member  string
 	leaving bool // the member is leaving, so it does not count as disturbed
 
-	work     map[strategy.TopicPartition]int // sequence number of the start; negative until records arrive
+	work     map[strategy.TopicPartition]int // sequence number of each start call; negated until records arrive
 	numbers  int
 	starting int // partitions waiting for their first records
 }

@@ -50,8 +50,8 @@ type watcher struct {
 	spec strategy.Member
 
 	since       time.Duration // join time
-	busy, dirty bool          // a rebalance is running; another must follow
-	attempts    int           // in the current rebalance
+	busy, dirty bool          // busy: a rebalance is running; dirty: another must follow
+	attempts    int           // attempts in the current rebalance
 	most        int           // most attempts in any rebalance since the change
 	failed      bool          // ran out of retries
 	gone        bool
@@ -74,8 +74,9 @@ func (r *registry) apply(ctx context.Context, change *Change) (Cost, error) {
 	if len(r.order) > 0 || !change.claims() {
 		return r.simulate(ctx, change)
 	}
-	// Bootstrap a running group. This protocol cannot honour claims, so members
-	// get their computed shares. Only the next rebalance counts.
+	// Recreate a running group. This protocol ignores existing ownership, so
+	// members get their computed ranges. Only the next rebalance counts towards
+	// the cost.
 	if _, err := r.simulate(ctx, change); err != nil {
 		return Cost{}, err
 	}
@@ -160,7 +161,7 @@ func (r *registry) trigger(change *Change) {
 	}
 }
 
-// remove takes a member and its nodes out of the tree.
+// remove deletes a member's ZooKeeper node and its partition nodes.
 func (r *registry) remove(w *watcher) {
 	if r.members[w.member] == w {
 		delete(r.members, w.member)
@@ -298,7 +299,8 @@ func (w *watcher) claim(share, got []strategy.TopicPartition) {
 	})
 }
 
-// retry tries again in a while, or gives up.
+// retry schedules another attempt after the backoff, or gives up after
+// Config.Retries attempts.
 func (w *watcher) retry() {
 	if w.attempts >= w.r.cfg.Retries {
 		w.failed = true
@@ -343,7 +345,8 @@ func (v *version) share(m *strategy.Member) []strategy.TopicPartition {
 	return all
 }
 
-// unwanted excludes topics without subscribers from the ledger's gaps.
+// unwanted stops the ledger from counting unowned time for topics without
+// subscribers.
 func (r *registry) unwanted() {
 	read := map[string]bool{}
 	for _, w := range r.order {

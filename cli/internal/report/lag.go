@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// lagMeasures are the columns for the members' lags. They use the lags of the
-// start, so partitions that an event adds have none.
+// lagMeasures returns the columns for the highest and lowest member lag. They
+// use the lag at step 0, so partitions added by later events count as zero.
 func lagMeasures(start *strategy.Group) []measure {
 	lags := map[string][]float64{}
 	for _, t := range start.Topics {

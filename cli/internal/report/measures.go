@@ -140,8 +140,8 @@ func badCount(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 	}
 }
 
-// unlessBound formats a count that depends on the exact optimum. It shows
-// unknown if only a bound is known, as with weights.
+// unlessBound formats a count that depends on the exact optimum. It shows a
+// dash if only a bound on the optimum is known, as with weighted partitions.
 func unlessBound(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 	return func(s *simulation.Step) output.Cell {
 		if s.Metrics.Bound {

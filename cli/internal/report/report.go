@@ -1,5 +1,6 @@
-// Package report has the tables and summaries of simulated steps that several
-// commands print. Its subpackages have their other shared output.
+// Package report formats the tables and summaries of simulated steps that
+// several commands print. Its subpackages provide other shared output, such as
+// HTML.
 package report
 
 import (
@@ -21,7 +22,7 @@ func EventText(results []*simulation.Result, i int, names *output.Names) string 
 	return names.Within(results[0].Steps[i].Event)
 }
 
-// LastStep returns the step in which a result ends.
+// LastStep returns the final step of a result.
 func LastStep(r *simulation.Result) *simulation.Step { return &r.Steps[len(r.Steps)-1] }
 
 // Partitions returns the total number of partitions in a step.

@@ -16,7 +16,7 @@ type StepTable struct {
 	Titles  []string // columns to show; nil for the defaults
 	Wide    bool     // also show other columns that have a nonzero value
 	Full    bool     // never omit steps
-	Lag     bool     // the largest and smallest lag of a member
+	Lag     bool     // also show the highest and lowest member lag
 
 	shown []int // indexes of the steps to show
 }
@@ -41,9 +41,9 @@ func bounded(r *simulation.Result) bool {
 	return slices.ContainsFunc(r.Steps, func(s simulation.Step) bool { return s.Metrics.Bound })
 }
 
-// appendRows writes the table. If it is too wide, each step becomes a heading
-// above its rows. If it is still too wide, it is split into one table for each
-// aspect.
+// appendRows writes the table. If the table is too wide, each step becomes a
+// heading above its rows. If it is still too wide, it is split into separate
+// tables for balance, moves and violations.
 func (t *StepTable) appendRows(dst []byte, columns []measure, term output.Terminal) []byte {
 	for _, headings := range []bool{false, true} {
 		g := t.grid(columns, headings)
@@ -68,7 +68,8 @@ func (t *StepTable) appendRows(dst []byte, columns []measure, term output.Termin
 // skipped stands for steps that are not shown.
 const skipped = -1
 
-// selectSteps returns the steps to show: all, or the first and the last ones.
+// selectSteps returns the steps to show. For a long simulation, it returns only
+// the first and last few.
 func selectSteps(steps, strategies int, full bool) []int {
 	all := make([]int, steps)
 	for i := range all {
@@ -84,12 +85,13 @@ func selectSteps(steps, strategies int, full bool) []int {
 	return append(append(append([]int(nil), all[:ends]...), skipped), all[steps-ends:]...)
 }
 
-// grid builds the table. If above is set, each step is a heading; otherwise it
-// fills the first columns.
+// grid builds the table. If above is true, each step's description is a heading
+// above its rows. If it is false, the description fills the first columns.
 func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
 	g := &output.Grid{}
 	if !above {
-		g.Columns = []output.Column{{Title: "STEP"}, {Title: "MEMBERS", Right: true}, {Title: "PARTITIONS", Right: true}}
+		g.Columns = []output.Column{{Title: "STEP"}, {Title: "MEMBERS", Right: true},
+			{Title: "PARTITIONS", Right: true}}
 	}
 	if above || len(t.Results) > 1 {
 		g.Columns = append(g.Columns, output.Column{Title: "STRATEGY"})

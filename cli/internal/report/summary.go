@@ -11,7 +11,8 @@ import (
 )
 
 // AppendSummary writes one strategy's moves and balance over all steps. It
-// needs the last step's assignment, but only the Stopped field of the others.
+// needs the last step's full assignment. From earlier assignments, it reads
+// only the Stopped field.
 func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byte {
 	start, events := &r.Steps[0], r.Steps[1:]
 	last := &r.Steps[len(r.Steps)-1]
@@ -76,7 +77,7 @@ func startSummary(start *simulation.Step, bound bool) string {
 	return output.Count(m.Partitions-m.Unassigned, "partition") + " on " + output.Count(m.Members, "member")
 }
 
-// movement says what moves in the steps after the start, and in how many rebalances.
+// movement describes the numbers of moves and rebalances after step 0.
 func movement(events []simulation.Step, t *Totals, bound bool) string {
 	text := "nothing moves"
 	switch moves := t.Moves(); {
@@ -122,7 +123,7 @@ func reasons(t *Totals, bound bool) string {
 	return text + ")"
 }
 
-// balance says how even a group is in the end.
+// balance describes how evenly the load is spread after a step.
 func balance(s *simulation.Step) []output.Cell {
 	m := &s.Metrics
 	if m.Members == 0 {
@@ -149,7 +150,8 @@ func unassigned(s *simulation.Step) int {
 	return s.Metrics.Unassigned + Partitions(s) - s.Metrics.Partitions
 }
 
-// whyUnassigned names the reason, or counts the reasons if there are several.
+// whyUnassigned returns the reason why partitions are unassigned. If there are
+// several reasons, it gives the number of partitions for each.
 func whyUnassigned(s *simulation.Step) string {
 	const noSubscriber = strategy.Reason("no subscriber")
 	counts := map[strategy.Reason]int{noSubscriber: Partitions(s) - s.Metrics.Partitions}

@@ -12,10 +12,10 @@ type Totals struct {
 	Steps            int `json:"steps"`
 }
 
-// Moves is how many partitions have moved.
+// Moves returns the total number of partition moves.
 func (t *Totals) Moves() int { return t.Voluntary + t.Forced }
 
-// Sum adds steps up.
+// Sum returns the totals over the given steps.
 func Sum(steps []simulation.Step) Totals {
 	t := Totals{Steps: len(steps)}
 	for i := range steps {

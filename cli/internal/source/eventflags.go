@@ -122,7 +122,8 @@ func deploy(text string) (simulation.Event, error) {
 	return e, nil
 }
 
-// set parses MEMBER:KEY=VALUE,... . The member's id may contain colons, so the last one before the first "=" counts.
+// set parses a --set value of the form "MEMBER:KEY=VALUE,...". A member ID may
+// contain colons, so the ID ends at the last colon before the first "=".
 func set(text string) (simulation.Event, error) {
 	head, _, _ := strings.Cut(text, "=")
 	colon := strings.LastIndexByte(head, ':')

@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// readFile reads a scenario, or cases.
+// readFile reads either a scenario or a file of JSON test cases.
 func (o *Options) readFile(file string, in *bufio.Reader) ([]Case, error) {
 	if trace.Is(in) {
 		return nil, fmt.Errorf("%s: looks like a trace: read it with --trace, "+
@@ -46,13 +46,14 @@ func (o *Options) readFile(file string, in *bufio.Reader) ([]Case, error) {
 	return inputs, err
 }
 
-// caseHead has the fields of a JSON object that tell a case from a scenario.
+// caseHead holds the JSON fields that distinguish a test case from a scenario.
 type caseHead struct {
 	Name, Events, Assert any
 }
 
-// hasSteps reports whether reading the object as a case would lose events or
-// assertions. Other values of these fields may be notes.
+// hasSteps reports whether the object has events or assertions, which reading
+// it as a test case would drop. It ignores values of other types in these
+// fields, because they may be the user's own annotations.
 func (h caseHead) hasSteps() bool {
 	events, _ := h.Events.([]any)
 	assertions, _ := h.Assert.([]any)
@@ -60,8 +61,8 @@ func (h caseHead) hasSteps() bool {
 	return len(events) > 0 || len(assertions) > 0 || assertion
 }
 
-// IsCases tells cases from a scenario by their content. A single JSON object
-// can be valid as both; only then does the file's name decide.
+// IsCases reports whether a file holds JSON test cases rather than a scenario.
+// It decides by content, and uses the file extension only if that is ambiguous.
 func IsCases(file string, text []byte) bool {
 	extension := strings.ToLower(filepath.Ext(strings.TrimSuffix(file, ".gz")))
 	namedYAML := extension == ".yaml" || extension == ".yml"
@@ -101,7 +102,7 @@ func (o *Options) readCases(file string, text []byte) ([]Case, error) {
 			return nil, fmt.Errorf("%s: %w", where, err)
 		}
 		var head caseHead
-		_ = json.Unmarshal(object, &head) // Inspect reports what is wrong
+		_ = json.Unmarshal(object, &head) // Inspect below reports any syntax error
 		if head.hasSteps() {
 			return nil, fmt.Errorf("%s: a case cannot have events or assertions; "+
 				"put this scenario in a file of its own", where)
@@ -111,7 +112,7 @@ func (o *Options) readCases(file string, text []byte) ([]Case, error) {
 			return nil, fmt.Errorf("%s: %w", where, err)
 		}
 		warner.Warn(where, warnings)
-		for i := range group.Members { // to a scenario nil would mean all topics
+		for i := range group.Members { // in a scenario, nil Topics would subscribe to all topics
 			if m := &group.Members[i]; m.Topics == nil {
 				m.Topics = []string{}
 			}

@@ -12,7 +12,8 @@ import (
 )
 
 // importGroup reads a group from the output of a Kafka tool, or from a trace.
-// It tells the user what it assumes where the text is silent.
+// It prints the assumptions that it makes about information missing from the
+// input.
 func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	if isTrace(text) {
 		return o.importTrace(file, text)
@@ -47,7 +48,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	size, loads := o.take(&group)
 	if subscriptions == kafkacli.AllTopics {
 		for i := range group.Members {
-			group.Members[i].Topics = nil // also those that an event creates
+			group.Members[i].Topics = nil // nil also subscribes to topics that later events create
 		}
 	}
 	o.Say(fmt.Sprintf("%s: %s: %s; assumed: %s%s%s", o.IO.Name, name, size, assumed, counts, loads))
@@ -62,9 +63,10 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	return []Case{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
 }
 
-// choose returns the group that --group names, or the only one.
+// choose returns the group named by --group. Without that flag, the input must
+// contain exactly one group.
 func (o *Options) choose(file string, groups []kafkacli.Group) (*kafkacli.Group, error) {
-	if len(groups) == 1 && groups[0].Name == "" { // the text does not show the name
+	if len(groups) == 1 && groups[0].Name == "" { // the input does not name the group
 		groups[0].Name = o.Group
 	}
 	names := make([]string, len(groups))

@@ -16,7 +16,7 @@ import (
 // days.
 const (
 	minInterval          = 25 * time.Millisecond  // between records of one partition
-	intervalPerPartition = 500 * time.Microsecond // slows the feed when there are many partitions
+	intervalPerPartition = 500 * time.Microsecond // multiplied by the partition count, to cap the total rate
 	retention            = 20 * time.Second
 	retentionInterval    = 5 * time.Second
 )

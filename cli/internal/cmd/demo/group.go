@@ -14,25 +14,25 @@ import (
 type group struct {
 	name, spec string
 	topics     []strategy.Topic
-	base       map[string]int // number of the first partition of each topic
+	base       map[string]int // index of each topic's first partition
 
 	mu         sync.Mutex
 	members    []*member       // includes departing members until the group is stable
 	departed   []*member       // removed members whose goroutines may still run
 	owners     []*member       // current owner of each partition
 	was        []*member       // owners when the change began
-	at         []time.Time     // when a record was processed last
+	at         []time.Time     // when each partition last had a record processed
 	next       []int64         // highest processed offset plus one
-	gaps       []time.Duration // each partition's longest gap since the change began
+	gaps       []time.Duration // each partition's longest time between records since the change began
 	generation int32           // highest generation that a member has completed
-	decided    int32           // generation of decision
+	decided    int32           // generation in which the leader made the decision below
 	decision   *consumer.Decision
 	records    int64
 	repeated   int64
 
 	// Only the event loop uses these fields.
 	began        int32     // generation when the change began
-	matchedSince time.Time // since when matchesDecision has held, or zero
+	matchedSince time.Time // when matchesDecision became true; zero while it is false
 }
 
 func newGroup(name, spec string, topics []strategy.Topic) *group {
@@ -54,7 +54,7 @@ func (g *group) topicNames() []string {
 	return names
 }
 
-// processed notes a record.
+// processed counts a processed record and updates its partition's longest gap.
 func (g *group) processed(topic string, partition int32, offset int64, now time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -142,8 +142,9 @@ func (m *member) over() bool {
 // the group's mutex.
 func (m *member) departing() bool { return m.leaves || m.gone.Load() }
 
-// stable reports whether the change is complete: the group matches the leader's
-// decision, and every owned partition has delivered a record since.
+// stable reports whether the change is complete. The members must own the
+// partitions that the leader assigned, and each owned partition must then have
+// delivered a record.
 func (g *group) stable(now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -228,7 +229,8 @@ func (g *group) ownedByMember() map[string][]strategy.TopicPartitions {
 	return out
 }
 
-// gap returns the longest gap since the change began, including open gaps.
+// gap returns the longest time that any partition went unprocessed since the
+// change began, including a pause that has not ended yet.
 func (g *group) gap(now time.Time) (longest time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -46,7 +46,7 @@ func (s *show) writeHTML() error {
 	return nil
 }
 
-// table has a row for each strategy.
+// table returns the summary table, with a row for each strategy.
 func (s *show) table() page.Table {
 	t := page.Table{Caption: "Strategies", Columns: []page.Column{
 		{Title: "Strategy"},

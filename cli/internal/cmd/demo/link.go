@@ -22,7 +22,8 @@ func (l *link) Dial(network, addr string) (net.Conn, error) { return l.gate.Load
 // cut closes all connections and refuses new ones.
 func (l *link) cut() { l.gate.Load().Shut(syscall.ECONNREFUSED) }
 
-// restore allows new connections. A shut gate cannot reopen, so it is replaced.
+// restore allows new connections. It installs a new conn.Gate, because a Gate
+// cannot reopen once it is shut.
 func (l *link) restore() {
 	if g := l.gate.Load(); g == nil || g.Cause() != nil {
 		l.gate.Store(conn.NewGate(l.dialer))

@@ -17,7 +17,7 @@ import (
 type loadGroup struct {
 	name, spec string
 	members    []*consumer.Consumer
-	rates      [loadPartitions]int // set before the first record
+	rates      [loadPartitions]int // records per second; set before the producer starts
 
 	mu      sync.Mutex
 	handler [loadPartitions]string // the member that handled the last record
@@ -25,7 +25,7 @@ type loadGroup struct {
 	tally   tally
 }
 
-// A tally is what a group's handlers have seen so far.
+// A tally holds the statistics that a group's handlers have collected so far.
 type tally struct {
 	worst          time.Duration // highest latency
 	last           time.Duration // the worst latency in the last sample
@@ -56,7 +56,7 @@ func (g *loadGroup) start(ctx context.Context, c *embedded.Cluster, running *syn
 			return err
 		}
 		g.members = append(g.members, m)
-		busy := make(chan struct{}, 1) // a mutex would stop virtual time
+		busy := make(chan struct{}, 1) // a lock; waiting on a sync.Mutex would stall virtual time in tests
 		running.Go(func() {
 			err := m.Run(ctx, func(_ context.Context, r *consumer.Message) error {
 				busy <- struct{}{}
@@ -83,7 +83,7 @@ func (g *loadGroup) takeRates() bool {
 			return false
 		}
 		for k, p := range owned[0].Partitions {
-			if g.rates[p] != 0 { // it moved just now
+			if g.rates[p] != 0 { // the partition changed owner during this loop
 				return false
 			}
 			g.rates[p] = rates[i][k]
@@ -103,7 +103,8 @@ func (g *loadGroup) handled(member string, r *consumer.Message) {
 	g.tally.records++
 }
 
-// sample ends a sample, and returns the members' utilisation.
+// sample ends the current sampling interval and returns each member's
+// utilisation.
 func (g *loadGroup) sample() (utilisation []float64) {
 	for _, m := range g.members {
 		n := 0.0

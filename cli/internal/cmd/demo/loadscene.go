@@ -28,13 +28,14 @@ const (
 	maxDuration  = 10 * time.Minute // all records stay in memory
 )
 
-// rates has the records per second of the partitions that each member starts
-// with. A member can handle 100, so the first has too many.
+// rates lists, for each member, the records per second of its initial
+// partitions. A member can handle 100 per second, so the first is overloaded.
 var rates = [...][4]int{{50, 40, 30, 20}, {12, 10, 8, 6}, {12, 10, 8, 6}}
 
 const loadPartitions = len(rates) * len(rates[0])
 
-// checkLoadScene refuses the flags that only the other scene has a use for.
+// checkLoadScene rejects flags that do not apply to the load scene, and
+// validates --duration.
 func (o *options) checkLoadScene(flags *pflag.FlagSet) error {
 	for _, name := range []string{"strategy", "topics", "members", "pace", "seed", "html"} {
 		if flags.Changed(name) {
@@ -83,7 +84,7 @@ func playLoad(ctx context.Context, o *options) error {
 	defer f.close()
 	r.began = time.Now()
 	for at := time.Duration(0); at < o.duration; {
-		if at += loadSample; o.duration-at < loadSample/2 { // no very short last sample
+		if at += loadSample; o.duration-at < loadSample/2 { // avoid a very short last interval
 			at = o.duration
 		}
 		select {

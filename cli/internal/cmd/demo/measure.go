@@ -18,20 +18,20 @@ type holdings map[string][]strategy.TopicPartitions
 type outcome struct {
 	step simulation.Step
 	took time.Duration // time until the group was stable
-	gap  time.Duration // longest gap of any partition; 0 for the start
+	gap  time.Duration // longest time that a partition went unprocessed; 0 at startup
 	late bool          // the group was not stable within stableTimeout
 }
 
 // moved counts partitions that changed owner.
 func (o *outcome) moved() int { return o.step.Metrics.Voluntary + o.step.Metrics.Forced }
 
-// totals holds a group's current balance and its sums over all changes after
-// the start.
+// totals holds a group's current balance and its statistics summed over all
+// joins, leaves and kills.
 type totals struct {
 	changes, voluntary, excess, forced, rounds int
-	bound                                      bool // the excess of some change is unknown
+	bound                                      bool // the number of avoidable moves is unknown for some change
 	skew, worstSkew, regret                    float64
-	gap, killed                                time.Duration // longest gap after a join or leave; after a kill
+	gap, killed                                time.Duration // longest gaps after a join or leave, and after a kill
 	took                                       time.Duration // longest time to become stable
 }
 
@@ -56,7 +56,7 @@ func (t *totals) add(o *outcome, kind string) {
 // addGap updates the longest gap for this kind of change.
 func (t *totals) addGap(kind string, gap time.Duration) {
 	switch kind {
-	case start: // the start has no gap
+	case start: // gaps are not measured at startup
 	case kill:
 		t.killed = max(t.killed, gap)
 	default:

@@ -31,7 +31,7 @@ type member struct {
 	consumer *consumer.Consumer
 	link     link
 	cancel   context.CancelFunc
-	gone     atomic.Bool   // killed; it may still run, but its callbacks are ignored
+	gone     atomic.Bool   // the member was killed; it may still run, but its callbacks are ignored
 	ended    chan struct{} // closed when its goroutine exits
 
 	// Guarded by the group's mutex:
@@ -59,7 +59,7 @@ func (g *group) start(c *embedded.Cluster, name string, fail func(error)) error 
 		Observer: consumer.ObserverFunc(m.observe), Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
-		_ = strategy.Close(a) // it was not used
+		_ = strategy.Close(a) // the assignor was never used
 		return err
 	}
 	ctx, cancel := context.WithCancel(context.Background())

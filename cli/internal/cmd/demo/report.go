@@ -19,7 +19,7 @@ const maxLines = 200
 type report struct {
 	io     *iostreams.Streams
 	format output.Format
-	quiet  bool // the live screen shows the lines instead
+	quiet  bool // do not print the lines, because the live screen shows them
 	lines  []string
 }
 
@@ -172,7 +172,7 @@ func (r *report) end(s *show) error {
 	return nil
 }
 
-// summary has a row for each strategy.
+// summary returns the final table, with a row for each strategy.
 func summary(s *show) *output.Grid {
 	grid := &output.Grid{Columns: []output.Column{
 		{Title: "STRATEGY"}, {Title: "CHANGES", Right: true}, {Title: "MOVED", Right: true}, {Title: "EXCESS", Right: true}, {Title: "REBALANCES", Right: true},

@@ -50,7 +50,7 @@ type show struct {
 	onStable func(group int) // optional hook
 }
 
-// start is the first change.
+// start is the kind of the first change, which starts the initial members.
 const start = "start"
 
 func run(ctx context.Context, o *options) error {
@@ -295,8 +295,8 @@ func (s *show) trigger(g *group, c change) error {
 	return nil
 }
 
-// settle records groups as they become stable, and ends the change once all
-// are.
+// settle records each group's outcome when it becomes stable or times out. The
+// change ends once every group has an outcome.
 func (s *show) settle(now time.Time) error {
 	all := true
 	for i, g := range s.groups {

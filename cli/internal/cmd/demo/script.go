@@ -13,7 +13,7 @@ const (
 	kill  = "kill"
 )
 
-// A change is what happens to one member of each group.
+// A change is a join, leave or kill of one member, applied to every group.
 type change struct {
 	kind, member string
 }
@@ -49,7 +49,7 @@ func (s *script) next(members []string) change {
 // pick returns one of the members.
 func (s *script) pick(members []string) string { return members[s.random.IntN(len(members))] }
 
-// free is the first name that no member has.
+// free returns the first unused name of the form member-N.
 func free(members []string) string {
 	for i := 1; ; i++ {
 		if name := fmt.Sprintf("member-%d", i); !slices.Contains(members, name) {

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A view is what a screen shows, at one moment.
+// A view is a snapshot of the data that the screen shows.
 type view struct {
 	elapsed time.Duration
 	change  string // the change in progress, or ""
@@ -41,7 +41,7 @@ type memberView struct {
 	dead        bool
 }
 
-// A row is one line of the screen, in pieces.
+// A row is one line of the screen, as a sequence of styled cells.
 type row []output.Cell
 
 func (r *row) add(style output.Style, text string) {

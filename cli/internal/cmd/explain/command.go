@@ -22,7 +22,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// defaultStrategy applies where neither the command line nor the scenario names one.
+// defaultStrategy is used if neither --strategy nor the scenario names a
+// strategy.
 const defaultStrategy = "sticky"
 
 // options holds the flags and arguments.
@@ -31,9 +32,9 @@ type options struct {
 
 	strategy  string
 	topic     string
-	partition int32 // -1: not given
+	partition int32 // -1 if not given
 	member    string
-	step      int // -1: the last
+	step      int // -1 selects the last step
 	full      bool
 	format    output.Format
 }
@@ -89,7 +90,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	flags.StringVar(&opts.member, "member", "",
 		"explain why `MEMBER` is not the owner; give "+membername.Help)
 	flags.IntVar(&opts.step, "step", -1, "explain step `N`, 0 for the start (default the last)")
-	// or help would offer -1, which stands for "not given"
+	// Keep the default of -1, which means "not given", out of the help text.
 	flags.Lookup("partition").DefValue, flags.Lookup("step").DefValue = "0", "0"
 	flags.StringVarP(&opts.strategy, "strategy", "s", "",
 		"the strategy, as a `SPEC` (default: the scenario's first, else sticky)")
@@ -188,7 +189,8 @@ func run(ctx context.Context, o *options) (err error) {
 	return err
 }
 
-// assignor parses the strategy of the command line, else the first of the scenario.
+// assignor parses the strategy given by --strategy. Without that flag, it uses
+// the scenario's first strategy, or defaultStrategy.
 func (o *options) assignor(s *simulation.Scenario) (string, strategy.Assignor, error) {
 	switch {
 	case o.strategy != "":

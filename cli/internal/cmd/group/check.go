@@ -31,7 +31,7 @@ type checkOptions struct {
 	watch   time.Duration
 	format  output.Format
 
-	connectFlags []string // as typed, for the commands that findings name
+	connectFlags []string // the user's connection flags, repeated in suggested commands
 }
 
 const checkLong = `Check all consumer groups in a cluster, or only the groups that you name. The

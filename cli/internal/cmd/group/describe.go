@@ -22,7 +22,7 @@ type describeOptions struct {
 	connect connect.Options
 	group   string
 
-	wait        time.Duration // for a rebalance to finish
+	wait        time.Duration // how long to wait for a rebalance to finish
 	watch       time.Duration // the refresh interval; 0 prints once
 	assertOwned bool
 	full        bool
@@ -136,8 +136,9 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 	})
 }
 
-// readSettled waits for the end of a rebalance, and meanwhile shows the members.
-// Output for programs has one document, so it shows them only if the wait fails.
+// readSettled reads the group, waiting for any rebalance to end. Table output
+// shows the members during the wait. JSON and YAML output must be a single
+// document, so it shows a rebalancing group only if the wait times out.
 func (o *describeOptions) readSettled(ctx context.Context, client *connect.Client) (*live.Group, error) {
 	options, shown := live.Options{Wait: cmp.Or(o.wait, -1), Moving: true, Load: true}, false
 	if o.format != output.JSON && o.format != output.YAML {

@@ -42,7 +42,7 @@ type memberDoc struct {
 	Epoch      *int32             `json:"epoch,omitempty"`
 	Topics     []string           `json:"topics"`
 	Pattern    string             `json:"pattern,omitempty"`
-	Capacity   *int32             `json:"capacity,omitempty"` // 0 is draining
+	Capacity   *int32             `json:"capacity,omitempty"` // 0 means that the member is draining
 	Labels     map[string]string  `json:"labels,omitempty"`
 	Partitions int                `json:"partitions"`
 	Lag        int64              `json:"lag"`

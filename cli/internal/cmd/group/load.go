@@ -27,7 +27,7 @@ func loadDocument(l *live.Load) *loadDoc {
 	return d
 }
 
-// utilisation returns nil for a member without a report.
+// utilisation returns a member's utilisation, or nil if it has no load report.
 func utilisation(g *live.Group, member int) *float64 {
 	if g.Load != nil {
 		if n, ok := g.Load.Utilisation[g.Members[member].ID]; ok {
@@ -37,7 +37,8 @@ func utilisation(g *live.Group, member int) *float64 {
 	return nil
 }
 
-// share returns nil if the partition or its owner has no report.
+// share returns the fraction of its owner's capacity that a partition uses. It
+// returns nil if the partition or its owner has no load report.
 func share(g *live.Group, topic string, partition int) *float64 {
 	if g.Load != nil {
 		if n, ok := g.Load.Shares[strategy.TopicPartition{Topic: topic, Partition: int32(partition)}]; ok {
@@ -68,7 +69,8 @@ func (r *report) appendLoad(dst []byte) []byte {
 	return dst
 }
 
-// appendReportGroups explains the listed groups that only store load reports.
+// appendReportGroups appends an explanatory note if any listed group exists
+// only to store load reports.
 func appendReportGroups(dst []byte, groups []live.Summary, p output.Terminal) []byte {
 	for i := range groups {
 		if live.ReportsOf(groups[i].Name, groups[i].Members) != "" {

@@ -17,7 +17,7 @@ import (
 var memberColumns = []struct {
 	output.Column
 	cell   func(r *report, i int) output.Cell
-	show   func(m *live.Member) bool // nil: always
+	show   func(m *live.Member) bool // if nil, the column is always shown
 	wide   bool                      // only with -o wide
 	repeat func(m *live.Member) bool // the value only repeats the start of the member id
 }{
@@ -68,8 +68,9 @@ var memberColumns = []struct {
 	{Column: output.Column{Title: "ASSIGNMENT", Fold: true}, cell: assignmentCell},
 }
 
-// memberGrid lists the members, or in a large group those with the most lag. If
-// the table is wider than the terminal, it drops columns that repeat the ids.
+// memberGrid lists the members; for a large group, only the members with the
+// most lag. If the table is wider than the terminal, it drops columns that only
+// repeat the start of the member ID.
 func (r *report) memberGrid() *output.Grid {
 	g := r.membersWith(true)
 	if r.term.Width > 0 && g.Width() > r.term.Width {
@@ -136,7 +137,8 @@ func (r *report) selectMembers() []int {
 	return order[:truncatedRows]
 }
 
-// lagCell never shows 0 for a member that may have lag.
+// lagCell formats a member's lag. It shows a dash instead of 0 if the lag of
+// one of the member's partitions is unknown.
 func lagCell(r *report, i int) output.Cell {
 	if r.lags[i] == 0 && r.unknownLag[int32(i)] {
 		return dash("")

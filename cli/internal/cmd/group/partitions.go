@@ -14,7 +14,7 @@ import (
 // large says whether there are too many partitions to list them all.
 func (r *report) large() bool { return !r.full && r.group.Partitions() > maxRows }
 
-// partitionGrid lists all partitions, in the order of topics and numbers.
+// partitionGrid lists all partitions, ordered by topic and partition number.
 func (r *report) partitionGrid() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "TOPIC"}, {Title: "PARTITION", Right: true}, {Title: "CURRENT-OFFSET", Right: true},
 		{Title: "LOG-END-OFFSET", Right: true}, {Title: "LAG", Right: true}, {Title: "CONSUMER-ID"}}}

@@ -86,7 +86,7 @@ func (o *reassignOptions) run(ctx context.Context, client *connect.Client) error
 	}
 }
 
-// reassign returns the group after one rebalance.
+// reassign triggers one rebalance and returns the group's state after it.
 func (o *reassignOptions) reassign(ctx context.Context, client *connect.Client) (*live.Group, error) {
 	g, err := live.Read(ctx, client, o.group, live.Options{Wait: time.Second, Moving: true})
 	if err != nil {

@@ -49,15 +49,16 @@ func memberRemarks(g *live.Group) (remarks []string) {
 	return remarks
 }
 
-// commitHistory caches a group's commits, so that --watch seldom reads them.
+// commitHistory caches a group's recent commits, so that --watch does not read
+// them on every refresh.
 type commitHistory struct {
 	read     time.Time
 	activity map[string]*stored.Activity
 	err      error
 }
 
-// markStandalone marks the topics of an empty group for which a client commits
-// without joining.
+// markStandalone marks a topic as standalone if the group is empty, yet a
+// client commits offsets for the topic without joining.
 func (h *commitHistory) markStandalone(ctx context.Context, client *connect.Client, g *live.Group) {
 	if len(g.Members) > 0 || len(g.Topics) == 0 {
 		return

@@ -189,8 +189,8 @@ func (o *removeOptions) choose(g *live.Group) (list []live.Member, err error) {
 	return list, nil
 }
 
-// notFoundError lists the wanted names that the group lacks. It points out a
-// name that is another kind of id.
+// notFoundError returns an error for each wanted ID that is not in the group.
+// It adds a hint if the user gave a member ID in place of an instance ID.
 func notFoundError(g *live.Group, what string, wanted, there, memberIDs []string) error {
 	var errs []error
 	for i, id := range wanted {
@@ -230,7 +230,7 @@ func (o *removeOptions) confirm(ctx context.Context, g *live.Group, chosen []liv
 	fmt.Fprintf(o.io.Err, "%s\nRemove %s%s from group %s? [y/N] ", text, output.Count(len(chosen), "member"), have, output.Clean(g.Name))
 	answer := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(o.io.In).ReadString('\n') // EOF declines
+		line, _ := bufio.NewReader(o.io.In).ReadString('\n') // EOF counts as "no"
 		answer <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {

@@ -23,8 +23,8 @@ const truncatedRows = 10
 type report struct {
 	group      *live.Group
 	comparison *live.Balance
-	lags       []int64        // of the members
-	lag        int64          // of all partitions
+	lags       []int64        // lag of each member
+	lag        int64          // total lag of all partitions
 	unknownLag map[int32]bool // members with a partition whose lag is unknown
 	names      *output.Names
 	full       bool
@@ -188,7 +188,8 @@ func (r *report) appendWarnings(dst []byte) []byte {
 	return dst
 }
 
-// maxListed is the length at which a table truncates a list of partitions.
+// maxListed is the longest list of partitions, in bytes, that a table shows. A
+// longer list is replaced by a count.
 const maxListed = 160
 
 // offset formats an offset or a lag.

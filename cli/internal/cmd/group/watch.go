@@ -47,7 +47,8 @@ func (o *describeOptions) watchGroup(ctx context.Context, client *connect.Client
 
 // snapshot reads and formats the group without waiting for a rebalance.
 func (o *describeOptions) snapshot(ctx context.Context, client *connect.Client) ([]byte, error) {
-	// Programs that read the documents rely on each to have a complete assignment.
+	// JSON and YAML output skips a rebalancing group, because scripts expect a
+	// complete assignment in every document.
 	tables := o.format != output.JSON && o.format != output.YAML
 	g, err := live.Read(ctx, client, o.group, live.Options{Wait: -1, Moving: tables, Load: true})
 	if err != nil {

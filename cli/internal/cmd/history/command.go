@@ -110,8 +110,9 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	return cmd
 }
 
-// usesCluster reports whether a cluster is among the sources. The environment
-// counts only without files, which may well come from another cluster.
+// usesCluster reports whether the command should read from a cluster. It
+// ignores the environment variables if logs or traces are given, because those
+// files may come from a different cluster.
 func (o *options) usesCluster() bool {
 	return o.connect.Given() ||
 		len(o.logs)+len(o.traces) == 0 && os.Getenv("ASSIGNKIT_BROKERS")+os.Getenv("ASSIGNKIT_PROFILE") != ""
@@ -154,7 +155,7 @@ func (o *options) check(last bool) error {
 	return nil
 }
 
-// zone is a time zone.
+// zone is the value of the --log-zone flag.
 type zone struct{ *time.Location }
 
 // Set parses a time zone name.
@@ -178,7 +179,7 @@ func (z *zone) String() string { return "" }
 // Type implements pflag.Value.
 func (z *zone) Type() string { return "zone" }
 
-// since is a time, or how long ago it was.
+// since is the value of the --since flag: either a timestamp or an age.
 type since struct {
 	at  time.Time
 	ago time.Duration

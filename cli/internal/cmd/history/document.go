@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// doc is the stable JSON format, except for the generations; see
-// docs/history.md.
+// doc is the stable JSON format described in docs/history.md. It omits the
+// generations, which writeJSON streams separately.
 type doc struct {
 	Group   string     `json:"group"`
 	Summary summaryDoc `json:"summary"`
@@ -142,7 +142,7 @@ func writeJSON(w io.Writer, a *findings) error {
 		return err
 	}
 	b := bufio.NewWriterSize(w, 1<<16)
-	_, _ = b.Write(bytes.TrimSuffix(head, []byte("}\n"))) // b keeps the error
+	_, _ = b.Write(bytes.TrimSuffix(head, []byte("}\n"))) // Flush reports any write error
 	_, _ = b.WriteString(`,"generations":[`)
 	first := true
 	err = a.Walk(func(g *history.Generation, moves []history.Move) error {

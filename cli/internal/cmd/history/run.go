@@ -36,11 +36,12 @@ type findings struct {
 	notes     []*history.Note
 }
 
-// logRead summarizes the records read from the group's partition.
+// logRead summarizes the records read from the group's partition of
+// __consumer_offsets.
 type logRead struct {
 	stored.Log
-	ofGroup   int            // the group's records
-	commits   int            // offset commits among them
+	ofGroup   int            // number of records that belong to the group
+	commits   int            // number of the group's records that are offset commits
 	unknown   map[string]int // unrecognized records, by reason
 	malformed int
 }
@@ -161,7 +162,7 @@ func (a *findings) remarkLog() {
 	}
 }
 
-// readTraces reads what members recorded.
+// readTraces reads the consumer traces given with --trace.
 func (o *options) readTraces(ctx context.Context, a *findings) error {
 	sources := [][]*history.Snapshot{a.snapshots}
 	for _, name := range o.traces {
@@ -180,8 +181,8 @@ func (o *options) readTraces(ctx context.Context, a *findings) error {
 	return nil
 }
 
-// readLogs reads broker logs. Their rebalance reasons take precedence over
-// members'.
+// readLogs reads broker logs. A rebalance reason in a broker log takes
+// precedence over the reason in a member's trace.
 func (o *options) readLogs(ctx context.Context, a *findings) error {
 	if len(o.logs) == 0 {
 		return nil
@@ -229,7 +230,7 @@ func (o *options) readLogs(ctx context.Context, a *findings) error {
 	return nil
 }
 
-// maxFile is how much of a file is read.
+// maxFile is the size limit of an input file, in bytes after decompression.
 const maxFile = 4 << 30
 
 func (o *options) read(ctx context.Context, name string, with func(name string, in io.Reader) error) error {
@@ -237,7 +238,7 @@ func (o *options) read(ctx context.Context, name string, with func(name string, 
 	if err != nil {
 		return err
 	}
-	defer func() { _ = s.Close() }() // it has only been read
+	defer func() { _ = s.Close() }() // the file was only read
 	in, err := s.Limit(maxFile)
 	if err != nil {
 		return err
@@ -314,7 +315,7 @@ func (a *findings) remark(format string, args ...any) {
 	a.remarks = append(a.remarks, fmt.Sprintf(format, args...))
 }
 
-// write writes the files that are wanted.
+// write writes the files requested with --save and --html.
 func (o *options) write(a *findings) error {
 	if o.save != "" {
 		lines := 0
@@ -353,7 +354,7 @@ func (o *options) writeTrace(w io.Writer, a *findings) (lines int, err error) {
 	return lines, trace.Anonymise(w, o.save, plain.Bytes(), a.Group)
 }
 
-// page shows the history as the steps of a simulation are shown.
+// page builds the HTML report, presenting each generation as a simulation step.
 func (o *options) page(a *findings) (*page.Data, error) {
 	r := &simulation.Result{Strategy: "recorded"}
 	err := a.Groups(func(g *history.Generation, asked *strategy.Group, given *strategy.Assignment) error {

@@ -228,14 +228,14 @@ var causes = map[history.Cause]string{
 	history.Unknown: "no visible change",
 }
 
-// maxNames is how many members a line names.
+// maxNames limits the members named in a row for each kind of change.
 const maxNames = 4
 
-// why says why a generation came about.
+// why describes the cause of the rebalance that produced a generation.
 func why(g *history.Generation, names *output.Names) string {
 	var words []string
 	if text := causes[g.Cause]; text != "" && (g.Cause != history.Unknown || g.Reason == "") {
-		if g.Noted && g.Cause == history.Unknown { // the members may well have changed
+		if g.Noted && g.Cause == history.Unknown { // the member list is unknown, so it may have changed
 			text = "cause not recorded"
 		}
 		words = append(words, text)
@@ -287,7 +287,7 @@ func ids(g *history.Generation) (list []string) {
 	return list
 }
 
-// members says who came, went and changed.
+// members describes which members joined, left or changed in a generation.
 func members(g *history.Generation, names *output.Names) (words []string) {
 	lists := map[string][]string{}
 	for _, a := range g.Joined {

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// A group simulates a coordinator and members that only join.
+// A group simulates a coordinator and its members. The members rebalance but
+// consume nothing.
 type group struct {
 	machine *coordinator.Machine
 	last    uint64
@@ -23,7 +24,7 @@ type member struct {
 	instance string // "" for a dynamic member
 	id       string
 	joining  uint64 // id of its pending JoinGroup, or 0
-	in       bool   // the group knows it
+	in       bool   // the member is running and has joined the group
 	joined   wire.JoinReply
 }
 
@@ -90,7 +91,7 @@ func (g *group) enter(m *member) wire.Code {
 		m.joining = id
 	case r.Code != wire.None:
 		return r.Code
-	default: // a static member that takes its old place
+	default: // no wait, as when a static member replaces its previous instance
 		m.id, m.joined = r.MemberID, r
 	}
 	m.in = true

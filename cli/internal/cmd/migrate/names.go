@@ -8,10 +8,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A strategyName is what a member offers.
+// A strategyName identifies an assignor that a member offers in JoinGroup.
 type strategyName struct {
-	spec        string // as it was written
-	wire        string // what coordinators compare
+	spec        string // the name as the user typed it
+	wire        string // the protocol name sent in JoinGroup
 	cooperative bool
 }
 

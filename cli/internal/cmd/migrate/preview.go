@@ -11,12 +11,13 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// A migration is all steps of one or several deploys, up to the first that fails.
+// A migration holds the steps of one or more deploys, up to the first failed
+// step.
 type migration struct {
-	lists   [][]strategyName // the initial list, then one per deploy
+	lists   [][]strategyName // the initial assignor list, then the list of each deploy
 	members int
 	static  bool
-	steps   []step // the first is before anything is restarted
+	steps   []step // steps[0] is the state before any restart
 }
 
 // A step is the restart of one member.
@@ -25,7 +26,7 @@ type step struct {
 	away           string // assignor while the member is down; "" if the group is empty
 	then           string // assignor after the member rejoins
 	cooperative    int    // number of cooperative members
-	refused        bool   // the join was rejected, so then describes the other members
+	refused        bool   // the join was rejected; the fields above describe the remaining members
 }
 
 // preview restarts members one by one.
@@ -102,8 +103,8 @@ func (m *migration) refused() *step {
 	return nil
 }
 
-// instead suggests deploys to replace the failing one. The first offers both
-// old and new assignors.
+// instead suggests two deploys to replace the failing deploy. The first of the
+// two offers both the old and the new assignors.
 func (m *migration) instead() [][]strategyName {
 	s := m.refused()
 	if s == nil {
@@ -119,7 +120,7 @@ func (m *migration) instead() [][]strategyName {
 	return [][]strategyName{bridge, list}
 }
 
-// failure is an error if a step fails.
+// failure returns an error that suggests a fix if a step failed, or else nil.
 func (m *migration) failure() error {
 	s := m.refused()
 	if s == nil {
@@ -171,8 +172,8 @@ func (m *migration) remarks() []string {
 	return out
 }
 
-// namesakes finds a deploy's strategies that share a protocol name with an old
-// one.
+// namesakes returns a warning for each strategy in a deploy that has the same
+// protocol name as a different strategy in the previous list.
 func (m *migration) namesakes(deploy int) []string {
 	var out []string
 	for _, n := range m.lists[deploy] {
@@ -187,7 +188,7 @@ func (m *migration) namesakes(deploy int) []string {
 	return out
 }
 
-// names lists the names on the wire.
+// names returns the protocol names, separated by commas.
 func names(list []strategyName) string {
 	words := make([]string, len(list))
 	for i, n := range list {

@@ -30,7 +30,7 @@ func (o *options) print(m *migration) error {
 	return err
 }
 
-// table has a line for each step.
+// table returns a table with a row for each step.
 func table(m *migration) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "DEPLOY"}, {Title: "RESTARTED"}, {Title: "AWAY"}, {Title: "THEN"}, {Title: "COOPERATIVE"}, {Title: "OFFERS", Fold: true}}}
 	g.Legend = legend
@@ -73,7 +73,7 @@ type doc struct {
 type stepDoc struct {
 	Deploy      int      `json:"deploy"`
 	Member      *string  `json:"member"`
-	Offers      []string `json:"offers"` // names on the wire
+	Offers      []string `json:"offers"` // protocol names sent in JoinGroup
 	Away        *string  `json:"away"`
 	Strategy    *string  `json:"strategy"`
 	Cooperative int      `json:"cooperative"`

@@ -11,7 +11,8 @@ import (
 	host "github.com/assignkit/assignkit/plugin"
 )
 
-// clone copies a lock whose entries are to be changed.
+// clone copies a lock file's contents, so that they can be compared after
+// edits.
 func clone(l *host.Lock) *host.Lock {
 	out := &host.Lock{Version: l.Version, Plugins: slices.Clone(l.Plugins)}
 	for i := range out.Plugins {
@@ -77,7 +78,8 @@ func changed(was, is host.Locked) string {
 	return strings.Join(what, ", ")
 }
 
-// appendAllowed writes what an entry allows.
+// appendAllowed appends a lock entry's assignor, protocol version, environment
+// variables and checksums.
 func appendAllowed(dst []byte, p host.Locked) []byte {
 	dst = fmt.Appendf(dst, "  assignor     %s\n  protocol     %d\n  environment  %s\n", output.Clean(kind(p)), p.Protocol, environment(p))
 	for _, platform := range slices.Sorted(maps.Keys(p.SHA256)) {
@@ -86,7 +88,8 @@ func appendAllowed(dst []byte, p host.Locked) []byte {
 	return dst
 }
 
-// kind is the assignor's name on the wire, and how it rebalances.
+// kind describes a plugin's assignor name, rebalance protocol, hooks and
+// signals.
 func kind(p host.Locked) string {
 	text := p.Assignor + ", " + p.Rebalance
 	if p.UserData {

@@ -70,7 +70,7 @@ and a README with build instructions. Existing files are never overwritten.`,
 
 // languages lists the languages that have templates.
 func languages() []string {
-	entries, _ := templates.ReadDir("templates") // it is part of the program
+	entries, _ := templates.ReadDir("templates") // reading an embedded directory cannot fail
 	names := make([]string, len(entries))
 	for i, e := range entries {
 		names[i] = e.Name()
@@ -93,8 +93,8 @@ func (o *initOptions) check() error {
 
 // values is the template data.
 type values struct {
-	Name    string // of the plugin
-	Version string // of this module, "" if it has none
+	Name    string // the plugin's name
+	Version string // assignkit's version, or "" for an unpublished build
 	Replace string // path for a replace directive, or ""
 }
 
@@ -140,7 +140,7 @@ type file struct {
 	text []byte
 }
 
-// project fills in the templates of a language, sorted by name.
+// project renders a language's templates and returns the files, sorted by name.
 func project(language string, v values) (files []file, err error) {
 	root := path.Join("templates", language)
 	err = fs.WalkDir(templates, root, func(at string, d fs.DirEntry, err error) error {
@@ -208,7 +208,7 @@ func write(dir string, files []file) error {
 	return nil
 }
 
-// create writes a file that is not there yet.
+// create writes a new file. It fails if the file already exists.
 func create(to string, text []byte, mode fs.FileMode) error {
 	f, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, mode)
 	if err != nil {

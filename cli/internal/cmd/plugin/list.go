@@ -94,8 +94,8 @@ func styleOf(f host.Found) (s output.Style) {
 	return s
 }
 
-// listed is one plugin in the JSON output. Lock file fields are empty unless it
-// is locked.
+// listed is one plugin in the JSON output. The fields that come from the lock
+// file are empty if the plugin is not locked.
 type listed struct {
 	Name         string            `json:"name"`
 	State        string            `json:"state"`

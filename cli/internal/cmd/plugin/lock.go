@@ -138,12 +138,13 @@ func runLock(ctx context.Context, o *lockOptions) error {
 	return err
 }
 
-// appendSpecs writes how the plugins are named in specifications.
+// appendSpecs appends the strategy specification that selects each plugin.
 func (o *lockOptions) appendSpecs(dst []byte) []byte {
 	for _, path := range o.paths {
 		spec, next := specName+":"+nameOf(path), byte('?')
 		add := func(name, value string) {
-			spec += string(next) + name + "=" + strings.NewReplacer("%", "%25", "&", "%26", ",", "%2C").Replace(filepath.ToSlash(value))
+			spec += string(next) + name + "=" +
+				strings.NewReplacer("%", "%25", "&", "%26", ",", "%2C").Replace(filepath.ToSlash(value))
 			next = '&'
 		}
 		if filepath.Clean(o.lock) != host.DefaultLock {
@@ -152,14 +153,15 @@ func (o *lockOptions) appendSpecs(dst []byte) []byte {
 		if dir := filepath.Dir(path); dir != filepath.Dir(o.lock) {
 			add("folder", dir)
 		}
-		if platform, _, err := host.Sum(path); err == nil && (platform == host.Platform() || platform == host.AnyPlatform) {
+		if platform, _, err := host.Sum(path); err == nil &&
+			(platform == host.Platform() || platform == host.AnyPlatform) {
 			dst = fmt.Appendf(dst, "to use %s, select the strategy %s\n", nameOf(path), spec)
 		}
 	}
 	return dst
 }
 
-// touched lists the plugins that the command is about, sorted.
+// touched returns the sorted names of the plugins being locked or removed.
 func (o *lockOptions) touched() []string {
 	names := slices.Clone(o.remove)
 	for _, path := range o.paths {
@@ -208,7 +210,7 @@ func (o *lockOptions) change(ctx context.Context, l *host.Lock) error {
 	return nil
 }
 
-// A foreign executable is one for another platform.
+// foreign describes an executable that was built for another platform.
 type foreign struct{ path, platform, sum string }
 
 func (o *lockOptions) addForeign(l *host.Lock, f foreign) error {
@@ -224,7 +226,7 @@ func (o *lockOptions) addForeign(l *host.Lock, f foreign) error {
 			o.lock, p.Version, name, o.version)
 	}
 	p.SHA256 = map[string]string{f.platform: f.sum}
-	l.Add(p) // keeps the sums of other platforms
+	l.Add(p) // keeps the checksums of other platforms
 	return nil
 }
 
@@ -233,8 +235,8 @@ func nameOf(path string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(filepath.Base(path), host.FilePrefix), ".exe")
 }
 
-// hint adds the flag that most often fixes an error: a timeout, or PATH for a
-// script that does not start.
+// hint extends err with the flag that is most likely to fix it: a longer
+// timeout, or --env PATH for a script that does not start.
 func hint(err error, path string, env []string) error {
 	switch {
 	case startTimedOut(err):

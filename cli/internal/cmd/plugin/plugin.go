@@ -74,12 +74,12 @@ func noPlace(command string) cobra.PositionalArgs {
 	}
 }
 
-// config is how plugins are run by these commands.
+// config returns the configuration with which these commands run plugins.
 func (p *place) config() host.Config {
 	return host.Config{Lock: p.lock, Folders: p.folders, Logger: logger()}
 }
 
-// read returns the lock file, which has to be there.
+// read reads the lock file. A missing file is an error.
 func (p *place) read() (*host.Lock, error) {
 	path := cmp.Or(p.lock, host.DefaultLock)
 	l, err := host.ReadLock(path)
@@ -105,7 +105,7 @@ func dash(text string) output.Cell {
 	return output.Cell{Text: output.Clean(text)}
 }
 
-// lockedNames completes the names of the plugins in a lock file.
+// lockedNames returns the plugin names in the lock file, for shell completion.
 func (p *place) lockedNames() []string {
 	l, err := p.read()
 	if err != nil {

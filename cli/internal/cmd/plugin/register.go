@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// specName is what plugins are called in specifications, before the colon.
+// specName is the strategy name that selects a plugin, as in "plugin:NAME".
 const specName = "plugin"
 
 // ending is the time allowed for stopping plugins.
@@ -20,8 +20,8 @@ const ending = 3 * time.Second
 // current holds the streams of the most recent run.
 var current atomic.Pointer[iostreams.Streams]
 
-// Register registers the "plugin" specification, unless the program already
-// has. Plugin failures are logged to the standard error of the latest caller.
+// Register registers the strategy "plugin", unless that name is already taken.
+// Plugin failures are logged to the standard error of the most recent caller.
 func Register(io *iostreams.Streams) {
 	current.Store(io)
 	register()
@@ -36,14 +36,15 @@ var register = sync.OnceFunc(func() {
 	d.New = func(s strategy.Spec) (strategy.Assignor, error) {
 		a, err := parsed(s)
 		if err == nil {
-			linger(current.Load()) // an interrupted command closes it
+			linger(current.Load()) // an interrupted command must still stop the plugin
 		}
 		return a, err
 	}
 	strategy.Register(specName, d)
 })
 
-// linger gives a run that is interrupted the time to end plugins.
+// linger extends the grace period after an interrupt, so that the command has
+// time to stop its plugins.
 func linger(s *iostreams.Streams) {
 	for {
 		now := s.Linger.Load()

@@ -28,7 +28,7 @@ func state(f host.Found) string {
 	return "unreadable"
 }
 
-// reason is why a plugin would not run, "" if it would.
+// reason returns why a plugin cannot run, or "" if it can.
 func reason(f host.Found) string {
 	if f.Err == nil {
 		return ""

@@ -23,7 +23,7 @@ import (
 type testOptions struct {
 	io    *iostreams.Streams
 	place place
-	what  string // a path or a name
+	what  string // an executable's path, or the name of a locked plugin
 	env   []string
 	rules strategytest.Options
 	full  bool
@@ -78,7 +78,8 @@ NAME from the lock file.`,
 	return cmd
 }
 
-// byPath says whether an executable is named, not a plugin of the lock file.
+// byPath reports whether the argument is an executable's path rather than a
+// plugin name from the lock file.
 func (o *testOptions) byPath() bool {
 	if strings.ContainsRune(o.what, '/') || strings.ContainsRune(o.what, filepath.Separator) {
 		return true
@@ -116,7 +117,7 @@ func runTest(ctx context.Context, o *testOptions) error {
 	}
 	rules, broken := 0, 0
 	rule := o.rules
-	rule.Patience += o.startTimeout + time.Second // the deadlines of a restart and of the call come first
+	rule.Patience += o.startTimeout + time.Second // let the plugin's start and call timeouts expire first
 	err = rule.Each(next, func(name, demand string, faults []*strategytest.Fault) {
 		if ctx.Err() != nil {
 			return
@@ -141,7 +142,8 @@ func runTest(ctx context.Context, o *testOptions) error {
 	return nil
 }
 
-// mostShown truncates output lines, in bytes. Most groups fit.
+// mostShown is the length in bytes at which an output line is truncated. It is
+// enough for most example groups.
 const mostShown = 1000
 
 // appendRule formats one rule's result.
@@ -191,30 +193,31 @@ func (o *testOptions) start(ctx context.Context) (strategy.Assignor, error) {
 	return tested{Assignor: a, ctx: ctx, catalog: catalog}, nil
 }
 
-// tested is a plugin that is interrupted with the command.
+// tested wraps a plugin so that interrupting the command cancels Assign.
 type tested struct {
 	*host.Assignor
 	ctx     context.Context //nolint:containedctx // rules have contexts of their own
-	catalog *host.Catalog   // its own, or nil
+	catalog *host.Catalog   // closed with the plugin; nil for a plugin given by path
 }
 
-// Assign asks the plugin, unless the command is interrupted.
+// Assign calls the plugin, and cancels the call if the command is interrupted.
 func (t tested) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	// A cancelled call ends the process, and --timeout is not for its restart.
+	// A previously cancelled call kills the plugin process. Restart it here, so
+	// that the restart does not count against --timeout.
 	if err := t.Start(ctx); err != nil {
 		return strategy.Assignment{}, hint(err, "", nil)
 	}
 	a, err := t.Assignor.Assign(ctx, g)
-	if !errors.Is(err, context.DeadlineExceeded) { // strategytest names --timeout for those
+	if !errors.Is(err, context.DeadlineExceeded) { // strategytest adds its own hint to deadline errors
 		err = hint(err, "", nil)
 	}
 	return a, err
 }
 
-// Close ends the plugin.
+// Close stops the plugin process.
 func (t tested) Close() error {
 	err := t.Assignor.Close()
 	if t.catalog != nil {

@@ -27,7 +27,7 @@ type options struct {
 
 	strategies []string
 	assertions []*simulation.Assertion
-	junit      string // files, "" for none
+	junit      string // this and the next two fields are output paths; "" if not requested
 	html       string
 	save       string
 	protocols  protocols.Options

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 )
 
-// writeHTML writes the page.
+// writeHTML writes the report requested with --html.
 func (o *options) writeHTML(r *replayed) error {
 	c, err := page.OfResults("", r.results)
 	if err != nil {
@@ -20,7 +20,7 @@ func (o *options) writeHTML(r *replayed) error {
 	c.Summary = report.SummaryTable(r.results)
 	d := &page.Data{Title: "Replay", Command: o.IO.Command(), Facts: []string{o.Note(r.loaded.Past) + "."}}
 	if o.Anonymise {
-		d.Command = "" // it names files and the group
+		d.Command = "" // the command line would reveal file and group names
 	}
 	d.Add(c)
 	if costs := slices.Concat(r.costs...); len(costs) > 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A document is the output of -o json. It has costs; simulate --trace has
-// assignments.
+// A document is the output of -o json. It contains the cost of each step but no
+// assignments, which simulate --trace prints.
 type document struct {
 	Trace   facts    `json:"trace"`
 	Results []result `json:"results"`
@@ -69,7 +69,8 @@ func (r *replayed) document() ([]byte, error) {
 	return json.Marshal(d)
 }
 
-// failures is nil where nothing was asserted.
+// failures converts failed assertions to their JSON form. A nil list, which
+// means that there were no assertions, stays nil.
 func failures(list []simulation.Failure) []failure {
 	if list == nil {
 		return nil

@@ -17,12 +17,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// replayed holds the recorded result, if known, followed by each strategy's.
+// replayed holds the recorded result, if known, and then one result per
+// strategy.
 type replayed struct {
 	loaded   *source.Case
 	results  []*simulation.Result
-	failed   [][]simulation.Failure // of each result; nil where nothing was asserted
-	costs    [][]protocols.Costs    // of each result, under each protocol
+	failed   [][]simulation.Failure // failed assertions per result; nil without assertions
+	costs    [][]protocols.Costs    // rebalance costs per result and protocol
 	verdicts verdict.Verdicts
 }
 

@@ -22,7 +22,7 @@ type sums struct {
 	Bound     bool    `json:"bound,omitempty"` // with weights, the minimum number of moves is unknown
 	WorstSkew float64 `json:"worst_skew"`
 	MeanSkew  float64 `json:"mean_skew"`
-	Skew      float64 `json:"skew"` // in the end
+	Skew      float64 `json:"skew"` // skew of the last non-empty group
 }
 
 // sum totals a result. The skew figures include the first step.
@@ -50,8 +50,8 @@ func sum(r *simulation.Result) sums {
 type sumColumn struct {
 	title, help string
 	of          func(*sums) float64
-	compared    bool // with what was recorded
-	exact       bool // only known without weights
+	compared    bool // also show the difference from the recorded result
+	exact       bool // the value is known only if partitions have no weights
 }
 
 var sumColumns = []sumColumn{
@@ -80,11 +80,11 @@ func columns() string {
 	return b.String()
 }
 
-// sumTable has a row for each strategy.
+// sumTable returns the table of totals, with a row for each strategy.
 func sumTable(r *replayed) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}, Legend: output.Legend{}}
 	for _, c := range sumColumns {
-		if !slices.Contains(titles, c.title) { // else explained below the steps
+		if !slices.Contains(titles, c.title) { // the step table's legend explains the other columns
 			g.Legend[c.title] = c.help
 		}
 		g.Columns = append(g.Columns, output.Column{Title: c.title, Right: true})

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// exitCodes is a help topic: it runs nothing.
+// exitCodes returns the help topic that lists the exit codes.
 func exitCodes() *cobra.Command {
 	return &cobra.Command{
 		Use:   "exit-codes",
@@ -39,7 +39,8 @@ silently. On systems without SIGPIPE, the exit code is then 141.`,
 	}
 }
 
-// helpCommand is like cobra's, but fails on an unknown topic.
+// helpCommand replaces Cobra's help command, so that an unknown topic is an
+// error.
 func helpCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [COMMAND]",
@@ -75,5 +76,6 @@ func helpCommand() *cobra.Command {
 
 // topics returns the subcommands and help topics of a command.
 func topics(at *cobra.Command) []*cobra.Command {
-	return slices.DeleteFunc(slices.Clone(at.Commands()), func(c *cobra.Command) bool { return !c.IsAvailableCommand() && !c.IsAdditionalHelpTopicCommand() })
+	return slices.DeleteFunc(slices.Clone(at.Commands()),
+		func(c *cobra.Command) bool { return !c.IsAvailableCommand() && !c.IsAdditionalHelpTopicCommand() })
 }

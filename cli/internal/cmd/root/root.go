@@ -32,7 +32,8 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// Run runs the command that args name. An error of the command line is a [*cmdutil.UsageError].
+// Run runs the command that args selects. It returns a [*cmdutil.UsageError] if
+// the command line is invalid.
 func Run(ctx context.Context, args []string, io *iostreams.Streams) error {
 	started := false
 	io.Args = args
@@ -50,11 +51,13 @@ func Run(ctx context.Context, args []string, io *iostreams.Streams) error {
 	case started:
 		return err
 	}
-	// Whatever goes wrong before a command starts is about flags, arguments or names of commands.
+	// An error before the command starts can only concern flags, arguments or
+	// command names, so it is a usage error.
 	return cmdutil.Usage("%w\nSee '%s --help'.", trimmed(err), found.CommandPath())
 }
 
-// trimmed takes the line feeds off the end of cobra's errors, which suggest commands on lines of their own.
+// trimmed removes the trailing newlines that Cobra leaves in an error when it
+// suggests commands.
 func trimmed(err error) error {
 	text := strings.TrimRight(err.Error(), "\n")
 	if text == err.Error() {
@@ -63,7 +66,8 @@ func trimmed(err error) error {
 	return errors.New(text)
 }
 
-// NewCommand returns the command tree, which [Run] executes and docs/reference is generated from.
+// NewCommand returns the command tree that [Run] executes. The pages in
+// docs/reference are generated from this tree.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   io.Name,
@@ -111,7 +115,7 @@ without a cluster.`,
 	cmd.SetFlagErrorFunc(unknownFlag)
 	cmd.InitDefaultCompletionCmd()
 	for _, c := range cmd.Commands() {
-		if c.Name() == "completion" { // it would take any argument
+		if c.Name() == "completion" { // by default, this command accepts any argument
 			c.Args = cobra.NoArgs
 			c.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 		}
@@ -135,7 +139,8 @@ func unknownFlag(cmd *cobra.Command, err error) error {
 	if !errors.As(err, &missing) || missing.GetSpecifiedName() == "" {
 		return err
 	}
-	if missing.GetSpecifiedName() == "bootstrap-server" && cmd.Flags().Lookup("brokers") != nil { // as Kafka's own tools call it
+	// Kafka's own tools use --bootstrap-server instead of --brokers.
+	if missing.GetSpecifiedName() == "bootstrap-server" && cmd.Flags().Lookup("brokers") != nil {
 		return fmt.Errorf("%w; did you mean --brokers?", err)
 	}
 	var names []string

@@ -1,5 +1,6 @@
 // Package run implements the run command. It runs a program and acts as the
-// sentinel of its consumers: it leaves their groups if the program dies.
+// sentinel of the program's consumers: if the program dies, the command sends
+// LeaveGroup on their behalf.
 package run
 
 import (

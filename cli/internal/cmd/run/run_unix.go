@@ -33,12 +33,12 @@ var forwarded = []os.Signal{
 }
 
 // run runs the program until it exits. Signals are meant for the program, so
-// Linger keeps Main from returning on one.
+// run sets an unlimited Linger to stop Main from returning on an interrupt.
 func run(o *options) error {
 	o.io.Linger.Store(math.MaxInt64)
 	signals := make(chan os.Signal, 64)
-	// Subscribe before the start, so that no signal is lost. Job control
-	// signals are left to the terminal.
+	// Subscribe to signals before starting the program, so that none is lost.
+	// Job control signals are left to the terminal.
 	signal.Notify(signals, append(forwarded, unix.SIGCHLD)...)
 	defer signal.Stop(signals)
 
@@ -82,7 +82,7 @@ func notStarted(o *options, err error) error {
 
 // wait passes signals on until the program has ended, and returns its exit code.
 func wait(cmd *exec.Cmd, signals <-chan os.Signal, w *witness) int {
-	early := len(signals) // sent before the program could receive them
+	early := len(signals) // signals that arrived before the program could receive them
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	for {
@@ -92,7 +92,7 @@ func wait(cmd *exec.Cmd, signals <-chan os.Signal, w *witness) int {
 			case sig == unix.SIGCHLD:
 				collect(cmd.Process.Pid)
 			case !reached(sig, cmd.Process.Pid, w) || early > 0:
-				_ = cmd.Process.Signal(sig) // it may have exited already
+				_ = cmd.Process.Signal(sig) // the program may have exited already
 			}
 			if early--; len(signals) == 0 {
 				clear(w.seen)
@@ -103,8 +103,9 @@ func wait(cmd *exec.Cmd, signals <-chan os.Signal, w *witness) int {
 	}
 }
 
-// reached reports whether the program has received a signal from its sender.
-// Without a witness, that is known only of the signals that a terminal sends.
+// reached reports whether sig was also delivered directly to the program, so
+// that forwarding would duplicate it. If the witness shell is unavailable,
+// reached can tell this only for signals that a terminal sends.
 func reached(sig os.Signal, program int, w *witness) bool {
 	time.Sleep(signalSpread)
 	if w.update() {
@@ -145,7 +146,7 @@ func exitCode(cmd *exec.Cmd, err error) int {
 	return cmd.ProcessState.ExitCode()
 }
 
-// sentinels guards every member that registers through the socket.
+// sentinels watches every member that registers through the sentinel socket.
 type sentinels struct {
 	options *options
 	door    *sentinelproto.Listener
@@ -178,7 +179,8 @@ func (s *sentinels) take() {
 	}
 }
 
-// guard is the sentinel of one member.
+// guard watches one member's connection, and sends LeaveGroup if the member
+// dies.
 func (s *sentinels) guard(conn net.Conn) {
 	out := sentinelproto.Keep(s.dead, conn)
 	s.mu.Lock()
@@ -200,8 +202,8 @@ func (s *sentinels) guard(conn net.Conn) {
 const lateness = 100 * time.Millisecond
 
 // finish waits a limited time for the exited program's members to leave their
-// groups. Members in surviving child processes lose their sentinel; under PID 1
-// they die too.
+// groups. Members in surviving child processes are no longer watched. If this
+// process is PID 1, finish kills those child processes first.
 func (s *sentinels) finish(patience time.Duration) {
 	timer := time.AfterFunc(patience, s.giveUp)
 	defer timer.Stop()

@@ -12,8 +12,9 @@ import (
 	"time"
 )
 
-// witnessScript prints the number of each signal in its arguments that it
-// receives, and 0 for each line of input. A signal can interrupt read.
+// witnessScript traps the signals given as arguments, and prints a signal's
+// number when it arrives. It also prints 0 for each line of input. The loop
+// retries if a signal interrupts the shell's read.
 const witnessScript = `for s; do trap "echo $s; again=1" "$s"; done
 while again=; read -r _ && echo 0 || [ "$again" ]; do :; done`
 
@@ -21,19 +22,21 @@ while again=; read -r _ && echo 0 || [ "$again" ]; do :; done`
 // service one by one, as systemd does.
 const signalSpread = 20 * time.Millisecond
 
-// A witness is a shell in the process group of this process and the program.
-// Nobody signals it alone, so a signal that it receives has also reached the
-// program. A process group of the program's own would not do: SIGKILL and job
-// control would no longer reach the program, and systemd would still signal it.
+// A witness is a helper shell that detects signals sent to the whole process
+// group. It shares that group with this process and the program, so a signal
+// that reaches the witness has also reached the program. Giving the program its
+// own process group is no alternative: SIGKILL and job control would no longer
+// reach it, and systemd would still signal it directly.
 type witness struct {
 	cmd  *exec.Cmd
 	in   io.Writer
 	out  *os.File
 	read *bufio.Reader
-	seen map[os.Signal]int // received, and not yet matched with one of this process
+	seen map[os.Signal]int // signals that the witness received and this process has yet to handle
 }
 
-// startWitness returns a witness that never sees a signal if there is no shell.
+// startWitness starts the witness shell. If the shell cannot be started, the
+// returned witness never reports a signal.
 func startWitness(signals []os.Signal) *witness {
 	w := &witness{cmd: exec.Command("/bin/sh", "-c", witnessScript, "signal-witness"), seen: map[os.Signal]int{}}
 	w.cmd.Dir, w.cmd.Env = "/", []string{}
@@ -53,8 +56,8 @@ func startWitness(signals []os.Signal) *witness {
 	return w
 }
 
-// update adds to seen the signals that the witness has received. It reports
-// false if the witness does not respond, and then no longer asks it.
+// update adds the signals that the witness has received to w.seen. Once the
+// witness fails to respond, update always returns false.
 func (w *witness) update() bool {
 	if w.in == nil {
 		return false

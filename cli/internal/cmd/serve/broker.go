@@ -28,23 +28,25 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 	g := groupOf(q)
 	s.names.addRacks(g, q.Topics)
 	s.table.ApplyAll(g.Members)
-	defer s.warnMissing(g) // afterwards, because assigning reloads rules
+	defer s.warnMissing(g) // deferred, because Assign may reload the rules file
 	assignors := chain(s.assignor)
-	// A plugin may be cooperative by itself. Play its rounds to the end, since
-	// the broker does not ask again for what was withheld.
+	// A plugin may withhold partitions, as a cooperative assignor does. Run all
+	// of its rounds here, because the broker never asks again for withheld
+	// partitions.
 	for range simulation.MaxRounds {
 		f := strategy.Fallback(assignors[0], assignors[1:]...)
 		if slices.ContainsFunc(f.Then, isCooperative) {
-			f.First = strategy.Cooperative(f.First) // or withholding would be invalid
+			f.First = strategy.Cooperative(f.First) // only a cooperative assignor may withhold partitions
 		}
 		f.Logger = s.log
 		f.OnFailure = func(x strategy.Failure) {
 			s.degraded.Store(true)
-			if assignors = assignors[1:]; len(assignors) > 0 { // later rounds skip it
+			if assignors = assignors[1:]; len(assignors) > 0 { // later rounds skip the failed assignor
 				s.warn("assignor %s failed (%s), so its fallback %s applies", x.Assignor, x.Cause, x.Next)
 			}
 		}
-		// The jar has the last resort, which follows assignkit.unowned.
+		// If every assignor fails, the jar applies its own fallback, as
+		// configured by assignkit.unowned.
 		a, err := f.Try(ctx, g)
 		if err != nil {
 			return nil, err

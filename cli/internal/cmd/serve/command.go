@@ -83,7 +83,8 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	return cmd
 }
 
-// check returns the member's description if the command line is valid.
+// check validates the command line, and returns the member's labels and
+// capacity.
 func (o *options) check() (*protocol.UserData, error) {
 	if o.strategy == "" {
 		return nil, cmdutil.Usage("--strategy is missing; see '%s strategies'", o.io.Name)
@@ -112,7 +113,7 @@ func (o *options) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, strategy.Close(s.assignor)) }()
 
-	if os.Getenv("GOGC") == "" { // the heap is small, so each large request would collect several times
+	if os.Getenv("GOGC") == "" { // with a small heap, each large request would trigger several collections
 		defer debug.SetGCPercent(debug.SetGCPercent(400))
 	}
 	var background sync.WaitGroup
@@ -135,7 +136,8 @@ func (o *options) run(ctx context.Context) (err error) {
 	return o.exchange(ctx, s, greeting.Encode())
 }
 
-// exchange writes the greeting, and then responds until the input ends.
+// exchange writes the greeting, and then responds to requests until the input
+// ends.
 func (o *options) exchange(ctx context.Context, s *server, message []byte) error {
 	in := input.Until(ctx, o.io.In)
 	for {

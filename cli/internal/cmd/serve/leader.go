@@ -32,7 +32,8 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	}
 	join := s.host.Decode(members)
 	s.table.ApplyAll(join.Members)
-	// A broker does not warn, because its table serves all groups.
+	// Warn about unused entries only here: on a broker, one member table serves
+	// all groups, so unused entries are normal.
 	if warning := s.table.Unmatched(join.Members); warning != s.unmatched {
 		if s.unmatched = warning; warning != "" {
 			s.log.Warn("member table has unused entries", "group", q.Group, "entries", warning)
@@ -40,8 +41,9 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	}
 	round := adapter.Round{Group: q.Group, Generation: strategy.NoGeneration, Topics: sent.Topics}
 	if s.host.Name() == protocol.StickyName {
-		// Members send this generation back with their claims, so it has to
-		// grow. Java does not reveal the real one.
+		// Members send this generation back with their owned partitions, so it
+		// must increase. The Java client does not pass the real generation to
+		// assignors.
 		for _, m := range join.Members {
 			round.Generation = max(round.Generation, m.Generation+1, 1)
 		}

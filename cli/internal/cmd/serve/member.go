@@ -13,24 +13,25 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// With "auto" a member states nothing, like our consumer with its own assignors.
+// conversions maps the values of assignkit.conversion to the member's
+// preference on converting the group to KIP-848. "auto" states no preference.
 var conversions = map[string]protocol.Conversion{
 	"auto": 0, "allow": protocol.ConversionAllowed, "refuse": protocol.ConversionRefused,
 }
 
-// describe checks a member's labels and capacity. Errors call them by the given
-// names.
+// describe validates a member's labels and capacity, and returns them as user
+// data. labelName and capacityName name the two settings in errors.
 func describe(labels []string, capacity int32, labelName, capacityName string) (*protocol.UserData, error) {
 	if capacity < 1 || capacity > strategy.MaxCapacity {
 		return nil, fmt.Errorf("%s %d: must be from 1 to %d", capacityName, capacity, strategy.MaxCapacity)
 	}
 	u := &protocol.UserData{Labels: map[string]string{}}
-	if capacity > 1 { // like our consumer, send no default
+	if capacity > 1 { // omit the default capacity, as assignkit's consumer does
 		u.Capacity = capacity
 	}
 	for _, label := range labels {
 		key, value, ok := strings.Cut(label, "=")
-		key, value = strings.TrimSpace(key), strings.TrimSpace(value) // as typed in a properties file
+		key, value = strings.TrimSpace(key), strings.TrimSpace(value) // a properties file may have spaces around "="
 		if !ok || key == "" {
 			return nil, fmt.Errorf("%s %s: must be KEY=VALUE", labelName, label)
 		}
@@ -70,7 +71,8 @@ func (s *server) respondToMember(body []byte) (response pipe.MemberResponse, err
 	return response, err
 }
 
-// userData leaves out the member's last assignment, which the jar adds.
+// userData encodes the member's user data for JoinGroup. It omits the member's
+// last assignment, which the jar adds.
 func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byte, error) {
 	host, err := adapter.New(s.assignor,
 		adapter.Options{Labels: self.Labels, Capacity: self.Capacity, Timeout: q.Timeout * 3 / 4, Logger: s.log})
@@ -104,8 +106,9 @@ func (s *server) notify(q *pipe.MemberRequest) {
 	}
 }
 
-// mayHaveChanged compares a static member with the metadata that its leader
-// saw. A restarted static member gets its old assignment without a rebalance.
+// mayHaveChanged reports whether a static member's metadata may differ from the
+// metadata that the leader used. This can happen because a restarted static
+// member gets its old assignment back without a rebalance.
 func mayHaveChanged(q *pipe.MemberRequest, self *protocol.UserData) bool {
 	dropped := q.UserData != nil && len(q.UserData) == 0 // see protocol.Conversion
 	return dropped || hostpolicy.Unconfirmed(q.UserData, self) ||

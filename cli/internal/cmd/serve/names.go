@@ -23,24 +23,25 @@ import (
 )
 
 const (
-	// refreshInterval is how often all names are loaded. That drops deleted
-	// topics, and keeps the connection from idling out.
+	// refreshInterval is how often all topic names are reloaded. A reload drops
+	// deleted topics, and keeps the broker from closing an idle connection.
 	refreshInterval = 5 * time.Minute
 	// A failed load is retried after a time that doubles within these bounds.
 	minBackoff, maxBackoff = 100 * time.Millisecond, 10 * time.Second
-	// lookupPause separates the attempts for a waiting request.
+	// lookupPause is the delay between lookup retries while a request is
+	// waiting.
 	lookupPause = 10 * time.Millisecond
 )
 
 type topicID = [16]byte
 
-// topicNames caches the names and racks of topics by id. One goroutine runs run
-// and fetch; the other methods are for other goroutines.
+// topicNames caches the names and racks of topics by ID. A single background
+// goroutine executes the methods run and fetch. Other goroutines call the rest.
 type topicNames struct {
 	addrs   []string
 	timeout time.Duration
 	log     *slog.Logger
-	brokers conn.Hedger[*transport.Conn] // belongs to run
+	brokers conn.Hedger[*transport.Conn] // used only by the background goroutine
 	lookups chan lookup
 
 	hasRacks atomic.Bool // some broker has a rack
@@ -49,7 +50,7 @@ type topicNames struct {
 	known map[topicID]strategy.Topic
 }
 
-// A lookup asks run to fetch some names.
+// A lookup asks the background goroutine to fetch the names of some topics.
 type lookup struct {
 	ids  []topicID
 	done chan error // buffered
@@ -91,7 +92,8 @@ func (n *topicNames) fill(ctx context.Context, topics []pipe.Topic) error {
 	return nil
 }
 
-// lookUp has run fetch the names. The fetch outlives ctx, for the next request.
+// lookUp asks the background goroutine to fetch the names, and waits. The fetch
+// continues after ctx ends, so that the next request finds them cached.
 func (n *topicNames) lookUp(ctx context.Context, ids []topicID) error {
 	l := lookup{ids: ids, done: make(chan error, 1)}
 	select {
@@ -122,7 +124,7 @@ func (n *topicNames) fillKnown(topics []pipe.Topic) (missing []topicID) {
 	return missing
 }
 
-// run loads all names now and then, and serves lookups, until ctx ends.
+// run periodically reloads all topic names and serves lookups, until ctx ends.
 func (n *topicNames) run(ctx context.Context) {
 	defer n.brokers.Close()
 	refresh, backoff, warned := time.NewTimer(0), minBackoff, false
@@ -140,7 +142,8 @@ func (n *topicNames) run(ctx context.Context) {
 				backoff, warned = minBackoff, false
 				continue
 			}
-			// Early failures are normal: the broker starts this process first.
+			// Early failures are normal, because the broker starts this process
+			// before it accepts connections.
 			if backoff == maxBackoff && !warned {
 				n.log.Warn("loading topic names failed; retrying", "error", err)
 				warned = true
@@ -151,7 +154,8 @@ func (n *topicNames) run(ctx context.Context) {
 	}
 }
 
-// fetch adds the names of ids to the cache. For nil it replaces the cache.
+// fetch adds the given topics to the cache. If ids is nil, it reloads all
+// topics.
 func (n *topicNames) fetch(ctx context.Context, ids []topicID) error {
 	response, err := conn.Hedge(ctx, &n.brokers, n.addrs,
 		func(ctx context.Context, c *transport.Conn) (*kmsg.MetadataResponse, error) {
@@ -185,7 +189,7 @@ func (n *topicNames) fetch(ctx context.Context, ids []topicID) error {
 	if err == nil && len(names) < len(ids) {
 		err = sarama.ErrIncompleteResponse
 	}
-	if err != nil && len(n.addrs) > 1 { // another broker may be further ahead
+	if err != nil && len(n.addrs) > 1 { // another broker may have newer metadata
 		n.brokers.Close()
 		n.addrs = append(n.addrs[1:], n.addrs[0])
 	}

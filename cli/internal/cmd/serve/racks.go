@@ -22,8 +22,8 @@ func describeTopic(from *kmsg.MetadataResponseTopic, racks map[int32]string) str
 	return t
 }
 
-// refreshRacks fetches the topics again if brokers have racks, because leaders
-// and replicas move. After an error, the cache keeps what it had.
+// refreshRacks refreshes the topics' metadata if brokers have racks, because
+// leaders and replicas move. After an error, the cached racks remain in use.
 func (n *topicNames) refreshRacks(ctx context.Context, topics []pipe.Topic) error {
 	var ids []topicID
 	for _, t := range topics {
@@ -47,8 +47,8 @@ func (n *topicNames) refreshRacks(ctx context.Context, topics []pipe.Topic) erro
 	}
 }
 
-// addRacks supplies what the broker hides from assignors: the racks of leaders,
-// and on Kafka 4.0 those of replicas too.
+// addRacks adds the rack information that the broker does not give assignors:
+// the leaders' racks and, on Kafka 4.0, also the replicas' racks.
 func (n *topicNames) addRacks(g *strategy.Group, topics []pipe.Topic) {
 	ids := make(map[string]topicID, len(topics))
 	for _, t := range topics {

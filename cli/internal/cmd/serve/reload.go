@@ -8,8 +8,9 @@ import (
 
 const minReloadPause, maxReloadPause = time.Second, 30 * time.Second
 
-// keepReloading upgrades plugins until ctx ends. It polls, because the jar sends
-// no signal and a request has no time for a plugin's start and self-test.
+// keepReloading reloads changed plugins until ctx ends. It polls, because the
+// jar sends no reload signal, and starting and testing a plugin would take too
+// long during a request.
 func keepReloading(ctx context.Context, log *slog.Logger, reload func(context.Context) error) {
 	pause, logged := minReloadPause, ""
 	for {

@@ -22,19 +22,19 @@ import (
 type server struct {
 	assignor strategy.Assignor
 	host     *adapter.Host     // runs assignor for classic groups
-	inputs   hostpolicy.Inputs // missing on the broker
+	inputs   hostpolicy.Inputs // tracks warnings about inputs that the broker does not provide
 	table    *membertable.File
 	names    *topicNames // nil without --brokers
 	log      *slog.Logger
 	oldJar   sync.Once // warns once about an old jar
 
-	unmatched string // the last warning about table
+	unmatched string // the last warning about unused member table entries
 
-	warnings []string    // for the response at hand
-	degraded atomic.Bool // likewise
+	warnings []string    // warnings for the current response
+	degraded atomic.Bool // an assignor failed during the current request
 }
 
-// A starter is a plugin.
+// A starter is an assignor that has a process to start, such as a plugin.
 type starter interface{ Start(context.Context) error }
 
 // start prepares the assignor, so that the first request does not wait for it.
@@ -46,7 +46,7 @@ func (s *server) start(ctx context.Context, labels map[string]string, capacity i
 		return nil, err
 	}
 	if f, ok := strategy.As[*strategy.FallbackAssignor](s.assignor); ok && f.OnFailure == nil {
-		f.OnFailure = func(strategy.Failure) { s.degraded.Store(true) } // a wrapper would hide it
+		f.OnFailure = func(strategy.Failure) { s.degraded.Store(true) } // a wrapper around f would hide the failure
 	}
 	var err error
 	s.host, err = adapter.New(s.assignor, adapter.Options{Labels: labels, Capacity: capacity, Logger: s.log})
@@ -97,8 +97,9 @@ func (s *server) warn(format string, args ...any) {
 	s.warnings = append(s.warnings, fmt.Sprintf(format, args...))
 }
 
-// groupOf converts a request whose topics have names. It sorts members and
-// topics, which saves each user of the group a sorted copy.
+// groupOf converts a request to a group. The topic names must be filled in
+// already. It sorts members and topics, so that later code needs no sorted
+// copy.
 func groupOf(q *pipe.Request) *strategy.Group {
 	g := &strategy.Group{Generation: strategy.NoGeneration, Members: make([]strategy.Member, len(q.Members))}
 	for _, t := range q.Topics {
@@ -128,7 +129,8 @@ func groupOf(q *pipe.Request) *strategy.Group {
 	return g
 }
 
-// topicOf lists racks as assignkit's consumer does: sorted, and each once.
+// topicOf converts a topic. It sorts and deduplicates each partition's racks,
+// as assignkit's consumer does.
 func topicOf(from pipe.Topic, kind pipe.Kind) strategy.Topic {
 	t := strategy.Topic{Name: from.Name, Partitions: from.Partitions, Racks: from.Racks}
 	if kind == pipe.Classic && len(t.Racks) > 0 {
@@ -144,7 +146,8 @@ func topicOf(from pipe.Topic, kind pipe.Kind) strategy.Topic {
 	return t
 }
 
-// assignments converts a valid assignment to the order and indexes of q.
+// assignments converts a valid assignment to the response format, which uses
+// the request's member order and topic indexes.
 func assignments(q *pipe.Request, a *strategy.Assignment, userData map[string][]byte) []pipe.Assignment {
 	index := make(map[string]int32, len(q.Topics))
 	for i, t := range q.Topics {

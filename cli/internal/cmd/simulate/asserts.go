@@ -16,9 +16,9 @@ func (o *options) addAssertion(text string) error {
 	return nil
 }
 
-// assert checks one case's results. It skips a recorded result, which no
-// strategy here produced. It also skips a real group's own strategy, unless
-// that is the default strategy.
+// assert checks the assertions against one case's results. It skips the result
+// recorded in a trace. It also skips the model of a real group's current
+// strategy, unless that strategy is the default.
 func (r *runner) assert(ctx context.Context, s *source.Case, out *outcomes) error {
 	if len(s.Scenario.Assertions) == 0 {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A change holds one member's gains and losses.
+// A change holds the partitions that one member gained and lost.
 type change struct {
 	member        string
 	before, after int // partition counts, or absent for a non-member
@@ -49,7 +49,8 @@ func changes(r *simulation.Result) []change {
 }
 
 // before returns the baseline assignment, which is the result of step 0. If
-// there are no later steps, it is the members' initial claims.
+// there are no later steps, the baseline is the partitions that members own in
+// the input.
 func before(r *simulation.Result) map[string][]strategy.TopicPartitions {
 	if len(r.Steps) > 1 {
 		return r.Steps[0].Assignment.Members
@@ -66,12 +67,13 @@ func before(r *simulation.Result) map[string][]strategy.TopicPartitions {
 		}
 	}
 	if len(before) == 0 {
-		return before // without claims, all members count as new
+		return before // if no member owns a partition, all members count as new
 	}
 	return owned
 }
 
-// difference returns what is in a and not in b. Both are sorted, as in an assignment.
+// difference returns the partitions in a that are not in b. Both lists must be
+// sorted.
 func difference(a, b []strategy.TopicPartitions) []strategy.TopicPartitions {
 	var out []strategy.TopicPartitions
 	for i, k := 0, 0; i < len(a); i++ {

@@ -21,7 +21,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// defaultStrategy applies where neither the command line nor the scenario names one.
+// defaultStrategy is used if neither --strategy nor the scenario names a
+// strategy.
 const defaultStrategy = "sticky"
 
 // options holds the command's flags.
@@ -182,7 +183,7 @@ func (o *options) addStrategies(text string) error {
 	return err
 }
 
-// structured reports whether the output is for programs.
+// structured reports whether the output format is JSON or YAML.
 func (o *options) structured() bool { return o.format == output.JSON || o.format == output.YAML }
 
 // check rejects conflicting flags.

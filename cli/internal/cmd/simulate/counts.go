@@ -11,7 +11,8 @@ import (
 // use those weights. Tables count partitions, as Kafka's strategies do, and
 // show lag in separate columns.
 
-// byCounts returns a result with the metrics that it has without weights.
+// byCounts returns r with its metrics recomputed from partition counts,
+// ignoring weights.
 func byCounts(r *simulation.Result) (*simulation.Result, error) {
 	if !hasWeights(r) {
 		return r, nil
@@ -28,7 +29,7 @@ func byCounts(r *simulation.Result) (*simulation.Result, error) {
 		if err != nil {
 			return nil, err
 		}
-		m.Forced, m.Placed = s.Metrics.Forced, s.Metrics.Placed // they include members that have left
+		m.Forced, m.Placed = s.Metrics.Forced, s.Metrics.Placed // keep these counts, which allow for departed members
 		s.Group, s.Metrics = &g, m
 	}
 	return counted, nil

@@ -16,7 +16,7 @@ const chunk = 4 << 20
 type document struct {
 	full    [][]byte
 	last    []byte
-	began   int                // where the last step begins in last
+	began   int                // offset of the current step in the last buffer
 	written map[string]written // each member's latest encoding
 }
 

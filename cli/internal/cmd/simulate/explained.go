@@ -9,10 +9,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// question is a partition to explain, nil for none.
+// question holds the partition given with --explain, or nil without that flag.
 type question struct{ of *strategy.TopicPartition }
 
-// parse takes TOPIC:PARTITION.
+// parse parses a flag value of the form TOPIC:PARTITION.
 func (q *question) parse(text string) error {
 	of, err := explanation.ParsePartition(text)
 	if err == nil {

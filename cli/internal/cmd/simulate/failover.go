@@ -27,7 +27,7 @@ type failover struct {
 	stories  []*protosim.Story
 }
 
-// runFailover is the command with --failover.
+// runFailover runs the simulation for --failover.
 func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Case) error {
 	if len(inputs) > 1 {
 		return fmt.Errorf("--failover accepts only one case, but the input has %d", len(inputs))
@@ -97,7 +97,7 @@ func firstRebalance(r *simulation.Result) int {
 	return 0
 }
 
-// phaseText says what has happened when the coordinator dies.
+// phaseText describes how far the rebalance has got when the coordinator dies.
 var phaseText = map[protosim.Phase]string{
 	protosim.Noticed:    "no member knows",
 	protosim.Heartbeats: "half are notified",
@@ -153,7 +153,7 @@ func (o *options) appendFailover(dst []byte, all []failover) []byte {
 	return dst
 }
 
-// writeFailover writes the page.
+// writeFailover writes the HTML report for --failover.
 func (o *options) writeFailover(all []failover) error {
 	d := &page.Data{Title: "Coordinator failover", Command: o.IO.Command()}
 	for i := range all {

@@ -35,7 +35,7 @@ func (b *htmlReport) add(out *outcomes) error {
 	return nil
 }
 
-// writeHTML writes the page.
+// writeHTML writes the report requested with --html.
 func (o *options) writeHTML(b *htmlReport) error {
 	d := &b.data
 	d.Title, d.Command = "Simulation", o.IO.Command()

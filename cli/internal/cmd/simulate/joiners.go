@@ -13,14 +13,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Range and roundrobin order members by id. The members of --join N have no
-// real ids yet, so how many partitions move depends on where they will sort.
+// The range and roundrobin assignors order members by ID. Members added with
+// --join N have no real IDs yet, so the number of moves depends on where their
+// IDs will sort.
 
-// placed runs such an assignor with the unnamed joiners at a given position.
+// placed wraps range or roundrobin, so that members added with --join N sort at
+// a given position.
 type placed struct {
 	strategy.Assignor
-	named    map[string]bool // ids of the members that the group or an event names
-	position int             // how many of those sort before the joiners
+	named    map[string]bool // IDs of the members that the input names explicitly
+	position int             // how many named members sort before the new members
 }
 
 // placeJoiners wraps c's assignor so that unnamed joiners sort at position. It
@@ -45,7 +47,8 @@ func placeJoiners(c *candidate, s *simulation.Scenario, position int) strategy.A
 	return p
 }
 
-// Assign gives the members ids that sort in the wanted order.
+// Assign runs the wrapped assignor with temporary member IDs that sort in the
+// required order.
 func (p placed) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	var named, joiners []strategy.Member
 	for _, m := range g.Canonical().Members {
@@ -70,8 +73,8 @@ func (p placed) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 	return a, err
 }
 
-// joinerNote says how much the number of moves varies with the position of the
-// joiners, or returns "" if it does not.
+// joinerNote returns a note on how the number of moves depends on where the new
+// members' IDs sort. It returns "" if the order makes no difference.
 func joinerNote(ctx context.Context, c *candidate, of *source.Case) (string, error) {
 	s := &of.Scenario
 	random := of.Origin.BrokerAssigned && s.Group.Members[0].InstanceID == ""

@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// maxLoads limits the rows of the load table. More loads are grouped in ranges.
+// maxLoads limits the rows of the load histogram. If there are more distinct
+// loads, each row covers a range.
 const maxLoads = 12
 
 // loadGrid summarises a large group as a histogram of partitions per member,

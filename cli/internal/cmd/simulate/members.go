@@ -32,7 +32,7 @@ func (v *view) memberGrid(k int) *output.Grid {
 	return g
 }
 
-// more says how many members are not shown.
+// more adds a row with the number of omitted members, if there are any.
 func (v *view) more(g *output.Grid, shown int) {
 	if rest := len(v.members[0]) - shown; rest > 0 {
 		g.Heading(fmt.Sprintf("... and %s; --full shows them", output.Count(rest, "more member")))
@@ -62,7 +62,7 @@ func (v *view) selectMembers(ks ...int) []int {
 			}
 		}
 	}
-	if v.fresh { // nothing changes: the first ones are as good as any
+	if v.fresh { // there are no changes to rank members by
 		return order[:shownMembers]
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(weight[b], weight[a]) })
@@ -71,10 +71,11 @@ func (v *view) selectMembers(ks ...int) []int {
 	return order
 }
 
-// maxListed is how long a list of partitions gets in a table before it is cut.
+// maxListed is the longest list of partitions, in bytes, that a table shows. A
+// longer list is replaced by a count.
 const maxListed = 160
 
-// moves lists what a member gains and loses.
+// moves lists the partitions that a member gains and loses.
 func (v *view) moves(c *change) output.Cell {
 	gained, lost := v.listed("+", c.gained), v.listed("-", c.lost)
 	if gained.Text != "" && lost.Text != "" {

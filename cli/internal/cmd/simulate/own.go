@@ -19,12 +19,13 @@ import (
 // group.
 type ownStrategy struct {
 	Protocol    string `json:"protocol"`           // the strategy's name in Kafka
-	Inferred    bool   `json:"inferred,omitempty"` // from the assignment, as the input does not name it
+	Inferred    bool   `json:"inferred,omitempty"` // the strategy was guessed from the assignment
 	Reproduces  bool   `json:"reproduces"`         // the model gives the present assignment
 	Approximate bool   `json:"approximate"`
 }
 
-// findOwn returns the model of a real group's strategy, or nil if there is none.
+// findOwn returns an assignor that models the strategy of a live or imported
+// group, or nil if there is no such assignor.
 func findOwn(ctx context.Context, s *source.Case) (*candidate, error) {
 	spec, reproduces := s.Model(ctx)
 	if spec == "" {
@@ -57,9 +58,10 @@ func inexact(spec string, g *strategy.Group) string {
 	return ""
 }
 
-// previewOwn adds the group's own strategy beside the default. Tables show it
-// first, and omit the default unless that does better or has assertions. JSON
-// and YAML keep the default first, because scripts expect it there.
+// previewOwn adds the group's current strategy to the comparison. Tables show
+// it first, and show the default strategy only if the default does better or
+// there are assertions to check. JSON and YAML keep the default strategy first,
+// because scripts expect it there.
 func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) error {
 	own, err := findOwn(ctx, s)
 	if err != nil {
@@ -99,8 +101,9 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 	return err
 }
 
-// defaultIsBetter reports whether the runner's second strategy ends with more
-// even partition counts than its first, or as even with fewer moves.
+// defaultIsBetter reports whether the default strategy (second in r) beats the
+// group's current strategy (first in r). More even partition counts win, and
+// fewer moves break a tie.
 func defaultIsBetter(ctx context.Context, r *runner, s *simulation.Scenario) (bool, error) {
 	var regret [2]float64
 	var moves [2]int
@@ -150,8 +153,8 @@ func ownNote(own *candidate, s *source.Case) string {
 	return model
 }
 
-// warnOfRange warns if --strategy range, on a real group, is not what Kafka's
-// assignor of that name would do.
+// warnOfRange warns if assignkit's range strategy would assign a real group
+// differently from Kafka's RangeAssignor.
 func (o *options) warnOfRange(ctx context.Context, s *simulation.Scenario) error {
 	ours, err := source.Run(ctx, s, "range")
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A runner has the strategies to compare.
+// A runner runs each case under all the strategies being compared.
 type runner struct {
 	strategies []candidate
 	verdicts   verdict.Verdicts
@@ -27,8 +27,8 @@ type runner struct {
 	htmlReport htmlReport
 
 	// For a live or imported group:
-	counts bool     // tables count partitions, although they have weights
-	notes  []string // how far the preview can be trusted
+	counts bool     // tables show partition counts and ignore lag weights
+	notes  []string // caveats about the accuracy of the preview
 
 	say func(note string) // prints a note at once; set only for JSON and YAML
 }
@@ -169,7 +169,8 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 	return out, r.htmlReport.add(shown)
 }
 
-// shown returns the outcomes as tables and pages show them.
+// shown returns the outcomes to display in tables and HTML. If r.counts is set,
+// their metrics ignore weights.
 func (r *runner) shown(out *outcomes) (*outcomes, error) {
 	if r.counts {
 		return out.byCounts()

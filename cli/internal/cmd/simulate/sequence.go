@@ -13,7 +13,7 @@ import (
 
 // A diagram is a sequence diagram of a failover.
 type diagram struct {
-	lanes  []string // members, and the coordinator at the end
+	lanes  []string // one lane per member, then one for the coordinator
 	hidden int      // members beyond maxLanes
 	rows   []diagramRow
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// tables have a column for each strategy.
+// tables holds the side-by-side tables, which have a column for each strategy.
 type tables struct {
 	title      string
 	loads      *output.Grid // only for large groups

@@ -14,14 +14,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// utilisations has the members' utilisation at one moment, by id.
+// utilisations maps member IDs to their utilisation at one moment.
 type utilisations map[string]float64
 
 // A measuredLoad is the JSON form of a result's utilisation, as computed from
 // load signals.
 type measuredLoad struct {
 	Now           utilisations       `json:"now,omitempty"`    // under the input's assignment
-	Before        utilisations       `json:"before,omitempty"` // after the start, if events follow
+	Before        utilisations       `json:"before,omitempty"` // after step 0; set only if more steps follow
 	After         utilisations       `json:"after"`
 	MembersNeeded float64            `json:"members_needed"`
 	TooHot        map[string][]int32 `json:"too_hot"`
@@ -30,7 +30,8 @@ type measuredLoad struct {
 	hot []strategy.TopicPartitions
 }
 
-// measureLoad returns nil if the group has no measured work in the last step.
+// measureLoad computes a result's utilisation. It returns nil if the group has
+// no load measurements in the last step.
 func measureLoad(r *simulation.Result) *measuredLoad {
 	start, last := &r.Steps[0], report.LastStep(r)
 	t, model := source.Measured(last.Group)
@@ -70,7 +71,7 @@ func utilisationOf(t *strategy.Table, model *workload.Model, owner []int32) util
 }
 
 // appendUtilisation writes the members' utilisation under each strategy, if the
-// group has measured work.
+// group has load measurements.
 func (o *options) appendUtilisation(dst []byte, results []*simulation.Result, names *output.Names) []byte {
 	g := &output.Grid{Columns: []output.Column{{Title: "MEMBER"}}, Legend: output.Legend{
 		"NOW": "with the partitions that members own in the input, before any rebalance",

@@ -33,7 +33,7 @@ func (o *options) appendChanges(dst []byte, results []*simulation.Result, names 
 	return v.stacked(dst)
 }
 
-// A view compares the final assignment with the baseline; see before.
+// A view compares the final assignment with the baseline that [before] returns.
 type view struct {
 	results    []*simulation.Result
 	members    [][]change       // per strategy
@@ -45,7 +45,7 @@ type view struct {
 	term       output.Terminal
 }
 
-// title says what the tables are about.
+// title returns the heading for the tables.
 func (v *view) title() string {
 	event := report.EventText(v.results, len(v.results[0].Steps)-1, v.names)
 	switch n := len(v.results[0].Steps); {

@@ -22,7 +22,7 @@ type counts struct{ from, to int }
 
 func (c *counts) asked() bool { return c.to > 0 }
 
-// parse takes members=FROM..TO, or one number.
+// parse parses a flag value of the form members=FROM..TO or members=N.
 func (c *counts) parse(text string) error {
 	span, ok := strings.CutPrefix(text, "members=")
 	if !ok {
@@ -51,7 +51,7 @@ type outcome struct {
 	Members    int     `json:"members"`
 	Max        float64 `json:"max"`
 	Min        float64 `json:"min"`
-	Idle       int     `json:"idle"` // members that get nothing
+	Idle       int     `json:"idle"` // members without partitions
 	Skew       float64 `json:"skew"`
 	Regret     float64 `json:"regret"`
 	Unassigned int     `json:"unassigned"` // includes topics without subscribers
@@ -144,8 +144,8 @@ func newOutcome(step *simulation.Step) outcome {
 	return o
 }
 
-// withoutNoBetter keeps only the group's own strategy, unless the default does
-// better at some group size.
+// withoutNoBetter drops the default strategy from the comparison if it beats
+// the group's current strategy at no group size.
 func withoutNoBetter(list []comparison) []comparison {
 	if own := list[0].Own; own == nil || own.Inferred || len(list) == 1 {
 		return list

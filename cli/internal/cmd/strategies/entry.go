@@ -9,7 +9,7 @@ import (
 type entry struct {
 	Name       string      `json:"name"`
 	Wire       string      `json:"wire,omitempty"`     // omitted if it depends on the argument
-	Protocol   string      `json:"protocol,omitempty"` // likewise
+	Protocol   string      `json:"protocol,omitempty"` // also omitted if it depends on the argument
 	Summary    string      `json:"summary"`
 	Argument   string      `json:"argument,omitempty"`
 	Parameters []parameter `json:"parameters"`
@@ -39,11 +39,11 @@ func describe(name string) entry {
 		return e
 	}
 	e.Wire, e.Protocol = a.Name(), strategy.ProtocolOf(a).String()
-	_ = strategy.Close(a) // it has done nothing
+	_ = strategy.Close(a) // the assignor was never used
 	return e
 }
 
-// spec shows how a strategy is written.
+// spec returns the strategy's syntax: NAME or NAME:ARGUMENT.
 func (e *entry) spec() string {
 	if e.Argument == "" {
 		return e.Name

@@ -19,7 +19,7 @@ import (
 // options holds the flags and arguments.
 type options struct {
 	io     *iostreams.Streams
-	name   string // "" for all
+	name   string // the strategy to describe; "" lists all strategies
 	format output.Format
 }
 
@@ -65,7 +65,7 @@ func run(opts *options) error {
 	if opts.name != "" {
 		name := opts.name
 		if i := strings.IndexAny(name, ":?"); i >= 0 {
-			name = name[:i] // it may be a whole specification
+			name = name[:i] // ignore a specification's argument and parameters
 		}
 		if _, ok := strategy.Lookup(name); !ok {
 			ours, ok := specs.Ours(name)

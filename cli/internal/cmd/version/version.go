@@ -13,8 +13,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// module is this project's path in the build info, where it may be a
-// dependency.
+// module is assignkit's module path. The build info may list it as the main
+// module or as a dependency.
 const module = "github.com/assignkit/assignkit"
 
 // info is the command's JSON output.
@@ -24,7 +24,7 @@ type info struct {
 	Platform string `json:"platform"`
 }
 
-// Text is the version in one line, as for --version.
+// Text returns the one-line version string that --version prints.
 func Text() string {
 	i := read()
 	return fmt.Sprintf("%s (%s, %s)", i.Version, i.Go, i.Platform)

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/history"
 )
 
-// A collector turns events into notes. It attributes each member event to the
-// next generation that completes.
+// A collector turns log events into one [history.Note] per generation. It
+// attributes each member event to the next generation that completes.
 type collector struct {
 	notes   []*history.Note
 	pending history.Note
@@ -26,7 +26,7 @@ const maxReasons = 3
 
 func (c *collector) add(e *event) {
 	if e.kind == preparing || e.kind == removed {
-		e.generation++ // these name the old generation
+		e.generation++ // these messages give the previous generation's number
 	}
 	members := slices.DeleteFunc(strings.Split(e.members, ", "), func(id string) bool { return id == "" })
 	if e.kind == returned {
@@ -40,8 +40,8 @@ func (c *collector) add(e *event) {
 		return
 	}
 	if e.generation > 0 && c.pending.Generation > 0 && e.generation != c.pending.Generation {
-		// The end of the last rebalance is missing. These members belong to
-		// the next.
+		// The log lacks the end of the pending rebalance. This event's members
+		// belong to the next rebalance.
 		for _, id := range members {
 			delete(c.pending.Exits, id)
 			c.pending.Joined = slices.DeleteFunc(c.pending.Joined, func(other string) bool { return other == id })
@@ -74,8 +74,9 @@ func (c *collector) add(e *event) {
 	c.any = true
 }
 
-// amend adds e to the note of its generation, if there is one. Later epochs may
-// have begun before the target of an epoch is computed.
+// amend adds e to the existing note for its generation, and reports whether it
+// found that note. It searches backwards, because later epochs may begin before
+// the broker computes an epoch's target assignment.
 func (c *collector) amend(e *event) bool {
 	for i, n := range slices.Backward(c.notes) {
 		if n.Generation == e.generation {
@@ -93,8 +94,9 @@ func (c *collector) amend(e *event) bool {
 // maxTrail is how long after a rebalance a line may still be part of it.
 const maxTrail = 5 * time.Second
 
-// amendExit adds an exit to the last generation if the broker logged it just
-// after that generation completed. It reports whether it did.
+// amendExit attributes a member's departure to the last generation if the
+// broker logged it just after that generation completed. It returns true in
+// that case.
 func (c *collector) amendExit(e *event) bool {
 	if e.kind != gone && e.kind != wasGone || e.exit == neverJoined || e.members == "" || len(c.notes) == 0 {
 		return false

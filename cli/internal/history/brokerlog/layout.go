@@ -16,16 +16,17 @@ import (
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
-// maxRecord limits a line or a JSON object, which may hold a whole export.
+// maxRecord limits the size of a line or JSON object. It is large because one
+// object may hold an entire log export.
 const maxRecord = 64 << 20
 
-// records calls each for every line, or for all lines of an indented JSON
-// object at once. It stops at the first error of check, which it calls after
-// each line, and returns the number of the line at which it stopped.
+// records passes each line to the callback each, joining an indented JSON
+// object into one line. It calls check after every line and stops at the first
+// error. It returns the number of the line at which it stopped.
 func records(in io.Reader, each func(number int, text string), check func() error) (number int, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxRecord)
-	searched := 0 // ScanLines alone searches a long line again after every read
+	searched := 0 // bytes already searched; ScanLines would rescan a long line after every read
 	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 		if !atEOF && bytes.IndexByte(data[searched:], '\n') < 0 {
 			searched = len(data)
@@ -36,14 +37,14 @@ func records(in io.Reader, each func(number int, text string), check func() erro
 	})
 	var object []string
 	indent, size := 0, 0
-	flush := func(next int) { // the lines were no object after all
+	flush := func(next int) { // emits buffered lines that turned out not to be a JSON object
 		for i, text := range object {
 			each(next-len(object)+i, text)
 		}
 		object = nil
 	}
 	for number = 1; lines.Scan(); number++ {
-		text := strings.ReplaceAll(lines.Text(), "\u00a0", " ") // as web pages and chat programs write spaces
+		text := strings.ReplaceAll(lines.Text(), "\u00a0", " ") // text pasted from the web has no-break spaces
 		body := strings.TrimLeft(text, " \t")
 		switch depth := len(text) - len(body); {
 		case object != nil && (depth > indent || body == "") && size < maxRecord:
@@ -74,14 +75,16 @@ func records(in io.Reader, each func(number int, text string), check func() erro
 var (
 	jsonStart = lazy.Regexp(`(\[\s*)?\{\s*"`)
 	timeKey   = lazy.Regexp(`(?i)time|^(@?t|ts|date)$`)
-	// arrivalKey names the time at which a log collector got the message.
+	// arrivalKey matches the JSON keys for the time at which a log collector
+	// received the message.
 	arrivalKey = lazy.Regexp(`(?i)ingest|receive|observed|index|monotonic`)
-	// quoted is a CSV field or a logfmt value.
+	// quoted matches a quoted CSV field or logfmt value.
 	quoted = lazy.Regexp(`(?:^|[,;\t=])"((?:[^"\\]|""|\\.)*)"`)
 )
 
-// unwrap calls take with each text that mentions the group, once JSON and
-// quoting are removed, and with the texts that may hold its timestamp.
+// unwrap strips JSON and quoting from text, and calls take for each message
+// that mentions the group. It also passes the surrounding fields, which may
+// hold the message's timestamp.
 func unwrap(text string, outer []string, mention *regexp.Regexp, take func(text string, outer []string)) {
 	if !strings.Contains(text, `"`) { // the usual case, and the searches below are slow
 		if mention.MatchString(text) {
@@ -114,8 +117,8 @@ func unwrap(text string, outer []string, mention *regexp.Regexp, take func(text 
 	take(text, outer)
 }
 
-// walk calls each for every string in a JSON value, whatever its key, with the
-// time fields of the objects around it.
+// walk passes every string in a JSON value to the callback each, regardless of
+// its key. It also passes the time fields of the enclosing objects.
 func walk(value any, outer []string, each func(text string, outer []string)) {
 	switch v := value.(type) {
 	case string:

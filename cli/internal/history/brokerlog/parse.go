@@ -20,7 +20,7 @@ const (
 	removed                       // the group became empty after a generation
 	bumped                        // the group epoch increased
 	computed                      // a target assignment was computed
-	synced                        // the leader's assignment for a generation
+	synced                        // the coordinator received the leader's assignment
 	joined                        // a member joined
 	gone                          // a member left or was removed
 	wasGone                       // like gone, but logged after the rebalance
@@ -38,11 +38,12 @@ type event struct {
 	reason     string
 	exit       history.Exit
 	name       string // the assignor, or the old id of a member that returned
-	target     string // the members of a target assignment, like members
+	target     string // member IDs in the target assignment, separated by ", "
 }
 
-// A message is the pattern of something that coordinators log. GROUP stands
-// for the group's name, and named submatches fill the fields of the event.
+// A message is a regular expression for one coordinator log message. GROUP
+// stands for the group's name, and named submatches fill the fields of the
+// event.
 type message struct {
 	pattern string
 	kind    eventKind
@@ -102,7 +103,7 @@ var messages = []message{
 	{tagged + `Member ` + member + ` fenced from the group because (?P<why>.*)`, gone, history.Exit{How: history.Lost}},
 }
 
-// reasons are the reasons for a rebalance that name members.
+// reasons matches the rebalance reasons that contain member IDs.
 var reasons = compile("", []message{
 	{pattern: `^Adding new member ` + member + `(?: with group instance|;|$)`},
 	{pattern: `^[Rr]emoving member ` + member + ` on LeaveGroup`, exit: left},
@@ -111,7 +112,7 @@ var reasons = compile("", []message{
 	{pattern: `^Removing ` + memberSet + ` on pending sync request expiration`, exit: notSynced},
 })
 
-// routine matches messages that are understood, and add nothing to a history.
+// routine matches known messages that are irrelevant to a group's history.
 var routine = lazy.Regexp(`(?i)unknown member id|adding new static member|` +
 	`pending member|re-joins the consumer|` +
 	`temporarily left|new assignment state|transitioned from|computed new (subscription )?metadata|` +
@@ -122,7 +123,7 @@ var routine = lazy.Regexp(`(?i)unknown member id|adding new static member|` +
 // A matcher is a message pattern compiled for one group.
 type matcher struct {
 	message
-	literal  string // in every match, and far cheaper to search for
+	literal  string // a substring of every match; much cheaper to search for than the pattern
 	compiled func() *regexp.Regexp
 }
 
@@ -147,8 +148,8 @@ func longestLiteral(pattern string) (longest string) {
 	return longest
 }
 
-// parse returns the event of the first message that is in text, and where that
-// message starts. It returns nil if there is none.
+// parse returns the event for the first pattern that matches text, and the
+// offset of the match. The event is nil if no pattern matches.
 func parse(matchers []matcher, text string) (e *event, start int) {
 	for _, m := range matchers {
 		if !strings.Contains(text, m.literal) {

@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	maxMessages  = 1_000_000 // about the group, in all files
-	maxPreamble  = 16 << 20  // bytes before a file's first log line
-	clientSample = 256 << 10 // bytes that are searched for a client's lines, which is slow
+	maxMessages  = 1_000_000 // limit on messages about the group, over all files
+	maxPreamble  = 16 << 20  // limit on bytes before a file's first log line
+	clientSample = 256 << 10 // limit on bytes searched for client log lines, as that search is slow
 )
 
 // ErrFormat means that a file is not a broker log in a known format.
@@ -59,14 +59,15 @@ type Log struct {
 	Unclear     int    // lines about the group that could not be parsed
 	First       string // file and line number of the first unclear line
 	Undated     int    // unclear lines that only lack a timestamp
-	Mentions    int    // lines with the group's name, whoever wrote them
+	Mentions    int    // lines that contain the group's name, from brokers or clients
 	Returns     int    // rejoins of static members; set by Notes
-	ByBroker    bool   // some line is recognisably a broker's
-	YearAssumed bool   // some time had no year
-	UnknownZone string // an abbreviation, such as PST, that the zone given to New lacks
+	ByBroker    bool   // at least one line was clearly written by a broker
+	YearAssumed bool   // at least one timestamp had no year
+	UnknownZone string // a zone abbreviation, such as PST, that is not valid in the zone given to New
 }
 
-// New returns an empty Log for a group. zone applies to timestamps without one.
+// New returns an empty Log for a group. Timestamps that name no time zone are
+// interpreted in zone.
 func New(group string, zone *time.Location) *Log {
 	mention := regexp.MustCompile(`\b[Gg]roup(?:Id)?[ =]'?` + regexp.QuoteMeta(group) + `\.?(?:[\s\]),:;'"]|$)`)
 	return &Log{group: group, mention: mention, messages: compile(group, messages), zone: zone}
@@ -74,7 +75,8 @@ func New(group string, zone *time.Location) *Log {
 
 var (
 	levels = []string{"INFO", "WARN", "ERROR", "DEBUG", "TRACE", "FATAL", `"info"`, "=info"}
-	// trailer is what a layout adds after the message: the logger, or more columns.
+	// trailer matches the text that a log layout adds after the message: the
+	// logger name or further columns.
 	trailer = lazy.Regexp(`\t| (?:[(\[]|[|-] )(?:\w+\.)*` +
 		`Group(?:Coordinator|MetadataManager)\w*(?:[)\]:]| [(|]|$)`)
 	// brokerWords is a cheap filter that runs before the byBroker pattern.
@@ -97,7 +99,7 @@ var (
 func (l *Log) Read(name string, in io.Reader) error {
 	var first *Error
 	lines, events := l.Lines, len(l.events)
-	broker, client := false, 0 // whether a broker wrote a line; the first line of a client
+	broker, client := false, 0 // whether a broker line was seen; the number of the first client line
 	previous, size, sampled := "", 0, 0
 	number, err := records(in, func(number int, text string) {
 		var outer []string
@@ -160,7 +162,8 @@ func (l *Log) Read(name string, in io.Reader) error {
 	return nil
 }
 
-// containsName reports whether text has name, other than within a longer name.
+// containsName reports whether text contains name as a whole word, not as part
+// of a longer name.
 func containsName(text, name string) bool {
 	inName := func(i int) bool {
 		return i >= 0 && i < len(text) && text[i] < utf8.RuneSelf &&
@@ -183,8 +186,8 @@ func containsName(text, name string) bool {
 
 func byTime(a, b event) int { return a.at.Compare(b.at) }
 
-// take parses a text that mentions the group. outer holds the timestamps of
-// enclosing records, such as JSON objects, innermost first.
+// take parses a log message that mentions the group. outer holds the timestamps
+// of enclosing records, such as JSON objects, innermost first.
 func (l *Log) take(text string, outer []string) {
 	if strings.Contains(text, "[Consumer clientId=") { // the most common client line, skipped early for speed
 		return

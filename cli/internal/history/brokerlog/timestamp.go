@@ -11,7 +11,8 @@ import (
 )
 
 var (
-	// timestamp leaves out dates such as 03/02/2026, whose order is unknown.
+	// timestamp matches a date and time. It excludes dates such as 03/02/2026,
+	// where the order of day and month is ambiguous.
 	timestamp = lazy.Regexp(`(\d{4}[-/.]\d\d[-/.]\d\d|\d\d?[ /-][A-Z][a-z]{2}[ /-]\d{4}|` +
 		`\b20\d{6}|\d\d\.\d\d\.\d{4}|[A-Z][a-z]{2} +\d\d?(?:,? \d{4})?)` +
 		`(?:[T_:,;\t]|,? +(?:@ )?)(\d\d?:\d\d:\d\d)(?:\.(\d+)|[,:](\d{3,9}))?` +
@@ -20,8 +21,9 @@ var (
 	separators = lazy.Regexp(`[ ,./-]+`)
 )
 
-// findTime returns the time in the first of the texts that has one. Within a
-// text the last wins: Docker or syslog put their time before the broker's own.
+// findTime searches the strings in order for a timestamp. If a string has
+// several timestamps, it uses the last, because Docker and syslog put their own
+// timestamp before the broker's.
 func (l *Log) findTime(texts []string) (time.Time, bool) {
 	for _, text := range texts {
 		for _, parts := range slices.Backward(timestamp().FindAllStringSubmatch(text, -1)) {
@@ -59,8 +61,8 @@ func (l *Log) parseTime(parts []string) (time.Time, bool) {
 			return at, true
 		}
 	}
-	// Syslog has no year. Take the latest that is not in the future, give or
-	// take a time zone.
+	// Syslog timestamps have no year. Assume the latest year that does not put
+	// the time in the future, allowing one day for time zone differences.
 	latest := time.Now().AddDate(0, 0, 1)
 	for _, year := range []int{latest.Year(), latest.Year() - 1} {
 		at, err := time.ParseInLocation("2006 Jan 2"+clock, strconv.Itoa(year)+" "+text, zone)

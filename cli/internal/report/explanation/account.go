@@ -1,5 +1,5 @@
-// Package explanation says why a partition is with its owner after a step of a
-// simulation, as a document and as text.
+// Package explanation explains why a partition was assigned to its owner in a
+// step of a simulation. It produces JSON and text output.
 package explanation
 
 import (
@@ -14,17 +14,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Account is the explanation of a partition after a step of a simulation.
+// An Account explains a partition's assignment after one step of a simulation.
 type Account struct {
-	Strategy string `json:"strategy"` // as it was specified
+	Strategy string `json:"strategy"` // the strategy specification, as the user gave it
 	Step     int    `json:"step"`     // 0 is the start
 	Event    string `json:"event"`
 	Rounds   int    `json:"rounds"` // number of rebalances
-	// Since is the step in which a kept partition reached its owner, or -1 if
-	// that was before the start.
+	// Since is set if the partition did not move in this step. It is the step
+	// in which the owner got the partition, or -1 if that was before step 0.
 	Since *int   `json:"since,omitempty"`
 	Left  string `json:"left,omitempty"`  // the previous owner, if it left in this step
-	Asked string `json:"asked,omitempty"` // the member that is asked about
+	Asked string `json:"asked,omitempty"` // the member selected with Ask
 	strategy.Explanation
 
 	events   []string
@@ -32,8 +32,9 @@ type Account struct {
 	recorded bool // the result comes from a trace, so there is no assignor
 }
 
-// Of explains a partition's owner after a step of r, which assignor a produced.
-// If a is nil, the explanation is inferred from the assignment.
+// Of explains a partition's owner after a step of r, which the given assignor
+// produced. If the assignor is nil, the explanation is inferred from the
+// assignment.
 func Of(ctx context.Context, r *simulation.Result, a strategy.Assignor, step int, of strategy.TopicPartition) (*Account, error) {
 	s := &r.Steps[step]
 	if err := check(s, of); err != nil {
@@ -78,7 +79,7 @@ func Of(ctx context.Context, r *simulation.Result, a strategy.Assignor, step int
 	return x, nil
 }
 
-// check finds the partition in a step's group.
+// check returns an error if the partition does not exist in the step's group.
 func check(s *simulation.Step, of strategy.TopicPartition) error {
 	var names []string
 	for i := range s.Group.Topics {
@@ -116,8 +117,8 @@ func nameHint(written string, names []string) string {
 	return "; available: " + strings.Join(names, ", ") + more
 }
 
-// since returns the step in which the partition reached the owner that it has
-// after step. It returns -1 if that was before the start.
+// since finds the partition's owner at the given step, and returns the step in
+// which that member got the partition. It returns -1 if that was before step 0.
 func since(r *simulation.Result, step int, of strategy.TopicPartition) int {
 	owner := ownerOf(r.Steps[step].Assignment.Members, of)
 	for i := step; i > 0; i-- {

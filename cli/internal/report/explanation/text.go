@@ -251,7 +251,8 @@ func (x *Account) selected(v View) (shown, rest []*strategy.Candidate) {
 	return shown, nil
 }
 
-// summary counts the omitted members by verdict.
+// summary counts the omitted members by eligibility and by effect on the
+// balance.
 func summary(rest []*strategy.Candidate) string {
 	count := map[string]int{}
 	for _, c := range rest {

@@ -22,7 +22,7 @@ type Suite struct {
 type Case struct {
 	Name    string
 	Outcome Outcome
-	Message string // why it did not pass, in a few words
+	Message string // a short reason why the check did not pass
 	Text    string // the full explanation
 }
 
@@ -33,7 +33,7 @@ type Outcome uint8
 const (
 	Passed Outcome = iota
 	Failed
-	Broken // it could not be evaluated
+	Broken // the check could not be evaluated
 )
 
 // Write writes suites to a file. program names the report, for example
@@ -51,7 +51,7 @@ func Write(file, program string, suites []Suite) error {
 	return nil
 }
 
-// encode streams, as there may be a million checks.
+// encode streams the XML to w, because there may be a million checks.
 func encode(w io.Writer, program string, suites []Suite) error {
 	if _, err := io.WriteString(w, xml.Header); err != nil {
 		return err

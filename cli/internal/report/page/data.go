@@ -16,18 +16,18 @@ import (
 // come from untrusted input.
 type Data struct {
 	Title   string
-	Command string   // the command line that made it, "" for none
+	Command string   // the command line that produced the page; optional
 	Facts   []string // introductory sentences
-	Tables  []Table  // above all cases, such as medians of many runs
+	Tables  []Table  // tables shown above the cases, such as medians of many runs
 	Cases   []Case
 
-	Sequences []Sequence // below the tables
+	Sequences []Sequence // diagrams shown below the tables
 }
 
 // A Case holds the results of several strategies for the same events.
 type Case struct {
-	Name   string   // "" if it is the only one
-	Events []string // what happened in each step; the first one is the start
+	Name   string   // "" if the page has only one case
+	Events []string // a description of each step, beginning with step 0
 	// Optimum is the skew of an optimal assignment after each step, or NaN if
 	// unknown. It may be nil.
 	Optimum []float64
@@ -51,7 +51,7 @@ type Topic struct {
 // A Series is one strategy's result for a case.
 type Series struct {
 	Name  string
-	Steps []Step // as many as the case has events
+	Steps []Step // one step for each event of the case
 }
 
 // A Step is the state of the group after an event.
@@ -91,13 +91,13 @@ type Table struct {
 	Rows    [][]Cell
 }
 
-// A Column of a table.
+// A Column describes one column of a [Table].
 type Column struct {
 	Title string
 	Help  string // optional description
 }
 
-// A Cell is a text or a number.
+// A Cell holds either text or a number.
 type Cell struct {
 	Text   string  // the text, or a prefix for the number, such as "≤"
 	Number float64 // NaN in a cell of text
@@ -114,10 +114,10 @@ const (
 	Bad
 )
 
-// Text is a cell of text.
+// Text returns a cell that holds text.
 func Text(s string) Cell { return Cell{Text: s, Number: math.NaN()} }
 
-// Number is a cell with a number.
+// Number returns a cell that holds a number.
 func Number(x float64) Cell { return Cell{Number: x} }
 
 // Unknown returns the placeholder for an unknown number.

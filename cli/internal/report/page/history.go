@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A column of the charts is one step, or several where there are very many.
+// A column is one position on the charts' time axis. It covers one step, or
+// several steps in a long simulation.
 type column struct {
 	from, to int // inclusive range of steps
 	event    string
@@ -104,7 +105,7 @@ func (h *history) ofPartition(p int32) []int32 {
 	return h.owners[int(p)*h.columns : (int(p)+1)*h.columns]
 }
 
-// highest is the largest load of all.
+// highest returns the highest load in any column, ignoring draining members.
 func (h *history) highest() (highest float64) {
 	for i := range h.loads {
 		if l := &h.loads[i]; l.Partitions > 0 && !l.Draining {
@@ -114,8 +115,9 @@ func (h *history) highest() (highest float64) {
 	return highest
 }
 
-// order returns the partitions in display order. Up to fewPartitions stay in
-// topic order. More are grouped by their sequence of owners.
+// order returns the partitions in display order, which is topic order for a
+// small group. Above fewPartitions, it groups partitions by their sequence of
+// owners.
 func (h *history) order(partitions int) []int32 {
 	order := make([]int32, partitions)
 	for i := range order {

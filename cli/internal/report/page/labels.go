@@ -7,12 +7,13 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// A label stands before a row. Where it does not fit, the style sheet cuts Head
-// and keeps Tail, because the ends of ids and of partition names tell them apart.
+// A label names a heatmap row. If it does not fit, the style sheet truncates
+// Head and keeps Tail, because member IDs and partition names differ at the
+// end.
 type label struct {
 	Text       string // the full name
 	Head, Tail string
-	Swatch     string // the class of the member's own colour, "" for none
+	Swatch     string // CSS class of the member's colour; "" for no swatch
 }
 
 func newLabel(full, short string) label {
@@ -22,7 +23,7 @@ func newLabel(full, short string) label {
 	return label{Text: full, Head: string(runes[:at]), Tail: string(runes[at:])}
 }
 
-// uuid matches the end that a broker adds to a client id.
+// uuid matches the UUID that a broker appends to a client ID.
 var uuid = regexp.MustCompile(`(-[0-9a-f]{4})[0-9a-f]{4}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 
 // memberLabels returns a short, distinct label for each member id.
@@ -34,7 +35,7 @@ func memberLabels(ids []string) []label {
 	if len(slices.Compact(slices.Sorted(slices.Values(short)))) < len(ids) {
 		short = ids
 	}
-	const columns = 96 // names get a quarter
+	const columns = 96 // ShortNames allows each name a quarter of this width
 	names, labels := output.ShortNames(short, columns), make([]label, len(ids))
 	for i, id := range ids {
 		labels[i] = newLabel(output.Clean(id), names.Show(short[i]))

@@ -26,7 +26,7 @@ type heatmap struct {
 	Paths         []path
 	Labels        []label // nil if the rows are too thin for text
 	Strip         []path  // the members' own colours beside their rows
-	First, Last   label   // names of the first and the last row, where not all have labels
+	First, Last   label   // labels of the first and last row, used if Labels is nil
 }
 
 // Height returns the heatmap's height in pixels.
@@ -66,7 +66,7 @@ func (c *Case) ownerClass(member int32) string {
 	}
 }
 
-// loadClass is the class of a load's colour.
+// loadClass returns the CSS class that colours a load.
 func loadClass(l *Load, highest float64) string {
 	switch {
 	case l.Draining:
@@ -140,7 +140,8 @@ func same(a, b *Load) bool {
 // fraction scales loads to integers for the page's script.
 const fraction = 1000
 
-// appendLoad adds a run: partitions, load in thousandths or -1 for draining, and how many columns.
+// appendLoad appends a run of equal loads as three numbers: the partition
+// count, the load in thousandths (-1 if draining) and the number of columns.
 func appendLoad(dst []int64, l *Load, columns int) []int64 {
 	load := int64(math.Round(min(l.Load*fraction, 1<<52)))
 	switch {
@@ -155,8 +156,8 @@ func appendLoad(dst []int64, l *Load, columns int) []int64 {
 // A band is a heatmap row that holds one or more partitions.
 type band struct {
 	name   string
-	owners []int32 // per column, the member that owns the most
-	shares []int64 // per column, how many that member owns
+	owners []int32 // per column, the member that owns most of the row's partitions
+	shares []int64 // per column, how many of the row's partitions that member owns
 }
 
 // partitions draws the owner heatmap. A row that combines several partitions

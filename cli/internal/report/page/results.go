@@ -61,7 +61,7 @@ func optimalSkew(t *strategy.Table, m *strategy.Metrics) float64 {
 			least, most = min(least, load), max(most, load)
 		}
 	}
-	if most < least { // all are draining
+	if most < least { // all members are draining
 		return 0
 	}
 	return most - least

@@ -20,7 +20,7 @@ type SequenceRow struct {
 	Text     string
 }
 
-// Sizes of a diagram, in its own units.
+// Dimensions of a diagram in SVG user units, and its row limit.
 const (
 	laneWidth  = 90
 	lineHeight = 20

@@ -57,7 +57,7 @@ func (a *canvas) paths() []path {
 	return out
 }
 
-// number writes a coordinate, to a hundredth.
+// number appends a coordinate with at most two decimals.
 func number(dst []byte, x float64) []byte {
 	from := len(dst)
 	dst = strconv.AppendFloat(dst, x, 'f', 2, 64)

@@ -112,7 +112,7 @@ var stepColumns = []Column{
 // step.
 var readouts = []int{colMoves, colExcess, colSkew, colOptimum, colMax, colMin}
 
-// stepTable has a row for each column of the charts.
+// stepTable returns a table with a row for each column of the charts.
 func stepTable(strategy string, columns []column) Table {
 	t := Table{Caption: "Steps of " + strategy, Columns: stepColumns, Rows: make([][]Cell, len(columns))}
 	for i := range columns {
@@ -131,7 +131,7 @@ func stepTable(strategy string, columns []column) Table {
 			colUnassigned: float64(m.Unassigned),
 		} {
 			switch {
-			case k < colMembers: // text
+			case k < colMembers: // the text columns are already filled in
 			case math.IsNaN(x):
 				row[k] = Unknown()
 			default:

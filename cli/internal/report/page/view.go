@@ -251,7 +251,8 @@ func (v *caseView) script(c *Case, columns []column) scriptCase {
 	return data
 }
 
-// title names a column and what happened, as the script does.
+// title returns the column's step number and event, in the same format as
+// script.js.
 func (c *column) title(last int) string {
 	name := c.name()
 	return strings.ToUpper(name[:1]) + name[1:] + " of " + grouped(last) + ": " + output.Clean(c.event)
@@ -329,7 +330,7 @@ func (l *legend) fill(columns [][]column, s *scale, histories []*history) {
 	}
 }
 
-// facts says how large a group is.
+// facts describes the numbers of partitions, members and steps in a case.
 func (c *Case) facts(columns []column) string {
 	least, most := columns[0].metrics.Members, 0
 	for i := range columns {

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Costs are what the steps of one result cost under one protocol.
+// Costs holds the rebalance cost of each step of one result under one protocol.
 type Costs struct {
 	Strategy string
 	Protocol protosim.Protocol
@@ -55,7 +55,7 @@ type partition struct {
 	Partition int32  `json:"partition"`
 }
 
-// Documents are the costs of a step under each protocol.
+// Documents returns a step's cost under each protocol, in JSON form.
 func Documents(all []Costs, step int) []Cost {
 	list := make([]Cost, len(all))
 	for i := range all {
@@ -64,7 +64,7 @@ func Documents(all []Costs, step int) []Cost {
 	return list
 }
 
-// Document is a cost in its JSON form.
+// Document converts a cost to its JSON form.
 func Document(p protosim.Protocol, c *protosim.Cost) Cost {
 	out := Cost{
 		Protocol: p, Rounds: c.Rounds, Settle: Milliseconds(c.Settle), LongestGap: Milliseconds(c.LongestGap), Unowned: Milliseconds(c.Unowned),

@@ -138,7 +138,8 @@ func (o *Options) seed(text string) error {
 	return nil
 }
 
-// maxTiming bounds a timing: coordinators refuse longer sessions.
+// maxTiming is the largest --timing value. It equals the maximum session
+// timeout that brokers accept by default.
 const maxTiming = 30 * time.Minute
 
 func (o *Options) time(text string) error {

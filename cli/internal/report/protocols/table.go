@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 )
 
-// Milliseconds is a time in its JSON form.
+// Milliseconds converts a duration to fractional milliseconds, for JSON output.
 func Milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
 // Span formats a duration for display: 31 ms, 2.99 s, 14.0 min.
@@ -40,7 +40,8 @@ var columns = []struct{ title, short, help string }{
 
 func cells(c *protosim.Cost) []output.Cell {
 	row := []output.Cell{
-		{Text: strconv.Itoa(c.Rounds)}, {Text: Span(c.Settle)}, {Text: Span(c.LongestGap)}, {Text: Span(c.Unowned)}, {Text: Span(c.Double)},
+		{Text: strconv.Itoa(c.Rounds)}, {Text: Span(c.Settle)}, {Text: Span(c.LongestGap)},
+		{Text: Span(c.Unowned)}, {Text: Span(c.Double)},
 		{Text: strconv.Itoa(c.Disturbed)}, {Text: strconv.Itoa(c.Requests)},
 	}
 	if c.Double > 0 {
@@ -104,7 +105,8 @@ func grid(all []Costs, several bool, cost func(*Costs) protosim.Cost) *output.Gr
 	return g
 }
 
-// remarks warns of members that gave up and of orphaned partitions.
+// remarks warns about members that ran out of retries and partitions that were
+// left without an owner.
 func remarks(dst []byte, c *Costs, sum protosim.Cost, term output.Terminal) []byte {
 	if sum.GaveUp > 0 {
 		text := fmt.Sprintf("%s: %s gave up and own nothing until the next change", c.Protocol,
@@ -132,7 +134,8 @@ func Table(caption string, all []Costs) page.Table {
 	}
 	for i := range all {
 		sum := Sum(all[i].Steps[min(1, len(all[i].Steps)-1):])
-		row := []page.Cell{page.Text(string(all[i].Protocol)), page.Text(all[i].Strategy), page.Number(float64(sum.Rounds))}
+		row := []page.Cell{page.Text(string(all[i].Protocol)), page.Text(all[i].Strategy),
+			page.Number(float64(sum.Rounds))}
 		for _, d := range []time.Duration{sum.Settle, sum.LongestGap, sum.Unowned, sum.Double} {
 			row = append(row, page.Number(d.Seconds()))
 		}

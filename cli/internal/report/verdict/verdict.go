@@ -25,7 +25,7 @@ type Verdicts struct {
 	suites           []junit.Suite
 	checks, failures int
 	listed           []failure // the first failures
-	settled          int       // how many of listed belong to finished cases
+	settled          int       // number of listed failures that belong to finished cases
 }
 
 // A failure is a failed assertion, as the error lists it.
@@ -37,7 +37,8 @@ type failure struct {
 // Check evaluates assertions on one strategy's result. subject prefixes
 // messages and the suite name. On success, the returned slice is nil only if
 // there are no assertions.
-func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Result, assertions []*simulation.Assertion) ([]simulation.Failure, error) {
+func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Result,
+	assertions []*simulation.Assertion) ([]simulation.Failure, error) {
 	if len(assertions) == 0 {
 		return nil, nil
 	}
@@ -68,9 +69,10 @@ func (v *Verdicts) Settle() {
 	v.settled = len(v.listed)
 }
 
-// newSuite has a check for each step and assertion of a strategy's result.
-func newSuite(subject string, r *simulation.Result, assertions []*simulation.Assertion, failures []simulation.Failure) junit.Suite {
-	events := make([]string, len(r.Steps)) // the result itself is not kept
+// newSuite builds a JUnit suite with one test case for each step and assertion.
+func newSuite(subject string, r *simulation.Result, assertions []*simulation.Assertion,
+	failures []simulation.Failure) junit.Suite {
+	events := make([]string, len(r.Steps)) // copied, so that the suite does not retain the result
 	for i := range r.Steps {
 		events[i] = r.Steps[i].Event
 	}
@@ -80,7 +82,8 @@ func newSuite(subject string, r *simulation.Result, assertions []*simulation.Ass
 			for k, a := range assertions {
 				c := junit.Case{Name: fmt.Sprintf("step %d (%s): %s", step, event, a)}
 				if len(left) > 0 && left[0].Step == step && left[0].Assertion == k {
-					c.Outcome, c.Message, c.Text = junit.Failed, cmp.Or(left[0].Problem, "does not hold"), left[0].String()
+					c.Outcome, c.Message, c.Text = junit.Failed, cmp.Or(left[0].Problem, "does not hold"),
+						left[0].String()
 					if left[0].Broken {
 						c.Outcome = junit.Broken
 					}

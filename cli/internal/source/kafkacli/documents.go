@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// documentKey matches keys of our own JSON, or in its submatch of kafkactl's.
+// documentKey matches keys that identify the JSON output of assignctl or
+// kafkactl. The submatch is set only for kafkactl.
 var documentKey = lazy.Regexp(`"(?:subscribed|unconsumed|(assignedPartitions|totalLag))"\s*:`)
 
 func hasDocuments(text string) bool { return documentKey().MatchString(text) }
@@ -22,8 +23,8 @@ var (
 	jsonStart   = lazy.Regexp(`^[\s,\]}]+["{]|\[?\{|"`)
 )
 
-// documents reads the JSON objects of a text. Each begins a line or follows
-// another in an array.
+// documents reads the JSON objects in the input. Each object must begin a line
+// or follow another object in an array.
 func (p *parser) documents(text string) error {
 	before := text[:documentKey().FindStringIndex(text)[0]+1]
 	before = before[strings.LastIndexByte(before, '\n')+1:]
@@ -52,10 +53,11 @@ func (p *parser) documents(text string) error {
 	}
 }
 
-// document records a JSON object as the equivalent tables.
+// document converts a JSON object to the rows that the equivalent tables would
+// have, and adds them to the parser.
 func (p *parser) document(raw []byte) error {
 	key := documentKey().FindSubmatch(raw)
-	if key == nil { // a log line, for example
+	if key == nil { // unrelated JSON, such as a log line
 		return nil
 	}
 	var d interface {
@@ -118,7 +120,7 @@ func (d *ownDocument) rows(p *parser) (rows [kinds][]cells) {
 	p.current, p.group(d.Group).own = d.Group, d
 	state := cells{stateField: d.State, strategyField: d.Strategy, sizeField: strconv.Itoa(len(d.Members))}
 	if d.Type == "consumer" {
-		state[epochField] = "0" // only such groups have an epoch
+		state[epochField] = "0" // an epoch marks the group as using KIP-848
 	}
 	rows[stateRows] = []cells{state}
 	for _, m := range d.Members {
@@ -143,7 +145,8 @@ func (d *ownDocument) rows(p *parser) (rows [kinds][]cells) {
 	return rows
 }
 
-// unknownTopics returns a note if a member subscribes to a topic not listed.
+// unknownTopics returns a note if a member subscribes to a topic that is
+// missing from the document.
 func (d *ownDocument) unknownTopics() []string {
 	listed := map[string]bool{}
 	for _, t := range d.Topics {
@@ -157,8 +160,8 @@ func (d *ownDocument) unknownTopics() []string {
 	return nil
 }
 
-// complete adds to g what no table shows: racks, labels, capacities and, if
-// asked, subscriptions.
+// complete adds to g the details that only this JSON format has: racks, labels,
+// capacities and, if requested, subscriptions.
 func (d *ownDocument) complete(g *strategy.Group, subscriptions bool) {
 	for _, from := range d.Members {
 		if i := slices.IndexFunc(g.Members, func(m strategy.Member) bool { return m.ID == from.ID }); i >= 0 {

@@ -6,8 +6,9 @@ import (
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
-// A format is one kind of output that [Read] understands. A text may hold
-// several, such as a group's offsets and the description of its topics.
+// A format is one kind of tool output that [Read] understands. One input may
+// mix several formats, such as a group's offsets and a description of its
+// topics.
 type format struct {
 	name   string // the commands that print it
 	detect func(text string) bool
@@ -45,7 +46,7 @@ var topicLine = lazy.Regexp(`Topic:\s*([\w.-]+)\s+(?:TopicId:\s*\S+\s+)?Partitio
 
 func hasTopics(text string) bool { return topicLine().MatchString(text) }
 
-// topicLines reads the numbers of partitions that kafka-topics prints.
+// topicLines reads partition counts from the output of kafka-topics --describe.
 func (p *parser) topicLines(text string) error {
 	for line := range strings.Lines(text) {
 		p.line++

@@ -1,9 +1,9 @@
-// Package kafkacli reads what Kafka's tools print about consumer groups and
-// topics, so that a group can be examined without a connection: from a ticket,
-// or through a pipe.
+// Package kafkacli parses the output of Kafka's command-line tools about
+// consumer groups and topics. A group can thus be examined without a cluster
+// connection, for example from output pasted into a ticket.
 //
-// Each format turns its text into rows. The rows of a group's latest
-// description are then merged into a [Group].
+// The parser for each format turns the input into rows. The rows of a group's
+// latest description are then merged into a [Group].
 package kafkacli
 
 import (
@@ -12,22 +12,22 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Group is what the text says about one consumer group.
+// A Group is one consumer group, as parsed from a tool's output.
 type Group struct {
-	Name       string   // "" if the text does not show it
-	Generation int32    // the highest epoch that is shown, else [strategy.NoGeneration]: classic groups show none
-	Members    []Member // in the order of the text
+	Name       string   // "" if the input does not name the group
+	Generation int32    // the highest epoch in the input, or [strategy.NoGeneration], as for classic groups
+	Members    []Member // in input order
 	// Rebalancing is true if the group was rebalancing, so its members and
 	// assignment may be about to change.
 	Rebalancing bool
-	Topics      []Topic // by name
-	// Protocol is the assignment strategy as the text names it, such as
-	// "range" or "uniform". It is empty if the text does not show it.
+	Topics      []Topic // sorted by name
+	// Protocol is the name of the assignment strategy, such as "range" or
+	// "uniform". It is empty if the input does not include it.
 	Protocol string
-	// BrokerAssigned is true if the text shows that the group uses the
+	// BrokerAssigned is true if the input shows that the group uses the
 	// consumer protocol of KIP-848.
 	BrokerAssigned bool
-	// MembersUnknown is true if the text does not show who is in the group.
+	// MembersUnknown is true if the input does not list the group's members.
 	MembersUnknown bool
 	// Notes tell the user what was skipped, inferred or contradictory.
 	Notes []string
@@ -35,24 +35,27 @@ type Group struct {
 	own *ownDocument
 }
 
-// ShowsSubscriptions reports whether the text says what each member reads.
+// ShowsSubscriptions reports whether the input lists each member's subscribed
+// topics.
 func (g Group) ShowsSubscriptions() bool { return g.own != nil }
 
-// A Member is one line of a table of members, or what the table of offsets says about one.
+// A Member is one group member, as parsed from a members table or an offsets
+// table.
 type Member struct {
 	ID         string
 	InstanceID string // "" for a dynamic member
-	Host       string // as it is printed: /10.0.0.1
+	Host       string // as the tool prints it, such as /10.0.0.1
 	ClientID   string
-	Generation int32                      // its epoch, else [strategy.NoGeneration]
-	Owned      []strategy.TopicPartitions // by topic and number
+	Generation int32                      // the member epoch, or [strategy.NoGeneration]
+	Owned      []strategy.TopicPartitions // sorted by topic and partition
 }
 
 // A Topic is a topic for which the group has assigned partitions or offsets.
 type Topic struct {
 	Name       string
 	Partitions int32 // the highest partition number shown, plus one
-	// Lag has the lag of each partition, -1 where it is not known. It is nil if the text has no lags of this topic.
+	// Lag holds each partition's lag, or -1 if unknown. It is nil if the input
+	// has no lag for this topic.
 	Lag []int64
 }
 
@@ -62,8 +65,8 @@ type Subscriptions uint8
 // Values of [Subscriptions].
 const (
 	AllTopics   Subscriptions = iota // every member reads every topic of the group
-	OwnedTopics                      // every member reads the topics that it has partitions of
-	ShownTopics                      // every member reads what the text says, see [Group.ShowsSubscriptions]
+	OwnedTopics                      // every member reads the topics in which it owns partitions
+	ShownTopics                      // every member reads the topics listed for it; see [Group.ShowsSubscriptions]
 )
 
 // Strategy returns the group as an assignor sees it, sharing memory with g. A
@@ -94,7 +97,8 @@ func (g Group) Strategy(s Subscriptions) strategy.Group {
 	}
 	for i := range g.Members {
 		m := &g.Members[i]
-		member := strategy.Member{ID: m.ID, InstanceID: m.InstanceID, Topics: all, Owned: m.Owned, Generation: m.Generation}
+		member := strategy.Member{ID: m.ID, InstanceID: m.InstanceID, Topics: all,
+			Owned: m.Owned, Generation: m.Generation}
 		if s == OwnedTopics {
 			member.Topics = make([]string, len(m.Owned)) // not nil: a member without partitions reads nothing
 			for k := range m.Owned {
