@@ -11,16 +11,16 @@ import (
 
 // LoadStats is a member's measured load. See [Config.MeasureLoad].
 type LoadStats struct {
-	// Utilisation is the work that arrives, as a share of what the member can do.
-	// Above 1, its lag grows.
+	// Utilisation is the incoming work as a fraction of the member's capacity.
+	// Above 1, the member's lag grows.
 	Utilisation float64
 	// Slots is how many handler calls the member was seen to serve at once.
 	Slots int
 	// Slowdown is how many times slower the member's handler is than it was.
 	Slowdown float64
-	// MembersNeeded is how many members the group's work needs at a utilisation of
-	// 0.8. Only the owner of the first topic's partition 0 counts them. For other
-	// members it is 0.
+	// MembersNeeded is how many members the group needs for a utilisation of
+	// 0.8. Only the owner of the first topic's partition 0 computes it. On
+	// other members it is 0.
 	MembersNeeded float64
 	Partitions    []PartitionLoad // sorted
 }
@@ -30,20 +30,22 @@ type PartitionLoad struct {
 	Partition strategy.TopicPartition
 	Arrivals  float64 // records per second
 	Cost      float64 // the handler's seconds per record, on this member
-	Share     float64 // the work that arrives, as a share of what the member can do
-	// TooHot says that the partition has more work than one member can do for it.
-	// Only Workers or a better key can help.
+	Share     float64 // the incoming work as a fraction of the member's capacity
+	// TooHot says that records arrive in the partition faster than one member
+	// can process them. Only Workers or a better partitioning key can help.
 	TooHot bool
 }
 
-// loadTrouble is the [SignalTrouble] of a member that cannot share its reports.
+// loadTrouble is the signal name in a [SignalTrouble] about load reports that
+// the member cannot share.
 const loadTrouble = "load"
 
 // measuresLoad reports whether the member is to measure its load.
 func (c *Config) measuresLoad() bool { return c.MeasureLoad || c.usesLoad }
 
-// checkLoad notes whether an assignor uses a load signal. An assignor that fails
-// here fails again when it leads, which is reported.
+// checkLoad records whether any assignor uses a load signal. It ignores an
+// assignor's panic, which recurs and is reported when the member leads the
+// group.
 func (c *Config) checkLoad() {
 	replaced := func(name string) bool {
 		return slices.ContainsFunc(c.Signals.Measure, func(s Signal) bool { return s.Name == name })
@@ -58,7 +60,8 @@ func (c *Config) checkLoad() {
 	}
 }
 
-// A loadWiring is the parts that measure load. All are nil if the member does not.
+// A loadWiring holds the components that measure load. All are nil if the
+// member does not measure load.
 type loadWiring struct {
 	meter    *meter.Meter
 	store    *loadreport.Store

@@ -22,7 +22,7 @@ func logEvent(log *slog.Logger, e Event, more ...any) {
 	log.Info("event", "event", e)
 }
 
-// A logLine is how an event is logged. The zero value is none.
+// A logLine is the log entry for an event. The zero value means no entry.
 type logLine struct {
 	level slog.Level
 	text  string
@@ -47,8 +47,8 @@ func troubleLine(err error, failed, recovered string, args ...any) logLine {
 	return line(slog.LevelWarn, failed, args...).withError(err)
 }
 
-// plainReasons reword the reasons of some causes for the log. Traces store the
-// reasons themselves, so those cannot change.
+// plainReasons maps some rebalance causes to clearer text for the log. The
+// original reasons cannot change, because traces store them.
 var plainReasons = map[string]string{
 	"announced":         "second round: carrying out the announced moves",
 	"follow_up":         "second round: reassigning the revoked partitions",

@@ -25,7 +25,8 @@ import (
 )
 
 const (
-	// gatherTime is how long a change of subscription or labels waits for more.
+	// gatherTime is how long a change of subscription or labels waits for
+	// further changes.
 	gatherTime = 100 * time.Millisecond
 	// joinRefreshTime is how long a join waits for a metadata refresh.
 	joinRefreshTime = time.Second / 2
@@ -50,7 +51,8 @@ type member struct {
 	load        loadWiring
 }
 
-// newMember connects to nothing. Unless it fails, the caller must call run.
+// newMember builds a member without connecting to a broker. If it succeeds, the
+// caller must call run.
 func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery) (*member, error) {
 	if err := cfg.Batch.checkDelivery(d); err != nil {
 		return nil, err
@@ -128,7 +130,7 @@ func (m *member) wirePlanner() {
 func (m *member) wirePartitions() {
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
-		NoFloor: m.usesMarks(), // a session has no stale marks, and its ResetOffset may go back
+		NoFloor: m.usesMarks(), // a Sarama session has no stale marks, and ResetOffset may lower the offset
 		Fetcher: m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
 		Meter: m.load.meter, Shutdown: m.shutdown, Log: m.log,
 		NewDispatcher: func(w *partition.Worker) partition.Dispatcher { return m.delivery.dispatcher(m.newSink(w), w) },
@@ -147,13 +149,13 @@ func (m *member) wirePartitions() {
 	m.watchdog.Stuck = func(p strategy.TopicPartition, offset int64, since time.Duration) {
 		stuck := m.stuckError(p, offset, since)
 		if m.observe(HandlerStuck{Err: stuck}); m.cfg.LeaveWhenStuck {
-			go m.fail(stuck) // which may wait for the loop
+			go m.fail(stuck) // fail may block on the event loop
 		}
 	}
 }
 
 func (m *member) wireAssignments() {
-	_, transactional := m.cfg.Callbacks.(resultWriter) // a transaction commits by name
+	_, transactional := m.cfg.Callbacks.(resultWriter) // a transaction commits by topic name, not id
 	m.assignments = assignment.New(assignment.Options{
 		Group: m.cfg.Group, Callbacks: entering{m.cfg.Callbacks, m.cfg.Workers > 0}, RetryAssign: m.cfg.RetryAssign,
 		Preparer: m.preparer(), PrepareTimeout: m.cfg.PrepareTimeout, Post: m.loop.Post,
@@ -184,7 +186,7 @@ func (m *member) wireAssignments() {
 	})
 }
 
-// newMachine returns the group protocol.
+// newMachine returns the state machine for the configured group protocol.
 func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 	cfg := m.cfg
 	beforeJoin := min(cfg.SessionTimeout, cfg.RebalanceTimeout) / 4
@@ -217,8 +219,8 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 	return membership.New(c)
 }
 
-// preparer returns the application's OnPrepare, or nil. A delivery may have
-// wrapped the callbacks in m.cfg, so it asks the original ones.
+// preparer returns the application's OnPrepare, or nil. It uses the original
+// callbacks, because a delivery may have wrapped the callbacks in m.cfg.
 func (m *member) preparer() callbacks.OnPrepare {
 	if p := callbacks.PreparerOf(m.consumer.cfg.Callbacks); p != nil {
 		return enteringPreparer{p}
@@ -247,7 +249,7 @@ func (m *member) run(ctx context.Context) error {
 	defer nudger.Close()
 	m.guardian.begin(&m.runner)
 	defer m.guardian.end()
-	defer m.shutdown.Release() // before the sentinel, which may take seconds
+	defer m.shutdown.Release() // runs before the sentinel is stopped, which may take seconds
 
 	watching, unwatch := context.WithCancel(ctx)
 	var watchers sync.WaitGroup

@@ -38,8 +38,8 @@ type Message struct {
 	Offset     int64
 	Key, Value []byte // nil if absent
 
-	offset    int64                   // as it was read
-	retries   int                     // earlier calls with the record
+	offset    int64                   // the original offset, in case the application changes Offset
+	retries   int                     // number of earlier deliveries
 	timestamp int64                   // in milliseconds since 1970
 	headers   *[]*sarama.RecordHeader // nil if the record has no headers
 }
@@ -125,15 +125,15 @@ func (m *Message) Commit(ctx context.Context) error {
 // A Batch holds records of one partition, in offset order. You may keep it after
 // the handler returns.
 //
-// You may sort, filter or replace Messages: the methods still describe the batch
-// as it was delivered. Those of a copy, or of a batch that you make, describe its
-// Messages.
+// You may sort, filter or replace Messages: the methods still describe the
+// batch as it was delivered. On a copy of a batch, or a batch that you build
+// yourself, the methods describe the current Messages.
 type Batch struct {
 	Topic     string
 	Partition int32
 	Messages  []Message // never empty when delivered
 
-	delivered   *Batch // the batch itself, which tells it from a copy
+	delivered   *Batch // points to the original batch, so that a copy can be detected
 	lease       lease
 	first, next int64
 }

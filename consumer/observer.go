@@ -158,7 +158,7 @@ type PartitionBlocked struct {
 	// Limit is the setting that was reached: "MaxPending", "PartitionBuffer",
 	// "Buffer" or "Workers".
 	Limit   string
-	Offset  int64 // of the first unfinished record
+	Offset  int64 // the offset of the first unfinished record
 	Pending int   // unfinished records
 }
 

@@ -57,12 +57,13 @@ func misconfigured(cause string) error {
 func (c *Config) halfBuffer() int64 { return max(1, cmp.Or(c.Buffer, defaultBuffer)/2) }
 
 // An offsetStore is a Config.Callbacks that stores one offset for each
-// partition. Package sqlstate has one.
+// partition. Package sqlstate implements it.
 type offsetStore interface {
 	Rewind(ctx context.Context, p strategy.TopicPartition, next int64) error
 }
 
-// checkWorkers fills the defaults of Parallel in, and reports all that is wrong.
+// checkWorkers sets the defaults of Parallel, and reports every invalid
+// setting.
 func (c *Config) checkWorkers() error {
 	var errs []error
 	refuse := func(wrong bool, format string, args ...any) {
@@ -87,8 +88,8 @@ func (c *Config) checkWorkers() error {
 	return errors.Join(errs...)
 }
 
-// keyOf returns the ordering key of m, whose copy is original. It copies the result
-// of Key, which may reuse a buffer.
+// keyOf returns the ordering key of m. original is an unmodified copy of m.
+// keyOf clones the result of Key, which may reuse a buffer.
 func (p *Parallel) keyOf(s *sink, m, original *Message) (key []byte, err error) {
 	switch {
 	case p.Unordered:
@@ -103,11 +104,11 @@ func (p *Parallel) keyOf(s *sink, m, original *Message) (key []byte, err error) 
 	return key, err
 }
 
-// Defer keeps the record unfinished after the handler returns nil, and frees its
-// worker. Call ack once, from any goroutine: with nil when the record is
-// processed, or with an error for the [FailurePolicy]. ack does not block. Later
-// records of the same key wait for it. So do a Seek and a revocation, for at most
-// RevokeTimeout.
+// Defer keeps the record unfinished after the handler returns nil, and frees
+// its worker. Call ack once, from any goroutine: with nil when the record is
+// processed, or with an error for the [FailurePolicy]. ack does not block.
+// Later records with the same key wait for ack. A Seek or a revocation also
+// waits for ack, for at most RevokeTimeout.
 //
 // ack has no effect if the handler returns an error, or if the handler's context
 // has ended and the consumer has given up on the record. The record then counts

@@ -13,9 +13,9 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// A poller is the [delivery] for Poll. Each worker offers a batch and waits until
-// Poll has had it processed. So draining, seeking and losing a partition work as
-// they do with handlers.
+// A poller is the [delivery] for Poll. Each worker offers a batch, and waits
+// until the application has polled and processed it. Draining, seeking and
+// losing a partition therefore work as they do with handlers.
 type poller struct {
 	consumer *Consumer
 	wake     wait.Signal   // records may be available
@@ -39,11 +39,11 @@ type offer struct {
 
 	givenBack []Message
 	batch     *fetch.Batch // taken after givenBack; nil outside Dispatch
-	held      []Message    // returned by the last Poll; then a copy that the application cannot change
+	held      []Message    // records of the last Poll, copied so that the application cannot change them
 	spare     *copier      // owns the memory of the copy in held
 	withdrawn bool         // the worker waits for the held records, and offers no more
-	refilling bool         // the worker is about to offer more, or to find that there is none
-	listed    bool         // it is in poller.ready
+	refilling bool         // the worker is looking for its next buffered batch
+	listed    bool         // the offer is in poller.ready
 	done      chan struct{}
 }
 
@@ -92,8 +92,9 @@ func (p *poller) poll(ctx context.Context, limit int) ([]*Batch, error) {
 	return batches, err
 }
 
-// await takes records when there are some. It waits for refilling workers even if
-// ctx has ended: they do not block, and their buffered records would seem absent.
+// await waits for records and takes them. Even if ctx has ended, it waits for
+// workers that are looking for their next batch. Those workers do not block,
+// and returning early would miss their buffered records.
 func (p *poller) await(ctx context.Context, limit int) ([]*Batch, error) {
 	for {
 		p.mu.Lock()
@@ -121,8 +122,9 @@ func (p *poller) await(ctx context.Context, limit int) ([]*Batch, error) {
 	}
 }
 
-// deliver makes batches of the held records. It runs without the lock, as it calls
-// interceptors. If one stops a partition, it gives all records back.
+// deliver makes batches of the held records. It calls interceptors without
+// holding the lock. If an interceptor stops a partition, deliver gives all
+// records back.
 func (p *poller) deliver(taken []*offer) (batches []*Batch) {
 	ok, copies := true, make([][]Message, len(taken))
 	for i, o := range taken {
@@ -178,15 +180,15 @@ func (p *poller) pickLocked(limit int) (from []*offer) {
 		o := p.ready[0]
 		p.ready[0] = nil
 		p.ready = p.ready[1:]
-		if o.listed = false; !o.Stopped() { // else it is about to be withdrawn
+		if o.listed = false; !o.Stopped() { // a stopped partition's offer is about to be withdrawn
 			from = append(from, o)
 		}
 	}
 	return from
 }
 
-// shareOut divides limit evenly among at most that many offers, as far as they
-// have records.
+// shareOut divides limit evenly among the offers, but gives no offer more than
+// its available records. len(from) must not exceed limit.
 func shareOut(limit int, from []*offer) []int {
 	counts := make([]int, len(from))
 	for open := len(from); open > 0 && limit > 0; {
@@ -241,8 +243,9 @@ func (p *poller) releaseLocked(processed bool) {
 	p.held = p.held[:0]
 }
 
-// Dispatch offers a batch, and returns when all of it is processed. If the worker
-// is stopped or repositioned, it returns once none of it is held.
+// Dispatch offers a batch, and returns when all its records are processed. If
+// the worker is stopped or repositioned, Dispatch returns as soon as the
+// application holds none of the records.
 func (o *offer) Dispatch(b *fetch.Batch) bool {
 	o.poller.mu.Lock()
 	o.batch = b
@@ -282,7 +285,7 @@ func (o *offer) withdraw() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	select {
-	case <-o.done: // all of it was processed at the same time
+	case <-o.done: // the batch was finished concurrently
 	default:
 	}
 	o.withdrawn = false
@@ -307,8 +310,8 @@ func (o *offer) Changed() {
 
 func (*offer) QueuesWhilePaused() bool { return true }
 
-// Oldest counts records as in flight while they are held, or wait for a Poll that
-// does not come. Each Poll is a new attempt.
+// Oldest counts records as in flight between two Polls, if they are held or
+// ready to be polled. Each Poll counts as a new attempt.
 func (o *offer) Oldest() partition.Call {
 	p := o.poller
 	p.mu.Lock()

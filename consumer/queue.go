@@ -12,7 +12,7 @@ const maxQueued = 10_000
 // A queue calls functions in order on its own goroutine, so that adding one never
 // blocks.
 type queue struct {
-	failed func(error) // reports a panic or a Goexit; set it before the first function, if one may
+	failed func(error) // reports a panic or Goexit; set it before queueing a function that may cause either
 
 	mu      sync.Mutex
 	waiting []func()
@@ -85,7 +85,8 @@ func (q *queue) run() {
 	}
 }
 
-// call calls all functions, also after one has panicked or exited its goroutine.
+// call calls every function in list, even if an earlier function panics or
+// calls runtime.Goexit.
 func (q *queue) call(list []func()) {
 	for len(list) > 0 {
 		err := enterCode(func() error {

@@ -27,14 +27,15 @@ type readerRun struct {
 
 	handlers       context.Context // ends with Run's context, or when shutdown takes too long
 	cancelHandlers context.CancelCauseFunc
-	reading        context.Context // ends when the records in flight are to be the last ones
+	reading        context.Context // ends when no new records may be delivered
 	stopReading    context.CancelFunc
 
 	mu      sync.Mutex
 	failure error // why Run ends
 }
 
-// newReaderRun connects to nothing. Unless it fails, the caller must call run.
+// newReaderRun builds a run without connecting to a broker. If it succeeds, the
+// caller must call run.
 func newReaderRun(ctx context.Context, reader *Reader, deliver handlerDelivery) (*readerRun, error) {
 	r := &readerRun{}
 	if err := r.init(reader.base, r.fetchReported); err != nil {
@@ -169,20 +170,21 @@ func (r *readerRun) run(ctx context.Context) error {
 	r.disconnect()
 	running.Wait()
 	if _, refused := r.firstFailure().(*callbacks.CommitError); refused { //nolint:errorlint // not a handler's
-		uncommitted = nil // it repeats the failure
+		uncommitted = nil // the final commit's error would only repeat the failure
 	}
 	return errors.Join(r.result(ctx), uncommitted, unclean)
 }
 
-// stop makes the records in flight the last ones.
+// stop stops delivery. Records in flight may finish.
 func (r *readerRun) stop() {
 	r.stopReading()
 	r.ranges.Stop()
 }
 
-// setFailure ends Run with the first error. Further missing partitions are added
-// to it, so that the user sees all of them. During shutdown only the failure of
-// a handler or callback counts, as the rest is interrupted.
+// setFailure ends Run with the first error. Errors about further missing
+// partitions are joined to it, so that the user sees them all. During shutdown
+// only a handler or callback failure counts, because shutdown itself interrupts
+// other work.
 func (r *readerRun) setFailure(err error) {
 	r.mu.Lock()
 	_, handler := errors.AsType[*HandlerError](err)

@@ -80,7 +80,7 @@ func (e *StuckError) problem() error {
 }
 
 // A resultWriter is a Config.Callbacks that commits after handlers have
-// returned. Package transact has one.
+// returned. Package transact implements it.
 type resultWriter interface {
 	// WriteError returns why results cannot be committed, or nil.
 	WriteError() error

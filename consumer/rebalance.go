@@ -22,7 +22,7 @@ type rebalanceReporter struct {
 	byBroker bool          // the broker assigned in the last rebalance; used only by the event loop
 
 	mu        sync.Mutex
-	callbacks []trace.Callback // since the last rebalance ended
+	callbacks []trace.Callback // callbacks that returned since the last rebalance ended
 }
 
 // A rebalanceFollower is a [delivery] that follows the member's rebalances. Its
@@ -66,7 +66,7 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 		Cause: b.Cause, Reason: b.Reason, Began: b.Began, Joined: b.Joined, Took: time.Since(b.Began),
 		Assigned: strategy.ByTopic(b.Assigned), Added: strategy.ByTopic(b.Added), Removed: strategy.ByTopic(b.Removed),
 		Decision: decisionOf(b.Plan),
-		ByBroker: b.LeaderID == "", // a converted group has no leader
+		ByBroker: b.LeaderID == "", // a group on the consumer protocol has no leader
 	}
 	if e.ByBroker != r.byBroker && !m.cfg.brokerAssigns() {
 		r.byBroker = e.ByBroker
@@ -88,8 +88,9 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 	r.record(&e, b.Plan)
 }
 
-// ownership returns log attributes for what the member processes now. Until an
-// announced move is made, that includes partitions assigned to others.
+// ownership returns log attributes for the partitions that the member processes
+// now. During a hand-over, these include partitions that are already assigned
+// to other members.
 func (r *rebalanceReporter) ownership(b *loop.Rebalance) []any {
 	owned := r.member.table.Owned()
 	args := []any{"owned", partition.Ranges(owned)}

@@ -15,8 +15,8 @@ const (
 	// failingTime is how long a record may fail before that counts against
 	// readiness, unless StuckAfter is shorter.
 	failingTime = 10 * time.Second
-	// cancelSpread is how long a cancellation may take to reach Run's context from
-	// one that a handler watches.
+	// cancelSpread is how long to wait for Run's context to be cancelled, after
+	// a handler has seen the cancellation of a related context.
 	cancelSpread = 10 * time.Millisecond
 )
 
@@ -32,7 +32,7 @@ func (s *sink) next(err error, attempt, retries int) (step, time.Duration) {
 		return next, delay
 	case s.interrupted(err):
 		return stepLeave, 0
-	case f.splits() && errors.Is(err, ErrNotOwned): // until the member learns of its loss
+	case f.splits() && errors.Is(err, ErrNotOwned): // retry until the member learns that it lost the partition
 		return stepRetry, f.wait(attempt)
 	}
 	return stepGiveUp, 0
@@ -45,8 +45,9 @@ func (s *sink) cancelled() bool {
 }
 
 // interrupted reports whether an error may be due to a revocation or shutdown.
-// The application often closes its own resources then, so no record may be given
-// up. An error that would end Run still does, unless it names such a cause.
+// The application often closes its own resources then, so the record must not
+// be skipped or dead-lettered. An error that would end Run still ends it,
+// unless the error is context.Canceled or ErrNotOwned.
 func (s *sink) interrupted(err error) bool {
 	leaving := func() bool { return s.Stopped() || s.closing() || s.cancelled() }
 	cancelled := errors.Is(err, context.Canceled)
@@ -74,15 +75,17 @@ func announcesSeek(err error) bool {
 	return errors.Is(err, callbacks.ErrRepositioned) || errors.Is(err, ErrSought)
 }
 
-// settle applies the policy to a handler's failure, and reports whether the
-// messages count as processed. If not, the partition's goroutine is to end. The
-// application must not have seen original; call gets copies of it.
+// settle applies the failure policy to a handler's error, and reports whether
+// the messages count as processed. If they do not, the partition's goroutine
+// must stop. original must be a copy that the application has not seen; each
+// retry passes a new copy to call.
 func (s *sink) settle(err error, original []Message, call func([]Message) error) bool {
 	return s.retry(err, original, call, s.cfg.Failure.Retries,
 		func(err error, attempts int) bool { return s.giveUp(err, attempts, original) })
 }
 
-// retry is settle with a number of retries, and a function for what follows them.
+// retry is like settle, but takes the number of retries, and calls giveUp after
+// the last attempt.
 func (s *sink) retry(
 	err error, original []Message, call func([]Message) error, retries int, giveUp func(error, int) bool,
 ) bool {
@@ -115,7 +118,8 @@ func (s *sink) retry(
 	return true
 }
 
-// giveUp follows the last attempt. With several messages, it ends Run.
+// giveUp dead-letters the record, skips it or ends Run, after the last attempt
+// has failed. With several messages, it ends Run.
 func (s *sink) giveUp(err error, attempt int, original []Message) bool {
 	f := &s.cfg.Failure
 	stop := f.Then == ThenStop
@@ -206,8 +210,8 @@ func (s *sink) handlerError(err error, original []Message) *HandlerError {
 	return &HandlerError{Partition: s.At, Offset: original[0].offset, Records: len(original), Err: err}
 }
 
-// retrying reports a failure that is retried. The caller clears the problem,
-// which has the given key.
+// retrying reports a failure that will be retried, and records a readiness
+// problem under key. The caller must clear that problem.
 func (r *runner) retrying(key any, err *HandlerError, attempt int) {
 	r.problems.Set(key, min(r.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: retrying without success: %w", err))
 	r.failed(err, attempt, "retry")
@@ -221,7 +225,7 @@ func (r *runner) failRun(err *HandlerError, attempt int) {
 
 func (r *runner) failed(err *HandlerError, attempt int, next string) {
 	if e := (HandlerFailed{Attempt: attempt, Next: next, Err: err}); next == "skip" {
-		r.observe(e) // the log may be the record's only trace
+		r.observe(e) // always logged, as the log may be the only trace of a skipped record
 	} else {
 		r.observeRepeated(next, e)
 	}

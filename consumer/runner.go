@@ -35,10 +35,10 @@ type runner struct {
 	events *queue      // calls the observer
 	fail   func(error) // ends Run
 
-	runContext context.Context // as given to Run; it ends before those derived from it
+	runContext context.Context // the context passed to Run; it ends before its children do
 	closing    func() bool     // reports whether shutdown was asked for
 
-	conf     *sarama.Config // dials through gate, and counts in registry
+	conf     *sarama.Config // dials through gate, and records metrics in registry
 	gate     *conn.Gate
 	registry *conn.Registry
 	brokers  *conn.Directory
@@ -51,10 +51,11 @@ type runner struct {
 	watchdog  partition.Watchdog
 
 	connectWarning sync.Once
-	logLimits      sync.Map // of *wait.LogLimit, by message
+	logLimits      sync.Map // maps a message to its *wait.LogLimit
 }
 
-// init connects to nothing. Unless it fails, the caller must call close.
+// init sets up the runner without connecting to a broker. If it succeeds, the
+// caller must call close.
 func (r *runner) init(cfg *Config, report func(fetch.Report)) (err error) {
 	r.cfg, r.log, r.conf = cfg, cfg.Logger, cfg.saramaConfig()
 	if cfg.Group != "" {
@@ -187,15 +188,15 @@ func (r *runner) observe(e Event, logArgs ...any) {
 	r.notify(e)
 }
 
-// notify is observe for an event that was logged elsewhere.
+// notify passes an event to the observer without logging it.
 func (r *runner) notify(e Event) {
 	if o := r.cfg.Observer; o != nil {
 		r.events.offer(func() { o.Observe(e) })
 	}
 }
 
-// observeRepeated is observe for an event that may come very often. Only some
-// with the same key are logged.
+// observeRepeated is like observe, for an event that may be very frequent. It
+// limits the rate of logging for each key.
 func (r *runner) observeRepeated(key string, e Event) {
 	if omitted, ok := r.logLimit(key).Allow(); ok {
 		logEvent(r.log, e, omitted...)

@@ -131,7 +131,7 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 	cfg := c.cfg
 	provided, ok := g.handler.(session.Provided)
 	if !ok {
-		if cfg.Sarama != nil && cfg.defaultAssignors { // an explicit range looks just like Sarama's default
+		if cfg.Sarama != nil && cfg.defaultAssignors { // an explicit range strategy looks like the default
 			cfg.Logger.Warn("the strategy range of Config.Sarama is not used; the member offers cooperative-sticky",
 				"fix", "set Config.Assignors, or use package saramagroup")
 		}
@@ -190,8 +190,9 @@ func (m *member) retryClaim(ctx context.Context, key any, f session.Failure, tri
 	return again && wait.Sleep(ctx, delay)
 }
 
-// claimFailedLate reports the error of a ConsumeClaim whose claim has ended. Shutdown
-// returns one that would not have been retried.
+// claimFailedLate logs the error of a ConsumeClaim whose claim has ended.
+// During shutdown, Run also returns the error, unless the failure policy would
+// have retried it.
 func (m *member) claimFailedLate(f session.Failure) {
 	_, postponed := errors.AsType[*NotBeforeError](f.Err)
 	if f.Err == nil || postponed || errors.Is(f.Err, context.Canceled) {

@@ -83,7 +83,8 @@ func (g *guardian) begin(r *runner) {
 	g.call("Guard", func() { g.guard = r.cfg.Sentinel.Guard(member) })
 }
 
-// call reports a panic or a Goexit of the sentinel, and the next success.
+// call runs a method of the sentinel, and reports a panic or Goexit as
+// SentinelTrouble. The next successful Tell reports the recovery.
 func (g *guardian) call(method string, f func()) {
 	err := enterCode(func() error { f(); return nil })
 	if err != nil {
@@ -114,7 +115,7 @@ func (g *guardian) update(id loop.Identity) {
 		}
 	}
 	g.last = w
-	w.Peers = slices.Clone(w.Peers) // the member nudges these addresses
+	w.Peers = slices.Clone(w.Peers) // copied, because the member still uses the slice
 	g.call("Tell", func() { g.guard.Tell(w) })
 }
 

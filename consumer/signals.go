@@ -52,11 +52,12 @@ type Signals struct {
 	MaxAge time.Duration
 	// HoldDown is the minimum time between two rebalances that signals trigger.
 	// The time doubles after each such rebalance that does not settle the
-	// group, up to 64 times HoldDown. The doubling does not apply once the worst
-	// member's lag has grown by half. A member whose measured utilisation is 1.3 or
-	// more waits only 2 s, up to four times in a row. If HoldDown is negative,
-	// signals never trigger a rebalance, but other rebalances still use them.
-	// 0: 5 min, or 3 s if an assignor uses load signals.
+	// group, up to 64 times HoldDown. The doubling does not apply once the
+	// worst member's lag has grown by half. If a member's measured utilisation
+	// is 1.3 or more, the wait is only 2 s, up to four times in a row. If
+	// HoldDown is negative, signals never trigger a rebalance, but other
+	// rebalances still use them. 0: 5 min, or 3 s if an assignor uses load
+	// signals.
 	HoldDown time.Duration
 }
 
@@ -81,8 +82,8 @@ type Signal struct {
 	Members func(ctx context.Context, members []strategy.Member) (map[string]float64, error)
 }
 
-// With load signals, an assignor knows whether moves are needed, so it may react
-// sooner.
+// These defaults apply with load signals. They are shorter, because measured
+// load tells an assignor whether a move is really needed.
 const loadInterval, loadMaxAge, loadHoldDown = time.Second, 10 * time.Second, 3 * time.Second
 
 // validate fills in the defaults, which depend on the rebalance timeout and on

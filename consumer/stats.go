@@ -84,7 +84,8 @@ func (c *Consumer) Stats() Stats {
 	return s
 }
 
-// statsOf counts records whose results are pending as unprocessed.
+// statsOf returns a worker's stats. Records whose transaction is not committed
+// yet count as unprocessed.
 func (c *Consumer) statsOf(w *partition.Worker) PartitionStats {
 	s := PartitionStats(w.Stats())
 	if results, ok := c.cfg.Callbacks.(resultWriter); ok {

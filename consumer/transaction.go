@@ -14,7 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// generationPoll is how often a member between two generations is asked again.
+// generationPoll is how often TransactionOffsets checks whether a rebalance has
+// ended.
 const generationPoll = 10 * time.Millisecond
 
 // TransactionOffsets returns the arguments for Sarama's
@@ -55,8 +56,8 @@ type txnOffsets struct {
 	offsets map[string][]*sarama.PartitionOffsetMetadata
 }
 
-// fill runs on the event loop, so that member id, generation and ownership belong
-// together.
+// fill runs on the event loop, so that it sees a consistent member id,
+// generation and ownership.
 func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 	failed := commit.Failures{}
 	t.offsets = map[string][]*sarama.PartitionOffsetMetadata{}

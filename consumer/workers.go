@@ -53,7 +53,7 @@ type workerDispatcher struct {
 	blockage blockage
 
 	mu      sync.Mutex
-	failing map[*job]bool // those with a readiness problem
+	failing map[*job]bool // jobs that have a readiness problem
 }
 
 func (d *workerDispatcher) Ledger() *finished.Ledger { return d.ledger }
@@ -126,10 +126,10 @@ func offsetOf(seek *callbacks.Start) int64 {
 
 func (d *workerDispatcher) Drain() {
 	ctx := d.Handlers
-	if seek := d.Target(); seek != nil { // an acknowledgement may be lost, and no revocation ends the wait
+	if seek := d.Target(); seek != nil { // limit the wait, as an acknowledgement may never come
 		timeout := d.cfg.RevokeTimeout
 		if seek.From == callbacks.FromLatest || offsetOf(seek) >= max(0, d.Progress.Delivered()) {
-			timeout = min(timeout, shutdown.Grace) // none of the records comes again
+			timeout = min(timeout, shutdown.Grace) // the seek redelivers none of these records
 		}
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, timeout)
@@ -168,10 +168,10 @@ func (d *workerDispatcher) Oldest() partition.Call {
 // A job is the [pool.Job] of one record.
 type job struct {
 	*workerDispatcher
-	original []Message // just the record, which the application never sees
+	original []Message // a private copy of the job's single record
 	ticket   finished.Ticket
 	called   bool
-	attempt  int  // not counting postponed ones
+	attempt  int  // attempt number, not counting calls postponed by NotBefore
 	finished bool // guarded by the dispatcher's lock
 }
 
@@ -191,7 +191,7 @@ func (j *job) Handle(c *pool.Call) error {
 	return enterRecord(j.sink, j.handle, m)
 }
 
-// Failed is one step of [sink.retry].
+// Failed applies the failure policy, like one iteration of [sink.retry].
 func (j *job) Failed(err error, repeated, skipped bool) (pool.Verdict, time.Duration) {
 	next, delay := j.next(err, j.attempt, j.cfg.Failure.Retries)
 	if next != stepStop && (skipped || repeated && announcesSeek(err)) {
@@ -219,7 +219,8 @@ func (j *job) Failed(err error, repeated, skipped bool) (pool.Verdict, time.Dura
 	return pool.Leave, 0
 }
 
-// Finished may overlap a call, if a seek has skipped the record.
+// Finished marks the record as processed. If a seek skipped the record, its
+// handler may still be running.
 func (j *job) Finished() {
 	j.ledger.Finish(j.ticket)
 	j.mu.Lock()
@@ -230,8 +231,9 @@ func (j *job) Finished() {
 	}
 }
 
-// setProblem leaves the offset out, so that Ready lists a common cause once. Nil
-// clears the problem.
+// setProblem records a readiness problem for the job, or clears it if err is
+// nil. The message omits the offset, so that Ready lists a common cause only
+// once.
 func (j *job) setProblem(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

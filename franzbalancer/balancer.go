@@ -11,9 +11,10 @@
 // The assignor gets no signals, such as lag. The group uses the classic
 // protocol, because under KIP-848 only the broker assigns.
 //
-// As a hook, the balancer starts a rebalance when a static member restarts with
-// other settings, and when an assignor that failed works again. Otherwise it
-// only warns, and a [strategy.Notifier] gets no group, member id or generation.
+// If you pass the balancer to [kgo.WithHooks], it starts a rebalance when a
+// static member restarts with other settings, and when a failed assignor works
+// again. Without the hook it only logs a warning, and a [strategy.Notifier]
+// gets no group, member id or generation.
 package franzbalancer
 
 import (
@@ -55,7 +56,7 @@ type Options struct {
 type Report struct {
 	Group      *strategy.Group
 	Assignment *strategy.Assignment
-	Failures   []strategy.Failure // of the assignors that were tried first
+	Failures   []strategy.Failure // failures of the assignors that were tried first
 	Took       time.Duration
 }
 
@@ -91,7 +92,7 @@ func (b *balancer) IsCooperative() bool { return b.host.Cooperative() }
 
 // JoinGroupMetadata leaves the rack to franz-go, which adds it.
 func (b *balancer) JoinGroupMetadata(topics []string, owned map[string][]int32, generation int32) []byte {
-	b.host.SetGeneration(generation) // ParseSyncAssignment was not told
+	b.host.SetGeneration(generation) // ParseSyncAssignment does not get the generation
 	s := protocol.Subscription{
 		Version: protocol.Newest, Topics: topics, UserData: b.host.UserData(topics),
 		Owned: adapter.List(owned), Generation: generation,

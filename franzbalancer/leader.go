@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// MemberBalancer returns a [kgo.ConsumerBalancer], because franz-go reloads
-// evicted racks for no other type.
+// MemberBalancer returns a [kgo.ConsumerBalancer]. Only for that type does
+// franz-go reload rack data that it has evicted from its metadata cache.
 func (b *balancer) MemberBalancer(
 	members []kmsg.JoinGroupResponseMember,
 ) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
@@ -25,8 +25,8 @@ func (b *balancer) MemberBalancer(
 		}
 	}
 	join := b.host.Decode(list)
-	// franz-go gets the subscriptions as we read them. One malformed original
-	// would make it fail the whole group.
+	// Give franz-go re-encoded subscriptions. With the originals, one malformed
+	// subscription would make it fail the assignment of the whole group.
 	clean := make([]kmsg.JoinGroupResponseMember, len(join.Members))
 	for i, m := range join.Members {
 		s := protocol.Subscription{Version: protocol.Newest, Topics: m.Topics, Owned: m.Owned, Rack: m.Rack}
@@ -85,7 +85,7 @@ func (r round) topics(cb *kgo.ConsumerBalancer, counts map[string]int32) []strat
 	for _, name := range r.join.Topics {
 		t := strategy.Topic{Name: name, Partitions: counts[name]}
 		if t.Partitions == 0 {
-			continue // it does not exist
+			continue // the topic does not exist
 		}
 		for _, p := range cached[name].Partitions {
 			adapter.SetRacks(&t, p.Partition, p.Leader, p.Replicas, racks)

@@ -14,7 +14,7 @@ import (
 // Known label values. Any other value is counted as "other".
 var (
 	callbackValues = []string{"assign", "revoke", lost, "prepare", "discard", other}
-	blockingValues = []string{"assign", "revoke", lost, other} // the group does not wait for the rest
+	blockingValues = []string{"assign", "revoke", lost, other} // the group does not wait for prepare or discard
 	changeValues   = []string{"assigned", "revoked", lost}
 	nextValues     = []string{"retry", "split", "dead_letter", "skip", "stop", other}
 	stuckValues    = []string{kept, lost}
@@ -58,7 +58,8 @@ func newEvents(labels prometheus.Labels) events {
 	one := func(name, help string) prometheus.Counter {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: prefix + name, Help: help, ConstLabels: labels})
 	}
-	// Series are there from the start, so that the first event is seen as an increase.
+	// Every series is created up front, so that the first event shows as an
+	// increase.
 	many := func(name, help, label string, values []string) *prometheus.CounterVec {
 		vec := prometheus.NewCounterVec(prometheus.CounterOpts{Name: prefix + name, Help: help, ConstLabels: labels}, []string{label})
 		for _, v := range values {

@@ -112,7 +112,8 @@ func perTopic(s *consumer.Stats) map[string]int {
 	return assigned
 }
 
-// label is a topic's name as a label, which has to be UTF-8. Every name that Kafka allows is.
+// label converts a topic name to a label value, which must be valid UTF-8.
+// Names that Kafka allows are unchanged.
 func label(topic string) string { return strings.ToValidUTF8(topic, "\uFFFD") }
 
 func timestamp(t time.Time) float64 { return float64(t.UnixMilli()) / 1000 }

@@ -18,13 +18,15 @@ import (
 // protocol. userData stands for Consumer.Group.Member.UserData, and may be nil. The
 // assignor keeps a member's user data, so make one for each member.
 //
-// Under the strategy's own name, user data goes on the wire as Sarama sends it. The
-// member can then share a group with Sarama's, but has no labels, capacity, draining
-// or hand-over. [strategy.Cooperative] gives an eager strategy a new name, and those.
+// Under the strategy's own name, user data goes on the wire as Sarama sends it.
+// The member can then share a group with Sarama members, but has no labels,
+// capacity, draining or hand-over. To get these features with an eager
+// strategy, wrap it in [strategy.Cooperative], which changes its name.
 //
-// An error from Plan ends the leader's Run, unless a [strategy.Fallback] names another
-// assignor. A panic or an invalid plan is logged, and the last resort assigns.
-// Partitions that the plan omits count as ineligible.
+// An error from Plan ends the leader's Run, unless a [strategy.Fallback] names
+// another assignor. A panic or an invalid plan is logged, and the built-in
+// fallback assignor is used instead. Partitions that the plan omits count as
+// ineligible.
 func Assignor(s sarama.BalanceStrategy, userData []byte) strategy.Assignor {
 	if s == nil {
 		return nil
@@ -38,7 +40,7 @@ type assignor struct {
 	cooperative bool
 
 	mu       sync.Mutex // Sarama never calls a member's strategy concurrently
-	received []byte     // with the last assignment
+	received []byte     // user data of the last assignment
 }
 
 func (a *assignor) Name() string        { return a.strategy.Name() }
@@ -51,7 +53,8 @@ func (a *assignor) Protocol() strategy.Protocol {
 	return strategy.ProtocolEager
 }
 
-// UserData chooses as Sarama does: the strategy's, the leader's last, or the static.
+// UserData follows Sarama's order of preference: the strategy's own user data,
+// then the user data of the last assignment, then the configured user data.
 func (a *assignor) UserData(topics []string) ([]byte, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -123,8 +126,9 @@ func (a *assignor) Assign(_ context.Context, g *strategy.Group) (strategy.Assign
 	return out, nil
 }
 
-// describe returns the arguments of Plan. It hides a draining member from the topics
-// that others can read, as Sarama's strategies do not know draining.
+// describe returns the arguments of Plan. Sarama's strategies do not support
+// draining, so describe unsubscribes a draining member from the topics that
+// other members can read.
 func (a *assignor) describe(g *strategy.Group) (map[string]sarama.ConsumerGroupMemberMetadata, map[string][]int32) {
 	staying := map[string]bool{}
 	for _, m := range g.Members {

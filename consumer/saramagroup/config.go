@@ -12,14 +12,15 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// translate sets what a Sarama configuration says. Unlike in consumer.Config.Sarama,
-// Sarama's defaults are values too. It returns the settings that have no effect.
+// translate fills c from a Sarama configuration, and returns the names of the
+// settings that have no effect. Unlike consumer.Config.Sarama, it does not
+// treat Sarama's defaults as unset.
 func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 	s, zero := new(*config), conn.SaramaDefaults()
 	group, offsets := &s.Consumer.Group, &s.Consumer.Offsets
 	c.Sarama, c.SessionTimeout = s, group.Session.Timeout
 	c.AssignTimeout = group.Rebalance.Timeout / 2 // Sarama sets no limit, and its sticky strategy is slow
-	// Close gives a handler as long as a rebalance does.
+	// A handler gets as much time to finish during Close as during a rebalance.
 	c.CloseTimeout = max(3*group.Rebalance.Timeout/2, 30*time.Second)
 	c.StalledAfter = max(3*s.Consumer.MaxWaitTime, zero.Net.ReadTimeout)
 	if offsets.Initial == sarama.OffsetNewest {
@@ -28,9 +29,10 @@ func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 		}
 	}
 	if !s.Version.IsAtLeast(sarama.V2_4_0_0) {
-		s.Version = zero.Version // versions are negotiated, so the brokers' one counts
+		s.Version = zero.Version // API versions are negotiated with the brokers anyway
 	}
-	// These are applied elsewhere, or tune parts of Sarama that have no counterpart.
+	// These settings are applied elsewhere, or tune parts of Sarama that this
+	// consumer does not have.
 	group.Rebalance.Strategy, group.Rebalance.GroupStrategies = nil, zero.Consumer.Group.Rebalance.GroupStrategies
 	group.Member.UserData, s.Consumer.Return.Errors = nil, false
 	s.Consumer.MaxProcessingTime, s.ChannelBufferSize = zero.Consumer.MaxProcessingTime, zero.ChannelBufferSize

@@ -74,8 +74,9 @@ func (e *errorChannel) observe(event consumer.Event) {
 	}
 }
 
-// saramaError returns the broker's error code that err wraps, or else err. Programs
-// compare such codes with ==, and the consumer has logged the rest.
+// saramaError returns the Kafka error code that err wraps, or err if there is
+// no code. Programs compare such codes with ==, and the consumer has already
+// logged the full error.
 func saramaError(err error) error {
 	if code, ok := errors.AsType[sarama.KError](err); ok && !errors.Is(err, errNeedsBridge) {
 		return code

@@ -29,7 +29,7 @@ func NewConsumerGroupFromClient(groupID string, client sarama.Client) (sarama.Co
 
 // NewConsumerGroup is the function [NewConsumerGroup] with options.
 func (o Options) NewConsumerGroup(addrs []string, groupID string, config *sarama.Config) (sarama.ConsumerGroup, error) {
-	client, err := sarama.NewClient(addrs, config) // so that it fails as Sarama's does
+	client, err := sarama.NewClient(addrs, config) // fails with the same errors as Sarama's constructor
 	if err != nil {
 		return nil, err
 	}
@@ -57,8 +57,8 @@ func (o Options) NewConsumerGroupFromClient(groupID string, client sarama.Client
 	return g, nil
 }
 
-// A group runs one member at a time. A member outlasts the calls of Consume, until
-// their context ends, their topics change or it fails.
+// A group runs one member at a time. The member keeps running between calls of
+// Consume, until a call's context ends, the topics change or the member fails.
 type group struct {
 	opts    Options
 	client  sarama.Client
@@ -71,15 +71,15 @@ type group struct {
 	closeOnce sync.Once
 	errors    errorChannel
 	pauses    session.Pauses
-	run       atomic.Pointer[session.Run] // of the latest member
+	run       atomic.Pointer[session.Run] // the latest member's sessions
 
-	// turn is held by Consume, and guards the rest. It is a channel because a wait for
-	// a mutex would stop the virtual time of a test.
+	// turn is a lock that Consume holds. It guards the fields below. It is a
+	// channel because waiting for a mutex would stop a test's virtual clock.
 	turn     chan struct{}
 	member   *member  // nil if none runs
-	topics   []string // of the latest member
+	topics   []string // the latest member's topics
 	fenced   bool
-	leaveErr error // of the latest member
+	leaveErr error // the error with which the latest member ended
 }
 
 func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error) {
@@ -166,8 +166,8 @@ func (g *group) prepare(ctx context.Context, topics []string) error {
 		g.leave()
 		return ctx.Err()
 	}
-	// As in Sarama, this reports an outage. It also creates a missing topic if the
-	// brokers allow that, or fails.
+	// As in Sarama, the refresh fails during an outage. For a missing topic, it
+	// creates the topic if the brokers allow that, and fails if they do not.
 	if err := g.client.RefreshMetadata(topics...); err != nil {
 		g.leave()
 		return err
@@ -178,7 +178,8 @@ func (g *group) prepare(ctx context.Context, topics []string) error {
 	return g.join(topics, changed)
 }
 
-// runSession runs a session until it ends by itself, or with ctx, the group or the member.
+// runSession runs one session. The session also ends when ctx ends, the group
+// is closed or the member stops.
 func (g *group) runSession(ctx context.Context, m *member, h sarama.ConsumerGroupHandler) (began bool, err error) {
 	parent := ctx
 	if g.opts.HandOverOnCancel {

@@ -23,8 +23,8 @@ type member struct {
 	consumer *consumer.Consumer
 	run      *session.Run
 	abort    context.CancelFunc // leaves without a hand-over
-	ended    context.Context    // when Run has returned
-	err      error              // of Run
+	ended    context.Context    // cancelled when Run has returned
+	err      error              // Run's result
 
 	idle    *time.Timer // runs between calls of Consume
 	expired atomic.Bool
@@ -35,7 +35,8 @@ func (m *member) expire() {
 	m.abort()
 }
 
-// join starts a member. Changed says that the last one had other topics.
+// join starts a member. changed is true if the previous member had different
+// topics.
 func (g *group) join(topics []string, changed bool) error {
 	config, m := g.config, &member{}
 	if config.Topics, config.Brokers = topics, g.seeds; g.seeds == nil {
@@ -81,7 +82,8 @@ func (g *group) join(topics []string, changed bool) error {
 	return nil
 }
 
-// leave ends the member, if one runs, and waits for it. It must have no session.
+// leave stops the running member, if any, and waits for it. No session may be
+// active.
 func (g *group) leave() {
 	m := g.member
 	if m == nil {

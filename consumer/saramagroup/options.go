@@ -17,22 +17,25 @@ import (
 
 // Options add assignkit's features to a group. The zero value adds none.
 type Options struct {
-	// HandOver makes the group cooperative on the wire. Partitions then move without
-	// a pause, also when a member calls Close. The configured strategy still decides,
-	// under the protocol name "cooperative-" plus its own. Sarama's sticky strategies
-	// are replaced by assignkit's "cooperative-sticky".
+	// HandOver makes the group cooperative on the wire. Partitions then move
+	// without a pause, even when a member calls Close. The configured strategy
+	// still computes the assignment, and its protocol name gets the prefix
+	// "cooperative-". Sarama's sticky strategies are replaced by assignkit's
+	// "cooperative-sticky".
 	//
-	// The handler sees no difference. Unless its configured strategies are all
-	// cooperative, each change of its partitions ends the session, and Consume returns.
-	// So a loop that sleeps between two calls still pauses, and so does a member that
-	// stops by cancelling its context; see HandOverOnCancel.
+	// The handler sees no difference. Unless all configured strategies are
+	// cooperative, each change of the member's partitions ends the session, and
+	// Consume returns. Processing therefore still pauses if your loop sleeps
+	// between calls of Consume, or if you stop the member by cancelling its
+	// context; see HandOverOnCancel.
 	HandOver bool
 	// Assignors replace the configured strategies, and imply HandOver. They need
 	// not be wrapped in [strategy.Cooperative].
 	Assignors []strategy.Assignor
-	// Bridge also offers the configured strategies, so that the member can join a
-	// group that still uses them. Use it with HandOver or Assignors for one deploy.
-	// Until the next, partitions move as they did before.
+	// Bridge also offers the configured strategies, so that the member can join
+	// a group that still uses them. Use it with HandOver or Assignors for one
+	// deploy. Until the next deploy removes it, partitions move as they did
+	// before.
 	Bridge bool
 	// HandOverOnCancel treats the end of Consume's context as Close does: the session
 	// goes on until other members have the partitions. The handler must keep reading
@@ -88,7 +91,7 @@ func (o *Options) assignors(config *sarama.Config) (list []strategy.Assignor) {
 		for _, s := range strategiesOf(config) {
 			if isSaramasSticky(s) {
 				add(strategy.Cooperative(sticky.Assignor{}))
-			} else { // even a cooperative one needs a new name, as its user data gets an envelope
+			} else { // even a cooperative strategy needs a new name, as its user data is wrapped
 				add(strategy.Cooperative(&assignor{strategy: s, static: userData}))
 			}
 		}
@@ -135,6 +138,6 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	}
 	trial := c
 	trial.Brokers, trial.Topics = []string{"localhost:9092"}, []string{"topic"}
-	_, err := consumer.New(trial) // it connects to nothing
+	_, err := consumer.New(trial) // only validates; New opens no connection
 	return c, err
 }

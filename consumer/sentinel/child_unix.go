@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
-// streamFD is where a sentinel has its end of the stream.
+// streamFD is the file descriptor of the sentinel's end of the socket pair.
 const streamFD = 3
 
 // child is the sentinel's main function. It returns the exit code.
@@ -40,7 +40,7 @@ func child() int {
 	}
 	debug.FreeOSMemory() // release memory used by package initializers
 	if out := sentinelproto.Keep(context.Background(), conn); out.Err != nil {
-		return 1 // there is nobody to tell
+		return 1 // no process is left to receive the error
 	}
 	return 0
 }

@@ -25,7 +25,7 @@ const (
 	steady = time.Minute
 )
 
-// A guard keeps a sentinel for one member.
+// A guard keeps a sentinel process running for one member.
 type guard struct {
 	hello  sentinelproto.Hello
 	report func(error)
@@ -82,7 +82,7 @@ func (g *guard) Tell(w consumer.Will) {
 	}
 }
 
-// unstick waits until a sentinel listens again, or is gone.
+// unstick waits until a stuck sentinel reads from its socket again, or exits.
 func (g *guard) unstick(s *session) {
 	heard := s.flushed()
 	g.mu.Lock()
@@ -190,7 +190,8 @@ func (g *guard) tellTrouble(err error) {
 	g.report(err)
 }
 
-// watchTokens keeps the sentinel's token fresh. A provider may take any time, so nobody waits for it.
+// watchTokens keeps the sentinel's OAuth token fresh. The token provider may
+// block indefinitely, so Goodbye does not wait for this goroutine.
 func (g *guard) watchTokens() {
 	tick := time.NewTicker(tokenTime)
 	defer tick.Stop()

@@ -28,7 +28,8 @@ type Sentinel struct {
 
 var _ consumer.Sentinel = (*Sentinel)(nil)
 
-// marker is the only argument of a process that is a sentinel. A program that does not know it is likely to refuse it.
+// marker is the only command-line argument of a sentinel process. A program
+// that does not call Main will probably reject it as an unknown flag.
 const marker = "--assignkit-sentinel"
 
 // hooked is set by Main.

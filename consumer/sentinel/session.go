@@ -9,9 +9,9 @@ import (
 )
 
 // A session is the stream to one sentinel. A goroutine writes queued messages
-// in order, keeping only the latest of each kind. The sentinel treats EOF as
-// the member's death, so the stream must stay open until it exits or gets
-// Goodbye.
+// in order. Of consecutive member or token updates, only the latest is kept.
+// The sentinel treats EOF as the member's death, so the stream must stay open
+// until the sentinel exits or gets Goodbye.
 type session struct {
 	conn  net.Conn
 	kill  func() error  // kills the sentinel and returns its exit error; nil under assignctl run
@@ -52,13 +52,13 @@ func (s *session) send(m *sentinelproto.Message, wait time.Duration) bool {
 	s.mu.Lock()
 	if s.broken || s.over {
 		s.mu.Unlock()
-		return true // there is nobody to wait for
+		return true // the sentinel is gone
 	}
 	if len(s.waiting) == 0 {
 		select {
 		case <-s.written:
 			s.written = make(chan struct{})
-		default: // the one before is being written
+		default: // the previous message is still being written
 		}
 	}
 	if n := len(s.waiting); n > 0 && (m.Member != nil && s.waiting[n-1].Member != nil || m.Token != nil && s.waiting[n-1].Token != nil) {
@@ -85,7 +85,8 @@ func (s *session) send(m *sentinelproto.Message, wait time.Duration) bool {
 	}
 }
 
-// flushed waits until all is written; false if the stream is broken.
+// flushed waits until all queued messages are written. It returns false if the
+// stream is broken.
 func (s *session) flushed() bool {
 	s.mu.Lock()
 	written := s.written
@@ -156,7 +157,7 @@ func (s *session) abandon() (err error) {
 	if s.kill != nil {
 		err = s.kill()
 	}
-	_ = s.conn.Close() // its writer ends with it
+	_ = s.conn.Close() // unblocks the writer goroutine
 	s.mu.Lock()
 	s.broken, s.over = true, true
 	s.mu.Unlock()

@@ -85,7 +85,7 @@ func startChild() (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
 	}
-	defer func() { _ = far.Close() }() // the child has it
+	defer func() { _ = far.Close() }() // the child has its own copy
 	cmd := exec.Command(path, marker)
 	cmd.Args[0] = os.Args[0]
 	cmd.Dir, cmd.Env, cmd.ExtraFiles = "/", environment(), []*os.File{far}

@@ -139,7 +139,8 @@ type Snapshot[K comparable, V any] struct {
 	Next   map[int32]int64 // per partition: Values reflects exactly the records before this offset
 }
 
-// Snapshot copies the table. It blocks updates, but not reads, while it runs.
+// Snapshot copies the table. It blocks updates while it runs, and reads wait
+// behind a blocked update.
 func (t *Table[K, V]) Snapshot() Snapshot[K, V] {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

@@ -52,7 +52,8 @@ func (t *Tracer) BatchHandler(h consumer.BatchHandler) consumer.BatchHandler {
 	}
 }
 
-// detach turns the span of ctx, if any, into a link. As a parent, a span around Run would collect one trace for the life of the process.
+// detach turns the span of ctx, if any, into a link. If a span around Run
+// stayed the parent, all spans of the process would end up in one trace.
 func detach(ctx context.Context) (context.Context, []trace.Link) {
 	ambient := trace.LinkFromContext(ctx)
 	if !ambient.SpanContext.IsValid() {
@@ -74,7 +75,8 @@ func partitionID(p strategy.TopicPartition) attribute.KeyValue {
 // headers is a record's headers as a read-only carrier for propagators.
 type headers []*sarama.RecordHeader
 
-// Get returns the last value of a key: a service that forwards a record may append its context to the one that is there.
+// Get returns the last value of a key, because a service that forwards a record
+// may append its own trace header after the existing header.
 func (h headers) Get(key string) string {
 	for _, header := range slices.Backward(h) {
 		if string(header.Key) == key {
@@ -92,5 +94,6 @@ func (h headers) Keys() []string {
 	return keys
 }
 
-// Set is required of a carrier, but only injecting calls it.
+// Set does nothing. The carrier interface requires it, but extraction never
+// calls it.
 func (headers) Set(string, string) {}

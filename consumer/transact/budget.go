@@ -8,8 +8,8 @@ import (
 // A budget sizes transactions so that they end within their timeout, for
 // example under a producer quota.
 type budget struct {
-	bytes    int64         // of one transaction
-	timeout  time.Duration // for the next producer
+	bytes    int64         // size limit of one transaction
+	timeout  time.Duration // transaction timeout for the next producer
 	previous time.Duration // the timeout before it was last raised
 }
 
@@ -17,7 +17,8 @@ func newBudget(timeout time.Duration) budget {
 	return budget{bytes: math.MaxInt64, timeout: timeout, previous: timeout}
 }
 
-// take returns the first parts that fit, and at least one.
+// take returns the leading parts that fit the size limit. It always returns at
+// least one part.
 func (b *budget) take(parts []*part) []*part {
 	var sum int64
 	for i, p := range parts {
@@ -36,9 +37,10 @@ func (b *budget) committed(parts []*part, took time.Duration) {
 	}
 }
 
-// failed shrinks the budget if a transaction has timed out, and reports whether
-// it has. The next one aims for half the timeout, at the rate just seen. One
-// part has one offset and cannot be split, so it gets more time instead.
+// failed reports whether a failed transaction timed out, and if so lowers the
+// size limit. At the observed write rate, the next transaction then takes half
+// the timeout. A single part cannot be split, so failed doubles the timeout for
+// it.
 func (b *budget) failed(parts []*part, written int64, took time.Duration, err error) bool {
 	if took < b.timeout {
 		return false
@@ -50,8 +52,8 @@ func (b *budget) failed(parts []*part, written int64, took time.Duration, err er
 	return true
 }
 
-// refuseTimeout takes back a raise that the brokers do not allow. It reports
-// whether there was one.
+// refuseTimeout undoes the last increase of the timeout, after the brokers have
+// rejected it. It returns false if there was no increase to undo.
 func (b *budget) refuseTimeout() bool {
 	raised := b.timeout > b.previous
 	b.timeout = b.previous

@@ -28,7 +28,7 @@ const (
 	committed result = iota
 	refusedBy        // rejected by the group coordinator and aborted; the producer is usable
 	broken           // not committed, and the producer is of no further use
-	doubtful         // committed or not, and the producer is of no further use
+	doubtful         // the outcome is unknown, and the producer is of no further use
 )
 
 // abortTime bounds how long the end of Run waits for an abort.
@@ -57,7 +57,8 @@ func (s *Session) commit(ctx context.Context) {
 	}
 }
 
-// connect makes a new producer, which ends any open transaction of the last one.
+// connect creates a new producer, which ends any open transaction of the
+// previous producer.
 func (s *Session) connect(ctx context.Context) (err error) {
 	cfg := s.cfg
 	cfg.Timeout = s.budget.timeout
@@ -95,7 +96,7 @@ func (s *Session) abort(ctx context.Context) {
 // settle commits parts in order, in as many transactions as the budget needs. It
 // retries while the member has their partitions. An error is fatal.
 func (s *Session) settle(ctx context.Context, parts []*part) error {
-	var failure error // of the last transaction
+	var failure error // error of the last transaction
 	for failures := 0; ; failures++ {
 		if failures > 0 {
 			s.pause(ctx, wait.Backoff(leastWait, mostWait, failures+1))
@@ -103,7 +104,7 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 		if parts = s.gathered.living(parts); len(parts) == 0 || ctx.Err() != nil || s.gathered.failure() != nil {
 			return nil //nolint:nilerr // a context that ends is no failure of the session
 		}
-		if s.producer != nil && s.producer.gate.Cause() != nil { // cut off when its transaction had just ended
+		if s.producer != nil && s.producer.gate.Cause() != nil { // disconnected just after its last transaction
 			s.disconnect()
 		}
 		if s.producer == nil {
@@ -145,7 +146,8 @@ func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
 	if became >= broken {
 		s.disconnect()
 	}
-	// Before the next producer is made, as that sets the timeout.
+	// Adjust the budget first, because the next producer takes its timeout from
+	// it.
 	if !p.began.IsZero() && s.budget.failed(parts, p.written, took, err) {
 		s.log.Warn("transaction timed out; adjusting limits", "bytes", s.budget.bytes, "timeout", s.budget.timeout)
 	}

@@ -16,7 +16,7 @@ import (
 type part struct {
 	at          strategy.TopicPartition
 	term        uint64
-	first, next int64 // offset of the first record, and the one to commit
+	first, next int64 // the batch's first offset, and the offset to commit
 	records     int   // input records
 	messages    []*sarama.ProducerMessage
 	bytes       int64
@@ -41,16 +41,16 @@ type gathered struct {
 	changed chan struct{} // closed when anything changes, and replaced
 	began   bool          // Run was called
 	err     error         // fatal error that ended committing
-	terms   uint64        // the last term issued
+	terms   uint64        // the last tenure number (term) issued
 	tenures map[strategy.TopicPartition]*tenure
 	waiting []*part
 	since   time.Time // when the oldest waiting part was added
 	held    int       // input records in waiting
-	size    int64     // bytes of waiting
-	under   []*part   // in the transaction under way
+	size    int64     // output bytes in waiting
+	under   []*part   // parts that are being committed
 	cut     func()    // disconnects that transaction's producer; nil before its first attempt
-	moved   time.Time // when under was taken, or last became shorter by a commit
-	trouble error     // why the last attempt to commit under failed
+	moved   time.Time // when committing last started or made progress
+	trouble error     // why the last commit attempt failed
 	hurry   int       // number of callers waiting for a commit
 }
 
@@ -58,7 +58,7 @@ func newGathered(cfg *Config) *gathered {
 	return &gathered{interval: cfg.Interval, records: cfg.Records, bytes: cfg.Bytes, changed: make(chan struct{}), tenures: map[strategy.TopicPartition]*tenure{}}
 }
 
-// begin reports that this is the first Run.
+// begin reports whether this is the first call of Run.
 func (g *gathered) begin() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -67,7 +67,7 @@ func (g *gathered) begin() bool {
 	return first
 }
 
-// tell wakes everybody who waits. It is called with g.mu held.
+// tell wakes all goroutines that are blocked in await. The caller holds g.mu.
 func (g *gathered) tell() {
 	close(g.changed)
 	g.changed = make(chan struct{})
@@ -105,7 +105,8 @@ func (g *gathered) await(ctx context.Context, is func() (bool, time.Duration)) e
 // full reports whether the buffer has reached a limit. The caller holds g.mu.
 func (g *gathered) full() bool { return g.held >= g.records || g.size >= g.bytes }
 
-// admit waits for buffer space, and returns the partition's current term.
+// admit waits for buffer space, and returns the number of the partition's
+// current tenure.
 func (g *gathered) admit(ctx context.Context, at strategy.TopicPartition) (term uint64, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -141,13 +142,13 @@ func (g *gathered) add(p *part) error {
 	return nil
 }
 
-// lives reports that a part may still be committed. It is called with g.mu held.
+// lives reports whether a part may still be committed. The caller holds g.mu.
 func (g *gathered) lives(p *part) bool {
 	t := g.tenures[p.at]
 	return t != nil && t.term == p.term && !t.dropped
 }
 
-// living returns those of the parts that may still be committed.
+// living returns the parts that may still be committed.
 func (g *gathered) living(parts []*part) []*part {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -184,7 +185,8 @@ func (g *gathered) next(ctx context.Context) []*part {
 	return g.under
 }
 
-// advance notes a commit, after which only rest remains under way.
+// advance records a successful commit. rest holds the parts that remain to be
+// committed.
 func (g *gathered) advance(rest []*part) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -200,7 +202,7 @@ func (g *gathered) settled() {
 	g.tell()
 }
 
-// fail ends all committing.
+// fail records a fatal error, after which nothing more is committed.
 func (g *gathered) fail(err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -216,7 +218,7 @@ func (g *gathered) failure() error {
 	return g.err
 }
 
-// enter begins a term for each of the partitions.
+// enter starts a new tenure for each of the partitions.
 func (g *gathered) enter(list []strategy.TopicPartitions) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -257,10 +259,10 @@ func (g *gathered) drop(list []strategy.TopicPartition) {
 // their tenures. It returns the partitions with uncommitted output. Unless
 // begin is set, it waits only for the current transaction.
 //
-// An unfinished transaction is then disconnected. Either the coordinator has
-// its offsets and the next owner waits for them, or it never commits. Fencing
-// is not enough, as this member may regain the partitions in the same
-// generation.
+// If that transaction is still unfinished, leave disconnects its producer. Then
+// either the coordinator already has the offsets and the next owner waits for
+// them, or the transaction never commits. Fencing is not enough, as this member
+// may regain the partitions in the same generation.
 func (g *gathered) leave(ctx context.Context, list []strategy.TopicPartitions, begin bool) (failed map[strategy.TopicPartition]bool, err error) {
 	going := map[strategy.TopicPartition]bool{}
 	for p := range callbacks.Each(list) {

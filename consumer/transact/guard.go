@@ -74,7 +74,7 @@ func (g guard) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 func (g guard) Lost(ctx context.Context, l *callbacks.Loss) error {
 	closing := shutdown.Of(ctx).HasBegun()
 	bound, cancel := context.WithTimeout(ctx, assignment.DrainTimeout(ctx, settling))
-	failed, _ := g.gathered.leave(bound, l.Removed, false) // the loss is the cause
+	failed, _ := g.gathered.leave(bound, l.Removed, false) // the loss is reported instead of this error
 	cancel()
 	if closing && l.Reason != callbacks.LossDeleted {
 		reportUncommitted(ctx, failed, nil)
@@ -82,8 +82,8 @@ func (g guard) Lost(ctx context.Context, l *callbacks.Loss) error {
 	return g.user.Lost(ctx, l)
 }
 
-// reportUncommitted adds partitions to the error of a shutdown that has begun.
-// The cause is nil if they were lost.
+// reportUncommitted adds the partitions to Run's error, if shutdown has begun.
+// cause is nil if the partitions were lost.
 func reportUncommitted(ctx context.Context, parts map[strategy.TopicPartition]bool, cause error) {
 	if errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, shutdown.ErrTimeout) {
 		cause = shutdown.ErrUnclean

@@ -11,11 +11,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// grace is how long transactions may fail before the session is not ready. Any
-// rebalance can fail one.
+// grace is how long transactions may fail before the session is not ready. A
+// brief failure is normal during a rebalance.
 const grace = time.Second
 
-// report notes why the parts under way are not committed yet.
+// report records why the current commit attempt failed.
 func (g *gathered) report(err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

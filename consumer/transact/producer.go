@@ -22,7 +22,7 @@ type producer struct {
 	client sarama.Client
 
 	began   time.Time // when the current transaction began to write
-	written int64     // its bytes that brokers have acknowledged
+	written int64     // acknowledged bytes of the current transaction
 }
 
 // Bounds of Sarama's backoff for transaction requests.
@@ -85,8 +85,9 @@ func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config
 // patience is how long a broker has to answer before the next one is asked.
 const patience = 10 * time.Second
 
-// knows refuses brokers that cannot fence a member's offsets or wait for pending
-// ones (KIP-447). The first broker that responds stands for all.
+// knows returns ErrOldBrokers if the brokers cannot fence a member's offset
+// commits or wait for pending offsets (KIP-447). It checks only the first
+// broker that responds.
 func knows(ctx context.Context, addrs []string, conf *sarama.Config) error {
 	c, err := transport.Ask(ctx, conf, addrs, patience,
 		func(_ context.Context, c *transport.Conn) (*transport.Conn, error) { return c, nil })

@@ -35,10 +35,10 @@ type Session struct {
 	id         string // transactional id
 	gathered   *gathered
 	producer   *producer // nil while disconnected; owned by the commit goroutine
-	unfinished bool      // a transaction may be open; same owner
-	unaborted  error     // why the final abort failed; same owner
-	budget     budget    // same owner
-	windows    windows   // same owner
+	unfinished bool      // a transaction may be open; owned by the commit goroutine
+	unaborted  error     // why the final abort failed; owned by the commit goroutine
+	budget     budget    // owned by the commit goroutine
+	windows    windows   // owned by the commit goroutine
 	nameless   bool      // for tests: commit without the member's identity
 	midway     func()    // for tests: runs between writing and committing; may be nil
 

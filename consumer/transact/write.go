@@ -45,13 +45,14 @@ func (p *producer) write(parts []*part, limits windows) (failed *ProduceError) {
 	type origin struct {
 		*part
 		topic string
-		bytes int // before interceptors change the message
+		bytes int // size before interceptors change the message
 	}
 	n := 0
 	for _, x := range parts {
 		n += len(x.messages)
 	}
-	// Sarama changes what it is given, and these may have to be sent again.
+	// Send copies, because Sarama modifies messages and a retry needs the
+	// originals.
 	copies, origins := make([]sarama.ProducerMessage, 0, n), make([]origin, 0, n)
 	for _, x := range parts {
 		for _, m := range x.messages {
@@ -84,13 +85,13 @@ func (p *producer) write(parts []*part, limits windows) (failed *ProduceError) {
 			failed = &ProduceError{Topic: e.Msg.Topic, From: o.at, First: o.first, Err: e.Err}
 			switch {
 			case errors.Is(e.Err, sarama.ErrTransactionNotReady):
-				continue // another message has the cause
+				continue // the real cause arrives with another message
 			case isAny(e.Err, tooLarge) && inFlight[o.topic] > o.bytes:
 				failed.Err = batchTooLarge{e.Err, o.topic, inFlight[o.topic]}
 			case isAny(e.Err, unavailable):
 				failed.Err = fmt.Errorf("partition %d: %w", e.Msg.Partition, e.Err)
 			}
-			return failed // Sarama may pause for each remaining message
+			return failed // do not wait: Sarama may back off for each remaining message
 		}
 	}
 	return failed

@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// showMembers has two members read three topics on a cluster in this process. A program of your own does not need this file.
+// showMembers runs two members that read three topics on an in-process cluster.
+// Your own program does not need this file.
 func showMembers(ctx context.Context, out io.Writer) error {
 	cluster, err := embedded.Start(ctx, embedded.Options{})
 	if err != nil {
@@ -41,7 +42,7 @@ func showMembers(ctx context.Context, out io.Writer) error {
 		return errors.Join(err, endFirst())
 	}
 	endSecond := second.begin(ctx)
-	err = embedded.Wait(ctx, func() bool { // until each has a whole topic or two
+	err = embedded.Wait(ctx, func() bool { // until both members own at least one topic
 		return second.topics.Load() > 0 && first.topics.Load()+second.topics.Load() == int64(len(topics))
 	})
 	err = errors.Join(err, endSecond(), endFirst())

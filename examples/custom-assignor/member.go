@@ -50,7 +50,8 @@ type reader struct {
 func newReader(name string, cfg consumer.Config, out *log.Logger) (*reader, error) {
 	r := &reader{name: name, out: out}
 	cfg.Group, cfg.Logger = "pinned", slog.New(slog.DiscardHandler)
-	// Cooperative: topics that stay are read through every rebalance.
+	// With Cooperative, a rebalance does not pause the topics that a member
+	// keeps.
 	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(pinned{})}
 	cfg.Callbacks = callbacks.Funcs{OnAssign: r.assigned, OnRevoke: r.revoked}
 	c, err := consumer.New(cfg)

@@ -54,7 +54,8 @@ func play(ctx context.Context, at cluster, brokers, command string) error {
 	case command == "":
 		return errors.New("-brokers needs -kill, the command that kills a broker")
 	default:
-		at.addrs, at.kill, at.shortest = strings.Split(brokers, ","), killer(command), 6*time.Second // group.min.session.timeout.ms, unless it was set
+		// 6 s is the default of group.min.session.timeout.ms.
+		at.addrs, at.kill, at.shortest = strings.Split(brokers, ","), killer(command), 6*time.Second
 		if at.takeOver == 0 {
 			at.takeOver = 9 * time.Second
 		}

@@ -16,7 +16,7 @@ type member struct {
 	consumer           *consumer.Consumer
 
 	mu     sync.Mutex
-	joined time.Time         // when it got its partitions
+	joined time.Time         // when the member got its partitions
 	reads  map[int32]reading // by partition
 	lost   int               // lost partitions
 	twice  int               // repeated records
@@ -24,11 +24,12 @@ type member struct {
 	killed        time.Time // when the coordinator was killed
 	before, after int32     // the member's generations
 	marks         map[int32]int64
-	silent        time.Duration // the longest gap between a partition's records since then
+	silent        time.Duration // the longest gap between a partition's records since the kill
 	away          time.Duration // the time until commits succeeded again
 }
 
-// A reading is how far a member has come in a partition.
+// A reading is a member's position in a partition, and the time of its last
+// record.
 type reading struct {
 	next int64
 	at   time.Time
@@ -86,7 +87,7 @@ func (m *member) observe(e consumer.Event) {
 	}
 }
 
-// readsAll says whether it reads all partitions.
+// readsAll reports whether the member has read from every partition.
 func (m *member) readsAll() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -94,7 +95,7 @@ func (m *member) readsAll() bool {
 }
 
 // longSilent returns a time shortly before the member's second heartbeat. The
-// first is sent between half an interval and a whole one after the assignment.
+// first heartbeat is sent 0.5 to 1 heartbeat intervals after the assignment.
 func (m *member) longSilent() time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()

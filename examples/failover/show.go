@@ -24,7 +24,7 @@ func members(at cluster) (list []*member, rare *member) {
 	}, rare
 }
 
-// show does the experiment and prints what has become of the members.
+// show runs the experiment and prints each member's result.
 func show(ctx context.Context, at cluster, out io.Writer) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute+15*at.takeOver)
 	defer cancel()
@@ -48,8 +48,9 @@ func show(ctx context.Context, at cluster, out io.Writer) (err error) {
 	return report(out, list)
 }
 
-// bereave starts the members, and kills their coordinator long after rare's
-// last heartbeat. It then waits until every member can commit again.
+// bereave starts the members, and kills their coordinator shortly before the
+// next heartbeat of the member named rare. It then waits until every member can
+// commit again.
 func (s *stage) bereave(ctx context.Context, at cluster, list []*member, rare *member, fail context.CancelCauseFunc) error {
 	groups, err := s.groups(ctx, len(list))
 	if err != nil {

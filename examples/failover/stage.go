@@ -64,7 +64,7 @@ func openStage(ctx context.Context, at cluster, name string) (s *stage, err erro
 	return s, nil
 }
 
-// create creates the topic, on other brokers than the one that is going to be killed.
+// create creates the topic, with no replica on the broker that will be killed.
 func (s *stage) create(ctx context.Context) (err error) {
 	if s.victim, err = s.coordinator(ctx, s.topic); err != nil {
 		return err
@@ -114,7 +114,8 @@ func (s *stage) coordinator(ctx context.Context, group string) (id int32, err er
 	return id, nil
 }
 
-// groups names groups that the victim coordinates.
+// groups returns n group names whose coordinator is the broker that will be
+// killed.
 func (s *stage) groups(ctx context.Context, n int) (names []string, err error) {
 	for i := 0; len(names) < n; i++ {
 		name := s.topic + "-" + strconv.Itoa(i)
@@ -129,7 +130,7 @@ func (s *stage) groups(ctx context.Context, n int) (names []string, err error) {
 	return names, nil
 }
 
-// write writes a record to each partition each ten milliseconds, until ctx ends.
+// write writes a record to each partition every 10 ms, until ctx ends.
 func (s *stage) write(ctx context.Context) {
 	defer close(s.written)
 	const order = sarama.StringEncoder("order")

@@ -39,7 +39,7 @@ func hello(ctx context.Context, brokers []string, out io.Writer) error {
 	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)) // hands over, then leaves
 	ctx, enough := context.WithCancel(ctx)
 	defer enough()
-	var seen atomic.Int32 // as each partition has a goroutine
+	var seen atomic.Int32 // atomic, because each partition has its own goroutine
 	return c.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
 		if ctx.Err() != nil {
 			return ctx.Err() // not processed: the next owner starts at this record

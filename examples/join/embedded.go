@@ -49,10 +49,11 @@ type stage struct {
 	cluster          *embedded.Cluster
 	taken, moved     atomic.Int64
 	orders, payments map[string]string // all produced records, by key
-	late             []string          // keys of orders that are paid in the next act
+	late             []string          // keys of orders that are paid in the next call of act
 }
 
-// play has two rebalances: a member comes, and one leaves.
+// play runs the demo with two rebalances: a second member joins, and then the
+// first leaves.
 func (s *stage) play(ctx context.Context) error {
 	a, endA, err := s.join(ctx)
 	if err != nil {
@@ -90,7 +91,7 @@ func (s *stage) act(ctx context.Context, n int) error {
 		s.orders[key] = fmt.Sprintf("%d %s", i%3+1, []string{"apples", "pears", "plums", "figs"}[i%4])
 		order := showcase.Message(orders, key, s.orders[key])
 		switch i % 5 {
-		case 0: // is never paid
+		case 0: // the order is never paid
 			first = append(first, order)
 		case 1:
 			first = append(first, order)

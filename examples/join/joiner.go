@@ -23,17 +23,17 @@ const orders, payments = "orders", "payments"
 // records, the results, and the offsets to resume from.
 type share struct {
 	Next     map[string]int64  `json:"next"`     // by topic
-	Orders   map[string]string `json:"orders"`   // by key, not paid
-	Payments map[string]string `json:"payments"` // by key, still without an order
+	Orders   map[string]string `json:"orders"`   // unpaid orders, by key
+	Payments map[string]string `json:"payments"` // payments without an order yet, by key
 	Joined   []string          `json:"joined"`
 }
 
 // A joiner is a member that matches orders with payments.
 type joiner struct {
 	dir   string
-	taken *atomic.Int64 // records, of all members
-	moved *atomic.Int64 // shares that were loaded, of all members
-	held  atomic.Int64  // shares
+	taken *atomic.Int64 // records consumed by all members
+	moved *atomic.Int64 // saved shares loaded by all members
+	held  atomic.Int64  // shares that this member holds
 
 	mu     sync.Mutex // guards the map; Poll's caller and the callbacks never use one share at once
 	shares map[int32]*share
@@ -134,7 +134,7 @@ func (j *joiner) save(_ context.Context, r *callbacks.Revocation) error {
 	for p := range callbacks.Each(r.Removed) {
 		s := j.shares[p.Partition]
 		if s == nil {
-			continue // saved with the other topic's
+			continue // already saved with the other topic's partition
 		}
 		data, err := json.Marshal(s)
 		if err != nil {

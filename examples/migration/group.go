@@ -15,7 +15,8 @@ import (
 
 const partitions = 4
 
-// A group is the running instances of the service, and a cluster for them. A program of your own does not need this file.
+// A group holds the running instances of the service and their cluster. Your
+// own program does not need this file.
 type group struct {
 	cluster  *embedded.Cluster
 	members  []*member // the oldest first
@@ -71,7 +72,8 @@ func (g *group) stopOldest() error {
 	return nil
 }
 
-// settle writes records until each member, from the newest to the oldest, has processed one, and then waits until none is missing.
+// settle produces records until every member has processed one, checking the
+// newest member first. It then waits until all produced records are processed.
 func (g *group) settle(ctx context.Context, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -14,7 +14,8 @@ var topics = []embedded.Topic{
 	{Name: "audit", Partitions: 1, Records: []int{2}},
 }
 
-// embeddedCluster starts a cluster in this process, so that the example runs without one. A program of your own does not need this file.
+// embeddedCluster starts an in-process cluster, so that the example needs no
+// Kafka. Your own program does not need this file.
 func embeddedCluster() (addrs []string, stop func()) {
 	ctx := context.Background()
 	cluster, err := embedded.Start(ctx, embedded.Options{})

@@ -98,8 +98,8 @@ func show(ctx context.Context, brokers []string, conf *sarama.Config, out io.Wri
 	}()
 	story := func() error {
 		r.await("tenant-ant: record tenant-ant-0-1")
-		// After creating a topic, call RefreshTopics. Otherwise the consumer
-		// finds it within Config.TopicInterval.
+		// Call RefreshTopics after creating a topic. Without that call, the
+		// consumer takes up to Config.TopicInterval to find the topic.
 		if err := admin.CreateTopic("tenant-cat", &sarama.TopicDetail{NumPartitions: 1, ReplicationFactor: 1}, false); err != nil {
 			return err
 		}

@@ -54,7 +54,7 @@ func replay(ctx context.Context, brokers []string, topic string, hour time.Time,
 	if err != nil {
 		return err
 	}
-	var mu sync.Mutex // as each partition has a goroutine
+	var mu sync.Mutex // each partition has its own goroutine
 	counts := map[string]int{}
 	if err := r.Run(ctx, func(_ context.Context, m *consumer.Message) error {
 		mu.Lock()

@@ -16,7 +16,7 @@ const ordersTopic, retryTopic, deadTopic = "orders", "orders-retry", "orders-dea
 // A service bills orders, and moves those that fail to the next topic.
 type service struct {
 	producer sarama.SyncProducer
-	delay    time.Duration // in the retry topic
+	delay    time.Duration // how long an order waits in the retry topic
 	out      *log.Logger
 }
 

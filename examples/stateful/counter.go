@@ -15,14 +15,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A tally is what is kept for a partition. The offset is saved with the counts, so that no record is counted twice, even if the group has
-// committed less: after a crash, counting goes on from the file.
+// A tally is a partition's state. The offset is saved with the counts, so that
+// no record is counted twice. After a crash, counting resumes at the saved
+// offset, whatever the group has committed.
 type tally struct {
 	Next   int64          `json:"next"` // offset of the next record to count
 	Counts map[string]int `json:"counts"`
 }
 
-// A counter is a member that counts.
+// A counter is a group member that counts records by key.
 type counter struct {
 	dir     string
 	say     func(format string, args ...any)
@@ -89,7 +90,7 @@ func (c *counter) save(_ context.Context, _ *callbacks.Revocation, p strategy.To
 		return err
 	}
 	c.say("%s-%d saved, %d records counted so far", p.Topic, p.Partition, t.Next)
-	return os.Rename(half, c.file(p)) // so that nobody finds half a file
+	return os.Rename(half, c.file(p)) // atomic, so no reader sees a partial file
 }
 
 func (c *counter) file(p strategy.TopicPartition) string {

@@ -19,7 +19,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
-// show lets two members count on a cluster in this process. A program of your own does not need this file.
+// show runs two counting members on an in-process cluster. Your own program
+// does not need this file.
 func show(ctx context.Context, out io.Writer) error {
 	dir, err := os.MkdirTemp("", "stateful")
 	if err != nil {
@@ -69,13 +70,13 @@ func (s *stage) join(ctx context.Context, name string) (c *counter, end func() e
 		defer s.mu.Unlock()
 		fmt.Fprintf(s.out, name+": "+format+"\n", args...)
 	})
-	c.tallies.Concurrency = 1 // in order
+	c.tallies.Concurrency = 1 // keeps the output in partition order
 	cfg := c.config(s.cluster.Addrs(), "orders")
 	_, end, err = showcase.Start(cfg, func(member *consumer.Consumer) error { return member.Run(ctx, c.handle) })
 	return c, end, err
 }
 
-// produce makes n records of four customers.
+// produce writes n orders from four customers.
 func (s *stage) produce(n int) error {
 	return showcase.Produce(s.cluster, n, func(i int) *sarama.ProducerMessage {
 		customer := []string{"alice", "bob", "carol"}[i%3]

@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// embeddedCluster starts a cluster in this process with topics of prices and orders, so that the example runs without one. change writes more prices. A
-// program of your own does not need this file.
+// embeddedCluster starts an in-process cluster with a topic of prices. The
+// function change writes more prices. Your own program does not need this file.
 func embeddedCluster() (addrs []string, change func(prices ...string), stop func()) {
 	cluster, err := embedded.Start(context.Background(), embedded.Options{})
 	if err != nil {

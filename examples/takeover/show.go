@@ -24,12 +24,13 @@ const patience = 30 * time.Second
 
 // A timing has the members' time settings.
 type timing struct {
-	session   time.Duration // without a sentinel; with one it is the default, 45 s
+	session   time.Duration // session timeout without a sentinel; other setups use the default, 45 s
 	heartbeat time.Duration
 	handOver  time.Duration // 0 is the default
 }
 
-// show kills a member of each kind of group.
+// show kills a member in each of the three setups, and prints how long the
+// takeover took.
 func show(ctx context.Context, brokers []string, t timing, out io.Writer) error {
 	for i, kind := range []struct {
 		name string
@@ -158,7 +159,7 @@ func (p *process) stop() error {
 	}
 }
 
-// reads returns when the member has read each of its partitions last.
+// reads returns the time of the member's last record in each partition.
 func (p *process) reads() map[int]time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -43,8 +43,8 @@ func main() {
 	}
 }
 
-// show starts the members in turn, and runs until a consumer has seen all
-// bills.
+// show runs two members, and stops the first after half of the orders. It
+// returns when a consumer has seen all bills.
 func show(ctx context.Context, brokers []string, out io.Writer) error {
 	b := &biller{half: make(chan struct{})}
 	b.left.Store(3)
@@ -76,7 +76,7 @@ func show(ctx context.Context, brokers []string, out io.Writer) error {
 	return errors.Join(append(ended, err)...)
 }
 
-// A biller makes bills, in all members of this process.
+// A biller produces bills. Both members share it.
 type biller struct {
 	handled, failures, left atomic.Int64
 	once                    sync.Once
@@ -101,7 +101,8 @@ func (b *biller) fails() bool {
 
 var errNow = errors.New("simulated failure")
 
-// bill writes a bill for each order. Where it returns an error, nothing is written.
+// bill writes a bill for each order. If it returns an error, none of the
+// batch's bills are written.
 func (b *biller) bill(_ context.Context, batch *consumer.Batch, out *transact.Output) error {
 	for i := range batch.Messages {
 		m := &batch.Messages[i]

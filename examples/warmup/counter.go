@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Each partition of the changelog has the counts of the same partition of orders.
+// Partition n of the changelog holds the counts for partition n of orders.
 const orders, changelog = "orders", "order-counts"
 
 // A change is the value of a changelog record, whose key is the customer. It
@@ -60,7 +60,8 @@ func (c *counter) config() consumer.Config {
 	return consumer.Config{Brokers: c.brokers, Group: "warmup", Topics: []string{orders}, Callbacks: c.state}
 }
 
-// prepare does the slow part before the partition moves here.
+// prepare restores the counts from the changelog before the partition moves to
+// this member.
 func (c *counter) prepare(ctx context.Context, p *callbacks.Preparation) (*tally, error) {
 	t := &tally{counts: map[string]int{}}
 	err := c.restore(ctx, "OnPrepare", p.Partition, t)
@@ -80,7 +81,8 @@ func (c *counter) catchUp(
 	return t, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: t.nextOrder})
 }
 
-// load is for a partition that was not prepared, as after its owner's crash.
+// load restores a partition that was not prepared, for example because its
+// owner crashed.
 func (c *counter) load(ctx context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
 	return c.catchUp(ctx, a, p, &tally{counts: map[string]int{}})
 }
@@ -112,9 +114,9 @@ func (c *counter) restore(ctx context.Context, callback string, p strategy.Topic
 	return err
 }
 
-// handle counts an order. It writes the change first, so there is nothing to save
-// on revocation. Nothing fences the write of a member whose session has expired;
-// package transact does that.
+// handle counts an order. It writes the change first, so there is nothing to
+// save on revocation. A member whose session has expired can still write a
+// change; use package transact to fence such writes.
 func (c *counter) handle(_ context.Context, m *consumer.Message) error {
 	t, ok := c.state.Get(m.At())
 	if !ok {

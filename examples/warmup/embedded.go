@@ -50,7 +50,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	b, err := d.join(ctx, log.New(out, "b: ", 0), func(b *counter) {
 		b.state.Prepare = func(ctx context.Context, p *callbacks.Preparation) (*tally, error) {
 			t, err := b.prepare(ctx, p)
-			return t, errors.Join(err, d.order(ctx, 6)) // a still counts these
+			return t, errors.Join(err, d.order(ctx, 6)) // member a still counts these orders
 		}
 		b.state.Drop = func(_ strategy.TopicPartition, t *tally) { b.log.Print("counts ", t.counts) }
 	})
@@ -79,7 +79,7 @@ func (d *demo) createTopics() error {
 	return errors.Join(topic(orders, "delete"), topic(changelog, "compact"), admin.Close())
 }
 
-// join starts a member, after adjust has seen its counter.
+// join creates a counter, lets adjust modify it, and starts its member.
 func (d *demo) join(ctx context.Context, logger *log.Logger, adjust func(*counter)) (*consumer.Consumer, error) {
 	app, err := newCounter(d.cluster.Addrs(), logger)
 	if err != nil {

@@ -1,11 +1,12 @@
 package balance
 
-// laneCounts holds per-member counters for building one topic's lanes.
+// laneCounts holds per-member counters for building one topic's lanes, which
+// are the arcs from its partitions to members.
 type laneCounts struct {
 	topic      []int32 // partitions held of the topic
 	have, mine []int32 // partitions held, and owned, of the current lot
 	ways       []int32 // lanes that lead to the member
-	pair       []int32 // its pair node, 0 while it has none
+	pair       []int32 // the member's pair node, or 0
 }
 
 // makeArcs builds all arcs, with flows that match the current assignment. Nodes
@@ -31,7 +32,8 @@ func (b *exchangeBuilder) makeArcs() {
 	b.makeLoads()
 }
 
-// makeLanes makes the arcs of one lot.
+// makeLanes builds the arcs from lot i to the members that may take its
+// partitions.
 func (b *exchangeBuilder) makeLanes(i int32, c *laneCounts) {
 	x := b.x
 	l, member := &x.lots[i], int32(len(x.lots))

@@ -47,7 +47,7 @@ func (n *network) keepOwned(c int32, live []uint64, open bool) {
 		}
 		w.holds |= x
 		w.free &^= x
-		for ; x != 0; x &= x - 1 { // add, inlined for a whole word
+		for ; x != 0; x &= x - 1 { // an inlined network.add for each member in the word
 			b := lowest(x)
 			m, pair := w.place*64+b, w.pair(b)
 			n.columnOf(m, c>>6).returns |= bit(c)
@@ -60,11 +60,12 @@ func (n *network) keepOwned(c int32, live []uint64, open bool) {
 
 // split balances the loads and divides classes and members into blocks.
 //
-// It computes the ideal loads, then fills members up to low and next up to
-// high. If that places all units, the set is a block. Otherwise the members
-// reachable from the unplaced units are a bottleneck, and are solved separately
-// from the rest. No optimal assignment sends them a unit of an unreached class,
-// because that unit has a cheaper place elsewhere.
+// It computes the ideal loads, then fills members up to their lower bounds and
+// next up to their upper bounds. If that places all units, the set is a block.
+// If it does not, the members reachable from the unplaced units are a
+// bottleneck, and are solved separately from the rest. No optimal assignment
+// sends them a unit of an unreached class, because that unit has a cheaper
+// place elsewhere.
 func (n *network) split(classes, members []int32) {
 	todo := append(make([]block, 0, 8), block{classes: classes, members: members})
 	for len(todo) > 0 {
@@ -215,7 +216,7 @@ func (n *network) keep(classes []int32) {
 	}
 }
 
-// give assigns sent unplaced units of class c to member m.
+// give assigns unplaced units of class c to member m. sent is their number.
 func (n *network) give(c, m int32, w *classWord, pair, sent int32) {
 	n.add(c, m, w, pair, sent)
 	n.left[c] -= sent

@@ -15,7 +15,7 @@ type classes struct {
 	full   int // words in a dense bit set of members
 }
 
-var hashMask = ^uint64(0) // tests make every hash collide
+var hashMask = ^uint64(0) // tests change this to make every hash collide
 
 func newClasses(p *Problem) *classes {
 	k := &classes{full: (p.Members + 63) / 64}

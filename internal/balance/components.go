@@ -28,8 +28,8 @@ func (n *network) fewestMoves() {
 	}
 }
 
-// ranges narrows each member's low and high to the loads that it has in some
-// optimal assignment.
+// ranges narrows each member's load bounds to the loads that the member has in
+// at least one optimal assignment.
 func (n *network) ranges() {
 	for _, j := range n.blocks {
 		if j.tie {
@@ -94,10 +94,10 @@ type walker struct {
 	order, stack []int32
 }
 
-// components splits the block in focus into strongly connected components. No
-// optimally balanced assignment sends units between them. Loads can vary only
-// in the sink's component, which has tie set. All other members get their low
-// and high fixed at their load.
+// components splits block j into strongly connected components. The caller must
+// have called focus for j. No optimally balanced assignment sends units between
+// components. Loads can vary only in the sink's component, whose tie field is
+// set. For all other members, both load bounds are set to the current load.
 func (n *network) components(j block) []block {
 	w := &walker{network: n, sink: n.classN + n.memberN, up: n.room, down: n.target, sinkAt: -1, order: n.order[:0], stack: n.stack[:0]}
 	clear(w.up)

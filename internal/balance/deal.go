@@ -7,7 +7,7 @@ type dealer struct {
 	before    int32 // the member whose turn was last
 	receivers int32 // size of the ring
 
-	floor  int32 // every receiver holds at least this many of the current topic
+	floor  int32 // every receiver holds at least this many partitions of the current topic
 	looked int32 // receivers scanned since floor was computed
 }
 
@@ -58,8 +58,9 @@ func (d *dealer) dealAlone(owner []int32, pooled int32) {
 	}
 }
 
-// dealRounds deals whole rounds of a fully pooled topic, and stops before any
-// receiver reaches its quota. It returns the part of owner still to be dealt.
+// dealRounds assigns whole round-robin rounds of a topic that has no assigned
+// partition. It stops before any receiver reaches its quota, and returns the
+// part of owner that is still unassigned.
 func (d *dealer) dealRounds(owner []int32) []int32 {
 	size := int(d.receivers)
 	if len(owner) < 3*size {
@@ -97,8 +98,9 @@ func (d *dealer) dealAll(owner []int32) {
 	d.before = before
 }
 
-// dealSome deals a topic's pooled partitions. For each, it prefers a nearby
-// receiver in the ring that is in the right rack and holds few of the topic.
+// dealSome deals a topic's unassigned partitions. It looks at the next few
+// receivers in the ring, and prefers a receiver that is in the partition's rack
+// and holds few partitions of the topic.
 func (d *dealer) dealSome(from, to, pooled int32) {
 	owner, seen := d.owner[from:to], d.seen
 	tally(seen, owner)

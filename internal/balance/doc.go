@@ -18,7 +18,8 @@
 //
 // # Objectives
 //
-// Solve minimizes these in order. Each only breaks the ties of those before.
+// Solve minimizes these objectives in order. Each objective only breaks the
+// ties that the earlier objectives leave.
 //
 //  1. Partitions on draining members, whose capacity is 0.
 //  2. Balance: the sum of load²/capacity. With equal capacities this minimizes

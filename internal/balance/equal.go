@@ -72,9 +72,9 @@ func quotas(members, owned []int32, total int64, quota []int32) (low, high int32
 }
 
 // tolerantQuotas computes the loads in [low, high] with the fewest moves, and
-// among those the best balanced. Members keep their partitions up to high, and
-// the rest go to the lowest quotas. If that cannot lift everyone to low, the
-// highest quotas supply the difference.
+// breaks ties by balance. Each member keeps at most high of its partitions, and
+// the rest go to the members with the lowest quotas. If some members then stay
+// below low, they get partitions from the members with the highest quotas.
 func tolerantQuotas(members, owned []int32, total int64, low, high int32, quota []int32) {
 	free := total
 	for _, m := range members {
@@ -92,7 +92,8 @@ func tolerantQuotas(members, owned []int32, total int64, low, high int32, quota 
 	raiseLowest(members, quota, free)
 }
 
-// lowerHighest removes units in total, always from the highest quota.
+// lowerHighest lowers the sum of the quotas by units, always taking from the
+// highest quota.
 func lowerHighest(members, quota []int32, units int64) {
 	top := func(cut int32) (above int64) {
 		for _, m := range members {
@@ -121,7 +122,8 @@ func lowerHighest(members, quota []int32, units int64) {
 	}
 }
 
-// raiseLowest adds units in total, always to the lowest quota.
+// raiseLowest raises the sum of the quotas by units, always adding to the
+// lowest quota.
 func raiseLowest(members, quota []int32, units int64) {
 	need := func(to int32) (sum int64) {
 		for _, m := range members {

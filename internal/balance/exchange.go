@@ -3,9 +3,10 @@ package balance
 import "math"
 
 // An exchange is the flow network that optimizes the later objectives exactly.
-// Units flow from lots along lanes to members, then through hosts to the sink.
-// If a member has several lanes for one topic, they merge in a pair node, which
-// counts the member's partitions of that topic.
+// Units flow from lots (sets of interchangeable partitions) along arcs called
+// lanes to members, then through hosts to the sink. If a member has several
+// lanes for one topic, they merge in a pair node, which counts the member's
+// partitions of that topic.
 //
 // Every objective is a sum of convex arc costs. An assignment is therefore
 // optimal if and only if the residual network has no negative cycle. The
@@ -96,8 +97,8 @@ func (x *exchange) prepare() {
 // optimize makes the flow optimal. It returns false if the budget runs out.
 func (x *exchange) optimize(work *meter) bool {
 	x.prepare()
-	// Routing is all or nothing. A small budget is better spent on cycles, each
-	// of which improves the flow.
+	// route gains nothing unless it finishes. A small budget is better spent on
+	// cancelling cycles, because each cancelled cycle improves the flow.
 	if x.near && work.left > routeWork*int64(len(x.arcs)+x.nodes) {
 		if x.guess(); x.route(work, maxPhases) {
 			return true

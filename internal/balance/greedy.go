@@ -55,7 +55,8 @@ func (h *heap) open(c int32) {
 	}
 }
 
-// take gives a unit to the member on top.
+// take gives a unit to the member at the top of the heap, and returns that
+// member.
 func (h *heap) take() int32 {
 	m := h.list[0]
 	h.load[m]++
@@ -110,8 +111,8 @@ func (n *network) finishGreedily() {
 	copy(n.load, h.load)
 }
 
-// lessBalanced reports whether loads a are worse than loads b by objectives 1
-// and 2. It uses exact arithmetic.
+// lessBalanced reports whether loads a are worse than loads b. It compares the
+// load on draining members first, and then balance, with exact arithmetic.
 func (n *network) lessBalanced(a, b []int32) bool {
 	var drained, drainedSquares int64
 	more := make([]int64, len(n.capacities))

@@ -22,7 +22,7 @@ type grouping struct {
 }
 
 // grouped refines the assignment with a grouping. It returns false, and changes
-// nothing, if the problem does not allow one.
+// nothing, if the problem cannot be grouped.
 func (s *placement) grouped(o Options, work *meter, bounds *limits, r *Result) (done bool) {
 	p := s.problem
 	if ungrouped || s.racks || p.Host != nil || o.Tolerance > 0 || p.Start == nil || s.voluntary > 0 || !s.fresh() {
@@ -44,7 +44,7 @@ func (s *placement) grouped(o Options, work *meter, bounds *limits, r *Result) (
 	return true
 }
 
-// fresh reports whether nobody owns anything.
+// fresh reports whether no partition has a previous owner.
 func (s *placement) fresh() bool {
 	for _, o := range s.problem.Owner {
 		if o >= 0 {

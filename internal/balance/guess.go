@@ -11,9 +11,10 @@ type guesser struct {
 	near bool
 }
 
-// guess sets the initial labels. It assumes that topics are spread evenly and
-// that few partitions move. A lot's label is then minus the marginal cost of an
-// even share. A poor guess only costs work.
+// guess sets the initial labels (node potentials). It assumes that topics are
+// spread evenly and that few partitions move. A lot's label is then minus the
+// marginal cost of an even share. A poor guess slows the search, but does not
+// make it wrong.
 func (x *exchange) guess() {
 	clear(x.label)
 	x.guessMembers()
@@ -30,9 +31,10 @@ func (x *exchange) guess() {
 	}
 }
 
-// guessMembers lowers by one move the labels of members that lose partitions.
-// If any of them is below its upper bound, it also lowers the sink and all
-// members above their lower bound.
+// guessMembers subtracts the cost of one move from the label of each member
+// that loses partitions. If such a member is below its upper bound and loads
+// have no cost, it does the same for the sink and for all members above their
+// lower bound.
 func (x *exchange) guessMembers() {
 	pass := false
 	for i := range x.lots {

@@ -4,8 +4,9 @@ import "math/bits"
 
 // A hostSearch evens out the hosts' total loads while members stay within their
 // bounds. It passes units along paths between members of one block. A host that
-// receives a unit may pass on another in any block. The result is optimal when
-// no path leads from a host to one whose load is lower by two or more.
+// receives a unit may pass on a different unit, from any block. The result is
+// optimal when no path leads from a host to another host whose load is lower by
+// two or more.
 type hostSearch struct {
 	*network
 	hostOf  []int32   // per member

@@ -13,8 +13,8 @@ import (
 // are the first nodes, and their arcs to the sink hold the bounds of balance.
 type locality struct {
 	exchange
-	tolls []toll  // of each arc
-	node  []int32 // of each partition; 0 if it has no subscriber
+	tolls []toll  // cost of each arc
+	node  []int32 // node of each partition; 0 if the partition has no subscriber
 }
 
 // A toll is the cost of one unit on an arc, by objective. changes counts
@@ -181,7 +181,7 @@ func (s *placement) relocate(l *locality, r *Result) {
 	r.Proven = false
 }
 
-// A rotation is a cycle of sides that passes one unit around.
+// A rotation is a cycle of residual arcs that carries one unit.
 type rotation struct {
 	toll
 	sides []int32
@@ -203,9 +203,9 @@ func (l *locality) ration(start []arc, limit int64) {
 	}
 }
 
-// unwind restores the flow of start and returns the difference as rotations.
-// Any subset of them keeps the balance. Each passes a hub at most once, so they
-// are short.
+// unwind restores the flow in start, and returns the difference as rotations.
+// Applying any subset of the rotations keeps the balance. Each rotation passes
+// a hub at most once, so rotations are short.
 func (l *locality) unwind(start []arc) (rotations []rotation) {
 	out := make([][]int32, l.nodes) // a side for each unit of difference
 	for i := range l.arcs {

@@ -16,7 +16,7 @@ type exchangeBuilder struct {
 	weight       weights
 }
 
-// weights of the objectives in the packed cost.
+// weights are the factors that combine the objectives into one integer cost.
 type weights struct {
 	hosts, moves, racks int64
 	balance             []int64 // per member, the weight of load²; nil if only bounds apply
@@ -120,8 +120,8 @@ func (b *exchangeBuilder) addLots(t int32, list []int32) {
 	}
 }
 
-// countHosts numbers the hosts from 0; members without a host have one of their
-// own.
+// countHosts numbers the hosts from 0. A member without a host counts as a
+// separate host.
 func (b *exchangeBuilder) countHosts() {
 	if b.problem.Host == nil {
 		return
@@ -135,8 +135,9 @@ func (b *exchangeBuilder) countHosts() {
 	}
 }
 
-// weigh weights each objective above the most that all lower ones can change
-// along one cycle. It returns false if costs could overflow.
+// weigh chooses the objectives' weights. Each weight exceeds the largest change
+// that all lower objectives together can have along one cycle. It returns false
+// if costs could overflow.
 func (b *exchangeBuilder) weigh() bool {
 	p := b.problem
 	nodes := p.Members + int(b.hosts) + len(b.x.lots) + b.pairs + 1

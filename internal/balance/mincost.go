@@ -12,13 +12,14 @@ type costState struct {
 	component               []int32
 	order, stack            []int32
 	saved                   []int32 // copy of held, for restore
-	base                    []int32 // low before the tolerance widened it; nil without tolerance
+	base                    []int32 // lower load bounds before the tolerance widened them, or nil
 }
 
-// minimizeMoves solves the minimum-cost flow for the classes and members in
-// focus, with low ≤ load ≤ high. It starts from the owned units, up to low,
-// which cost nothing. Shortest paths then fill every member to low, and place
-// the rest up to high. If the budget runs out, it restores the previous flow.
+// minimizeMoves solves the minimum-cost flow for the classes and members
+// selected by focus, with low ≤ load ≤ high. Each member starts with at most
+// low of its own units, which cost nothing. Shortest paths then fill every
+// member to low, and place the remaining units up to high. If the budget runs
+// out, it restores the previous flow.
 func (n *network) minimizeMoves(classes, members []int32) {
 	n.save(classes)
 	need, left := n.startFromOwned(classes, members)
@@ -44,8 +45,8 @@ func (n *network) minimizeMoves(classes, members []int32) {
 	}
 }
 
-// Steps are the limits that ship tries one after the other before it raises
-// prices. The last must be the widest.
+// These are sequences of load limits, which ship tries in order before it
+// raises prices. The last limit of a sequence must be the highest.
 var (
 	toLow  = []int32{math.MinInt32}
 	toHigh = []int32{math.MaxInt32}
@@ -54,7 +55,7 @@ var (
 	gradually = []int32{0, 1, 2, 4, 8, 16, 32, math.MaxInt32}
 )
 
-// allow sets the members' limits to a step.
+// allow sets each member's load limit to base+step, clamped to its load bounds.
 func (n *network) allow(members []int32, step int32) {
 	clear(n.room)
 	n.work.spend(n.memWords + len(members))
@@ -124,8 +125,9 @@ func (n *network) emptyPrice(p int) {
 	n.emptyLevel(&n.classesAt, p, n.claWords)
 }
 
-// ship places need units along the paths with the fewest moves. The balance
-// stage has shown that they fit. It returns false if the budget runs out.
+// ship places the number of units given by need, along the paths with the
+// fewest moves. The balance stage has shown that the units fit. It returns
+// false if the budget runs out.
 func (n *network) ship(classes, members []int32, need int64, steps []int32) bool {
 	for need > 0 {
 		for _, step := range steps {

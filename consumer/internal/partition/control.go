@@ -71,8 +71,8 @@ func (p *Partition) Seek(to callbacks.Start, epoch uint64) {
 	p.Dispatcher.Changed()
 }
 
-// setTarget calls closeFetch only after the seek is visible. Otherwise the
-// partition's goroutine would take the closed fetch for a failure.
+// setTarget records a seek, and only then calls closeFetch. In the other order,
+// the partition's goroutine would mistake the closed fetch for a failure.
 func (c *control) setTarget(to callbacks.Start, epoch uint64, closeFetch func()) {
 	c.mu.Lock()
 	c.target, c.targetEpoch = &to, epoch
@@ -82,9 +82,10 @@ func (c *control) setTarget(to callbacks.Start, epoch uint64, closeFetch func())
 	c.changed.Notify()
 }
 
-// AwaitResume waits while the partition is paused, with nothing in flight, and
-// calls waiting before each wait. It reports whether the record at offset may
-// then be delivered: not after a seek, or if ctx has ended.
+// AwaitResume waits while the partition is paused, and calls the function
+// waiting before each wait. No record counts as in flight meanwhile. It returns
+// true when the record at offset may be delivered, and false if a seek or the
+// end of ctx interrupts the wait.
 func (p *Partition) AwaitResume(ctx context.Context, offset int64, waiting func()) bool {
 	for {
 		p.Progress.Begin(offset)

@@ -14,7 +14,7 @@ type ParallelDispatcher interface {
 	// Flush waits until all records are finished, or the partition is
 	// repositioned or stopped.
 	Flush()
-	// Drain waits for the records in flight, and drops those that wait.
+	// Drain waits for the records in flight, and drops the queued records.
 	Drain()
 	// Check reports limits that hold the partition up. The watchdog calls it.
 	Check()
@@ -41,8 +41,9 @@ func (w *Worker) drain() {
 	}
 }
 
-// flush finishes the records from before a truncation, because those below it
-// will not be read again. It returns false if the worker must stop.
+// flush finishes the records that were fetched before a log truncation, because
+// records below the truncation offset will not be read again. It returns false
+// if the worker must stop.
 func (w *Worker) flush() bool {
 	if w.parallel == nil {
 		return true
@@ -52,7 +53,7 @@ func (w *Worker) flush() bool {
 	return !w.Stopped() && w.Reading.Err() == nil
 }
 
-// reset forgets what was processed, after a seek or a truncation.
+// reset discards the worker's progress after a seek or a truncation.
 func (w *Worker) reset(next int64) {
 	if w.parallel != nil {
 		w.parallel.Ledger().Reset(nil)
@@ -60,7 +61,8 @@ func (w *Worker) reset(next int64) {
 	w.Progress.Reset(next)
 }
 
-// inherit takes over what earlier owners finished after the committed offset.
+// inherit loads, from the commit metadata, the offsets that earlier owners
+// finished beyond the committed offset.
 func (w *Worker) inherit() {
 	if w.parallel == nil || !w.start.Resumed {
 		return
@@ -85,9 +87,10 @@ func (w *Worker) finishedSet(next int64) finished.Set {
 	return finished.Set{Offset: next}
 }
 
-// limitCommit lowers the application's commit to the first unfinished record, as a
-// commit shows only that the record just before it is processed. It refuses one that
-// would undo a seek, since other handlers still run then.
+// limitCommit lowers the application's commit to the first unfinished record. A
+// commit proves only that the record just before its offset was processed.
+// limitCommit also rejects a commit that would undo a pending seek, which a
+// handler that is still running could send.
 func (w *Worker) limitCommit(offset int64) (int64, error) {
 	switch seek, first := w.Target(), w.Progress.Committable(); {
 	case seek != nil && (seek.From != callbacks.FromOffset || seek.Offset < offset):
@@ -104,7 +107,7 @@ func (w *Worker) limitCommit(offset int64) (int64, error) {
 type commitHistory struct {
 	requested, stored int64  // the highest offsets since the last rewind
 	metadata          string // the application's commit metadata
-	inheritedAt       int64  // the offset with which another owner committed it; 0 if it is ours
+	inheritedAt       int64  // the offset at which a previous owner committed metadata; 0 if this member did
 }
 
 // metadataFor returns the application's metadata for an automatic commit.
@@ -138,9 +141,9 @@ func (h *commitHistory) inherit(offset int64, metadata string) {
 	}
 }
 
-// ShrinkMetadata makes later automatic commits smaller than one that the broker
-// refused as too large. It returns false if they cannot be: that one had no
-// metadata, or it repeated a manual commit.
+// ShrinkMetadata reduces the metadata of later automatic commits, after the
+// broker has rejected c as too large. It returns false if there is nothing to
+// reduce: c had no metadata, or it repeated a manual commit.
 func (t *Table) ShrinkMetadata(c Commit) bool {
 	if c.Metadata == "" || c.Worker.parallel == nil {
 		return false

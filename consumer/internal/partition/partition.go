@@ -1,8 +1,9 @@
 // Package partition reads partitions and hands their records to a [Dispatcher].
 //
-// A [Partition] is the state that group members and readers share: progress,
-// pause and seek state, and the fetch. A [Worker] runs one for a member, and a
-// [Table] holds all of a member's. The [Watchdog] finds those that hang.
+// A [Partition] holds the state that both group members and readers need:
+// progress, pause and seek state, and the fetch. A [Worker] reads one partition
+// for a member, and a [Table] holds all of the member's partitions. The
+// [Watchdog] detects stuck handlers and stalled fetches.
 package partition
 
 import (
@@ -41,7 +42,9 @@ type Dispatcher interface {
 type Call struct {
 	Offset  int64  // NoOffset if there is none
 	Attempt uint64 // tells calls at the same offset apart
-	// Began is set where calls overlap, as the watchdog sees only the oldest.
+	// Began is the call's start time. Only dispatchers with concurrent calls
+	// set it, because the watchdog first sees such a call when it becomes the
+	// oldest.
 	Began time.Time
 }
 
@@ -53,8 +56,8 @@ type Partition struct {
 	Dispatcher Dispatcher
 	// Account measures the partition's load. It is nil if load is not measured.
 	Account *meter.Account
-	// Limit ends a reader's range, and is nil otherwise. It belongs to the
-	// partition's goroutine.
+	// Limit is the end of a reader's range, and nil for a group member. Only
+	// the partition's goroutine uses it.
 	Limit *Limit
 
 	// Handlers is the context of the application's code. Reading is cancelled
@@ -95,8 +98,8 @@ func (p *Partition) StopDelivery() { p.stopped.Store(true) }
 // Stopped reports whether no further record may be delivered.
 func (p *Partition) Stopped() bool { return p.stopped.Load() }
 
-// Delivering records that the records of b up to the offset last have become
-// messages.
+// Delivering notes that the records of b, up to and including offset last, are
+// being delivered to the application.
 func (p *Partition) Delivering(b *fetch.Batch, last int64) {
 	through := b.Next
 	if b.Len() > 0 || p.Limit != nil && p.Limit.Reached != NoOffset {

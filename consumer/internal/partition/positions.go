@@ -16,8 +16,9 @@ import (
 // a truncation.
 var ErrSeeked = errors.New("commit rejected: the partition was repositioned after this message was delivered")
 
-// Positions remembers what was read of each owned partition, as far as commits
-// need it. It is safe for concurrent use.
+// Positions tracks the offsets and leader epochs read from each owned
+// partition, in order to validate and complete commits. It is safe for
+// concurrent use.
 type Positions struct {
 	mu       sync.Mutex
 	parts    map[strategy.TopicPartition]*position
@@ -29,16 +30,18 @@ type position struct {
 	// spans has the leader epochs of the records read. Commits carry them, so
 	// that the next reader can detect a truncated log.
 	spans []epochSpan
-	// delivered is the offset after the last record. No other record lies before
-	// through: only transaction markers, aborted records or compacted offsets.
+	// delivered is the offset after the last delivered record. The offsets from
+	// delivered up to through hold only transaction markers or aborted records,
+	// or were compacted away.
 	delivered, through int64
 
 	floor       int64       // the committed offset at which the member resumed
-	rewoundFrom int64       // how far it had read when the log was truncated
+	rewoundFrom int64       // the read position when the log was truncated
 	stored      wire.Offset // the application's last successful commit
 }
 
-// An epochSpan is records of one epoch, after those of the span before it.
+// An epochSpan is a range of offsets with one leader epoch. It starts where the
+// previous span ends.
 type epochSpan struct {
 	end   int64
 	epoch int32 // -1 if unknown
@@ -48,8 +51,8 @@ type epochSpan struct {
 // are not far behind reading.
 const maxSpans = 16
 
-// Begin forgets a partition's history, as it is read from an offset. The epoch
-// is that of the record before it.
+// Begin resets a partition's state when reading starts at offset. epoch is the
+// leader epoch of the record before offset.
 func (s *Positions) Begin(p strategy.TopicPartition, offset int64, epoch int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,7 +65,8 @@ func (s *Positions) Begin(p strategy.TopicPartition, offset int64, epoch int32) 
 	}
 }
 
-// SetTopicID says which topic of that name the partition's offsets belong to.
+// SetTopicID records the id of the topic that the partition's offsets belong
+// to.
 func (s *Positions) SetTopicID(p strategy.TopicPartition, id [16]byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -97,7 +101,7 @@ func (s *Positions) forget(parts []strategy.TopicPartition) {
 	}
 }
 
-// setFloor refuses commits below an offset, or with NoOffset allows all.
+// setFloor makes Admit reject commits below offset. NoOffset removes the limit.
 func (s *Positions) setFloor(p strategy.TopicPartition, offset int64) {
 	s.with(p, func(at *position) { at.floor = offset })
 }
@@ -155,8 +159,8 @@ func (at *position) skipGap(offset int64) int64 {
 	return offset
 }
 
-// Admit checks an offset that the application commits, and returns the one to
-// send.
+// Admit validates an offset that the application commits, and returns the
+// offset to send to the coordinator.
 func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wire.Offset, error) {
 	offset := asked.Offset
 	o := wire.Offset{
@@ -181,11 +185,11 @@ func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 	return o, err
 }
 
-// Store notes a commit that succeeded. From then on the machine ignores lower
-// offsets, so the floor is not needed.
+// Store records a successful commit. From then on the group state machine
+// ignores lower offsets, so Store clears the floor.
 func (s *Positions) Store(o wire.Offset) {
 	s.with(o.TopicPartition, func(at *position) {
-		if !at.truncated(o.Offset) { // else the response came late
+		if !at.truncated(o.Offset) { // ignore a late response to a commit from before a truncation
 			at.stored, at.floor = o, NoOffset
 		}
 	})

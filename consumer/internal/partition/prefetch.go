@@ -12,7 +12,7 @@ import (
 )
 
 // A prefetcher fetches partitions that are about to move to the member, so that
-// their records are there when they do. It delivers nothing.
+// their records are already buffered on assignment. It delivers nothing.
 type prefetcher struct {
 	opts *Options
 
@@ -32,8 +32,9 @@ func newPrefetcher(opts *Options) *prefetcher {
 	return &prefetcher{opts: opts, fetches: map[strategy.TopicPartition]prefetch{}}
 }
 
-// Prefetch sets which partitions are about to move to the member. Those in the
-// sorted list assigning keep their prefetch until a worker takes it.
+// Prefetch sets the partitions that are about to move to the member. assigning
+// is a sorted list of partitions that keep their prefetch until a worker takes
+// it.
 func (t *Table) Prefetch(coming, assigning []strategy.TopicPartition) {
 	f := t.prefetcher
 	f.mu.Lock()
@@ -57,12 +58,14 @@ func (t *Table) Prefetch(coming, assigning []strategy.TopicPartition) {
 	}
 }
 
-// open fetches partitions from where they would start now, if that is known.
+// open starts to fetch each partition at its current start position, if that
+// position is known.
 func (f *prefetcher) open(parts []strategy.TopicPartition) {
 	ctx := f.opts.Shutdown.Handlers
 	offsets, err := f.opts.fetchOffsets(ctx, parts, 0)
 	if err == nil && len(offsets.Pending) > 0 {
-		// The offset before the transaction will do: take checks where the worker starts.
+		// The offset from before the open transaction is good enough, because
+		// take checks it against the worker's start.
 		offsets.Committed, err = f.opts.Client.CommittedSoFar(ctx, parts)
 		offsets.Refused, err = groupclient.SplitRefusal(err)
 	}
@@ -89,8 +92,8 @@ func (f *prefetcher) open(parts []strategy.TopicPartition) {
 	}
 }
 
-// take hands a prefetch to a starting worker, or returns nil if none fits.
-// Records before the start may come first.
+// take hands a prefetch to a starting worker, or returns nil if no prefetch
+// covers start. The prefetch may begin with records before start.
 func (f *prefetcher) take(p strategy.TopicPartition, start callbacks.Start, leaderEpoch int32) *fetch.Partition {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -13,7 +13,8 @@ import (
 )
 
 // Seek repositions an owned partition, or sets its start if it has no worker
-// yet. It refuses one that is being revoked, whose last commit may be under way.
+// yet. It rejects a partition that is being revoked, because the final commit
+// may be under way.
 func (t *Table) Seek(p strategy.TopicPartition, to callbacks.Start) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -25,7 +26,7 @@ func (t *Table) Seek(p strategy.TopicPartition, to callbacks.Start) error {
 	later := func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if e.worker == w && e.epoch == epoch && !w.Stopped() { // else a revocation or a seek has overtaken it
+		if e.worker == w && e.epoch == epoch && !w.Stopped() { // no revocation or newer seek came in between
 			t.reposition(p, e, to)
 		}
 	}
@@ -46,8 +47,8 @@ func (t *Table) reposition(p strategy.TopicPartition, e *entry, to callbacks.Sta
 	}
 }
 
-// Rewind lets a partition's next commit go back, and refuses the commits that
-// were requested before, as a seek does.
+// Rewind allows a partition's next commit to lower the offset. Like a seek, it
+// invalidates the commits that were requested earlier.
 func (t *Table) Rewind(p strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -59,8 +60,8 @@ func (e *entry) newEpoch() {
 	e.epoch++
 }
 
-// followControl waits out a pause and follows a seek. It returns false if the
-// worker must stop.
+// followControl waits while the partition is paused, and applies a pending
+// seek. It returns false if the worker must stop.
 func (w *Worker) followControl() bool {
 	for w.Interrupted() && w.Reading.Err() == nil {
 		switch {
@@ -105,8 +106,8 @@ func (w *Worker) followSeek() error {
 	return w.open(to)
 }
 
-// followTruncation follows the fetcher back to an offset, after the log has
-// become shorter. It acts as a seek. It returns false if the worker must stop.
+// followTruncation moves the worker back to b.Next after a log truncation, as a
+// seek would. It returns false if the worker must stop.
 func (w *Worker) followTruncation(b *fetch.Batch) bool {
 	if !w.flush() {
 		return false
@@ -131,7 +132,7 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	e := t.entries[w.At]
-	if w.target != nil || e == nil || e.worker != w { // a seek has overtaken it, or the partition is gone
+	if w.target != nil || e == nil || e.worker != w { // a seek is pending, or the partition is no longer owned
 		return true
 	}
 	w.Positions.Read(w.At, b)
@@ -149,10 +150,11 @@ func (w *Worker) pendingSeek() *callbacks.Start {
 	return w.target
 }
 
-// ResolveSeeks prepares the seeks of revoked partitions for their last commit. It
-// looks up the offset of a seek to the earliest, the latest or a time, and calls
-// lost where that fails. It returns the partitions' stopped workers, and one for
-// each partition that was repositioned before it started.
+// ResolveSeeks prepares the pending seeks of revoked partitions for the final
+// commit. It resolves seeks to the log start, the log end or a timestamp into
+// offsets, and calls lost for each failed lookup. It returns the partitions'
+// stopped workers, plus a placeholder worker for each partition that was
+// repositioned before it started.
 func (t *Table) ResolveSeeks(
 	ctx context.Context, parts []strategy.TopicPartition, lost func(strategy.TopicPartition, error),
 ) []*Worker {

@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// PendingInterval is the longest time between requests for a pending offset.
+// PendingInterval is the longest time between requests for a committed offset
+// that is pending in an open transaction.
 const PendingInterval = 500 * time.Millisecond
 
 // Offsets are the coordinator's response about committed offsets. A partition
@@ -28,8 +29,9 @@ type Offsets struct {
 	Pending   map[strategy.TopicPartition]error // in an open transaction
 }
 
-// FetchOffsets asks for committed offsets until ctx ends, and for pending ones
-// until patience has passed. An error is about the whole group.
+// FetchOffsets fetches committed offsets, and retries until ctx ends. It waits
+// at most patience for offsets that are pending in an open transaction. A
+// returned error concerns the whole group.
 func (t *Table) FetchOffsets(
 	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
 ) (Offsets, error) {
@@ -79,8 +81,9 @@ func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {
 	}
 }
 
-// SetStarts records where partitions will start, once OnAssign has returned. One
-// whose committed offset was refused waits for it, unless OnAssign set a start.
+// SetStarts records where partitions will start, once OnAssign has returned. If
+// the coordinator refused a partition's committed offset, the partition waits
+// for that offset unless OnAssign set a start.
 func (t *Table) SetStarts(
 	parts []strategy.TopicPartition, offsets Offsets,
 	set map[strategy.TopicPartition]callbacks.Start, onReset callbacks.ResetFunc,
@@ -114,20 +117,21 @@ func (t *Table) SetStarts(
 		}
 		if e.start.Resumed {
 			t.opts.resumeAt(p, o.Offset)
-		} else if !ok || e.start.Start != AtOffset(o.Offset) { // else the committed leader epoch applies
+		} else if !ok || e.start.Start != AtOffset(o.Offset) { // keep the leader epoch only at the committed offset
 			t.opts.Positions.Begin(p, NoOffset, NoOffset)
 		}
 	}
 }
 
-// skipsUnfinished reports whether the application has set a start just after the
-// highest record that workers finished out of order. It has then assumed offset
-// order, and would lose the unfinished records before it.
+// skipsUnfinished reports whether the application has set a start just after
+// the highest record that was finished out of order. Such an application
+// assumes that records finish in offset order, and would lose the unfinished
+// records before its start.
 func (o *Options) skipsUnfinished(p strategy.TopicPartition, set callbacks.Start, committed groupclient.Offset) bool {
 	if set.From != callbacks.FromOffset {
 		return false
 	}
-	// treat unreadable as empty
+	// Unreadable metadata counts as having no finished ranges.
 	ranges, _ := finished.Decode(committed.Metadata, o.Topics.ID(p.Topic), committed.Offset)
 	if len(ranges) == 0 || ranges[len(ranges)-1].To != set.Offset {
 		return false
@@ -164,8 +168,9 @@ type resolvedStart struct {
 	leaderEpoch int32
 }
 
-// awaitStart waits for a refused committed offset, or for a seek that makes it
-// needless. It returns false if the worker must stop.
+// awaitStart waits until the coordinator returns a committed offset that it
+// refused earlier, or until a seek sets the start. It returns false if the
+// worker must stop.
 func (w *Worker) awaitStart() bool {
 	why, opts := w.refusal.Load(), &w.table.opts
 	if why == nil {
@@ -225,7 +230,7 @@ func (r *offsetRetries) add(w *Worker) {
 	}
 }
 
-// run asks until no worker waits.
+// run retries the offset fetch until no worker is waiting.
 func (r *offsetRetries) run() {
 	ctx := r.opts.Shutdown.Handlers
 	for interval := r.opts.RetryInterval; wait.Sleep(ctx, wait.Backoff(interval, interval, 1)); {
@@ -244,7 +249,8 @@ func (r *offsetRetries) run() {
 	}
 }
 
-// waiting drops the workers that have ended or were repositioned.
+// waiting returns the workers that still need their committed offset, and drops
+// the others from the list.
 func (r *offsetRetries) waiting() []*Worker {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -253,7 +259,8 @@ func (r *offsetRetries) waiting() []*Worker {
 	return slices.Clone(r.workers)
 }
 
-// retry asks once, and reports whether an offset is pending.
+// retry fetches the offsets once, and reports whether any is pending in an open
+// transaction.
 func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) (pending bool, err error) {
 	var parts []strategy.TopicPartition
 	for _, w := range workers {
@@ -271,7 +278,7 @@ func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) (pending b
 	for _, w := range workers {
 		if why := offsets.Pending[w.At]; why != nil {
 			why = fmt.Errorf("the committed offset of group %s: %w", r.opts.Group, why)
-			if before := w.refusal.Load(); before != nil { // else a seek has ended the wait
+			if before := w.refusal.Load(); before != nil { // nil means that a seek has ended the wait
 				w.refusal.CompareAndSwap(before, &why)
 			}
 		} else if offsets.Refused[w.At] == nil {

@@ -39,7 +39,8 @@ type Options struct {
 	// CallReset calls the application's OnReset on the worker's goroutine. It
 	// returns false if the worker must stop.
 	CallReset func(*Worker, callbacks.ResetFunc, callbacks.Reset) bool
-	// Trouble reports a partition's transient error, or with nil its recovery.
+	// Trouble reports a partition's transient error. A nil error reports
+	// recovery.
 	Trouble func(strategy.TopicPartition, error)
 	// Fail and ReadFailed end Run.
 	Fail       func(error)
@@ -56,15 +57,15 @@ type Table struct {
 
 	mu            sync.Mutex
 	entries       map[strategy.TopicPartition]*entry
-	unordered     map[strategy.TopicPartition]*Worker // with a ParallelDispatcher; kept until OnRevoke has returned
+	unordered     map[strategy.TopicPartition]*Worker // workers with a ParallelDispatcher, until OnRevoke returns
 	metadataLimit int                                 // for automatic commits, in bytes
 }
 
 type entry struct {
 	ownership
-	// These outlive the ownership.
+	// These fields are kept after the member loses the partition.
 	epoch     uint64  // how often the partition was repositioned
-	rewind    bool    // its next commit may go back
+	rewind    bool    // the next commit may lower the offset
 	abandoned *Worker // an earlier worker whose handler has not returned
 }
 

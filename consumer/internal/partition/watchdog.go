@@ -20,12 +20,12 @@ const DefaultStalledAfter = 30 * time.Second
 type Watchdog struct {
 	StuckAfter, StalledAfter time.Duration
 
-	// Partitions returns what to check.
+	// Partitions returns the partitions to check.
 	Partitions func() []*Partition
 	// AfterCheck runs after each check. It may be nil.
 	AfterCheck func()
 
-	// These must not block.
+	// These callbacks must not block.
 	Stuck     func(p strategy.TopicPartition, offset int64, since time.Duration)
 	Returned  func(p strategy.TopicPartition)
 	Restarted func(p strategy.TopicPartition, silence time.Duration, next int64)
@@ -35,7 +35,7 @@ type Watchdog struct {
 	resumed time.Time // when the process last went on after a suspension
 }
 
-// An observation is what the previous check found.
+// An observation is a partition's state at the previous check.
 type observation struct {
 	call      Call
 	callSince time.Time // zero before the first check
@@ -43,7 +43,7 @@ type observation struct {
 
 	fetch        *fetch.Partition
 	healthySince time.Time
-	stalled      bool // it was restarted, and has had no response since
+	stalled      bool // the fetch was restarted, and has had no response since
 }
 
 // Run checks until ctx ends.
@@ -69,7 +69,8 @@ func (d *Watchdog) Run(ctx context.Context) {
 	}
 }
 
-// check discounts the time for which the whole process was suspended.
+// check checks every partition once. Time during which the whole process was
+// suspended does not count towards the limits.
 func (d *Watchdog) check(now time.Time, suspended time.Duration) {
 	parts := d.Partitions()
 	d.mu.Lock()
@@ -111,8 +112,9 @@ func (d *Watchdog) checkCall(now time.Time, p *Partition, o *observation) {
 	}
 }
 
-// checkFetch counts an empty response as healthy. An open transaction looks like
-// that, and the fetcher itself reports a broker that withholds records.
+// checkFetch restarts a stalled fetch. An empty response counts as healthy,
+// because an open transaction causes empty responses. The fetcher itself
+// reports a broker that withholds records.
 func (d *Watchdog) checkFetch(now time.Time, p *Partition, o *observation) {
 	f := p.Fetch.Load()
 	if f == nil || p.Stopped() {
@@ -123,9 +125,9 @@ func (d *Watchdog) checkFetch(now time.Time, p *Partition, o *observation) {
 		o.fetch, o.healthySince = f, now
 	}
 	switch s := f.State(); {
-	case isClosed(s.Err): // it is reopened when the handler returns
+	case isClosed(s.Err): // the fetch is reopened when the handler returns
 		o.healthySince = now
-	case s.Full, s.Throttled, s.Err != nil: // it waits for the handler or a quota, or has reported an error
+	case s.Full, s.Throttled, s.Err != nil: // waiting for the handler or a quota, or the error is already reported
 		o.healthySince, o.stalled = now, false
 	case s.Answered.After(o.healthySince):
 		o.healthySince, o.stalled = s.Answered, false

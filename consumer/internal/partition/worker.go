@@ -27,7 +27,7 @@ type Worker struct {
 	// AutoCommitted is the offset of the last automatic commit, or NoOffset if
 	// that failed. It belongs to the event loop.
 	AutoCommitted int64
-	autoMetadata  string // of that commit
+	autoMetadata  string // metadata of the last automatic commit
 
 	table    *Table
 	cancel   context.CancelCauseFunc // cancels Handlers
@@ -36,7 +36,7 @@ type Worker struct {
 	onReset  callbacks.ResetFunc     // may be nil
 	parallel ParallelDispatcher      // nil if records finish in order
 
-	refusal  atomic.Pointer[error]           // why the committed offset is unknown; nil unless it is awaited
+	refusal  atomic.Pointer[error]           // why the committed offset is still unknown, or nil
 	resolved chan resolvedStart              // receives the start once the offset is known
 	first    atomic.Pointer[fetch.Partition] // the fetch that knows the first offset
 
@@ -50,8 +50,8 @@ type Worker struct {
 // A Start is where a worker begins.
 type Start struct {
 	callbacks.Start
-	Resumed  bool   // it is the committed offset
-	Metadata string // of the committed offset
+	Resumed  bool   // the start is the committed offset
+	Metadata string // metadata of the committed offset
 }
 
 func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
@@ -124,7 +124,7 @@ func (w *Worker) run(previous *Worker) {
 			w.Fail(err)
 			return
 		case b.Next <= w.skip:
-			continue // prefetched, and processed by the previous owner since
+			continue // the previous owner has processed this prefetched batch
 		}
 		b.Skip(w.skip)
 		for b.Len() > 0 && !w.Repositioned() {
@@ -136,7 +136,7 @@ func (w *Worker) run(previous *Worker) {
 	}
 }
 
-// Fail ends Run because the partition cannot be read, unless it is stopped.
+// Fail ends Run with a read error, unless the worker is already stopped.
 func (w *Worker) Fail(err error) {
 	if w.Reading.Err() == nil {
 		w.table.opts.ReadFailed(w.At, err)
@@ -145,7 +145,7 @@ func (w *Worker) Fail(err error) {
 
 // begin opens the fetch, or takes over a prefetch.
 func (w *Worker) begin() error {
-	if w.start.From == callbacks.FromCommitted { // a seek came before the committed offset did
+	if w.start.From == callbacks.FromCommitted { // Seek was called while the committed offset was unknown
 		return w.followSeek()
 	}
 	f := w.table.prefetcher.take(w.At, w.start.Start, w.leaderEpochAt(w.start.Start))
@@ -235,8 +235,8 @@ func (w *Worker) resumePoint(closed *fetch.Partition) callbacks.Start {
 	return w.start.Start
 }
 
-// onlyConfirmsStart reports whether a batch just says where reading began,
-// which is not progress.
+// onlyConfirmsStart reports whether b is an empty first batch that only carries
+// the start offset. Such a batch does not count as progress.
 func (w *Worker) onlyConfirmsStart(f *fetch.Partition, b *fetch.Batch) bool {
 	if b.Len() > 0 || b.Rewind || w.position != NoOffset {
 		return false
@@ -263,9 +263,10 @@ func (w *Worker) processedLocked() int64 {
 	return NoOffset
 }
 
-// due returns what to commit automatically, if anything: the processed offset,
-// or the start if nobody has committed that. With manual commits it only moves
-// the application's commit past a gap. The set has what is finished beyond o.
+// due returns the offset to commit automatically, if any: the processed offset,
+// or the start offset if that is not committed yet. With manual commits, it
+// only advances the application's last commit past offsets without records. set
+// holds the finished offsets beyond o.
 func (w *Worker) due() (o wire.Offset, set finished.Set, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -289,7 +290,7 @@ func (w *Worker) Stats() Stats {
 	defer w.mu.Unlock()
 	s := Stats{Partition: w.At, Position: w.processedLocked(), Committed: w.Committed.Load(), End: NoOffset}
 	f := w.Fetch.Load()
-	if f == nil { // it waits for the previous worker, or for the committed offset
+	if f == nil { // waiting for the previous worker, or for the committed offset
 		if why := w.refusal.Load(); why != nil {
 			s.Err = *why
 		}
@@ -301,7 +302,7 @@ func (w *Worker) Stats() Stats {
 		s.Err = state.Err
 	}
 	if w.parallel != nil {
-		s.Pending = w.parallel.Ledger().Pending() // after State, so that it has all records that left the buffer
+		s.Pending = w.parallel.Ledger().Pending() // read after State, to count every record that left the buffer
 	}
 	if w.target != nil {
 		return s

@@ -42,11 +42,11 @@ func (c *Call) Acknowledge(err error) bool {
 		return false
 	}
 	c.acknowledged = true
-	if c.task == nil || c.err != nil { // it was given up, or the handler failed
+	if c.task == nil || c.err != nil { // the call has ended, or the handler failed
 		return true
 	}
 	switch c.err = err; {
-	case !c.returned: // run takes it from here
+	case !c.returned: // run concludes the call when the handler returns
 	case err != nil:
 		q.rejected = append(q.rejected, c)
 		q.enlist()
@@ -78,8 +78,8 @@ func (c *Call) run() {
 	c.conclude(verdict, delay)
 }
 
-// conclude ends the call, and applies the verdict unless a seek overrides it. The
-// caller finds a worker for what becomes ready.
+// conclude ends the call, and applies the verdict unless a seek overrides it.
+// The caller must find a worker for any task that becomes ready.
 func (c *Call) conclude(v Verdict, delay time.Duration) {
 	switch q, t := c.queue, c.end(); {
 	case t.skipped:
@@ -87,7 +87,7 @@ func (c *Call) conclude(v Verdict, delay time.Duration) {
 	case c.repeat:
 		q.retry(t, max(delay, q.opts.RepeatAfter))
 	case v == Finish:
-		if c.err == nil || t.failed { // a run of bad records must be able to use up its retries
+		if c.err == nil || t.failed { // giving up after retries also ends an outage, so bad records cannot prolong it
 			q.noteSuccess()
 		}
 		t.Job.Finished()
@@ -100,8 +100,9 @@ func (c *Call) conclude(v Verdict, delay time.Duration) {
 	}
 }
 
-// end takes the call out of flight, and returns its task. A message that the
-// application keeps then holds on to no other record.
+// end removes the call from the in-flight list, and returns its task. It
+// unlinks the two, so that a message which the application retains keeps no
+// other record in memory.
 func (c *Call) end() (t *task) {
 	q := c.queue
 	q.inFlight.Remove(c.element)

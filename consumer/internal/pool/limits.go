@@ -27,8 +27,9 @@ func (q *Queue) HasRoom() bool {
 	return q.full == NoLimit
 }
 
-// limit gives three quarters of the pool's bytes to whichever queues come first.
-// The rest is divided among all, so that blocked ones cannot starve the others.
+// limit returns the limit that the queue has reached, if any. Three quarters of
+// the pool's bytes go to whichever queues come first. The rest is divided
+// equally, so that blocked queues cannot starve the others.
 func (q *Queue) limit() Limit {
 	switch p := q.pool; {
 	case q.tasks.Len() >= q.opts.MaxRecords:
@@ -54,8 +55,9 @@ func (p *Pool) free(bytes int64) {
 	}
 }
 
-// Blocked returns the limit that keeps all of the queue's further records from
-// beginning, if any. The number changes whenever the wait has made progress.
+// Blocked returns the limit, if any, that keeps the queue from starting more
+// records. progress is a counter that changes whenever some of the limited
+// resource is freed.
 func (q *Queue) Blocked() (limit Limit, progress uint64) {
 	p := q.pool
 	p.mu.Lock()

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// outageFailures is how many records must fail in a row to suspend a queue,
-	// and ownFailures how many of them must be its own.
+	// A queue is suspended when outageFailures records fail in a row, and at
+	// least ownFailures of them belong to that queue.
 	outageFailures, ownFailures = 16, 4
 	// probesPerRound is how many calls all suspended queues get in each round.
 	probesPerRound        = 4
@@ -19,9 +19,10 @@ const (
 
 // An outage limits the calls of queues whose records all fail.
 //
-// Only a record's first failure counts. A record that is retried holds its key,
-// so a few bad keys never look like an outage. A queue is suspended by failures
-// of its own, so one whose calls succeed is never slowed by others.
+// Only a record's first failure counts. A record that is being retried blocks
+// later records with its key, so a few bad keys never look like an outage. A
+// queue is suspended only if its own records fail, so failing queues never
+// suspend a healthy queue.
 type outage struct {
 	failures  int // records of all queues that failed since the last success
 	suspended []*Queue
@@ -73,7 +74,7 @@ func (p *Pool) scheduleProbes() {
 	timer = time.AfterFunc(wait.Backoff(firstRound, lastRound, o.round), func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if o.timer == timer { // else the outage has ended
+		if o.timer == timer { // ignore the timer of an outage that has ended
 			o.timer, o.probes = nil, probesPerRound
 			p.wake()
 		}
@@ -85,9 +86,11 @@ func (q *Queue) awaitsProbe() bool {
 	return q.suspended && q.pool.outage.probes == 0 && len(q.rejected) == 0
 }
 
-// takeProbe takes turns between the oldest record and a random one that has not
-// failed, which gets past a run of bad records. A single worker keeps to offset
-// order, on which the application may rely.
+// takeProbe picks the record with which a suspended queue tests for recovery.
+// It alternates between the oldest record and a random record that has not
+// failed, to get past consecutive bad records. A pool with one worker picks in
+// offset order instead of randomly, because the application may rely on that
+// order.
 func (q *Queue) takeProbe() *task {
 	p, chosen := q.pool, 0
 	if p.outage.probes--; p.outage.probes == 0 {

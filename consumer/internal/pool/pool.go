@@ -28,7 +28,7 @@ type Pool struct {
 	sleeping int
 	starting bool // a goroutine has yet to look for work
 
-	bytes   int64           // of all unfinished records
+	bytes   int64           // memory of all unfinished records
 	starved map[*Queue]bool // queues that wait for others to free memory
 	outage  outage
 }
@@ -67,10 +67,10 @@ func (p *Pool) NewQueue(opts Options) *Queue {
 	return q
 }
 
-// choose returns the queue that gets the next worker, or nil. That is the one
-// with the fewest running calls, and equal ones take turns. The reserve goes only
-// to queues without a running call, so each partition whose handlers hang can
-// take at most one worker of it.
+// choose returns the queue that gets the next worker, or nil. It picks the
+// queue with the fewest running calls, and breaks ties round-robin. Reserved
+// workers go only to queues without a running call, so a partition whose
+// handlers hang can take at most one reserved worker.
 func (p *Pool) choose() (best *Queue) {
 	if p.running == p.size {
 		return nil
@@ -94,8 +94,8 @@ func (p *Pool) choose() (best *Queue) {
 	return best
 }
 
-// wake finds a goroutine if there is work for one. The goroutine takes the
-// record itself, so that no record starts long after a pause or a seek.
+// wake wakes or starts a worker goroutine if there is work. The goroutine takes
+// the record itself, so that no record starts long after a pause or a seek.
 func (p *Pool) wake() {
 	if p.starting || p.choose() == nil {
 		return

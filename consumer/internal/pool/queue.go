@@ -31,7 +31,7 @@ type Options struct {
 	Probing func(bool)
 }
 
-// A Record is what a queue schedules.
+// A Record is the unit of work that a queue schedules.
 type Record struct {
 	Offset int64
 	Key    []byte // nil if the record needs no order
@@ -43,8 +43,9 @@ type Record struct {
 type Job interface {
 	// Handle makes one attempt.
 	Handle(c *Call) error
-	// Failed decides what follows a failed attempt. The delay is for [Retry] and
-	// [Postpone]. Repeated and skipped say what a seek has already decided.
+	// Failed decides what follows a failed attempt. The delay applies to
+	// [Retry] and [Postpone]. The arguments repeated and skipped report whether
+	// a seek has already asked to redeliver or to skip the record.
 	Failed(err error, repeated, skipped bool) (v Verdict, delay time.Duration)
 	// Finished runs with the pool's lock held, before the key's next record.
 	Finished()
@@ -56,21 +57,22 @@ type Verdict uint8
 // Values of [Verdict].
 const (
 	Finish   Verdict = iota // the record counts as processed
-	Retry                   // it gets another attempt
+	Retry                   // the record gets another attempt
 	Postpone                // like Retry, but the attempt does not count as a failure
-	Leave                   // it stays unfinished, as do later records of its key
+	Leave                   // the record stays unfinished, as do later records with its key
 )
 
-// A task is a record that is unfinished, or was skipped and still holds its key.
+// A task is an unfinished record, or a skipped record that still blocks later
+// records with its key.
 type task struct {
 	Record
 	element   *list.Element // in queue.tasks
 	next      *task         // the next task with the same key
 	awaitsKey bool
-	call      *Call       // in flight
-	timer     *time.Timer // for its next call
+	call      *Call       // the call in flight, or nil
+	timer     *time.Timer // schedules the retry
 	called    bool
-	failed    bool // at least once
+	failed    bool // at least one attempt has failed
 	skipped   bool
 }
 
@@ -90,12 +92,12 @@ type Queue struct {
 	opts    Options
 	changed wait.Signal
 	turn    *list.Element // in pool.turns, or nil
-	left    bool          // it has left the pool
+	left    bool          // the queue has left the pool
 
-	tasks    list.List // by offset
+	tasks    list.List // tasks in offset order
 	bytes    int64
 	end      int64            // the offset after the last record added
-	full     Limit            // as of the last HasRoom
+	full     Limit            // the limit that the last HasRoom found
 	released uint64           // counts the tasks that have left
 	last     map[string]*task // the newest task of each key
 	ready    byOffset         // tasks that wait only for a worker
@@ -229,7 +231,7 @@ func (q *Queue) reportInFlight() {
 	q.opts.InFlight(oldest, q.highest)
 }
 
-// makeReady queues a task for a worker. The caller must wake one.
+// makeReady queues a task for a worker. The caller must wake a worker.
 func (q *Queue) makeReady(t *task) {
 	heap.Push(&q.ready, t)
 	q.enlist()
@@ -258,7 +260,7 @@ func (q *Queue) retry(t *task, delay time.Duration) {
 	t.timer = time.AfterFunc(delay, func() {
 		q.pool.mu.Lock()
 		defer q.pool.mu.Unlock()
-		if t.timer != nil { // else it was dropped or skipped
+		if t.timer != nil { // nil means that the task was dropped or skipped
 			t.timer = nil
 			q.makeReady(t)
 			q.pool.wake()

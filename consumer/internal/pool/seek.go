@@ -17,8 +17,8 @@ const noBarrier = math.MaxInt64
 // A Seek asks for a new position.
 type Seek struct {
 	Offset int64 // negative if the position is not an offset
-	// Pending says that the partition has yet to follow an earlier seek, which is
-	// to PendingOffset.
+	// Pending reports that an earlier seek, to PendingOffset, has not been
+	// applied yet.
 	Pending       bool
 	PendingOffset int64
 	// Later repositions the partition. It runs on a goroutine of its own.
@@ -27,20 +27,20 @@ type Seek struct {
 
 // A SeekResult says how a queue handled a [Seek].
 type SeekResult struct {
-	// Reposition says that the caller must reposition the partition now, after
-	// which it drains the queue. Otherwise the queue has taken care of the seek.
+	// If Reposition is true, the caller must reposition the partition now, and
+	// then drain the queue. If it is false, the queue has handled the seek.
 	Reposition bool
 	Skipped    int  // unfinished records that now count as finished
 	Kept       bool // earlier unfinished records are not skipped
 }
 
-// Seek carries out a seek among the queue's records where it can, which keeps
-// the finished ones finished.
+// Seek handles a seek within the queue's records where it can, so that finished
+// records are not delivered again.
 //
 // A handler's seek behaves as if records ran in order: it leaves earlier
-// records alone, and overrides the seeks of later ones. A seek to a delivered,
-// unfinished record is attributed to that record's handler, which may seek from
-// another goroutine.
+// records alone, and overrides seeks by the handlers of later records. A seek
+// to a delivered, unfinished record is attributed to that record's handler,
+// which may seek from another goroutine.
 func (q *Queue) Seek(s Seek) SeekResult {
 	self := goroutineID()
 	q.pool.mu.Lock()
@@ -71,8 +71,9 @@ func (q *Queue) Seek(s Seek) SeekResult {
 	return result
 }
 
-// onlyBlocker reports whether a seek from a failing record to the next one can only
-// mean to skip it: the next one's handler has neither failed nor deferred.
+// onlyBlocker reports whether a seek to target can only be meant to skip
+// previous. That is so if previous is the first unfinished record and has
+// failed, while target's running handler has neither failed nor deferred.
 func onlyBlocker(previous, target *task, first int64) bool {
 	return previous != nil && previous.Offset == first && previous.failed &&
 		!target.failed && target.call != nil && !target.call.deferred
@@ -113,14 +114,14 @@ func (q *Queue) seekIfDue() {
 	}
 }
 
-// repeatRecord gives the record another call, whatever this one's result.
+// repeatRecord schedules the record for redelivery, whatever the result of c.
 func (c *Call) repeatRecord() {
 	c.repeat = true
 	c.expire(c.queue.opts.AckTimeout)
 }
 
-// skip finishes the records from one offset up to another, and returns their
-// number. One that is in flight holds its key until its call has ended.
+// skip marks the records in [from, to) as finished, and returns their number. A
+// record in flight blocks its key until its call has ended.
 func (q *Queue) skip(from, to int64) (n int) {
 	var free []*task
 	for e := q.tasks.Front(); e != nil && taskOf(e).Offset < to; e = e.Next() {
@@ -145,8 +146,8 @@ func (q *Queue) skip(from, to int64) (n int) {
 	return n
 }
 
-// expire bounds the wait for the call's acknowledgement, which may be lost. An
-// earlier bound stays.
+// expire sets a deadline for the call's acknowledgement, which may never come.
+// It never extends an existing deadline.
 func (c *Call) expire(after time.Duration) {
 	p, at := c.queue.pool, time.Now().Add(after)
 	if c.expiry != nil && (at.After(c.expiresAt) || !c.expiry.Stop()) {

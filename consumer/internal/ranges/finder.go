@@ -53,8 +53,8 @@ func newFinder(opts *Options) *finder {
 
 func (f *finder) timeout() time.Duration { return f.opts.Sarama.Net.ReadTimeout }
 
-// want requests an incarnation's bounds, or its lateEnd if the bounds are
-// known.
+// want queues a lookup of an incarnation's start and end offsets. If they were
+// already looked up, it requests only lateEnd.
 func (f *finder) want(inc *incarnation) {
 	inc.wanted.CompareAndSwap(nil, new(time.Now()))
 	f.mu.Lock()
@@ -69,7 +69,7 @@ func (f *finder) found(inc *incarnation) {
 	delete(f.wanted, inc)
 }
 
-// pending returns the incarnations that still wait, by partition.
+// pending returns the incarnations that still wait for offsets, by partition.
 func (f *finder) pending() map[strategy.TopicPartition]*incarnation {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -187,14 +187,15 @@ func (f *finder) report(failed map[*incarnation]error) {
 		if transport.KindOf(err) == transport.Denied {
 			f.opts.failRange(inc.reader.At, topics.ErrUnauthorized)
 		}
-		if f.opts.WaitMissing || !errors.Is(err, ErrNoPartition) { // else the next refresh ends Run
+		if f.opts.WaitMissing || !errors.Is(err, ErrNoPartition) { // without WaitMissing, the next refresh ends Run
 			inc.reader.setTrouble(err)
 		}
 	}
 }
 
-// committed fetches the offsets of partitions that start at the committed one.
-// It also returns those whose offsets an open transaction holds.
+// committed fetches the group's offsets for the partitions that start at their
+// committed offset. held lists the partitions whose offsets are pending in an
+// open transaction.
 func (f *finder) committed(
 	ctx context.Context, parts []strategy.TopicPartition, pending map[strategy.TopicPartition]*incarnation,
 ) (found committedOffsets, held map[strategy.TopicPartition]error, err error) {
@@ -233,7 +234,7 @@ type lookup struct {
 	list   []*incarnation
 	failed map[*incarnation]error
 
-	overtaken bool // more partitions wait for this leader; for the finder's goroutine
+	overtaken bool // more partitions wait for this leader; only the finder's goroutine uses this field
 }
 
 // logOffsets are where a log begins and ends.
@@ -278,7 +279,8 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 			continue
 		}
 		if o, ok := committed[r.At]; ok && o.LeaderEpoch != none {
-			// The fetcher checks it, as it can tell where a truncated log diverges.
+			// The fetcher validates this offset, because it can find where a
+			// truncated log diverges.
 			b.begin, b.leaderEpoch = o.Offset, o.LeaderEpoch
 			r.Committed.Store(o.Offset)
 		} else if b.begin = from[inc]; inc.from.From != callbacks.FromTimestamp || b.begin < 0 {

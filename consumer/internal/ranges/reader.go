@@ -22,19 +22,19 @@ type reader struct {
 	end End
 
 	done      atomic.Bool           // the range was read to its end
-	truncated atomic.Pointer[error] // the log was cut off before that
+	truncated atomic.Pointer[error] // set if the log was truncated before the range's end
 	position  int64                 // the offset after the last batch; for the reader's goroutine
 
 	mu          sync.Mutex
 	incarnation *incarnation
-	trouble     error // why its offsets are unknown
+	trouble     error // why the partition's offsets are unknown
 }
 
 // An incarnation of a partition lasts until its topic is deleted or recreated.
 type incarnation struct {
 	reader    *reader
 	from      callbacks.Start
-	recreated bool // an earlier one was read
+	recreated bool // the topic was deleted or recreated while it was read
 
 	wanted   atomic.Pointer[time.Time] // when the finder was first asked for bounds
 	resolved chan struct{}             // closed when bounds is set
@@ -55,7 +55,7 @@ type bounds struct {
 	begin       int64
 	end         int64 // NoOffset if there is none, or it is not known yet
 	logEnd      int64 // log end offset when reading began
-	leaderEpoch int32 // committed with begin, or NoOffset
+	leaderEpoch int32 // the leader epoch committed with begin, or NoOffset
 }
 
 func newReader(s *Set, at strategy.TopicPartition, from callbacks.Start, end End) *reader {
@@ -145,7 +145,7 @@ func (r *reader) run() {
 func (r *reader) read(inc *incarnation) {
 	opts, b := &r.set.opts, inc.bounds
 	r.begin(inc)
-	checked := b.leaderEpoch == none // else a truncation may still move the beginning back
+	checked := b.leaderEpoch == none // until a fetch validates the epoch, a truncation may move the start back
 	for rewound := false; ; {
 		compactedTo := inc.compactedTo.Load()
 		checked = checked || compactedTo != none
@@ -172,7 +172,8 @@ func (r *reader) read(inc *incarnation) {
 		}
 		checked, rewound = true, batch.Rewind
 		for batch.Len() > 0 {
-			// The dispatcher may keep extending the batch, so this loop can last.
+			// The dispatcher may keep extending the batch, so this loop can run
+			// for a long time.
 			if r.Progress.Committable() >= b.logEnd && !r.catchUp(inc) || !r.Dispatcher.Dispatch(batch) {
 				return
 			}
@@ -182,8 +183,8 @@ func (r *reader) read(inc *incarnation) {
 	}
 }
 
-// catchUp reports that the incarnation has caught up, unless it did before. It
-// returns false if the reader's goroutine must stop.
+// catchUp calls CaughtUp, once per incarnation. It returns false if the
+// reader's goroutine must stop.
 func (r *reader) catchUp(inc *incarnation) bool {
 	return inc.caughtUp.Swap(true) || r.set.opts.CaughtUp(&r.Partition)
 }
@@ -286,14 +287,15 @@ func (r *reader) accept(inc *incarnation, b *fetch.Batch) {
 		r.SeekEpoch.Add(1)
 		r.Progress.Advance(b.Next)
 		if !r.set.opts.ManualCommits {
-			r.Committed.Store(none) // the same offset is due again, with its new leader epoch
+			r.Committed.Store(none) // commit the offset again, with its new leader epoch
 		}
 	}
 	r.Positions.Read(r.At, b)
 }
 
-// noteTruncation records that the log differs from an offset on. That ends Run if
-// the range ends beyond it, unless it happened before the range began.
+// noteTruncation records that the log was truncated at offset from. This ends
+// Run if the range extends beyond that offset, unless the truncation happened
+// before reading began.
 func (r *reader) noteTruncation(wanted, from int64, err error) {
 	inc := r.current()
 	if r.end.Kind == Never || !inc.isResolved() || inc.bounds.leaderEpoch != none && wanted == inc.bounds.begin {
@@ -335,7 +337,7 @@ func (r *reader) setTrouble(err error) {
 	}
 }
 
-// Progress is a consumer.Progress.
+// Progress mirrors consumer.Progress.
 type Progress struct {
 	partition.Stats
 	First, Last int64

@@ -26,7 +26,7 @@ import (
 
 const none = partition.NoOffset
 
-// A Range is a consumer.Range.
+// Range mirrors consumer.Range.
 type Range struct {
 	Topic      string
 	Partitions []int32 // nil for all
@@ -34,14 +34,14 @@ type Range struct {
 	End        End
 }
 
-// An End is a consumer.End.
+// End mirrors consumer.End.
 type End struct {
 	Kind   EndKind
 	Offset int64
 	Time   time.Time
 }
 
-// An EndKind is a consumer.To.
+// EndKind mirrors consumer.To.
 type EndKind int
 
 // The kinds of end.
@@ -75,7 +75,8 @@ type Options struct {
 	// They return false if it must stop.
 	CaughtUp, Deleted func(*partition.Partition) bool
 
-	// Fail ends Run. The two functions after it make its public error types.
+	// Fail ends Run. RangeError and ReadError build package consumer's error
+	// types.
 	Fail       func(error)
 	RangeError func(topic string, partition int32, err error) error
 	ReadError  func(p strategy.TopicPartition, err error) error
@@ -96,12 +97,12 @@ type Set struct {
 	opts     Options
 	commits  *commit.Standalone // nil without a group; set by Start
 	finder   *finder
-	resumer  *finder // for starts at committed offsets, so that only they wait for the coordinator
+	resumer  *finder // a separate finder for committed offsets, so that other lookups do not wait for the coordinator
 	complete chan struct{}
 	working  sync.WaitGroup
 
 	// These belong to the topic watcher.
-	expanded []bool         // by range: its partitions were added
+	expanded []bool         // for each range, whether its partitions were added
 	lacking  map[string]int // consecutive responses in which a topic lacked wanted partitions
 
 	mu         sync.Mutex
@@ -139,8 +140,7 @@ func (s *Set) FindOffsets(ctx context.Context) {
 	resuming.Wait()
 }
 
-// find requests an incarnation's bounds, or its lateEnd if the bounds are
-// known.
+// find queues a lookup of an incarnation's offsets with the appropriate finder.
 func (s *Set) find(inc *incarnation) {
 	if inc.needsCommitted() {
 		s.resumer.want(inc)
@@ -258,7 +258,7 @@ func (s *Set) Report(report fetch.Report) (news bool) {
 	switch r := report.(type) {
 	case fetch.Trouble:
 		if errors.Is(r.Err, fetch.ErrUnauthorized) && s.reader(r.Partition) != nil {
-			s.opts.failRange(r.Partition, topics.ErrUnauthorized) // a member would wait, as it has other topics
+			s.opts.failRange(r.Partition, topics.ErrUnauthorized) // unlike a group member, a reader does not wait
 		}
 		return !errors.Is(r.Err, fetch.ErrNoRecords) // that error either ends the range or clears
 	case fetch.OutOfRangeReport:
@@ -267,7 +267,7 @@ func (s *Set) Report(report fetch.Report) (news bool) {
 				"%w: the log was cut off before the end of the range, and is now from %d to %d",
 				fetch.ErrOutOfRange, r.Start, r.End))
 		}
-		s.opts.Topics.RefreshSoon() // if the topic was recreated, that is the better error
+		s.opts.Topics.RefreshSoon() // if the topic was recreated, report that instead
 	case fetch.Truncated:
 		if reader := s.reader(r.Partition); reader != nil {
 			reader.noteTruncation(r.Wanted, r.Diverged,
@@ -282,8 +282,8 @@ func (o *Options) failRange(p strategy.TopicPartition, err error) {
 	o.Fail(o.RangeError(p.Topic, p.Partition, err))
 }
 
-// add reads a partition, unless it is read already. One that was added to its
-// topic later is read from its beginning.
+// add starts to read a partition, unless it is already being read. A partition
+// that was added to its topic later is read from its beginning.
 func (s *Set) add(p strategy.TopicPartition, of *Range, added bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

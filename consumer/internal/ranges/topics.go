@@ -92,8 +92,8 @@ func (s *Set) restart(topic string) {
 	}
 }
 
-// expand adds the partitions of ranges that cover the whole topic. Those that
-// come later belong only to a range without an end.
+// expand adds the partitions of ranges that cover the whole topic. Partitions
+// created later are added only to ranges without an end.
 func (s *Set) expand(topic string, partitions int32) {
 	for i := range s.opts.Ranges {
 		r, later := &s.opts.Ranges[i], s.expanded[i]

@@ -20,11 +20,11 @@ type Problems struct {
 
 type problem struct {
 	err  error
-	from time.Time // when it starts to count
+	from time.Time // the end of the grace period
 }
 
-// Set records a problem that counts after a grace period. If the key has one
-// already, only its error changes.
+// Set records a problem, which is reported after a grace period. If the key
+// already has a problem, only the error changes.
 func (p *Problems) Set(key any, grace time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -60,12 +60,13 @@ func (p *Problems) Call(what string, grace time.Duration, f func() error) error 
 }
 
 const (
-	maxOfAKind = 10  // errors whose keys have one type
+	maxOfAKind = 10  // most errors listed per key type
 	maxText    = 500 // bytes of one error
 )
 
-// Errors returns the problems that count, sorted and without repeats. An outage
-// can cause thousands, so it lists only a few of each kind, and shortens them.
+// Errors returns the problems whose grace period is over, sorted and without
+// duplicates. An outage can cause thousands, so it lists only a few of each
+// kind, and shortens them.
 func (p *Problems) Errors() (errs []error) {
 	p.mu.Lock()
 	all := maps.Clone(p.all) // an error's text may come from the application's code

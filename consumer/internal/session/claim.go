@@ -45,7 +45,8 @@ func (s *session) startClaimsLocked() {
 	}
 }
 
-// run first waits for the partition's previous claim, if that was abandoned.
+// run runs the claim. It first waits for the partition's previous claim, if
+// that claim was abandoned.
 func (c *claim) run(first *attempt, before *claim) {
 	defer c.finish()
 	if before != nil {
@@ -89,7 +90,7 @@ func (c *claim) consume(a *attempt) {
 	}
 	if _, panicked := errors.AsType[*strategy.PanicError](err); panicked || errors.Is(err, guard.ErrExited) {
 		r.mu.Lock()
-		s.panicErr = err // it would have ended a Sarama program, so it must not only be logged
+		s.panicErr = err // a panic would crash a Sarama program, so Consume returns it
 		r.mu.Unlock()
 	} else if c.ctx.Err() != nil {
 		return
@@ -142,8 +143,8 @@ type attempt struct {
 	firstFetch sync.Once
 }
 
-// newAttemptLocked moves the feed to its mark, and directs its records to a new
-// attempt. The previous one must have ended.
+// newAttemptLocked moves the feed to its marked offset, and directs its records
+// to a new attempt. The previous attempt must have ended.
 func (c *claim) newAttemptLocked() *attempt {
 	f := c.feed
 	a := &attempt{claim: c, initial: f.moveToMarkLocked(&c.session.parent.member)}
@@ -164,8 +165,8 @@ func (a *attempt) Partition() int32                         { return a.claim.fee
 func (a *attempt) InitialOffset() int64                     { return a.initial }
 func (a *attempt) Messages() <-chan *sarama.ConsumerMessage { return a.messages }
 
-// HighWaterMarkOffset waits for the first fetch, because with Sarama it is known
-// before ConsumeClaim is called.
+// HighWaterMarkOffset waits for the first fetch, because Sarama handlers expect
+// the high watermark to be known when ConsumeClaim is called.
 func (a *attempt) HighWaterMarkOffset() int64 {
 	a.firstFetch.Do(func() {
 		ctx, cancel := context.WithTimeout(a.ctx, topics.RequestTimeout)

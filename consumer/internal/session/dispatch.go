@@ -26,12 +26,14 @@ type Dispatcher struct {
 	dispatched bool
 }
 
-// Dispatcher returns a worker's dispatcher. Read takes some records off a batch.
+// Dispatcher returns a worker's dispatcher. The function read removes some
+// records from a batch and returns them.
 func (r *Run) Dispatcher(w *partition.Worker, watch *meter.Stopwatch, read func(*fetch.Batch) []Record) *Dispatcher {
 	return &Dispatcher{worker: w, run: r, read: read, watch: watch}
 }
 
-// findFeed returns false if the partition has left already.
+// findFeed looks up the partition's feed. It returns false if the member no
+// longer owns the partition.
 func (d *Dispatcher) findFeed() bool {
 	if d.feed == nil {
 		d.run.mu.Lock()
@@ -40,7 +42,7 @@ func (d *Dispatcher) findFeed() bool {
 			d.feed.timer.begin(d.watch)
 		}
 	}
-	d.worker.Progress.Reset(none) // a seek sets it, but only marks say what is processed
+	d.worker.Progress.Reset(none) // a seek sets Progress, but only marked offsets count as processed
 	return d.feed != nil
 }
 
@@ -72,7 +74,8 @@ func (d *Dispatcher) Dispatch(b *fetch.Batch) bool {
 
 func (d *Dispatcher) stopped() bool { return d.worker.Stopped() || d.worker.Reading.Err() != nil }
 
-// offer reports whether an attempt has taken the record.
+// offer sends the record to the current ConsumeClaim call, and reports whether
+// the call received it.
 func (d *Dispatcher) offer(record Record) bool {
 	w, f := d.worker, d.feed
 	f.handing.Lock()
@@ -103,9 +106,9 @@ func (d *Dispatcher) offer(record Record) bool {
 	return true
 }
 
-// Idle implements [partition.Dispatcher]. A stopped worker's last call ends the
-// claim. Idle waits for a supervised claim, which therefore gets the same drain
-// timeout as a handler.
+// Idle implements [partition.Dispatcher]. If the worker has stopped, Idle ends
+// the claim. With Options.Handler set, it also waits for ConsumeClaim to
+// return, so the claim gets the same drain timeout as an ordinary handler.
 func (d *Dispatcher) Idle() {
 	if !d.findFeed() {
 		return

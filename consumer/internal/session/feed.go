@@ -20,23 +20,24 @@ type feed struct {
 	mark      mark
 	start     callbacks.Start // applies while nothing is marked; writers also hold handing
 	committed int64           // the committed offset when start was chosen, or none
-	session   *session        // the latest that claimed it, or nil
-	claim     *claim          // the latest, or nil
-	leaving   bool            // it gets no further claim
-	used      bool            // a Consume session has claimed it
+	session   *session        // the latest session that claimed the feed, or nil
+	claim     *claim          // the latest claim, or nil
+	leaving   bool            // the partition is being released, and gets no new claim
+	used      bool            // a session of Run.Consume has claimed the feed
 
-	attempt   atomic.Pointer[attempt] // the latest, or nil
+	attempt   atomic.Pointer[attempt] // the latest attempt, or nil
 	attempted wait.Signal
-	gone      atomic.Bool  // the member no longer owns it
-	taken     atomic.Int64 // the offset of the last record taken; before that, of the start
+	gone      atomic.Bool  // the member no longer owns the partition
+	taken     atomic.Int64 // the last offset that ConsumeClaim received; initially the start offset
 	offered   atomic.Int64 // the offset of the last record that ConsumeClaim could take
 	offers    atomic.Int64 // how many records were offered
 	highWater atomic.Int64
 	timer     claimTimer
 
-	// handing is held while a record is offered. Its holder lets go when the attempt ends.
+	// handing is held while a record is being sent to ConsumeClaim. The send is
+	// abandoned when the attempt ends.
 	handing  sync.Mutex
-	position callbacks.Start // of the next record
+	position callbacks.Start // position of the next record
 	first    int64           // the offset that start resolved to, or none
 }
 
@@ -71,13 +72,13 @@ func (f *feed) moveToMarkLocked(m *Member) int64 {
 	f.handing.Lock()
 	defer f.handing.Unlock()
 	f.timer.drop()
-	if f.mark.moved && f.mark.offset < 0 { // Sarama goes by Offsets.Initial then
+	if f.mark.moved && f.mark.offset < 0 { // Sarama uses Offsets.Initial for a negative offset
 		f.start, f.first, f.committed, f.mark.moved = m.Start, none, none, false
 	}
 	to, initial := f.start, initialOffset(f.start)
 	if f.mark.moved {
 		to, initial = partition.AtOffset(f.mark.offset), f.mark.offset
-	} else if f.first != none { // the start may mean a later record by now
+	} else if f.first != none { // resolving the start again could give a later offset
 		to = partition.AtOffset(f.first)
 	}
 	if to != f.position {

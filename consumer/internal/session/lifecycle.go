@@ -132,7 +132,8 @@ func (r *Run) finish(s *session) (awaited bool) {
 	return s.awaited
 }
 
-// run calls before, Setup, the claims and Cleanup, and returns Setup's error.
+// run calls the function before, then Setup, ConsumeClaim for each partition,
+// and Cleanup. It returns Setup's error.
 func (s *session) run(before func()) error {
 	r := s.parent
 	if r.supervised() {
@@ -171,8 +172,8 @@ func (s *session) call(name string, f func() error) error {
 	return m.Enter(f)
 }
 
-// interruptSetup ends a session that is still in Setup when shutdown begins. It has
-// no records to hand over.
+// interruptSetup ends a session that is still in Setup when shutdown begins.
+// Such a session has no records to finish.
 func (s *session) interruptSetup() {
 	select {
 	case <-s.over.Done():
@@ -185,8 +186,8 @@ func (s *session) interruptSetup() {
 	}
 }
 
-// tellAssign gives Setup's result to the OnAssign that caused the session. It
-// returns false if that no longer waits.
+// tellAssign passes Setup's result to the OnAssign call that caused the
+// session. It returns false if that call is no longer waiting.
 func (s *session) tellAssign(err error) bool {
 	r := s.parent
 	r.mu.Lock()
@@ -199,9 +200,9 @@ func (s *session) tellAssign(err error) bool {
 	return true
 }
 
-// refreshMarks moves the marks that an earlier session left to the committed
-// offsets, where Sarama starts each session. The application may have committed in
-// a transaction, or left marks uncommitted on purpose.
+// refreshMarks resets the marks of an earlier session to the committed offsets,
+// because Sarama starts each session there. The application may have committed
+// in a transaction, or left marks uncommitted on purpose.
 func (r *Run) refreshMarks(s *session) {
 	r.mu.Lock()
 	var used []strategy.TopicPartition

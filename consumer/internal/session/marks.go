@@ -18,8 +18,8 @@ import (
 type mark struct {
 	offset    int64 // negative if there is none
 	metadata  string
-	moved     bool // it overrides the feed's start
-	dirty     bool // it is not committed
+	moved     bool // the mark overrides the feed's start
+	dirty     bool // the mark is not committed yet
 	truncated bool // the log was truncated
 }
 
@@ -122,7 +122,8 @@ func (r *Run) markOf(f *feed) int64 {
 	return f.mark.offset
 }
 
-// forget removes feeds. Unless cause is nil, it says why some marks are not committed.
+// forget removes feeds. A non-nil cause is reported as the reason for any
+// uncommitted marks.
 func (r *Run) forget(feeds []*feed, cause error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -134,7 +135,7 @@ func (r *Run) forget(feeds []*feed, cause error) {
 	r.changed.Notify()
 }
 
-// noteUnsentLocked makes shutdown fail if a mark is still due.
+// noteUnsentLocked makes shutdown fail if the feed's mark was not committed.
 func (r *Run) noteUnsentLocked(f *feed, cause error) {
 	if r.member.AutoCommit && cause != nil && f.mark.dirty {
 		r.member.Committer.Unsent(f.at, callbacks.Offset{Offset: f.mark.offset, Metadata: f.mark.metadata}, cause)
@@ -179,7 +180,7 @@ func (r *Run) commit(ctx context.Context, feeds []*feed) {
 	}
 	r.mu.Unlock()
 	maps.DeleteFunc(failed, func(_ strategy.TopicPartition, err error) bool {
-		return errors.Is(err, partition.ErrSeeked) // the mark is still due
+		return errors.Is(err, partition.ErrSeeked) // a later commit sends the mark
 	})
 	m.Committer.ReportFailures(failed)
 }

@@ -19,12 +19,14 @@ const (
 	// setupPatience is how long OnAssign waits for Setup, in order to return
 	// its error.
 	setupPatience = time.Second
-	// sessionShare is the part of a revocation that a Consume session may take to
-	// end. Sarama allows the whole rebalance timeout.
+	// sessionShare is the fraction of a revocation's time limit that a session
+	// of Run.Consume may take to end. Sarama allows the whole rebalance
+	// timeout.
 	sessionShare = 0.9
 )
 
-// Callbacks returns the application's callbacks, followed by the run's.
+// Callbacks chains the application's callbacks with the callbacks that manage
+// sessions.
 func (r *Run) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
 	first := &application{Callbacks: app, run: r}
 	return callbacks.Chain(first, callbacks.Funcs{
@@ -57,7 +59,8 @@ func (app *application) Assigned(ctx context.Context, a *callbacks.Assignment) e
 	return err
 }
 
-// Revoked follows the last commit of marks, during which partitions may be lost.
+// Revoked runs after the final commit of marked offsets. If the partitions were
+// lost during that commit, it reports a loss instead.
 func (app *application) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 	if assignment.WasLost(ctx) {
 		return assignment.LoseInstead(ctx, app.Callbacks, r, app.run.member.Loop.LossReason())
@@ -86,8 +89,9 @@ func (r *Run) AssignedNothing(memberID string, generation int32) {
 	r.changed.Notify()
 }
 
-// windDownLocked ends the session. One with a supervised handler ends only when it
-// has no claims, so that a stuck claim does not keep later partitions waiting.
+// windDownLocked ends the session. With Options.Handler set, the session ends
+// only when it has no claims, so that a stuck claim does not block partitions
+// that are assigned later.
 func (s *session) windDownLocked() {
 	r := s.parent
 	if s.ending = true; !r.supervised() || s.running == 0 && !r.keepsFeedsLocked() {
@@ -142,8 +146,9 @@ func (r *Run) assigned(ctx context.Context, a *callbacks.Assignment, app *applic
 	return err
 }
 
-// addFeeds adds partitions to the session, or leaves them for the next. If OnAssign
-// is to wait for Setup, it returns the channel for the result.
+// addFeeds adds partitions to the current session, or keeps them for the next
+// session. If OnAssign must wait for Setup, it returns the channel for Setup's
+// result.
 func (r *Run) addFeeds(a *callbacks.Assignment, starts map[strategy.TopicPartition]callbacks.Start) chan error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -184,8 +189,9 @@ func (r *Run) addFeeds(a *callbacks.Assignment, starts map[strategy.TopicPartiti
 	return nil
 }
 
-// revoked ends claims, and the session unless it outlasts the rebalance. It then
-// commits their marks.
+// revoked ends the claims of revoked partitions, and also the session unless it
+// continues through the rebalance. It then commits the partitions' marked
+// offsets.
 func (r *Run) revoked(ctx context.Context, rev *callbacks.Revocation) error {
 	m, last := &r.member, r.endsSession()
 	s, leaving := r.release(rev.Removed, last, m.Eager)
@@ -230,7 +236,8 @@ func (r *Run) revoked(ctx context.Context, rev *callbacks.Revocation) error {
 	return err
 }
 
-// lost ends claims and the session, whose marks of those partitions no longer count.
+// lost ends the claims of lost partitions and the session, and discards the
+// partitions' marked offsets.
 func (r *Run) lost(ctx context.Context, l *callbacks.Loss) error {
 	s, leaving := r.release(l.Removed, true, len(l.Current) == 0)
 	if len(leaving) == 0 {
@@ -251,9 +258,9 @@ func (r *Run) lost(ctx context.Context, l *callbacks.Loss) error {
 	return r.awaitSession(ctx, s, true)
 }
 
-// release ends the claims of partitions. Last says that the session ends too, and
-// unsettled that the next one waits for an assignment. Partitions whose Setup or
-// OnAssign has failed have no feed.
+// release ends the claims of partitions. If last is true, the session ends too.
+// If unsettled is true, the next session waits for an assignment. Partitions
+// whose Setup or OnAssign has failed have no feed.
 func (r *Run) release(removed []strategy.TopicPartitions, last, unsettled bool) (s *session, leaving []*feed) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -267,8 +274,9 @@ func (r *Run) release(removed []strategy.TopicPartitions, last, unsettled bool) 
 	return r.session, leaving
 }
 
-// releaseLocked ends a Consume session before the claim, so that a handler sees the
-// cause when its channel closes.
+// releaseLocked cancels a feed's claim. If a session of Run.Consume must end
+// too, it ends first, so that the handler sees the cause when its message
+// channel closes.
 func (r *Run) releaseLocked(f *feed, last bool) {
 	if f.leaving = true; last && r.session != nil && !r.supervised() {
 		r.session.end(r.member.Loop.SessionCause())
@@ -302,8 +310,9 @@ func (r *Run) awaitClaims(ctx context.Context, feeds []*feed, hurry <-chan struc
 	return late
 }
 
-// awaitSession updates a session that has lost claims. If it ends, awaitSession
-// waits for Cleanup, and returns a supervised handler's error.
+// awaitSession updates a session after some of its claims have ended. If the
+// session ends too, awaitSession waits for Cleanup. With Options.Handler set,
+// it returns Cleanup's error.
 func (r *Run) awaitSession(ctx context.Context, s *session, last bool) error {
 	r.mu.Lock()
 	if s == nil || s != r.session {
@@ -322,7 +331,7 @@ func (r *Run) awaitSession(ctx context.Context, s *session, last bool) error {
 	if !awaited {
 		return nil
 	}
-	if inSetup && r.supervised() { // it has nothing to finish
+	if inSetup && r.supervised() { // a session in Setup has no records to finish
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, shutdown.Grace)
 		defer cancel()

@@ -11,8 +11,8 @@ import (
 // partition's ownership. The zero value is ready to use.
 type Pauses struct{ paused sync.Map }
 
-// Pause pauses the matching partitions whose claims are running. Sarama ignores
-// the others too.
+// Pause pauses the matching partitions. Like Sarama, it ignores partitions
+// without a running claim.
 func (r *Run) Pause(matches func(strategy.TopicPartition) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

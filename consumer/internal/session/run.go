@@ -1,10 +1,11 @@
 // Package session runs a sarama.ConsumerGroupHandler on a group member. Both
 // consumer.SaramaHandler and package saramagroup use it.
 //
-// A feed lasts as long as the member owns a partition, and holds its mark. A
-// session lasts from Setup to Cleanup, and has a claim on each feed. Sessions run
-// on their own goroutine, so no callback's deadline limits Setup. The member's
-// callbacks add and remove feeds, end sessions, and wait for them.
+// A feed holds a partition's state, including its mark (the marked offset),
+// while the member owns the partition. A session lasts from Setup to Cleanup,
+// and has a claim on each feed. Sessions run on their own goroutine, so no
+// callback's deadline limits Setup. The member's callbacks add and remove
+// feeds, end sessions, and wait for them.
 //
 // These invariants hold:
 //
@@ -39,16 +40,17 @@ const none = partition.NoOffset
 
 // Options configure a [Run].
 type Options struct {
-	// Handler, if set, gets one session after another, and its failed claims are
-	// retried. Otherwise [Run.Consume] runs each session, as in Sarama.
+	// If Handler is set, the run is supervised: it starts one session after
+	// another, and retries failed claims. If Handler is nil, [Run.Consume] runs
+	// each session, as in Sarama.
 	Handler sarama.ConsumerGroupHandler
 	Between func() // runs between the Handler's sessions; may be nil
 	// WarnLate logs once that a partition has arrived after Setup.
 	WarnLate bool
 
-	// These are for Consume.
+	// These options apply only to Run.Consume.
 	Restart bool        // each change of ownership ends the session
-	Report  func(error) // takes what Sarama sends to Errors
+	Report  func(error) // receives the errors that Sarama would send to its Errors channel
 	Pauses  *Pauses
 }
 
@@ -67,7 +69,7 @@ type Loop interface {
 	SessionCause() error
 }
 
-// A Member is what a [Run] needs of its group member.
+// A Member holds the parts of a group member that a [Run] uses.
 type Member struct {
 	Loop        Loop
 	Table       *partition.Table
@@ -95,10 +97,11 @@ type Member struct {
 	// Retry applies the failure policy to a claim, and waits. It reports whether to
 	// call ConsumeClaim again. Key identifies the claim's readiness problem.
 	Retry func(ctx context.Context, key any, f Failure, tries *int) bool
-	// FailedLate takes the error of a claim that had ended.
+	// FailedLate receives the result of a ConsumeClaim that returned after its
+	// claim was cancelled.
 	FailedLate func(Failure)
 	Stuck      func(p strategy.TopicPartition, offset int64, after time.Duration)
-	Returned   func(strategy.TopicPartition) // follows Stuck
+	Returned   func(strategy.TopicPartition) // called when a stuck ConsumeClaim returns
 }
 
 // A Failure is an error of ConsumeClaim, with the last record that it took.
@@ -117,7 +120,7 @@ type Run struct {
 
 	mu        sync.Mutex
 	ready     bool     // a session may begin
-	id        identity // of the next session
+	id        identity // identity of the next session
 	session   *session // nil between sessions
 	feeds     map[strategy.TopicPartition]*feed
 	abandoned map[strategy.TopicPartition]*claim // each partition's last claim that was given up

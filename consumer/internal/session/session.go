@@ -34,7 +34,7 @@ type session struct {
 
 	// These are guarded by parent.mu.
 	open     bool // Setup has succeeded
-	ending   bool // it ends once it has no claims
+	ending   bool // the session ends once it has no claims
 	awaited  bool // a callback waits for done
 	running  int  // claims that have not returned
 	panicErr error
@@ -102,7 +102,7 @@ func (s *session) MemberID() string         { return s.identity().member }
 func (s *session) GenerationID() int32      { return s.identity().generation }
 func (s *session) Context() context.Context { return s.ctx }
 
-// Commit commits what is marked, and waits for the response. In Cleanup and
+// Commit commits the marked offsets, and waits for the response. In Cleanup and
 // during shutdown, it leaves time for OnRevoke.
 func (s *session) Commit() {
 	m := &s.parent.member

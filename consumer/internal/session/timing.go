@@ -12,7 +12,7 @@ import (
 // record. If none follows, it ends at the mark, provided that the handler marks
 // every record. The timer does nothing without a stopwatch.
 type claimTimer struct {
-	on          atomic.Bool // it has a stopwatch
+	on          atomic.Bool // watch is not nil
 	mu          sync.Mutex
 	watch       *meter.Stopwatch
 	taken, mark int64 // offsets after the last taken and the last marked record
@@ -52,7 +52,7 @@ func (t *claimTimer) took(offset int64) {
 	t.watch.Start()
 }
 
-// marked notes a mark.
+// marked notes that the handler has marked offset.
 func (t *claimTimer) marked(offset int64) {
 	if !t.on.Load() {
 		return

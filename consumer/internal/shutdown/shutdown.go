@@ -1,9 +1,9 @@
 // Package shutdown holds the phases, time limits and failures of a consumer's
 // shutdown.
 //
-// The hand-over and OnAssign end after a third of the time, and handlers after
-// half. The last sixth is for leaving the group. Commits, OnRevoke and OnLost
-// share the time before that; see [State.Step].
+// The partition hand-over and OnAssign must end within a third of CloseTimeout,
+// and handlers within half. The last sixth is for leaving the group. Commits,
+// OnRevoke and OnLost share the time before the last sixth; see [State.Step].
 package shutdown
 
 import (
@@ -49,7 +49,8 @@ type State struct {
 	failures []error
 }
 
-// A share is the value under shareKey in the contexts of callbacks.
+// A share holds the shutdown deadline of one step. Callback contexts carry it
+// under shareKey.
 type share struct {
 	state *State
 	end   func() time.Time // call it only when shutdown has begun
@@ -68,7 +69,7 @@ func New(ctx context.Context, timeout, leaving time.Duration) *State {
 	return s
 }
 
-// Begin starts the clock. Later calls do nothing.
+// Begin starts the shutdown timeout. Later calls do nothing.
 func (s *State) Begin() {
 	if s.HasBegun() {
 		return
@@ -97,9 +98,10 @@ func (s *State) Deadline(t time.Time) time.Time {
 // leaveBy returns when shutdown must start to leave the group.
 func (s *State) leaveBy() time.Time { return s.deadline.Add(-s.leaving) }
 
-// Step returns the context for a step that may begin before shutdown does. The
-// last step may run until the time for leaving the group. Any other gets half
-// of that, so each later step has time too.
+// Step returns the context for a step, such as a commit, that may begin before
+// shutdown does. The last step may run until the member must start to leave the
+// group. Any other step gets half of the time until then, so later steps have
+// time too.
 func (s *State) Step(ctx context.Context, last bool) (context.Context, context.CancelFunc) {
 	if last {
 		return s.limit(ctx, s.leaveBy)
@@ -107,8 +109,9 @@ func (s *State) Step(ctx context.Context, last bool) (context.Context, context.C
 	return s.limit(ctx, func() time.Time { return partway(s.leaveBy(), 0.5) })
 }
 
-// Assigning returns the context for an assignment. It ends with the time for the
-// hand-over, because no partition can be revoked while an assignment runs.
+// Assigning returns the context for an assignment. It ends after a third of the
+// shutdown timeout, because no partition can be revoked while an assignment
+// runs.
 func (s *State) Assigning(ctx context.Context) (context.Context, context.CancelFunc) {
 	return s.limit(ctx, func() time.Time { return s.deadline.Add(-s.timeout * 2 / 3) })
 }
@@ -130,7 +133,8 @@ func partway(end time.Time, fraction float64) time.Time {
 	return time.Now().Add(time.Duration(float64(time.Until(end)) * fraction))
 }
 
-// limit ends a context at a time that it computes once shutdown has begun.
+// limit returns a context with the deadline end(). It calls end only once
+// shutdown has begun.
 func (s *State) limit(ctx context.Context, end func() time.Time) (context.Context, context.CancelFunc) {
 	end = sync.OnceValue(end)
 	ctx = context.WithValue(ctx, shareKey{}, share{s, end})

@@ -29,7 +29,8 @@ import (
 //     commits it, or a member that shuts down. Without a leader, old partitions
 //     get one too.
 
-// markerFormat is the metadata of a marker. It is a stored format.
+// markerFormat is the commit metadata of a marker. Brokers store it, so it must
+// stay compatible.
 const markerFormat = "assignkit:first-added=%d"
 
 // checkTimeout is how long checking offsets may delay a join or a refresh.
@@ -54,7 +55,8 @@ func (w *Watcher) StartOf(p strategy.TopicPartition) callbacks.Start {
 	return w.opts.Start
 }
 
-// isAdded is also true for a topic that this member has only seen missing.
+// isAdded reports whether p was created after the group began to read its
+// topic. All partitions of a missing topic count as added.
 func (w *Watcher) isAdded(p strategy.TopicPartition) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -62,8 +64,9 @@ func (w *Watcher) isAdded(p strategy.TopicPartition) bool {
 	return w.missing[p.Topic] || ok && p.Partition >= b.firstAdded
 }
 
-// FindAdded makes sure that StartOf is right for partitions that the member owns
-// and has not started, also for their next owners.
+// FindAdded determines which of the newly owned partitions count as added, so
+// that StartOf is correct. It also commits markers for the partitions' next
+// owners.
 func (w *Watcher) FindAdded(ctx context.Context, parts []strategy.TopicPartition) error {
 	if w.opts.Start.From == callbacks.FromEarliest {
 		return nil
@@ -98,8 +101,9 @@ func (w *Watcher) offsetsShowAge() bool {
 	return w.opts.Start.From == callbacks.FromLatest || w.opts.StoreBaselines
 }
 
-// readMarkers applies the markers of topics. It returns the partitions for which
-// the group has neither a marker nor an offset, not even a pending one.
+// readMarkers updates the topics' baselines from their committed markers. It
+// returns the partitions that have no marker and no committed or pending
+// offset.
 func (w *Watcher) readMarkers(ctx context.Context, names []string) (map[strategy.TopicPartition]bool, error) {
 	var parts []strategy.TopicPartition
 	asked := map[string]Topic{}
@@ -152,8 +156,9 @@ func parseMarker(o groupclient.Offset) (firstAdded int32, ok bool) {
 	return firstAdded, o.Offset < 0 && err == nil && firstAdded >= 0
 }
 
-// writeMarkers waits for its commit. A marker that came later could replace an
-// offset that a transaction has committed. A refusal is a [wire.Code].
+// writeMarkers commits markers and waits for the response, because a delayed
+// marker could overwrite an offset that a transaction has committed. If the
+// coordinator rejects a marker, the error is a [wire.Code].
 func (w *Watcher) writeMarkers(ctx context.Context, commit commitFunc, parts []strategy.TopicPartition) error {
 	var markers []wire.Offset
 	w.mu.Lock()
@@ -199,8 +204,8 @@ func (w *Watcher) unmarkedLocked() []string {
 
 // CheckOffsets asks whether the group has read topics before, once per topic.
 func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
-	// Other starts resolve to the same offset at any time, so the leader's
-	// baselines are enough for them.
+	// Starts other than FromLatest resolve to the same offset at any time, so
+	// the leader's baselines are enough for them.
 	if !w.UsesBaselines() || !w.offsetsShowAge() {
 		return nil
 	}
@@ -231,8 +236,9 @@ func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
 	return nil
 }
 
-// checkEarly checks the subscribed topics under the consumer protocol. By the time
-// partitions arrive, others may have committed theirs of the same assignment.
+// checkEarly checks the group's offsets for the subscribed topics under the
+// consumer protocol. A check on assignment could be too late: other members may
+// already have committed their first offsets.
 func (w *Watcher) checkEarly(ctx context.Context) {
 	if w.opts.Start.From == callbacks.FromEarliest || !w.opts.Group.ConsumerProtocol() {
 		return

@@ -53,8 +53,8 @@ type View struct {
 	Deleted    []string // matched topics deleted since the previous view
 	Matched    []string // subscribed topics that only the pattern selects
 	Unmarked   []string // subscribed topics that may be new to the group but have no marker
-	Created    []string // those of Matched that appeared while the member had the pattern
-	Regex      string   // the pattern for a broker; "" if it would select other topics there
+	Created    []string // topics in Matched that were created while the member had the pattern
+	Regex      string   // the pattern to send to the broker; "" if the broker would match other topics
 	Known      []Topic
 }
 
@@ -96,8 +96,9 @@ func (w *Watcher) Problems() (errs []error) {
 	return errs
 }
 
-// apply updates the cache, and reports whether to refresh again soon. Complete
-// says that s has all topics of the pattern. The methods below it need w.mu held.
+// apply updates the cache, and reports whether to refresh again soon. If
+// complete is true, s has all topics that match the pattern. The methods below
+// apply need w.mu held.
 func (w *Watcher) apply(s snapshot, complete bool) (again bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -138,7 +139,8 @@ func (w *Watcher) apply(s snapshot, complete bool) (again bool) {
 
 func (w *Watcher) isSubscribed(name string) bool { return w.matched[name] || w.subscription.has(name) }
 
-// isStale reports whether a broker is behind: under one id, a topic only grows.
+// isStale reports whether topic has fewer partitions than the cached topic with
+// the same id. Topics never shrink, so such metadata is stale.
 func (w *Watcher) isStale(topic Topic) bool {
 	was := w.known[topic.Name]
 	return topic.ID != (ID{}) && topic.ID == was.ID && topic.Partitions < was.Partitions
@@ -216,7 +218,8 @@ func (w *Watcher) applyAbsent(name string, s *snapshot) (unsure bool) {
 	return true
 }
 
-// setUnavailable reports only the first error of a run of them.
+// setUnavailable records a topic's error, and reports only the first of
+// consecutive errors.
 func (w *Watcher) setUnavailable(name string, err error) {
 	if w.unavailable[name] == nil {
 		w.opts.Unavailable(name, err)

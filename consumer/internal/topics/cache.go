@@ -105,8 +105,8 @@ func (c *Cache) ByLeader(
 // RefreshSoon asks the watcher for a refresh, and does not wait for it.
 func (c *Cache) RefreshSoon() { c.soon.Notify() }
 
-// RefreshElsewhere is like RefreshSoon, but at another broker, as the usual one
-// may be behind.
+// RefreshElsewhere is like RefreshSoon, but asks another broker, because the
+// current broker's metadata may be stale.
 func (c *Cache) RefreshElsewhere() {
 	c.client.rotate()
 	c.RefreshSoon()
@@ -118,8 +118,8 @@ func (c *Cache) Close() { c.client.cache.Close() }
 // Responses returns the brokers' latest responses, which are not verified.
 func (c *Cache) Responses() *metadata.Cache { return c.client.cache }
 
-// expectedLocked returns the topics that should exist: the known ones, and an
-// empty one for each named topic that was not reported as missing yet.
+// expectedLocked returns the topics that should exist: the cached topics, and
+// an empty Topic for each name that was not reported as missing yet.
 func (c *Cache) expectedLocked(named []string) map[string]Topic {
 	expected := make(map[string]Topic, len(c.known))
 	for _, name := range named {

@@ -24,8 +24,9 @@ const (
 	// failed refresh doubles up to RequestTimeout.
 	retryFirst = 100 * time.Millisecond
 	retryMost  = time.Second
-	// A response that has a topic as deleted or recreated is checked against up
-	// to verifyBrokers brokers. They have verifyTimeout, plus the time to connect.
+	// If a response shows a topic as deleted or recreated, up to verifyBrokers
+	// brokers are asked to confirm it. They must respond within verifyTimeout,
+	// plus the time to connect.
 	verifyBrokers = 5
 	verifyTimeout = time.Second / 2
 )
@@ -69,7 +70,7 @@ func (c *client) fetch(ctx context.Context, names []string, keep metadata.Filter
 			c.verify(ctx, &s)
 			return s, nil
 		}
-		if err == nil || ctx.Err() == nil { // a cancelled attempt says less than the one before
+		if err == nil || ctx.Err() == nil { // prefer an earlier error to a cancellation
 			err = failed
 		}
 		if errors.Is(err, sarama.ErrSASLAuthenticationFailed) {
@@ -143,7 +144,7 @@ func (c *client) verify(ctx context.Context, s *snapshot) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout+2*time.Duration(c.connectTime.Load()))
 	defer cancel()
-	addrs := slices.Collect(maps.Values(s.nodes))[:min(verifyBrokers, len(s.nodes))] // any of them
+	addrs := slices.Collect(maps.Values(s.nodes))[:min(verifyBrokers, len(s.nodes))] // any brokers will do
 	responses := make(chan snapshot)
 	for _, addr := range addrs {
 		go func() {
@@ -171,5 +172,6 @@ func (c *client) verify(ctx context.Context, s *snapshot) {
 	s.unconfirmed = responded < 2
 }
 
-// rotate sends the next request to another broker, unless one is under way.
+// rotate sends the next request to another broker, unless a request is in
+// flight.
 func (c *client) rotate() { c.cache.Rotate(0) }

@@ -18,9 +18,10 @@ const (
 	confirmAttempts = 4
 )
 
-// Confirm refreshes the topics of partitions unless they are fresh, and returns
-// the deleted partitions once the member has the result. Another member may have
-// seen a deletion or recreation first, and started this rebalance because of it.
+// Confirm refreshes the metadata of the partitions' topics, unless it is fresh.
+// It waits until the member has applied the result, and returns the deleted
+// partitions. Another member may have seen a deletion or recreation first, and
+// started this rebalance because of it.
 //
 // Revoked says that the group is revoking the partitions. The leader has then
 // seen the same change, so one broker's response is enough.
@@ -49,9 +50,10 @@ func (w *Watcher) Confirm(
 	return w.deletedOf(parts)
 }
 
-// deletedOf returns the partitions that can only be unknown because they were
-// deleted. A topic with an id never shrinks, so there the broker is behind; if
-// the id is new, the member has lost the partitions already.
+// deletedOf returns the partitions that the cache lacks because they were
+// deleted. It skips topics with an id. If the id is unchanged, a missing
+// partition means stale metadata. If the id is new, the member has already lost
+// the partitions.
 func (w *Watcher) deletedOf(parts []strategy.TopicPartition) (deleted []strategy.TopicPartition) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -74,7 +76,7 @@ func (w *Watcher) ForAssignment(ctx context.Context, names []string) []strategy.
 			w.opts.Log.Warn("metadata refresh failed; assigning from cached metadata", "error", err)
 		} else {
 			w.apply(s, false)
-			w.opts.Changed(true) // or the member would find the assignment outdated, and rebalance
+			w.opts.Changed(true) // without this, the member would find the assignment outdated and rebalance
 		}
 	}
 	w.mu.Lock()

@@ -20,11 +20,12 @@ import (
 // departureTimeout is how long shutdown waits for each request about markers.
 const departureTimeout = 2 * time.Second
 
-// A Reserve function returns those partitions that only this member can commit
-// now, and whether a later call may return more.
+// A Reserve function returns the partitions whose offsets only this member can
+// commit now. again reports whether a later call may return more.
 type Reserve func(context.Context, []strategy.TopicPartition) (reserved []strategy.TopicPartition, again bool)
 
-// UsesBaselines reports whether added partitions start elsewhere than others.
+// UsesBaselines reports whether partitions that were added to a topic need a
+// different start than the configured start.
 func (w *Watcher) UsesBaselines() bool { return w.opts.Start.From != callbacks.FromEarliest }
 
 // MarkBeforeLeaving refreshes the metadata once more, and commits markers for
@@ -58,8 +59,9 @@ func (w *Watcher) MarkBeforeLeaving(ctx context.Context, reserve Reserve) {
 	}
 }
 
-// MarkAfterLeaving marks what MarkBeforeLeaving could not, and logs what stays
-// unmarked. The coordinator takes this commit only if the group is empty.
+// MarkAfterLeaving commits the markers that MarkBeforeLeaving could not, and
+// logs the topics that stay unmarked. The coordinator accepts this commit only
+// if the group is empty.
 func (w *Watcher) MarkAfterLeaving(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()
@@ -80,7 +82,8 @@ func (w *Watcher) vacantUnsaved(ctx context.Context) ([]strategy.TopicPartition,
 	return slices.DeleteFunc(w.unsaved(), func(p strategy.TopicPartition) bool { return !vacant[p] }), err
 }
 
-// unsaved returns the added partitions that a new member may take for old ones.
+// unsaved returns the added partitions that a new member could not recognise as
+// added.
 func (w *Watcher) unsaved() (parts []strategy.TopicPartition) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -36,7 +36,7 @@ func decode(r *metadata.Response, names []string) snapshot {
 			}
 		case kind == transport.Denied:
 			s.denied = append(s.denied, name)
-		case kind != transport.Missing: // it is transient, or local to this broker
+		case kind != transport.Missing: // the error is transient, or local to this broker
 			s.failed[name] = fmt.Errorf("metadata: %w", m.Err)
 		}
 	}

@@ -9,33 +9,34 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// RetryInterval is when a [Static] watcher requests a doubtful topic again.
+// RetryInterval is how long a [Static] watcher waits before it requests a
+// missing or incomplete topic again.
 const RetryInterval = 500 * time.Millisecond
 
-// A Listener decides what the findings of a [Static] watcher mean. Its methods
-// are called one at a time and must not block. All but Refreshed are called with
-// the cache's lock held.
+// A Listener reacts to the topic changes that a [Static] watcher detects. Its
+// methods are called one at a time and must not block. All but Refreshed are
+// called with the cache's lock held.
 type Listener interface {
-	// Exists is called for each topic of each response. It returns whether the
-	// topic has all the partitions that are wanted of it.
+	// Exists is called for each existing topic in each response. It returns
+	// whether the topic has all the partitions that the listener needs.
 	Exists(topic string, partitions int32, change Change) (complete bool)
 	// Missing is called once for a topic that was deleted or never existed.
 	Missing(topic string, deleted bool)
 	Denied(topic string)
 	Unavailable(topic string, err error)
-	// Refreshed follows each refresh but the first. Settled says that no topic
-	// is in doubt.
+	// Refreshed is called after each refresh except the first. settled is false
+	// if any topic is missing, incomplete or unavailable.
 	Refreshed(settled bool)
 }
 
-// A Change says how a topic differs from what was known of it.
+// A Change says how a topic differs from its cached metadata.
 type Change uint8
 
 // Values of [Change]. A topic that only grows is Unchanged.
 const (
 	Unchanged Change = iota
-	Found            // it was missing
-	Recreated        // it has another id
+	Found            // the topic was missing before
+	Recreated        // the topic has a new id
 )
 
 // A Static watcher follows a fixed list of topics. It is safe for concurrent use.
@@ -46,10 +47,10 @@ type Static struct {
 	log      *slog.Logger
 	listener Listener
 
-	failed map[string]error // of the last refresh; guarded by Cache.mu
+	failed map[string]error // errors of the last refresh; guarded by Cache.mu
 }
 
-// NewStatic returns the watcher of a cache. A cache has only one.
+// NewStatic returns a watcher for c. A cache must have only one watcher.
 func NewStatic(c *Cache, names []string, interval time.Duration, log *slog.Logger, l Listener) *Static {
 	w := &Static{Cache: c, names: sortedSet(names), interval: interval, log: log, listener: l}
 	c.client.expected = func() map[string]Topic {
@@ -154,7 +155,7 @@ func (w *Static) applyFound(topic Topic) (settled bool) {
 	case topic.replaces(&was):
 		change = Recreated
 	case topic.Partitions < was.Partitions:
-		return false // the broker is behind
+		return false // the broker's metadata is stale
 	case w.missing[topic.Name]:
 		change = Found
 	}

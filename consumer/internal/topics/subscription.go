@@ -83,8 +83,9 @@ func compilePattern(match, exclude []string) (*pattern, error) {
 	return p, nil
 }
 
-// brokerRegex joins valid expressions. It returns "" if one may match a name that
-// begins with an underscore, as a broker also matches internal topics.
+// brokerRegex joins valid expressions into one regex for the broker. It returns
+// "" if any expression can match a name that begins with an underscore, because
+// a broker also matches internal topics.
 func brokerRegex(expressions []string) string {
 	var parts []string
 	for _, e := range expressions {
@@ -119,8 +120,9 @@ func mayBeginWith(prog *syntax.Prog, pc uint32, r rune, seen map[uint32]bool) bo
 	}
 }
 
-// compileAnchored compiles an expression that must match a whole name. It must
-// also compile alone, or a)(b would pass.
+// compileAnchored compiles an expression that must match a whole name. It first
+// compiles the bare expression, because the added parentheses would make an
+// invalid expression such as a)(b valid.
 func compileAnchored(e string) (*regexp.Regexp, error) {
 	if e == "" {
 		return nil, errors.New("is empty, which matches no topic")

@@ -25,7 +25,7 @@ const (
 // Options configure a [Watcher].
 type Options struct {
 	Subscription *Subscription
-	Interval     time.Duration   // between refreshes
+	Interval     time.Duration   // time between refreshes
 	Start        callbacks.Start // for partitions without a committed offset
 	Group        *groupclient.Client
 	Log          *slog.Logger
@@ -38,8 +38,9 @@ type Options struct {
 	// RefreshedForJoin is called when a [Watcher.RefreshForJoin] completes.
 	RefreshedForJoin func()
 
-	// StoreBaselines says that no leader tells the member which partitions were
-	// added. Members then mark the other partitions too.
+	// StoreBaselines is true if there may be no leader to tell the member which
+	// partitions were added. Members then commit markers for the original
+	// partitions too.
 	StoreBaselines bool
 	// Commit commits offsets of owned or reserved partitions.
 	Commit commitFunc
@@ -64,24 +65,24 @@ type Watcher struct {
 	opts      Options
 	started   chan struct{} // closed when brokers can be asked
 	joining   wait.Signal   // a join waits for a refresh
-	followUps atomic.Int32  // how many are left
+	followUps atomic.Int32  // follow-up refreshes that remain
 
 	// Guarded by Cache.mu.
 	subscription *Subscription
 	matched      map[string]bool      // topics that the pattern selects
-	created      map[string]bool      // those of them that appeared after the first listing
+	created      map[string]bool      // matched topics that appeared after the first listing
 	matchDenied  bool                 // a topic of the pattern has lost its ACL, which a broker notices late
 	deleted      map[string]bool      // matched topics that were deleted since the last View
 	listed       bool                 // all topics were listed once, so later matches are new topics
 	reported     []string             // the matches that were reported last; nil before the first report
-	baselines    map[string]baseline  // of subscribed topics
+	baselines    map[string]baseline  // by subscribed topic
 	planned      []string             // the topics of the last assignment that this member computed
 	unavailable  map[string]error     // why a subscribed topic has no metadata
 	unsure       map[string]bool      // topics to request again soon
 	refreshed    map[string]time.Time // when each topic was last requested
 }
 
-// NewWatcher returns the watcher of a cache. A cache has only one.
+// NewWatcher returns a watcher for c. A cache must have only one watcher.
 func NewWatcher(c *Cache, opts Options) *Watcher {
 	w := &Watcher{
 		Cache: c, opts: opts, started: make(chan struct{}), joining: wait.NewSignal(), subscription: opts.Subscription,
@@ -110,8 +111,9 @@ func (w *Watcher) Start(ctx context.Context) error {
 	return nil
 }
 
-// Run refreshes until ctx ends: everything at each interval and on request, and
-// missing or doubtful topics in between.
+// Run refreshes metadata until ctx ends. It refreshes all topics at each
+// interval and on request. In between, it retries topics that are missing or
+// unavailable.
 func (w *Watcher) Run(ctx context.Context) {
 	interval := w.opts.Interval
 	delay, due := interval, time.Now().Add(interval)
@@ -177,8 +179,8 @@ func (w *Watcher) RefreshForJoin() bool {
 	return true
 }
 
-// refresh requests all topics, or only the doubtful ones. It reports whether to
-// refresh again soon.
+// refresh requests all topics, or only the topics in w.unsure. It reports
+// whether to refresh again soon.
 func (w *Watcher) refresh(ctx context.Context, all bool) (again bool, err error) {
 	sub := w.current()
 	var s snapshot
@@ -196,9 +198,10 @@ func (w *Watcher) refresh(ctx context.Context, all bool) (again bool, err error)
 	return again || sub != w.current(), nil
 }
 
-// fetchAll requests the subscribed topics and those of the last assignment. With
-// a pattern it lists all topics. A list omits missing and forbidden topics alike,
-// so those are then requested by name, from another broker if there is one.
+// fetchAll requests the subscribed topics and the topics of the last
+// assignment. With a pattern it lists all topics. A listing omits both missing
+// and unauthorised topics, so fetchAll then requests the omitted topics by
+// name, from another broker if possible.
 func (w *Watcher) fetchAll(ctx context.Context) (snapshot, error) {
 	pattern, names := w.wanted()
 	if pattern == nil {
@@ -244,7 +247,8 @@ func (w *Watcher) fetch(ctx context.Context, names []string) (snapshot, error) {
 	return w.client.fetch(ctx, names, nil)
 }
 
-// expected returns the topics that should exist, with the partitions owned.
+// expected returns the topics that should exist. Each has at least the
+// partitions that the member owns.
 func (w *Watcher) expected() map[string]Topic {
 	owned := w.opts.Owned()
 	w.mu.Lock()
@@ -264,7 +268,8 @@ func (w *Watcher) current() *Subscription {
 	return w.subscription
 }
 
-// wanted returns the pattern, and the topics to request apart from it.
+// wanted returns the pattern, and the names of the subscribed and last assigned
+// topics.
 func (w *Watcher) wanted() (*pattern, []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -41,8 +41,8 @@ func (l *LogLimit) Warn(log *slog.Logger, message string, args ...any) {
 	}
 }
 
-// Allow reports whether to log the message now. The attributes then say how many
-// were omitted since the last one, if any.
+// Allow reports whether to log the message now. If messages were suppressed
+// since the last logged message, attrs holds their count.
 func (l *LogLimit) Allow() (attrs []any, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

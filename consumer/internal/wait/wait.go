@@ -20,7 +20,7 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Until polls for a state that has no signal. It returns false if ctx ends
+// Until polls reached until it returns true. Until returns false if ctx ends
 // first.
 func Until(ctx context.Context, reached func() bool) bool {
 	for d := time.Millisecond; !reached(); d = min(2*d, 20*time.Millisecond) {

@@ -74,7 +74,7 @@ func reloadOnHangup(ctx context.Context, catalog *plugin.Catalog) (stop func()) 
 	}
 }
 
-// labels reads a label as it is written on the command line.
+// labels parses a name=value label from the command line.
 func labels(text string) map[string]string {
 	name, value, found := strings.Cut(text, "=")
 	if !found {
