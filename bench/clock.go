@@ -14,14 +14,15 @@ import (
 // their next heartbeat. All changes in that time share one rebalance.
 const window = 3 * time.Second
 
-// A clock is virtual time in which members come and go. Whatever happens within a window becomes one event of a scenario.
+// A clock simulates the time in which members join and leave. All changes
+// within one rebalance window become one event of a scenario.
 type clock struct {
 	now   time.Duration
 	queue eventqueue.Queue
 
 	since   time.Duration // the time of the first pending change
 	pending simulation.Change
-	back    []string // static members that were away for less than their session
+	back    []string // static members that restarted within their session timeout
 	open    bool
 
 	events []simulation.Event
@@ -83,7 +84,8 @@ func (c *clock) leave(id string) {
 	c.pending.Leave = append(c.pending.Leave, id)
 }
 
-// returned notes that a static member is back before its session has timed out: nothing is rebalanced.
+// returned records that a static member restarted within its session timeout,
+// which causes no rebalance.
 func (c *clock) returned(id string) {
 	c.begin()
 	c.back = append(c.back, id)

@@ -8,7 +8,7 @@ import (
 // Leaders returns a workload that shows whether rack locality lasts. It has 12
 // members and 360 partitions, spread evenly over three racks. Before each of 25
 // rebalances, a tenth of the partitions get a leader in a random rack, which
-// may be the same one.
+// may be the previous leader's rack.
 //
 // Each partition has one replica, so [Total.RackMisses] counts the partitions
 // whose leader is outside their owner's rack.

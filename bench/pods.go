@@ -18,17 +18,17 @@ const (
 	ready   = 5 * time.Second  // the time between one pod's join and the next pod's stop
 )
 
-// Pods are a deployment of members that are stopped and started.
+// pods simulates a deployment whose members stop and start.
 type pods struct {
 	clock
 	random   *rand.Rand
 	members  []strategy.Member // running or restarting members, in order
 	lives    map[string]int    // the number of starts, by original member id
-	starting map[string]bool   // ids of those that are about to join for the first time
+	starting map[string]bool   // ids of members that are about to join for the first time
 	replaced func(m *strategy.Member)
 }
 
-// newPods makes n members, which read all topics unless they are changed.
+// newPods creates n members, which subscribe to all topics by default.
 func newPods(seed, stream uint64, n int) *pods {
 	p := &pods{random: rand.New(rand.NewPCG(seed, stream)), lives: map[string]int{}, starting: map[string]bool{}}
 	for range n {
@@ -52,7 +52,8 @@ func (p *pods) static() {
 	}
 }
 
-// down draws how long a pod takes from its end to its next start: LogNormal with a median of 15 s and a 95th percentile of 35 s.
+// down returns a random downtime for a restarting pod. The distribution is
+// log-normal, with a median of 15 s and a 95th percentile of 35 s.
 func (p *pods) down() time.Duration {
 	const median, high, quantile = 15, 35, 1.6448536269514722
 	spread := math.Log(float64(high)/median) / quantile
@@ -61,7 +62,7 @@ func (p *pods) down() time.Duration {
 	return time.Duration(math.Round(seconds*10)) * time.Second / 10
 }
 
-// within draws a time below d.
+// within returns a random duration shorter than d.
 func (p *pods) within(d time.Duration) time.Duration {
 	return time.Duration(p.random.Int64N(int64(d/time.Millisecond))) * time.Millisecond
 }
@@ -79,8 +80,8 @@ func (p *pods) renew(m *strategy.Member) {
 	m.ID = fmt.Sprintf("%s~%d", first, p.lives[first])
 }
 
-// stop shuts member i down gracefully and restarts it after a downtime. It
-// calls then, if not nil, once the member has rejoined. A static member leaves
+// stop shuts member i down gracefully and restarts it after a downtime. The
+// optional callback runs once the member has rejoined. A static member leaves
 // the group only if its session expires.
 func (p *pods) stop(i int, then func()) {
 	m := &p.members[i]

@@ -147,8 +147,8 @@ func herd(seed uint64) *Sequence {
 	return p.sequence(topics(4, 30))
 }
 
-// growth grows a third of the topics at random times during a deploy. Each
-// grows by half, or by one partition.
+// growth adds partitions to a third of the topics at random times during a
+// deploy. Each of them gains half its partition count, plus one.
 func growth(seed uint64) *Sequence {
 	p := newPods(seed, 6, 12)
 	list := make([]strategy.Topic, 30)
@@ -210,7 +210,7 @@ func active(seed uint64) *Sequence {
 	partition := func(i int) strategy.Topic {
 		return strategy.Topic{Name: fmt.Sprintf("partition-%03d", i), Partitions: 1}
 	}
-	order := p.random.Perm(all) // the first ones are active
+	order := p.random.Perm(all) // order[:count] holds the active partitions
 	count := most
 	list := func() []strategy.Topic {
 		topics := make([]strategy.Topic, count)

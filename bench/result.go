@@ -16,7 +16,7 @@ type Result struct {
 	Seed     uint64 `json:"seed"`
 
 	Total Total  `json:"total"`
-	Steps []Step `json:"steps,omitempty"` // the first is the start
+	Steps []Step `json:"steps,omitempty"` // the first step is the initial assignment
 
 	Asserted []*simulation.Assertion `json:"-"` // the assertions that were checked, or nil
 	Failed   []simulation.Failure    `json:"-"` // the failed assertions, ordered by step

@@ -96,8 +96,8 @@ func (r *Result) assert(ctx context.Context, s *simulation.Result, assertions []
 }
 
 // measured wraps the assignor of one run, and optionally times its calls. It
-// delegates to another assignor while some members do not offer this one. It is
-// not safe for concurrent use.
+// delegates to another assignor until all members support the measured
+// assignor. It is not safe for concurrent use.
 type measured struct {
 	strategy.Assignor
 	other     func(*strategy.Group) strategy.Assignor

@@ -24,7 +24,7 @@ const (
 // parts is the maximum number of member sets in a [Disjoint] group.
 const parts = 5
 
-// A Shape describes a group by numbers.
+// A Shape describes a generated group by its size and subscription pattern.
 type Shape struct {
 	// Topics is the number of topics. Partitions is the number per topic, or
 	// the mean if Skewed is set.
@@ -33,7 +33,7 @@ type Shape struct {
 	Subscriptions      Subscriptions
 	Skewed             bool `json:",omitempty"` // a tenth of the topics have half of all partitions
 	// Racks is the number of racks that members are spread over. Each partition
-	// is in two of them. 0 means that racks are unknown.
+	// has replicas in two racks. 0 means that racks are unknown.
 	Racks int `json:",omitempty"`
 	// Capacities gives each member a random capacity from 0 (draining) up to
 	// this value. If it is 0, all members have capacity 1.
@@ -194,7 +194,7 @@ func (m *maker) replicated(t strategy.Topic, number int) strategy.Topic {
 
 func rack(i int) string { return fmt.Sprintf("rack-%d", i) }
 
-// fresh makes the group.
+// fresh generates a group in which no member owns a partition.
 func (m *maker) fresh() *strategy.Group {
 	g := &strategy.Group{Name: "bench", Generation: 2, Topics: slices.Clone(m.topics)}
 	for i := range m.Members {
@@ -272,7 +272,7 @@ func Own(g *strategy.Group, a *strategy.Assignment) *strategy.Group {
 	return &next
 }
 
-// arbitrary gives each partition to any member that reads it.
+// arbitrary gives each partition to a random subscriber.
 func arbitrary(g *strategy.Group, seed uint64) (*strategy.Group, error) {
 	r := rand.New(rand.NewPCG(63, 64+seed))
 	t, err := strategy.Tabulate(g)

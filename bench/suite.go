@@ -34,10 +34,11 @@ func (s *Suite) Runs() int { return len(s.Workloads) * len(s.Strategies) * s.see
 
 func (s *Suite) seeds() int { return max(1, s.Seeds) }
 
-// Run executes all runs and passes their results to each, one at a time.
-// Results are ordered by workload, then strategy, then seed. Run stops at the
-// first error in that order, whether from [Run] or from each. When it returns,
-// nothing is still running, except an assignor that ignores its context.
+// Run executes all runs and passes their results to the callback, one at a
+// time. Results are ordered by workload, then strategy, then seed. Run stops at
+// the first error in that order, whether from [Run] or from the callback. When
+// it returns, nothing is still running, except an assignor that ignores its
+// context.
 func (s *Suite) Run(ctx context.Context, each func(*Result) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

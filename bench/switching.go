@@ -35,7 +35,8 @@ func switching(seed uint64) *Sequence {
 	return q
 }
 
-// chosen is the assignor that a group's coordinator settles on: the first one in the list of the first member that all others offer too.
+// chosen returns the assignor that the coordinator selects. Among the assignors
+// that all members support, it takes the first member's favourite.
 func chosen(g *strategy.Group) string {
 	if len(g.Members) == 0 {
 		return ""

@@ -18,10 +18,11 @@ type OnAssign interface {
 	// same rebalance have been revoked. No record of the added partitions has
 	// been fetched for delivery yet.
 	//
-	// A partition is left out while its committed offset is unknown, as when an
-	// open transaction holds it for more than a second. Another call adds it
-	// once the offset is known. In an eager group, the other partitions are
-	// revoked first, and that call adds them all.
+	// A partition is left out while its committed offset is unknown, for
+	// example when an open transaction blocks the offset fetch for more than a
+	// second. A later call adds the partition once the offset is known. In an
+	// eager group, the member first revokes its other partitions, and the later
+	// call adds them all.
 	//
 	// It runs on a goroutine that neither sends heartbeats nor handles records.
 	// No other callback runs at the same time, but handlers of the member's
@@ -49,9 +50,10 @@ type Assignment struct {
 	// partition is absent if it has no committed offset, or if it is in Refused.
 	// The map is nil if the host did not fetch offsets.
 	Committed map[strategy.TopicPartition]Offset
-	// Refused holds the added partitions whose committed offsets the coordinator
-	// refused to return, as for a missing ACL. They may have one. Each waits for
-	// it, unless the callback sets a start.
+	// Refused holds the added partitions whose committed offsets the
+	// coordinator refused to return, for example because an ACL is missing.
+	// Such a partition may still have a committed offset. It is not read until
+	// the offset fetch succeeds, unless the callback sets a start position.
 	Refused map[strategy.TopicPartition]error
 	// TopicIDs has Kafka's ids of the added topics. A recreated topic has a new
 	// id. An unknown id is zero, as with brokers before Kafka 2.8.
@@ -60,11 +62,12 @@ type Assignment struct {
 	// keep the function and call it for as long as the member owns the
 	// partition.
 	SeekFunc func(p strategy.TopicPartition, to Start) error
-	// Unordered is true if a partition's records may finish out of order, as with
-	// the consumer's Workers. The offset after a record is then no place to resume.
+	// Unordered is true if a partition's records may finish out of order, as
+	// with the consumer's Workers. It is then unsafe to resume after a finished
+	// record, because earlier records may be unfinished.
 	Unordered bool
 
-	viewOf *Assignment // if set, its fields replace those below
+	viewOf *Assignment // if set, methods use that Assignment instead of the fields below
 	mu     sync.Mutex
 	added  map[strategy.TopicPartition]bool // Added as a set, built on first use
 	starts map[strategy.TopicPartition]Start
@@ -177,7 +180,8 @@ func (a *Assignment) End() map[strategy.TopicPartition]Start {
 	return maps.Clone(a.starts)
 }
 
-// child returns a copy whose start positions stay separate until adopted.
+// child returns a copy with its own start positions. They affect the original
+// only if they are passed to adopt.
 func (a *Assignment) child() *Assignment {
 	return &Assignment{
 		Event: a.clone(), Added: cloneList(a.Added), Committed: maps.Clone(a.Committed),
@@ -185,7 +189,8 @@ func (a *Assignment) child() *Assignment {
 	}
 }
 
-// view returns an Assignment with a copy of the content, whose methods act on a.
+// view returns a copy of the exported fields. The copy's methods act on the
+// original Assignment.
 func (a *Assignment) view() *Assignment {
 	v := a.child()
 	v.viewOf = a.target()
@@ -194,7 +199,8 @@ func (a *Assignment) view() *Assignment {
 
 func (a *Assignment) target() *Assignment { return cmp.Or(a.viewOf, a) }
 
-// adopt copies a child's starts and reset function, unless a has ended.
+// adopt takes over the start positions and reset function of a copy made by
+// child, unless End has been called.
 func (a *Assignment) adopt(starts map[strategy.TopicPartition]Start, reset ResetFunc) {
 	if a.OnReset(reset) != nil {
 		return

@@ -11,7 +11,8 @@ import (
 // Chain combines several callbacks into one, skipping nil entries. On
 // assignment, the callbacks run in the given order. On revocation or loss, they
 // run in reverse order, so that the first to set up is the last to clean up.
-// Those with an [OnPrepare] prepare in order, and discard in reverse order.
+// For callbacks with an [OnPrepare], Preparing runs in the given order and
+// Discarded in reverse order.
 //
 // An error, panic or runtime.Goexit in one callback does not stop the others. A
 // panic becomes a [*strategy.PanicError]. The errors are joined, each prefixed

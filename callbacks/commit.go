@@ -58,7 +58,7 @@ func (r *Revocation) Commit(ctx context.Context, offsets map[strategy.TopicParti
 	return &CommitError{Failed: failed}
 }
 
-// send hands offsets that have been checked to the host.
+// send passes validated offsets to CommitFunc.
 func (r *Revocation) send(ctx context.Context, offsets map[strategy.TopicPartition]Offset) error {
 	switch {
 	case r.isEnded():

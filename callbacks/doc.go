@@ -11,8 +11,8 @@
 //		),
 //	})
 //
-// The optional [OnPrepare] warms up a partition's next owner. It has rules of its
-// own; those below are about the other three.
+// The optional [OnPrepare] warms up a partition's next owner and has its own
+// rules. The rules below apply to OnAssign, OnRevoke and OnLost.
 //
 // # What a host guarantees
 //
@@ -72,12 +72,12 @@
 // # Concurrent warm-ups
 //
 // [PartitionState.Concurrency] limits how many calls of Prepare run at once.
-// The wait for a turn counts neither against PrepareTimeout nor against a
-// [Timeout], so each call has its full time. The deadline of a context that
-// your own wrapper sets does not move.
+// Time spent in the queue counts neither against PrepareTimeout nor against a
+// [Timeout], so each call has its full time. If your own wrapper sets a context
+// deadline, that deadline is not extended.
 //
-// If every Prepare returns when its context ends, the last partition moves
-// after at most PrepareTimeout for each Concurrency partitions. If they all
-// hang, it moves after about twice PrepareTimeout, because waiting counts again
-// once all calls are a second overdue.
+// If every Prepare returns when its context ends, each batch of Concurrency
+// partitions takes at most PrepareTimeout. If all calls hang, the last
+// partition moves after about twice PrepareTimeout. This is because time in the
+// queue starts to count once all running calls are a second overdue.
 package callbacks

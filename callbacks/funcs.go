@@ -11,7 +11,7 @@ type Funcs struct {
 	OnLost   func(context.Context, *Loss) error
 
 	// OnPrepare and OnDiscard are the two methods of [OnPrepare]. If OnPrepare
-	// is nil, no move waits for this member.
+	// is nil, partitions move to this member without waiting for a warm-up.
 	OnPrepare func(context.Context, *Preparation) error
 	OnDiscard func(context.Context, *Preparation) error
 }

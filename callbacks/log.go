@@ -22,7 +22,7 @@ import (
 //   - added or removed: the partitions, such as "orders[0-3,7] payments[1]";
 //     long lists are truncated
 //   - count: the number of partitions added or removed
-//   - partition, instead of those two, for an [OnPrepare] of cb
+//   - partition: replaces the list and the count in [OnPrepare] calls
 //   - current: the number of partitions that the member now owns
 //   - took: the duration of the call
 //   - reason and cause, for a loss
@@ -125,5 +125,5 @@ func partitionAttrs(key string, list []strategy.TopicPartitions) []slog.Attr {
 // compact is a partition list that is formatted only if it is logged.
 type compact []strategy.TopicPartitions
 
-// LogValue returns the text.
+// LogValue formats the partition list.
 func (c compact) LogValue() slog.Value { return slog.StringValue(text(c)) }

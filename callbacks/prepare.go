@@ -15,22 +15,24 @@ import (
 // and with callbacks for other partitions. Each call of Preparing is followed
 // by exactly one of Assigned and Discarded for its partition.
 type OnPrepare interface {
-	// Preparing is called when another member's partition is to move to this
-	// one. The partition moves when Preparing returns, fails, or reaches the
-	// host's time limit. An error is reported and has no other effect.
+	// Preparing is called when a partition is about to move from another member
+	// to this member. The partition moves when Preparing returns, fails, or
+	// reaches the host's time limit. An error is reported and has no other
+	// effect.
 	//
 	// The member does not own the partition yet. So Preparing must write
 	// nothing for it, and what it reads may be outdated by the time of
 	// Assigned. Preparing is not called if there is no old owner to wait for,
 	// so Assigned must also work without it.
 	//
-	// The context ends at the time limit, with the cause [ErrCalledOff] if the
-	// partition will not come, or with [ErrAssigned] if it comes early. Return
-	// promptly then: Assigned waits for at most a second.
+	// The context ends at the time limit. It is cancelled earlier with the
+	// cause [ErrCalledOff] if the move is abandoned, or with [ErrAssigned] if
+	// the partition is assigned early. Return promptly once the context ends,
+	// because Assigned waits at most a second for Preparing.
 	Preparing(ctx context.Context, p *Preparation) error
-	// Discarded says that a partition will not come after all. It is called
-	// after Preparing has returned, even with an error, and gets the same
-	// argument. An error is reported and has no other effect.
+	// Discarded reports that the partition will not move to this member after
+	// all. It is called after Preparing has returned, even if Preparing failed,
+	// and gets the same argument. An error is reported and has no other effect.
 	Discarded(ctx context.Context, p *Preparation) error
 }
 
@@ -47,11 +49,12 @@ var (
 	ErrAssigned  = errors.New("the partition was assigned before it was prepared")
 )
 
-// PreparerOf returns the [OnPrepare] of cb, or nil if it has none. It also finds
-// the one in [Funcs], [Chain], [Timeout], [Log] and [PartitionState].
+// PreparerOf returns the [OnPrepare] of cb, or nil if it has none. It also
+// looks inside [Funcs], [Chain], [Timeout], [Log] and [PartitionState].
 //
-// A wrapper of your own should pass preparations on only if this is not nil, as
-// each prepared move costs the group one more rebalance.
+// Your own wrapper should implement OnPrepare only if PreparerOf returns
+// non-nil for the wrapped callbacks. Each prepared move costs the group one
+// more rebalance.
 func PreparerOf(cb Callbacks) OnPrepare {
 	switch cb := cb.(type) {
 	case OnPrepare:

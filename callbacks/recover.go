@@ -11,6 +11,6 @@ func protect(f func() error) error {
 	return err
 }
 
-// enter calls f. The consumer's Close looks for this function on its stack, so
-// that it does not wait for a callback that calls it.
+// enter calls f. The consumer's Close looks for enter on the call stack, so
+// that a callback that calls Close does not wait for itself.
 func enter(f func() error) error { return f() }

@@ -37,9 +37,10 @@ type PartitionState[S any] struct {
 	// [OnPrepare]. To keep a partly read value when the context ends, return it
 	// without an error. After an error, Load runs as usual. Prepare may be nil.
 	Prepare func(ctx context.Context, p *Preparation) (S, error)
-	// CatchUp runs instead of Load if there is a prepared value. It applies what
-	// the old owner has changed since, and may set the start position. If it
-	// fails, the prepared value is dropped. Prepare needs CatchUp.
+	// CatchUp runs instead of Load if there is a prepared value. It applies the
+	// changes that the old owner made after Prepare, and may set the start
+	// position. If it fails, the prepared value is dropped. CatchUp is required
+	// if Prepare is set.
 	CatchUp func(ctx context.Context, a *Assignment, p strategy.TopicPartition, prepared S) (S, error)
 	// Save stores the value of a revoked partition, and may commit offsets. The
 	// partition's handler has returned, and Get no longer finds the value.
@@ -53,16 +54,17 @@ type PartitionState[S any] struct {
 	Drop func(p strategy.TopicPartition, s S)
 	// Concurrency limits how many calls run at once. The default is 8. With 1,
 	// calls run one after another in partition order. Calls of Prepare are
-	// counted separately, and have no order. Their wait for a turn counts neither
-	// against the consumer's PrepareTimeout nor against a [Timeout], unless all
-	// running calls have outlasted their contexts by a second.
+	// counted separately, and run in any order. Their time in the queue
+	// normally counts neither against the consumer's PrepareTimeout nor against
+	// a [Timeout]. It starts to count once all running calls have outlasted
+	// their contexts by a second.
 	Concurrency int
 
 	mu   sync.RWMutex
 	held map[strategy.TopicPartition]S
 
 	prepared map[strategy.TopicPartition]*preparedValue[S]
-	slots    *slots // for Prepare
+	slots    *slots // limits concurrent calls of Prepare
 }
 
 var _ Callbacks = (*PartitionState[int])(nil)
@@ -114,7 +116,7 @@ func (s *PartitionState[S]) Revoked(ctx context.Context, r *Revocation) error {
 		value, ok := s.take(p)
 		switch {
 		case !ok:
-			return nil // it could not be loaded
+			return nil // loading the value had failed
 		case s.Save == nil:
 			s.drop(p, value)
 			return nil

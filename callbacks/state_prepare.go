@@ -67,11 +67,12 @@ type slots struct {
 
 	mu      sync.Mutex
 	overdue int           // calls that go on although their contexts have ended
-	stalled chan struct{} // closed while such calls hold all slots
+	stalled chan struct{} // closed while overdue calls hold all slots
 }
 
-// take waits for a slot. The wait does not count against ctx's time limits,
-// unless the slots stall: then nothing else would end it.
+// take waits for a slot, and pauses ctx's time limits meanwhile. If overdue
+// calls hold all slots, the limits resume, so that the wait cannot last
+// forever.
 func (s *slots) take(ctx context.Context) (release func(), err error) {
 	resume := guard.Pause(ctx)
 	defer resume()
@@ -121,8 +122,8 @@ func (s *PartitionState[S]) discard(_ context.Context, p *Preparation) error {
 	return nil
 }
 
-// takePrepared ends a partition's preparation, and returns its value if it has
-// one by now.
+// takePrepared ends a partition's preparation, and returns the prepared value
+// if Prepare has already succeeded.
 func (s *PartitionState[S]) takePrepared(p strategy.TopicPartition) (value S, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,7 +11,8 @@ import (
 // ranges to abbreviate.
 const textLimit = 1000
 
-// text prints partitions as "orders[0-3,7] payments[1]", and after textLimit bytes "... 123 more".
+// text formats partitions as "orders[0-3,7] payments[1]". After textLimit
+// bytes, it ends with a count such as "... 123 more".
 func text(list []strategy.TopicPartitions) string {
 	var b strings.Builder
 	left := strategy.Count(list)
@@ -38,7 +39,8 @@ func text(list []strategy.TopicPartitions) string {
 	return b.String()
 }
 
-// runEnd returns the end of the run of successive numbers that begins at i; a run of two is not worth a dash.
+// runEnd returns the end of the run of consecutive numbers that begins at i. It
+// splits a run of two, which is no shorter when printed as a range.
 func runEnd(numbers []int32, i int) int {
 	j := i + 1
 	for j < len(numbers) && numbers[j] == numbers[j-1]+1 {

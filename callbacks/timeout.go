@@ -29,10 +29,11 @@ import (
 // [Loss] with [LossLate], because another member may own the partitions by
 // then.
 //
-// The limit also applies to an [OnPrepare] of cb, whose calls wait only for those
-// of the same partition. An assignment waits up to a second for them, before
-// its own limit begins. The limit excludes a preparation's wait for
-// [PartitionState.Concurrency].
+// The limit also applies to cb's [OnPrepare] calls, which wait only for earlier
+// OnPrepare calls of the same partition. An assignment waits up to a second for
+// its partitions' preparations before its own limit begins. Time that a
+// preparation spends queued because of [PartitionState.Concurrency] does not
+// count.
 func Timeout(cb Callbacks, limit time.Duration) Callbacks {
 	return &timeout{inner: cb, limit: limit}
 }
@@ -159,7 +160,8 @@ func (t *timeout) run(ctx context.Context, f func(ctx context.Context, late bool
 	return false, fmt.Errorf("%w: %w", ErrTimeout, context.Cause(ctx))
 }
 
-// turn queues up: a call begins when before is closed, and closes done.
+// turn adds a call to the queue. The call must wait for the first channel,
+// unless that is nil, and close the second when it returns.
 func (t *timeout) turn() (before <-chan struct{}, done chan<- struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

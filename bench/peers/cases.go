@@ -11,9 +11,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Case is a group in one phase, such as a join. All peers get the same group.
-// Except in "fresh" and "arbitrary", its previous assignment comes from our
-// sticky assignor.
+// A Case is a group in one phase, such as a join. All compared assignors get
+// the same group. Except in the phases "fresh" and "arbitrary", the group's
+// previous assignment comes from our sticky assignor.
 type Case struct {
 	Shape bench.Shape `json:"shape"`
 	Phase string      `json:"phase"`
@@ -72,7 +72,7 @@ func each(s bench.Shape, phases ...string) []Case {
 	return list
 }
 
-// A selection returns the cases of one mode.
+// A selection returns the default cases, or the cases of -quick or -grid.
 type selection func() []Case
 
 // match returns the cases whose name matches.
@@ -87,7 +87,7 @@ func (s selection) match(match *regexp.Regexp) []Case {
 	return selected
 }
 
-// names lists names for a message.
+// names formats a list with one item per line, for an error message.
 func names[T fmt.Stringer](list []T) string {
 	var b strings.Builder
 	for _, x := range list {

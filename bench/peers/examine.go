@@ -22,16 +22,16 @@ type limits struct {
 	Warm      time.Duration `json:"warm_ns"` // duration of untimed calls for the JIT compiler
 }
 
-// overheadFactor caps the wall time spent on reaching [limits.Least], as a
-// multiple of it. Wall time includes preparing and checking the calls.
+// overheadFactor times [limits.Least] caps the wall time spent on reaching that
+// minimum. Wall time includes preparing and checking the calls.
 const overheadFactor = 4
 
 // maxRounds limits a cooperative peer's rounds. A correct peer needs two.
 const maxRounds = 5
 
 // examine calls a peer repeatedly, and validates and scores each distinct
-// assignment. Failures are reported in the result. If calling is not nil, it
-// gets true before each call and false after it.
+// assignment. Failures are reported in the result. The optional callback
+// calling receives true before each call and false after it.
 func examine(ctx context.Context, p *Peer, g *strategy.Group, l limits, calling func(bool)) Result {
 	e := examination{peer: p, limits: l, calling: calling, seen: map[uint64]bool{}}
 	e.result = Result{Library: p.Library, Assignor: p.Assignor, Status: Valid, Rounds: 1}

@@ -31,8 +31,8 @@ func franzPeer(b kgo.GroupBalancer, racks bool) Peer {
 	}
 }
 
-// balanceRacks gives a balancer the racks of members and partition leaders.
-// Only a running client can set two of these fields, so this uses reflection.
+// balanceRacks gives a balancer the racks of members and partition leaders. It
+// uses reflection for two private fields that only a running client sets.
 func balanceRacks(balancer kgo.GroupMemberBalancer, g *strategy.Group) error {
 	b, ok := balancer.(*kgo.ConsumerBalancer)
 	if !ok {

@@ -20,12 +20,13 @@ func (p *Peer) headline() bool {
 	return p.Assignor == gridAssignor && (p.Library == ours || slices.Contains(gridLibraries, p.Library))
 }
 
-// If a headline peer's time is within a factor of closeTimes of ours, both run
-// closeRounds more times, alternating.
+// If a peer in the main comparison is within a factor of closeTimes of our
+// time, both assignors run closeRounds more times, alternating.
 const closeTimes, closeRounds = 2, 3
 
-// repeatIfClose measures close results again and keeps the fastest calls.
-// Otherwise a brief slowdown of the machine could decide which is faster.
+// repeatIfClose measures assignors with similar times again and keeps their
+// fastest calls, so that a brief slowdown of the machine cannot decide the
+// ranking.
 func (t *table) repeatIfClose(peers []Peer, ask func(*Peer) (Result, error)) error {
 	our := t.match(gridAssignor)
 	var near []int
@@ -36,7 +37,7 @@ func (t *table) repeatIfClose(peers []Peer, ask func(*Peer) (Result, error)) err
 			near = append(near, i)
 		}
 	}
-	if len(near) < 2 { // ours is close to itself
+	if len(near) < 2 { // near includes our own assignor
 		return nil
 	}
 	for _, i := range slices.Repeat(near, closeRounds) {
@@ -92,24 +93,24 @@ func (r *report) inferFailure(p *Peer, c Case) (Result, bool) {
 	return Result{}, false
 }
 
-// A standing compares one peer with ours over all groups of a run. Cooperative
-// assignors are compared with our cooperative one, and the rest with our eager
-// one.
+// A standing compares one peer with our sticky assignor over all groups of a
+// run. Both use the same rebalance protocol, eager or cooperative.
 type standing struct {
 	Library  string `json:"library"`
 	Assignor string `json:"assignor"`
 
 	Valid    int `json:"valid"`    // groups with valid assignments
 	Late     int `json:"late"`     // groups that timed out
-	Presumed int `json:"presumed"` // part of Late that was skipped
+	Presumed int `json:"presumed"` // groups in Late that were skipped instead of run
 	Wrong    int `json:"wrong"`    // groups with any other failure
 	Varying  int `json:"varying"`  // groups whose assignment varied between calls
 
 	Better int `json:"better"` // groups where its best Quality beats our worst
 	Worse  int `json:"worse"`  // groups where our best Quality beats its worst
 
-	// Ratios divide the peer's fastest call by ours. A timeout counts as the
-	// time limit, and skipped groups do not count.
+	// A ratio is the time of the peer's fastest call divided by the time of
+	// ours. A timeout counts as the time limit, and skipped groups have no
+	// ratio.
 	Timed   int     `json:"timed"` // groups that have a ratio
 	Median  float64 `json:"median_times"`
 	Least   float64 `json:"least_times"`
@@ -183,7 +184,8 @@ func (s *standing) count(peer, our *Result) {
 	}
 }
 
-// match returns our result for the same rebalance protocol as the assignor's.
+// match returns the result of our assignor that uses the same rebalance
+// protocol as the named assignor.
 func (t *table) match(assignor string) *Result {
 	if strings.HasPrefix(assignor, "cooperative-") {
 		return t.result(ours, "cooperative-sticky")

@@ -144,7 +144,8 @@ func isolate(ctx context.Context, p *Peer, c Case, l limits) (Result, error) {
 	return result, nil
 }
 
-// listen reads a child's messages until its result, or until it ends. It cancels when a call takes too long.
+// listen reads a child's messages until the result arrives or the child exits.
+// It calls cancel if an assignor call exceeds limit.
 func listen(out io.Reader, limit time.Duration, cancel context.CancelCauseFunc) *Result {
 	late := time.AfterFunc(limit, func() { cancel(errLate) })
 	late.Stop()

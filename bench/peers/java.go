@@ -21,9 +21,9 @@ var driverSource []byte
 // use.
 type javaLibrary struct {
 	megabytes int  // heap limit
-	racks     bool // assignors of clients get the racks of members and replicas
+	racks     bool // send member and replica racks to the client-side assignors
 
-	problem   error  // why it could not be opened
+	problem   error  // the error from open
 	classes   string // a folder with the compiled driver; "" if not open
 	classPath string
 	process   *javaProcess

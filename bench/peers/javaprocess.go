@@ -195,7 +195,8 @@ func (w javaWriter) text(s string) {
 	_, _ = w.w.WriteString(s)
 }
 
-// racks adds racks to the last group. Every partition must have some.
+// racks sends the racks for the group that was sent last. Every partition must
+// have racks.
 func (w javaWriter) racks(g *strategy.Group) {
 	w.byte('r')
 	for i := range g.Topics {

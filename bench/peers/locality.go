@@ -74,8 +74,8 @@ func compareLocality(ctx context.Context, o options, w io.Writer) error {
 	return err
 }
 
-// locality holds means over the seeds, and the worst skew. It excludes the
-// start.
+// locality holds averages over the seeds, and the worst skew. It excludes the
+// initial assignment.
 type locality struct{ end, mean, moves, rebalances, skew float64 }
 
 func measureLocality(ctx context.Context, s bench.Strategy, everyRack bool, seeds int) (locality, error) {
@@ -107,8 +107,9 @@ func local(s *simulation.Step) float64 {
 	return float64(s.Metrics.Partitions - s.Metrics.Unassigned - s.Metrics.RackMisses)
 }
 
-// replicated shows an assignor a replica of each partition in every member's
-// rack. The leaders stay, and locality is still measured by them.
+// replicated wraps an assignor and pretends that each partition has a replica
+// in every member's rack. Partition leaders are unchanged, and locality is
+// still measured against their racks.
 type replicated struct{ strategy.Assignor }
 
 func (r replicated) Unwrap() strategy.Assignor { return r.Assignor }

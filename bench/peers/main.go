@@ -148,7 +148,7 @@ func (o *options) adjustLimits(f *flag.FlagSet) {
 		o.limits.Calls = min(o.limits.Calls, 5)
 	}
 	if o.grid {
-		o.limits.Warm = 20 * time.Millisecond // warmUp has done it
+		o.limits.Warm = 20 * time.Millisecond // warmUp has already warmed the JVM
 		o.limits.Least = 30 * time.Millisecond
 		if !given["calls"] {
 			o.limits.Calls, o.limits.Most = 5, 200*time.Millisecond

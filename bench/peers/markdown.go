@@ -93,8 +93,8 @@ func kindOf(c Case) kind {
 	return kind{text, c.Phase}
 }
 
-// kinds writes a row for each kind, with our median time and each peer's median
-// and lowest ratio to ours.
+// kinds writes a row for each kind of group. It shows our median time, and the
+// median and lowest ratio of each peer's time to ours.
 func (p *markdownPrinter) kinds(r *report) {
 	var order []kind
 	groups := map[kind]*report{}

@@ -28,7 +28,7 @@ func ourPeers() []Peer {
 // assignOurs times one call. As for every peer, that includes converting topic
 // and member names.
 func assignOurs(ctx context.Context, a strategy.Assignor, g *strategy.Group) (plan, time.Duration, error) {
-	fresh := *g // a copy has no cached table, so tabulation is timed
+	fresh := *g // a copy has no cached strategy.Table, so building the table is timed too
 	started := time.Now()
 	answer, err := a.Assign(ctx, &fresh)
 	took := time.Since(started)

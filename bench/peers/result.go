@@ -13,12 +13,12 @@ type Status string
 const (
 	Valid     Status = "valid"     // every assignment was valid
 	Invalid   Status = "invalid"   // an assignment failed validation
-	Failed    Status = "failed"    // it returned an error
-	Panicked  Status = "panicked"  // it panicked, or took its process down
-	Late      Status = "late"      // it exceeded the time limit
-	Memory    Status = "memory"    // it exceeded the memory limit
-	Missing   Status = "missing"   // it could not be run here at all
-	Unsettled Status = "unsettled" // it never stopped withholding partitions
+	Failed    Status = "failed"    // the peer returned an error
+	Panicked  Status = "panicked"  // the peer panicked or crashed its process
+	Late      Status = "late"      // the peer exceeded the time limit
+	Memory    Status = "memory"    // the peer exceeded the memory limit
+	Missing   Status = "missing"   // the peer could not be run on this machine
+	Unsettled Status = "unsettled" // the peer never stopped withholding partitions
 )
 
 // A Result holds the measurements of one peer on one group.
@@ -31,18 +31,18 @@ type Result struct {
 	// These fields cover the timed calls.
 	Calls    int           `json:"calls"`
 	Distinct int           `json:"distinct"` // number of different assignments
-	Took     time.Duration `json:"took_ns"`  // median
+	Took     time.Duration `json:"took_ns"`  // median duration
 	Fastest  time.Duration `json:"fastest_ns"`
 	Presumed bool          `json:"presumed,omitempty"` // skipped, as a smaller group exceeded a limit
 
 	// These fields cover all assignments. For a cooperative peer, only the last
 	// round counts.
-	Min     float64 `json:"min"` // loads
+	Min     float64 `json:"min"` // lowest load of any member
 	Max     float64 `json:"max"`
 	Best    Quality `json:"best"`
 	Worst   Quality `json:"worst"`
 	Minimum int     `json:"voluntary_minimum"`
-	Rounds  int     `json:"rounds"` // until no partition was withheld
+	Rounds  int     `json:"rounds"` // rounds until no partition was withheld
 }
 
 // String names the peer.

@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// An application is what a member's program does besides reading records. The
-// zero value has no state, handles records one at a time, and calls Close.
+// An application describes what a member's program does besides reading
+// records. The zero value is a stateless program that handles records one at a
+// time and shuts down by calling Close.
 type application struct {
 	stateful bool
-	warmUp   time.Duration // to load state; partitions load concurrently
-	work     func()        // if set, handlers call it, on workerCount workers
-	signals  bool          // it shuts down when a context ends
+	warmUp   time.Duration // time to load state; partitions load concurrently
+	work     func()        // simulated work per record; if set, workerCount workers run it
+	signals  bool          // shut down by cancelling a context
 }
 
 // applicationScenarios compare assignkit with franz-go in programs that load
@@ -35,10 +36,10 @@ func compared(runs int, takes time.Duration, sc scenario) scenario {
 	return sc
 }
 
-// warm returns a join in which the new member needs time to load state.
+// warm returns a scenario in which a joining member needs time to load state.
 func warm(warmUp time.Duration) scenario {
 	play := func(g *stage, run int) error {
-		g.app.stateful = true // the first members load at once, which saves time
+		g.app.stateful = true // the first members load state without delay, to shorten the run
 		if err := g.start("a", "b"); err != nil {
 			return err
 		}

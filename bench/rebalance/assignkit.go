@@ -84,7 +84,7 @@ func assignkitHandler(c *consumer.Consumer, m *member) consumer.Handler {
 			m.committing()
 			m.committed(r.Commit(ctx))
 		}
-		return nil // the record is processed, whatever became of the commit
+		return nil // the record counts as processed even if the commit failed
 	}
 }
 
@@ -164,7 +164,7 @@ func assignkitObserver(m *member) consumer.Observer {
 	})
 }
 
-// numbers are the partitions of the only topic.
+// numbers returns the partition numbers in list, which has only one topic.
 func numbers(list []strategy.TopicPartitions) []int32 {
 	var partitions []int32
 	for _, tp := range list {

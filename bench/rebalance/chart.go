@@ -18,11 +18,11 @@ const chartTitle = "How long partitions are silent when a third member joins"
 // The chart's layout.
 const (
 	chartWidth = 820
-	chartLeft  = 280 // of the axis
+	chartLeft  = 280 // x coordinate at which the axis starts
 	chartRight = 690
 	chartTop   = 112
-	chartRow   = 24 // stay and move have one each
-	chartGap   = 14 // between clients
+	chartRow   = 24 // row height; each client has rows for kept and moved partitions
+	chartGap   = 14 // vertical space between clients
 	chartFirst = 10.0
 	chartLast  = 10_000.0 // ms; the axis is logarithmic
 )
@@ -66,7 +66,8 @@ func (r *Report) writeChart(w io.Writer) error {
 	return err
 }
 
-// chartRows returns the rows measured on one broker, or else those on three.
+// chartRows returns the rows measured on one broker. If there are none, it
+// returns the rows measured on three brokers.
 func (r *Report) chartRows() []*Row {
 	for _, brokers := range []int{1, 3} {
 		var list []*Row

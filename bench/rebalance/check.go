@@ -17,8 +17,8 @@ const (
 	missed  = "missed"
 )
 
-// maxHeartbeats is per member and interval. It exceeds 1 because a heartbeat
-// may fall on either side of the counting window's edge.
+// maxHeartbeats limits the heartbeats per member and interval. It exceeds 1
+// because a heartbeat may fall on either side of the counting window's edge.
 const maxHeartbeats = 1.1
 
 // check returns the verdicts on assignkit's results. It does not judge speed.

@@ -37,7 +37,7 @@ type commits string
 const (
 	commitAuto  commits = "automatic"    // at the client's interval
 	commitAsync commits = "asynchronous" // after each record or each poll, without waiting
-	commitSync  commits = "synchronous"  // after each record of syncPartition; automatic for the others
+	commitSync  commits = "synchronous"  // after each record of syncPartition; other partitions auto-commit
 )
 
 // syncPartition is the partition whose handler waits for commits.
@@ -47,13 +47,13 @@ const syncPartition = 0
 // methods, which are safe for concurrent use.
 type member struct {
 	name     string
-	instance string // its id if it is a static member
+	instance string // instance id, if the member is static
 	brokers  []string
 	group    string
 	topic    string
 	commits  commits
 
-	consumerProtocol bool // for assignkit and franz-go; Java has a client for each protocol
+	consumerProtocol bool // use KIP-848; ignored for Java, which has a client for each protocol
 
 	heartbeat time.Duration // 0: the client's default
 	revokes   time.Duration // how long its revoke callback takes
@@ -69,8 +69,8 @@ type guards struct {
 	Nudge    bool `json:"nudge,omitempty"`    // members notify each other of rebalances
 }
 
-// A listener receives members' events. It is a journal, or forwards to one in
-// the parent process. It is safe for concurrent use.
+// A listener receives members' events. It records them in a journal, or
+// forwards them to the parent process. It is safe for concurrent use.
 type listener interface {
 	deliver(d delivery)
 	own(member string, partitions []int32, mine bool)
@@ -114,7 +114,8 @@ func (m *member) commitFailed(err error) { m.hears.commitFailed(err) }
 // generation reports the member's generation, possibly with a delay.
 func (m *member) generation(n int32) { m.hears.reach(n) }
 
-// leads reports the member's role. Not every client calls it.
+// leads reports whether the member is the group leader. Not every client calls
+// it.
 func (m *member) leads(does bool) { m.hears.lead(m.name, does) }
 
 // fail reports that the client stopped unexpectedly.

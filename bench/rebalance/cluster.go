@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// withCluster starts real brokers, calls do, and ends them.
+// withCluster starts real brokers, calls do, and stops the brokers.
 func withCluster(ctx context.Context, brokers int, do func(*kafkatest.Cluster) error) (err error) {
 	s := &shim{ctx: ctx}
 	defer s.end()
@@ -24,7 +24,7 @@ func withCluster(ctx context.Context, brokers int, do func(*kafkatest.Cluster) e
 		}
 	}()
 	return do(kafkatest.Start(s, kafkatest.Config{Brokers: brokers, Properties: map[string]string{
-		"auto.leader.rebalance.enable": "false", // coordinators stay where they are in a run
+		"auto.leader.rebalance.enable": "false", // keeps coordinators from moving during a run
 	}}))
 }
 
@@ -52,7 +52,7 @@ func (s *shim) Fatal(args ...any) {
 
 func (s *shim) Fatalf(format string, args ...any) { s.Fatal(fmt.Sprintf(format, args...)) }
 
-// Errorf and Logf are called when the brokers have ended.
+// Errorf and Logf are called after the brokers have stopped.
 func (s *shim) Errorf(format string, args ...any) {
 	s.failed = true
 	s.Logf(format, args...)

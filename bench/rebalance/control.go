@@ -9,8 +9,9 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// A control reads a topic with plain fetch requests, outside any group. Its
-// gaps show the delay that the brokers and the machine cause.
+// A control is the baseline reader. It reads a topic with plain fetch requests,
+// outside any group. Its delivery gaps show the delay that the brokers and the
+// machine cause.
 type control struct {
 	end     context.CancelFunc
 	readers sync.WaitGroup
@@ -95,8 +96,8 @@ func readPartitions(ctx context.Context, addr, topic string, partitions []int32,
 	return nil
 }
 
-// readBatch passes on a batch's records from offset next, and returns the next
-// offset to fetch.
+// readBatch passes a batch's records to the callback, starting at the given
+// offset. It returns the next offset to fetch.
 func readBatch(batch *sarama.RecordBatch, p int32, next int64, each func(int32, *sarama.Record, int64)) int64 {
 	if batch == nil {
 		return next

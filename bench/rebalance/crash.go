@@ -10,7 +10,7 @@ import (
 // A crash configures a group in which one member is killed.
 type crash struct {
 	set       string // names the non-default options, for the table
-	suffix    string // of the scenario's name
+	suffix    string // appended to the scenario's name
 	guards    guards
 	heartbeat time.Duration // 0: the default
 }
@@ -21,7 +21,8 @@ const (
 	fast       = 500 * time.Millisecond
 )
 
-// crashScenario builds a scenario. Other clients run only the default setup.
+// crashScenario builds a crash scenario. Clients other than assignkit run only
+// the scenario with default options.
 func crashScenario(c crash, runs int, takes time.Duration) scenario {
 	sc := scenario{
 		name: crashName + c.suffix, title: fmt.Sprintf("%s: %s", crashTitle, c.set),
@@ -57,7 +58,7 @@ func (c *crash) play(g *stage, run int) error {
 	return g.watch(func() error { return g.kill(names[run%len(names)]) })
 }
 
-// crashTable has the rows of all scenarios in which a member dies.
+// crashTable returns a table of all scenarios in which a member is killed.
 func (r *Report) crashTable(brokers int) table {
 	t := table{
 		title: title(crashTitle, brokers),

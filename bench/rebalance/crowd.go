@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// overloadVariable in the environment makes this program keep that many threads
-// busy.
+// overloadVariable is the environment variable that tells a child process how
+// many threads to keep busy.
 const overloadVariable = "ASSIGNKIT_REBALANCE_OVERLOAD"
 
 func crowdSettings(s settings) settings {
@@ -43,7 +43,8 @@ func crowd(g *stage, run int) (err error) {
 }
 
 // startOverload starts a process whose threads compete with the members and the
-// broker. It ends with its input, so it cannot outlive this program.
+// broker. The process exits when its stdin closes, so it cannot outlive this
+// program.
 func startOverload(threads int) (stop func() error, err error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -58,7 +59,7 @@ func startOverload(threads int) (stop func() error, err error) {
 	return func() error { return errors.Join(in.Close(), cmd.Wait()) }, cmd.Start()
 }
 
-// overload keeps threads busy until in ends.
+// overload keeps threads busy until the reader reaches EOF.
 func overload(threads int, in io.Reader) {
 	runtime.GOMAXPROCS(threads + 1)
 	for range threads {

@@ -24,7 +24,7 @@ func rolling(g *stage, run int) error {
 // A deploy restarts a large group.
 type deploy struct {
 	static bool // members keep their instance ids
-	surge  bool // the replacement starts first; excludes static
+	surge  bool // the replacement starts first; cannot be combined with static
 }
 
 func (d deploy) play(g *stage, run int) error {
@@ -87,8 +87,9 @@ func (g *stage) replace(name string) error {
 	return g.stop(name)
 }
 
-// drain hands over a member's partitions, if its client can. Otherwise nobody
-// reads a static member's partitions during its restart.
+// drain hands over a member's partitions, if its client supports draining.
+// Without draining, nobody reads a static member's partitions during its
+// restart.
 func (g *stage) drain(name string) error {
 	a, err := g.member(name)
 	if err != nil || a.drain == nil {

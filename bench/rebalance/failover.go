@@ -111,7 +111,8 @@ func (g *stage) killCoordinator(t *trio, victim int) (Run, error) {
 	return r, nil
 }
 
-// createApart creates the topic on the two brokers that do not coordinate the group, and returns the one that does.
+// createApart creates the topic on the two brokers that do not coordinate the
+// group, and returns the coordinator's id.
 func (g *stage) createApart() (coordinator int32, err error) {
 	if err = g.until("the group has a coordinator", func() bool {
 		coordinator, err = g.coordinator()

@@ -21,7 +21,7 @@ func fill(ctx context.Context, l load) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = admin.Close() }() // it was only asked
+	defer func() { _ = admin.Close() }() // no request is in flight
 	err = admin.CreateTopic(l.Topic, &sarama.TopicDetail{NumPartitions: l.Partitions, ReplicationFactor: 1}, false)
 	if err != nil && !errors.Is(err, sarama.ErrTopicAlreadyExists) {
 		return fmt.Errorf("creating topic %s: %w", l.Topic, err)
@@ -31,7 +31,7 @@ func fill(ctx context.Context, l load) error {
 		return err
 	}
 	defer w.client.Close()
-	// Without a backlog, one record each still waits until all logs exist.
+	// Write at least one record per partition, to wait until all logs exist.
 	each, run := max(l.Each, 1), max(l.Run, 1)
 	for done := int64(0); done < each; done += run {
 		for p := range l.Partitions {
@@ -43,7 +43,8 @@ func fill(ctx context.Context, l load) error {
 	return w.flush(ctx)
 }
 
-// A loadWriter produces the records of a load. It is for one goroutine.
+// A loadWriter produces the records of a load. It is not safe for concurrent
+// use.
 type loadWriter struct {
 	client *kgo.Client
 	topic  string
@@ -68,7 +69,7 @@ func (w *loadWriter) write(ctx context.Context, partition int32) {
 	record := &kgo.Record{Topic: w.topic, Partition: partition, Value: w.value()}
 	w.client.Produce(ctx, record, func(_ *kgo.Record, err error) {
 		if err != nil {
-			failure := err // so that only a failure allocates
+			failure := err // copied here so that err does not escape to the heap on success
 			w.failed.CompareAndSwap(nil, &failure)
 		}
 	})

@@ -17,8 +17,9 @@ const franzName = "franz-go/cooperative-sticky"
 // that a partition that waits for a commit does not block the poll loop.
 const franzPrefetch = 1000
 
-// franzClient is franz-go with its cooperative balancer, used as its examples do: a loop that polls, a goroutine for each partition,
-// and automatic commits of records that are marked as processed.
+// franzClient returns franz-go with its cooperative balancer. As in franz-go's
+// examples, it has a poll loop and a goroutine per partition, and auto-commits
+// the records that are marked as processed.
 func franzClient() client {
 	return client{franzName, []commits{commitAuto, commitAsync, commitSync}, startFranz}
 }
@@ -59,7 +60,7 @@ func startFranz(_ context.Context, m *member) (running, error) {
 type franzMember struct {
 	*member
 	client *kgo.Client
-	slots  chan struct{} // one for each running handler of a worker pool
+	slots  chan struct{} // semaphore that limits the worker pool's running handlers
 
 	mu      sync.Mutex
 	workers map[int32]*franzWorker
@@ -69,10 +70,10 @@ type franzMember struct {
 type franzWorker struct {
 	batches    chan []*kgo.Record
 	quit, done chan struct{}
-	committing atomic.Bool // an asynchronous commit is on its way
+	committing atomic.Bool // an asynchronous commit is in flight
 }
 
-// poll hands what is fetched to the workers until the client is closed.
+// poll passes fetched records to the workers until the client is closed.
 func (f *franzMember) poll() {
 	for {
 		fetches := f.client.PollFetches(context.Background())
@@ -85,7 +86,7 @@ func (f *franzMember) poll() {
 			f.mu.Lock()
 			w := f.workers[p.Partition]
 			f.mu.Unlock()
-			if w == nil || len(p.Records) == 0 { // revoked since it was polled
+			if w == nil || len(p.Records) == 0 { // the partition may have been revoked since the poll
 				return
 			}
 			select {
@@ -180,7 +181,7 @@ func commitError(answer *kmsg.OffsetCommitResponse, err error) error {
 }
 
 func (f *franzMember) revoked(ctx context.Context, c *kgo.Client, removed map[string][]int32) {
-	if len(removed[f.topic]) == 0 { // it is also called at the end of a session
+	if len(removed[f.topic]) == 0 { // franz-go also calls this at the end of a group session
 		return
 	}
 	f.end(removed[f.topic])

@@ -11,9 +11,9 @@ import (
 // does.
 const franzPending = 1000
 
-// dispatch is a hand-written worker pool for one partition. It handles records
-// in key order, and marks the first unfinished offset for commit. On revocation
-// it waits for the running handlers and starts no more.
+// dispatch is a hand-written worker pool for one partition. It handles each
+// key's records in order, and marks the first unfinished offset for commit. On
+// revocation it waits for the running handlers and starts no more.
 func (f *franzMember) dispatch(w *franzWorker) {
 	defer close(w.done)
 	queue := keyQueue{byKey: map[string][]*kgo.Record{}, finished: map[int64]bool{}}
@@ -58,12 +58,13 @@ func (f *franzMember) dispatch(w *franzWorker) {
 	}
 }
 
-// A keyQueue orders one partition's records by key.
+// A keyQueue schedules one partition's records so that each key's records run
+// in order.
 type keyQueue struct {
-	window   []*kgo.Record            // from the first unfinished record on
-	finished map[int64]bool           // offsets in window
+	window   []*kgo.Record            // the first unfinished record and all later records
+	finished map[int64]bool           // offsets of the finished records in window
 	byKey    map[string][]*kgo.Record // unfinished records
-	ready    []*kgo.Record            // first of their key and not started, by offset
+	ready    []*kgo.Record            // records that can start now, sorted by offset
 }
 
 func (q *keyQueue) unfinished() int { return len(q.window) - len(q.finished) }
@@ -76,8 +77,9 @@ func (q *keyQueue) add(r *kgo.Record) {
 	}
 }
 
-// finish readies the next record of r's key. It returns the record before the
-// first unfinished one, or nil if that has not changed.
+// finish marks r as finished and lets the next record of its key start. If the
+// commit position advances, finish returns the last record that can be
+// committed; if not, it returns nil.
 func (q *keyQueue) finish(r *kgo.Record) (last *kgo.Record) {
 	key := string(r.Key)
 	if rest := q.byKey[key][1:]; len(rest) > 0 {

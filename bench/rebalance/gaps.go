@@ -8,10 +8,10 @@ import (
 // A window lasts from a change to the group until the group has settled.
 type window struct{ from, to time.Time }
 
-// A silence is the longest time in a window in which nothing of a partition was delivered.
+// A silence is a partition's longest gap between deliveries in one window.
 type silence struct {
 	longest time.Duration
-	moved   bool   // more than one member had it
+	moved   bool   // the partition changed owner
 	from    string // its first owner, if it moved
 }
 
@@ -27,8 +27,8 @@ func byPartition(deliveries []delivery, partitions int32) [][]delivery {
 	return lists
 }
 
-// silences returns each partition's silence. A gap that begins before the
-// window counts in full.
+// silences returns each partition's longest delivery gap. A gap that begins
+// before the window counts in full.
 func silences(lists [][]delivery, w window) []silence {
 	result := make([]silence, len(lists))
 	for p, list := range lists {
@@ -64,8 +64,9 @@ func longest(list []silence) time.Duration {
 	return most
 }
 
-// beyond sums the time by which each of a partition's gaps exceeds usual. Gaps
-// are clipped to the window, so that sums of windows can be added.
+// beyond sums the time by which each of a partition's delivery gaps exceeds the
+// usual gap. Gaps are clipped to the window, so that no time counts in two
+// windows.
 func beyond(list []delivery, w window, usual time.Duration) time.Duration {
 	var total time.Duration
 	last := w.from
@@ -96,7 +97,7 @@ func lost(deliveries []delivery, produced []int64) int {
 	return total - distinct(deliveries)
 }
 
-// distinct counts the records among deliveries.
+// distinct counts the different records that were delivered.
 func distinct(deliveries []delivery) int {
 	type record struct {
 		partition int32

@@ -32,14 +32,14 @@ func (j *javaLibrary) open(ctx context.Context) (err error) {
 	return nil
 }
 
-// close removes what was compiled.
+// close removes the compiled classes.
 func (j *javaLibrary) close() {
 	if j.classes != "" {
 		_ = os.RemoveAll(j.classes)
 	}
 }
 
-// javaPrefix begins the names of its clients.
+// javaPrefix begins the name of every Java client.
 const javaPrefix = "java/"
 
 // clients returns Java's consumer with the cooperative sticky assignor, and

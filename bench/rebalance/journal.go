@@ -21,17 +21,17 @@ type journal struct {
 	partitions int32
 
 	mu         sync.Mutex
-	deliveries []delivery // of members
+	deliveries []delivery // deliveries to members
 	control    []delivery
-	last       []delivery                // of members, by partition
+	last       []delivery                // latest delivery to a member, by partition
 	owned      map[string]map[int32]bool // by member
 	changed    time.Time                 // last change of owned
 	callbacks  int
-	generation int32  // the highest that a member was in
+	generation int32  // the highest generation that any member reported
 	led        string // the leader, or "" if unknown
 	sent       int    // commits that expect a response
 	answered   int
-	failures   []error // of commits
+	failures   []error // errors of failed commits
 	broken     error   // the first unexpected exit of a member
 }
 
@@ -75,7 +75,7 @@ func (j *journal) reach(generation int32) {
 	j.generation = max(j.generation, generation)
 }
 
-// lead notes whether a member leads.
+// lead records whether a member is the group leader.
 func (j *journal) lead(member string, does bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -109,7 +109,7 @@ func (j *journal) commitFailed(err error) {
 	j.failures = append(j.failures, err)
 }
 
-// end notes that a member has ended without being asked to.
+// end records that a member exited unexpectedly.
 func (j *journal) end(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -145,7 +145,7 @@ func (j *journal) settled(members []string, since time.Duration) bool {
 	return true
 }
 
-// reads reports whether a member was the last one to deliver from some partition.
+// reads reports whether the member received the latest record of any partition.
 func (j *journal) reads(member string) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -195,7 +195,7 @@ func (j *journal) deliveredSince(n int) []delivery {
 	return slices.Clone(j.deliveries[n:])
 }
 
-// counters are the numbers in a journal at one time.
+// counters is a snapshot of a journal's counts.
 type counters struct {
 	callbacks, sent, answered int
 	generation                int32
@@ -208,14 +208,14 @@ func (j *journal) counters() counters {
 	return counters{j.callbacks, j.sent, j.answered, j.generation, slices.Clone(j.failures)}
 }
 
-// err is the error of a member that ended by itself.
+// err returns the error of the first member that exited unexpectedly.
 func (j *journal) err() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.broken
 }
 
-// read returns copies of what was delivered to members and to the control reader.
+// read returns copies of the deliveries to members and to the control reader.
 func (j *journal) read() (members, control []delivery) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -12,7 +12,7 @@ const keyCount = 10_000
 // A keySpace holds the cumulative weights of a partition's keys.
 type keySpace []float64
 
-// newKeySpace returns a Zipf distribution. With exponent 0 it is even.
+// newKeySpace returns a Zipf distribution. With exponent 0 it is uniform.
 func newKeySpace(exponent float64) keySpace {
 	keys, sum := make(keySpace, keyCount), 0.0
 	for i := range keys {

@@ -28,13 +28,14 @@ type load struct {
 	Topic      string   `json:"topic"`
 	Group      string   `json:"group"`
 	Partitions int32    `json:"partitions"`
-	Each       int64    `json:"each"` // records of a partition
-	Size       int      `json:"size"` // bytes of a value
+	Each       int64    `json:"each"` // records per partition
+	Size       int      `json:"size"` // bytes per value
 	Zstd       bool     `json:"zstd"`
 	Run        int64    `json:"run"` // records that are produced to one partition in a row
 
-	// With a Rate there is no backlog. The reader starts at the end of the log
-	// and is measured for Window, from WarmUp after its first record.
+	// If Rate is set, there is no backlog, and the reader starts at the end of
+	// the log. Measuring starts WarmUp after the first record and lasts for
+	// Window.
 	Rate   int           `json:"rate"` // records a second
 	WarmUp time.Duration `json:"warm_up"`
 	Window time.Duration `json:"window"`
@@ -69,9 +70,10 @@ var readers = []reader{
 type tally struct {
 	partitions []count
 	each       int64
-	complete   sync.WaitGroup // of partitions
+	complete   sync.WaitGroup // counts the partitions that are not fully read
 
-	// A load with a rate is counted while it is read, with these two alone.
+	// If the load has a Rate, only these two fields are used. They can be
+	// sampled while the reader runs.
 	dialer  *countingDialer // nil for a backlog
 	arrived atomic.Int64
 }
@@ -225,8 +227,8 @@ func readBroker(ctx context.Context, l load, t *tally) error {
 // childVariable is the environment variable that passes a load to a child.
 const childVariable = "ASSIGNKIT_REBALANCE_LOAD"
 
-// child reads one load, and prints its usage. It does not close what it has
-// opened: the process's time ends with the last record.
+// child reads one load and prints its resource usage. It exits without closing
+// the client, so that shutdown does not count as CPU time.
 func child(text string, out, complaints io.Writer) int {
 	var l load
 	if err := json.Unmarshal([]byte(text), &l); err != nil {
@@ -287,9 +289,9 @@ type cost struct {
 	sent float64 // bytes a second; 0 for a backlog
 }
 
-// isolate reads a load in a child process. For a backlog, processor time is
-// that of the whole process, and the rate is from its start to the last record.
-// For a load with a rate, isolate produces meanwhile.
+// isolate reads a load in a child process. For a backlog, it measures the whole
+// process's CPU time, and the throughput up to the last record. If the load has
+// a Rate, isolate produces records while the child reads.
 func isolate(ctx context.Context, l load) (_ cost, err error) {
 	text, err := json.Marshal(l)
 	if err != nil {

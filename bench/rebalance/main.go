@@ -35,8 +35,9 @@ func main() {
 	os.Exit(code)
 }
 
-// play runs a child process: a sentinel, a member, the reader of a load or an
-// overload. In other processes it returns at once.
+// play runs a child process's role and exits. A child is a sentinel, a member,
+// a throughput reader or a CPU burner. In the parent process, play returns at
+// once.
 func play() {
 	sentinel.Main()
 	if text := os.Getenv(memberVariable); text != "" {
@@ -62,11 +63,11 @@ const (
 type options struct {
 	scenario, client *regexp.Regexp
 	times            int    // runs per scenario and client; 0: the scenario's default
-	brokers          string // 1, 3, both, or nothing: ours on both
+	brokers          string // 1, 3 or both; if empty, assignkit runs on both and other clients on 1
 	quick            bool
 	records          int
 	settings         settings
-	deploys          settings // of scenarios that restart many members
+	deploys          settings // settings for scenarios that restart many members
 	json, summary    bool
 	markdown, chart  string
 	check            bool

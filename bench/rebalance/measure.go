@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// throughputName is the first shape, and the prefix of the other shapes' names.
+// throughputName names the first throughput workload in shapes, and is the
+// prefix of the other workloads' names.
 const throughputName = "throughput"
 
 // measure runs the selected scenarios. A client's failures are in the report;
@@ -61,7 +62,7 @@ type runner struct {
 	progress io.Writer
 }
 
-// run runs the legs on one cluster.
+// run runs the given parts of the benchmark on one cluster.
 func (m *runner) run(ctx context.Context, cluster *kafkatest.Cluster, legs []leg) error {
 	if slices.ContainsFunc(legs, func(l leg) bool { return l.java }) {
 		if err := m.openJava(ctx); err != nil {
@@ -156,7 +157,8 @@ func (m *runner) failovers(ctx context.Context, cluster *kafkatest.Cluster) erro
 	return nil
 }
 
-// once adds a run to a row, unless one has failed before.
+// once runs do and adds its result to a row, unless an earlier run of the row
+// failed.
 func (m *runner) once(ctx context.Context, row *Row, run int, do func() (Run, error)) error {
 	if row.Problem != "" {
 		return nil

@@ -50,7 +50,7 @@ func (c *client) outside(ctx context.Context, m *member) (running, error) {
 }
 
 // playMember runs a member in a child process. It writes events to out, and
-// leaves the group when in is closed.
+// leaves the group when its input is closed.
 func playMember(text string, in io.Reader, out, complaints io.Writer) int {
 	var t task
 	if err := json.Unmarshal([]byte(text), &t); err != nil {

@@ -57,7 +57,7 @@ type Pattern struct {
 	Problem string    `json:"problem,omitempty"`
 }
 
-// A following is a group whose members read by pattern.
+// A following is a group whose members subscribe to a topic pattern.
 type following struct {
 	brokers   []string
 	group     string
@@ -165,7 +165,7 @@ func followFranz(f *following, pattern string) (followed, error) {
 	}}, nil
 }
 
-// patterns measures all followers whose client is wanted.
+// patterns measures how fast each selected client discovers a new topic.
 func (m *runner) patterns(ctx context.Context, brokers []string, runs int) error {
 	for i, w := range m.followers() {
 		p := Pattern{Client: w.name}

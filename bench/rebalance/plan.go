@@ -24,21 +24,21 @@ func (l *leg) String() string { return l.name + " on " + brokersText(l.brokers) 
 
 // Estimated durations, and default numbers of runs.
 const (
-	startTakes     = 15 * time.Second // three brokers
-	fillTakes      = 10 * time.Second // the topic of a shape
-	failoverTakes  = 28 * time.Second // a run
-	failoverRuns   = 2                // of assignkit
+	startTakes     = 15 * time.Second // starting three brokers
+	fillTakes      = 10 * time.Second // filling the topic of a throughput workload
+	failoverTakes  = 28 * time.Second // one failover run
+	failoverRuns   = 2                // runs with assignkit
 	failoverOthers = 1
 	loadRounds     = 5
 )
 
-// tooLong lists what -quick leaves out.
+// tooLong lists the scenarios that -quick skips.
 var tooLong = []string{
 	"rolling", failoverName, patternName, "crash", "crash-500ms", "crash-sentinel", "crash-sentinel-500ms",
 	"crowd", "warm-2s", "warm-30s", "signal", "workers", "workers-zipf", protocolGapsName, protocolRequestsName,
 }
 
-// repeats returns the number of runs: usual, unless -n or -quick overrides it.
+// repeats returns the usual number of runs, unless -n or -quick overrides it.
 func (o *options) repeats(usual int) int {
 	switch {
 	case o.times > 0:
@@ -57,8 +57,8 @@ func (o *options) wants(name string) bool {
 	return o.scenario.MatchString(name)
 }
 
-// on reports whether a client runs on this many brokers. By default, other
-// clients run on one broker only.
+// on reports whether a client runs on this many brokers. By default, clients
+// other than assignkit run on one broker only.
 func (o *options) on(brokers int, client string) bool {
 	switch o.brokers {
 	case "both":

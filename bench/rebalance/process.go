@@ -30,7 +30,7 @@ type processMember struct {
 	cmd  *exec.Cmd
 	in   io.Closer
 	done chan struct{}
-	err  error // once done is closed
+	err  error // valid once done is closed
 
 	mu    sync.Mutex
 	ended bool
@@ -79,7 +79,7 @@ func (p *processMember) expectExit() {
 	p.ended = true
 }
 
-// stop has the process leave, and kills it if it does not.
+// stop asks the process to leave the group, and kills it after a timeout.
 func (p *processMember) stop() error {
 	p.expectExit()
 	_ = p.in.Close() // an earlier exit is reported below

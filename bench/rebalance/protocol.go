@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// The two legs that measure the consumer group protocol of KIP-848.
+// Names of the two benchmarks of the KIP-848 consumer group protocol.
 const (
 	protocolGapsName     = "consumer-protocol-gaps"
 	protocolRequestsName = "consumer-protocol-requests"
@@ -27,8 +27,8 @@ const (
 	formingTakes             = 15 * time.Second
 )
 
-// protocolScenarios are the moves of a cycle, in their order. They have no play
-// function, because one group goes through all cycles.
+// protocolScenarios describes the leave and the join of a cycle, in that order.
+// They have no play function, because one group goes through all cycles.
 var protocolScenarios = []scenario{
 	protocolScenario("consumer-leave", "one of three members leaves"),
 	protocolScenario("consumer-join", "a third member joins"),
@@ -43,12 +43,12 @@ func protocolSettings(s settings) settings {
 	return s
 }
 
-// protocolClients returns the chosen clients that speak the protocol.
+// protocolClients returns the selected clients that support KIP-848.
 func (m *runner) protocolClients() (inProcess, java []client) {
 	for _, c := range m.clients {
 		switch c.name {
 		case ours, franzName:
-			c.name, _, _ = strings.Cut(c.name, "/") // the broker assigns
+			c.name, _, _ = strings.Cut(c.name, "/") // drop the assignor's name, as the broker assigns
 			inProcess = append(inProcess, c)
 		case javaPrefix + "consumer":
 			java = append(java, c)
@@ -98,12 +98,13 @@ type trial struct {
 	settings settings
 
 	stage *stage
-	total Run // of all windows
+	total Run // results over all windows
 	err   error
 }
 
-// runTrials plays all trials at once. It finishes them only afterwards, because
-// that takes CPU time.
+// runTrials runs all trials concurrently. It computes their results only after
+// the last trial ends, because computing would take CPU time from running
+// trials.
 func runTrials(ctx context.Context, brokers []string, trials []trial, play func(i int, g *stage) error) {
 	var playing sync.WaitGroup
 	for i := range trials {
@@ -145,7 +146,8 @@ func (g *stage) form() error {
 	return g.settle()
 }
 
-// cycle has the oldest member leave and a new one join, each in its own window.
+// cycle repeatedly stops the oldest member and starts a new member. It measures
+// each leave and each join separately.
 func (g *stage) cycle(cycles int) error {
 	for i := range 2 * cycles {
 		move := func() error { return g.stop(g.members[0].name) }
@@ -162,7 +164,8 @@ func (g *stage) cycle(cycles int) error {
 	return nil
 }
 
-// protocolGaps adds rows in which each move is a run.
+// protocolGaps measures delivery gaps under KIP-848. Each leave or join counts
+// as one run in the report.
 func (m *runner) protocolGaps(ctx context.Context, brokers []string, list []client, cycles int) {
 	s := protocolSettings(m.options.settings)
 	s.Quiet = time.Second
@@ -208,7 +211,7 @@ func (t *trial) rows() []Row {
 	return rows
 }
 
-// onlyProtocol reports whether all rows are of the consumer protocol's legs.
+// onlyProtocol reports whether all results come from the KIP-848 benchmarks.
 func (r *Report) onlyProtocol() bool {
 	return len(r.Patterns) == 0 && len(r.Rows)+len(r.Requests) > 0 && !slices.ContainsFunc(r.Rows, func(row Row) bool {
 		return !slices.ContainsFunc(protocolScenarios, func(sc scenario) bool { return sc.name == row.Scenario })

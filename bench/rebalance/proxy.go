@@ -14,16 +14,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A request is one that passed a proxy.
+// A request records a Kafka request that passed through a proxy.
 type request struct {
 	at    time.Time
 	key   kmsg.Key
-	pause time.Duration // since the last one with this key on its connection; 0 for the first
+	pause time.Duration // time since the connection's previous request with this API key, or 0
 }
 
-// A proxy stands before a single broker and records the requests of any client.
+// A proxy sits in front of a single broker and records all clients' requests.
 // It replaces the broker's address in responses with its own, so that clients
-// keep using it.
+// keep using the proxy.
 type proxy struct {
 	listener net.Listener
 	broker   netip.AddrPort
@@ -56,7 +56,8 @@ func startProxy(broker string) (*proxy, error) {
 
 func (p *proxy) addr() string { return p.listener.Addr().String() }
 
-// close stops accepting connections. Open ones end with their clients.
+// close stops accepting connections. Open connections last until their clients
+// close them.
 func (p *proxy) close() { _ = p.listener.Close() }
 
 func (p *proxy) serve(client net.Conn) {
@@ -65,7 +66,8 @@ func (p *proxy) serve(client net.Conn) {
 		_ = client.Close()
 		return
 	}
-	// Records never hold these bytes, so responses need no decoding.
+	// Records never contain the encoded address, so it can be replaced without
+	// decoding the responses.
 	theirs, own := encodeAddr(p.broker), encodeAddr(netip.MustParseAddrPort(p.addr()))
 	go relay(broker, client, func(frame []byte) []byte { return bytes.ReplaceAll(frame, theirs, own) })
 	last := map[kmsg.Key]time.Time{}
@@ -82,7 +84,8 @@ func (p *proxy) serve(client net.Conn) {
 	})
 }
 
-// encodeAddr returns a host and port as Metadata and FindCoordinator have them.
+// encodeAddr encodes a host and port as in Metadata and FindCoordinator
+// responses.
 func encodeAddr(a netip.AddrPort) []byte {
 	return binary.BigEndian.AppendUint32([]byte(a.Addr().String()), uint32(a.Port()))
 }

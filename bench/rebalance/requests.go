@@ -13,16 +13,16 @@ import (
 const (
 	requestCycles     = 3
 	requestCycleTakes = 40 * time.Second
-	stableIntervals   = 4 // for which a stable group is watched
+	stableIntervals   = 4 // heartbeat intervals for which a stable group is watched
 	largeGroup        = 50
 )
 
-// Requests are those that one group of the consumer protocol sent.
+// Requests counts the requests that one KIP-848 group sent.
 type Requests struct {
 	Client  string  `json:"client"`
 	Members int     `json:"members"`
 	Stable  Count   `json:"stable"` // per member and heartbeat interval
-	Joins   []Count `json:"joins"`  // of the whole group, without regular heartbeats
+	Joins   []Count `json:"joins"`  // the whole group's requests per join, without regular heartbeats
 	Leaves  []Count `json:"leaves"`
 	Problem string  `json:"problem,omitempty"`
 }
@@ -49,9 +49,10 @@ func countRequests(list []request) (c Count) {
 	return c
 }
 
-// countExtra leaves out the regular heartbeats. One that follows its predecessor
-// after a fifth of the interval counts as four fifths. So the result does not
-// depend on where the window begins and ends.
+// countExtra counts requests, excluding regular heartbeats. A heartbeat sent a
+// fifth of the interval after its predecessor counts as four fifths of an extra
+// request. This keeps the result independent of where the window begins and
+// ends.
 func countExtra(list []request) Count {
 	c := countRequests(list)
 	for _, r := range list {

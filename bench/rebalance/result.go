@@ -18,8 +18,9 @@ type Run struct {
 	Excess      float64 `json:"excess"`
 	MovedExcess float64 `json:"moved_excess"`
 
-	// Ownerless sums the time by which all gaps exceed the control reader's
-	// longest, in partition-seconds.
+	// Ownerless estimates how long partitions went unread, in
+	// partition-seconds. It sums the time by which each delivery gap exceeds
+	// the control reader's longest gap.
 	Ownerless float64 `json:"ownerless"`
 	Rounds    int     `json:"rounds"` // generations that began in the windows
 
@@ -39,13 +40,13 @@ type Failover struct {
 	Callbacks int           `json:"callbacks"`
 	Before    int32         `json:"generation_before"`
 	After     int32         `json:"generation_after"`
-	Away      time.Duration `json:"away"` // until commits were accepted again
+	Away      time.Duration `json:"away"` // time until commits were accepted again
 }
 
 // roles selects the partitions whose gaps are reported separately.
 type roles struct {
 	waits bool     // the handler of one partition waits for its commits
-	apart []string // members whose partitions are counted apart when they move
+	apart []string // partitions that move away from these members go into Run.Apart
 }
 
 // add records one window's gaps. members and control hold deliveries by
@@ -132,7 +133,7 @@ type Load struct {
 	Problem string    `json:"problem,omitempty"`
 }
 
-// Figures of a load to compare.
+// Selectors for medianRatio.
 func ofCPU(l *Load) []float64  { return l.CPU }
 func ofSent(l *Load) []float64 { return l.Sent }
 
@@ -140,9 +141,9 @@ func ofSent(l *Load) []float64 { return l.Sent }
 type Report struct {
 	Settings settings   `json:"settings"`
 	Deploys  settings   `json:"deploys"`
-	Records  int        `json:"records"` // of a load
+	Records  int        `json:"records"` // records in a throughput backlog
 	Rows     []Row      `json:"rows"`
-	Loads    []Load     `json:"loads"` // of the first shape
+	Loads    []Load     `json:"loads"` // results of the first throughput workload
 	Shapes   []Shape    `json:"shapes,omitempty"`
 	Patterns []Pattern  `json:"patterns,omitempty"`
 	Requests []Requests `json:"requests,omitempty"`
@@ -159,15 +160,15 @@ func (r *Report) find(scenario string, brokers int, client string) *Row {
 	return &Row{}
 }
 
-// median of a list that is not empty.
+// median returns the median of a non-empty list.
 func median(list []float64) float64 {
 	sorted := slices.Sorted(slices.Values(list))
 	n := len(sorted)
 	return (sorted[(n-1)/2] + sorted[n/2]) / 2
 }
 
-// medianRatio is the median of the ratios of two readers' figures, each in the
-// same round.
+// medianRatio divides one reader's figure by another's in each round, and
+// returns the median of these ratios.
 func medianRatio(loads []Load, of, against string, figure func(*Load) []float64) (float64, bool) {
 	var a, b []float64
 	for i := range loads {

@@ -44,7 +44,7 @@ func startSarama(m *member, strategy sarama.BalanceStrategy) (running, error) {
 		defer close(listening)
 		for err := range group.Errors() {
 			var about *sarama.ConsumerError
-			if errors.As(err, &about) && about.Topic != "" { // others are about the group
+			if errors.As(err, &about) && about.Topic != "" { // errors without a topic concern the group
 				m.commitFailed(err)
 			}
 		}

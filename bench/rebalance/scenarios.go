@@ -8,22 +8,22 @@ import (
 	"time"
 )
 
-// A scenario is what happens to a group in a run.
+// A scenario describes the changes that a group goes through in one run.
 type scenario struct {
 	name, title string
 	play        func(g *stage, run int) error
 
 	ours, others effort // if others is zero, only assignkit runs
 	without      string // an excluded client
-	deploy       bool   // it has the settings of deploys
+	deploy       bool   // use options.deploys as the settings
 	beside       bool   // members of another library take part
 	crash        *crash // a member dies
 	apart        string // heading of the column for Run.Apart
 
-	// An application scenario compares ours with franz-go only. It runs on one
-	// broker unless -brokers is given.
+	// application limits the scenario to assignkit and franz-go. It then runs
+	// on one broker unless -brokers is given.
 	application bool
-	pool        bool                    // its runs have a Pool
+	pool        bool                    // runs also report worker pool results
 	adapt       func(settings) settings // may be nil
 }
 
@@ -83,7 +83,7 @@ var scenarios = slices.Concat([]scenario{
 		5, 14*time.Second),
 }, applicationScenarios)
 
-// fits reports whether a scenario is for a client.
+// fits reports whether the client takes part in the scenario.
 func (sc *scenario) fits(client string) bool {
 	if sc.application {
 		return client == ours || client == franzName

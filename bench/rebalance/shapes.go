@@ -12,7 +12,7 @@ import (
 type shape struct {
 	name, title string
 	partitions  int32
-	size        int     // bytes of a value
+	size        int     // bytes per value
 	zstd        bool    // values are JSON, and batches are compressed
 	share       float64 // number of records in the backlog, relative to the first shape
 	run         int64   // records that are produced to one partition in a row
@@ -21,8 +21,9 @@ type shape struct {
 	round time.Duration // estimate for one round of all readers
 }
 
-// shapes lists them in the order in which they are measured. The last two
-// share a topic, because creating 2,000 partitions takes long.
+// shapes lists the throughput workloads in the order in which they are
+// measured. The last two share a topic, because creating 2,000 partitions is
+// slow.
 var shapes = []shape{
 	{
 		name: throughputName, title: "100 B, 8 partitions",
@@ -61,9 +62,9 @@ const quickPartitions = 50
 type Shape struct {
 	Name       string        `json:"name"`
 	Partitions int32         `json:"partitions"`
-	Size       int           `json:"size"`              // bytes of a value
-	Records    int64         `json:"records,omitempty"` // in the backlog
-	Window     time.Duration `json:"window,omitempty"`  // of the steady state, if there is no backlog
+	Size       int           `json:"size"`              // bytes per value
+	Records    int64         `json:"records,omitempty"` // records in the backlog
+	Window     time.Duration `json:"window,omitempty"`  // measuring time, if there is no backlog
 	Loads      []Load        `json:"loads"`
 }
 

@@ -15,16 +15,16 @@ import (
 // settings are the same for all runs of a scenario.
 type settings struct {
 	Partitions int32         `json:"partitions"`
-	Every      time.Duration `json:"every"`             // between two records of a partition
+	Every      time.Duration `json:"every"`             // interval between a partition's records
 	Heartbeat  time.Duration `json:"heartbeat"`         // 0: the client's default
 	Slow       time.Duration `json:"slow,omitempty"`    // how long a slow revoke callback takes
-	Members    int           `json:"members,omitempty"` // of a deploy
+	Members    int           `json:"members,omitempty"` // group size, in scenarios that vary it
 	Quiet      time.Duration `json:"quiet,omitempty"`   // see quiet
-	Patience   time.Duration `json:"patience"`          // for a group to settle
+	Patience   time.Duration `json:"patience"`          // timeout for a group to settle
 
-	Overload int `json:"overload,omitempty"` // busy threads per core in crowd
+	Overload int `json:"overload,omitempty"` // busy threads per core in the scenario "crowd"
 
-	backlog int64    // records of each partition that are produced at once
+	backlog int64    // records per partition that are produced up front
 	keys    keySpace // nil: records have no keys
 
 	consumerProtocol bool // members use KIP-848, with the broker's timings
@@ -62,10 +62,10 @@ type stage struct {
 	static   bool // members have instance ids
 	outside  bool // each member runs in its own process
 	guards   guards
-	app      application // of members that start from now on
+	app      application // applies to members that start from now on
 	roles    roles
 	brokers  []string
-	topic    string // and the group's name
+	topic    string // also used as the group's name
 
 	kafka      sarama.Client
 	admin      sarama.ClusterAdmin
@@ -74,7 +74,7 @@ type stage struct {
 	control    *control
 	members    []*actor
 	windows    []window
-	generation int32  // when the first window began
+	generation int32  // the generation at the start of the first window
 	pool       *Pool  // nil without workers
 	proxy      *proxy // if set, members connect through it
 }
@@ -88,7 +88,8 @@ type actor struct {
 // runs numbers the stages of this process.
 var runs atomic.Int64
 
-// openStage prepares a run: it connects. The caller closes the stage.
+// openStage connects to the brokers for one run. The caller must close the
+// stage.
 func openStage(ctx context.Context, brokers []string, c *client, how commits, s settings) (*stage, error) {
 	g := &stage{
 		ctx: ctx, settings: s, client: c, commits: how, brokers: brokers,
@@ -347,7 +348,8 @@ func (g *stage) committed() ([]int64, error) {
 	return offsets, nil
 }
 
-// close ends what still runs and deletes the topic.
+// close stops the members, the producer and the control reader, and deletes the
+// topic.
 func (g *stage) close() {
 	_ = g.stopAll() // finish has reported any error that matters
 	if g.proxy != nil {

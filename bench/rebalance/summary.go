@@ -8,7 +8,8 @@ import (
 )
 
 // writeSummary writes the figures that docs/benchmarks.md shows, as ratios. It
-// fails if a client did, so that a summary never leaves out a peer silently.
+// returns an error if any client failed, so that a summary never omits a client
+// silently.
 func (r *Report) writeSummary(w io.Writer) error {
 	tables := []table{r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(), r.costSummary()}
 	for _, t := range tables {
@@ -24,8 +25,9 @@ func (r *Report) writeSummary(w io.Writer) error {
 	return nil
 }
 
-// pauseSummary has a row for each client, with its median pauses as multiples of
-// ours. The prefix of the scenarios' names selects the group protocol.
+// pauseSummary returns a row for each client, with its median pauses as
+// multiples of assignkit's. The prefix of the scenarios' names selects the
+// group protocol.
 func (r *Report) pauseSummary(prefix string) table {
 	t := table{head: []string{"client"}}
 	var clients []string
@@ -94,7 +96,8 @@ func (r *Report) applicationSummary() table {
 	return t
 }
 
-// costSummary has a row for each shape, with our CPU time relative to the peers'.
+// costSummary returns a row for each throughput workload, with assignkit's CPU
+// time relative to the other clients'.
 func (r *Report) costSummary() table {
 	t := table{head: []string{
 		"records", "Run ÷ franz-go", "RunBatches ÷ franz-go", "Run ÷ Sarama", "MeasureLoad ÷ Run",

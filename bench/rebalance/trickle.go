@@ -36,11 +36,11 @@ func (c countingConn) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// A usage is what a child process reports.
+// A usage holds the measurements that a child process reports.
 type usage struct {
 	Took    time.Duration `json:"took"`
 	Records int64         `json:"records"`
-	CPU     time.Duration `json:"cpu"`  // 0: the parent takes that of the whole process
+	CPU     time.Duration `json:"cpu"`  // 0 for a backlog, where the parent measures the whole process
 	Sent    int64         `json:"sent"` // bytes
 }
 
@@ -62,7 +62,7 @@ func steadyState(l load, t *tally) (usage, error) {
 		return usage{}, err
 	}
 	u.CPU -= cpu
-	// Records of up to a second may be on their way at the window's end.
+	// Up to a second's worth of records may be in flight when the window ends.
 	if least := max(1, int64(float64(l.Rate)*(l.Window-time.Second).Seconds())); u.Records < least {
 		return usage{}, fmt.Errorf("read %d records in %v, want at least %d", u.Records, l.Window, least)
 	}

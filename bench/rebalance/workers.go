@@ -17,16 +17,16 @@ const (
 	rateTime      = 4 * time.Second
 )
 
-// A Pool is what a run with workers adds to its gaps.
+// A Pool holds the additional results of a run with a worker pool.
 type Pool struct {
-	Rate       float64 `json:"rate"`       // records a second of one member
-	Ideal      float64 `json:"ideal"`      // sleeps a second of as many goroutines
+	Rate       float64 `json:"rate"`       // records per second that one member handles
+	Ideal      float64 `json:"ideal"`      // handler calls per second without Kafka
 	Bound      float64 `json:"bound"`      // highest rate that workers and key order allow
 	Disordered int     `json:"disordered"` // records out of key order
 }
 
-// workers returns a scenario in which one member works on a backlog with keys of
-// a Zipf distribution, and then hands a partition to a second one.
+// workers returns a scenario in which one member processes a backlog with
+// Zipf-distributed keys, and then hands a partition to a second member.
 func workers(name, title string, exponent float64) scenario {
 	adapt := func(s settings) settings {
 		s.Partitions, s.backlog, s.keys = 2, workerBacklog, newKeySpace(exponent)
@@ -40,7 +40,7 @@ func workers(name, title string, exponent float64) scenario {
 
 func playWorkers(g *stage, run int) error {
 	var over atomic.Bool
-	defer over.Store(true) // the rest of the backlog takes no time
+	defer over.Store(true) // process the rest of the backlog without sleeping
 	g.app.work = func() {
 		if !over.Load() {
 			time.Sleep(handlerTime)
@@ -96,7 +96,7 @@ func ofRate(r *Run) float64  { return r.Pool.Rate }
 func ofShare(r *Run) float64 { return r.Pool.Rate / r.Pool.Bound }
 func disordered(r *Run) int  { return r.Pool.Disordered }
 
-// poolHead heads the columns of poolCells.
+// poolHead holds the column headings for poolCells.
 var poolHead = []string{"out of key order", "records/s", "share of bound"}
 
 func (r *Row) poolCells() []string {

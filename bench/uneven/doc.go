@@ -10,9 +10,9 @@
 // starts a real broker, and all runs go side by side in real time.
 //
 // The report has a row for each workload, mode and setup, with medians over the
-// seeds. Repeated and lost records are totals. A record that is unfinished at
-// the end counts with its age, so large latencies are lower bounds. A seed
-// fixes the records, but not the order in which goroutines run.
+// seeds. Repeated and lost records are totals. If a record is unfinished when
+// the run ends, its age counts as its latency, so large latencies are lower
+// bounds. A seed fixes the records, but not the order in which goroutines run.
 //
 // The flags are:
 //

@@ -23,10 +23,10 @@ type syntax struct {
 	bytes   string // binary column type
 	storage string // suffix of CREATE TABLE
 	lock    string // serializes table creation; "" if not needed
-	lockRow string // after a SELECT: waits for transactions that write its rows
+	lockRow string // SELECT suffix that waits for writers of the selected rows
 	exists  string // query for a table by name; %s is "schema." or empty
-	quoted  bool   // exists takes a quoted, schema-qualified name
-	inside  bool   // in-process database: prepared statements cost less than cancellation
+	quoted  bool   // the exists query takes a quoted, schema-qualified name
+	inside  bool   // in-process database: cache prepared statements and skip costly cancellation
 	passing func(error) bool
 }
 
@@ -71,7 +71,7 @@ func checkName(field, name string) error {
 	return nil
 }
 
-// quote makes a name an identifier.
+// quote quotes a name as an SQL identifier.
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 // qualified is a table's identifier, with its schema.
@@ -86,8 +86,8 @@ func qualified(schema, table string) string {
 type statements struct {
 	syntax
 	schema, table          string // as configured
-	offsets, version       string // identifiers
-	stored, withState      string // write an offset, and state
+	offsets, version       string // quoted table names
+	stored, withState      string // update the offset, without or with state
 	current, rewind, erase string
 	locked, reclaim        string
 }
@@ -151,9 +151,9 @@ func (s *statements) storedAll(n int) string {
 	return b.String()
 }
 
-// claim is the statement that claims n partitions. Its parameters are group and
-// generation, then topic, partition, offset and member of each partition. The
-// offset is for new rows. Rows are locked in that order.
+// claim returns the statement that claims n partitions. Its parameters are the
+// group and generation, then each partition's topic, number, offset and member.
+// The offset is used only for new rows. Rows are locked in parameter order.
 func (s *statements) claim(n int) string {
 	var b strings.Builder
 	b.WriteString("INSERT INTO " + s.offsets + claimColumns)

@@ -40,8 +40,8 @@ func (m *Member) DoState(ctx context.Context, done Records, f func(tx *sql.Tx, s
 }
 
 // do calls f, which returns the new state, and runs the statement that stores
-// the offset. It looks up the claim first, so that an abandoned handler cannot
-// write under a later claim of its member.
+// the offset. It looks up the partition's epoch before calling f. An abandoned
+// handler therefore stays fenced even if its member gets the partition back.
 func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.Tx, *claim) ([]byte, error)) error {
 	list, err := m.prepare([]Records{done}, text == m.store.sql.withState)
 	if err != nil {
@@ -51,7 +51,7 @@ func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.
 	if stored, err := m.resolve(ctx, w); stored || err != nil {
 		return err
 	}
-	kept, err := m.store.keep(ctx, text) // before there is a transaction, which may have the only connection
+	kept, err := m.store.keep(ctx, text) // before BeginTx, which may take the pool's only connection
 	if err != nil {
 		return fmt.Errorf("sqlstate: preparing to store the offset of %s: %w", name(w.Partition), err)
 	}
@@ -59,7 +59,7 @@ func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.
 	if err != nil {
 		return fmt.Errorf("sqlstate: beginning a transaction: %w", err)
 	}
-	defer func() { _ = tx.Rollback() }() // if f panics; otherwise it has ended
+	defer func() { _ = tx.Rollback() }() // needed only if f panics
 	if w.state, err = f(tx, w.claim); err != nil {
 		return undo(tx, err)
 	}

@@ -53,9 +53,9 @@ var errUnordered = misconfigured("the store needs records in offset order; remov
 //
 // The records may have been stored by a commit that seemed to fail. In that
 // case the member moves the consumer to Stored, and the error wraps
-// [callbacks.ErrRepositioned]. Otherwise the partition is being read again,
-// because its offset was out of range or the application repositioned the
-// consumer. To reprocess records on purpose, call [Member.Rewind].
+// [callbacks.ErrRepositioned]. The error also occurs when a partition is read
+// again, because its offset was out of range or the application repositioned
+// the consumer. To reprocess records on purpose, call [Member.Rewind].
 type StoredError struct {
 	Partition   strategy.TopicPartition
 	First, Next int64 // the offset range of the rejected records
@@ -74,10 +74,10 @@ func (e *StoredError) Error() string {
 //
 // The member has reloaded its [Claim]. If the member has also moved the
 // consumer back to the stored offset, the error wraps
-// [callbacks.ErrRepositioned]. Otherwise seek to Stored, or restart the
-// consumer. Later records are rejected until the lost records are delivered
-// again. If Kafka no longer has the lost records, call [Member.Rewind] with
-// Expected.
+// [callbacks.ErrRepositioned]. If the error does not wrap it, seek to Stored or
+// restart the consumer. Later records are rejected until the lost records are
+// delivered again. If Kafka no longer has the lost records, call
+// [Member.Rewind] with Expected.
 type BehindError struct {
 	Partition strategy.TopicPartition
 	Stored    int64 // the offset in the database, -1 if there is none

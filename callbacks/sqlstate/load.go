@@ -65,9 +65,10 @@ func (m *Member) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	return nil
 }
 
-// reset lowers a stored offset after the log was truncated. Otherwise the new
-// records would count as stored already. After any other reset, stored records
-// may come again, and a [StoredError] keeps them from counting twice.
+// reset lowers a stored offset after the log was truncated, so that the new
+// records do not count as already stored. Other resets leave the offset
+// unchanged. They may redeliver stored records, which a [StoredError] then
+// rejects.
 func (m *Member) reset(ctx context.Context, r callbacks.Reset) error {
 	p, next := r.Partition, r.Next
 	if !r.Diverged || !m.store.keeps(p.Topic) {

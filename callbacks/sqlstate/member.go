@@ -145,7 +145,7 @@ func (m *Member) Rewind(ctx context.Context, p strategy.TopicPartition, next int
 	return nil
 }
 
-// kept returns a claim's state, which is not to be changed.
+// kept returns a claim's state. The caller must not modify it.
 func (m *Member) kept(c *claim) []byte {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

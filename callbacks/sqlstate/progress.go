@@ -12,7 +12,7 @@ import (
 type claim struct {
 	Claim
 	progress
-	origin int64 // where the claim began to store; -1 while unknown
+	origin int64 // the offset at which this owner began storing; -1 while unknown
 
 	member     string
 	generation int32
@@ -20,14 +20,15 @@ type claim struct {
 	seek       func(strategy.TopicPartition, callbacks.Start) error // may be nil
 }
 
-// progress is what a member knows about a partition's stored offset. Offsets in
-// a log have gaps, so only this knowledge can reveal a lost write.
+// progress tracks what a partition's stored offset should be. Kafka's offsets
+// can have gaps, so a gap after the stored offset does not by itself prove that
+// a write was lost.
 type progress struct {
 	floor     int64   // the highest offset known to be committed; -1 if none
 	tried     *write  // the last write, while its outcome is unknown
-	tx        *sql.Tx // the caller's transaction of tried; nil for Do
+	tx        *sql.Tx // the caller's transaction that contains tried; nil for Do
 	recovered Span    // records stored by a commit that seemed to fail
-	missing   int64   // records before this offset were lost, and have not come again
+	missing   int64   // the database lost writes up to this offset; 0 once they are redelivered
 	reread    int64   // the expected offset at the last BehindError
 }
 
@@ -39,7 +40,7 @@ type write struct {
 	expected  int64 // the stored offset must be at least this
 	state     []byte
 	withState bool
-	inMemory  bool // a Span with state: reading again would apply records twice
+	inMemory  bool // the caller may hold state in memory, so rereading would apply records twice
 }
 
 // prepare returns the writes for records, in the order in which to lock rows.
@@ -76,8 +77,9 @@ func (m *Member) expect(w *write) {
 	case c.missing > 0:
 		w.expected = c.missing
 	case c.tx != nil && c.seek != nil && w.First >= c.tried.Next && c.tried.Next != c.reread:
-		// The caller has moved on, so it has probably committed. If it skips
-		// these records on purpose, it gets them again only once.
+		// The caller has moved on to later records, so it probably committed
+		// the previous write. If it rolled back on purpose, those records are
+		// redelivered only once.
 		w.expected = c.tried.Next
 	}
 }
@@ -91,7 +93,7 @@ func (m *Member) written(w *write, tx *sql.Tx) {
 		c.origin = w.First
 	}
 	if tx != nil && tx == c.tx {
-		w.First = c.tried.First // both share one outcome
+		w.First = c.tried.First // writes in one transaction succeed or fail together
 	} else {
 		c.floor = w.expected
 	}

@@ -9,9 +9,10 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 )
 
-// resolve learns the outcome of an earlier commit of Do, and reports whether it
-// has stored all of w. It runs before the caller's function, which needs the
-// right state, and would violate unique constraints with stored records.
+// resolve checks whether an earlier commit by Do succeeded despite an error,
+// and reports whether that commit stored all of w's records. It must run before
+// the caller's function. That function needs the current state, and could
+// violate unique constraints by inserting records again.
 func (m *Member) resolve(ctx context.Context, w *write) (stored bool, err error) {
 	c := w.claim
 	m.mu.RLock()
@@ -39,8 +40,9 @@ func (m *Member) resolve(ctx context.Context, w *write) (stored bool, err error)
 // overlaps reports whether other begins within s.
 func (s Span) overlaps(other Span) bool { return s.First <= other.First && other.First < s.Next }
 
-// recover repositions the partitions of a refused transaction, where that helps.
-// The transaction must have ended: the pool may have only one connection.
+// recover handles a rejected transaction. It seeks past records that are
+// already stored, or back to records that the database lost. The transaction
+// must have ended, because the pool may have only one connection.
 func (m *Member) recover(ctx context.Context, list []write, refusal error) error {
 	_, stored := errors.AsType[*StoredError](refusal)
 	_, behind := errors.AsType[*BehindError](refusal)
@@ -69,7 +71,8 @@ func (m *Member) recover(ctx context.Context, list []write, refusal error) error
 	return refusal
 }
 
-// A row is a partition's row in the table. Its epoch is 0 if there is none.
+// A row is a partition's row in the offsets table. Its epoch is 0 if the row
+// does not exist.
 type row struct {
 	epoch, next int64
 	state       []byte
@@ -117,9 +120,10 @@ func (m *Member) reload(ctx context.Context, w *write) error {
 	return m.reposition(w, start, refusal)
 }
 
-// lockRow reads a row after any commit in flight. It first restores a claim
-// that the database has lost, unless another member has claimed the row since.
-// Only the first owner knows where a row that is gone began.
+// lockRow waits for any commit in flight and reads the partition's row. It
+// restores a claim that the database has lost, unless another member has
+// claimed the row since. Only the partition's first owner can restore a missing
+// row, because no other member knows its initial offset.
 func (s *Store) lockRow(ctx context.Context, w *write, origin int64) (r row, reclaimed bool, err error) {
 	c, p := w.claim, w.Partition
 	err = s.transact(ctx, func(tx *sql.Tx) error {
@@ -148,7 +152,8 @@ func (m *Member) skipStored(w *write, stored int64) error {
 	return m.reposition(w, m.store.start(stored), refusal)
 }
 
-// reposition seeks if it can, and returns the reason with the outcome.
+// reposition seeks if that is possible and safe. It returns reason, combined
+// with ErrRepositioned or the seek's error if it tried to seek.
 func (m *Member) reposition(w *write, to callbacks.Start, reason error) error {
 	if _, c, _ := m.held(w.Partition); c != w.claim || c.seek == nil || w.inMemory {
 		return reason

@@ -42,7 +42,8 @@ func (s *Store) Schema() []string {
 // If the tables are up to date, Create only reads. It then needs no privilege
 // to create or alter anything.
 func (s *Store) Create(ctx context.Context) error {
-	// PostgreSQL checks rights before IF NOT EXISTS.
+	// Check first: CREATE TABLE IF NOT EXISTS needs privileges in PostgreSQL
+	// even if the table exists.
 	err := s.Check(ctx)
 	if e, ok := errors.AsType[*SchemaError](err); err == nil || ok && e.Have > e.Want {
 		return err
@@ -67,7 +68,7 @@ func (s *Store) Create(ctx context.Context) error {
 		_, err = tx.ExecContext(ctx, "UPDATE "+s.sql.version+" SET version = "+strconv.Itoa(version))
 		return err
 	})
-	if err != nil && s.Check(ctx) != nil { // another role may have created them meanwhile
+	if err != nil && s.Check(ctx) != nil { // another role may have created the tables meanwhile
 		return fmt.Errorf("sqlstate: creating table %s: %w", s.sql.offsets, err)
 	}
 	return s.Check(ctx)

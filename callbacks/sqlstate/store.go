@@ -95,7 +95,8 @@ const (
 	pauseMax = 200 * time.Millisecond
 )
 
-// transact runs f in a transaction. Where another transaction is in the way, as in a deadlock, it is tried again until ctx ends.
+// transact runs f in a transaction. After a conflict with another transaction,
+// such as a deadlock, it retries until ctx ends.
 func (s *Store) transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 	if _, bounded := ctx.Deadline(); !bounded {
 		var free context.CancelFunc

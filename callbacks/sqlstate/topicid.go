@@ -7,8 +7,8 @@ import (
 )
 
 // The member column ends with the topic's id: " topic-id=" and 22 characters.
-// This needs no migration. A member that does not know the suffix erases it
-// with its claim, so an id never describes another topic's offset.
+// Reusing this column avoids a schema migration. Older releases erase the
+// suffix when they claim a row, so a stored id is never stale.
 const (
 	withID = " LIKE '% topic-id=______________________'"
 	hadID  = "o.member" + withID
@@ -16,7 +16,7 @@ const (
 	oldID  = "substr(o.member, length(o.member) - 31)"
 	newID  = "substr(excluded.member, length(excluded.member) - 31)"
 
-	// recreated is true if a claim has another topic id than the row.
+	// recreated is true if the claim's topic id differs from the row's.
 	recreated = hadID + " AND " + hasID + " AND " + oldID + " <> " + newID
 	// nextMember keeps the row's topic id if the claim has none.
 	nextMember = "CASE WHEN " + hadID + " AND NOT " + hasID +

@@ -68,7 +68,7 @@ func (m *Member) txEach(ctx context.Context, tx *sql.Tx, list []write) error {
 		if err != nil {
 			return fmt.Errorf("sqlstate: preparing to store the offsets of %d partitions: %w", len(list), err)
 		}
-		defer func() { _ = prepared.Close() }() // the transaction's end would do that as well
+		defer func() { _ = prepared.Close() }() // ending the transaction would also close it
 		run = prepared.ExecContext
 	}
 	for i := range list {

@@ -1,3 +1,5 @@
-// Package databases has the tests of package sqlstate, on SQLite and on a PostgreSQL that they start, and what needs a driver besides: measure prints
-// what storing offsets costs, exactly-once is an example. It is a module of its own, as the one above needs no database.
+// Package databases tests package sqlstate on SQLite and on a temporary
+// PostgreSQL server. The command measure prints the cost of storing offsets,
+// and the command exactly-once is an example. This is a separate module, so
+// that the main module needs no database drivers.
 package databases

@@ -10,9 +10,10 @@ import (
 )
 
 // Uniform is the broker's default assignor. If all members subscribe to the
-// same topics, the loads and the number of moves equal the broker's. Otherwise
-// the broker balances topic by topic and breaks ties by topic id, which a
-// preview does not know, so a result can rarely differ.
+// same topics, the loads and the number of moves equal the broker's. With
+// different subscriptions, the broker balances topic by topic and breaks ties
+// by topic id. A preview does not know the ids, so in rare cases its result
+// differs.
 type Uniform struct{}
 
 // Name returns the value of group.remote.assignor that selects it.
@@ -50,7 +51,7 @@ func (Uniform) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 type uniform struct {
 	owner []int32 // by partition number
 	load  []int   // by member
-	rank  []int   // by member: when the broker visits it
+	rank  []int   // by member: its position in the broker's iteration order
 }
 
 // A topic is a range of partition numbers and the members that subscribe to it.
@@ -98,7 +99,8 @@ func (u *uniform) fillQuotas(topics []topic) {
 	quota := make([]int, len(members))
 	for i, m := range members {
 		quota[m] = share
-		// An extra partition stays where it is. Those left go to the last members.
+		// Members that already have an extra partition keep it. The remaining
+		// extras go to the last members.
 		if extras > 0 && (u.load[m] > share || len(members)-i <= extras) {
 			quota[m]++
 			extras--
@@ -118,7 +120,7 @@ func (u *uniform) fillQuotas(topics []topic) {
 	}
 }
 
-// maxPasses is how often the broker goes through all topics at most.
+// maxPasses is the broker's limit on balancing passes over all topics.
 const maxPasses = 16
 
 // balanceTopics assigns a group whose members subscribe to different topics.

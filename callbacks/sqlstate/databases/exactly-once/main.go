@@ -55,7 +55,7 @@ func run(ctx context.Context, brokers, topic, postgres string) error {
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(ctx, func() { _ = member.Close() })() // unlike cancelling Run, Close hands over
+	defer context.AfterFunc(ctx, func() { _ = member.Close() })() // Close hands partitions over cleanly
 	return member.RunBatches(context.WithoutCancel(ctx), l.handle)
 }
 

@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/showcase"
 )
 
-// show has two members sum up payments on a cluster in this process. A program of your own does not need this file.
+// show runs the demo, in which two members sum up payments on an in-process
+// cluster. A real application does not need this file.
 func show(ctx context.Context, out io.Writer) (err error) {
 	dir, err := os.MkdirTemp("", "exactly-once")
 	if err != nil {
@@ -97,7 +98,7 @@ func (s *stage) play(ctx context.Context) error {
 	return err
 }
 
-// run runs a member, and stops it when until returns.
+// run runs a member, and stops it when the function until returns.
 func (s *stage) run(ctx context.Context, l *ledger, h consumer.BatchHandler, until func() error) error {
 	cfg := l.config(s.cluster.Addrs(), "payments")
 	cfg.CloseTimeout = time.Second
@@ -109,7 +110,7 @@ func (s *stage) run(ctx context.Context, l *ledger, h consumer.BatchHandler, unt
 	return errors.Join(until(), stop())
 }
 
-// pay makes n payments by three customers, of 1 each.
+// pay produces n payments of amount 1, spread over three customers.
 func (s *stage) pay(n int) error {
 	return showcase.Produce(s.cluster, n, func(i int) *sarama.ProducerMessage {
 		return showcase.Message("payments", []string{"alice", "bob", "carol"}[i%3], "1")
@@ -124,7 +125,7 @@ func (s *stage) total(ctx context.Context) (n int64) {
 	return n
 }
 
-// sums prints what everybody has paid.
+// sums prints each customer's total.
 func (s *stage) sums(ctx context.Context) error {
 	rows, err := s.db.QueryContext(ctx, "SELECT customer, amount FROM sums ORDER BY customer")
 	if err != nil {

@@ -31,14 +31,14 @@ var batches = []batch{{100, false, 1}, {100, true, 1}, {500, false, 1}, {500, tr
 type row struct {
 	batch
 	database      string
-	plain, stored time.Duration // medians
-	more          estimate      // percent of plain
+	plain, stored time.Duration // median durations without and with storing offsets
+	more          estimate      // overhead of storing offsets, in percent
 }
 
 // An estimate is a median with its 95% confidence interval.
 type estimate struct{ middle, low, high float64 }
 
-// each compares transactions of each kind of batch.
+// each measures the overhead of storing offsets for every kind of batch.
 func each(ctx context.Context, db *sql.DB, d sqlstate.Dialect, rounds int, add func(row)) error {
 	store, err := sqlstate.New(db, sqlstate.Config{Dialect: d})
 	if err != nil {
@@ -69,7 +69,7 @@ func each(ctx context.Context, db *sql.DB, d sqlstate.Dialect, rounds int, add f
 	return nil
 }
 
-// statement measures an empty statement, the minimum cost of any statement.
+// statement times SELECT 1, which shows the minimum cost of any statement.
 func statement(ctx context.Context, db *sql.DB, rounds int) (time.Duration, error) {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
@@ -152,7 +152,8 @@ func (w *worker) transact(ctx context.Context, b batch, insert *sql.Stmt, with b
 	return tx.Commit()
 }
 
-// prepare makes the statement that inserts one row of a batch, or all.
+// prepare prepares the statement that inserts one row, or the whole batch if
+// b.atOnce is set.
 func (w *worker) prepare(ctx context.Context, b batch) (*sql.Stmt, error) {
 	each := 1
 	if b.atOnce {

@@ -23,11 +23,12 @@ import (
 type Server struct {
 	dir   string
 	cmd   *exec.Cmd     // nil before it was started
-	log   *bytes.Buffer // of the server; to be read when it has ended
+	log   *bytes.Buffer // the server's output; read it only after the server exits
 	ended chan struct{}
 }
 
-// Start makes an empty database and starts its server, with settings such as fsync=off. It returns when the server takes connections.
+// Start creates an empty database and starts its server, with settings such as
+// fsync=off. It returns once the server accepts connections.
 func Start(ctx context.Context, settings ...string) (*Server, error) {
 	bin, err := programs()
 	if err != nil {
@@ -44,7 +45,8 @@ func Start(ctx context.Context, settings ...string) (*Server, error) {
 	return s, nil
 }
 
-// programs finds the folder of the newest PostgreSQL.
+// programs returns the folder of PostgreSQL's programs. It searches PATH first,
+// and then takes the newest Debian installation.
 func programs() (string, error) {
 	if at, err := exec.LookPath("initdb"); err == nil {
 		at, err = filepath.EvalSymlinks(at) // the other programs are in the same folder
@@ -55,7 +57,7 @@ func programs() (string, error) {
 		return "", errors.New("no initdb: install PostgreSQL, as by apt-get install postgresql, or put its programs into PATH")
 	}
 	number := func(at string) int {
-		n, _ := strconv.Atoi(filepath.Base(filepath.Dir(filepath.Dir(at)))) // 0 is fine
+		n, _ := strconv.Atoi(filepath.Base(filepath.Dir(filepath.Dir(at)))) // a non-numeric version counts as 0
 		return n
 	}
 	slices.SortFunc(found, func(a, b string) int { return number(a) - number(b) })
@@ -70,7 +72,7 @@ func (s *Server) start(ctx context.Context, bin string, settings []string) error
 	data := filepath.Join(s.dir, "data")
 	create := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "assignkit", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync")
 	create.SysProcAttr, create.Dir = owner, s.dir
-	runtime.LockOSThread() // for the short-lived programs here; see run
+	runtime.LockOSThread() // child processes are stopped if this thread exits; see run
 	defer runtime.UnlockOSThread()
 	if out, err := create.CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w\n%s", err, out)
@@ -146,7 +148,7 @@ func (s *Server) await(ctx context.Context, bin string, owner *syscall.SysProcAt
 		}
 		select {
 		case <-s.ended:
-			return errors.New("PostgreSQL does not take connections") // Stop says how it ended
+			return errors.New("PostgreSQL does not take connections") // Stop reports the exit status
 		case <-ctx.Done():
 			return fmt.Errorf("PostgreSQL does not take connections: %w", ctx.Err())
 		case <-time.After(20 * time.Millisecond):
@@ -175,7 +177,7 @@ func (s *Server) stop() error {
 		return fmt.Errorf("PostgreSQL had ended before it was stopped: %s\n%s", s.cmd.ProcessState, s.log)
 	default:
 	}
-	_ = s.cmd.Process.Signal(syscall.SIGINT) // it may just have ended
+	_ = s.cmd.Process.Signal(syscall.SIGINT) // the server may have just exited
 	select {
 	case <-s.ended:
 		return nil

@@ -14,32 +14,34 @@ const (
 	// slack is the lag that a consumer at the end of a log may show: a
 	// transaction marker, and one more if it commits the last offset it read.
 	slack = 2
-	// minWait is the least time for which records must have waited, or lag must
-	// have grown.
+	// minWait is how long records must wait, or lag must grow, before the check
+	// reports it.
 	minWait = 30 * time.Second
-	// blindWait replaces twice the commit interval where that is unknown.
+	// blindWait is how long records may wait for a commit if the group's commit
+	// interval is unknown.
 	blindWait = 5 * time.Minute
 	// minGrowth is the least growth of a partition's lag that is reported.
 	minGrowth = 100
-	// trendWindow is how much of the past a trend covers, if commits allow.
+	// trendWindow is the period over which lag growth is measured. It is
+	// extended if it contains too few commits.
 	trendWindow = time.Minute
 )
 
-// A track is what the polls have shown of a partition that is being consumed.
+// A track holds the offsets observed for one consumed partition during a check.
 type track struct {
 	member         string // "" in a group without members
 	committed, end int64
-	since          time.Time // of the first poll with this member and offset
-	samples        []sample  // from the polls that showed a new offset
+	since          time.Time // time of the first poll with this member and offset
+	samples        []sample  // one sample per poll that showed a new committed offset
 	firstEnd       int64     // the log end offset in the first poll
 
 	verdict verdict
-	waiting int64   // records, if the verdict is overdue
-	rate    float64 // records a second, if the verdict is growing
+	waiting int64   // number of waiting records, if the verdict is overdue
+	rate    float64 // lag growth per second, if the verdict is growing
 }
 
-// A sample is a partition just after a commit. Lag is lowest then, so samples
-// are comparable whatever the commit interval is.
+// A sample holds a partition's offsets just after a commit. Lag is lowest then,
+// so samples are comparable whatever the commit interval is.
 type sample struct {
 	time           time.Time
 	committed, end int64
@@ -51,14 +53,15 @@ type verdict int
 
 const (
 	fine      verdict = iota
-	undecided         // records wait, but a healthy consumer could explain it
+	undecided         // records are waiting, but the consumer may still be healthy
 	overdue           // records have waited for too long
 	growing           // lag grows although commits advance
 	failed            // the leader did not respond
 )
 
-// judge sets the verdicts of the groups' tracks. A first pass only collects the
-// offsets that the verdicts need, so that all groups share the requests.
+// judge classifies the lag of every tracked partition. A first pass only
+// collects the necessary offset lookups, so that all groups can share
+// ListOffsets requests.
 func judge(ctx context.Context, cluster Cluster, groups []*watched) error {
 	var found map[live.Lookup]int64
 	pass := func() (missing []live.Lookup) {
@@ -91,13 +94,14 @@ func judge(ctx context.Context, cluster Cluster, groups []*watched) error {
 	return err
 }
 
-// verdict judges a track. Its lookups must not depend on each other's results.
+// verdict classifies one partition's lag. Its offset lookups must not depend on
+// each other's results, because judge batches them.
 func (w *watched) verdict(p strategy.TopicPartition, t *track, lookUp func(at int64) int64) verdict {
 	lag := t.end - max(0, t.committed)
 	if lag <= slack {
 		return fine
 	}
-	endAt := func(at time.Time) int64 { return lookUp(at.Unix() * 1000) } // whole seconds share requests
+	endAt := func(at time.Time) int64 { return lookUp(at.Unix() * 1000) } // rounding lets lookups share requests
 	t.rate = cmp.Or(trend(t.samples, lag), trend(t.samples[len(t.samples)/2:], lag))
 	if t.rate == 0 && (w.watch < trendWindow || len(t.samples) < quarters) {
 		t.rate = trend(w.pastSamples(p, lag, endAt), lag)
@@ -124,8 +128,8 @@ func (w *watched) verdict(p strategy.TopicPartition, t *track, lookUp func(at in
 	return result
 }
 
-// unchangedSince returns since when a partition is known to have had its owner
-// and its offset.
+// unchangedSince returns the time since which a partition's owner and committed
+// offset are known to be unchanged.
 func (w *watched) unchangedSince(p strategy.TopicPartition, t *track) time.Time {
 	if w.historyFrom.IsZero() || t.since.After(w.began) {
 		return t.since
@@ -134,7 +138,7 @@ func (w *watched) unchangedSince(p strategy.TopicPartition, t *track) time.Time 
 }
 
 // patience returns how long records may wait for a commit, and whether that
-// follows from the group's own commits.
+// limit is based on the group's observed commit interval.
 func (w *watched) patience(p strategy.TopicPartition, t *track) (time.Duration, bool) {
 	interval := w.activity.Interval(p)
 	if n := len(t.samples); n > 1 {
@@ -145,14 +149,14 @@ func (w *watched) patience(p strategy.TopicPartition, t *track) (time.Duration, 
 		return max(minWait, 2*interval), true
 	case w.watch >= 2*minWait:
 		return w.watch / 2, false
-	case t.member == "": // Flink and its kind commit at checkpoints
+	case t.member == "": // frameworks such as Flink commit only at checkpoints
 		return History, false
 	}
 	return blindWait, false
 }
 
-// pastSamples returns samples from before the check. It spares the lookups if
-// the lag is about what one commit covers.
+// pastSamples returns samples from commits made before the check. To save
+// offset lookups, it returns nil if about one commit would clear the lag.
 func (w *watched) pastSamples(p strategy.TopicPartition, lag int64, endAt func(time.Time) int64) []sample {
 	commits := w.activity.Commits(p)
 	n := len(commits)
@@ -172,16 +176,17 @@ func (w *watched) pastSamples(p strategy.TopicPartition, lag int64, endAt func(t
 
 const quarters = 4
 
-// trend returns by how many records a second lag grows, or 0. The lowest lag
-// must rise from each quarter of the samples to the next. After a burst, or
-// between bursts that the consumer keeps up with, it does not.
+// trend returns the growth of lag in records per second, or 0 if lag is not
+// growing. The lowest lag must rise from each quarter of the samples to the
+// next. This rule excludes a single burst, and repeated bursts that the
+// consumer keeps up with.
 func trend(samples []sample, lag int64) float64 {
 	n := len(samples)
 	if n < quarters || samples[n-1].time.Sub(samples[0].time) < minWait {
 		return 0
 	}
 	previous, latest := samples[n-2], samples[n-1]
-	if latest.lag() <= latest.committed-previous.committed { // one commit covers it
+	if latest.lag() <= latest.committed-previous.committed { // one more commit would clear the lag
 		return 0
 	}
 	for i, s := range samples[:n-1] {
@@ -208,7 +213,7 @@ func trend(samples []sample, lag int64) float64 {
 // rises reports whether lag grew by more than 5% of the records that arrived.
 func rises(from, to sample) bool { return 20*(to.lag()-from.lag()) > max(0, to.end-from.end) }
 
-// follow takes a poll into the tracks.
+// follow updates each partition's track from the latest poll.
 func (w *watched) follow(g *live.Group, now time.Time) {
 	before := w.tracks
 	w.tracks = make(map[strategy.TopicPartition]*track, len(before))
@@ -236,8 +241,9 @@ func (w *watched) follow(g *live.Group, now time.Time) {
 	}
 }
 
-// unconfirmed reports whether a commit could still clear the group. Timestamps
-// of records may be older than their arrival, so they prove nothing alone.
+// unconfirmed reports whether a further commit could still show that the group
+// is healthy. Record timestamps alone do not prove a stall, because they may be
+// older than the records' arrival.
 func (w *watched) unconfirmed() bool {
 	blind := w.historyFrom.IsZero()
 	for _, t := range w.tracks {
@@ -252,8 +258,8 @@ func (w *watched) unconfirmed() bool {
 	return false
 }
 
-// rising reports whether lag has grown while watched, with no history to show
-// whether that is a trend.
+// rising reports whether lag has grown during the check, while no commit
+// history is available to confirm a trend.
 func (w *watched) rising() bool {
 	for _, t := range w.tracks {
 		if n := len(t.samples); w.historyFrom.IsZero() && n > 1 && t.samples[n-1].lag() >= minGrowth &&

@@ -25,23 +25,25 @@ const (
 	DefaultWatch = 15 * time.Second
 	// History is how far back rebalances are counted.
 	History = 10 * time.Minute
-	// MaxChurn is how many rebalances in that time are a finding, beyond those
-	// that a change in the group's size explains.
+	// MaxChurn is the number of rebalances within History at which a group
+	// counts as unstable. Rebalances explained by a change in the group's size
+	// do not count.
 	MaxChurn = 5
 
-	maxWatch   = 45 * time.Second // for a trend, where there is no history
-	recently   = 5 * time.Second  // a log without a newer record seems idle
-	maxRecords = 1_000_000        // of __consumer_offsets
+	maxWatch   = 45 * time.Second // time to confirm growing lag without commit history
+	recently   = 5 * time.Second  // a partition with no record this recent seems idle
+	maxRecords = 1_000_000        // most records to read from __consumer_offsets
 )
 
 // Options say what to check.
 type Options struct {
-	Groups    []string               // none: all consumer groups
-	Assignors []string               // the expected ones; none: any
-	Ignore    []string               // kinds of findings
+	Groups    []string               // if empty, all consumer groups
+	Assignors []string               // expected assignors; if empty, any is accepted
+	Ignore    []string               // kinds of findings to omit
 	Relabel   func(*strategy.Member) // applies the member table; may be nil
 	// Watch makes the check watch every group for that long. If it is zero,
-	// only suspects are watched, as a rule for at most DefaultWatch.
+	// only groups that look unhealthy are watched, usually for at most
+	// DefaultWatch.
 	Watch    time.Duration
 	Progress func(status string)
 }
@@ -50,16 +52,17 @@ type Options struct {
 type Report struct {
 	Checked  int
 	Findings []Finding     // the worst first
-	Failed   []live.Result // groups that could not be read in full, or are undecided
+	Failed   []live.Result // groups that could not be fully read or judged
 	Notes    []string      // what else could not be checked
 }
 
-// A Cluster is what a check reads from.
+// A Cluster holds the functions through which a check reads from Kafka.
 type Cluster struct {
 	Groups func(ctx context.Context, names []string, progress func(done, total int)) ([]live.Result, error)
 	Recent func(ctx context.Context, names []string, since time.Time) (map[string]*stored.Activity, error)
 	LookUp func(ctx context.Context, lookups []live.Lookup) (map[live.Lookup]int64, error)
-	// Started returns when the history begins, or the zero time.
+	// Started returns the time before which the cluster has no group history,
+	// or the zero time if there is no such limit.
 	Started func(ctx context.Context) time.Time
 }
 
@@ -76,7 +79,7 @@ func Of(client *connect.Client) Cluster {
 			return live.LookUp(ctx, client, lookups)
 		},
 		Started: func(ctx context.Context) (started time.Time) {
-			if live.IsEmbedded(ctx, client) { // its sample records are older than it is
+			if live.IsEmbedded(ctx, client) { // its sample records predate the cluster's start
 				started = time.Now()
 			}
 			return started
@@ -92,7 +95,7 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(o.Groups) == 0 { // a group of load reports has no consumers to check
+	if len(o.Groups) == 0 { // skip auxiliary groups that only store load reports
 		results = slices.DeleteFunc(results, func(r live.Result) bool {
 			return live.ReportsOf(r.Name, 0) != "" && (r.Err != nil || r.Group.ReportsOf() != "")
 		})
@@ -143,7 +146,8 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 		return nil, err
 	}
 	polled := slices.DeleteFunc(all, func(w *watched) bool { return w.polled.Equal(start) })
-	// After other errors, the groups that needed a lookup count as not checked.
+	// Unless ctx has ended, a failed lookup only marks the affected groups as
+	// not checked.
 	if err := judge(ctx, cluster, polled); err != nil && ctx.Err() != nil {
 		return nil, err
 	}
@@ -155,7 +159,7 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 }
 
 // watch polls the groups until the time limit. Without Options.Watch, it polls
-// only the suspect ones, and stops when none is left.
+// only groups that look unhealthy, and stops when none is left.
 func watch(
 	ctx context.Context, cluster Cluster, o Options, names []string, groups map[string]*watched, start time.Time,
 ) error {

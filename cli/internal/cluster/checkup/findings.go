@@ -40,7 +40,7 @@ type Finding struct {
 	Message    string             `json:"message"`
 	Member     string             `json:"member,omitempty"`
 	Partitions map[string][]int32 `json:"partitions,omitempty"`
-	Lag        int64              `json:"lag"`             // of these partitions, else of the group
+	Lag        int64              `json:"lag"`             // lag of Partitions if set, or of the whole group
 	Rate       float64            `json:"rate,omitempty"`  // growth of lag, in records a second
 	Scope      string             `json:"scope,omitempty"` // partition, member, members or group
 	Moves      int                `json:"moves,omitempty"`
@@ -48,11 +48,11 @@ type Finding struct {
 	Command    string             `json:"command"`       // set by the caller
 	Fix        string             `json:"fix,omitempty"` // set by the caller
 
-	Reassignable bool `json:"-"` // [live.Reassign] may cure it
+	Reassignable bool `json:"-"` // [live.Reassign] may fix the problem
 }
 
-// add adds a group to the report. A group that is unreadable, or undecided and
-// without findings, does not count as checked.
+// add adds a group to the report. The group does not count as checked if it is
+// unreadable, or if its lag is inconclusive and it has no other findings.
 func (r *Report) add(w *watched, o *Options) {
 	if w.gone() {
 		r.Checked--
@@ -75,7 +75,7 @@ func (r *Report) add(w *watched, o *Options) {
 
 func (r *Report) addFindings(w *watched, o *Options) {
 	g, assignors := cmp.Or(w.settled, w.last), o.Assignors
-	lasted := cmp.Or(o.Watch, DefaultWatch) / 2 // the least for a stall or a rebalance
+	lasted := cmp.Or(o.Watch, DefaultWatch) / 2 // shorter stalls and rebalances are not reported
 	if o.Relabel != nil {
 		g.Relabel(o.Relabel)
 	}

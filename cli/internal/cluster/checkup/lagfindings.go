@@ -16,7 +16,7 @@ import (
 // A reportFunc adds a finding with a message.
 type reportFunc func(f Finding, format string, args ...any)
 
-// with returns the partitions that have a verdict, in order.
+// with returns the sorted partitions whose verdict is v.
 func (w *watched) with(v verdict) (partitions []strategy.TopicPartition) {
 	for p, t := range w.tracks {
 		if t.verdict == v {
@@ -45,7 +45,7 @@ func (w *watched) reportLag(lasted time.Duration, found reportFunc) {
 	for _, member := range slices.Sorted(maps.Keys(stalled)) {
 		f, stood, list := w.standstill(Stalled, member, stalled[member])
 		grew := func(p strategy.TopicPartition) bool { return w.tracks[p].end > w.tracks[p].firstEnd }
-		if !slices.ContainsFunc(stalled[member], grew) { // only reading the records could tell
+		if !slices.ContainsFunc(stalled[member], grew) { // the records may belong to aborted transactions
 			list += "; this is harmless only if these records were aborted"
 		}
 		if member == "" {
@@ -68,9 +68,10 @@ func (w *watched) reportLag(lasted time.Duration, found reportFunc) {
 	}
 }
 
-// doubt describes the undecided partitions, or returns "". It is not serious if
-// they only lack a first commit while their owner commits elsewhere: many
-// clients never commit a partition from which they have read nothing.
+// doubt describes the partitions whose lag is inconclusive, or returns "".
+// serious is false if they only lack a first commit and their owners commit
+// other partitions. Many clients never commit a partition from which they have
+// read nothing.
 func (w *watched) doubt(ignore []string) (text string, serious bool) {
 	if len(w.last.Members) == 0 && !w.standalone { // already judged as Empty
 		return "", false
@@ -101,7 +102,8 @@ func (w *watched) doubt(ignore []string) (text string, serious bool) {
 	return strings.Join(parts, "; "), serious
 }
 
-// kind returns the finding that a track causes once it is overdue.
+// kind returns the kind of finding to report if the partition's commit is
+// overdue.
 func (t *track) kind() Kind {
 	switch {
 	case t.committed < 0:
@@ -112,7 +114,8 @@ func (t *track) kind() Kind {
 	return Stalled
 }
 
-// standstill returns a finding, how long its offsets have stood, and their list.
+// standstill returns a finding for stalled partitions, how long their offsets
+// have been unchanged, and the partitions as text.
 func (w *watched) standstill(kind Kind, member string, all []strategy.TopicPartition) (Finding, time.Duration, string) {
 	stood := time.Duration(math.MaxInt64)
 	for _, p := range all {
@@ -125,7 +128,8 @@ func (w *watched) standstill(kind Kind, member string, all []strategy.TopicParti
 	return f, seconds(stood), listed(partitions)
 }
 
-// behind reports growing lag with its scope, since the cures differ.
+// behind reports growing lag. The suggested fix depends on whether it affects
+// one partition, some members or the whole group.
 func (w *watched) behind(all []strategy.TopicPartition, found reportFunc) {
 	partitions := strategy.ByTopic(all)
 	f := about(Behind, w.last, partitions)
@@ -184,7 +188,8 @@ func (w *watched) unexamined() error {
 	return nil
 }
 
-// missingTopics returns the group's subscriptions if no topic matches any.
+// missingTopics returns the group's subscriptions if none of them matches an
+// existing topic.
 func (w *watched) missingTopics() (names []string) {
 	for i := range w.settled.Topics {
 		if t := &w.settled.Topics[i]; t.Subscribed && !t.Gone {

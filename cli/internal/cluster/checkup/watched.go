@@ -10,35 +10,36 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// watched is what the polls of a check have shown of one group.
+// watched holds a check's observations of one group.
 type watched struct {
 	activity *stored.Activity
 	first    *live.Group
 	last     *live.Group
 	settled  *live.Group // from the last poll outside a rebalance; nil if there was none
-	err      error       // of the last poll
+	err      error       // error of the last poll
 
 	began, polled time.Time
-	movingSince   time.Time // of the rebalance in the last poll
+	movingSince   time.Time // when the latest rebalance was first seen
 	rebalances    int
-	positions     map[strategy.TopicPartition]position // of the partitions that may be stalled
+	positions     map[strategy.TopicPartition]position // partitions that may be stalled
 
 	tracks      map[strategy.TopicPartition]*track
-	historyFrom time.Time     // activity is complete from then on; zero if it is not
+	historyFrom time.Time     // activity is complete from this time on; zero if it is incomplete
 	watch       time.Duration // as in Options
 	standalone  bool          // consumers commit without joining
 }
 
-// A position is where a member has been in a partition, without committing.
+// A position holds a partition's owner and offsets, as first seen after its
+// latest commit.
 type position struct {
 	member         string
 	committed, end int64
-	grew           time.Time // when the log was first seen beyond end; zero if it was not
-	overdue        time.Time // when the group's usual commits cannot explain it any more
+	grew           time.Time // when the log end offset was first seen above end, or zero
+	overdue        time.Time // when the next commit is overdue, given the group's commit interval
 }
 
-// newWatched starts with the first poll. Without a watch, only partitions with
-// lag and an overdue commit get a position.
+// newWatched starts observing a group with its first poll. If watch is 0, only
+// partitions with lag and an overdue commit are checked for stalls.
 func newWatched(g *live.Group, activity *stored.Activity, historyFrom, now time.Time, watch time.Duration) *watched {
 	w := &watched{
 		activity: activity, first: g, last: g, began: now, movingSince: now, historyFrom: historyFrom, watch: watch,
@@ -51,8 +52,9 @@ func newWatched(g *live.Group, activity *stored.Activity, historyFrom, now time.
 	return w
 }
 
-// update takes in a poll. A partition whose owner or offset has changed is
-// followed from there if all is set, and otherwise dropped.
+// update records the result of a poll. If a partition's owner or offset has
+// changed, its position is dropped, or replaced with a new position if all is
+// true.
 func (w *watched) update(r live.Result, now time.Time, all bool) {
 	if w.err = r.Err; r.Err != nil {
 		return
@@ -94,8 +96,8 @@ func (w *watched) update(r live.Result, now time.Time, all bool) {
 	}
 }
 
-// dropIdle stops following logs that have not grown. An active log gets a few
-// seconds for that.
+// dropIdle stops checking partitions for stalls if their logs have not grown. A
+// recently active partition gets a few more seconds to grow.
 func (w *watched) dropIdle(active partitionSet) {
 	maps.DeleteFunc(w.positions, func(p strategy.TopicPartition, at position) bool {
 		return at.grew.IsZero() && (!active[p] || w.polled.Sub(w.began) >= recently)
@@ -111,8 +113,9 @@ func (w *watched) suspect() bool {
 
 func (w *watched) gone() bool { return (&live.Result{Err: w.err}).Missing() }
 
-// stalled returns, by member, the partitions whose lag began to grow at least so
-// long ago. A record that has only just arrived is not due for a commit yet.
+// stalled returns, by member, the partitions whose lag has been growing without
+// a commit for at least the given time. A record that has only just arrived is
+// not due for a commit yet.
 func (w *watched) stalled(least time.Duration) map[string][]strategy.TopicPartition {
 	members := map[string][]strategy.TopicPartition{}
 	for _, p := range slices.SortedFunc(maps.Keys(w.positions), strategy.TopicPartition.Compare) {

@@ -9,14 +9,14 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// A Client is a [sarama.Client] that is connected. It is safe for concurrent use.
+// A Client is a connected [sarama.Client]. It is safe for concurrent use.
 type Client struct {
 	sarama.Client
 
 	target  *target
 	gate    *gate
 	addr    string
-	cluster *embedded.Cluster // nil for a real one
+	cluster *embedded.Cluster // nil for a real cluster
 }
 
 var errCut = errors.New("the connections were closed")
@@ -30,14 +30,15 @@ func (c *Client) Addrs() []string {
 	return c.target.brokers
 }
 
-// Cut closes all connections at once, also those that others made with the client's Config, and lets no new ones through. Requests
-// that are on their way fail. To end a command's requests with its context:
+// Cut closes all connections immediately and refuses new ones. This includes
+// connections that other clients opened with this client's Config. Requests in
+// flight fail. To cancel a command's requests when its context ends:
 //
 //	defer context.AfterFunc(ctx, client.Cut)()
 func (c *Client) Cut() { c.gate.Shut(errCut) }
 
-// Close ends the client and all its connections, and the embedded cluster with it. After the first call it does nothing and returns
-// [sarama.ErrClosedClient].
+// Close closes the client and its connections, and stops the embedded cluster
+// if there is one. Later calls do nothing and return [sarama.ErrClosedClient].
 func (c *Client) Close() error {
 	err := c.Client.Close()
 	c.gate.Shut(net.ErrClosed)

@@ -14,8 +14,9 @@ import (
 	"github.com/assignkit/assignkit/clientprops"
 )
 
-// readCommandConfig returns the settings of --command-config, to use in place
-// of a profile's. Stores and credentials are in their properties field.
+// readCommandConfig returns the settings from --command-config, which replace a
+// profile. Key stores, trust stores and credentials are in the result's
+// properties field.
 func (o *Options) readCommandConfig(warn io.Writer) (settings, error) {
 	if o.profile != "" || o.file != "" {
 		return settings{}, cmdutil.Usage("--command-config replaces a profile; leave out --profile and --config")
@@ -32,7 +33,7 @@ func (o *Options) readCommandConfig(warn io.Writer) (settings, error) {
 	}
 	c, err := p.Config()
 	if brokers := p.Brokers(); err == nil && len(o.flags.brokers) == 0 && brokers != nil {
-		if _, invalid := addresses(strings.Join(brokers, ",")); invalid != nil { // its text may quote a secret
+		if _, invalid := addresses(strings.Join(brokers, ",")); invalid != nil { // that error may quote a secret
 			err = errors.New("bootstrap.servers is not a list of HOST:PORT")
 		}
 	}
@@ -47,13 +48,14 @@ func (o *Options) readCommandConfig(warn io.Writer) (settings, error) {
 	return s, nil
 }
 
-// override removes the properties that the flags s replace, so that a missing
-// store or an unsupported login in the file is no obstacle.
+// override removes the properties that the flags in s replace. A missing key
+// store or an unsupported SASL setting in the file then causes no error.
 func (s settings) override(p clientprops.Properties) {
 	drop := func(prefix string) {
 		maps.DeleteFunc(p, func(key, _ string) bool { return strings.HasPrefix(key, prefix) })
 	}
-	// Dropping Java's settings below must not turn verification off either.
+	// Drop librdkafka's switch too, so that it cannot turn certificate
+	// verification off once Java's settings are removed below.
 	if s.tlsCA != "" || s.tlsServerName != "" || s.tlsInsecure != nil || p["sasl.jaas.config"] != "" {
 		drop("enable.ssl.certificate.verification")
 	}
@@ -85,8 +87,8 @@ func (s settings) override(p clientprops.Properties) {
 	}
 }
 
-// advice returns a hint that names flags, or else one that names a setting of
-// file, if there is such a file.
+// advice returns a hint for an error message. It suggests the setting if a
+// properties file is in use, and the flags if file is "".
 func advice(file, flags, setting string) string {
 	if file == "" {
 		return flags
@@ -111,10 +113,11 @@ func (t *target) switchTLS(flags string) string {
 	return advice(t.tlsFile, flags, protocolSetting(!*t.tls, t.mechanism != ""))
 }
 
-// fileLogin reports whether the login comes from --command-config.
+// fileLogin reports whether the SASL settings come from --command-config.
 func (s settings) fileLogin() bool { return s.properties != nil && s.properties.Net.SASL.Enable }
 
-// markedTokens tells a provider's errors from a broker's; see tokenError.
+// markedTokens wraps a token provider's errors in tokenError, to distinguish
+// them from broker errors.
 type markedTokens struct{ sarama.AccessTokenProvider }
 
 // Token returns the provider's token.

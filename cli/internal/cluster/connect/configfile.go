@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// maxConfig is larger than any file of profiles.
+// maxConfig limits the size of the profile file.
 const maxConfig = 1 << 20
 
 // A configFile parses profiles strictly. Unknown or duplicate keys, wrong types
@@ -82,7 +82,7 @@ func (c *configFile) profile(n *yaml.Node) (settings, error) {
 	return s, err
 }
 
-// brokers takes a list of addresses, or one.
+// brokers parses a list of addresses or a single address.
 func (c *configFile) brokers(n *yaml.Node, s *settings) error {
 	items := []*yaml.Node{n}
 	if n.Kind == yaml.SequenceNode {
@@ -136,7 +136,7 @@ func (c *configFile) mapping(n *yaml.Node, what string, known keys) error {
 	})
 }
 
-// each goes through the keys and values of a mapping. It joins the errors of take.
+// each calls take for every key and value of a mapping, and joins the errors.
 func (c *configFile) each(n *yaml.Node, what string, take func(key, value *yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode {
 		return c.At(n, "%s must be a mapping, not %s", what, strictyaml.Kind(n))

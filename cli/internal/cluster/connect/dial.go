@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// headStart is how long an address has before the next one is tried as well.
+// headStart is how long a connection attempt runs before the next address is
+// tried in parallel.
 const headStart = 250 * time.Millisecond
 
 // Dial connects to the cluster that the flags, environment and profile name. It
@@ -133,7 +134,7 @@ func (t *target) attempt(ctx context.Context, until time.Time, secured *tls.Conf
 		g.Shut(err)
 		return nil, err
 	}
-	if !stop() { // the gate is already closing
+	if !stop() { // ctx has ended, so the connections are being closed
 		_ = client.Close()
 		return nil, broker(addr, ErrSilent, context.Cause(ctx), "did not respond within %s (--timeout)", t.timeout)
 	}
@@ -179,7 +180,8 @@ func reason(err error) string {
 }
 
 // Config checks the settings as [Options.Dial] does, but does not connect. It
-// returns the addresses and the configuration for connections of one's own.
+// returns the addresses and the configuration, so that the caller can open its
+// own connections.
 func (o *Options) Config(warn io.Writer) ([]string, *sarama.Config, error) {
 	t, err := o.resolve(warn)
 	if err != nil {

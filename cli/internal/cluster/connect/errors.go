@@ -9,13 +9,13 @@ import (
 // The kinds of [*Error], for errors.Is.
 var (
 	ErrUnreachable = errors.New("no broker can be reached")      // refused, unknown host, no route, closed at once
-	ErrSilent      = errors.New("a broker does not respond")     // within the timeout
-	ErrNotKafka    = errors.New("not a Kafka broker")            // something else answers
+	ErrSilent      = errors.New("a broker does not respond")     // the timeout expired
+	ErrNotKafka    = errors.New("not a Kafka broker")            // another kind of server responded
 	ErrWantsTLS    = errors.New("a broker expects TLS")          // the client used plain text
 	ErrNoTLS       = errors.New("a broker does not use TLS")     // the client used TLS
 	ErrCertificate = errors.New("a certificate is not accepted") // the broker's or the client's
-	ErrMechanism   = errors.New("SASL mechanism mismatch")       // or only one side uses SASL
-	ErrCredentials = errors.New("SASL authentication failed")    // user, password or token
+	ErrMechanism   = errors.New("SASL mechanism mismatch")       // also if only one side uses SASL
+	ErrCredentials = errors.New("SASL authentication failed")    // wrong user, password or token
 	ErrDenied      = errors.New("an ACL is missing")             // authenticated, but not authorized
 )
 
@@ -37,7 +37,8 @@ func (e *Error) Unwrap() []error {
 	return []error{e.Kind, e.Cause}
 }
 
-// broker makes an [*Error] about one broker. The text follows its address.
+// broker returns an [*Error] about one broker. Its message is "the broker at
+// ADDR" followed by the formatted text.
 func broker(addr string, kind, cause error, format string, args ...any) *Error {
 	return &Error{Addr: addr, Kind: kind, Cause: cause, Text: "the broker at " + addr + " " + fmt.Sprintf(format, args...)}
 }

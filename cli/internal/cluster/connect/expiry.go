@@ -24,8 +24,9 @@ func validity(c *x509.Certificate) string {
 	return ""
 }
 
-// explainExpiry blames an expired client certificate for err, or returns nil.
-// A broker may only send a general alert, or close the connection.
+// explainExpiry attributes err to the client certificate if that is expired or
+// not yet valid, and returns nil if not. The broker does not always name the
+// cause: it may send a generic alert or just close the connection.
 func (p *prober) explainExpiry(err error) error {
 	if p.secured == nil {
 		return nil
@@ -41,8 +42,9 @@ func (p *prober) explainExpiry(err error) error {
 	return nil
 }
 
-// expiryRecorder notes when the last token expires, if it is a JWT. The broker
-// decides whether to accept it, but does not say why it refuses.
+// expiryRecorder records when the latest token expires, if it is a JWT. The
+// time is used only in error messages, because a broker does not say why it
+// rejects a token.
 type expiryRecorder struct {
 	sarama.AccessTokenProvider
 	expiry atomic.Int64 // Unix time, or 0

@@ -20,7 +20,8 @@ const (
 	Cluster Resource = "Cluster"
 )
 
-// An Access is what a request needs an ACL for: Describe on Group billing. A cluster has no name.
+// An Access is an ACL that a request needs, such as Describe on Group billing.
+// Name is empty for the Cluster resource.
 type Access struct {
 	Operation string
 	Resource  Resource

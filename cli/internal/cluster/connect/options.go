@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 )
 
-// Options are the connection flags of a command. They have no secrets in them: those are read by Dial.
+// Options holds a command's connection flags. It contains no secrets; Dial
+// reads them later.
 type Options struct {
 	flags   settings
 	profile string // --profile
@@ -22,7 +23,7 @@ type Options struct {
 	commandConfig string
 }
 
-// AddFlags adds the flags to a command. They are the same for all.
+// AddFlags adds the shared connection flags to a command.
 func AddFlags(cmd *cobra.Command, o *Options) {
 	o.flags.addFlags(cmd)
 	cmd.Flags().StringVar(&o.profile, "profile", "",
@@ -60,7 +61,8 @@ func (o *Options) profileNames() []string {
 type target struct {
 	settings
 	password Secret
-	// The path of --command-config, unless flags decide about TLS or SASL.
+	// The path of --command-config, for error hints. Each is empty if flags
+	// override the file's TLS or SASL settings.
 	tlsFile, saslFile string
 }
 

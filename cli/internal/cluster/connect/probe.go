@@ -33,7 +33,8 @@ const (
 	illegalState         = 34 // the listener does not use SASL
 )
 
-// probe returns nil if a broker answers as it should.
+// probe checks that the broker is reachable and accepts the TLS and SASL
+// settings.
 func (p *prober) probe() error {
 	conn, err := p.open(p.secured)
 	if err != nil {
@@ -84,7 +85,7 @@ func (p *prober) login() error {
 	var err error
 	select {
 	case err = <-result:
-	case <-p.done: // the gate cannot interrupt a request to a token endpoint or a KDC
+	case <-p.done: // closing connections cannot interrupt a request to a token endpoint or a KDC
 		err = errTimeout
 	}
 	var token *tokenError
@@ -145,9 +146,9 @@ func (p *prober) open(secured *tls.Config) (net.Conn, error) {
 	return over, nil
 }
 
-// shakeHands performs the TLS handshake. A plain-text broker may read its first
-// bytes as a request size and wait for more. So after half of the time,
-// shakeHands also tries a plain-text request.
+// shakeHands performs the TLS handshake. A plain-text broker may read the
+// handshake's first bytes as a request size and wait for more. So after half of
+// the remaining timeout, shakeHands also tries a plain-text request.
 func (p *prober) shakeHands(conn net.Conn, over *tls.Conn) error {
 	var plain error
 	asked := make(chan struct{})
@@ -240,14 +241,14 @@ func (p *prober) notKafka(first []byte) error {
 	return broker(p.addr, ErrNotKafka, nil, "is not a Kafka broker: it responded with %q; check the port", first)
 }
 
-// late reports whether the deadline caused err, directly or by closing the
-// gate.
+// late reports whether the deadline caused err, either directly or by closing
+// the connection.
 func (p *prober) late(err error) bool {
 	return silent(err) || errors.Is(p.gate.Cause(), errTimeout)
 }
 
-// silent returns an [ErrSilent]. The first verb in text gets the duration, and
-// the others get args.
+// silent returns an [ErrSilent]. text is a format string whose first verb gets
+// the timeout; the other verbs get args.
 func (p *prober) silent(cause error, text string, args ...any) error {
 	return broker(p.addr, ErrSilent, cause, text, append([]any{p.target.timeout}, args...)...)
 }
@@ -286,7 +287,8 @@ func (p *prober) speaksPlain() bool {
 	return err == nil
 }
 
-// errTimeout shuts the gate when the time is over.
+// errTimeout is the cause with which connections are closed when --timeout
+// expires.
 var errTimeout = errors.New("timeout")
 
 // silent reports whether err is a timeout.

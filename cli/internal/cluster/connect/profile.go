@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 )
 
-// configPath says where profiles are.
+// configPath returns the path of the profile file.
 func (o *Options) configPath() (string, error) {
 	if o.file != "" {
 		return o.file, nil
@@ -29,7 +29,8 @@ func (o *Options) configPath() (string, error) {
 	return filepath.Join(dir, "assignkit", "config.yaml"), nil
 }
 
-// readProfile returns the settings of the profile that is named. Without a name there are none, and no file is read.
+// readProfile returns the settings of the selected profile. If none is
+// selected, it returns empty settings without reading the file.
 func (o *Options) readProfile() (settings, error) {
 	name := o.profile
 	if name == "" {

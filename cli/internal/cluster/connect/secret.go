@@ -6,18 +6,19 @@ import (
 	"strings"
 )
 
-// maxSecret is larger than any password or token. It keeps a wrong file name from filling the memory.
+// maxSecret limits the size of a password or token file, so that naming the
+// wrong file cannot exhaust memory.
 const maxSecret = 64 << 10
 
 const redacted = "[secret]"
 
-// A Secret is a password. However it is printed, encoded or logged, also as a field of something else, it shows as "[secret]"; only
-// Reveal returns it. The zero value is no secret.
+// A Secret holds a password or token. It is always printed, encoded and logged
+// as "[secret]", and only Reveal returns its value. The zero value is empty.
 type Secret struct {
 	reveal func() string // a function, as reflection can print any other field
 }
 
-// NewSecret hides a text.
+// NewSecret wraps text in a Secret.
 func NewSecret(text string) Secret { return Secret{reveal: func() string { return text }} }
 
 // Reveal returns the secret.
@@ -30,13 +31,13 @@ func (s Secret) Reveal() string {
 
 func (s Secret) String() string { return redacted }
 
-// GoString is for %#v.
+// GoString hides the secret from %#v.
 func (s Secret) GoString() string { return redacted }
 
-// MarshalText is for JSON, YAML and the like.
+// MarshalText hides the secret from encoders such as JSON and YAML.
 func (s Secret) MarshalText() ([]byte, error) { return []byte(redacted), nil }
 
-// LogValue is for slog.
+// LogValue hides the secret from slog.
 func (s Secret) LogValue() slog.Value { return slog.StringValue(redacted) }
 
 // readSecret reads a secret from a file and strips the trailing newline. Errors

@@ -25,7 +25,7 @@ const (
 	noSASL      = "none"
 )
 
-// mechanisms is what --sasl takes.
+// mechanisms lists the valid values of --sasl.
 var mechanisms = []string{plain, scramSHA256, scramSHA512, oauthBearer, noSASL}
 
 // settings holds the values of flags or a profile. Zero values are unset.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// maxPEM is larger than any file of certificates.
+// maxPEM limits the size of a certificate or key file.
 const maxPEM = 16 << 20
 
 // tlsConfig loads the certificate and key files. It returns nil without TLS.

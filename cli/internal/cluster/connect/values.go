@@ -16,7 +16,7 @@ import (
 
 // This file parses the values that flags and profiles share.
 
-// addresses reads a list of brokers.
+// addresses parses a comma-separated list of broker addresses.
 func addresses(text string) ([]string, error) {
 	var list []string
 	for part := range strings.SplitSeq(text, ",") {
@@ -82,7 +82,7 @@ func (s *settings) setTimeout(text string) error {
 	return nil
 }
 
-// oldest is the oldest version that commands work with.
+// oldest is the oldest Kafka version that the commands support.
 var oldest = sarama.V2_4_0_0
 
 func (s *settings) setVersion(text string) error {
@@ -94,7 +94,7 @@ func (s *settings) setVersion(text string) error {
 	return nil
 }
 
-// kafkaVersion reads 3.6 and 3.6.1.
+// kafkaVersion parses a version such as 3.6 or 3.6.1.
 func kafkaVersion(text string) (sarama.KafkaVersion, error) {
 	full := text
 	if strings.Count(full, ".") == 1 {

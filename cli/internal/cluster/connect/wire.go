@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// maxAnswer limits a probe's response. A larger one is not from a broker.
+// maxAnswer limits the size of a probe's response. A larger response cannot
+// come from a Kafka broker.
 const maxAnswer = 16 << 20
 
 // notKafkaError holds the first bytes of a response that is not Kafka's.

@@ -31,8 +31,8 @@ func (r *Request) Ask(p strategy.TopicPartition, at int64) {
 
 // A Response is the leader's result for one partition.
 type Response struct {
-	Offset int64 // -1 if there is no record of that time or a later one
-	Err    error // [sarama.ErrIncompleteResponse] if the answer lacks the partition, or a [sarama.KError]
+	Offset int64 // -1 if no record has the requested timestamp or a later one
+	Err    error // a [sarama.KError], or [sarama.ErrIncompleteResponse] if the partition is missing
 }
 
 // Send returns one response per partition, in the order of Ask. An error

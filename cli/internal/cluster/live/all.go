@@ -19,7 +19,8 @@ type Result struct {
 	Err   error
 }
 
-// AnyGroup is the name in a result for a broker that does not list its groups.
+// AnyGroup is the Name of a Result that reports a broker's failure to list its
+// groups.
 const AnyGroup = "*"
 
 // A Survey reads many groups in a few requests per broker, and remembers their
@@ -28,15 +29,15 @@ type Survey struct {
 	Client *connect.Client
 
 	coordinators map[string]Broker
-	others       map[string]string // what the groups are that are not of consumers
+	others       map[string]string // the kind of each non-consumer group, by name
 }
 
-// Read reads the named groups, or all consumer groups if names is empty. Groups
-// are read as they are, also during a rebalance.
+// Read reads the named groups, or all consumer groups if names is empty. It
+// does not wait for rebalances to finish.
 //
 // Results are sorted by name. A group that cannot be read has its error in its
-// result; the returned error is about the cluster. Calls of progress do not
-// overlap. When ctx ends, so does the use of the client, as for [Read].
+// result; the returned error concerns the whole cluster. Calls of progress do
+// not overlap. Cancelling ctx makes the client unusable, as in [Read].
 func (v *Survey) Read(ctx context.Context, names []string, progress func(done, total int)) ([]Result, error) {
 	defer context.AfterFunc(ctx, v.Client.Cut)()
 	s := &session{ctx: ctx, client: v.Client}
@@ -85,7 +86,7 @@ func (v *Survey) Read(ctx context.Context, names []string, progress func(done, t
 	for i := range results {
 		switch r := &results[i]; {
 		case r.Err != nil:
-			delete(v.coordinators, r.Name) // it may have moved
+			delete(v.coordinators, r.Name) // the coordinator may have moved
 		case r.Group == nil:
 			r.Err = noGroup(r.Name, listed)
 		default:
@@ -95,8 +96,8 @@ func (v *Survey) Read(ctx context.Context, names []string, progress func(done, t
 	return results, cmp.Or(s.topics(groups), ctx.Err())
 }
 
-// list learns the groups of all brokers, and returns a result for each broker
-// that fails.
+// list lists the groups of all brokers and caches their coordinators. It
+// returns a result for each broker that fails.
 func (v *Survey) list(s *session) (failed []Result, err error) {
 	brokers, err := s.listEach()
 	if err != nil {

@@ -7,19 +7,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Balance says how even a group's loads are. A load is a member's number of
-// partitions over its capacity. Draining members are left out.
+// Balance says how even a group's loads are. A load is a member's partition
+// count divided by its capacity. Draining members are left out.
 type Balance struct {
 	Members          int
 	Max, Min         float64
 	BestMax, BestMin float64
-	Moves            int  // the fewest that reach the best loads
-	Even             bool // the loads are the best already
-	Estimated        bool // the solver's budget ended before it proved the best loads
+	Moves            int  // fewest partition moves that reach the best balance
+	Even             bool // the balance is already optimal
+	Estimated        bool // the solver ran out of budget before proving the optimum
 }
 
-// Balance compares what members have with the most even loads that their
-// subscriptions allow.
+// Balance compares the current assignment with the most even loads that the
+// members' subscriptions allow.
 func (g *Group) Balance() (*Balance, error) {
 	group := g.Strategy()
 	now := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}

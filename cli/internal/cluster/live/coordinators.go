@@ -37,7 +37,7 @@ type Coordinated struct {
 	Group  string
 	Broker *Broker // nil if the request failed
 	Err    error   // why Broker is nil
-	Listed bool    // the group is in the cluster's list, and may be described
+	Listed bool    // ListGroups returned the group
 }
 
 // Retry limits for when Metadata and FindCoordinator disagree. Brokers learn of
@@ -52,8 +52,8 @@ const (
 // coordinator is missing or does not lead the group's partition. It sends no
 // FindCoordinator while __consumer_offsets is missing, as that would create it.
 //
-// The error concerns the whole cluster; see [Coordinated] for each group's.
-// Cancelling ctx makes the client unusable, as in [Read].
+// The returned error concerns the whole cluster; errors for single groups are
+// in [Coordinated]. Cancelling ctx makes the client unusable, as in [Read].
 func Coordinators(ctx context.Context, client *connect.Client, groups []string) (*Placement, []string, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
@@ -158,7 +158,8 @@ func (p *Placement) settled() bool {
 	return true
 }
 
-// Of returns the partition of a group, nil if it is not known.
+// Of returns the group's partition of __consumer_offsets, or nil if it is
+// unknown.
 func (p *Placement) Of(group string) *Replicated {
 	if len(p.Partitions) == 0 {
 		return nil
@@ -166,7 +167,8 @@ func (p *Placement) Of(group string) *Replicated {
 	return &p.Partitions[grouplog.Partition(group, int32(len(p.Partitions)))]
 }
 
-// Agrees says whether the coordinator that the cluster names for group i leads the group's partition, if both are known.
+// Agrees reports whether the coordinator of group i leads the group's partition
+// of __consumer_offsets. known is false if either broker is unknown.
 func (p *Placement) Agrees(i int) (agrees, known bool) {
 	g := &p.Groups[i]
 	at := p.Of(g.Group)

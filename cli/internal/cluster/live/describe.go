@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The states of groups, of both types, as brokers call them.
+// Kafka's names for the states of classic and KIP-848 groups.
 const (
 	stateDead      = "Dead"
 	statePreparing = "PreparingRebalance"
@@ -33,8 +33,8 @@ func describeGroup(name string) connect.Access {
 }
 
 // describe requests the members and assignments of a coordinator's groups. The
-// result for a group that does not exist has neither a group nor an error. A
-// coordinator that is not ready causes one of the errors of [notReady].
+// result for a group that does not exist has neither a group nor an error. Use
+// [notReady] to recognize errors from a coordinator that is not ready.
 func (s *session) describe(coordinator Broker, names []string) []Result {
 	results, open := make([]Result, len(names)), map[string]*Result{}
 	for i, name := range names {
@@ -53,8 +53,8 @@ func (s *session) describe(coordinator Broker, names []string) []Result {
 	return results
 }
 
-// describeConsumer fills in the groups of the consumer protocol, and removes
-// them from open.
+// describeConsumer fills in the results for KIP-848 groups, and removes them
+// from open, the map of pending results.
 func (s *session) describeConsumer(coordinator Broker, open map[string]*Result) error {
 	req := sarama.NewConsumerGroupDescribeRequest(s.version())
 	req.GroupIDs = slices.Sorted(maps.Keys(open))
@@ -108,8 +108,8 @@ func consumerMember(d *sarama.ConsumerGroupMemberDescription) Member {
 	return m
 }
 
-// describeClassic fills in the groups of the classic protocol, and removes them
-// from open.
+// describeClassic fills in the results for classic groups, and removes them
+// from open, the map of pending results.
 func (s *session) describeClassic(coordinator Broker, open map[string]*Result) error {
 	req := s.describeRequest(slices.Sorted(maps.Keys(open))...)
 	resp, err := ask(s, s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) {
@@ -138,7 +138,7 @@ func classicGroup(coordinator Broker, d *sarama.GroupDescription) *Group {
 		State: d.State, Protocol: d.Protocol, Epoch: strategy.NoGeneration,
 	}
 	switch {
-	case g.ProtocolType != "" && g.ProtocolType != "consumer": // not the consumer protocol's metadata
+	case g.ProtocolType != "" && g.ProtocolType != "consumer": // the metadata holds no consumer subscriptions
 	case moving(d.State): // the broker returns no metadata
 		for _, m := range d.Members {
 			g.Members = append(g.Members, classicMember(m))

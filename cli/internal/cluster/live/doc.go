@@ -8,13 +8,14 @@
 //
 // Groups of the consumer protocol (KIP-848) are read with
 // ConsumerGroupDescribe, all others with DescribeGroups. For a classic group
-// the broker returns the members' raw bytes. If those cannot be decoded, only
-// the affected member is set aside. No request returns a classic group's
-// generation. Committed offsets come from the coordinator. Log end offsets come
-// from the partition leaders, with one request per leader.
+// the broker returns each member's metadata as raw bytes. A decoding failure
+// affects only that member. No request returns a classic group's generation.
+// Committed offsets come from the coordinator. Log end offsets come from the
+// partition leaders, with one request per leader.
 //
 // # Permissions
 //
-// Reading needs Describe on the group and on its topics. A topic without that
-// ACL gets a remark, and only what the group reveals about it is shown.
+// Reading needs Describe on the group and on its topics. If a topic lacks that
+// ACL, [Group.Remarks] says so, and only the topic's assigned partitions are
+// shown.
 package live

@@ -15,17 +15,17 @@ var (
 	// ErrNoGroup means that the group does not exist or is hidden from the
 	// user.
 	ErrNoGroup = errors.New("no such group")
-	// ErrRebalancing means that a rebalance outlasted the wait.
+	// ErrRebalancing means that a rebalance outlasted [Options.Wait].
 	ErrRebalancing = errors.New("the group is rebalancing")
-	// ErrNotConsumers means that the group is of another kind, such as
-	// Connect's.
+	// ErrNotConsumers means that the group is not a consumer group, but for
+	// example a Kafka Connect group.
 	ErrNotConsumers = errors.New("not a consumer group")
 )
 
 // A GroupError says why a group cannot be shown.
 type GroupError struct {
 	Group string
-	State string // for ErrRebalancing: the last that was seen
+	State string // for ErrRebalancing: the last state seen
 	Kind  error  // one of the errors above
 	Text  string
 }

@@ -25,27 +25,27 @@ type Broker struct {
 type Group struct {
 	Name         string
 	Type         string // [Classic] or [Consumer]
-	ProtocolType string // "consumer", or "" of a classic group that has only committed offsets
-	Protocol     string // the assignor's name on the wire, or the broker's own; "" without members
-	State        string // as the broker calls it
+	ProtocolType string // "consumer", or "" for a classic group that has only committed offsets
+	Protocol     string // name of the client-side or server-side assignor; "" without members
+	State        string // the state name that the broker reports
 	// Epoch is the epoch of the last assignment. It is [strategy.NoGeneration]
 	// for a classic group, whose generation brokers do not report.
 	Epoch       int32
 	Coordinator Broker
 	Members     []Member // in the order of [strategy.Member.Compare]
 	Topics      []Topic  // subscribed, assigned or with committed offsets; sorted by name
-	// Remarks has one sentence for each anomaly or read failure. Those about
-	// members come before those about topics.
+	// Remarks has one sentence for each anomaly or read failure. Remarks about
+	// members come before remarks about topics.
 	Remarks []string
-	// Load is nil unless [Options.Load] is set and a member has a report. LoadErr
-	// says why the reports could not be fetched.
+	// Load is nil unless [Options.Load] is set and a member has published a
+	// load report. LoadErr says why the reports could not be fetched.
 	Load    *Load
 	LoadErr error
 
 	OffsetsUnknown bool // the coordinator did not return the committed offsets
 	CommitsUnknown bool // the caller could not find out which topics are Standalone
 
-	committed offsets // until Topics has them
+	committed offsets // temporary; fillTopics moves these offsets into Topics
 }
 
 // A Member is a member of a consumer group.
@@ -56,13 +56,14 @@ type Member struct {
 	Host       string // without the slash that brokers put before it
 	Rack       string // "" if unknown
 	Topics     []string
-	// Pattern is the regular expression that the member subscribes with, if it does. Topics then has what it matches.
+	// Pattern is the member's subscription regex, if it has one. Topics then
+	// includes the matching topics.
 	Pattern string
 	Owned   []strategy.TopicPartitions // the current assignment, sorted
 	Target  []strategy.TopicPartitions // the target assignment (KIP-848)
 	Epoch   int32                      // as in Group
 
-	// Only assignkit members send these.
+	// Only assignkit members send these fields.
 	Labels   map[string]string
 	Capacity int32 // 0 means 1
 	Draining bool
@@ -84,17 +85,17 @@ func (m *Member) Count() int { return strategy.Count(m.Owned) }
 type Topic struct {
 	Name       string
 	Subscribed bool // a member subscribes to it
-	Standalone bool // the caller found that a client commits for it without joining
+	Standalone bool // set by the caller if a client commits offsets without joining
 	// Gone means that the topic does not exist, and Denied that the user may
 	// not describe it. Its partitions are then inferred from the group.
 	Gone, Denied bool
 	counted      bool // the partition count is known
 
-	Racks     [][]string // of the replicas, nil where brokers have none
+	Racks     [][]string // racks of the replicas; nil if brokers have no racks
 	Leaders   []string   // each leader's rack, or ""; nil if brokers have no racks
 	Owner     []int32    // index into Group.Members, or [strategy.NoOwner]
-	Committed []int64    // or [Unknown]
-	End       []int64    // of the log, or [Unknown]
+	Committed []int64    // committed offsets, or [Unknown]
+	End       []int64    // log end offsets, or [Unknown]
 }
 
 // Lag is how many records of a partition the group has not committed, or [Unknown].
@@ -114,7 +115,8 @@ func (t *Topic) TotalLag() int64 {
 	return sum
 }
 
-// Lags returns the sum of the known lags of each member's partitions, and that of all partitions of the group.
+// Lags returns the total lag of each member and of the whole group. An unknown
+// lag counts as 0.
 func (g *Group) Lags() (members []int64, all int64) {
 	members = make([]int64, len(g.Members))
 	for i := range g.Topics {
@@ -206,8 +208,8 @@ func (g *Group) Strategy() strategy.Group {
 	return out
 }
 
-// Relabel lets apply change each member's labels and capacity, as a member
-// table does.
+// Relabel calls apply to change each member's labels and capacity, for example
+// from a member table file.
 func (g *Group) Relabel(apply func(*strategy.Member)) {
 	for i := range g.Members {
 		m := &g.Members[i]

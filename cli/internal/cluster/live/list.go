@@ -14,10 +14,10 @@ import (
 // A Summary is one entry in a list of groups.
 type Summary struct {
 	Name         string
-	Type         string // [Classic], [Consumer], or another of Kafka's: share, streams
+	Type         string // [Classic], [Consumer], or another group type such as share or streams
 	ProtocolType string // consumer, connect, ...; "" if no member has ever joined
 	Protocol     string // the assignor's name; "" in a rebalance and where it is not known
-	State        string // as the broker calls it
+	State        string // the state name that the broker reports
 	Members      int    // -1 if not known
 	Coordinator  Broker
 }
@@ -47,7 +47,7 @@ func List(ctx context.Context, client *connect.Client) ([]Summary, error) {
 	}
 	out := slices.Concat(lists...)
 	slices.SortFunc(out, func(a, b Summary) int { return cmp.Compare(a.Name, b.Name) })
-	// A group that moves to another coordinator meanwhile may be in the lists of both.
+	// A group whose coordinator changes during the listing may appear twice.
 	return slices.CompactFunc(out, func(a, b Summary) bool { return a.Name == b.Name }), nil
 }
 
@@ -58,7 +58,8 @@ type listing struct {
 	err    error
 }
 
-// otherKind says what a listed group is, or returns "" for a group of consumers.
+// otherKind returns a group's type or protocol type, or "" for a consumer
+// group.
 func (l listing) otherKind(name string) string {
 	if kind := cmp.Or(l.resp.GroupsData[name].GroupType, Classic); kind != Classic && kind != Consumer {
 		return kind
@@ -78,10 +79,11 @@ func (s *session) listed() ([]listing, error) {
 	return brokers, err
 }
 
-// listEach is listed with the error of each broker in its listing.
+// listEach asks all brokers for their groups. A broker's error goes into its
+// listing and does not fail the call.
 func (s *session) listEach() ([]listing, error) {
 	needs := connect.Access{Operation: "Describe", Resource: connect.Cluster}
-	if err := s.client.RefreshMetadata(); err != nil { // brokers come and go
+	if err := s.client.RefreshMetadata(); err != nil { // the set of brokers may have changed
 		return nil, s.explain(err, needs)
 	}
 	brokers := s.client.Brokers()

@@ -14,19 +14,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Load is what the members of a group have measured. Its maps lack the members
-// and partitions without a report.
+// Load holds the load that a group's members have measured and reported. Its
+// maps omit members and partitions without a report.
 type Load struct {
 	Utilisation   map[string]float64                  // by member id
-	Shares        map[strategy.TopicPartition]float64 // of the partition's owner
+	Shares        map[strategy.TopicPartition]float64 // fraction of its owner's capacity that a partition uses
 	MembersNeeded float64
 	TooHot        []strategy.TopicPartition // sorted
 
 	survey *workload.Survey
 }
 
-// BalancesLoad reports whether the group's assignor is load, which does not
-// balance partition counts.
+// BalancesLoad reports whether the group uses the "load" assignor, which does
+// not balance partition counts.
 func (g *Group) BalancesLoad() bool { return strings.TrimPrefix(g.Protocol, "cooperative-") == "load" }
 
 // ReportsOf returns the group whose load reports g stores, or "" if g is an
@@ -38,7 +38,8 @@ func (g *Group) ReportsOf() string {
 	return ReportsOf(g.Name, len(g.Members))
 }
 
-// ReportsOf is [Group.ReportsOf] for a group whose offsets are not known.
+// ReportsOf is like [Group.ReportsOf], but decides from only the group's name
+// and member count.
 func ReportsOf(name string, members int) string {
 	if of, ok := strings.CutSuffix(name, workload.GroupSuffix); ok && members == 0 {
 		return of
@@ -46,9 +47,9 @@ func ReportsOf(name string, members int) string {
 	return ""
 }
 
-// load adds the members' reports to a complete group. Most groups have none, and
-// their users no ACL for them, so only a group that needs reports gets a remark
-// if they cannot be fetched.
+// load adds the members' load reports to a fully read group. Most groups have
+// no reports, and most users lack the ACL to read them. So a failed fetch
+// causes a remark only if the group uses the "load" assignor.
 func (s *session) load(g *Group) error {
 	if of := g.ReportsOf(); of != "" {
 		g.Remarks = append(g.Remarks, fmt.Sprintf("this group only stores the load reports of group %q", of))
@@ -82,7 +83,8 @@ func (s *session) load(g *Group) error {
 
 type reportBlocks = map[string]map[int32]*sarama.OffsetFetchResponseBlock
 
-// fetchReports asks the report group's own coordinator.
+// fetchReports fetches load reports, which are stored as offset metadata of an
+// auxiliary group. That group has its own coordinator.
 func (s *session) fetchReports(name string) (reportBlocks, error) {
 	if err := s.findCoordinator(name); err != nil {
 		return nil, err
@@ -103,8 +105,8 @@ func (s *session) fetchReports(name string) (reportBlocks, error) {
 	return fetched.Blocks, nil
 }
 
-// decodeReports returns the reports of the group's partitions, and adds one
-// remark for all that are unreadable.
+// decodeReports returns the load reports of the group's partitions. If any are
+// unreadable, it adds a single remark.
 func (g *Group) decodeReports(blocks reportBlocks) workload.Reports {
 	reports, unreadable, first := workload.Reports{}, 0, ""
 	for i := range g.Topics {

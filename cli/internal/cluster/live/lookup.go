@@ -17,7 +17,8 @@ type Lookup struct {
 	At        int64 // a time in milliseconds, [LogStart] or [StableEnd]
 }
 
-// The ends of what a reader of committed records can see.
+// Values of Lookup.At that select the log start offset and the last stable
+// offset.
 const (
 	LogStart  = sarama.OffsetOldest
 	StableEnd = sarama.OffsetNewest
@@ -73,8 +74,8 @@ func IsEmbedded(ctx context.Context, client *connect.Client) bool {
 
 func aboutCluster(ctx context.Context, client *connect.Client) (*sarama.MetadataResponse, error) {
 	s := &session{ctx: ctx, client: client}
-	req := sarama.NewMetadataRequest(s.version(), []string{"__consumer_offsets"}) // none would mean all
-	// Only versions 8 to 10 have the field.
+	req := sarama.NewMetadataRequest(s.version(), []string{"__consumer_offsets"}) // an empty list would mean all topics
+	// Only versions 8 to 10 return the cluster's authorized operations.
 	req.Version, req.IncludeClusterAuthorizedOperations = min(req.Version, 10), true
 	return askAny(s, func(b *sarama.Broker) (*sarama.MetadataResponse, error) { return b.GetMetadata(req) })
 }

@@ -18,12 +18,12 @@ import (
 // offsets holds committed offsets by topic and partition.
 type offsets map[string]map[int32]int64
 
-// committed asks a coordinator for all committed offsets of its groups. It
-// leaves out those of topics that may not be described. A failure becomes the
-// error of the group's result.
+// committed fetches all committed offsets of a coordinator's groups. The broker
+// omits topics that the user may not describe. A failure becomes the error of
+// the group's result.
 func (s *session) committed(coordinator Broker, groups []*Result) {
-	// Brokers before Kafka 3.0 take one group per request. The version of the
-	// first response shows whether this one takes more.
+	// Brokers before Kafka 3.0 accept one group per request. The version of the
+	// first response shows whether this broker accepts several.
 	for n := 1; len(groups) > 0; {
 		batch := groups[:n]
 		groups = groups[n:]
@@ -116,11 +116,11 @@ func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetada
 // ends collects the ListOffsets responses of several leaders.
 type ends struct {
 	session *session
-	at      int64 // what is asked for: sarama.OffsetNewest, or a time in milliseconds
-	stable  bool  // the end is the last stable offset
+	at      int64 // sarama.OffsetNewest, sarama.OffsetOldest or a time in milliseconds
+	stable  bool  // request the last stable offset instead of the high watermark
 
 	mu     sync.Mutex
-	moved  []strategy.TopicPartition // their leader has changed
+	moved  []strategy.TopicPartition // partitions whose leader has changed or is unknown
 	found  map[strategy.TopicPartition]int64
 	failed map[strategy.TopicPartition]string // the reason
 }
@@ -136,7 +136,7 @@ func (e *ends) fail(err error, partitions ...strategy.TopicPartition) {
 	}
 }
 
-// ask asks all leaders at the same time.
+// ask sends ListOffsets to all leaders concurrently.
 func (e *ends) ask(wanted []strategy.TopicPartition, described map[string]*sarama.TopicMetadata) {
 	leaders := map[int32][]strategy.TopicPartition{}
 	for _, tp := range wanted {
@@ -159,7 +159,7 @@ func leaderOf(t *sarama.TopicMetadata, partition int32) int32 {
 	if t == nil {
 		return -1
 	}
-	if int(partition) < len(t.Partitions) && t.Partitions[partition].ID == partition { // as brokers list them
+	if int(partition) < len(t.Partitions) && t.Partitions[partition].ID == partition { // fast path for a sorted list
 		return t.Partitions[partition].Leader
 	}
 	for _, p := range t.Partitions {
@@ -197,7 +197,8 @@ func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
 	}
 }
 
-// enter copies the ends of a group's topics into it.
+// enter copies the log end offsets into the group, and adds remarks for failed
+// lookups.
 func (e *ends) enter(g *Group) {
 	failed := map[string]int{}
 	for i := range g.Topics {

@@ -21,8 +21,8 @@ type Options struct {
 	// instead of a [*GroupError]. A classic group then has members, but no
 	// subscriptions or assignments.
 	Moving bool
-	// Meanwhile, if not nil, is called once with a group whose rebalance has
-	// lasted a second and is still waited for.
+	// Meanwhile, if not nil, is called once if Read is still waiting for a
+	// rebalance after a second. It receives the group's current state.
 	Meanwhile func(*Group) error
 	// Load makes Read fill in [Group.Load].
 	Load bool
@@ -130,9 +130,11 @@ func (s *session) atRest(name string, o Options) (*Group, error) {
 // broker does not say which topic it denied.
 var anyTopic = connect.Access{Operation: "Describe", Resource: connect.Topic, Name: "*"}
 
-// notReady reports that a coordinator is being elected, moves, or has yet to read its log.
+// notReady reports whether err means that the coordinator is unavailable, has
+// moved or is still loading.
 func notReady(err error) bool {
-	return errors.Is(err, sarama.ErrConsumerCoordinatorNotAvailable) || errors.Is(err, sarama.ErrNotCoordinatorForConsumer) ||
+	return errors.Is(err, sarama.ErrConsumerCoordinatorNotAvailable) ||
+		errors.Is(err, sarama.ErrNotCoordinatorForConsumer) ||
 		errors.Is(err, sarama.ErrOffsetsLoadInProgress)
 }
 

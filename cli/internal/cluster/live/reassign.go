@@ -16,8 +16,9 @@ import (
 const ReassignTopic = "assignkit-reassign"
 
 // Reassign makes the broker compute a new assignment for a KIP-848 group. Kafka
-// has no request for that, so a member that can get no partition joins and
-// leaves. It refuses a classic group, which that member would convert.
+// has no request for that, so a temporary member joins and leaves without
+// receiving partitions. Reassign rejects a classic group, because the join
+// would convert it to KIP-848.
 func Reassign(ctx context.Context, client *connect.Client, g *Group) error {
 	switch {
 	case len(g.Members) == 0:

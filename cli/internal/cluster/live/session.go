@@ -20,7 +20,7 @@ type session struct {
 	ctx    context.Context //nolint:containedctx // it lives no longer than the call that was given it
 	client *connect.Client
 
-	coordinator Broker // of the group that is read
+	coordinator Broker // the result of the latest findCoordinator
 }
 
 // version returns the newest Kafka version that requests may use.
@@ -51,9 +51,9 @@ func ask[T any](s *session, find func() (*sarama.Broker, error), send func(*sara
 	}
 }
 
-// patiently sends a request, and allows just the time to connect, authenticate
-// and get a response. Sarama alone would also wait out a broker's throttle
-// time.
+// patiently sends a request with a time limit that covers connecting,
+// authenticating and one response. Without the limit, Sarama would also wait
+// out a broker's throttle time.
 func patiently[T any](s *session, b *sarama.Broker, send func(*sarama.Broker) (T, error)) (T, error) {
 	most := 3 * s.client.Config().Net.ReadTimeout
 	ctx, cancel := context.WithTimeout(s.ctx, most)
@@ -79,7 +79,8 @@ func hungUp(err error) bool {
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
 }
 
-// broker finds a broker by id, even one that the client does not know yet.
+// broker returns a function that finds a broker by id, refreshing metadata if
+// the broker is unknown.
 func (s *session) broker(id int32) func() (*sarama.Broker, error) {
 	return func() (*sarama.Broker, error) {
 		b, err := s.client.Broker(id)
@@ -112,7 +113,8 @@ func (s *session) findCoordinator(group string) error {
 // maxAsked is how many brokers askAny tries.
 const maxAsked = 3
 
-// askAny sends a request that every broker can answer to one of them, and to others if it cannot be reached.
+// askAny sends a request that any broker can serve. If the request fails,
+// askAny tries another broker.
 func askAny[T any](s *session, send func(*sarama.Broker) (T, error)) (T, error) {
 	brokers := s.client.Brokers()
 	if b := s.client.LeastLoadedBroker(); b != nil { // usually already connected

@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// topics fills in what groups read: patterns, partitions, racks, owners, offsets.
+// topics resolves the groups' subscription patterns, and fills in their topics'
+// partitions, racks, owners and offsets.
 func (s *session) topics(groups []*Group) error {
 	var wanted []string
 	all := false
@@ -41,7 +42,8 @@ func (s *session) topics(groups []*Group) error {
 	for _, t := range meta.Topics {
 		described[t.Name] = t
 	}
-	// A list of all topics omits those that may not be described. Only a request by name tells them from deleted ones.
+	// A list of all topics omits topics that the user may not describe. Only a
+	// request by name distinguishes them from deleted topics.
 	if omitted := slices.DeleteFunc(named, func(name string) bool { return described[name] != nil }); all &&
 		len(omitted) > 0 {
 		more, err := s.metadata(omitted)
@@ -86,7 +88,8 @@ func (s *session) metadata(topics []string) (*sarama.MetadataResponse, error) {
 	return resp, s.explain(err, anyTopic)
 }
 
-// topicNames lists the topics that members subscribe to or have, and those with committed offsets.
+// topicNames lists the topics that are subscribed, are assigned or have
+// committed offsets.
 func (g *Group) topicNames() []string {
 	set := map[string]bool{}
 	for name := range g.committed {
@@ -104,8 +107,10 @@ func (g *Group) topicNames() []string {
 	return slices.Sorted(maps.Keys(set))
 }
 
-// matchPatterns adds the topics that patterns match to the subscriptions. Brokers match the whole name, in the syntax of RE2, which is
-// also Go's. Internal topics count only for members that have them.
+// matchPatterns adds the topics that match a member's pattern to its
+// subscription. Brokers match the whole name with RE2 syntax, which Go also
+// uses. An internal topic is added only if the member owns one of its
+// partitions.
 func (g *Group) matchPatterns(meta *sarama.MetadataResponse) {
 	matches := map[string][]string{}
 	for i := range g.Members {
@@ -181,7 +186,7 @@ func (g *Group) describeTopic(t *Topic, meta *sarama.TopicMetadata, racks map[in
 // fill allocates a topic's slices for at least n partitions.
 func (t *Topic) fill(n int, committed map[int32]int64) {
 	for p := range committed {
-		if t.Denied { // otherwise, commits beyond n are from before the topic was recreated
+		if t.Denied { // for readable topics, commits beyond n are left over from a deleted topic
 			n = max(n, int(p)+1)
 		}
 	}
@@ -238,7 +243,8 @@ func (g *Group) owners() {
 	g.Remarks = append(g.Remarks, odd.remarks()...)
 }
 
-// oddities are remarks that may be many: the first few are kept, and the others counted.
+// oddities collects remarks about invalid assignments. It keeps the first few
+// and counts the rest.
 type oddities struct {
 	first []string
 	more  int

@@ -19,25 +19,25 @@ import (
 // ErrTooMany means that [Recent] stopped at its limit.
 var ErrTooMany = errors.New("too many records")
 
-// Activity is what a group has recently written to [grouplog.Topic].
+// Activity summarizes a group's recent records in [grouplog.Topic].
 type Activity struct {
-	Rebalances int       // generations or group epochs
+	Rebalances int       // number of new generations or group epochs
 	Rebalanced time.Time // when the members or their partitions last changed
 
 	generation  int32
-	members     int             // of the last classic generation
+	members     int             // member count of the latest classic generation
 	growth      int             // members gained minus members lost
 	cooperative bool            // a join takes two generations
-	seen        map[string]bool // members of the consumer protocol
+	seen        map[string]bool // ids of the KIP-848 members seen so far
 	commits     map[strategy.TopicPartition]*commits
-	interval    time.Duration // the longest of all partitions; 0 until needed, -1 if unknown
+	interval    time.Duration // longest commit interval of any partition; 0 until computed, -1 if unknown
 }
 
-// commits is the recent past of a partition's offset.
+// commits holds a partition's recent commit history.
 type commits struct {
 	offset int64
-	times  [3]time.Time // when it last changed
-	writes [3]time.Time // when it was last committed, changed or not
+	times  [3]time.Time // times of the last three commits that changed the offset
+	writes [3]time.Time // times of the last three commits, changed or not
 	spaced []Commit
 }
 
@@ -47,7 +47,7 @@ type Commit struct {
 	Offset int64
 }
 
-// The commits that are kept of a partition cover more than a minute.
+// These limits keep more than a minute of each partition's commit history.
 const (
 	commitSpacing = 4 * time.Second
 	keptCommits   = 20
@@ -65,8 +65,9 @@ func (c *commits) interval() (longest time.Duration) {
 	return longest
 }
 
-// Recent returns the activity of groups since a time. After limit records it
-// returns what it has, with [ErrTooMany]. Other errors are those of [Read].
+// Recent returns the groups' activity since the given time. If there are more
+// than limit records, it returns a partial result with [ErrTooMany]. It can
+// also fail in the same ways as [Read].
 func Recent(
 	ctx context.Context, client *connect.Client, groups []string, since time.Time, limit int,
 ) (map[string]*Activity, error) {
@@ -87,7 +88,7 @@ func Recent(
 		Partitions: slices.Compact(partitions), From: callbacks.Start{From: callbacks.FromTimestamp, Time: since},
 	}
 	records := 0
-	// An open transaction would hide all that follows it from a reader of committed records.
+	// With read_committed, an open transaction would hide all later records.
 	_, err = read(ctx, client, recent, sarama.ReadUncommitted, func(e *Entry) {
 		if records++; records > limit {
 			stop(ErrTooMany)
@@ -101,7 +102,7 @@ func Recent(
 	return activity, err
 }
 
-// Add takes in the group's next record.
+// Add updates the activity with the group's next record.
 func (a *Activity) Add(e *Entry) {
 	if a.seen == nil {
 		a.seen, a.commits = map[string]bool{}, map[strategy.TopicPartition]*commits{}
@@ -148,9 +149,11 @@ func (a *Activity) Churn() int {
 	return a.Rebalances - max(a.growth, -a.growth)
 }
 
-// Overdue returns when a partition's offset will have stood for twice its usual
-// interval, or now if that is unknown. Kafka Streams, for one, commits only every
-// 30 seconds. An offset that is not in the history is taken to be new.
+// Overdue returns the time at which a partition's offset will have been
+// unchanged for twice its usual commit interval, or now if the interval is
+// unknown. Intervals vary by client: Kafka Streams commits only every 30
+// seconds. An offset that differs from the latest recorded commit counts as
+// just committed.
 func (a *Activity) Overdue(p strategy.TopicPartition, offset int64, now time.Time) time.Time {
 	c := a.commits[p]
 	if c == nil {
@@ -168,7 +171,8 @@ func (a *Activity) Overdue(p strategy.TopicPartition, offset int64, now time.Tim
 	return now.Add(2 * interval)
 }
 
-// Commits returns a partition's last commits, a few seconds apart or more.
+// Commits returns a sample of a partition's recent commits, at least
+// commitSpacing apart.
 func (a *Activity) Commits(p strategy.TopicPartition) []Commit {
 	if c := a.commits[p]; c != nil {
 		return c.spaced
@@ -184,8 +188,9 @@ func (a *Activity) Advanced(p strategy.TopicPartition) time.Time {
 	return time.Time{}
 }
 
-// Interval returns the time between a partition's commits. With too few of them,
-// it returns the longest of the other partitions, or else 0.
+// Interval returns the time between a partition's commits. If the partition has
+// too few commits, it returns the longest interval of any other partition, or 0
+// if none is known.
 func (a *Activity) Interval(p strategy.TopicPartition) time.Duration {
 	if c := a.commits[p]; c != nil && c.interval() > 0 {
 		return c.interval()
@@ -213,7 +218,8 @@ func (a *Activity) Standalone() bool {
 }
 
 // Committing returns the time of the last commit for a topic. It returns the
-// zero time if commits have stopped for two intervals and half a minute.
+// zero time if there has been no commit for two commit intervals or 30 seconds,
+// whichever is longer.
 func (a *Activity) Committing(topic string, now time.Time) (last time.Time) {
 	for p, c := range a.commits {
 		at, interval := c.writes[2], a.Interval(p)

@@ -24,19 +24,19 @@ type Digest struct {
 	names     map[string]bool
 	misplaced map[string]bool
 
-	// Of all groups:
+	// These counts cover all groups in the partition.
 	Unknown   map[string]int // records of unknown versions, by description
-	Malformed int            // records that cannot be decoded otherwise
-	Misplaced int            // records that hash to another partition, as the count changed
+	Malformed int            // records of known versions that cannot be decoded
+	Misplaced int            // records that hash elsewhere because the partition count changed
 	Dropped   int            // offsets beyond MaxKeys
 }
 
-// A Group is what is stored of one group.
+// A Group holds one group's stored records.
 type Group struct {
 	Name    string
 	Records map[grouplog.Kind]int // counts, including superseded records
 	Commits map[strategy.TopicPartition]*Held
-	State   *Held // of a classic group; nil if there is none
+	State   *Held // a classic group's metadata record, or nil
 }
 
 // Held is the newest record of a key.
@@ -58,7 +58,7 @@ func NewDigest(groups []string, partition, partitions int32) *Digest {
 	return d
 }
 
-// Add takes in a record. Records come in the order of the log.
+// Add adds a record to the digest. Records must be added in log order.
 func (d *Digest) Add(e *Entry) {
 	r := &e.Record
 	switch {
@@ -113,13 +113,14 @@ func newer(old *Held, e *Entry) *Held {
 	return h
 }
 
-// Group returns what is stored of a group that was asked for.
+// Group returns the stored records of a group that was passed to NewDigest.
 func (d *Digest) Group(name string) *Group { return d.groups[name] }
 
 // Names lists the groups that have records, sorted.
 func (d *Digest) Names() []string { return slices.Sorted(maps.Keys(d.names)) }
 
-// MisplacedNames lists the groups that belong into another partition, sorted.
+// MisplacedNames lists the groups whose names hash to another partition,
+// sorted.
 func (d *Digest) MisplacedNames() []string { return slices.Sorted(maps.Keys(d.misplaced)) }
 
 // Offsets returns the newest commit or tombstone of each partition, in order.

@@ -23,7 +23,7 @@ var ErrSilent = errors.New("timed out waiting for records")
 // An Entry is one record as it was read.
 type Entry struct {
 	Offset int64
-	Time   time.Time // of the broker that appended it
+	Time   time.Time // the record's timestamp, set by the broker
 	Record grouplog.Record
 	Err    error // a decoding error; Record is then incomplete
 }
@@ -39,8 +39,8 @@ type Log struct {
 var ReadACL = connect.Access{Operation: "Read", Resource: connect.Topic, Name: grouplog.Topic}
 
 // Read reads one partition of [grouplog.Topic] up to its last stable offset. It
-// calls each for every record, sequentially and in order. The entry is valid
-// only during the call, but its Record may be kept.
+// passes every record to the callback, sequentially and in order. The entry is
+// valid only during the call, but its Record may be kept.
 //
 // The client's timeout bounds each request. After three timeouts without
 // progress, Read returns [ErrSilent]. If ctx ends, it returns ctx.Err(). A
@@ -51,7 +51,8 @@ func Read(ctx context.Context, client *connect.Client, partition int32, each fun
 	return read(ctx, client, whole, sarama.ReadCommitted, each)
 }
 
-// read reads a range up to the present ends. The Log is of use for one partition.
+// read reads partitions up to their current end offsets. The returned Log is
+// meaningful only for a single partition.
 func read(
 	ctx context.Context, client *connect.Client, from consumer.Range, level sarama.IsolationLevel, each func(*Entry),
 ) (Log, error) {
@@ -98,7 +99,7 @@ func read(
 	return log, err
 }
 
-// reading is one call of Read.
+// reading holds the state of one call of read.
 type reading struct {
 	ended   chan struct{}
 	gaveUp  atomic.Bool

@@ -126,8 +126,8 @@ func (w *lineAssigner) file(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = src.Close() }()                              // it was only read
-	lines := input.NewObjects(input.Until(ctx, src), input.MaxLine) // so that the assignor is closed at once
+	defer func() { _ = src.Close() }()                              // the file was only read
+	lines := input.NewObjects(input.Until(ctx, src), input.MaxLine) // an interrupt must not wait for input
 	lines.Interactive = src.Size < 0
 	for {
 		if lines.Idle() {
@@ -159,7 +159,7 @@ func (w *lineAssigner) answer(ctx context.Context, where string, line []byte, pr
 		answer, problem = w.assign(ctx, where, line)
 	}
 	if ctx.Err() != nil {
-		return ctx.Err() // not the fault of the group
+		return ctx.Err() // an interrupt is not reported as the group's error
 	}
 	w.answered++
 	if problem != nil {

@@ -15,12 +15,12 @@ import (
 
 // A baseline indexes results by workload, strategy and seed.
 type baseline struct {
-	name  string // of the file
+	name  string // file name
 	order []key  // in input order
 	runs  map[key]map[uint64]bench.Total
 }
 
-// key is a workload under a strategy.
+// key identifies a workload and a strategy.
 type key struct{ workload, strategy string }
 
 func newBaseline() *baseline { return &baseline{runs: map[key]map[uint64]bench.Total{}} }
@@ -45,7 +45,7 @@ func (b *baseline) seeds(other *baseline, k key) []uint64 {
 	})
 }
 
-// readBefore reads the file of --compare, nil if there is none.
+// readBefore reads the --compare file. It returns nil if the flag is not set.
 func (o *options) readBefore() (*baseline, error) {
 	if o.compare == "" {
 		return nil, nil
@@ -54,7 +54,7 @@ func (o *options) readBefore() (*baseline, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = src.Close() }() // it was only read
+	defer func() { _ = src.Close() }() // the file was only read
 	limited, err := src.Limit(maxInput)
 	if err != nil {
 		return nil, err

@@ -30,10 +30,10 @@ type difference struct {
 	Workload string  `json:"workload"`
 	Strategy string  `json:"strategy"`
 	Figure   string  `json:"figure"`
-	Before   float64 `json:"before"` // the median of the seeds that both have
+	Before   float64 `json:"before"` // median over the seeds that both results share
 	Now      float64 `json:"now"`
 	Seeds    int     `json:"seeds"`
-	Changed  int     `json:"changed"`     // seeds for which it changed
+	Changed  int     `json:"changed"`     // number of seeds for which the figure changed
 	P        float64 `json:"p,omitempty"` // p-value, for time and memory
 	Verdict  verdict `json:"verdict"`
 
@@ -53,9 +53,9 @@ const (
 // contrast is the comparison of two baselines.
 type contrast struct {
 	differences    []difference
-	runs           int   // runs in both
-	missing, added []key // only in the old one; only in the new one
-	apart          []key // in both, but with no common seed
+	runs           int   // number of runs that both baselines contain
+	missing, added []key // only in the old baseline; only in the new baseline
+	apart          []key // in both baselines, but with no common seed
 }
 
 func compare(before, after *baseline) *contrast {
@@ -97,7 +97,8 @@ func (f *figure) value(b *baseline, k key, seed uint64) float64 {
 }
 
 // compare returns a figure's difference over the same seeds, or nil. Any change
-// in a deterministic figure counts. A measured one must change significantly.
+// in a deterministic figure counts. A change in time or memory must be
+// statistically significant.
 func (f *figure) compare(was, is []float64) *difference {
 	d := &difference{Figure: f.name, Before: median(was), Now: median(is), Seeds: len(was), Verdict: other, figure: f}
 	ups, downs := 0, 0

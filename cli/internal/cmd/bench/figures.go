@@ -27,9 +27,9 @@ type kind uint8
 
 const (
 	always  kind = iota
-	nonzero      // unless always 0
-	wide         // with -o wide, unless always 0
-	cost         // where it was measured
+	nonzero      // shown unless it is 0 in every row
+	wide         // shown with -o wide, unless it is 0 in every row
+	cost         // shown with --time
 )
 
 // docs/bench.md describes the figures.
@@ -149,7 +149,7 @@ func scaled(x float64) string {
 	return output.Number(x)
 }
 
-// worst is the worst of several runs: the largest, or the smallest where more is better.
+// worst returns the largest value, or the smallest if higher values are better.
 func (f *figure) worst(list []float64) float64 {
 	if f.higher {
 		return slices.Min(list)

@@ -11,15 +11,15 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// A book collects the data for --html: totals of all seeds, and steps of the
-// first.
+// A book collects the data for --html: the totals of all seeds, and the steps
+// of the first seed.
 type book struct {
 	tables
 	data  page.Data
 	first []*bench.Result // the current workload's results for the first seed
 }
 
-// newBook returns nil if no page is wanted.
+// newBook returns nil if --html is not set.
 func (o *options) newBook(s *bench.Suite) *book {
 	if o.html == "" {
 		return nil
@@ -56,7 +56,8 @@ func (b *book) close() error {
 	return nil
 }
 
-// caseOf converts results to a page case, with assignments if they were kept.
+// caseOf converts one workload's results to a section of the HTML report. It
+// includes assignments if the runs kept them.
 func caseOf(results []*bench.Result) (c page.Case, err error) {
 	var kept []*simulation.Result
 	for _, r := range results {
@@ -110,7 +111,7 @@ func (b *book) write() error {
 	return nil
 }
 
-// facts says how much was run.
+// facts describes the number of workloads and the seeds.
 func (b *book) facts() string {
 	text := output.Count(len(b.suite.Workloads), "workload")
 	if b.suite.Seeds <= 1 {
@@ -194,7 +195,7 @@ func (b *book) ofSeeds(workload string) page.Table {
 	return t.Table
 }
 
-// A growing table gets one column after another.
+// growing is a table that is built one column at a time.
 type growing struct{ page.Table }
 
 func (t *growing) add(c page.Column, cells []page.Cell) {

@@ -26,7 +26,7 @@ func (o *options) writer(s *bench.Suite, before *baseline) writer {
 	return &tables{options: o, suite: s, v: v}
 }
 
-// jsonLines prints each result as a line, as soon as it is there.
+// jsonLines prints each result as a JSON line as soon as it arrives.
 type jsonLines struct {
 	out   io.Writer
 	steps bool

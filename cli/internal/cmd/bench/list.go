@@ -5,7 +5,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// printList lists workloads: a table, or a JSON line each.
+// printList prints the workloads as a table or as JSON lines.
 func (o *options) printList(list []bench.Workload) error {
 	if o.format == output.JSON {
 		for _, w := range list {

@@ -28,7 +28,8 @@ const (
 	profiles = "profiles"
 )
 
-// load returns the workloads that the command line names, in its order, each once.
+// load returns the selected workloads in command-line order, without
+// duplicates.
 func (o *options) load() ([]bench.Workload, error) {
 	names := o.workloads
 	if len(names) == 0 {
@@ -55,7 +56,7 @@ func (o *options) load() ([]bench.Workload, error) {
 	return list, nil
 }
 
-// find returns the workloads that a name, a pattern or a file means.
+// find returns the workloads that a name, pattern or file path selects.
 func (o *options) find(known []bench.Workload, name string) ([]bench.Workload, error) {
 	switch name {
 	case all:
@@ -144,7 +145,7 @@ func (o *options) open(file string) (bench.Workload, error) {
 	if err != nil {
 		return bench.Workload{}, err
 	}
-	defer func() { _ = src.Close() }() // it was only read
+	defer func() { _ = src.Close() }() // the file was only read
 	limited, err := src.Limit(maxInput)
 	if err != nil {
 		return bench.Workload{}, err
@@ -180,5 +181,5 @@ func checked(w bench.Workload, s *simulation.Scenario) (bench.Workload, error) {
 	return w, nil
 }
 
-// maxInput is how many bytes of a file are read.
+// maxInput is the maximum size of an input file, in bytes.
 const maxInput = 64 << 20

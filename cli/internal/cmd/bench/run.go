@@ -98,7 +98,8 @@ func closeAll(list []bench.Strategy) error {
 	return errors.Join(errs...)
 }
 
-// runAll hands the results to w and the page, and returns how many there were.
+// runAll runs the suite and passes the results to w and the HTML report. It
+// returns the number of finished runs.
 func (o *options) runAll(ctx context.Context, s *bench.Suite, w writer, pages *book) (done int, err error) {
 	o.io.Linger.Store(int64(linger))
 	bar := newBar(o.io, s.Runs())
@@ -130,7 +131,8 @@ type verdicts struct {
 	told             []string // the first failure messages
 }
 
-// A suite is a workload under a strategy: a check for each seed and assertion.
+// A suite holds the JUnit cases of one workload and strategy, with one case per
+// seed and assertion.
 type suite struct {
 	name  string
 	cases []junit.Case

@@ -25,8 +25,8 @@ func mannWhitney(a, b []float64) float64 {
 	return exactTail(ranks, sum, len(a))
 }
 
-// doubledRanks returns all ranks, and the sum of a's. They are doubled so that
-// mean ranks are integers.
+// doubledRanks returns the ranks of all values, and the rank sum of the first
+// sample. Ranks are doubled so that the mean rank of tied values is an integer.
 func doubledRanks(a, b []float64) (ranks []int, sum int) {
 	type value struct {
 		x   float64
@@ -76,7 +76,8 @@ func exactTail(ranks []int, sum, n int) float64 {
 			}
 		}
 	}
-	// Twice the distance from the mean, total*n/len, in whole numbers.
+	// distance measures how far a rank sum is from the mean. It is scaled by
+	// len(ranks) to stay an integer.
 	distance := func(s int) int { return max(s*len(ranks)-total*n, total*n-s*len(ranks)) }
 	all, apart := 0.0, 0.0
 	for s, w := range ways[n] {

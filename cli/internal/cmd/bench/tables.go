@@ -83,7 +83,7 @@ func (t *tables) groups() (list [][]bench.Workload) {
 type sum struct {
 	bench.Total
 	strategy           string
-	runs, even, frugal int // all runs; optimally balanced ones; ones without excess moves
+	runs, even, frugal int // counts of all runs, optimally balanced runs, and runs without excess moves
 }
 
 func (t *tables) sums() []sum {
@@ -107,7 +107,7 @@ func (t *tables) sums() []sum {
 				all.Rounds, all.Disturbed = all.Rounds+x.Rounds, all.Disturbed+x.Disturbed
 			}
 		}
-		if all.runs > 0 { // none if interrupted early
+		if all.runs > 0 { // an interrupt may leave a strategy without runs
 			list = append(list, all)
 		}
 	}
@@ -177,7 +177,7 @@ func (t *tables) shown(workloads []bench.Workload) (list []*figure) {
 	return list
 }
 
-// absent says whether a figure is 0 throughout.
+// absent reports whether a figure is 0 in every run of the workloads.
 func (t *tables) absent(f *figure, workloads []bench.Workload) bool {
 	for _, w := range workloads {
 		for _, r := range t.of(w.Name) {
@@ -252,7 +252,7 @@ func (r *row) cell(f *figure) (c output.Cell, worst string) {
 			if x > 0 {
 				c.Text, worst = "<="+c.Text, "<="+worst
 			}
-		case "excess", "voluntary_minimum": // unknown
+		case "excess", "voluntary_minimum": // these figures are unknown without the exact optimum
 			return output.Cell{Text: "-", Style: output.Faint}, ""
 		}
 	}

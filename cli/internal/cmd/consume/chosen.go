@@ -14,7 +14,7 @@ type choice struct {
 	has        map[int32]bool // partitions as a set
 }
 
-// choices are what --partition asks for.
+// choices holds the values of --partition.
 type choices []choice
 
 // maxChosen bounds how many partitions of a topic may be asked for, so that a mistyped range does not take all memory.

@@ -18,13 +18,13 @@ import (
 const (
 	// explainTime is how long the explanations of one rebalance may take.
 	explainTime = 10 * time.Second
-	// maxMoved is how many partitions that moved are explained after one rebalance.
+	// maxMoved limits the moved partitions that are explained per rebalance.
 	maxMoved = 10
 	// maxAsked is how many rebalances may wait to be explained.
 	maxAsked = 16
 )
 
-// questions are what --explain asks for.
+// questions holds the values of --explain.
 type questions struct {
 	moved bool
 	of    []strategy.TopicPartition
@@ -139,8 +139,9 @@ func (s *session) explain(ctx context.Context, e *consumer.RebalanceEnded) {
 	}
 }
 
-// changes lists the first few partitions whose owner changed, except those in
-// told, and counts the rest. Withheld partitions count as unowned.
+// changes lists the first few partitions whose owner changed, and counts the
+// rest. It skips the partitions in told, which are already explained. Withheld
+// partitions count as unowned.
 func changes(d *consumer.Decision, told []strategy.TopicPartition) (list []strategy.TopicPartition, more int, err error) {
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil {
@@ -161,7 +162,8 @@ func changes(d *consumer.Decision, told []strategy.TopicPartition) (list []strat
 	return list, more, nil
 }
 
-// leader prints which member leads, as only the leader can explain.
+// leader prints the group leader's id, because only the leader can explain an
+// assignment.
 func (p *printer) leader(e *consumer.RebalanceEnded) error {
 	if p.json {
 		return p.print(&line{Event: "explain", Member: e.MemberID, Generation: &e.Generation, Leader: e.LeaderID})

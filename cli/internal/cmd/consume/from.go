@@ -12,7 +12,7 @@ import (
 // A point is a start or end position, given as an offset or a time.
 type point struct {
 	offset int64
-	time   time.Time // zero: it is an offset
+	time   time.Time // zero if the position is an offset
 }
 
 var errNoPoint = errors.New("not an offset or a time")

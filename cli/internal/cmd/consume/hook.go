@@ -20,7 +20,8 @@ import (
 // secret is the prefix of environment variables that are hidden from hooks.
 const secret = "ASSIGNKIT_SASL_"
 
-// A hook is a command for the shell, "" for none.
+// A hook is a shell command that runs in a callback. An empty command does
+// nothing.
 type hook struct {
 	flag, command string
 	errors        io.Writer // receives the command's output
@@ -74,7 +75,7 @@ func (h *hook) run(
 	cmd := exec.CommandContext(ctx, "sh", "-c", h.command) //nolint:gosec // that is what the flag is for
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(append(in, '\n')), h.errors, h.errors
 	cmd.WaitDelay = time.Second // a child of the shell may hold the output open
-	if what == "prepare" {      // it is cancelled routinely; the other hooks stay in the terminal's process group
+	if what == "prepare" {      // only this hook is routinely cancelled, so only it gets its own process group
 		killTogether(cmd)
 	}
 	for _, v := range os.Environ() {

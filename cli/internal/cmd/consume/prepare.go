@@ -21,8 +21,8 @@ func (o *options) checkPrepare() error {
 	return nil
 }
 
-// callbacks has OnPrepare only with --on-prepare, because a prepared move costs
-// the group one more rebalance.
+// callbacks returns the consumer's callbacks. They include OnPrepare only with
+// --on-prepare, because a prepared move costs the group one more rebalance.
 func (s *session) callbacks() callbacks.Callbacks {
 	o := s.options
 	if o.onPrepare == "" {

@@ -44,7 +44,7 @@ func isPlugin(a strategy.Assignor) bool {
 	return ok
 }
 
-// reload reads lock files again, upgrades plugins, and says how that went.
+// reload rereads the lock files, upgrades plugins and prints the outcome.
 func (s *session) reload(ctx context.Context) {
 	if err := plugin.ReloadAll(ctx); err != nil {
 		s.problem(fmt.Sprintf("reloading plugins: %v", err))

@@ -77,13 +77,13 @@ func (o *options) reader(brokers []string, now time.Time) consumer.ReaderConfig 
 	return cfg
 }
 
-// A replay is one run without a group.
+// A replay holds the state of a --partition run, which reads without a group.
 type replay struct {
 	options *options
 	printer printer
 	reader  *consumer.Reader
 	records atomic.Int64
-	enough  atomic.Bool           // all records that were asked for are printed
+	enough  atomic.Bool           // --count has been reached
 	failure atomic.Pointer[error] // first output error
 }
 
@@ -162,7 +162,7 @@ func (r *replay) keep(err error) {
 	}
 }
 
-// end tells that a partition was read to its end.
+// end prints that a partition has reached the end of its range.
 func (p *printer) end(e *consumer.RangeEnded) error {
 	if p.json {
 		return p.print(&line{Event: "end", Topic: e.Partition.Topic, Partition: &e.Partition.Partition, Offset: &e.Next})

@@ -44,7 +44,7 @@ func run(ctx context.Context, o *options) error {
 		return err
 	}
 	if s.consumer, err = consumer.New(*cfg); err != nil {
-		return cmdutil.Usage("%s", flagNames.Replace(err.Error())) // it only looks at the configuration
+		return cmdutil.Usage("%s", flagNames.Replace(err.Error())) // New fails only for an invalid configuration
 	}
 	o.io.Linger.Store(int64(leaving + time.Second))
 	defer s.reloads(cfg.Assignors)()
@@ -61,7 +61,7 @@ func run(ctx context.Context, o *options) error {
 	return errors.Join(s.failed(), withoutLateHooks(err))
 }
 
-// A session is one run.
+// A session holds the command's state while it runs as a group member.
 type session struct {
 	options  *options
 	printer  printer
@@ -183,7 +183,7 @@ func (c closer) Close() error { return strategy.Close(c.Assignor) }
 // errEnough leaves records unprocessed once the requested count is reached.
 var errEnough = errors.New("enough records")
 
-// handle prints a record, and commits it.
+// handle prints a record, and commits it if --commit is sync or async.
 func (s *session) handle(ctx context.Context, m *consumer.Message) error {
 	n := s.records.Add(1)
 	if s.options.count > 0 && n > s.options.count {

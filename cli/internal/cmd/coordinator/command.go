@@ -54,7 +54,7 @@ groups.
 The exit code is 3 if the cluster reports a coordinator that is not the leader
 of the group's partition.`
 
-// NewCommand returns the command. runF is called in place of the command's work, if it is not nil.
+// NewCommand returns the command. If runF is not nil, it replaces run.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
 	o := &options{io: io}
 	if runF == nil {

@@ -57,7 +57,7 @@ func run(ctx context.Context, o *options) error {
 	return a.contradiction()
 }
 
-// ask queries the cluster to fill in a.
+// ask queries the cluster and fills in the findings.
 func (o *options) ask(ctx context.Context, client *connect.Client, a *findings) error {
 	cluster, names, err := live.Coordinators(ctx, client, o.groups)
 	if err != nil {
@@ -183,7 +183,8 @@ func (a *findings) partition(i, count int) int32 {
 	return grouplog.Partition(a.groups[i], a.counts[count])
 }
 
-// movers lists the groups that would be looked for in another partition.
+// movers lists the groups that would map to another partition if
+// __consumer_offsets had a.counts[count] partitions.
 func (a *findings) movers(count int) (names []string) {
 	for i, name := range a.groups {
 		if a.partition(i, count) != a.partition(i, 0) {
@@ -193,7 +194,8 @@ func (a *findings) movers(count int) (names []string) {
 	return names
 }
 
-// contents returns the partition that a group was read from, nil if none was.
+// contents returns the records read from group i's partition, or nil if the
+// partition was not read.
 func (a *findings) contents(i int) *contents {
 	p := a.partition(i, 0)
 	for _, c := range a.logs {
@@ -204,8 +206,8 @@ func (a *findings) contents(i int) *contents {
 	return nil
 }
 
-// contradiction returns an error if a reported coordinator is not the computed
-// one.
+// contradiction returns an error if a group's reported coordinator does not
+// lead the group's partition.
 func (a *findings) contradiction() error {
 	var errs []error
 	for i := range a.cluster.Groups {

@@ -124,7 +124,7 @@ func (r *report) brokers(i int) []output.Cell {
 	return row
 }
 
-// change says what another number of partitions would do to the groups.
+// change describes how a different partition count would affect the groups.
 func (r *report) change(dst []byte, count int) []byte {
 	movers := r.movers(count)
 	with := fmt.Sprintf("With %d partitions instead of %d, ", r.counts[count], r.counts[0])
