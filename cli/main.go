@@ -26,7 +26,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// The exit codes. They are a help topic as well; see package root.
+// The exit codes. Package root documents them in a help topic.
 const (
 	exitOK          = 0
 	exitError       = 1
@@ -65,7 +65,8 @@ func Main(ctx context.Context, args []string, streams Streams) int {
 	}
 }
 
-// execute runs a command and writes out what it printed. A panic, most likely in an assignor of the caller's own, becomes an error.
+// execute runs a command and flushes its output. It converts a panic, for
+// example in a custom assignor, to an error.
 func execute(ctx context.Context, args []string, io *iostreams.Streams) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -91,7 +92,7 @@ func report(err error, streams Streams) int {
 	case errors.As(err, &exit):
 		return exit.Code
 	case isClosedPipe(err):
-		return exitClosedPipe // whoever read the output has seen enough
+		return exitClosedPipe // the reader, such as head, has exited
 	case errors.Is(err, context.Canceled):
 		code, err = exitInterrupted, errors.New("interrupted")
 	case errors.As(err, &usage):

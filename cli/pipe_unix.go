@@ -7,6 +7,7 @@ import (
 	"syscall"
 )
 
-// closedPipe lists what writing to a pipe without a reader returns. On the process's own standard output the runtime ends the
-// program by SIGPIPE before that, which a shell reports with the same code.
+// closedPipe lists the errors from writing to a pipe without a reader. On
+// standard output, such a write kills the process with SIGPIPE instead. A shell
+// reports exit code 141 in both cases.
 var closedPipe = []error{syscall.EPIPE, io.ErrClosedPipe}

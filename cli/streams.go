@@ -44,7 +44,7 @@ func OS() Streams {
 	return s
 }
 
-// programName is what the program was started as, without its folder.
+// programName returns the executable's name without its directory or ".exe".
 func programName(args []string) string {
 	if len(args) == 0 || args[0] == "" {
 		return ""
@@ -72,7 +72,8 @@ func (s *Streams) internal() *iostreams.Streams {
 	return internal
 }
 
-// size returns the terminal's current size, with the columns capped at width.
+// size returns the terminal's current size. If the size is unknown, it returns
+// width columns and 0 rows.
 func size(out io.Writer, width int) (columns, rows int) {
 	if f, ok := out.(term.File); ok {
 		columns, rows, _ = term.GetSize(f.Fd())

@@ -61,7 +61,8 @@ func (p Properties) Config() (*sarama.Config, error) {
 	return c, nil
 }
 
-// refusals match "key=value" of settings that must not be ignored.
+// refusals lists unsupported settings that must cause an error. Each pattern is
+// matched against "key=value".
 var refusals = []struct {
 	setting func() *regexp.Regexp
 	advice  string
@@ -76,7 +77,7 @@ var refusals = []struct {
 		lazy.Regexp(`^sasl\.oauthbearer\.(assertion\.|grant\.type=.*(?i:jwt-bearer))`),
 		"use a client secret instead of an assertion, or a token in a file",
 	}, {
-		lazy.Regexp(`^sasl\.oauthbearer\.metadata\.authentication\.type=[^nN]`), // any but none
+		lazy.Regexp(`^sasl\.oauthbearer\.metadata\.authentication\.type=[^nN]`), // any value except "none"
 		"use a client secret instead of a cloud's metadata service, or a token in a file",
 	}, {
 		lazy.Regexp(`^ssl\.engine\.factory\.class=`),
@@ -88,7 +89,7 @@ var refusals = []struct {
 }
 
 var (
-	// builtIn matches the classes of Kafka whose work this package does.
+	// builtIn matches the Kafka classes that this package reimplements.
 	builtIn = lazy.Regexp(`^org\.apache\.kafka\.common\.security\.[a-z.]+\.(OAuthBearerLoginCallbackHandler|` +
 		`(Default|ClientCredentials|File)JwtRetriever|(Default|Client)JwtValidator|` +
 		`DefaultSslEngineFactory|DefaultLogin)$`)
@@ -135,7 +136,8 @@ func (p Properties) secures(key string) bool {
 		strings.HasPrefix(key, "sasl.") && strings.HasPrefix(protocol, "SASL")
 }
 
-// essential lists the settings whose loss would change the connection.
+// essential lists the settings that are checked for misspellings, because
+// ignoring them would change how the client connects.
 var essential = strings.Fields(`bootstrap.servers security.protocol sasl.mechanism sasl.jaas.config ssl.key.password
 	ssl.truststore.location ssl.truststore.password ssl.keystore.location ssl.keystore.password
 	ssl.endpoint.identification.algorithm`)

@@ -19,7 +19,7 @@ func (p Properties) kerberosConfig(options Properties) (sarama.GSSAPIConfig, err
 	c := sarama.GSSAPIConfig{
 		KerberosConfigPath: cmp.Or(os.Getenv("KRB5_CONFIG"), "/etc/krb5.conf"),
 		ServiceName:        cmp.Or(options["serviceName"], p["sasl.kerberos.service.name"]),
-		DisablePAFXFAST:    true, // Java does not use it, and Active Directory refuses it
+		DisablePAFXFAST:    true, // Java does not use FAST, and Active Directory refuses it
 	}
 	if c.ServiceName == "" {
 		return c, errors.New("sasl.kerberos.service.name is missing; it is usually kafka")
@@ -34,7 +34,7 @@ func (p Properties) kerberosConfig(options Properties) (sarama.GSSAPIConfig, err
 	case strings.EqualFold(options["useKeyTab"], "true") && options["keyTab"] != "" && user != "":
 		c.AuthType, c.KeyTabPath = sarama.KRB5_KEYTAB_AUTH, strings.TrimPrefix(options["keyTab"], "file:")
 		data, err := readFile(c.KeyTabPath)
-		if err == nil && keytab.New().Unmarshal(data) != nil { // that error quotes the keys
+		if err == nil && keytab.New().Unmarshal(data) != nil { // Unmarshal's error would reveal the keys
 			err = fmt.Errorf("%s is not a keytab", c.KeyTabPath)
 		}
 		return c, err

@@ -59,7 +59,8 @@ func (p Properties) withJavaNames() Properties {
 	return q
 }
 
-// skipsVerification is false for a Java file, because Java always verifies.
+// skipsVerification reports whether certificate verification is turned off. It
+// returns false for a Java client's file, because Java always verifies.
 func (p Properties) skipsVerification() bool {
 	verify, err := strconv.ParseBool(strings.ToLower(p[verification]))
 	return err == nil && !verify && !slices.ContainsFunc(slices.Collect(maps.Keys(p)), javaLine().MatchString)

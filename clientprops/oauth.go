@@ -109,8 +109,8 @@ func (t *tokenProvider) fetch() error {
 	} else if err != nil {
 		return err
 	}
-	// Java also refreshes after 80% of the lifetime. A token without one is
-	// not cached.
+	// Refresh after 80% of the token's lifetime, as Java does. A token without
+	// an expiry is not cached.
 	t.token, t.refresh = token.AccessToken, time.Now().Add(time.Until(token.Expiry)/5*4)
 	return nil
 }

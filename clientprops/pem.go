@@ -18,8 +18,9 @@ import (
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
-// pemBlock replaces encoding/pem, which needs line breaks. A value that is
-// continued with backslashes has none.
+// pemBlock matches a PEM block. Package encoding/pem cannot be used, because it
+// needs line breaks, and a property that is continued with backslashes loses
+// them.
 var pemBlock = lazy.Regexp(`(?s)-----BEGIN ([A-Z ]+)-----(.*?)-----END`)
 
 func (s *store) addPEM(text []byte, keyPassword string, withKeys bool) error {
@@ -108,7 +109,7 @@ func decryptTripleDES(der []byte, password string) []byte {
 		}
 		return out[:length]
 	}
-	block, _ := des.NewTripleDESCipher(derive(1, 24)) // the length is right
+	block, _ := des.NewTripleDESCipher(derive(1, 24)) // cannot fail for a 24-byte key
 	cipher.NewCBCDecrypter(block, derive(2, des.BlockSize)).CryptBlocks(info.Data, info.Data)
 	return info.Data // the key parser ignores the padding
 }

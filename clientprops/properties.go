@@ -89,7 +89,7 @@ func (p Properties) under(prefix string) Properties {
 
 // decode drops a byte order mark, and converts UTF-16 to UTF-8.
 func decode(text []byte) []byte {
-	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // it replaces invalid input
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // cannot fail: invalid input is replaced
 	return bytes.TrimSpace(text)
 }
 
@@ -98,7 +98,7 @@ func readFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }() // the file was only read
 	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if len(data) > maxFile {
 		return nil, errors.New(path + " is larger than 16 MiB")

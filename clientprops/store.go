@@ -42,7 +42,8 @@ func (p Properties) openStore(prefix, inline string, withKeys bool) (*store, err
 	case path == "" && inline == "":
 		return nil, nil
 	case path != "":
-		// As in word, an appended line must not reach an error.
+		// A stray backslash appends the next line to the path. Keep that line
+		// out of errors if it holds a secret.
 		if secretSetting().MatchString(path) {
 			return nil, fmt.Errorf("%s.location runs into the next setting; put each on its own line", prefix)
 		}
@@ -81,7 +82,8 @@ func (s *store) addCert(der []byte) error {
 
 func (s *store) addJKS(data []byte, password, keyPassword string, withKeys bool) error {
 	jks := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases())
-	// The password only protects the digest, which Java skips without one.
+	// The password only protects the file's digest. Java skips the digest check
+	// if there is no password.
 	err := jks.Load(bytes.NewReader(data), []byte(password))
 	if err != nil && (password != "" || err.Error() != "got invalid digest") {
 		return errors.New("wrong store password, or a damaged file")
@@ -124,8 +126,9 @@ func (s *store) addPKCS12(data []byte, password string) (err error) {
 	return nil
 }
 
-// keyPairs finds the certificate chain of each key. The order in the store is
-// no guide, because keystores often hold unrelated CA certificates too.
+// keyPairs finds the certificate chain of each key. It does not rely on the
+// order in the store, because keystores often hold unrelated CA certificates
+// too.
 func (s *store) keyPairs() ([]tls.Certificate, error) {
 	var pairs []tls.Certificate
 	for _, key := range s.keys {

@@ -26,7 +26,8 @@ func (p Properties) usesStrimzi(options Properties) bool {
 		p["sasl.oauthbearer.token.endpoint.url"] == "" && len(options.under("oauth.")) > 0
 }
 
-// strimziProvider takes Strimzi's JAAS options without their prefix "oauth.".
+// strimziProvider builds a token provider from Strimzi's JAAS options. The keys
+// of o omit the prefix "oauth.".
 func strimziProvider(o Properties) (*tokenProvider, error) {
 	t := &tokenProvider{token: o["access.token"], extensions: o.under("sasl.extension.")}
 	if path := o["access.token.location"]; path != "" {

@@ -33,7 +33,8 @@ func (p Properties) tlsConfig() (*tls.Config, error) {
 	if p.skipsVerification() {
 		c.InsecureSkipVerify = true
 	} else if algorithm, set := p[hostCheck]; set && algorithm == "" {
-		// Go can only turn off all checks, so the chain is verified here.
+		// Go cannot turn off only the host name check. Turn off all checks, and
+		// verify the chain here.
 		c.InsecureSkipVerify = true
 		c.VerifyConnection = func(s tls.ConnectionState) error {
 			chain := s.PeerCertificates

@@ -68,7 +68,8 @@ func BalanceStrategy(a strategy.Assignor) sarama.BalanceStrategy {
 	return &saramaStrategy{host: host}
 }
 
-// saramaFix is logged where a rebalance is due, as a strategy cannot start one.
+// saramaFix is the advice that is logged when the group needs a rebalance. A
+// Sarama strategy cannot trigger a rebalance itself.
 const saramaFix = "add or remove a member, or use package saramagroup"
 
 // BalanceOptions configures [BalanceStrategyFor]. The zero value is valid.
@@ -77,26 +78,28 @@ type BalanceOptions struct {
 	Labels map[string]string
 	// Capacity is this member's share relative to others; 0 means 1.
 	Capacity int32
-	// Rack is this member's rack. Sarama does not send its RackID to the
-	// leader, so this one goes into the user data.
+	// Rack is this member's rack. It is sent in the user data, because Sarama
+	// does not send its RackID to the leader.
 	Rack string
-	// Client, if not nil, is a client of the same cluster, which the leader
-	// asks for the racks of partitions. Set it on every member if the assignor
-	// uses those. The caller closes it, after the group.
+	// Client, if not nil, is a client of the same cluster. The leader uses it
+	// to look up the racks of partitions. Set it on every member if the
+	// assignor uses racks. Close it after closing the consumer group.
 	Client sarama.Client
-	// Timeout limits the time for an assignment, fallbacks included, and
-	// each of two lookups by Client. If it is 0, each assignor gets 5 s, or the
-	// Timeout of its [strategy.FallbackAssignor], and Client gets 5 s.
+	// Timeout limits the time for an assignment, fallbacks included. It also
+	// limits each lookup of racks or instance ids through Client. If it is 0,
+	// each assignor gets 5 s, or the Timeout of its
+	// [strategy.FallbackAssignor], and each lookup gets 5 s.
 	Timeout time.Duration
 	// Logger logs each assignment, failed assignors and unassigned partitions.
 	// The default is the FallbackAssignor's logger, or else slog.Default().
 	Logger *slog.Logger
-	// Group is the group's name, for the assignor. With Client, the leader also
-	// looks up instance ids. A static member that restarts with other settings
-	// then logs a warning. Under other leaders, a member with labels or a
-	// capacity warns at each start, if its Client has the InstanceId.
+	// Group is the group's name, which is passed to the assignor. If Client is
+	// set too, the leader looks up instance ids. A static member then logs a
+	// warning if it restarts with changed settings. If the leader does not look
+	// up instance ids, a member with labels or a capacity warns at every start,
+	// provided that its Client is configured with the InstanceId.
 	Group string
-	// Conversion is as [Config.Conversion].
+	// Conversion has the same meaning as [Config.Conversion].
 	Conversion Conversion
 }
 
@@ -253,7 +256,8 @@ func (s *saramaStrategy) AssignmentData(member string, topics map[string][]int32
 	return s.sent[member], nil
 }
 
-// SubscriptionUserData never fails, as Sarama would then send its own user data.
+// SubscriptionUserData returns the user data for JoinGroup. It never returns an
+// error, because Sarama would then send its configured user data instead.
 func (s *saramaStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	return s.host.UserData(topics), nil
 }

@@ -44,7 +44,7 @@ func lookUpInstances(client sarama.Client, group string, ids map[string]string) 
 	}
 	response, err := broker.DescribeGroups(&sarama.DescribeGroupsRequest{Version: 4, Groups: []string{group}})
 	if err != nil {
-		_ = broker.Close() // or Sarama would keep the broken connection
+		_ = broker.Close() // stop Sarama from reusing the broken connection
 		return err
 	}
 	for _, g := range response.Groups {

@@ -14,7 +14,8 @@ import (
 )
 
 // withRacks adds the racks of partitions, which Sarama does not pass to a
-// strategy. It logs a failure, and returns what it could find out.
+// strategy. If the lookup fails, withRacks logs the error, and some racks may
+// be missing.
 func (s *saramaStrategy) withRacks(topics []strategy.Topic) []strategy.Topic {
 	if s.client == nil || len(topics) == 0 {
 		return topics
@@ -37,7 +38,8 @@ func (s *saramaStrategy) withRacks(topics []strategy.Topic) []strategy.Topic {
 	}
 }
 
-// lookUpRacks uses the client's cached metadata if it cannot refresh it.
+// lookUpRacks sets the racks of each topic's partitions. If the metadata
+// refresh fails, it uses the client's cached metadata.
 func lookUpRacks(client sarama.Client, topics []strategy.Topic) error {
 	names := make([]string, len(topics))
 	for i := range topics {
@@ -50,7 +52,8 @@ func lookUpRacks(client sarama.Client, topics []strategy.Topic) error {
 	}
 	for i := range topics {
 		t := &topics[i]
-		// Asking for the leader of any other partition would wait for an election.
+		// Look up leaders only for writable partitions. For a leaderless
+		// partition, client.Leader would wait for an election.
 		led, _ := client.WritablePartitions(t.Name) // Replicas reports the error
 		for p := range t.Partitions {
 			replicas, err := client.Replicas(t.Name, p)

@@ -41,7 +41,8 @@ type batchDispatcher struct {
 	fill   func(b *fetch.Batch, records int, maxWait time.Duration)
 }
 
-// batchDelivery is the [delivery] for RunBatches. Readers use the embedded one.
+// batchDelivery is the [delivery] for RunBatches. A Reader uses the embedded
+// handlerDelivery.
 type batchDelivery struct {
 	handlerDelivery
 	handle BatchHandler
@@ -101,7 +102,7 @@ func (d batchDispatcher) advance(messages []Message) {
 // call gives messages to the handler as one batch.
 func (d batchDispatcher) call(messages []Message) error {
 	b, records := newBatch(messages), len(messages)
-	if messages[0].retries > 0 { // a repeat adds to the records' cost
+	if messages[0].retries > 0 { // a retry adds time, but its records were already counted
 		records = 0
 	}
 	d.watch.Start()
@@ -109,10 +110,11 @@ func (d batchDispatcher) call(messages []Message) error {
 	return enterInline(d.sink, b.first, func() error { return d.handle(d.Handlers, b) })
 }
 
-// narrow goes through a batch that has failed, so that only the records that
-// fail are given up. It splits the batch around the record that the error names,
-// or else in halves. That takes less than two calls per record, beside the
-// retries of single records. It returns false if the partition's goroutine is to end.
+// narrow isolates the failing records of a failed batch, so that the failure
+// policy applies only to them. It splits the batch around the record that the
+// error names, or else in halves. This takes fewer than two handler calls per
+// record, not counting retries of single records. It returns false if the
+// partition's goroutine must exit.
 func (d batchDispatcher) narrow(original []Message, err error) bool {
 	i := culprit(err, original)
 	if i < 0 {
@@ -137,7 +139,8 @@ func (d batchDispatcher) narrow(original []Message, err error) bool {
 	return d.try(original[i+1:])
 }
 
-// try calls the handler with a part of a failed batch, and narrows it if it fails.
+// try calls the handler with part of a failed batch. If that part fails too,
+// try splits it further.
 func (d batchDispatcher) try(original []Message) bool {
 	if len(original) == 0 {
 		return true

@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/pool"
 )
 
-// A blockage is a time in which a limit of [Config.Workers] keeps a partition from
-// starting records. It belongs to the watchdog's goroutine.
+// A blockage is a period during which a partition cannot start records, because
+// a limit of the worker pool is reached. Only the watchdog's goroutine accesses
+// it.
 type blockage struct {
 	limit    pool.Limit
 	progress uint64
@@ -20,8 +21,8 @@ var limitNames = map[pool.Limit]string{
 	pool.Records: "MaxPending", pool.QueueBytes: "PartitionBuffer", pool.PoolBytes: "Buffer", pool.Workers: "Workers",
 }
 
-// Check reports a blockage that lasts. It makes the member not ready only if its
-// cause would: records that keep failing, or calls that are stuck.
+// Check reports a partition that stays blocked at a limit. It marks the member
+// as not ready only if records keep failing or handler calls are stuck.
 func (d *workerDispatcher) Check() {
 	b := &d.blockage
 	if limit, progress := d.queue.Blocked(); limit != b.limit || progress != b.progress {

@@ -105,10 +105,11 @@ type Config struct {
 	// [ErrSticky] and [Consumer.SetCapacity]. 0: 1
 	Capacity int32
 
-	// SessionTimeout is how long the group waits for a heartbeat before it removes
-	// the member. Brokers allow 6 s to 30 min by default. With
-	// [GroupProtocolConsumer] the broker decides that, and SessionTimeout only says
-	// when a member without responses gives up its partitions. 0: 45 s
+	// SessionTimeout is how long the group waits for a heartbeat before it
+	// removes the member. Brokers allow 6 s to 30 min by default. With
+	// [GroupProtocolConsumer], the broker sets the session timeout. This field
+	// then only limits how long the member keeps its partitions without a
+	// heartbeat response. 0: 45 s
 	SessionTimeout time.Duration
 	// RebalanceTimeout is how long the group waits for a member to revoke
 	// partitions and rejoin, callbacks included. 0: 60 s
@@ -124,10 +125,10 @@ type Config struct {
 	// such as lag.
 	Signals Signals
 
-	// MeasureLoad makes the member measure and report its load, whatever its
-	// assignors and group protocol. A member whose assignor uses load signals does
-	// so anyway. Reports are stored in the group whose name is Group plus
-	// ".assignkit-load". See [Stats] and docs/load.md.
+	// MeasureLoad makes the member measure and report its load, with any
+	// assignor and group protocol. A member whose assignor uses load signals
+	// always measures its load. Reports are stored in the group whose name is
+	// Group plus ".assignkit-load". See [Stats] and docs/load.md.
 	MeasureLoad bool
 
 	// HandOver configures how partitions move in a cooperative group. It is on by
@@ -235,7 +236,7 @@ type Config struct {
 
 	defaultAssignors bool // Assignors was nil
 	ownAssignors     bool // the caller has set Assignors
-	usesLoad         bool // one of them uses a load signal
+	usesLoad         bool // an assignor uses a load signal
 }
 
 // HandOver configures how partitions move without a pause. The leader announces
@@ -254,8 +255,8 @@ type HandOver struct {
 	// and 60 ms.
 	//
 	// With [GroupProtocolConsumer], After is how long the old owner keeps
-	// processing once the new owner knows of the move, and so the time that
-	// OnPrepare can count on. Give all members the same value.
+	// processing once the new owner knows of the move. OnPrepare can rely on
+	// having that much time. Give all members the same value.
 	After, Grace time.Duration
 }
 

@@ -115,11 +115,11 @@ func (c *Consumer) Stop() {
 // the group. Close waits for Run to return, for at most CloseTimeout, and returns
 // Run's error.
 //
-// That error joins all that failed during shutdown: a [*callbacks.CommitError]
+// That error joins every failure during shutdown: a [*callbacks.CommitError]
 // for the partitions whose last commit was not stored, the first
-// [*HandlerError], the errors of callbacks, and a failure to leave the group. It
-// wraps [ErrUnclean] if a step ran out of time. A handler that returns because
-// its context has ended is no failure.
+// [*HandlerError], the errors of callbacks, and a failure to leave the group.
+// It wraps [ErrUnclean] if a step ran out of time. A handler that returns
+// because its context has ended does not count as a failure.
 //
 // Inside a handler or callback, Close returns nil without waiting. If you use
 // [Consumer.Poll], first call Processed or GiveBack; otherwise Close waits for

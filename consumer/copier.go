@@ -7,9 +7,9 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// A copier makes deep copies of messages. The application may change what it is
-// given, so dispatchers keep a copy for retries and DeadLetter. Each copy reuses
-// the memory of the one before.
+// A copier makes deep copies of messages. A handler may modify its messages, so
+// dispatchers keep a copy for retries and DeadLetter. Each copy reuses the
+// memory of the previous copy.
 type copier struct {
 	messages []Message
 	data     []byte
@@ -42,8 +42,9 @@ func (c *copier) copy(messages []Message) []Message {
 	return c.messages
 }
 
-// save keeps what restore needs to copy one message. Few calls fail, so it
-// copies only bytes, which spares the garbage collector's write barriers.
+// save stores a message's key, value and headers, so that restore can rebuild
+// the message if the handler fails. It is cheaper than copy, because it writes
+// fewer pointers and so avoids the garbage collector's write barriers.
 func (c *copier) save(m *Message) {
 	c.data = c.data[:0]
 	c.data = append(c.data, m.Key...)
@@ -54,7 +55,8 @@ func (c *copier) save(m *Message) {
 	}
 }
 
-// restore returns what copy would have returned for a saved message.
+// restore rebuilds a message from the data that save stored. The result has no
+// Place.
 func (c *copier) restore(m Message) []Message {
 	key, value := len(m.Key), len(m.Value)
 	if key > 0 {
@@ -81,7 +83,7 @@ func (c *copier) copyBytes(b []byte) []byte {
 func (c *copier) copyHeaders(headers []*sarama.RecordHeader) *[]*sarama.RecordHeader {
 	first := len(c.pointers)
 	for _, h := range headers {
-		if h != nil { // an interceptor may have put anything there
+		if h != nil { // an interceptor may have added a nil header
 			c.headers = append(c.headers, sarama.RecordHeader{Key: c.copyBytes(h.Key), Value: c.copyBytes(h.Value)})
 			c.pointers = append(c.pointers, &c.headers[len(c.headers)-1])
 		}
@@ -111,7 +113,7 @@ func (s *sink) lend(original []Message) []Message {
 	return messages
 }
 
-// lendAgain is lend for a further attempt.
+// lendAgain is like lend, but first increments the messages' retry counts.
 func (s *sink) lendAgain(original []Message) []Message {
 	for i := range original {
 		original[i].retries++

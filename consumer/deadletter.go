@@ -21,9 +21,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Keys of the headers that [DeadLetterTo] appends. Their values are text. A record
-// that fails again keeps its earlier headers, so the first of each key describes
-// its origin, and the last its latest failure.
+// Keys of the headers that [DeadLetterTo] appends. Their values are text. A
+// record that fails again keeps its earlier headers. The first header with each
+// key then describes the original record, and the last header describes the
+// latest failure.
 const (
 	HeaderTopic     = "assignkit.topic"
 	HeaderPartition = "assignkit.partition"
@@ -40,9 +41,9 @@ const maxErrorHeader = 1024
 // and close it after Run has returned.
 //
 // The function retries through a broker outage, until the partition is revoked,
-// lost or repositioned. If the broker rejects the record even when it is sent
-// alone, as when it is too large, Then applies.
-// If the topic is missing or denied, or is the record's own, Run ends.
+// lost or repositioned. If the broker rejects the record itself, for example as
+// too large, [FailurePolicy.Then] applies. Run ends if the topic is missing, if
+// access to it is denied, or if the record came from that same topic.
 func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Context, *Message, error) error {
 	return func(ctx context.Context, m *Message, cause error) error {
 		if producer == nil || topic == "" || topic == m.Topic {
@@ -85,7 +86,7 @@ func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Conte
 	}
 }
 
-// producerRefusals, like a missing or denied topic, fail every record.
+// producerRefusals are errors that would fail every record, so they end Run.
 var producerRefusals = []error{
 	sarama.ErrClusterAuthorizationFailed, sarama.ErrShuttingDown, sarama.ErrClosedClient, sarama.ErrTransactionNotReady,
 }
@@ -94,13 +95,14 @@ func isAny(err error, targets []error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }
 
-// sending has a semaphore for each dead-letter topic. A send with the weight alone
-// shares its record batch with no other dead letter.
+// sending maps each dead-letter topic to a semaphore. A send whose weight is
+// the constant alone takes the whole semaphore, so no other dead letter shares
+// its record batch.
 var sending sync.Map
 
 const alone = math.MaxInt32
 
-// send stops waiting when ctx ends, which SendMessage cannot.
+// send produces m. Unlike SendMessage, it returns as soon as ctx ends.
 func send(ctx context.Context, producer sarama.SyncProducer, m *sarama.ProducerMessage, weight int64) error {
 	stored, _ := sending.LoadOrStore(m.Topic, semaphore.NewWeighted(alone))
 	turns := stored.(*semaphore.Weighted)
@@ -114,7 +116,7 @@ func send(ctx context.Context, producer sarama.SyncProducer, m *sarama.ProducerM
 			_, _, err := producer.SendMessage(m)
 			return err
 		})
-		if _, panicked := errors.AsType[*strategy.PanicError](err); panicked { // as a closed producer does
+		if _, panicked := errors.AsType[*strategy.PanicError](err); panicked { // a closed producer panics
 			err = fmt.Errorf("%w (%w)", sarama.ErrShuttingDown, err)
 		}
 		result <- err

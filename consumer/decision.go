@@ -63,7 +63,7 @@ func specOf(a strategy.Assignor) string {
 	return a.Name()
 }
 
-// decisionOf returns nil for no plan.
+// decisionOf converts a plan to a Decision. It returns nil if p is nil.
 func decisionOf(p *leader.Plan) *Decision {
 	if p == nil {
 		return nil

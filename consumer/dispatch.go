@@ -12,8 +12,9 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/pool"
 )
 
-// chunk is how many messages are made at a time. They are freed together, so a
-// message that is kept holds on to few others; and they fit a processor's cache.
+// chunk is how many messages are allocated at a time. It is small enough that
+// they fit the CPU cache, and that one retained message keeps few others from
+// being garbage collected.
 const chunk = 400
 
 // A delivery is one way of giving a member's records to the application: to a
@@ -21,7 +22,8 @@ const chunk = 400
 type delivery interface {
 	// dispatcher returns the dispatcher of one partition.
 	dispatcher(s *sink, w *partition.Worker) partition.Dispatcher
-	// late returns the event for records that outlast a revocation.
+	// late returns the event to report when the application takes too long to
+	// finish a revoked partition's records.
 	late(e HandlerCancelled) Event
 	// end is called once the member has left its group.
 	end(m *member) error
@@ -38,14 +40,15 @@ func (handlerDelivery) late(e HandlerCancelled) Event { return e }
 func (handlerDelivery) end(*member) error { return nil }
 
 // A sink turns one partition's records into messages, and applies the failure
-// policy. Every dispatcher builds on one, and inherits its other methods.
+// policy. Every dispatcher embeds a sink, which provides defaults for the
+// methods other than Dispatch.
 type sink struct {
 	*partition.Partition
 	*runner
 	// commit commits offsets of messages that were delivered in a seek epoch.
 	commit func(ctx context.Context, offsets commit.Offsets, epoch uint64) error
 
-	place *Place           // of the current seek epoch
+	place *Place           // shared by the messages delivered since the last seek
 	watch *meter.Stopwatch // for the partition's goroutine; nil if load is not measured
 }
 
@@ -57,7 +60,8 @@ func (s *sink) Oldest() partition.Call {
 	return partition.Call{Offset: s.Progress.InFlight(), Attempt: s.Progress.Retries()}
 }
 
-// A lease lets the messages of one seek epoch be committed.
+// A lease lets a message commit its offset. It holds the seek epoch, a counter
+// of the partition's seeks, so that a commit is rejected after a later seek.
 type lease struct {
 	sink  *sink
 	epoch uint64
@@ -78,13 +82,13 @@ func (s *sink) messages(b *fetch.Batch) []Message {
 	return nil
 }
 
-// ownPlace returns the place of messages that are delivered now.
+// ownPlace returns a new Place for the partition's current seek epoch.
 func (s *sink) ownPlace() Place {
 	return Place{Topic: s.At.Topic, Partition: s.At.Partition, lease: lease{sink: s, epoch: s.SeekEpoch.Load()}}
 }
 
-// sharedPlace is ownPlace for many messages. It makes a new one after a seek, or
-// if the application has changed the last.
+// sharedPlace returns a cached Place that many messages share. It replaces the
+// Place after a seek, or if the application has modified it.
 func (s *sink) sharedPlace() *Place {
 	if s.place == nil || !s.isPlace(s.place) {
 		s.place = new(s.ownPlace())
@@ -123,9 +127,9 @@ func (s *sink) read(b *fetch.Batch, n int) []Message {
 	return messages
 }
 
-// intercept runs Sarama's interceptors, and keeps their changes. A panic is
-// logged, as by Sarama's own consumers. If one exits its goroutine, intercept
-// stops the partition, ends Run and returns false.
+// intercept runs Sarama's interceptors, and keeps their changes. It logs a
+// panic, as Sarama's own consumers do. If an interceptor exits its goroutine,
+// intercept stops the partition, ends Run and returns false.
 func (s *sink) intercept(messages []Message) bool {
 	if s.cfg.Sarama == nil || len(s.cfg.Sarama.Consumer.Interceptors) == 0 {
 		return true
@@ -154,13 +158,13 @@ func (s *sink) intercept(messages []Message) bool {
 	return err == nil
 }
 
-// resume waits out a pause, and reports whether the record at offset may be
-// delivered: not after a seek, or if ctx has ended.
+// resume waits while the partition is paused, and reports whether the record at
+// offset may be delivered. It returns false after a seek, or if ctx has ended.
 func (s *sink) resume(ctx context.Context, offset int64) bool {
 	return s.AwaitResume(ctx, offset, func() { s.problems.Clear(s.Partition) }) // a paused record is not retried
 }
 
-// reading reports whether the partition's goroutine is to go on.
+// reading reports whether the partition's goroutine should keep running.
 func (s *sink) reading() bool { return !s.Stopped() && s.Reading.Err() == nil }
 
 // A recordDispatcher calls a [Handler].
@@ -206,7 +210,8 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 	return !p.Stopped()
 }
 
-// call repeats a record, which adds to its cost.
+// call retries a record. The load meter counts the time, but does not count the
+// record again.
 func (d recordDispatcher) call(one []Message) error {
 	d.watch.Start()
 	defer d.watch.Stop(0)

@@ -18,14 +18,16 @@ import (
 // as enterRecord and entering.Revoked.
 const userCode = "github.com/assignkit/assignkit/consumer.enter"
 
-// composedCode is userCode for the goroutines of package callbacks.
+// composedCode is the name prefix of the functions in package callbacks that
+// call application code.
 const composedCode = "github.com/assignkit/assignkit/callbacks.enter"
 
-// calledBack reports that this goroutine is in a handler or a callback, however deep.
+// calledBack reports whether a handler or callback is on this goroutine's
+// stack.
 func calledBack() bool {
 	callers := make([]uintptr, 256)
 	n := runtime.Callers(2, callers)
-	for n == len(callers) { // there may be more
+	for n == len(callers) { // the stack may have more frames
 		callers = make([]uintptr, 2*n)
 		n = runtime.Callers(2, callers)
 	}
@@ -44,9 +46,9 @@ func calledBack() bool {
 // errExited is the error of application code that called runtime.Goexit.
 var errExited = guard.ErrExited
 
-// failIfExited ends Run if the goroutine is ending inside the application's code.
-// Defer it with an error that is errExited until that code has returned. It also
-// applies checkNil.
+// failIfExited ends Run if application code has called runtime.Goexit. Set *err
+// to errExited and defer failIfExited before calling that code; a normal return
+// overwrites *err. failIfExited also applies checkNil to *err.
 func (s *sink) failIfExited(offset int64, err *error) {
 	if *err == errExited { //nolint:errorlint // a wrapped one was returned
 		s.Stop()
@@ -55,8 +57,9 @@ func (s *sink) failIfExited(offset int64, err *error) {
 	*err = checkNil(*err)
 }
 
-// checkNil replaces an error that is a nil pointer. Its methods would panic, and
-// its author meant no error at all.
+// checkNil replaces a typed nil pointer in err with a configuration error.
+// Calling the pointer's methods could panic, and the application probably meant
+// to return nil.
 func checkNil(err error) error {
 	if v := reflect.ValueOf(err); err != nil && v.Kind() == reflect.Pointer && v.IsNil() {
 		return misconfigured(fmt.Sprintf("the error is a nil %T; return an untyped nil", err))
@@ -71,7 +74,8 @@ func enterRecord(s *sink, h Handler, m *Message) (err error) {
 	return h(s.Handlers, m)
 }
 
-// enterInline is enterRecord for other code that is too frequent for enterCode.
+// enterInline is like enterRecord, but calls any function. Use it on hot paths,
+// where the extra goroutine of enterCode costs too much.
 func enterInline(s *sink, offset int64, f func() error) (err error) {
 	err = errExited
 	defer s.failIfExited(offset, &err)
@@ -105,7 +109,8 @@ func (e entering) Lost(ctx context.Context, l *callbacks.Loss) error {
 	return e.Callbacks.Lost(ctx, l)
 }
 
-// enteringPreparer is entering for OnPrepare. It returns a panic as an error.
+// enteringPreparer wraps OnPrepare and OnDiscard so that [calledBack]
+// recognises them. It returns a panic as an error.
 type enteringPreparer struct{ callbacks.OnPrepare }
 
 func (e enteringPreparer) Preparing(ctx context.Context, p *callbacks.Preparation) error {
@@ -120,5 +125,5 @@ func (e enteringPreparer) Discarded(ctx context.Context, p *callbacks.Preparatio
 // of its own, so that the caller survives runtime.Goexit.
 func enterCode(f func() error) error { return guard.Call(func() error { return enter(f) }) }
 
-// enter puts its name on the stack, for [calledBack].
+// enter calls f from a stack frame that [calledBack] recognises.
 func enter(f func() error) error { return checkNil(f()) }

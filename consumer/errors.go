@@ -29,15 +29,16 @@ var (
 	ErrPolling = errors.New("consumer: another Poll is running; poll from one goroutine at a time")
 	// ErrNotRunning is returned by methods that need a running consumer.
 	ErrNotRunning = shutdown.ErrNotRunning
-	// ErrFenced ends Run when another process has taken over the member's instance id.
-	// With [GroupProtocolConsumer] the first process keeps it, and the newcomer ends.
+	// ErrFenced ends Run when another process has taken over the member's
+	// instance id. With [GroupProtocolConsumer], the first process keeps the
+	// id, and the second process gets this error.
 	ErrFenced = errors.New("consumer: another process has joined the group with this instance id; give every process its own")
 	// ErrGroupUnauthorized ends Run when the Kafka user is not authorized to
 	// join the group.
 	ErrGroupUnauthorized = groupclient.ErrUnauthorized
 	// ErrNoCommonAssignor ends Run when the group's other members offer none of
-	// this member's assignors. The brokers return the same error for a group of
-	// another kind, and for one that admits no classic members.
+	// this member's assignors. The brokers return the same error if the group
+	// is not a consumer group, or does not admit classic members.
 	ErrNoCommonAssignor = errors.New("consumer: the group's other members offer none of this member's assignors, " +
 		"or the group admits no classic consumers")
 	// ErrSession ends Run when the brokers do not allow the session timeout.
@@ -52,8 +53,8 @@ var (
 	ErrUndrained = loop.ErrDrainEnded
 	// ErrSticky is returned if you use labels, a capacity or draining with an
 	// assignor whose protocol name is "sticky". Kafka's wire format for that
-	// protocol cannot carry these settings. Neither can that of a Sarama strategy
-	// which runs under its own name.
+	// protocol cannot carry these settings. The same applies to a Sarama
+	// strategy that runs under its own protocol name.
 	ErrSticky = errors.New("consumer: Labels, Capacity and draining do not work with an assignor " +
 		"whose protocol name is \"sticky\", as Kafka's format for it has no room for them; " +
 		"use another one, such as sticky?cooperative")
@@ -129,7 +130,7 @@ func (e *ReadError) Error() string {
 // Unwrap returns the cause.
 func (e *ReadError) Unwrap() error { return e.Err }
 
-// readError says where a partition cannot be read any further.
+// readError wraps a partition's permanent fetch error in a [*ReadError].
 func readError(p strategy.TopicPartition, err error) error {
 	if ended, ok := errors.AsType[*fetch.PartitionError](err); ok {
 		return &ReadError{Partition: p, Offset: ended.Offset, Err: ended.Err}
@@ -137,7 +138,8 @@ func readError(p strategy.TopicPartition, err error) error {
 	return &ReadError{Partition: p, Offset: none, Err: err}
 }
 
-// explain turns an error of the group protocol into one that says what to do.
+// explain translates a group protocol error into a public error with advice on
+// how to fix it.
 func (c *Config) explain(err error) error {
 	if errors.Is(err, membership.ErrSticky) {
 		return ErrSticky
@@ -164,7 +166,7 @@ func (c *Config) explain(err error) error {
 	var cause error = sarama.KError(code)
 	if refusal, ok := errors.AsType[*membership.Refusal](err); ok {
 		cause = brokerMessage{refusal.Error(), cause}
-	} else if c.brokerAssigns() { // Sarama has no words for this protocol's codes
+	} else if c.brokerAssigns() { // Sarama has no messages for the KIP-848 error codes
 		cause = brokerMessage{code.Error(), cause}
 	}
 	advice := c.advice(code, cause.Error())
@@ -174,8 +176,9 @@ func (c *Config) explain(err error) error {
 	return fmt.Errorf("consumer: the group coordinator returned an error: %w%s", cause, advice)
 }
 
-// advice returns a clause with the fix for a code that has several causes. Where
-// the broker's message does not tell them apart, it covers all of them.
+// advice returns text to append to an error, which says how to fix it. If the
+// broker's message does not identify the cause, the text covers every possible
+// cause of the error code.
 func (c *Config) advice(code wire.Code, message string) string {
 	const (
 		otherKind = "the name belongs to a Connect, Streams or share group, use another Group"
@@ -212,7 +215,8 @@ func (c *Config) advice(code wire.Code, message string) string {
 	return ""
 }
 
-// A brokerMessage is an error code, in the broker's words instead of Sarama's.
+// A brokerMessage wraps an error code, and replaces Sarama's text for it with
+// the broker's message.
 type brokerMessage struct {
 	text string
 	code error

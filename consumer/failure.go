@@ -33,7 +33,8 @@ import (
 type FailurePolicy struct {
 	// Retries is how many times a failed record is retried. If it is negative,
 	// retries continue until the record succeeds or the partition is revoked.
-	// DeadLetter and Then apply only to [Permanent] errors in that case.
+	// In that case, the fields DeadLetter and Then apply only to [Permanent]
+	// errors.
 	Retries int
 	// Backoff is the wait before the first retry. It doubles each time, with a
 	// jitter of up to a fifth. 0: 100 ms
@@ -64,9 +65,9 @@ func (f *FailurePolicy) check() error {
 	return nil
 }
 
-// Permanent marks a handler's error as one that no retry will cure, as for a
-// malformed record. The record goes straight to [FailurePolicy.DeadLetter] and
-// Then. Permanent returns nil if err is nil.
+// Permanent marks a handler's error as not worth retrying, for example because
+// the record is malformed. [FailurePolicy.DeadLetter] and [FailurePolicy.Then]
+// apply immediately. Permanent returns nil if err is nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -87,13 +88,14 @@ func isPermanent(err error) bool {
 	return is
 }
 
-// NotBefore returns an error with which a handler asks to get its record or batch
-// again at a later time. That is no failure: it uses up no retry, is not logged,
-// and leaves the member ready.
+// NotBefore returns an error that asks the consumer to deliver the record or
+// batch again at time t. This does not count as a failure: it uses up no retry,
+// is not logged, and leaves the member ready.
 //
-// Meanwhile the partition waits, or with [Config.Workers] only the record's key.
-// A revocation does not wait: the next owner gets the record at once. If t is not
-// in the future, the wait is [FailurePolicy.Backoff].
+// Meanwhile, the partition's later records wait. With [Config.Workers], only
+// records with the same key wait. A revocation does not wait: the next owner
+// gets the record at once. If t is not in the future, the delay is
+// [FailurePolicy.Backoff].
 func NotBefore(t time.Time) error { return &NotBeforeError{t} }
 
 // A NotBeforeError is what [NotBefore] returns. It may be wrapped.
@@ -101,7 +103,7 @@ type NotBeforeError struct{ Time time.Time }
 
 func (e *NotBeforeError) Error() string { return "not before " + e.Time.Format(time.RFC3339Nano) }
 
-// A step is what follows a call that has returned an error.
+// A step is the action to take after a handler has returned an error.
 type step uint8
 
 const (
@@ -110,11 +112,12 @@ const (
 	stepGiveUp        // DeadLetter and Then apply
 	stepStop          // Run ends whatever the policy says
 	stepLeave         // the record stays unprocessed, for the next owner
-	stepObsolete      // a seek has replaced the record
+	stepObsolete      // a seek has made the record obsolete
 )
 
-// next returns what the policy makes of an error, and the delay before the next
-// call. The call was the attempt with that number, not counting postponed ones.
+// next returns the policy's action for an error, and the delay before the next
+// handler call. attempt is the number of the failed call, not counting calls
+// that returned [NotBefore].
 func (f *FailurePolicy) next(err error, attempt, retries int) (step, time.Duration) {
 	switch later, postponed := errors.AsType[*NotBeforeError](err); {
 	case errors.Is(err, callbacks.ErrMisconfigured), errors.Is(err, errExited):
@@ -132,6 +135,6 @@ func (f *FailurePolicy) next(err error, attempt, retries int) (step, time.Durati
 // wait returns how long to wait before retry number n, from 1.
 func (f *FailurePolicy) wait(n int) time.Duration { return wait.Backoff(f.Backoff, f.MaxBackoff, n) }
 
-// splits reports whether a record can be given up without ending Run. A batch
-// that fails is then split.
+// splits reports whether the policy can skip or dead-letter a record. If so, a
+// failed batch is split to find the failing records.
 func (f *FailurePolicy) splits() bool { return f.DeadLetter != nil || f.Then == ThenSkip }

@@ -35,25 +35,28 @@ type Conversion string
 
 // Values of [Config.Conversion].
 const (
-	// ConversionAuto lets the broker convert the group unless that costs a
-	// feature. Nudge and a Start other than the earliest record block
-	// conversion, as does a static member that has Assignors, Labels or a
-	// Capacity, or is draining. To migrate such a group, first deploy
-	// ConversionAllow on all its classic members.
+	// ConversionAuto lets the broker convert the group, unless the group would
+	// lose a feature. Setting Nudge, or a Start other than the earliest record,
+	// blocks conversion. A static member also blocks it if the member has
+	// Assignors, Labels or a Capacity, or is draining. To migrate such a group,
+	// first deploy ConversionAllow on all its classic members.
 	ConversionAuto Conversion = "auto"
-	// ConversionAllow lets the broker convert the group, at a price. The member
-	// sends no nudges. If it is static and has Assignors, Labels or a Capacity,
-	// each restart causes a rebalance. The leader no longer tells it which
-	// partitions were added, so members commit markers with the offset -1. A
-	// topic that was created just before its first owner started has none, and
-	// begins at Start, which can skip records. The broker still refuses during a
+	// ConversionAllow lets the broker convert the group, but has drawbacks. The
+	// member does not use [Nudge]. If it is static and has Assignors, Labels or
+	// a Capacity, each restart causes a rebalance. The leader no longer tells
+	// members which partitions are new, so members mark partitions by
+	// committing the offset -1. A topic that was created just before its first
+	// owner started has no such marker. It is read from Start, which can skip
+	// records. The broker still refuses to convert the group during a
 	// hand-over, and while an assignor sends data to members, as the eager
-	// "sticky" does.
+	// "sticky" assignor does.
 	ConversionAllow Conversion = "allow"
-	// ConversionRefuse keeps the group classic while this member is in it. The
-	// newcomer fails, with [ErrConversionRefused] if it is a [Consumer]. The
-	// group's leader must be a Consumer or a [BalanceStrategy] that has this
-	// option, whatever its own value. It does not undo a conversion.
+	// ConversionRefuse keeps the group classic while this member is in it. A
+	// member that uses the consumer protocol fails to join, with
+	// [ErrConversionRefused] if it is a [Consumer]. The group's leader must be
+	// a Consumer or a [BalanceStrategy] from a version that supports
+	// Conversion; the leader's own setting does not matter. ConversionRefuse
+	// does not undo a conversion.
 	ConversionRefuse Conversion = "refuse"
 )
 
@@ -94,7 +97,8 @@ func isEager(assignors []strategy.Assignor) bool {
 	})
 }
 
-// checkConversion runs before Assignors gets its default.
+// checkConversion validates Conversion. Call it before Assignors gets its
+// default.
 func (c *Config) checkConversion() error {
 	c.Conversion = cmp.Or(c.Conversion, ConversionAuto)
 	c.ownAssignors = slices.ContainsFunc(c.Assignors, func(a strategy.Assignor) bool {

@@ -1,4 +1,5 @@
-// Command assignctl shows what a partition assignor would do before it does it. Run it without arguments to see its commands.
+// Command assignctl previews the assignments that a partition assignor would
+// make. Run it without arguments to see its commands.
 package main
 
 import (

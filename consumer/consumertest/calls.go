@@ -21,7 +21,8 @@ type panicError struct{ text string }
 
 func (e *panicError) Error() string { return e.text }
 
-// run calls f on a goroutine of its own, and says how that went: f's error or a [*panicError].
+// run calls f on a new goroutine. The channel receives f's result or a
+// [*panicError].
 func run(f func() error) <-chan error {
 	result := make(chan error, 1)
 	go func() {
@@ -57,10 +58,11 @@ func origin() string {
 // moment is how long a call runs before it is interrupted.
 const moment = 50 * time.Microsecond
 
-// callback calls f under a context that ends as the step says, while the records of other partitions are handled. The error is f's, a
-// [*panicError] or errHung.
+// callback calls f with a context that ends as s.ends specifies. Meanwhile, it
+// handles records of the other partitions. It returns f's error, a
+// [*panicError], errHung, or errReported if the handler failed.
 func (h *history) callback(s *step, f func(context.Context) error) error {
-	began := time.Now() // first, so that the context never ends before the time is over
+	began := time.Now() // before WithTimeout, so that the deadline is never before began + timeout
 	ctx, interrupt := context.WithCancelCause(context.Background())
 	defer interrupt(nil)
 	timeout := h.patience
@@ -134,9 +136,9 @@ func (h *history) handle(parts []strategy.TopicPartition) error {
 // errReported means that the failure is already recorded as a fault.
 var errReported = errors.New("reported")
 
-// bounded calls a subject's hook with a timeout, and reports failures under the
-// name what. After an error, f may still be running, so do not read its
-// results.
+// bounded calls one of the Subject's hooks with a timeout. The parameter what
+// names the hook in fault reports. After an error, f may still be running, so
+// do not read its results.
 func (h *history) bounded(what string, f func() error) error {
 	timer := time.NewTimer(h.patience)
 	defer timer.Stop()

@@ -31,11 +31,13 @@ type Config struct {
 	// group need an assignor in common. The default comes from the first
 	// configuration passed to [Cluster.Prepare].
 	Assignors []strategy.Assignor
-	// GroupProtocol is used by those members too, and its default comes from the
-	// same place. The cluster cannot convert a group, so all members need the
-	// same protocol. Set it here if Join comes before Prepare.
+	// GroupProtocol is used by members that [Cluster.Join] adds. The default
+	// comes from the first configuration passed to [Cluster.Prepare]. The
+	// cluster cannot convert a group, so all members need the same protocol.
+	// Set it here if Join comes before Prepare.
 	GroupProtocol consumer.GroupProtocol
-	// ServerAssignor goes with GroupProtocol.
+	// ServerAssignor is the broker-side assignor that members added by
+	// [Cluster.Join] request.
 	ServerAssignor string
 
 	// Patience is the timeout for each method that waits. The default is 10 s.

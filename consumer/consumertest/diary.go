@@ -17,16 +17,16 @@ type diary struct {
 	entries []*trace.Rebalance
 }
 
-// A page is what a member writes its trace to.
+// A page is an io.Writer that adds one member's trace to a diary.
 type page struct {
 	diary *diary
 	also  io.Writer // the application's trace writer; may be nil
 }
 
-// Write takes a line of a trace.
+// Write parses and stores one trace line.
 func (p *page) Write(line []byte) (n int, err error) {
 	n = len(line)
-	if p.also != nil { // first, so that it has the line when Settle returns
+	if p.also != nil { // first, so that the application has the line when Settle returns
 		n, err = p.also.Write(line)
 	}
 	for r, err := range trace.Read("trace", bytes.NewReader(line)) {

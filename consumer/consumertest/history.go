@@ -20,7 +20,7 @@ type checker struct {
 	newSubject func(h *Host) Subject
 	hangs      int
 	prepares   bool                // a subject had an OnPrepare
-	found      map[string][]*Fault // by rule, the first ones
+	found      map[string][]*Fault // the first maxFaults faults of each rule
 	more       map[string]int      // number of further faults, by rule
 }
 
@@ -75,7 +75,8 @@ func (c *checker) playAll(all iter.Seq[[]step]) {
 // are never assigned.
 const outsiders = 4
 
-// add records a fault, unless enough like it are already recorded.
+// add records a fault. If it repeats an earlier message, or its rule already
+// has maxFaults faults, add only counts it.
 func (c *checker) add(f *Fault) {
 	says, _, _ := strings.Cut(f.Detail, "\n")
 	for _, g := range c.found[f.Rule] {
@@ -104,7 +105,7 @@ type history struct {
 	generation int32
 	arguments  []argument
 
-	preparer callbacks.OnPrepare                                // the subject's; may be nil
+	preparer callbacks.OnPrepare                                // the subject's OnPrepare; may be nil
 	prepared map[strategy.TopicPartition]*callbacks.Preparation // not yet assigned or discarded
 
 	kept map[strategy.TopicPartition]bool // partitions that had state right after OnAssign
@@ -112,11 +113,11 @@ type history struct {
 
 	mu     sync.Mutex
 	faults []*Fault
-	hung   bool // a call has not returned, so that no other may be made
+	hung   bool // a call has not returned, so no further calls are made
 	over   bool // finished; later faults come from abandoned calls
 }
 
-// play takes a subject through steps, until the first that shows a fault.
+// play runs the steps on a new subject, and stops at the first fault.
 func (h *history) play(newSubject func(h *Host) Subject, steps []step) {
 	made := new(Subject)
 	if h.bounded("newSubject", func() error { *made = newSubject(h.host); return nil }) != nil {
@@ -145,11 +146,11 @@ func (h *history) play(newSubject func(h *Host) Subject, steps []step) {
 		}
 	}
 	if h.subject.Close != nil && !h.hangs() {
-		_ = h.bounded("closing the subject", h.subject.Close) // was reported
+		_ = h.bounded("closing the subject", h.subject.Close) // bounded has reported any error
 	}
 }
 
-// fault notes what is wrong. It may be called from any goroutine.
+// fault records a violation of a rule. It may be called from any goroutine.
 func (h *history) fault(rule, format string, args ...any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -192,7 +193,7 @@ func (h *history) clean() bool {
 	return len(h.faults) == 0
 }
 
-// step plays one step, and says whether to go on.
+// step runs one step, and reports whether the sequence can continue.
 func (h *history) step(s *step) bool {
 	if s.kind == assign && h.preparer != nil {
 		h.endPreparations(s)

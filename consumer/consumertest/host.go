@@ -34,13 +34,13 @@ type Host struct {
 // A share is the progress of an owned partition.
 type share struct {
 	floor    int64 // a lower commit would rewind the group
-	start    int64 // where the member began
+	start    int64 // the offset at which the member started
 	next     int64 // offset of the next record to handle
 	ceiling  int64 // a higher commit would lose records; includes the record in flight
 	delivers bool  // OnAssign has succeeded
 }
 
-// A note is a rule that was broken, and how.
+// A note names a violated rule and describes the violation.
 type note struct{ rule, text string }
 
 func newHost(commits consumer.CommitMode) *Host {
@@ -148,7 +148,8 @@ func (h *Host) begin(parts []strategy.TopicPartition) map[strategy.TopicPartitio
 	return known
 }
 
-// deliver notes where partitions start, after OnAssign.
+// deliver sets the partitions' start offsets after OnAssign, and lets their
+// records be handled.
 func (h *Host) deliver(parts []strategy.TopicPartition, starts map[strategy.TopicPartition]callbacks.Start, ends map[strategy.TopicPartition]int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -168,7 +169,8 @@ func (h *Host) deliver(parts []strategy.TopicPartition, starts map[strategy.Topi
 	}
 }
 
-// drop takes partitions from the member: before OnLost, after OnRevoke.
+// drop ends the member's ownership of partitions. Call it before OnLost or
+// after OnRevoke.
 func (h *Host) drop(parts []strategy.TopicPartition) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -177,7 +179,8 @@ func (h *Host) drop(parts []strategy.TopicPartition) {
 	}
 }
 
-// during applies a step's commit rules, until it is called with nil.
+// during makes commits fail as step s requires. Calling it with nil restores
+// normal commits.
 func (h *Host) during(s *step) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -190,7 +193,8 @@ func (h *Host) during(s *step) {
 	}
 }
 
-// positions returns where the next owners of partitions should go on; those of which no record was handled are missing.
+// positions returns the offsets at which the next owners should resume. It
+// omits partitions with no handled records.
 func (h *Host) positions(parts []strategy.TopicPartition) map[strategy.TopicPartition]int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -219,7 +223,8 @@ func (h *Host) tick(parts []strategy.TopicPartition) {
 	}
 }
 
-// work begins to handle the next record of a partition and returns its offset. done is called when it is handled.
+// work marks a partition's next record as in flight, and returns its offset.
+// Call done when the record has been handled.
 func (h *Host) work(p strategy.TopicPartition) (offset int64, done func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

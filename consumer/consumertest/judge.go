@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// clone copies what a callback is handed.
+// clone returns a deep copy of a callback's arguments.
 func (g handed) clone() handed {
 	copied := func(list []strategy.TopicPartitions) []strategy.TopicPartitions {
 		list = slices.Clone(list)
@@ -93,7 +93,7 @@ func (h *history) judgeKept(s *step, before map[strategy.TopicPartition]bool, su
 		if rule == "" {
 			return
 		}
-		// Where the rule is known to be broken, there is no use in waiting.
+		// Do not wait if an earlier sequence has already broken this rule.
 		if s.ends == lives || len(h.checker.found[rule]) > 0 || time.Now().After(deadline) {
 			h.fault(rule, format, s.kind, name(p))
 			return
@@ -110,7 +110,7 @@ func (h *history) wrongly(s *step, before, after map[strategy.TopicPartition]boo
 		about := slices.Contains(s.parts, p)
 		mine := slices.Contains(has, p)
 		switch {
-		case h.prepared[p] != nil: // it may have state already
+		case h.prepared[p] != nil: // a prepared partition may have state
 		case about && s.kind != assign && after[p]:
 			return ruleGone, "after %s, state remains for %s", p
 		case !mine && !about && after[p]:
@@ -127,7 +127,8 @@ func (h *history) wrongly(s *step, before, after map[strategy.TopicPartition]boo
 	return "", "", p
 }
 
-// past is what the application kept for a partition when its latest record had been handled.
+// past is the application's state for a partition after its latest record was
+// handled.
 type past struct {
 	next int64 // offset after that record
 	text string

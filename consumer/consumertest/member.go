@@ -21,7 +21,7 @@ type Member struct {
 	cluster  *Cluster
 	consumer *consumer.Consumer
 	diary    *diary
-	result   chan error // what Run has returned
+	result   chan error // receives Run's result
 
 	ending sync.Once
 
@@ -64,7 +64,8 @@ func (c *Cluster) Join(t testing.TB) *Member {
 	return m
 }
 
-// topics returns what the group's members read.
+// topics returns the topics that the group's members subscribe to, or all of
+// Config.Topics if the group is empty.
 func (c *Cluster) topics(t testing.TB) []string {
 	t.Helper()
 	topics := map[string]bool{}

@@ -12,9 +12,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// preparedSequences yields sequences with OnPrepare. Short ones have each
-// prelude before each assignment, and random ones have other callbacks between
-// a preparation and its end.
+// preparedSequences yields sequences that include OnPrepare. The short
+// sequences insert each result of [preludes] before each assignment. The random
+// sequences also run other callbacks between a partition's OnPrepare and its
+// OnAssign or OnDiscard.
 func preparedSequences(topics []string, seed uint64) iter.Seq[[]step] {
 	return func(yield func([]step) bool) {
 		two := universe(topics[:1], 2)
@@ -41,8 +42,9 @@ func preparedSequences(topics []string, seed uint64) iter.Seq[[]step] {
 	}
 }
 
-// preludes returns what may precede the assignment of parts. Interruptions come
-// first, so that an OnPrepare that ignores them is not waited for many times.
+// preludes returns the combinations of OnPrepare and OnDiscard that may precede
+// the assignment of parts. Interrupted calls come first, so that an OnPrepare
+// that ignores its context fails the test early.
 func preludes(parts []strategy.TopicPartition) [][]step {
 	prepared, discarded := step{kind: prepare, parts: parts}, step{kind: discard, parts: parts}
 	return [][]step{
@@ -58,7 +60,8 @@ func preludes(parts []strategy.TopicPartition) [][]step {
 }
 
 // addPreparations prepares and discards random partitions between steps. The
-// steps must end as those of finished do, which assigns whatever is prepared.
+// steps must come from [finished], so that every prepared partition is
+// eventually assigned.
 func addPreparations(rng *rand.Rand, steps []step, all []strategy.TopicPartition) (list []step) {
 	var prepared []strategy.TopicPartition
 	for i, s := range steps {
@@ -102,8 +105,8 @@ func (h *history) callPreparer(s *step, event callbacks.Event) error {
 	})
 }
 
-// endPreparations ends the preparations that an assignment takes over, and
-// notes in the step which partitions had none.
+// endPreparations removes the partitions that s assigns from h.prepared. It
+// lists partitions that were not prepared in s.unprepared.
 func (h *history) endPreparations(s *step) {
 	for _, p := range s.parts {
 		if h.prepared[p] == nil {
@@ -113,7 +116,8 @@ func (h *history) endPreparations(s *step) {
 	}
 }
 
-// discardRest discards what is still prepared when a sequence ends early.
+// discardRest calls OnDiscard for the partitions that are still prepared when a
+// sequence ends early.
 func (h *history) discardRest() {
 	if len(h.prepared) > 0 && h.clean() {
 		h.step(&step{kind: discard, parts: slices.SortedFunc(maps.Keys(h.prepared), strategy.TopicPartition.Compare)})

@@ -34,14 +34,14 @@ func (c *Cluster) noteProtocol(r kmsg.Request) (kmsg.Response, error, bool) { //
 	return nil, nil, false
 }
 
-// reports says whether a trace line has the member's current assignment. Under
-// the consumer protocol that can change within an epoch.
+// reports checks whether a trace line has the member's current assignment.
+// Under the consumer protocol, the assignment can change within an epoch.
 func reports(r *trace.Rebalance, m *kfake.GroupMember) bool {
 	return r.Protocol != trace.ProtocolConsumer ||
 		slices.Equal(slices.SortedFunc(callbacks.Each(r.Assigned), strategy.TopicPartition.Compare), assigned(m))
 }
 
-// purpose returns the classic request that does the same as r.
+// purpose returns the classic protocol's equivalent of request r.
 func purpose(r kmsg.Request) Request {
 	switch beat, ok := r.(*kmsg.ConsumerGroupHeartbeatRequest); {
 	case !ok:
@@ -54,7 +54,8 @@ func purpose(r kmsg.Request) Request {
 	return Heartbeat
 }
 
-// raiseEpoch has a member without topics join the group and leave it again.
+// raiseEpoch bumps the group epoch by adding and then removing a member without
+// topics.
 func (c *Cluster) raiseEpoch(t testing.TB, group string) {
 	t.Helper()
 	join := heartbeat(group, "consumertest", wire.JoinEpoch)
@@ -67,8 +68,8 @@ func (c *Cluster) raiseEpoch(t testing.TB, group string) {
 	c.send(t, "starting a rebalance", join, heartbeat(group, join.MemberID, wire.LeaveEpoch))
 }
 
-// evict removes members by leaving in their name, as kfake's LeaveGroup knows
-// only classic members.
+// evict removes members by sending a leave heartbeat on behalf of each. The
+// LeaveGroup handler of kfake supports only classic members.
 func (c *Cluster) evict(t testing.TB, group string, members []kfake.GroupMember) {
 	t.Helper()
 	var leaves []*kmsg.ConsumerGroupHeartbeatRequest
@@ -84,7 +85,8 @@ func heartbeat(group, member string, epoch int32) *kmsg.ConsumerGroupHeartbeatRe
 	return r
 }
 
-// send sends heartbeats to the coordinator in order. Sarama has no such request.
+// send sends heartbeats to the coordinator in order. It uses franz-go, because
+// Sarama lacks ConsumerGroupHeartbeat.
 func (c *Cluster) send(t testing.TB, what string, requests ...*kmsg.ConsumerGroupHeartbeatRequest) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))

@@ -11,15 +11,15 @@ import (
 
 const (
 	depth       = 4  // all fault-free sequences up to this length are tried
-	oddDepth    = 3  // likewise with one cancelled context or rejected commit
+	oddDepth    = 3  // the same limit for sequences with a cancelled context or rejected commit
 	longHistory = 24 // length of a random sequence
 	drawn       = 64 // number of random sequences
 )
 
-// sequences yields the callback sequences to test. First come all short ones
-// over two partitions, without and then with faults, shortest first. Longer
-// random ones follow. Each ends by reassigning all partitions and shutting
-// down.
+// sequences yields the callback sequences to test. It starts with all short
+// sequences over two partitions, first without and then with injected faults.
+// Longer random sequences follow. Every sequence ends by assigning all
+// partitions and shutting down.
 func sequences(topics []string, seed uint64) iter.Seq[[]step] {
 	return func(yield func([]step) bool) {
 		two := universe(topics[:1], 2)
@@ -45,7 +45,7 @@ func sequences(topics []string, seed uint64) iter.Seq[[]step] {
 	}
 }
 
-// universe returns the first partitions of topics, sorted.
+// universe returns partitions 0 to each-1 of every topic, sorted.
 func universe(topics []string, each int32) (list []strategy.TopicPartition) {
 	for _, topic := range slices.Sorted(slices.Values(topics)) {
 		for p := range each {
@@ -55,7 +55,7 @@ func universe(topics []string, each int32) (list []strategy.TopicPartition) {
 	return list
 }
 
-// owned returns what a member has after some steps, sorted.
+// owned returns the partitions that a member owns after the steps, sorted.
 func owned(steps []step) (list []strategy.TopicPartition) {
 	for _, s := range steps {
 		if s.kind == assign {
@@ -106,14 +106,14 @@ func exactly(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 	}
 }
 
-// choices returns the number of steps that are possible for a member that has
-// some of all partitions. Any others may be assigned, and any of its own may be
-// revoked or lost.
+// choices counts the possible next steps for a member that owns the partitions
+// in has. A step assigns a subset of the unowned partitions, or revokes or
+// loses a subset of the owned partitions.
 func choices(has, all []strategy.TopicPartition) int {
 	return subsets(without(all, has)) + 2*subsets(has)
 }
 
-// choice returns the i-th of the steps that choices counts.
+// choice returns the i-th possible next step; see [choices].
 func choice(i int, has, all []strategy.TopicPartition) step {
 	others := without(all, has)
 	if i < subsets(others) {

@@ -61,7 +61,7 @@ func (c *Cluster) await(t testing.TB, what string, look func() (missing string))
 	}
 }
 
-// settle waits until the group is settled and more returns "".
+// settle waits until the group is settled and the callback more returns "".
 func (c *Cluster) settle(t testing.TB, what string, more func(*kfake.GroupInfo) (missing string)) *kfake.GroupInfo {
 	t.Helper()
 	group := c.theGroup(t)
@@ -115,7 +115,8 @@ func (c *Cluster) unsettled(g *kfake.GroupInfo) (missing string) {
 	if left := c.unassigned(g, told); len(left) > 0 {
 		return fmt.Sprintf("no member owns %s", names(left))
 	}
-	// The assignor has withheld a partition, yet it has an owner.
+	// Every partition has an owner here, so a withheld partition means that its
+	// move is postponed.
 	if slices.ContainsFunc(told, func(r *trace.Rebalance) bool { return r.Answer != nil && r.Answer.Withholds() }) {
 		return "a move waits for its next owner's OnPrepare"
 	}
@@ -165,7 +166,7 @@ func (c *Cluster) unassigned(g *kfake.GroupInfo, told []*trace.Rebalance) (left 
 	return left
 }
 
-// assigned returns what a member was given, sorted.
+// assigned returns the partitions assigned to a member, sorted.
 func assigned(m *kfake.GroupMember) (list []strategy.TopicPartition) {
 	for topic, partitions := range m.Assignment {
 		for _, p := range partitions {

@@ -17,7 +17,7 @@ type step struct {
 	refuse bool // the callback's commits fail
 	reason callbacks.LossReason
 
-	cause      error                     // of a cancelled context; may be nil
+	cause      error                     // why the context is cancelled; may be nil
 	unprepared []strategy.TopicPartition // assigned without the subject's OnPrepare
 }
 
@@ -41,11 +41,12 @@ type ending uint8
 const (
 	lives       ending = iota // only at the normal timeout
 	endedBefore               // before the call
-	endsInCall                // while it runs, if it takes that long
-	timesOut                  // likewise, but by its deadline
+	endsInCall                // cancelled during the call, unless the call returns first
+	timesOut                  // the deadline passes during the call
 )
 
-// String writes a step as faults print it, such as "OnRevoke orders-0 orders-1 (its context ends meanwhile)".
+// String formats a step for fault messages, such as "OnRevoke orders-0 (its
+// context ends during the call)".
 func (s *step) String() string {
 	var b strings.Builder
 	b.WriteString(s.kind.String())

@@ -22,7 +22,7 @@
 //     [consumer.Stats].
 //   - "ready", "problems": Whether [Ready] succeeds, and the reasons if not.
 //   - "owned": The owned partitions, as {topic: [n]}.
-//   - "partitions": Those being read: "topic", "partition", "position",
+//   - "partitions": The partitions being read: "topic", "partition", "position",
 //     "committed", "end", "lag", "pending" and any "error". Unknown numbers are
 //     null. "pending" counts the unfinished records of workers.
 //   - "load": Only if the member measures its load: "utilisation", "slowdown",

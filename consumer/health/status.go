@@ -35,7 +35,8 @@ func Status(s Source, h *History) http.Handler {
 	})
 }
 
-// A status is what both formats show. Its lists are never null in JSON.
+// A status holds the data for both the HTML and the JSON response. Its lists
+// are never null in JSON.
 type status struct {
 	Group       string             `json:"group"`
 	Member      string             `json:"member"`

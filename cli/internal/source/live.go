@@ -19,13 +19,13 @@ func (o *Options) FromCluster() bool {
 	return o.Connect.Given() || o.Group != "" && o.Import == "" && o.Trace == "" && o.File == "" && o.Topics == nil && o.Members == nil
 }
 
-// liveGroup reads the group from a cluster, and says what was read.
+// liveGroup reads the group from a cluster, and prints a summary of it.
 func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	client, err := o.Connect.Dial(ctx, o.IO.Err)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = client.Close() }() // the client only read
+	defer func() { _ = client.Close() }() // nothing was written, so the error does not matter
 	g, err := live.Read(ctx, client, o.Group, live.Options{Load: true})
 	if err != nil {
 		return nil, err
@@ -70,8 +70,8 @@ func (o *Options) take(g *strategy.Group) (size, loads string) {
 	return size, loads
 }
 
-// weighNothing removes a topic's weights and lags. Other topics may share its
-// signal map.
+// weighNothing removes a topic's weights and lags. It copies the signal map
+// first, because other topics may share the map.
 func weighNothing(t *strategy.Topic) {
 	t.Weights = nil
 	if _, some := t.Signals[strategy.SignalLag]; some {

@@ -14,8 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// maxInput is how many bytes of cases or of another program's text are read.
-// Everything parsed from them stays in memory.
+// maxInput limits the bytes read from a scenario, a file of cases or an
+// imported file. Everything parsed from these files stays in memory.
 const maxInput = 64 << 20
 
 // maxTrace limits the bytes read from a trace. Most of them are not kept in
@@ -31,7 +31,7 @@ type Case struct {
 	// Past is nil unless the case comes from a trace. Its scenario lacks the
 	// events that flags add.
 	Past      *replay.Past
-	Anonymous []byte  // the trace without its names, if that was asked for
+	Anonymous []byte  // the anonymised trace, if Options.Anonymise is set
 	Origin    *Origin // nil unless the group is live or imported
 }
 
@@ -68,8 +68,8 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 	return inputs, nil
 }
 
-// warnUnmatched reports the table's entries that apply to no initial member,
-// and to none that joins by name.
+// warnUnmatched warns about entries of the member table that match neither an
+// initial member nor a member named in a join event.
 func (o *Options) warnUnmatched(table *membertable.Table, cases []Case) {
 	var members []strategy.Member
 	for _, c := range cases {
@@ -88,7 +88,8 @@ func (o *Options) warnUnmatched(table *membertable.Table, cases []Case) {
 	}
 }
 
-// Prefix is what an error about a case begins with: its name, if it has one.
+// Prefix returns "name: " as the prefix for errors about a case, or "" if the
+// case has no name.
 func Prefix(name string) string {
 	if name == "" {
 		return ""
@@ -119,14 +120,14 @@ func (o *Options) source(ctx context.Context) ([]Case, error) {
 	return []Case{{Scenario: simulation.Scenario{Group: strategy.Group{Topics: o.Topics, Members: members}}}}, nil
 }
 
-// read opens a file and passes f its display name and a reader limited to most
-// bytes.
+// read opens a file, and calls f with the file's display name and a reader. The
+// parameter most limits how many bytes the reader returns.
 func (o *Options) read(name string, most int64, f func(file string, in *bufio.Reader) ([]Case, error)) ([]Case, error) {
 	src, err := input.Open(name, o.IO.In)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = src.Close() }() // it was only read
+	defer func() { _ = src.Close() }() // the file was only read
 	limited, err := src.Limit(most)
 	if err != nil {
 		return nil, err

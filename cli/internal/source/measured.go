@@ -18,11 +18,11 @@ func Measured(g *strategy.Group) (*strategy.Table, *workload.Model) {
 		return t.Signals[strategy.SignalLoadWork] != nil || t.Signals[strategy.SignalLoadBacklog] != nil
 	}
 	if !slices.ContainsFunc(g.Topics, signals) {
-		return nil, nil // a large group is not tabulated for nothing
+		return nil, nil // skip Tabulate, which is expensive for a large group
 	}
 	t, err := strategy.Tabulate(g)
 	if err != nil {
-		return nil, nil // running the group reports this
+		return nil, nil // the simulation reports this error
 	}
 	return t, workload.ModelOf(t)
 }

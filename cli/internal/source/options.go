@@ -1,7 +1,8 @@
 // Package source loads the scenario that a command line names: a group and its
-// events. They come from flags, a scenario file, cases, a running cluster, the
-// output of Kafka's tools or a trace. The package has those flags, and prints
-// what it read and assumed.
+// events. The input may be flags, a scenario file, a file of cases, a running
+// cluster, the output of Kafka's tools or a trace. The package defines the
+// flags that select the input, and prints a summary of the input and of any
+// assumptions.
 package source
 
 import (
@@ -42,7 +43,7 @@ type Options struct {
 	Events  []simulation.Event
 
 	Empty      string // the name of a flag that was given an empty value
-	AnyMembers bool   // a group without members will do
+	AnyMembers bool   // accept a group without members
 	Counts     bool   // the output counts partitions unless --weights is given
 }
 
@@ -105,7 +106,8 @@ func (o *Options) isGroup(arg string) bool {
 		os.Getenv("ASSIGNKIT_BROKERS")+os.Getenv("ASSIGNKIT_PROFILE") != ""
 }
 
-// CompleteFile completes the argument that is a scenario or cases.
+// CompleteFile provides shell completion for the name of a scenario file or a
+// file of cases.
 func CompleteFile(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp

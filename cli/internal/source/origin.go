@@ -19,10 +19,12 @@ import (
 type Origin struct {
 	Protocol       string // the strategy's name in Kafka; empty if unknown
 	BrokerAssigned bool   // the group uses the consumer protocol of KIP-848
-	// Clients has the instance id or client id of each member whose own id does
-	// not begin with it. Under KIP-848, member ids are random.
+	// Clients maps member ids to instance ids or client ids, because KIP-848
+	// member ids are random. It omits members whose id already begins with that
+	// name.
 	Clients map[string]string
-	// Hint says what the input may lack, in case the model does not fit.
+	// Hint names information that the input may lack. It is shown if no
+	// strategy reproduces the current assignment.
 	Hint string
 	// LoadErr says why a live group's load reports could not be fetched.
 	LoadErr error
@@ -40,7 +42,8 @@ func (origin *Origin) addClient(member, instance, client string) {
 	}
 }
 
-// Names returns the names of the initial members and of those that join by name.
+// Names returns the names of the initial members and of the members listed in
+// join events.
 func (s *Case) Names() (names []membername.Member) {
 	origin, seen := cmp.Or(s.Origin, &Origin{}), map[string]bool{}
 	add := func(members []strategy.Member) {
@@ -72,7 +75,7 @@ func (s *Case) resolve(e simulation.Event) simulation.Event {
 			}
 			before := len(out)
 			for _, id := range slices.Sorted(maps.Keys(origin.Clients)) {
-				if byID, _ := path.Match(pattern, id); byID { // member ids win
+				if byID, _ := path.Match(pattern, id); byID { // a match on a member id takes precedence
 					out = out[:before]
 					break
 				}
@@ -103,13 +106,15 @@ func (s *Case) resolve(e simulation.Event) simulation.Event {
 	return e
 }
 
-// Model returns the specification of the strategy that models the group's own,
-// and whether it reproduces the present assignment. If the input does not name
-// the group's strategy, only one that does counts. Without a model, spec is "".
+// Model returns the specification of the strategy that models the group's
+// assignor, and whether it reproduces the current assignment. If the input does
+// not name the assignor, Model returns only a strategy that reproduces the
+// assignment. If no strategy qualifies, spec is "".
 func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
 	specs := s.Origin.modelSpecs()
 	for _, spec := range specs {
-		// An error here comes again, with its context, when the strategy is run.
+		// Ignore errors here: running the strategy later reports them with more
+		// context.
 		start := &simulation.Scenario{Group: s.Scenario.Group, Describe: s.Scenario.Describe}
 		if r, err := Run(ctx, start, spec); err == nil && Reproduces(r) {
 			return spec, true
@@ -121,8 +126,8 @@ func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
 	return specs[0], false
 }
 
-// modelSpecs lists the strategies that may be behind a protocol name, the most
-// likely first.
+// modelSpecs lists the strategies that the group's protocol name may refer to,
+// most likely first.
 func (origin *Origin) modelSpecs() []string {
 	name := origin.Protocol
 	eager, cooperative := strings.CutPrefix(name, "cooperative-")

@@ -25,7 +25,8 @@ func List(text string) ([]string, error) {
 // Topics parses topics with their numbers of partitions: orders=12,payments=6.
 func Topics(text string) ([]strategy.Topic, error) { return topics(text) }
 
-// topics parses what --topics and --create take: orders=12,payments=6.
+// topics parses the value of --topics or --create, such as
+// orders=12,payments=6.
 func topics(text string) ([]strategy.Topic, error) {
 	items, err := List(text)
 	if err != nil {
@@ -79,7 +80,8 @@ func named(names []string) []strategy.Member {
 	return out
 }
 
-// countOrNames parses a number of members, or names, which are then not nil.
+// countOrNames parses either a member count or a list of names. For a count,
+// the returned list is nil.
 func countOrNames(text string) (int, []string, error) {
 	if text != "" && strings.Trim(text, "-+0123456789") == "" {
 		n, err := strconv.Atoi(text)

@@ -33,7 +33,7 @@ func isTrace(in *bufio.Reader) bool {
 	return traceLine.Match(start)
 }
 
-// importTrace reads a group out of a trace: as its last rebalance has left it.
+// importTrace reads a group's state after the last rebalance in a trace.
 func (o *Options) importTrace(file string, text io.Reader) ([]Case, error) {
 	if o.Subscriptions != "" {
 		return nil, cmdutil.Usage("--subscriptions does not apply to a trace, which records the real subscriptions")
@@ -94,7 +94,7 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 }
 
 // readPast reads a group's history from a trace. If group is "", the trace must
-// have only one.
+// contain only one group.
 func (o *Options) readPast(file string, text io.Reader, group string) (*replay.Past, error) {
 	p, err := replay.Read(file, text, group)
 	var other *replay.GroupError

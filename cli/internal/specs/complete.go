@@ -21,8 +21,9 @@ func CompleteFlag(cmd *cobra.Command, flag string, several bool) {
 	})
 }
 
-// Completions lists the strategies with their summaries, and the plugins locked
-// in the working directory. Each is prefixed with before.
+// Completions lists the strategies with their summaries, and the plugins in the
+// working directory's lock file. The parameter before is prepended to each
+// entry.
 func Completions(before string) []string {
 	var out []string
 	for _, name := range strategy.Names() {

@@ -30,14 +30,14 @@ var brokerNames = map[string]strategy.Assignor{
 	"org.apache.kafka.coordinator.group.assignor.RangeAssignor":   brokerassign.Range{},
 }
 
-// KafkaNamesHelp is the part of a command's help about these names.
+// KafkaNamesHelp is the help text about Kafka's assignor names.
 const KafkaNamesHelp = `Kafka's own names work too: RangeAssignor (range-even), RoundRobinAssignor,
 StickyAssignor, and CooperativeStickyAssignor or cooperative-sticky. Previews
 also accept uniform and broker-range, which are models of the broker's assignors
 (KIP-848).`
 
-// parseClient is [strategy.Parse] that also accepts Kafka's names for client
-// assignors. A registered name wins.
+// parseClient is like [strategy.Parse], but also accepts Kafka's names for
+// client assignors. A registered strategy of the same name takes precedence.
 func parseClient(spec string) (strategy.Assignor, error) {
 	if _, registered := strategy.Lookup(spec); !registered {
 		if ours, ok := Ours(spec); ok {
@@ -47,7 +47,7 @@ func parseClient(spec string) (strategy.Assignor, error) {
 	return strategy.Parse(spec)
 }
 
-// parseAny is parseClient that also accepts the broker's assignors.
+// parseAny is like parseClient, but also accepts the broker's assignors.
 func parseAny(spec string) (strategy.Assignor, error) {
 	if _, registered := strategy.Lookup(spec); !registered && brokerNames[spec] != nil {
 		return brokerNames[spec], nil
@@ -55,8 +55,8 @@ func parseAny(spec string) (strategy.Assignor, error) {
 	return parseClient(spec)
 }
 
-// Ours returns the specification that a name of Kafka's for a client assignor
-// stands for, and whether there is one.
+// Ours translates Kafka's name for a client assignor into a strategy
+// specification. It returns false for an unknown name.
 func Ours(name string) (spec string, ok bool) {
 	spec, ok = clientNames[strings.TrimPrefix(name, clientPackage)]
 	return spec, ok

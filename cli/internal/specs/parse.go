@@ -27,9 +27,9 @@ func usage(a strategy.Assignor, err error) (strategy.Assignor, error) {
 	return a, err
 }
 
-// OfScenario parses one of a scenario's strategies. Scenarios are untrusted, so
-// they may name a locked plugin but not a lock file, which could run any
-// program.
+// OfScenario parses one of a scenario's strategies. A scenario may name a
+// plugin from the default lock file. It may not choose another lock file,
+// because an untrusted scenario could then run any program.
 func OfScenario(s *simulation.Scenario, i int) (strategy.Assignor, error) {
 	head, parameters, _ := strings.Cut(s.Strategies[i], "?")
 	if strings.HasPrefix(head, "plugin:") && parameters != "" && parameters != "cooperative" {

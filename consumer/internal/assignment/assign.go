@@ -113,7 +113,7 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 }
 
 // undoAssign calls OnRevoke after a failed OnAssign. It uses a new context,
-// because shutdown cancels that of a deferred task immediately.
+// because shutdown cancels a deferred task's context immediately.
 func (m *Manager) undoAssign(assigning context.Context, t task) {
 	ctx, interrupt := context.WithCancelCause(context.WithoutCancel(assigning))
 	defer interrupt(nil)
@@ -155,13 +155,13 @@ func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Of
 }
 
 // withCallbackDeadline gives a callback at least half of the rebalance timeout,
-// however long the offsets took.
+// even if fetching offsets was slow.
 func (m *Manager) withCallbackDeadline(ctx context.Context, deadline time.Time) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, max(time.Until(deadline), m.opts.RebalanceTimeout/2))
 }
 
-// takeDeleted returns the partitions that were lost as deleted since the last
-// Assign, with the ids of their topics.
+// takeDeleted returns and clears the partitions that were lost to a topic
+// deletion since the last Assign, with their topic ids.
 func (m *Manager) takeDeleted(generation int32) map[strategy.TopicPartition]topics.ID {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -220,13 +220,14 @@ func (m *Manager) noteDeleted(generation int32, parts []strategy.TopicPartition,
 }
 
 // Received records a new, sorted assignment, before its callbacks run. Call it
-// on the event loop. Previous is the member's generation until now.
+// on the event loop. The parameter previous is the member's generation before
+// this assignment.
 func (m *Manager) Received(assigned []strategy.TopicPartition, previous, generation int32) {
 	if len(m.opts.Table.Owned()) > len(strategy.ByTopic(assigned)) {
-		m.opts.Topics.RefreshSoon() // a topic may be gone, which the revocation needs to know
+		m.opts.Topics.RefreshSoon() // Revoke needs to know whether a topic was deleted
 	}
 	if generation == previous {
-		return // the consumer protocol takes an old topic back before it assigns the new one
+		return // under KIP-848, one epoch revokes a deleted topic and then assigns its replacement
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

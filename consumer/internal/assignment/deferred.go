@@ -16,10 +16,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A task is the work of assigning some partitions. Assign defers the part that
-// it cannot finish, so that other changes do not wait for it. For the group, a
-// deferred partition belongs to the member. For the application, it does not
-// until OnAssign is called with it.
+// A task is the work of assigning some partitions. Assign defers the partitions
+// that it cannot finish, so that other assignment changes do not wait for them.
+// The group considers a deferred partition to be owned by the member. The
+// application learns of the partition only when OnAssign is called.
 type task struct {
 	Change
 	deleted  map[strategy.TopicPartition]topics.ID // see dropOutdated
@@ -34,15 +34,15 @@ func (t task) with(parts []strategy.TopicPartition) task {
 	return t
 }
 
-// deferrals are a manager's deferred tasks. They take turns with the changes that
-// the event loop asks for, so that callbacks still run one at a time.
+// deferrals holds a manager's deferred tasks. These tasks take the same lock as
+// Assign, Revoke and Lose, so that callbacks still run one at a time.
 type deferrals struct {
 	// These fields are guarded by the turn lock; see turn.
 	waiting  map[strategy.TopicPartition]*deferral
-	prepared map[strategy.TopicPartition]*preparation // until OnAssign is called or the partition leaves
+	prepared map[strategy.TopicPartition]*preparation // kept until OnAssign, a revocation or a loss
 
 	mu      sync.Mutex
-	last    chan struct{}             // closed when the last turn has ended; may be nil
+	last    chan struct{}             // closed when the latest caller of turn unlocks; may be nil
 	running []strategy.TopicPartition // partitions of the running deferred task
 	cancel  context.CancelCauseFunc   // cancels that task
 }
@@ -76,9 +76,10 @@ func (d *deferrals) setRunning(parts []strategy.TopicPartition, cancel context.C
 	d.running, d.cancel = parts, cancel
 }
 
-// Enter must precede Assign, Revoke and Lose, and the function that it returns
-// must follow them. It waits for the callbacks of a deferred task, and cancels
-// them if all their partitions are lost. The partitions of c stop waiting.
+// Enter acquires the turn lock. Call it before Assign, Revoke or Lose, and call
+// leave afterwards. If a deferred task is running, Enter waits for it, and
+// first cancels it if c loses all of the task's partitions. Enter also removes
+// c's partitions from the deferred tasks that have not run yet.
 func (m *Manager) Enter(c Change) (leave func()) {
 	d := &m.deferrals
 	d.mu.Lock()
@@ -164,7 +165,7 @@ func (m *Manager) resume(waiting context.Context, t task, d *deferral, offsets p
 	defer m.deferrals.setRunning(nil, nil)
 	var held []strategy.TopicPartition
 	if m.withHeld(t.Partitions, func(parts []strategy.TopicPartition) { held = parts }); waiting.Err() != nil {
-		return nil // the partitions are leaving
+		return nil // the partitions are being revoked or lost
 	}
 	t.Partitions = held
 	t = m.postponeUnknown(t, offsets)
@@ -203,8 +204,8 @@ func (m *Manager) reassign(ctx context.Context, t task, owned []strategy.TopicPa
 	m.postpone(t, 0)
 }
 
-// withHeld calls f on the event loop, with those partitions that are not lost.
-// It does nothing if the loop has ended.
+// withHeld calls f on the event loop, with the subset of parts that the member
+// still owns. It does nothing if the loop has ended.
 func (m *Manager) withHeld(parts []strategy.TopicPartition, f func([]strategy.TopicPartition)) {
 	_ = m.opts.Call(context.Background(), func() error {
 		f(slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool { return !m.opts.Owns(p) }))

@@ -25,7 +25,7 @@ type Options struct {
 	Callbacks        callbacks.Callbacks
 	Preparer         callbacks.OnPrepare // may be nil; it must not panic
 	PrepareTimeout   time.Duration
-	SkipsEpochs      bool // the group goes on without waiting for each member, as in KIP-848
+	SkipsEpochs      bool // the group epoch advances without waiting for each member, as in KIP-848
 	Eager            bool // each rebalance revokes all partitions
 	RetryAssign      bool
 	RevokeTimeout    time.Duration
@@ -84,7 +84,7 @@ type Returned struct {
 type Change struct {
 	Generation int32 // generation of the change; the member may be in a later one by now
 	Partitions []strategy.TopicPartition
-	Deleted    []strategy.TopicPartition // those of Partitions whose topics are gone
+	Deleted    []strategy.TopicPartition // the subset of Partitions whose topics were deleted
 	Deadline   time.Time                 // zero for a loss
 	Prepared   *Claim                    // set only for an assignment
 }
@@ -100,10 +100,10 @@ type Manager struct {
 
 	mu        sync.Mutex
 	deleted   map[strategy.TopicPartition]topics.ID // partitions deleted since the last Assign, with topic ids
-	deletedIn int32                                 // the generation of the last such loss
+	deletedIn int32                                 // the generation of the latest deletion
 }
 
-// New returns a manager of a member that owns nothing.
+// New returns a manager for a member that owns no partitions yet.
 func New(opts Options) *Manager {
 	opts.Callbacks = callbacks.Timeout(watched(&opts), 0)
 	return &Manager{opts: opts, preparations: map[strategy.TopicPartition]*preparation{}}
@@ -142,8 +142,8 @@ func (m *Manager) event(generation int32) callbacks.Event {
 	}
 }
 
-// remove ends the ownership of partitions, and returns those that OnAssign was
-// called with.
+// remove ends the ownership of partitions. It returns the subset that had been
+// passed to OnAssign.
 func (m *Manager) remove(parts []strategy.TopicPartition) []strategy.TopicPartition {
 	owned := m.opts.Table.Remove(parts)
 	for _, p := range parts {
@@ -162,8 +162,8 @@ func (m *Manager) logChange(
 
 var removalNames = map[string]string{"revoke": "OnRevoke", "lost": "OnLost"}
 
-// callRemoval runs OnRevoke or OnLost. During shutdown, it limits the callback to
-// its share of the time, and adds a failure to Run's error.
+// callRemoval runs OnRevoke or OnLost. During shutdown, it limits the callback
+// to a share of CloseTimeout, and adds the callback's error to Run's error.
 func (m *Manager) callRemoval(
 	ctx context.Context, kind string, e *callbacks.Event, parts []strategy.TopicPartitions,
 	f func(context.Context) error,

@@ -21,15 +21,15 @@ import (
 // partition is not assigned. Each preparation has its own goroutine.
 type preparation struct {
 	cancel   context.CancelCauseFunc
-	assigned chan bool     // receives the outcome
+	assigned chan bool     // receives true if the partition is assigned, or false to discard it
 	returned chan struct{} // closed when OnPrepare has returned, or is skipped
 	ended    chan struct{}
 	wanted   bool // accessed only on the event loop
 }
 
-// Prepare sets the sorted partitions to prepare, and cancels all other
-// preparations. It posts a call of ready when a partition may move. Call it on
-// the event loop.
+// Prepare starts OnPrepare for parts, which must be sorted, and cancels all
+// other preparations. When a partition's OnPrepare returns or times out, ready
+// is called on the event loop. Call Prepare on the event loop.
 func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, ready func(strategy.TopicPartition)) {
 	for at, p := range m.preparations {
 		if _, stays := slices.BinarySearchFunc(parts, at, strategy.TopicPartition.Compare); p.wanted && !stays {
@@ -92,7 +92,7 @@ func (m *Manager) prepare(ctx context.Context, p, previous *preparation, arg *ca
 			err := m.opts.Preparer.Preparing(ctx, arg)
 			_, panicked := errors.AsType[*strategy.PanicError](err)
 			if errors.Is(ctx.Err(), context.Canceled) && !panicked {
-				return nil // it was interrupted, which is no failure
+				return nil // an interrupted call does not count as a failure
 			}
 			return err
 		})

@@ -123,7 +123,8 @@ func (m *Manager) drain(ctx context.Context, parts []strategy.TopicPartition) []
 	return running(workers)
 }
 
-// awaitCancelled reports whether cancelled workers end soon.
+// awaitCancelled waits up to shutdown.Grace for cancelled workers, and reports
+// whether they all ended.
 func (m *Manager) awaitCancelled(ctx context.Context, workers []*partition.Worker) bool {
 	ctx, cancel := m.opts.Shutdown.Step(context.WithoutCancel(ctx), false)
 	defer cancel()
@@ -196,7 +197,8 @@ func (m *Manager) callRevoke(
 		if !errors.Is(err, callbacks.ErrTimeout) || !WasLost(ctx) || !m.opts.Shutdown.HasBegun() {
 			return err
 		}
-		// A loss has interrupted the callback, but Run must not return before it.
+		// A loss has interrupted OnRevoke. Wait for the callback, so that it
+		// does not outlive Run.
 		ctx, cancel := m.opts.Shutdown.Step(m.opts.Shutdown.Callbacks, len(r.Current) == 0)
 		defer cancel()
 		return m.opts.Callbacks.Lost(ctx, &callbacks.Loss{}) // see watched
@@ -207,13 +209,14 @@ func (m *Manager) callRevoke(
 // WasLost reports whether a loss of partitions has ended a callback's context.
 func WasLost(ctx context.Context) bool { return errors.Is(context.Cause(ctx), partition.ErrLost) }
 
-// LoseInstead is for callbacks that commit before they call the application's
-// OnRevoke. If a loss has interrupted that, it calls OnLost with a live context.
+// LoseInstead calls OnLost in place of OnRevoke, with a fresh context. Wrappers
+// that commit before the application's OnRevoke use it if the partitions are
+// lost during that commit.
 func LoseInstead(
 	ctx context.Context, cb callbacks.Callbacks, r *callbacks.Revocation, reason callbacks.LossReason,
 ) error {
 	loss := &callbacks.Loss{Event: r.Event, Removed: r.Removed, Reason: reason, Err: context.Cause(ctx)}
-	deadline, _ := ctx.Deadline() // a revocation always has one
+	deadline, _ := ctx.Deadline() // a revocation always has a deadline
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(time.Until(deadline), shutdown.Grace))
 	defer cancel()
 	ctx, cancel = shutdown.Part(ctx, 1)
@@ -246,7 +249,7 @@ func (m *Manager) callLost(
 	l := &callbacks.Loss{Event: m.event(generation), Removed: strategy.ByTopic(parts), Reason: reason, Err: cause}
 	m.logChange(slog.LevelWarn, "partitions lost", &l.Event, l.Removed, "reason", reason)
 	timeout := m.opts.RebalanceTimeout
-	if ctx.Err() == nil && len(l.Current) > 0 { // a revocation may have a commit and OnRevoke to come
+	if ctx.Err() == nil && len(l.Current) > 0 { // leave time for the commit and OnRevoke of other partitions
 		timeout = max(DrainTimeout(ctx, timeout), min(timeout, shutdown.Grace))
 	}
 	ctx, cancel := context.WithTimeout(m.opts.Shutdown.Callbacks, timeout) // the loss may have cancelled ctx

@@ -22,8 +22,9 @@ type Options struct {
 	// ids then, and fetch responses have no diverging epoch and no leader hint.
 	Kafka24 bool
 
-	// OffsetsByName makes commits name their topic, as before Kafka 4.2. The
-	// coordinator then stores a late commit for a recreated topic.
+	// OffsetsByName makes commits identify topics by name, as before Kafka 4.2.
+	// A delayed commit for a deleted topic is then stored for a new topic of
+	// the same name.
 	OffsetsByName bool
 
 	// RefuseSilent makes a dial fail if the address would never respond.
@@ -47,7 +48,7 @@ type Options struct {
 	OnCommit func(Commit)
 }
 
-// A Reporter is told when a client breaks the protocol. A *testing.T is one.
+// A Reporter receives clients' protocol violations. *testing.T implements it.
 type Reporter interface {
 	Errorf(format string, args ...any)
 }
@@ -66,9 +67,9 @@ type Cluster struct {
 	brokers     []*broker
 	groups      groups
 	connections map[*connection]bool
-	quota       int // bytes a second for each client and broker; 0 is none
+	quota       int // bytes per second for each client and broker; 0 is unlimited
 	ignored     []kmsg.Key
-	commitCode  int16 // refuses all commits, unless it is 0
+	commitCode  int16 // if not 0, the error code for all commits
 	closed      bool
 
 	// Counters for unique names.
@@ -86,8 +87,8 @@ type topic struct {
 	partitions []*partition
 }
 
-// A partition is a log under one leader epoch. An election makes a new one, so
-// a broker with stale metadata keeps serving the log as it was.
+// A partition is a log under one leader epoch. An election creates a new
+// partition value, so a broker with stale metadata keeps serving the old log.
 type partition struct {
 	Log
 	leader   int32
@@ -148,7 +149,7 @@ func (c *Cluster) lock() func() {
 	return c.mu.Unlock
 }
 
-// change is lock for callers that change what a delayed fetch would return.
+// change is like lock, but unlocking also wakes the delayed fetches.
 func (c *Cluster) change() func() {
 	c.mu.Lock()
 	return func() {
@@ -158,7 +159,7 @@ func (c *Cluster) change() func() {
 	}
 }
 
-// unlocked runs a function that waits, with the mutex released.
+// unlocked releases the mutex while it runs a blocking function.
 func (c *Cluster) unlocked(wait func()) {
 	c.mu.Unlock()
 	defer c.mu.Lock()
@@ -170,7 +171,7 @@ func (c *Cluster) newAddr() string {
 	return fmt.Sprintf("host-%d.invalid:%d", c.addrs, port)
 }
 
-// Rack returns the rack of a broker. Each broker has its own.
+// Rack returns the rack of a broker. Each broker is in a different rack.
 func Rack(broker int32) string { return fmt.Sprintf("rack-%d", broker) }
 
 // view returns the state as the broker knows it.

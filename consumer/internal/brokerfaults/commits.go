@@ -53,7 +53,8 @@ func (c *Cluster) committed(group string) map[strategy.TopicPartition]wire.Offse
 	return stored
 }
 
-// storedID returns the id that the coordinator stores with a commit by name.
+// storedID returns the topic id that the coordinator stores for a commit that
+// identifies its topic by name.
 func (c *Cluster) storedID(view *state, name string) (id [16]byte) {
 	if t := view.topics[name]; t != nil && c.maxVersion(kmsg.OffsetCommit) >= firstByID {
 		return t.id
@@ -187,7 +188,8 @@ func unknownID(t kmsg.OffsetFetchRequestGroupTopic) kmsg.OffsetFetchResponseGrou
 	return results
 }
 
-// fetchOffsets returns the offsets asked for. Nil asks for all of the group's.
+// fetchOffsets returns the requested committed offsets, or all of the group's
+// offsets if asked is nil.
 func (c *Cluster) fetchOffsets(group string, asked []kmsg.OffsetFetchRequestTopic) []kmsg.OffsetFetchResponseTopic {
 	stored := c.committed(group)
 	if asked == nil {

@@ -13,8 +13,9 @@
 //	go test ./consumer/internal/brokerfaults -run Seeded -seeds 5000
 //	go test ./consumer/internal/brokerfaults -run Seeded -seed 17 -v
 //
-// TestSeeded has an application that behaves well. In TestSeededApplication the
-// seed also draws the application's design and its misbehaviour.
+// TestSeeded runs a well-behaved application. In TestSeededApplication, the
+// seed also chooses how the application uses the consumer and how it
+// misbehaves.
 //
 // A seed fixes the settings and the schedule of faults. It does not fix the
 // order in which goroutines run, so a failure may need -count to show again.
@@ -22,9 +23,9 @@
 //
 // # A test that hangs
 //
-// Virtual time stands still while any goroutine waits for a sync.Mutex. A
-// client that holds a mutex while it waits for a silent broker therefore hangs
-// the test if a second goroutine wants that mutex. The stack dump of -timeout
-// shows both. The flag -refuse-silent makes dials to silent addresses fail,
-// which avoids the most common case.
+// Virtual time stands still while any goroutine waits for a sync.Mutex. The
+// test therefore hangs if one goroutine holds a mutex while it waits for an
+// unresponsive broker, and another goroutine needs that mutex. The stack dump
+// of -timeout shows both goroutines. The flag -refuse-silent makes dials to
+// unresponsive addresses fail, which avoids the most common case.
 package brokerfaults

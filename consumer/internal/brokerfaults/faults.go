@@ -88,9 +88,10 @@ func (c *Cluster) Sessions() (n int) {
 	return n
 }
 
-// Retire makes the open connections require a rebootstrap, as a proxy does that
-// moves its clients (KIP-1102). They still serve all but Metadata. The function
-// that it returns counts those that are still open.
+// Retire makes the open connections respond to Metadata with
+// REBOOTSTRAP_REQUIRED (KIP-1102), like a proxy that moves its clients
+// elsewhere. They still serve other requests. The returned function counts the
+// retired connections that are still open.
 func (c *Cluster) Retire() (open func() int) {
 	defer c.lock()()
 	for conn := range c.connections {
@@ -120,8 +121,8 @@ func (c *Cluster) SetMaxMetadata(bytes int) {
 	c.options.MaxMetadata = bytes
 }
 
-// Readdress gives a broker a new address. Connections to the old one, open or
-// new, stay silent for ever. Connections to [Bootstrap] keep working.
+// Readdress gives a broker a new address. Existing and new connections to the
+// old address never get a response. Connections to [Bootstrap] keep working.
 func (c *Cluster) Readdress(broker int32) {
 	defer c.lock()()
 	for conn := range c.connections {
@@ -132,8 +133,9 @@ func (c *Cluster) Readdress(broker int32) {
 	c.state.addrs[broker] = c.newAddr()
 }
 
-// Isolate makes a broker silent to clients, or ends that. The broker stays the
-// leader of its partitions. Connections that went silent do not recover.
+// Isolate sets whether a broker ignores all client requests. The broker stays
+// the leader of its partitions. When the isolation ends, only new connections
+// work.
 func (c *Cluster) Isolate(broker int32, isolated bool) {
 	defer c.lock()()
 	b := c.brokers[broker]
@@ -145,15 +147,15 @@ func (c *Cluster) Isolate(broker int32, isolated bool) {
 	}
 }
 
-// RefuseCommits makes the coordinator respond to all commits with an error code.
-// Zero ends that.
+// RefuseCommits makes the coordinator respond to all commits with an error
+// code. Pass 0 to accept commits again.
 func (c *Cluster) RefuseCommits(code int16) {
 	defer c.lock()()
 	c.commitCode = code
 }
 
-// Ignore makes each connection go silent at its next request with one of the
-// keys. It replaces the keys of the previous call.
+// Ignore makes a connection stop responding once it receives a request with one
+// of the API keys. It replaces the keys of the previous call.
 func (c *Cluster) Ignore(keys ...kmsg.Key) {
 	defer c.lock()()
 	c.ignored = keys

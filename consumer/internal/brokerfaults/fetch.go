@@ -9,7 +9,8 @@ import (
 )
 
 // fetchLatency is the time that a fetch request takes to reach the broker.
-// Other requests take none, because Sarama holds a mutex while it waits.
+// Other requests have no latency, because Sarama holds a mutex while it waits
+// for them, which can stop virtual time.
 const fetchLatency = time.Millisecond
 
 // leaderHintVersion is the first version of Fetch whose errors name the leader.
@@ -27,8 +28,8 @@ func (b *broker) fetch(conn *connection, r *kmsg.FetchRequest) kmsg.Response {
 	incremental, epoch := s.id != 0, s.epoch
 	b.limitToQuota(r)
 
-	// Partitions that the broker has never heard of are reported, but they do
-	// not end the wait for the others.
+	// An unknown partition gets an error, but does not end the long poll for
+	// the other partitions.
 	known, unknown := b.resolve(s)
 	results := b.await(conn, r, known)
 	results = append(results, unknown...)
@@ -42,8 +43,8 @@ func (b *broker) fetch(conn *connection, r *kmsg.FetchRequest) kmsg.Response {
 	}
 	b.fill(response, results)
 
-	// A throttled response is empty. It opens no session, but it uses up the
-	// epoch of an existing one.
+	// A throttled response is empty. It opens no fetch session, but an existing
+	// session's epoch still advances.
 	if response.ThrottleMillis = b.throttle(conn.client, response); response.ThrottleMillis > 0 {
 		response.Topics, response.Brokers = nil, nil
 		return response
@@ -56,8 +57,8 @@ func (b *broker) fetch(conn *connection, r *kmsg.FetchRequest) kmsg.Response {
 	return response
 }
 
-// resolve separates the partitions that are in the broker's metadata from the
-// errors for those that are not.
+// resolve returns the session's partitions that are in the broker's metadata,
+// and an error result for each other partition.
 func (b *broker) resolve(s *session) (known []*entry, unknown []result) {
 	view := b.view()
 	known = make([]*entry, 0, len(s.entries))
@@ -77,8 +78,8 @@ func (b *broker) resolve(s *session) (known []*entry, unknown []result) {
 	return known, unknown
 }
 
-// await reads the partitions until there are MinBytes, a result is urgent, or
-// MaxWait has passed.
+// await reads the partitions until MinBytes are available, MaxWait has passed,
+// or a result such as an error must be returned immediately.
 func (b *broker) await(conn *connection, r *kmsg.FetchRequest, entries []*entry) []result {
 	c := b.cluster
 	maxWait := time.Duration(r.MaxWaitMillis) * time.Millisecond
@@ -133,7 +134,8 @@ func (b *broker) fill(response *kmsg.FetchResponse, results []result) {
 		if moved && response.Version >= leaderHintVersion {
 			b.hintLeader(response, r)
 		}
-		// Only neighbours share a topic's entry, so a topic may appear twice.
+		// Only consecutive partitions share a topic entry, so a topic may
+		// appear twice.
 		key, last := r.entry.key, len(response.Topics)-1
 		if last < 0 || response.Topics[last].Topic != key.name || response.Topics[last].TopicID != key.id {
 			response.Topics = append(response.Topics, kmsg.FetchResponseTopic{Topic: key.name, TopicID: key.id})

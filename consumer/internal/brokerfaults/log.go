@@ -15,8 +15,8 @@ import (
 // BatchRecords is the number of records in a full batch.
 const BatchRecords = 5
 
-// A RecordID identifies a record in the whole cluster. Offsets do not, because
-// a truncated log uses them again.
+// A RecordID identifies a record in the whole cluster. An offset is not unique,
+// because a truncated log reuses offsets.
 type RecordID int
 
 // idDigits is the number of digits at the end of a value that hold its id.
@@ -24,7 +24,7 @@ const idDigits = 18
 
 // ID returns the id of the record with this value, or 0 if it has none.
 func ID(value []byte) RecordID {
-	padding := max(0, len(value)-idDigits) // Atoi would take long to read it
+	padding := max(0, len(value)-idDigits) // skip the leading zeros, which Atoi parses slowly
 	if bytes.Count(value[:padding], []byte("0")) != padding {
 		return 0
 	}
@@ -38,7 +38,7 @@ type Log struct {
 	Records []RecordID // by offset
 
 	batches []batch
-	epochs  []epochStart // ascending in both fields; the last is the leader's
+	epochs  []epochStart // ascending by epoch and offset; the last is the current epoch
 }
 
 type batch struct {
@@ -56,8 +56,9 @@ type epochStart struct {
 // End returns the offset of the next record to be written.
 func (l Log) End() int64 { return int64(len(l.Records)) }
 
-// Resume returns where a client that follows KIP-320 continues from a committed
-// offset: there, or earlier if the log has diverged since the offset's epoch.
+// Resume returns the offset at which a client that follows KIP-320 resumes.
+// This is the committed offset, or the point of divergence if the log was
+// truncated below that offset.
 func (l Log) Resume(o Offset) int64 {
 	if _, end := l.epochEnd(o.Epoch); end >= 0 {
 		return min(o.Offset, end)
@@ -67,9 +68,10 @@ func (l Log) Resume(o Offset) int64 {
 
 func (l Log) epoch() int32 { return l.epochs[len(l.epochs)-1].epoch }
 
-// epochEnd returns the highest epoch of the log that is not above the requested
-// one, and the offset at which it ends. If all epochs are higher, it returns
-// the requested one. Both results are -1 for no epoch or a future one.
+// epochEnd returns the log's highest epoch that is at most requested, and the
+// offset at which that epoch ends. If all epochs are higher, it returns the
+// requested epoch and the log's start. Both results are -1 if requested is
+// negative or above the current epoch.
 func (l Log) epochEnd(requested int32) (epoch int32, end int64) {
 	if requested == l.epoch() {
 		return requested, l.End()
@@ -147,7 +149,7 @@ func (l *Log) appendRecords(ids []RecordID, o Options) {
 	const overhead = 32 // more than a record takes besides its value
 	records := make([]byte, 0, len(ids)*(o.RecordBytes+overhead))
 	value := bytes.Repeat([]byte("0"), o.RecordBytes)
-	for i, id := range ids { // they ascend, so each overwrites the one before
+	for i, id := range ids { // the ids ascend, so each overwrites all digits of the previous id
 		digits := strconv.Itoa(int(id))
 		copy(value[len(value)-len(digits):], digits)
 		records = appendRecord(records, kmsg.Record{OffsetDelta: int32(i), Value: value})
@@ -170,7 +172,8 @@ func appendRecord(b []byte, r kmsg.Record) []byte {
 	return r.AppendTo(b)
 }
 
-// appendBatch completes a batch that has its attributes, producer and records.
+// appendBatch fills in the rest of a batch's header and appends the batch. The
+// caller sets the attributes, producer and records.
 func (l *Log) appendBatch(b kmsg.RecordBatch, ids []RecordID) {
 	now := time.Now().UnixMilli()
 	b.FirstOffset, b.PartitionLeaderEpoch, b.Magic, b.FirstSequence = l.End(), l.epoch(), 2, -1

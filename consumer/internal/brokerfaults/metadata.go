@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// port is that of every broker.
+// port is the port on which every broker listens.
 const port = 9092
 
 func (s *state) host(broker int32) string {

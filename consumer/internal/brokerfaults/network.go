@@ -18,7 +18,8 @@ import (
 // each responsive broker in turn.
 const Bootstrap = "bootstrap.invalid:9092"
 
-// A Client is the network of one process. It is a proxy dialer for Sarama.
+// A Client simulates one process's network access to the cluster. Use it as
+// Sarama's proxy dialer.
 type Client struct {
 	cluster *Cluster
 	name    string
@@ -26,8 +27,8 @@ type Client struct {
 	// Guarded by the cluster's mutex.
 	cut      bool
 	traffic  Traffic
-	instant  time.Time // of the last request
-	requests int       // received at that instant
+	instant  time.Time // the time of the last request
+	requests int       // the number of requests received at that time
 }
 
 // Traffic counts what a client has sent to the brokers.
@@ -38,12 +39,12 @@ type Traffic struct {
 	Leaves    int // requests to leave the group that the coordinator has handled
 }
 
-// NewClient returns a network for one more process. Quotas apply to each client
-// separately.
+// NewClient returns a Client for a new simulated process. Quotas apply to each
+// client separately.
 func (c *Cluster) NewClient(name string) *Client { return &Client{cluster: c, name: name} }
 
-// DialContext connects to a broker. After Cut it waits until ctx ends: a
-// crashed process does nothing, but a refused one would retry at length.
+// DialContext connects to a broker. After Cut, it blocks until ctx ends.
+// Failing at once would make the supposedly crashed process keep retrying.
 func (cl *Client) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	unlock := cl.cluster.lock()
 	cut := cl.cut
@@ -97,8 +98,9 @@ func (cl *Client) Traffic() Traffic {
 }
 
 // Silence drops all further traffic on the client's open connections that have
-// carried a request with one of the keys. Without keys it silences all of them.
-// New connections work. It returns the number of connections affected.
+// carried a request with one of the API keys. Without keys, it affects all open
+// connections. New connections work. It returns the number of connections
+// affected.
 func (cl *Client) Silence(keys ...kmsg.Key) (n int) {
 	defer cl.cluster.lock()()
 	for conn := range cl.cluster.connections {
@@ -118,7 +120,7 @@ func (cl *Client) Cut() {
 	cl.closeConnections()
 }
 
-// Reset closes the client's connections. New ones work.
+// Reset closes the client's connections. The client can reconnect.
 func (cl *Client) Reset() {
 	defer cl.cluster.lock()()
 	cl.closeConnections()
@@ -144,7 +146,7 @@ type connection struct {
 	// Guarded by the cluster's mutex.
 	silent  bool
 	retired bool       // answers Metadata with REBOOTSTRAP_REQUIRED
-	keys    []kmsg.Key // of the requests so far
+	keys    []kmsg.Key // API keys of the requests received so far
 }
 
 func (c *connection) carried(key kmsg.Key) bool { return slices.Contains(c.keys, key) }

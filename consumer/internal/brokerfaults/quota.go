@@ -8,7 +8,7 @@ import (
 )
 
 // quotaWindow is the time over which brokers average a client's rate. Kafka's
-// default is eleven samples of a second.
+// default is eleven one-second samples.
 const quotaWindow = 11 * time.Second
 
 // A sample is the size of one fetch response.
@@ -17,8 +17,8 @@ type sample struct {
 	bytes int
 }
 
-// limitToQuota lowers a request's sizes to what an idle client may fetch at
-// once. A larger response would be throttled for ever.
+// limitToQuota caps a request's MaxBytes and MinBytes at the size that the
+// quota allows in one window. A larger response would be throttled forever.
 func (b *broker) limitToQuota(r *kmsg.FetchRequest) {
 	if quota := b.cluster.quota; quota > 0 {
 		r.MaxBytes = min(r.MaxBytes, int32(quota)*int32(quotaWindow/time.Second-1))

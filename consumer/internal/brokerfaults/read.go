@@ -29,12 +29,14 @@ func newResult(e *entry, code int16) result {
 	return r
 }
 
-// urgent reports whether the result makes the broker respond without records.
+// urgent reports whether the broker must return the result immediately, without
+// waiting for records.
 func (r *result) urgent() bool {
 	return r.ErrorCode != 0 || r.DivergingEpoch.EndOffset >= 0 || r.PreferredReadReplica >= 0
 }
 
-// read reads one partition. Room is what is left of the request's MaxBytes.
+// read reads one partition. The parameter room is the unused part of the
+// request's MaxBytes.
 func (b *broker) read(request *kmsg.FetchRequest, e *entry, room int, atLeastOne bool) result {
 	asked := &e.asked
 	if t := b.view().topics[e.topic]; t != nil && e.key.name == "" && t.id != e.key.id {

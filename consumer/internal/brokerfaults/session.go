@@ -13,15 +13,17 @@ const (
 	noSession   = -1
 )
 
-// A session is the partitions of a fetch, in the order in which they are read.
-// A full fetch has one too, with id 0 until the broker keeps it.
+// A session holds the partitions of a fetch session, in the order in which they
+// are read. A full fetch uses a temporary session, whose id is 0 until the
+// broker stores it.
 type session struct {
 	id, epoch int32
 	entries   []*entry
 	index     map[entryKey]*entry
 }
 
-// An entryKey has either a topic name or a topic id, by the request's version.
+// An entryKey has either a topic name or a topic id, depending on the request's
+// version.
 type entryKey struct {
 	name      string
 	id        [16]byte
@@ -33,7 +35,7 @@ type entry struct {
 	topic string // "" until the broker knows the id; kept after a deletion
 	asked kmsg.FetchRequestTopicPartition
 
-	// As last reported to the client.
+	// The offsets that were last reported to the client.
 	highWatermark, logStart int64
 }
 
@@ -100,8 +102,9 @@ func (r *result) isNews() bool {
 		r.HighWatermark != r.entry.highWatermark || r.LogStartOffset != r.entry.logStart
 }
 
-// sent notes what the client was told. After an incremental fetch, partitions
-// that returned records go last, so that the others get their turn.
+// sent records the high watermarks and log start offsets in a response. After
+// an incremental fetch, it moves partitions that returned records to the end,
+// so that they cannot starve the others.
 func (s *session) sent(results []result, incremental bool) {
 	var served []*entry
 	for i := range results {

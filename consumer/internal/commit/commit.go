@@ -21,7 +21,7 @@ import (
 // ErrPending is the readiness problem of a commit that has had no response.
 var ErrPending = errors.New("consumer: a commit has had no response")
 
-// Offsets are what the application commits.
+// Offsets maps partitions to the offsets that the application commits.
 type Offsets = map[strategy.TopicPartition]callbacks.Offset
 
 // Failures say why partitions were not committed.
@@ -53,7 +53,8 @@ type Reporter struct {
 	StalledAfter time.Duration
 
 	Returned func(Result)
-	// Failed reports an automatic commit, whose error nobody else sees.
+	// Failed reports the failure of an automatic commit, which has no caller to
+	// return an error to.
 	Failed func(*callbacks.CommitError)
 }
 
@@ -87,7 +88,8 @@ func (r *Reporter) pending() (responded func()) {
 	return r.Problems.During(r.StalledAfter, fmt.Errorf("%w for %v", ErrPending, r.StalledAfter))
 }
 
-// failureOf is the key of a partition's failed commit.
+// failureOf is the key of the readiness problem for a partition's failed
+// commit.
 type failureOf strategy.TopicPartition
 
 // responded records the coordinator's response. Errors about ownership, or

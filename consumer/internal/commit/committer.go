@@ -23,8 +23,9 @@ var errUnanswered = fmt.Errorf("the coordinator has not accepted the commit: %w"
 type Loop interface {
 	// Post runs f on the loop. It returns false if the loop has ended.
 	Post(f func()) bool
-	// SendCommit commits offsets in the member's generation, and calls done with
-	// a code for each. Both run on the loop.
+	// SendCommit commits offsets in the member's generation, and calls done
+	// with an error code for each offset. SendCommit and done both run on the
+	// event loop.
 	SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.Code))
 	// Owns reports whether the member may commit a partition. It runs on the loop.
 	Owns(strategy.TopicPartition) bool
@@ -39,8 +40,8 @@ type Committer struct {
 	last    lastCommits
 }
 
-// New returns a committer for the partitions of a table. Manual says that the
-// application commits.
+// New returns a committer for the partitions of a table. Set manual if the
+// application commits offsets itself.
 func New(loop Loop, table *partition.Table, r *Reporter, s *shutdown.State, manual bool) *Committer {
 	return &Committer{Reporter: r, loop: loop, table: table, last: lastCommits{shutdown: s, manual: manual}}
 }
@@ -50,8 +51,8 @@ func (c *Committer) Commit(ctx context.Context, offsets Offsets) error {
 	return c.CommitInEpochs(ctx, offsets, c.table.Epochs(offsets))
 }
 
-// CommitInEpochs is like Commit, but for offsets that were chosen earlier. It
-// refuses those of partitions that were repositioned since.
+// CommitInEpochs is like Commit, but rejects a partition's offset if a seek has
+// happened since epochs was taken.
 func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs partition.Epochs) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -66,8 +67,8 @@ func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs 
 	}
 }
 
-// CommitAsync is like Commit, but without waiting. It calls done once, which
-// must not block.
+// CommitAsync is like Commit, but does not wait. It calls done exactly once;
+// done must not block.
 func (c *Committer) CommitAsync(offsets Offsets, done func(error)) {
 	c.request(offsets, c.table.Epochs(offsets), c.timed(context.Background(), offsets), done)
 }
@@ -97,8 +98,8 @@ func (c *Committer) request(offsets Offsets, epochs partition.Epochs, report, do
 	})
 }
 
-// Auto commits what all workers have processed since their last commit. Call it
-// on the event loop.
+// Auto commits the offsets that the workers have processed since their last
+// commit. Call it on the event loop.
 func (c *Committer) Auto() {
 	c.sendAuto(c.table.Workers(), false, func(again bool) {
 		if again {
@@ -108,8 +109,8 @@ func (c *Committer) Auto() {
 }
 
 // Flush commits the offsets that stopped workers have processed. It waits until
-// this commit and their earlier ones complete, or until ctx ends. Cancelling
-// ctx does not cancel the commit.
+// this commit and the workers' earlier commits complete, or until ctx ends.
+// Cancelling ctx does not cancel the commit.
 func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
 	result := make(chan bool, 1)
 	send := func() { c.sendAuto(workers, true, func(again bool) { result <- again }) }
@@ -128,8 +129,8 @@ func (c *Committer) SeekLost(p strategy.TopicPartition, err error) {
 	c.last.failed(partition.Commit{Offset: wire.Offset{TopicPartition: p, Offset: math.MaxInt64}, Rewind: true}, err)
 }
 
-// ReportFailures reports a commit whose error nobody sees. It leaves out lost
-// partitions, which OnLost reports.
+// ReportFailures reports commit errors that are not returned to any caller. It
+// leaves out lost partitions, which OnLost reports.
 func (c *Committer) ReportFailures(failed Failures) {
 	reported := Failures{}
 	for p, err := range failed {
@@ -142,8 +143,9 @@ func (c *Committer) ReportFailures(failed Failures) {
 	}
 }
 
-// sendAuto sends the commits that are due. It tells done to send again if the
-// broker found metadata too large, as the next commit will have less.
+// sendAuto sends the automatic commits that are due. If the broker rejects
+// their metadata as too large, sendAuto shrinks the metadata and calls
+// done(true) to request a retry.
 func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(again bool)) {
 	list := c.table.Due(workers, last)
 	report := c.timedAuto(offsetsOf(list))
@@ -164,8 +166,9 @@ func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(a
 	})
 }
 
-// send sends commits, and calls done when all have a response. Those that must
-// overwrite the stored offset go in a separate request. It runs on the loop.
+// send sends commits, and calls done when all have a response. Commits that
+// must overwrite the stored offset go in a separate request. It runs on the
+// event loop.
 func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 	var forward, back []partition.Commit
 	for _, o := range list {
@@ -208,8 +211,8 @@ func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 	}
 }
 
-// Close fails the commits that still wait, and all later ones. Call it when the
-// loop has ended.
+// Close fails all pending and future commits. Call it when the event loop has
+// ended.
 func (c *Committer) Close() { c.replies.close() }
 
 func offsetsOf(list []partition.Commit) []wire.Offset {
@@ -220,7 +223,8 @@ func offsetsOf(list []partition.Commit) []wire.Offset {
 	return offsets
 }
 
-// memberError says what a code means for a member's commit of one partition.
+// memberError converts the error code for one partition of a member's commit to
+// an error.
 func memberError(code wire.Code) error {
 	switch code {
 	case wire.None:

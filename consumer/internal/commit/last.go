@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// lastCommits holds the result of each partition's last commit, from when
-// shutdown begins. It is safe for concurrent use.
+// lastCommits holds the result of each partition's last commit during shutdown.
+// It is safe for concurrent use.
 type lastCommits struct {
 	shutdown *shutdown.State
 	manual   bool
@@ -27,8 +27,9 @@ type lastCommit struct {
 	err error
 }
 
-// note records a result, unless keep prefers the previous one. Same says that
-// both are of the same offset and metadata.
+// note records a commit's result, unless keep returns true for the previous
+// result. The argument same tells keep whether both commits have the same
+// offset and metadata.
 func (l *lastCommits) note(o wire.Offset, err error, keep func(previous lastCommit, same bool) bool) {
 	if !l.shutdown.HasBegun() {
 		return
@@ -69,8 +70,9 @@ func (l *lastCommits) unsent(o wire.Offset, cause error) {
 	l.note(o, cause, func(_ lastCommit, same bool) bool { return same })
 }
 
-// needless reports whether an automatic commit covers no further record. It
-// repeats the stored offset, or only moves a manual commit past a gap.
+// needless reports whether an automatic commit covers no new records. Such a
+// commit repeats the stored offset, or advances a manual commit past offsets
+// without records, such as transaction markers.
 func (l *lastCommits) needless(c partition.Commit) bool {
 	return c.Worker != nil && !c.Rewind &&
 		(l.manual || c.Offset.Offset == c.Worker.Committed.Load() && finished.Application(c.Metadata) == c.Metadata)
@@ -100,7 +102,7 @@ func (c *Committer) Lost(workers []*partition.Worker, cause error) {
 // Deleted drops the failed commits of partitions whose topic was deleted, as
 // nobody needs their offsets.
 func (c *Committer) Deleted(parts []strategy.TopicPartition) {
-	c.loop.Post(func() { // after the step that fails their open commits
+	c.loop.Post(func() { // runs after the event loop has failed the partitions' pending commits
 		c.last.mu.Lock()
 		defer c.last.mu.Unlock()
 		for _, p := range parts {
@@ -109,8 +111,8 @@ func (c *Committer) Deleted(parts []strategy.TopicPartition) {
 	})
 }
 
-// Err returns a [*callbacks.CommitError] for what shutdown could not commit, or
-// nil.
+// Err returns a [*callbacks.CommitError] for the partitions that could not be
+// committed during shutdown, or nil.
 func (c *Committer) Err() error {
 	c.last.mu.Lock()
 	defer c.last.mu.Unlock()

@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ErrGroupHasMembers refuses a commit from outside a group that has members.
+// ErrGroupHasMembers is returned if a non-member commits offsets for a group
+// that has members.
 var ErrGroupHasMembers = errors.New("consumer: the group has members, and only they may commit its offsets; " +
 	"stop them, or give the reader a Group of its own")
 
@@ -46,10 +47,10 @@ type StandaloneOptions struct {
 // concurrent use.
 type Standalone struct {
 	StandaloneOptions
-	busy chan struct{} // held while a commit is chosen or sent
+	busy chan struct{} // a lock, held while a commit is built and sent
 }
 
-// NewStandalone returns a committer that sends nothing yet.
+// NewStandalone returns a committer. Call Run to start automatic commits.
 func NewStandalone(opts StandaloneOptions) *Standalone {
 	return &Standalone{opts, make(chan struct{}, 1)}
 }
@@ -110,8 +111,9 @@ func (s *Standalone) Flush(ctx context.Context) error {
 	})
 }
 
-// due returns what to commit automatically. With manual commits it only moves the
-// application's commits past gaps.
+// due returns the offsets to commit automatically. With manual commits, it only
+// advances the application's commits past offsets without records, such as
+// transaction markers.
 func (s *Standalone) due() (list []wire.Offset) {
 	for _, p := range s.Partitions.All() {
 		if s.Manual {
@@ -161,7 +163,7 @@ func (s *Standalone) send(ctx context.Context, list []wire.Offset, failed Failur
 	return nil
 }
 
-// outsiderError says what a code means for a commit from outside the group.
+// outsiderError converts the error code of a non-member's commit to an error.
 func outsiderError(code wire.Code) error {
 	switch code { //nolint:exhaustive // the others need no explanation
 	case wire.None:
@@ -174,9 +176,9 @@ func outsiderError(code wire.Code) error {
 	return sarama.KError(code)
 }
 
-// KeepAlive commits the group's offsets again at intervals, until ctx ends.
-// Kafka expires each offset of a group without members offsets.retention.minutes
-// after its last commit. The shortest retention is one minute.
+// KeepAlive commits the group's offsets again at intervals, until ctx ends. In
+// a group without members, an offset expires if it is not committed for
+// offsets.retention.minutes. The shortest retention is one minute.
 func (s *Standalone) KeepAlive(ctx context.Context) {
 	interval := min(max(10*s.Interval, time.Second/2), 20*time.Second)
 	for wait.Sleep(ctx, interval) {
@@ -209,7 +211,7 @@ func (s *Standalone) recommit(ctx context.Context) error {
 				TopicID: o.TopicID,
 			})
 		} else if refused[p.At] == nil {
-			p.Committed.Store(partition.NoOffset) // if it has expired during an outage, it is due again
+			p.Committed.Store(partition.NoOffset) // the offset may have expired, so commit it again
 		}
 	}
 	codes, err := s.Client.CommitOutside(ctx, offsets)

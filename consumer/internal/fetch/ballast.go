@@ -2,10 +2,11 @@ package fetch
 
 import "time"
 
-// maxBallast is where a larger ballast stops saving processor time.
+// maxBallast caps the ballast's size. A larger ballast saves no more CPU time.
 const maxBallast = 32 << 20
 
-// A ballast is an unused block of memory that is held while records flow fast.
+// A ballast is an unused block of memory that makes garbage collection less
+// frequent while throughput is high.
 //
 // Go collects garbage whenever the heap has doubled. Handlers that keep up leave
 // the buffers empty, so a small program would collect every few megabytes, and

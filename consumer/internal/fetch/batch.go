@@ -2,26 +2,29 @@ package fetch
 
 import "github.com/assignkit/assignkit/consumer/internal/fetch/records"
 
-// A Batch is records of one partition and one leader epoch. It is empty if its
-// offsets hold only transaction markers, aborted records or gaps, or if it only
-// reports a position: a resolved start, a reset, or the first fetch that finds
-// nothing to read. It is not safe for concurrent use.
+// A Batch holds records of one partition and one leader epoch. It is empty if
+// its offsets hold only transaction markers, aborted records or compaction
+// gaps. An empty batch also reports the position after a start offset is
+// resolved, after a reset, or if the first fetch finds no records. A Batch is
+// not safe for concurrent use.
 type Batch struct {
 	Next          int64 // the offset after the batch
-	LeaderEpoch   int32 // of the record before Next; -1 if unknown
+	LeaderEpoch   int32 // the leader epoch of the record before Next; -1 if unknown
 	HighWatermark int64
 	Bytes         int64 // buffer space that the next Partition.Next frees
 	// Rewind marks an empty batch at which the position goes back to Next,
 	// because the log has become shorter.
 	Rewind bool
-	// Diverged says that the log is known to differ from Next on.
+	// Diverged means that the leader's log differs from the records already
+	// read, starting at offset Next.
 	Diverged bool
 
 	parts []records.Records
 	left  int
 }
 
-// A Record may be kept, and must not be changed.
+// A Record is a decoded Kafka record. Callers may keep it, but must not modify
+// it.
 type Record = records.Record
 
 // Len returns how many records are left in the batch.

@@ -39,8 +39,8 @@ func (b *broker) reached(err error) {
 	}
 }
 
-// broke notes a failed connection. Fetching pauses if that keeps happening,
-// even if each new connection brings a response first.
+// broke records a failed connection. After repeated failures, fetching backs
+// off, even if each connection delivered a response before it failed.
 func (b *broker) broke() {
 	b.closeSpare() // the idle connections may be dead too
 	cfg, now := &b.fetcher.cfg, time.Now()

@@ -3,8 +3,9 @@ package fetch
 import "errors"
 
 // Three quarters of Config.Buffer go to whichever partitions prefetch first.
-// The rest is divided among all partitions, so that blocked ones cannot starve
-// the others: each has one share to fetch into and one to decompress into.
+// The rest is divided among all partitions, so that partitions with blocked
+// handlers cannot starve the others. Each partition gets one share for fetched
+// data and one share for decompression.
 
 func (f *Fetcher) free() int64 {
 	return f.cfg.Buffer - f.cfg.Buffer/4 - f.buffered - int64(len(f.ballast.block))
@@ -14,11 +15,12 @@ func (f *Fetcher) share() int64 { return max(1, f.cfg.Buffer/8/int64(max(1, len(
 
 // maxBytes returns the size limit for the next response.
 func (f *Fetcher) maxBytes() int32 {
-	// Other loops may have requests in flight, or start some.
+	// Leave room for the responses to other loops' requests.
 	return int32(min(int64(f.cfg.MaxBytes), max(f.free()/int64(max(4, f.loops)), f.share())))
 }
 
-// hasRoom reports whether the partition may be fetched. An empty one always may.
+// hasRoom reports whether there is buffer space to fetch the partition. A
+// partition with no buffered bytes can always be fetched.
 func (f *Fetcher) hasRoom(p *Partition) bool { return p.bytes == 0 || p.hasOwnRoom() && f.free() > 0 }
 
 func (p *Partition) hasOwnRoom() bool {
@@ -33,8 +35,8 @@ func (f *Fetcher) awaitRoom(p *Partition) {
 	}
 }
 
-// charge adds to a partition's bytes. If that frees space, it routes the
-// partitions that waited for it.
+// charge adds bytes to a partition's buffer usage. A negative value frees
+// space, and resumes fetching for the partitions that were waiting for space.
 func (f *Fetcher) charge(p *Partition, bytes int64) {
 	p.bytes += bytes
 	f.buffered += bytes
@@ -85,8 +87,8 @@ func (p *Partition) take() (*Batch, error) {
 	return p.decodeNext()
 }
 
-// decodeNext takes a batch from the queue. It needs the mutex held, and unlocks
-// it while it decompresses on the caller's goroutine.
+// decodeNext takes a batch from the queue. The caller must hold the mutex,
+// which is released during decompression.
 func (p *Partition) decodeNext() (*Batch, error) {
 	f := p.fetcher
 	c, budget := p.queue[0], min(f.share(), f.cfg.PartitionBuffer-p.bytes)

@@ -27,10 +27,10 @@ type chunk struct {
 	highWatermark    int64
 	rewind, diverged bool // see Batch
 
-	end    Position     // after all batches
+	end    Position     // position after the last batch
 	epochs []epochStart // leader epochs of the batches
 
-	aborted  []kmsg.FetchResponseTopicPartitionAbortedTransaction // not begun yet, by first offset
+	aborted  []kmsg.FetchResponseTopicPartitionAbortedTransaction // not reached yet; sorted by first offset
 	aborting map[int64]bool                                       // producers in an aborted transaction
 }
 
@@ -84,9 +84,10 @@ func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	return c
 }
 
-// decode turns the next record batches into a Batch: at least one, and more
-// while it has allocated less than budget. An error is returned only after the
-// records before it. It needs no mutex.
+// decode turns the next record batches into a Batch. It decodes at least one
+// record batch, and continues while it has allocated fewer than budget bytes.
+// If a record batch is corrupt, decode first returns the preceding records, and
+// fails on the next call. It needs no mutex.
 func (c *chunk) decode(budget int64) (*Batch, error) {
 	out := &Batch{HighWatermark: c.highWatermark, Rewind: c.rewind, Diverged: c.diverged}
 	for from := c.next.Offset; len(c.raw) > 0; {
@@ -135,8 +136,8 @@ func (c *chunk) add(out *Batch, b records.Batch) error {
 	return nil
 }
 
-// isAbort reads a control batch. Its record's key is a version and a type, and
-// type 0 is an abort.
+// isAbort reports whether a control batch holds an abort marker. The marker's
+// key consists of a version and a type, and type 0 means abort.
 func isAbort(control *records.Records) bool {
 	var marker Record
 	if control.Len() > 0 {

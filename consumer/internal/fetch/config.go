@@ -85,7 +85,7 @@ func (c *Config) validate() error {
 		orDefault("MaxBackoff", &c.MaxBackoff, time.Second),
 	)
 	c.MaxWait = max(c.MaxWait, time.Millisecond) // brokers count in milliseconds
-	// The rest of a response needs room too.
+	// Leave 10% of the maximum response size for fields other than records.
 	c.MaxBytes = min(c.MaxBytes, sarama.MaxResponseSize/10*9)
 	// Half a buffer can be fetched while the other half is handled.
 	c.PartitionBytes = int32(min(int64(c.PartitionBytes), max(1, c.PartitionBuffer/2)))

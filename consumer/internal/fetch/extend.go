@@ -2,12 +2,13 @@ package fetch
 
 import "context"
 
-// Extend appends the next batch to b, which must be the batch that Next
-// returned last. Both keep their buffer space, until Trim or Next frees it.
+// Extend appends the next batch to b, which must be the latest result of Next.
+// Both batches keep their buffer space until Trim or Next frees it.
 //
-// Extend waits for that batch until ctx ends, and takes one that is already
-// prefetched even then. It returns false at once if the buffer is full, or if a
-// rewind or an error comes next. Next reports those.
+// Extend waits for the next batch until ctx ends. It appends a batch that is
+// already prefetched even if ctx has ended. It returns false at once if the
+// buffer is full, or if a rewind or an error is pending. The following call of
+// Next returns that rewind or error.
 func (p *Partition) Extend(ctx context.Context, b *Batch) bool {
 	for {
 		if extended, possible := p.tryExtend(b); extended || !possible {
@@ -44,8 +45,9 @@ func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 	return true, true
 }
 
-// Trim frees the buffer space of an extended batch, except for what the last
-// Extend appended. The caller must have finished with the earlier records.
+// Trim frees the buffer space of an extended batch, except for the records that
+// the last Extend appended. The caller must have finished with the earlier
+// records.
 func (p *Partition) Trim(b *Batch) {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()

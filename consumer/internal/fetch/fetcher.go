@@ -22,8 +22,8 @@ type Fetcher struct {
 	closed   bool
 	parts    map[strategy.TopicPartition]*Partition
 	brokers  map[int32]*broker
-	lost     map[*Partition]bool // waiting for metadata
-	find     wait.Signal         // signals that a partition is lost
+	lost     map[*Partition]bool // partitions whose leader must be looked up
+	find     wait.Signal         // signals an addition to lost
 	loops    int                 // running request loops, across all brokers
 	buffered int64               // bytes of all partitions
 	starved  []*Partition        // waiting for other partitions to free Buffer
@@ -60,8 +60,8 @@ func New(cfg Config) (*Fetcher, error) {
 // Open starts to prefetch a partition and returns at once. A partition that is
 // missing or unreachable is reported and retried.
 //
-// With a start at an offset, epoch is the leader epoch of the record before it.
-// It reveals a log that was truncated since. It is -1 if unknown.
+// If start is an offset, epoch is the leader epoch of the preceding record, or
+// -1 if unknown. The fetcher uses the epoch to detect log truncation.
 func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch int32) (*Partition, error) {
 	if err := start.Check(); err != nil {
 		return nil, fmt.Errorf("fetch: %s-%d: %w", at.Topic, at.Partition, err)

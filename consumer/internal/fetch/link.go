@@ -13,13 +13,14 @@ import (
 // idle is how long an unused connection is kept.
 const idle = 10 * time.Second
 
-// A link is a connection to a broker. A loop borrows one for each round, so a
-// partition usually starts, catches up and polls on a single connection.
+// A link is a pooled connection to a broker. Request loops borrow a link only
+// while they send requests. One connection therefore usually serves a
+// partition's offset lookup, catch-up fetches and long polls.
 type link struct {
 	*transport.Conn
-	ctx    context.Context // ends when the link is cut
+	ctx    context.Context // cancelled to break the connection
 	cut    context.CancelCauseFunc
-	expiry *time.Timer // runs while the link is spare
+	expiry *time.Timer // closes the link if it stays idle
 }
 
 func (k *link) close() {
@@ -28,8 +29,8 @@ func (k *link) close() {
 	k.Close()
 }
 
-// connect borrows a link to the broker's present address, or makes one. It is
-// called without the mutex.
+// connect borrows an idle link to the broker's current address, or dials a new
+// connection. It is called without the mutex.
 func (l *requestLoop) connect() error {
 	b := l.broker
 	f, addr := b.fetcher, b.addr()

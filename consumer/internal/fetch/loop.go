@@ -25,11 +25,11 @@ type requestLoop struct {
 	session  *session // nil except in the poll loop
 	running  bool
 	inFlight bool
-	link     *link // during a round; only the loop's goroutine changes it
+	link     *link // the borrowed connection, or nil; only the loop's goroutine changes it
 
 	timeout    conn.Timeout
 	quotaLimit quotaLimit
-	early      int // responses in a row that came early and empty; for the loop's goroutine
+	early      int // consecutive early, empty responses; only the loop's goroutine uses it
 }
 
 // A queueEntry is a partition's place in a loop's queue. It is valid until the
@@ -56,7 +56,8 @@ func (l *requestLoop) add(p *Partition) {
 		f.loops++
 		f.running.Go(l.run)
 	}
-	// A larger MinBytes says that waiting is acceptable.
+	// Fetch through the bridge loop until the current long poll returns. With a
+	// larger MinBytes, the user accepts the delay.
 	if l == b.poll && l.inFlight && f.cfg.MinBytes == 1 {
 		b.bridge.add(p)
 	}
@@ -91,8 +92,8 @@ func (l *requestLoop) drain() []queueEntry {
 	return queue
 }
 
-// do sends a request that the broker may hold for wait. It is called without
-// the mutex.
+// do sends a request. The parameter wait is how long the broker may delay the
+// response. do is called without the mutex.
 func do[R kmsg.Response](l *requestLoop, request kmsg.Request, wait time.Duration) (R, error) {
 	began := time.Now()
 	response, err := transport.Do[R](l.link.ctx, l.link.Conn, request, wait+l.timeout.Get())

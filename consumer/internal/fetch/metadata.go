@@ -19,7 +19,8 @@ import (
 // A topicID is zero with brokers before Kafka 2.8.
 type topicID = [16]byte
 
-// replacedBy reports whether t is another topic than the one that p reads.
+// replacedBy reports whether t has a different topic id than the topic that p
+// reads.
 func (p *Partition) replacedBy(t *metadata.Topic) bool {
 	return t.ID != p.topicID && t.ID != topicID{} && p.topicID != topicID{}
 }
@@ -147,8 +148,9 @@ var (
 	errStale     = errors.New("metadata has an older leader epoch than the partition's last one")
 )
 
-// follow gives a partition the leader that metadata names, unless that metadata
-// is stale or about another topic of the same name.
+// follow sets a partition's leader from metadata. It returns an error if the
+// metadata has no leader, is stale, or describes another topic of the same
+// name.
 func (f *Fetcher) follow(p *Partition, t *metadata.Topic) error {
 	if t == nil {
 		return ErrMissing

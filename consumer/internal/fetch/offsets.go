@@ -15,12 +15,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A query is a partition in the offsets loop, as it was when the round began.
+// A query is one partition's offset lookup, with a snapshot of the partition's
+// state.
 type query struct {
 	queueEntry
 	leaderEpoch, positionEpoch int32
 	timestamp                  int64      // the start, as a ListOffsets timestamp
-	found                      []Position // one for each request
+	found                      []Position // the result of each request
 	err                        error
 }
 
@@ -83,7 +84,8 @@ func (l *requestLoop) findOffsets() {
 	l.apply(outside, func(q *query) { q.resume(q.found[0], q.found[1], q.found[2]) })
 }
 
-// apply calls then for each query that succeeded, and retries the others.
+// apply passes each successful query to the callback, and retries the failed
+// queries.
 func (l *requestLoop) apply(queries []*query, then func(*query)) {
 	for _, q := range queries {
 		switch {
@@ -97,8 +99,8 @@ func (l *requestLoop) apply(queries []*query, then func(*query)) {
 	}
 }
 
-// begin starts at a resolved position. If no record has the start's time yet,
-// the partition starts at the end.
+// begin sets the partition's resolved start position. If no record is at or
+// after the start timestamp, the partition starts at the log end.
 func (p *Partition) begin(at, end Position) {
 	if at.Offset < 0 {
 		at = end
@@ -113,7 +115,7 @@ func timestamp(s callbacks.Start) int64 {
 	case callbacks.FromLatest:
 		return sarama.OffsetNewest
 	case callbacks.FromTimestamp:
-		return max(0, s.Time.UnixMilli()) // negative ones have other meanings
+		return max(0, s.Time.UnixMilli()) // negative timestamps have special meanings
 	default:
 		return sarama.OffsetOldest
 	}

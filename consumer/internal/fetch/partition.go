@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	unknown = -1 // an offset or a leader epoch
-	nobody  = -1 // a broker
+	unknown = -1 // an unknown offset or leader epoch
+	nobody  = -1 // the broker id that means no broker
 )
 
 // A Position is the offset of the next record to read, with the leader epoch of
@@ -39,14 +39,14 @@ type Partition struct {
 	epochs     []epochStart // leader epochs of the fetched records, ascending
 	checked    int32        // leader epoch in which next is known to be in the log
 	confirmed  bool         // a fetch has succeeded since the start or the last reset
-	outOfRange bool         // the leader refused next
-	recreated  bool         // next is an offset of a deleted topic
-	wasReset   bool         // next has jumped
+	outOfRange bool         // the leader rejected p.next as out of range
+	recreated  bool         // p.next belongs to a deleted topic
+	wasReset   bool         // p.next has been reset at least once
 
 	topicID      topicID
 	pinned       bool // the caller chose topicID
 	leader, last int32
-	leaderEpoch  int32     // the highest seen
+	leaderEpoch  int32     // the highest leader epoch seen
 	doubts       int       // metadata responses in a row that contradicted topicID or leaderEpoch
 	replica      int32     // follower to read from instead of the leader
 	replicaUntil time.Time // when to ask the leader for a replica again
@@ -56,11 +56,11 @@ type Partition struct {
 	alone    bool  // fetch it alone, as it may be making responses too large
 	needs    int32 // fetch size needed for a batch that arrived incomplete
 	failures int   // consecutive failures
-	trouble  error // transient
-	err      error // final
+	trouble  error // the current transient error
+	err      error // the permanent error that ended reading
 
 	queue   []*chunk
-	bytes   int64 // queued or held
+	bytes   int64 // bytes that are queued or handed out
 	held    int64 // bytes of the last batch handed out
 	full    bool
 	starved bool // listed in Fetcher.starved
@@ -83,8 +83,9 @@ func newPartition(f *Fetcher, at strategy.TopicPartition, start callbacks.Start,
 	return p
 }
 
-// Start returns where reading began, and whether that is known yet. A start at
-// the earliest, the latest or a time is known once a broker has resolved it.
+// Start returns the position at which reading began, and whether it is known
+// yet. Unless Open was given an offset, a broker must first resolve the
+// position.
 func (p *Partition) Start() (at Position, known bool) {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
@@ -92,8 +93,8 @@ func (p *Partition) Start() (at Position, known bool) {
 }
 
 // Next waits for the next batch, and frees the buffer space of the previous
-// one. An error is the context's cause, [ErrClosed], or a [*PartitionError],
-// after which nothing more comes.
+// batch. An error is the context's cause, [ErrClosed], or a [*PartitionError].
+// No more batches follow ErrClosed or a PartitionError.
 func (p *Partition) Next(ctx context.Context) (*Batch, error) {
 	for {
 		if ctx.Err() != nil {
@@ -110,8 +111,8 @@ func (p *Partition) Next(ctx context.Context) (*Batch, error) {
 	}
 }
 
-// TryNext is like Next, but without waiting. It returns false if there is no
-// batch, also after an error.
+// TryNext is like Next, but does not wait. It returns false if no batch is
+// ready or the partition has failed.
 func (p *Partition) TryNext() (*Batch, bool) {
 	b, _ := p.take()
 	return b, b != nil
@@ -143,9 +144,9 @@ type State struct {
 	End           int64     // HighWatermark, or with ReadCommitted the last stable offset
 	LogStart      int64     // -1 before the first response
 	Answered      time.Time // time of the last successful response
-	Full          bool      // it waits for buffer space
-	Throttled     bool      // it waits for a quota
-	Bytes         int64     // prefetched, or handed out last
+	Full          bool      // the partition waits for buffer space
+	Throttled     bool      // fetches from the partition's broker are throttled
+	Bytes         int64     // bytes that are prefetched or in the last batch handed out
 	Err           error     // the current transient or permanent error
 }
 
@@ -160,7 +161,7 @@ func (p *Partition) State() State {
 	if p.err != nil {
 		s.Err = p.err
 	}
-	if p.session != nil && p.session.answered.After(s.Answered) { // its responses omit unchanged partitions
+	if p.session != nil && p.session.answered.After(s.Answered) { // session responses omit unchanged partitions
 		s.Answered = p.session.answered
 	}
 	if b := p.fetcher.brokers[p.source()]; b != nil {

@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// An epochStart is the first offset that was fetched of a leader epoch.
+// An epochStart is the first fetched offset in a leader epoch.
 type epochStart struct {
 	epoch  int32
 	offset int64
 }
 
-// maxEpochs bounds the history. A truncation reaches back only a few epochs.
+// maxEpochs limits how many leader epochs a partition remembers. A truncation
+// reaches back only a few epochs.
 const maxEpochs = 16
 
 func appendEpoch(list []epochStart, e epochStart) []epochStart {
@@ -32,8 +33,8 @@ func (p *Partition) advance(c *chunk) {
 }
 
 // confirm records that a fetch found the position at the end of the log. A
-// position without an epoch gets the leader's, so that a later truncation is
-// detected.
+// position without an epoch gets the current leader epoch, so that a later
+// truncation is detected.
 func (p *Partition) confirm() {
 	p.checked = p.leaderEpoch
 	p.recovered()
@@ -46,29 +47,30 @@ func (p *Partition) confirm() {
 	p.announce(&chunk{})
 }
 
-// announce tells the reader the position, after the records that are queued.
+// announce queues an empty chunk that reports the current position to the
+// reader.
 func (p *Partition) announce(empty *chunk) {
 	empty.next, empty.highWatermark = p.next, p.highWatermark
 	p.push(empty)
 }
 
 // unchecked reports whether a leader was elected since the position was last
-// known to be in the log. Fetches carry the leader epoch, so none gets past an
-// election unnoticed.
+// known to be in the log. No election goes unnoticed, because brokers reject a
+// fetch with an old leader epoch.
 func (p *Partition) unchecked() bool {
 	return p.next.Epoch != unknown && p.next.Epoch < p.leaderEpoch && p.checked != p.leaderEpoch
 }
 
-// check compares the position with the leader's log (KIP-320). End is the
-// leader's latest epoch up to the position's, and the offset where that ends.
+// check detects log truncation (KIP-320). The parameter end is the
+// OffsetForLeaderEpoch response for the position's epoch.
 func (p *Partition) check(end Position) {
 	f := p.fetcher
 	p.checked = p.leaderEpoch
 	if end.Offset < 0 || end.Epoch < 0 {
 		return // the log has no epochs, as with old message formats
 	}
-	// If the leader never had our later epochs, the logs diverge where those
-	// begin.
+	// If we fetched records from epochs that the leader does not have, the logs
+	// diverge at the first such record.
 	if i := slices.IndexFunc(p.epochs, func(e epochStart) bool { return e.epoch > end.Epoch }); i >= 0 {
 		end.Offset = min(end.Offset, p.epochs[i].offset)
 	}
@@ -86,7 +88,8 @@ func (p *Partition) check(end Position) {
 	p.reset(end)
 }
 
-// resume handles an offset that the leader refused, given the ends of its log.
+// resume handles an offset that the leader rejected as out of range, given the
+// log's start and end offsets.
 func (p *Partition) resume(start, end, latest Position) {
 	f := p.fetcher
 	report := OutOfRangeReport{Partition: p.at, Wanted: p.next.Offset, Start: start.Offset, End: end.Offset}
@@ -115,7 +118,7 @@ func (p *Partition) resume(start, end, latest Position) {
 	f.route(p)
 }
 
-// reset moves the position, which was not in the log.
+// reset moves the position after a truncation or an out-of-range error.
 func (p *Partition) reset(to Position) {
 	news := &chunk{rewind: to.Offset < p.next.Offset || p.recreated, diverged: !p.outOfRange}
 	p.epochs = slices.DeleteFunc(p.epochs, func(e epochStart) bool { return e.offset >= to.Offset || p.outOfRange })

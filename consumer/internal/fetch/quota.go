@@ -8,7 +8,8 @@ import (
 // throttle pauses fetching, as the broker asks (KIP-219).
 func (b *broker) throttle(d time.Duration) {
 	until := time.Now().Add(d)
-	// Loops are throttled at the same time; count that time once.
+	// Several loops may be throttled at once. Report overlapping time only
+	// once.
 	if extra := min(d, until.Sub(b.mutedUntil)); extra > 0 {
 		b.mutedUntil = until
 		b.fetcher.report(Throttled{Broker: b.node, Addr: b.addr(), For: extra})
@@ -25,7 +26,8 @@ type quotaLimit struct {
 	throttled bool  // the previous response was throttled
 }
 
-// observe notes a response, and the limit that its request had.
+// observe adjusts the limit after a response. The parameter asked is the
+// request's MaxBytes.
 func (a *quotaLimit) observe(asked int32, size int64, throttled bool) {
 	switch {
 	case size > 0:

@@ -11,14 +11,14 @@ import (
 // A Report is one of the types below.
 type Report interface{ report() }
 
-// An OutOfRangeReport says that the offset to read was not in the log: below
-// Start if records have been deleted, above End if the log has become shorter
-// or there never was such an offset.
+// An OutOfRangeReport says that the offset to read, Wanted, was not in the log.
+// Wanted is below Start if records were deleted. It is above End if the log was
+// truncated or never reached that offset.
 type OutOfRangeReport struct {
 	Partition  strategy.TopicPartition
 	Wanted     int64
 	Start, End int64 // the log's start and end offsets
-	Next       int64 // where reading goes on; -1 if it does not
+	Next       int64 // the offset at which reading resumes; -1 if reading stops
 }
 
 // A Truncated says that the log no longer has the records from Diverged up to
@@ -26,7 +26,7 @@ type OutOfRangeReport struct {
 type Truncated struct {
 	Partition        strategy.TopicPartition
 	Wanted, Diverged int64
-	Next             int64 // where reading goes on; -1 if it does not
+	Next             int64 // the offset at which reading resumes; -1 if reading stops
 }
 
 // A Throttled says that a broker delays the next fetch to enforce a quota.

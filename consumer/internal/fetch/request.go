@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	firstWithTopicIDs = 13 // version of Fetch
+	firstWithTopicIDs = 13 // the first Fetch version with topic ids
 	// A poll of the bridge loop waits for about MaxWait / bridgeRounds.
 	bridgeRounds = 25
 	// expected is the assumed minimum response size of a lagging partition. It
@@ -22,9 +22,9 @@ const (
 type round struct {
 	request *kmsg.FetchRequest
 	wait    time.Duration
-	asks    []*partitionRequest       // named in the request, in order
+	asks    []*partitionRequest       // the partitions in the request, in order
 	index   map[key]*partitionRequest // every partition that the response may contain
-	sets    []recordSet               // of the response's partitions, in order
+	sets    []recordSet               // the records of each partition in the response, in order
 }
 
 // fetch sends one fetch request and handles the response.
@@ -54,8 +54,8 @@ func (l *requestLoop) fetch() {
 		return
 	}
 	news := l.answered(r, response)
-	// A broker that ignores the wait, or keeps refusing the session, must not
-	// make the loop spin.
+	// Back off after repeated early, empty responses. A broker that ignores
+	// MaxWait or keeps rejecting the session would otherwise cause a busy loop.
 	if left := r.wait - time.Since(began); news || left < r.wait/2 {
 		l.early = 0
 	} else if l.early++; l.early > 2 {
@@ -100,8 +100,9 @@ func (l *requestLoop) collect() *round {
 		l.release(false)
 		return nil
 	}
-	// Only the bridge shortens the wait. A partition with a backlog may be in
-	// tiered storage, and Kafka 3.6 and 3.7 cancel a remote read when it is over.
+	// Only the bridge loop shortens MaxWait. A lagging partition may be in
+	// tiered storage, and Kafka 3.6 and 3.7 cancel a remote read when MaxWait
+	// expires.
 	if r.wait = f.cfg.MaxWait; l == l.broker.bridge {
 		r.wait = min(r.wait, max(r.wait/bridgeRounds, time.Duration(1+len(list)/10)*time.Millisecond))
 	}
@@ -129,8 +130,9 @@ func (l *requestLoop) newRequest() *kmsg.FetchRequest {
 	return r
 }
 
-// take takes the partitions for the next request from the queue, in order. Only
-// the first one that has records is sure to get some.
+// take removes the partitions for the next request from the queue. Their order
+// matters, because the broker guarantees records only for the first partition
+// that has any.
 func (l *requestLoop) take(maxBytes int32) []queueEntry {
 	f := l.broker.fetcher
 	most := len(l.queue)
@@ -156,7 +158,7 @@ func (l *requestLoop) take(maxBytes int32) []queueEntry {
 // addTo appends a partition to a request.
 func (l *requestLoop) addTo(r *round, p *Partition) {
 	if l.session != nil {
-		p.turn++ // takes it over from the bridge
+		p.turn++ // invalidates the partition's entry in the bridge loop
 	}
 	a := &partitionRequest{
 		queueEntry: queueEntry{p, p.turn}, key: key{topic: p.at.Topic, partition: p.at.Partition},

@@ -13,9 +13,11 @@ import (
 )
 
 const (
-	// steady is how many bytes in one response suggest that more are coming.
+	// steady is the size of a partition's response, in bytes, that suggests
+	// more records are arriving.
 	steady = 64 << 10
-	// maxMissed is how often a broker may withhold records before it is reported.
+	// maxMissed is how many consecutive responses may lack a lagging
+	// partition's records before the fetcher reports an error.
 	maxMissed = 3
 
 	replicaLease   = 5 * time.Minute  // time until the leader chooses a replica again
@@ -120,7 +122,7 @@ func (l *requestLoop) rejected(r *round, code sarama.KError) {
 	if s := l.session; s != nil {
 		s.epoch = 0
 		if transport.KindOf(code) == transport.SessionLost && r.request.SessionEpoch != 0 {
-			return // the next request starts a new one
+			return // the next request starts a new session
 		}
 		s.id, list = 0, s.entries()
 	}
@@ -131,9 +133,10 @@ func (l *requestLoop) rejected(r *round, code sarama.KError) {
 	}
 }
 
-// settle routes the partitions of a response. Those that got records go last,
-// so that the others come first in the next request. Excused says that the
-// response may omit partitions, because it is throttled or may be full.
+// settle routes the partitions of a response. Partitions that got records are
+// queued last, so that the others come first in the next request. If excused is
+// true, the response may omit partitions, because it is throttled or may be
+// full.
 func (l *requestLoop) settle(asks []*partitionRequest, excused bool) {
 	f, now := l.broker.fetcher, time.Now()
 	var served []*Partition
@@ -183,8 +186,9 @@ func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 	}
 }
 
-// empty handles a partition that got no records. Owed says that the broker had
-// to send some if there are any: no partition before it got records.
+// empty handles a partition that got no records. If owed is true, no earlier
+// partition in the response got records, so the broker should have sent any
+// that were available.
 func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 	f, p := l.broker.fetcher, a.Partition
 	was := p.caughtUp
@@ -246,8 +250,8 @@ func (l *requestLoop) partitionError(a *partitionRequest) {
 	}
 }
 
-// damaged handles corrupt records. They are fetched again a few times, because
-// the damage may have happened on the way.
+// damaged handles corrupt records. It fetches them again a few times, because
+// they may have been corrupted in transit.
 func (l *requestLoop) damaged(p *Partition, err error) {
 	if p.replica == nobody && p.failures >= patience && errors.Is(p.trouble, ErrCorrupt) {
 		p.fail(p.next.Offset, err)
@@ -267,8 +271,9 @@ func (l *requestLoop) refused(p *Partition, err error) {
 	f.again(p, err)
 }
 
-// leaveReplica returns to the leader, and keeps it from choosing a replica for a
-// while.
+// leaveReplica switches a partition from a follower back to the leader. Fetches
+// then omit the rack for a while, so that the leader names no preferred
+// replica.
 func (f *Fetcher) leaveReplica(p *Partition) {
 	f.broker(p.leader).noRackUntil = time.Now().Add(replicaPenalty)
 	p.replica, p.caughtUp, p.missed = nobody, false, 0

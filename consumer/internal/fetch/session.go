@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// A key names a partition as requests do: by topic id from Fetch version 13 on,
-// else by topic name.
+// A key identifies a partition in a Fetch request. It uses the topic id from
+// version 13 on, and the topic name in earlier versions.
 type key struct {
 	topic     string
 	id        topicID
@@ -26,7 +26,7 @@ type partitionRequest struct {
 	key    key
 	offset int64
 	epoch  int32 // leader epoch
-	limit  int32 // bytes
+	limit  int32 // the partition's maximum response size, in bytes
 
 	response *kmsg.FetchResponseTopicPartition // set while the response is being handled
 	set      recordSet
@@ -77,8 +77,9 @@ func (s *session) prepare(changed []queueEntry, version int16) []queueEntry {
 		return changed
 	}
 	all := append(s.entries(), changed...)
-	// Sorting by topic keeps the request small. It starves no partition, because
-	// one that gets no records moves to the backlog loop.
+	// Sorting by topic keeps the request small. The fixed order causes no
+	// starvation, because a lagging partition that gets no records moves to the
+	// backlog loop.
 	slices.SortFunc(all, func(a, b queueEntry) int { return a.at.Compare(b.at) })
 	s.byID = hasIDs && !slices.ContainsFunc(all, lacksID)
 	return all
@@ -118,12 +119,13 @@ func (s *session) advance(id int32) {
 	}
 }
 
-// closeTimeout bounds closing a session, which only saves the broker a slot.
+// closeTimeout limits the time to close a fetch session. It is short, because
+// closing only frees a slot in the broker's cache.
 const closeTimeout = 250 * time.Millisecond
 
-// closeSession frees a session's slot in the broker's cache, which keeps it until
-// another client evicts it. It needs no mutex. The poll's own connection is busy
-// with a long poll, so it makes a new one.
+// closeSession removes a fetch session from the broker's cache, where it would
+// stay until evicted. It dials a new connection, because cancelling the long
+// poll has broken the poll loop's connection. It needs no mutex.
 func (b *broker) closeSession(id int32) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

@@ -26,12 +26,13 @@ type Ledger struct {
 	entries   list.List
 	pending   int
 	end       int64   // the offset after the last record added
-	through   int64   // the offset after all that was read; -1 if unknown
+	through   int64   // the next offset to read; -1 if unknown
 	inherited []Range // finished by an earlier owner, and not reached yet
 }
 
-// An entry is a run of finished records, or one unfinished record at To-1. It
-// includes the gap before them, so that gaps take no space in a commit.
+// An entry is a run of finished records, or one unfinished record at To-1. Its
+// range includes any preceding offsets without records, so that such gaps take
+// no space in commit metadata.
 type entry struct {
 	Range
 	done bool
@@ -46,7 +47,8 @@ type Ticket struct{ element *list.Element }
 // report the offset that may be committed.
 func NewLedger(advance func(next int64)) *Ledger { return &Ledger{advance: advance, through: -1} }
 
-// Reset forgets all records, and sets the ranges that need no handling.
+// Reset forgets all records. The inherited ranges were finished by an earlier
+// owner, so their records are skipped.
 func (l *Ledger) Reset(inherited []Range) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,11 +18,11 @@ const (
 	version  = "1"
 	prefix   = "assignkit:" + version + ":"
 	sumBytes = 4
-	idBytes  = 4 // of the topic id
+	idBytes  = 4 // how many bytes of the topic id are stored
 )
 
-// envelope matches every version, so that any member can find the application's
-// metadata after it.
+// envelope matches the encoded set in any format version, so that every member
+// can find the application's metadata that follows.
 var envelope = regexp.MustCompile(`^assignkit:([0-9]+):([^;]*);`)
 
 var errCorrupt = errors.New("the data is corrupt")
@@ -35,8 +35,9 @@ type Set struct {
 }
 
 // Encode returns commit metadata with the set, followed by the application's
-// metadata. It leaves out the last ranges if the result would exceed limit bytes,
-// and reports whether all fit. Without ranges, it returns just application.
+// metadata. It leaves out the last ranges if the result would exceed limit
+// bytes, and reports whether all ranges fit. Without ranges, it returns only
+// the application's metadata.
 func (s Set) Encode(application string, limit int) (metadata string, complete bool) {
 	room := base64.RawURLEncoding.DecodedLen(max(0, limit-len(prefix)-len(";")-len(application))) - sumBytes
 	data := binary.AppendUvarint(bytes.Clone(s.TopicID[:idBytes]), uint64(s.Offset))

@@ -26,8 +26,9 @@ const (
 	firstJoinTimeout = 15 * time.Second // a join or sync waits for other members
 )
 
-// heldAfter is the time without a response after which a JoinGroup or SyncGroup
-// request counts as held. A broker that refuses one responds sooner.
+// heldAfter is how long a JoinGroup or SyncGroup request goes unanswered before
+// the client assumes that the coordinator is waiting for other members. An
+// error response would arrive sooner.
 const heldAfter = time.Second
 
 // errClosed ends the requests that are under way when the client is closed.
@@ -39,7 +40,7 @@ type Config struct {
 	Brokers   *conn.Directory
 	Group     string
 	Rebalance time.Duration // how long a join or sync may take
-	Request   time.Duration // how long any other request may take, and connecting
+	Request   time.Duration // timeout for connecting and for all other requests
 	Logger    *slog.Logger  // nil: none
 
 	ConsumerProtocol bool // KIP-848, and not the classic protocol
@@ -64,7 +65,7 @@ type Client struct {
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
 
-	byID         atomic.Bool      // the last coordinator that was dialled takes topic ids
+	byID         atomic.Bool      // the latest coordinator accepts commits by topic id
 	outsideLimit wire.CommitLimit // guarded by outside.turn
 
 	mu     sync.Mutex
@@ -105,8 +106,9 @@ func New(cfg Config, deliver func(Delivery)) *Client {
 // ConsumerProtocol reports whether the group uses the protocol of KIP-848.
 func (l *Client) ConsumerProtocol() bool { return l.cfg.ConsumerProtocol }
 
-// CommitsByID reports whether the coordinator takes offsets by topic id, as it does
-// from Kafka 4.2 on. It is known once offsets have been fetched.
+// CommitsByID reports whether the coordinator accepts commits by topic id, as
+// it does from Kafka 4.2 on. The result is valid once offsets have been
+// fetched.
 func (l *Client) CommitsByID() bool { return l.byID.Load() }
 
 // Send queues a request on its connection. It does not block.
@@ -122,11 +124,12 @@ func (l *Client) Warm(node int32) {
 // invalidates that connection's earlier deliveries.
 func (l *Client) Break(lane membership.Lane) { l.conns[lane].cut() }
 
-// Current reports whether d is still valid: Break has not closed its connection
-// since. Call it just before passing d to the state machine.
+// Current reports whether d is still valid, which means that Break has not
+// closed d's connection. Call it just before passing d to the state machine.
 func (l *Client) Current(d Delivery) bool { return l.conns[d.lane].at() == d.epoch }
 
-// LastError returns why a connection broke last, or nil if it works again.
+// LastError returns the most recent connection error, or nil if that connection
+// has recovered.
 func (l *Client) LastError() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -34,15 +34,16 @@ var errUnknownID = fmt.Errorf("the coordinator does not know the topic's id: %w"
 
 // An Offset is a committed offset.
 type Offset struct {
-	Offset      int64 // of the next record to process
-	LeaderEpoch int32 // of the record before it; -1 if unknown
+	Offset      int64 // the offset of the next record to process
+	LeaderEpoch int32 // the leader epoch of the preceding record; -1 if unknown
 	Metadata    string
 	TopicID     [16]byte // zero if unknown
 }
 
-// Committed returns the committed offsets of those partitions that have one. It
-// waits for open transactions, and uses its own connection so that heartbeats and
-// commits do not wait for it. Concurrent calls take turns.
+// Committed returns the committed offsets of parts, omitting partitions without
+// a commit. It waits for open transactions, and uses its own connection so that
+// it does not delay heartbeats and commits. Concurrent calls send their
+// requests one at a time.
 //
 // It retries until ctx ends or the client is closed, except after a permanent error
 // such as [sarama.ErrGroupAuthorizationFailed]. If only some partitions are refused,
@@ -62,8 +63,9 @@ func (l *Client) CommittedWithin(
 	return l.committed(ctx, l.offsets, parts, patience)
 }
 
-// IsPending reports whether err says that an offset will soon be known. Either an
-// open transaction holds it, or the metadata of one side is behind.
+// IsPending reports whether err means that a committed offset is only
+// temporarily unavailable. Either an open transaction holds the offset, or the
+// client or the coordinator has a stale topic id.
 func IsPending(err error) bool {
 	return errors.Is(err, sarama.ErrUnstableOffsetCommit) || errors.Is(err, transport.ErrUnknownTopicID)
 }
@@ -150,7 +152,7 @@ func unanswered(cause, last error, partitions int) error {
 	err := fmt.Errorf("%w (of %d partitions): %w", ErrUnanswered, partitions, cause)
 	if last != nil {
 		if _, refused := errors.AsType[*Refusal](last); refused {
-			last = errPending // with a Refusal, callers would use the other offsets
+			last = errPending // callers would mistake a Refusal for a partial result
 		}
 		err = fmt.Errorf("%w; before that: %w", err, last)
 	}
@@ -191,8 +193,8 @@ func newOffsetConn(l *Client, stable bool) *offsetConn {
 	return &offsetConn{client: l, stable: stable, turn: make(chan struct{}, 1), timeout: l.newTimeout()}
 }
 
-// fetch sends one request. It sends a second if the old connection turns out to be
-// closed or silent, as happens to idle ones.
+// fetch sends one OffsetFetch request. It retries once on a new connection if
+// the idle connection turns out to be closed or unresponsive.
 func (f *offsetConn) fetch(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
@@ -218,7 +220,7 @@ func (f *offsetConn) fetch(
 	}
 	found, err := decodeOffsets(resp, f.client.cfg.Group, parts)
 	if errors.Is(err, transport.ErrUnknownTopicID) && time.Since(f.refreshed) >= mostWait {
-		f.refreshed = time.Now() // a refresh may fetch offsets itself
+		f.refreshed = time.Now() // limit the rate, as a refresh may itself fetch offsets
 		f.client.cfg.UnknownID()
 	}
 	if _, refused := errors.AsType[*Refusal](err); err != nil && !refused {
@@ -234,7 +236,7 @@ func (f *offsetConn) fetch(
 // idleTimeout is how long a connection that was idle may take to respond.
 const idleTimeout = time.Second
 
-// errSilent is why an idle connection is given up.
+// errSilent means that a reused connection did not respond within idleTimeout.
 var errSilent = errors.New("no response")
 
 // first calls request, with a short timeout if it reuses a connection.
@@ -285,7 +287,8 @@ func (f *offsetConn) drop() {
 	f.conn = socket{}
 }
 
-// close waits for a running request. The client is closed, so none follows.
+// close waits for any running request and closes the connection. The client is
+// already closed, so no new request can start.
 func (f *offsetConn) close() {
 	f.turn <- struct{}{}
 	defer func() { <-f.turn }()
@@ -294,15 +297,16 @@ func (f *offsetConn) close() {
 	}
 }
 
-// decodeOffsets needs every requested partition in the response. With a [*Refusal]
-// it still returns the other offsets.
+// decodeOffsets extracts the committed offsets from a response, and fails if a
+// requested partition is missing. If only some partitions have errors, it
+// returns the other offsets and a [*Refusal].
 func decodeOffsets(
 	resp *fetchedOffsets, group string, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
 	found := make(map[strategy.TopicPartition]Offset, len(parts))
 	switch resp.code { //nolint:exhaustive // all others are errors
 	case sarama.ErrNoError:
-	case sarama.ErrGroupIDNotFound: // it has no offsets
+	case sarama.ErrGroupIDNotFound: // the group has no offsets
 		return found, nil
 	default:
 		return nil, resp.code

@@ -15,8 +15,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// A connection sends one lane's requests in order, on its own goroutine. Any
-// goroutine may add requests or cut it.
+// A connection sends the requests of one [membership.Lane] in order, on its own
+// goroutine. Any goroutine may call add or cut.
 type connection struct {
 	client  *Client
 	id      membership.Lane
@@ -25,8 +25,8 @@ type connection struct {
 
 	mu    sync.Mutex
 	queue []membership.Request
-	epoch uint64 // counts how often it was cut
-	conn  socket // only its goroutine sets one
+	epoch uint64 // incremented by each call of cut
+	conn  socket // opened only by the connection's goroutine
 	stop  context.CancelFunc
 }
 
@@ -106,7 +106,7 @@ func (a *connection) next() bool {
 		d.Input = membership.Disconnected{Lane: a.id}
 	}
 	if !a.finish(epoch, err) {
-		return true // the machine no longer expects it
+		return true // the state machine no longer expects the result
 	}
 	if err != nil {
 		a.client.cfg.Logger.Debug("coordinator connection failed", "lane", a.id.String(), "error", err)
@@ -125,14 +125,14 @@ func (a *connection) finish(epoch uint64, err error) bool {
 	}
 	if err != nil {
 		a.drop()
-		a.queue = nil // the disconnection fails these too
+		a.queue = nil // the disconnection also fails the queued requests
 	}
 	a.client.noteResult(a.id, err)
 	return true
 }
 
-// send returns a response. The broker may have closed an idle connection, which
-// shows only now; a request that is safe to repeat is then sent again.
+// send sends a request and returns the response. If the connection turns out to
+// be dead, a request that is safe to repeat is sent again on a new connection.
 func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint64) (wire.Reply, error) {
 	if a.id == membership.Any {
 		if _, ok := r.Body.(wire.FindCoordinator); !ok {
@@ -157,8 +157,9 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 		case !repeatable:
 			reply, err = a.exchangeHeld(ctx, c, r.Body, max(cfg.Request, cfg.Rebalance+joinSlack), epoch)
 		default:
-			// A dead connection looks like a slow rebalance. The coordinator takes
-			// the repeated request in place of the first.
+			// A dead connection looks like a slow rebalance, so resend the
+			// request after a timeout. The coordinator replaces the first
+			// request with the second.
 			reply, err = a.exchangeHeld(ctx, c, r.Body, joinTimeout, epoch)
 			resend, joinTimeout = errors.Is(err, conn.ErrSilent), 2*joinTimeout
 		}
@@ -225,7 +226,8 @@ func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c so
 	return c, false, nil
 }
 
-// hungUp reports whether the broker closed the connection. It may accept a new one.
+// hungUp reports whether the broker closed the connection, in which case
+// reconnecting may work.
 func hungUp(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) ||
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)

@@ -23,8 +23,10 @@ func (s socket) heartbeat(
 	if state := r.State; state != nil {
 		request.RackID, request.ServerAssignor = optional(state.Rack), optional(state.Assignor)
 		request.RebalanceTimeoutMillis = milliseconds(state.Rebalance)
-		// Null means "unchanged", even from a static member's predecessor. The broker
-		// refuses an empty rack or assignor, so those cannot be cleared.
+		// Send empty values instead of null. Null means "unchanged", so a
+		// restarted static member would inherit its old subscription. The rack
+		// and assignor cannot be cleared this way, because the broker rejects
+		// empty values for them.
 		request.SubscribedTopicRegex = &state.Regex
 		request.SubscribedTopicNames = append([]string{}, state.Topics...)
 		request.Topics = make([]kmsg.ConsumerGroupHeartbeatRequestTopic, len(state.Owned))

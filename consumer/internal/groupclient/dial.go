@@ -35,7 +35,8 @@ func (l *Client) dial(ctx context.Context, node int32, timeout *conn.Timeout) (s
 	return socket{c}, nil
 }
 
-// open connects to an address. Authentication has the timeout of a request.
+// open connects to an address. It allows Config.Request for authentication, in
+// addition to the dial timeout.
 func (l *Client) open(ctx context.Context, addr string, firstByte time.Duration) (*transport.Conn, error) {
 	limit := l.cfg.Sarama.Net.DialTimeout + l.cfg.Request
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, conn.Silence(limit))
@@ -43,7 +44,8 @@ func (l *Client) open(ctx context.Context, addr string, firstByte time.Duration)
 	return transport.Dial(ctx, l.cfg.Sarama, addr, firstByte)
 }
 
-// errNoCoordinator heads the list of each broker's failure.
+// errNoCoordinator is returned, joined with each broker's error, if no broker
+// responds to FindCoordinator.
 var errNoCoordinator = fmt.Errorf("finding the coordinator failed: %w", sarama.ErrOutOfBrokers)
 
 // find asks brokers for the coordinator, until one responds.

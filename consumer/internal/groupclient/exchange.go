@@ -19,7 +19,8 @@ const protocolType = "consumer"
 // A socket is an open connection to a coordinator.
 type socket struct{ *transport.Conn }
 
-// exchange sends a request. The broker may be silent for at most timeout.
+// exchange sends a request and returns the response. It fails if the broker
+// sends nothing for the duration of timeout.
 func (s socket) exchange(ctx context.Context, request wire.Request, timeout time.Duration) (wire.Reply, error) {
 	switch r := request.(type) {
 	case wire.Join:
@@ -71,14 +72,15 @@ func (s socket) join(ctx context.Context, r *wire.Join, timeout time.Duration) (
 	return reply, nil
 }
 
-// sync names the chosen assignor, so that a coordinator that chose another refuses.
+// sync sends a SyncGroup request. It includes the assignor's name, so that the
+// coordinator rejects the request if the group uses a different assignor.
 func (s socket) sync(ctx context.Context, r *wire.Sync, timeout time.Duration) (wire.Reply, error) {
 	request := &kmsg.SyncGroupRequest{
 		Version: s.Version(kmsg.SyncGroup), Group: r.Group, Generation: r.Generation, MemberID: r.MemberID,
 		InstanceID: optional(r.InstanceID), ProtocolType: new(protocolType), Protocol: &r.Protocol,
 	}
 	if r.Protocol == "" {
-		request.Version = min(request.Version, 4) // later ones need the assignor
+		request.Version = min(request.Version, 4) // later versions require the assignor's name
 	}
 	for _, a := range r.Assignments {
 		request.GroupAssignment = append(request.GroupAssignment,

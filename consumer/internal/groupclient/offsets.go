@@ -19,10 +19,11 @@ import (
 // by id. A name may belong to a recreated topic by the time a request arrives.
 const firstByID = 10
 
-// topicIDs are the ids of a request's topics. An unknown one is zero.
+// topicIDs maps a request's topic names to ids. An unknown id is zero.
 type topicIDs map[string][16]byte
 
-// version returns the version for a request: one with names if an id is unknown.
+// version returns the request version to use. If any topic id is unknown, it
+// picks a version that identifies topics by name.
 func (ids topicIDs) version(s socket, key kmsg.Key) int16 {
 	version := s.Version(key)
 	for _, id := range ids {
@@ -33,8 +34,8 @@ func (ids topicIDs) version(s socket, key kmsg.Key) int16 {
 	return version
 }
 
-// commit returns a code for each offset, and a retriable one where the response
-// has none.
+// commit sends an OffsetCommit request and returns an error code for each
+// offset. A partition that is missing from the response gets a retriable code.
 func (s socket) commit(ctx context.Context, r *wire.Commit, timeout time.Duration) (wire.Reply, error) {
 	request, ids := kmsg.NewPtrOffsetCommitRequest(), topicIDs{}
 	request.Group, request.MemberID, request.Generation = r.Group, r.MemberID, r.Generation
@@ -54,7 +55,7 @@ func (s socket) commit(ctx context.Context, r *wire.Commit, timeout time.Duratio
 	if err != nil {
 		return nil, err
 	}
-	// A response has a topic's name or its id, by its version.
+	// Depending on its version, a response identifies topics by name or by id.
 	type key struct {
 		strategy.TopicPartition
 		id [16]byte
@@ -92,11 +93,12 @@ type fetchedOffset struct {
 
 // A fetchedOffsets is an OffsetFetch response of any version.
 type fetchedOffsets struct {
-	code       sarama.KError // of the group
+	code       sarama.KError // the group-level error
 	partitions map[strategy.TopicPartition]fetchedOffset
 }
 
-// fetchOffsets sends an OffsetFetch request. Brokers before Kafka 2.5 ignore stable.
+// fetchOffsets sends an OffsetFetch request. The parameter stable sets
+// RequireStable, which brokers before Kafka 2.5 do not support.
 func (s socket) fetchOffsets(
 	ctx context.Context, cfg *Config, parts []strategy.TopicPartition, stable bool, timeout time.Duration,
 ) (*fetchedOffsets, error) {
@@ -109,7 +111,7 @@ func (s socket) fetchOffsets(
 			kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, TopicID: ids[t.Topic], Partitions: t.Partitions})
 	}
 	request.Version, request.Groups = ids.version(s, kmsg.OffsetFetch), []kmsg.OffsetFetchRequestGroup{group}
-	if parts == nil { // asks for all; the response must then name its topics
+	if parts == nil { // all offsets are requested, so the response needs topic names
 		request.Version = min(request.Version, firstByID-1)
 	}
 	resp, err := transport.Do[*kmsg.OffsetFetchResponse](ctx, s.Conn, request, timeout)
@@ -127,7 +129,7 @@ func (s socket) fetchOffsets(
 			add(t.Topic, p)
 		}
 	}
-	if request.Version < 8 { // later ones have a list of groups
+	if request.Version < 8 { // later versions have a list of groups
 		return out, nil
 	}
 	if len(resp.Groups) != 1 || resp.Groups[0].Group != cfg.Group {

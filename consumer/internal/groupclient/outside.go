@@ -16,10 +16,12 @@ import (
 // noGeneration marks a commit from outside the group.
 const noGeneration = -1
 
-// CommitOutside commits offsets without being a member, and returns a code for each.
-// If the group has members, that is [wire.UnknownMemberID]. It retries while the
-// coordinator is unavailable, loading or moved, until ctx ends or the client is
-// closed. It splits a large commit. Concurrent calls take turns.
+// CommitOutside commits offsets without being a member, and returns an error
+// code for each offset. If the group has members, the code is
+// [wire.UnknownMemberID]. CommitOutside retries while the coordinator is
+// unavailable, loading or moved, until ctx ends or the client is closed. It
+// splits a large commit into several requests. Concurrent calls send their
+// requests one at a time.
 func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
 	codes := make([]wire.Code, len(offsets))
 	left := make([]int, len(offsets)) // indices of the offsets without a result
@@ -57,8 +59,9 @@ func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wi
 	return codes, nil
 }
 
-// commit sends one request with offsets that are left. It returns those that are
-// still left, and an error if the next request must wait.
+// commit sends one request for the offsets whose indices are in left. It
+// returns the indices that still need to be sent, and an error if the caller
+// should back off first.
 func (f *offsetConn) commit(
 	ctx context.Context, offsets []wire.Offset, left []int, codes []wire.Code,
 ) (again []int, err error) {
@@ -109,7 +112,8 @@ func (f *offsetConn) commit(
 	return append(again, left[len(results):]...), err
 }
 
-// findFailed makes a permanent FindCoordinator error the code of all offsets.
+// findFailed handles a FindCoordinator error. If the error is permanent, it
+// becomes the result of every remaining offset.
 func (f *offsetConn) findFailed(left []int, codes []wire.Code, err error) ([]int, error) {
 	code, ok := errors.AsType[sarama.KError](err)
 	if !ok || wire.Code(code).Kind() != wire.Final {

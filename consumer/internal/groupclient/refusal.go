@@ -15,7 +15,8 @@ import (
 // ErrUnauthorized says that the user may not use the group.
 var ErrUnauthorized = errors.New("consumer: not authorised for the group; the user needs the READ ACL on it")
 
-// SplitRefusal returns the partitions of a [Refusal], or else the error.
+// SplitRefusal returns the per-partition errors if err is a [*Refusal]. It
+// returns any other error unchanged.
 func SplitRefusal(err error) (map[strategy.TopicPartition]error, error) {
 	if r, ok := errors.AsType[*Refusal](err); ok {
 		return r.Partitions, nil
@@ -23,8 +24,8 @@ func SplitRefusal(err error) (map[strategy.TopicPartition]error, error) {
 	return nil, err
 }
 
-// A Refusal lists partitions whose committed offsets the coordinator refuses because
-// of their topics, as for a missing ACL. A later retry may succeed.
+// A Refusal lists the partitions for which OffsetFetch returned an error, for
+// example because a topic ACL is missing. A later retry may succeed.
 type Refusal struct {
 	Group      string
 	Partitions map[strategy.TopicPartition]error // each wraps a [sarama.KError]; never empty
@@ -51,7 +52,7 @@ func (r *Refusal) list() []strategy.TopicPartition {
 }
 
 // ofTopic reports whether a code is an error about one partition or its topic.
-// None of those means that nothing is committed.
+// Such a partition may still have a committed offset.
 func ofTopic(code sarama.KError) bool {
 	return code != sarama.ErrNoError && code != sarama.ErrUnstableOffsetCommit &&
 		wire.Code(code).Kind() == wire.OfRequest

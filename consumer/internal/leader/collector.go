@@ -21,7 +21,7 @@ type SignalOptions struct {
 	Interval, Timeout, MaxAge, HoldDown time.Duration
 }
 
-// measureTimeout bounds a measurement, so that two do not overlap.
+// measureTimeout returns the time limit for one measurement of all signals.
 func (o *SignalOptions) measureTimeout() time.Duration {
 	return max(o.Timeout, min(o.Interval, 10*time.Second))
 }
@@ -33,7 +33,7 @@ type collector struct {
 	opts    *Options
 	custom  map[string]*customSignal
 	began   time.Time
-	working sync.WaitGroup // run, and the application's functions
+	working sync.WaitGroup // tracks run and the calls of custom signal functions
 
 	mu       sync.Mutex
 	leads    bool
@@ -43,7 +43,7 @@ type collector struct {
 	assignor strategy.Assignor
 	store    *signals.Store
 	rates    *signals.Rates
-	troubles map[string]error // by signal
+	troubles map[string]error // the current error of each failing signal
 	changed  chan struct{}    // closed and replaced when a value arrives or a measurement ends
 
 	sightings map[workload.Writer]sighting
@@ -79,7 +79,8 @@ func (c *collector) lead() {
 	c.leads = true
 }
 
-// follow stops measuring and forgets all values, as the member does not lead.
+// follow stops measuring and forgets all values. Call it when the member is not
+// the leader.
 func (c *collector) follow() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -100,8 +101,8 @@ func (c *collector) joining() {
 	}
 }
 
-// assigned records the plan that the group follows. One that withholds
-// partitions is followed by another round.
+// assigned records the plan that the group now follows. If the plan withholds
+// partitions, its signal values are kept for the next rebalance round.
 func (c *collector) assigned(p *Plan) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,7 +130,7 @@ func (c *collector) close() {
 func (c *collector) startLocked() {
 	if c.stop == nil {
 		ctx, cancel := context.WithCancel(c.ctx)
-		wake := wait.NewSignal() // a stopped run may still be receiving from the old one
+		wake := wait.NewSignal() // a stopped run may still be receiving from the old channel
 		c.stop, c.wake = cancel, wake
 		c.working.Go(func() { c.run(ctx, wake) })
 	}
@@ -149,7 +150,8 @@ func (c *collector) setScopeLocked(scope signals.Scope) {
 	c.rates.Narrow(scope.Topics)
 }
 
-// update changes the collector under its lock, and wakes plans that wait.
+// update calls change with the lock held, and wakes the goroutines that wait
+// for signal values.
 func (c *collector) update(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -158,7 +160,8 @@ func (c *collector) update(change func()) {
 	c.changed = make(chan struct{})
 }
 
-// setSignals puts signals into a scope, and returns those that nobody measures.
+// setSignals sets a scope's signals to names. It returns the names for which
+// the collector has no source.
 func (c *collector) setSignals(scope *signals.Scope, names []string) (unmeasured []string) {
 	scope.OfPartitions, scope.OfMembers = nil, nil
 	for _, name := range names {
@@ -240,7 +243,7 @@ func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	scope = c.scope
-	if c.assignor == assignor { // otherwise Plan has just set the scope for another assignor
+	if c.assignor == assignor { // skip this if Plan has just switched to another assignor
 		c.setSignals(&scope, names)
 		if !slices.Equal(scope.OfPartitions, c.scope.OfPartitions) ||
 			!slices.Equal(scope.OfMembers, c.scope.OfMembers) {
@@ -252,8 +255,8 @@ func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.
 	return c.begun, scope
 }
 
-// report reports when a signal starts to fail, and when it recovers. A cancelled
-// measurement is neither.
+// report calls SignalTrouble when a signal starts to fail or recovers. It
+// ignores cancelled measurements.
 func (c *collector) report(ctx context.Context, name string, err error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return

@@ -16,10 +16,10 @@ type Signal struct {
 	Members    func(ctx context.Context, members []strategy.Member) (map[string]float64, error)
 }
 
-// A customSignal is one that the application measures.
+// A customSignal is a signal that the application measures.
 type customSignal struct {
 	Signal
-	running chan struct{} // full while the function runs
+	running chan struct{} // a lock, held while the signal's function runs
 	overdue atomic.Bool   // the latest call has timed out
 }
 
@@ -31,7 +31,7 @@ func (c *collector) measureCustom(ctx context.Context, s *customSignal, scope *s
 		return errStillRunning
 	}
 	select {
-	case s.running <- struct{}{}: // waits for a cancelled call
+	case s.running <- struct{}{}: // blocks until any earlier, cancelled call has returned
 		s.overdue.Store(false)
 	case <-ctx.Done():
 		return s.giveUp(ctx)

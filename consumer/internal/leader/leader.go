@@ -1,6 +1,6 @@
-// Package leader runs a member's assignors. It computes assignments while the
-// member leads its group, measures the signals that assignors use, and calls the
-// hooks that assignors have on every member.
+// Package leader runs a member's assignors. While the member leads its group,
+// the package computes assignments and measures the signals that assignors use.
+// On every member, it calls the assignors' UserData and OnAssignment hooks.
 package leader
 
 import (
@@ -35,7 +35,7 @@ type Options struct {
 	Assignors      []strategy.Assignor
 	AssignTimeout  time.Duration
 	AssignorLogger *slog.Logger     // for fallback assignors without a logger
-	HandOver       *handover.Timing // nil if it is off
+	HandOver       *handover.Timing // nil if hand-over is off
 	Signals        SignalOptions
 
 	Sarama *sarama.Config
@@ -53,7 +53,8 @@ type Options struct {
 	SpecOf func(strategy.Assignor) string
 	// Rebalance asks for a rebalance if the group is still in that generation.
 	Rebalance func(generation int32, reason string)
-	// Recovered is like Rebalance, for an assignor that works again.
+	// Recovered is like Rebalance, but is called when a failed assignor has
+	// recovered.
 	Recovered func(generation int32)
 
 	Events
@@ -72,7 +73,7 @@ type Events struct {
 type Planner struct {
 	opts      *Options
 	assignors map[string]*strategy.FallbackAssignor // by protocol name
-	names     []string                              // of opts.Assignors
+	names     []string                              // the protocol names of opts.Assignors
 	raw       map[string]bool                       // by protocol name; see [protocol.IsRaw]
 	hooks     *policy.HookQueue
 	recovery  policy.Recovery
@@ -106,16 +107,18 @@ func New(ctx context.Context, opts Options) *Planner {
 	return p
 }
 
-// Lead says that the member leads its group. Call it before Plan.
+// Lead notifies the planner that the member leads its group. Call it before
+// Plan.
 func (p *Planner) Lead() { p.collector.lead() }
 
-// Joining says that a rebalance has begun.
+// Joining notifies the planner that a rebalance has begun.
 func (p *Planner) Joining() {
 	p.recovery.Stop()
 	p.collector.joining()
 }
 
-// Assigned says which plan the group now follows: nil if another member made it.
+// Assigned records the plan that the group now follows. Pass nil if another
+// member computed the assignment.
 func (p *Planner) Assigned(plan *Plan) {
 	switch p.collector.assigned(plan); {
 	case plan == nil:
@@ -151,7 +154,8 @@ type Request struct {
 type Result struct {
 	Plan        *Plan // nil if no assignor decided
 	Assignments []protocol.MemberAssignment
-	// Topics are all that members subscribe to. A missing one has no partitions.
+	// Topics lists every topic that a member subscribes to. A topic that does
+	// not exist has 0 partitions.
 	Topics []strategy.Topic
 	Err    error
 }
@@ -192,7 +196,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		return result
 	}
 	result.Plan = plan
-	o.guard("listing an assignor's inputs", req.Protocol, func() error { // addSignals has reported signals
+	o.guard("listing an assignor's inputs", req.Protocol, func() error { // addSignals reports missing signals
 		if names := p.inputs.Missing(strategy.InputsOf(assignor), plan.Group); len(names) > 0 {
 			o.Log.Warn(policy.MissingMessage, "assignor", req.Protocol, "inputs", names)
 		}
@@ -203,8 +207,9 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	return result
 }
 
-// withMissing returns a topic for each name, so that the creation of a missing
-// one is noticed even if this member does not subscribe to it.
+// withMissing returns a topic for each name, including topics that do not
+// exist. The leader then notices when such a topic is created, even if only
+// other members subscribe to it.
 func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 	all := make([]strategy.Topic, len(names))
 	for i, name := range names {
@@ -215,9 +220,10 @@ func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 	return all
 }
 
-// UserData asks the assignors what to send with the next join, and which of them
-// use uptime. It calls done on another goroutine, unless it returns false because
-// an earlier hook has not returned.
+// UserData collects each assignor's user data for the next JoinGroup, and the
+// names of the assignors that use uptime. It passes both to done on another
+// goroutine. If an earlier hook is stuck, UserData returns false and never
+// calls done.
 func (p *Planner) UserData(done func(byAssignor map[string][]byte, useUptime []string)) bool {
 	_, ok := p.hooks.Add("UserData", func() {
 		data, useUptime := map[string][]byte{}, []string(nil)
@@ -238,8 +244,8 @@ func (p *Planner) UserData(done func(byAssignor map[string][]byte, useUptime []s
 	return ok
 }
 
-// Notify tells the group's assignor what the member received. The returned
-// function waits for that, but not for a hook that hangs.
+// Notify passes the member's assignment to the assignor's OnAssignment hook.
+// The returned function waits until the hook returns or times out.
 func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()) {
 	done, ok := p.hooks.Add("OnAssignment", func() {
 		assignor := p.assignors[assignorName]
@@ -248,7 +254,7 @@ func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()
 		}
 		var err error
 		if r.Group = p.opts.Group; p.raw[assignorName] {
-			r.UserData = slices.Clone(r.UserData) // the member still reads its own
+			r.UserData = slices.Clone(r.UserData) // the member still reads the original slice
 		} else if r.UserData, err = policy.ReceivedData(assignorName, r.UserData); err != nil {
 			p.opts.Log.Warn("decoding the assignment's user data failed", "error", err)
 		}

@@ -16,7 +16,8 @@ const (
 	// firstRetrial. That period doubles each time the member loses its
 	// partitions again, up to maxRetrial.
 	firstRetrial, maxRetrial = 20 * time.Second, 10 * time.Minute
-	// clearlySlower is a ratio of slowdowns that noise does not explain.
+	// clearlySlower is the smallest slowdown factor that is not treated as
+	// noise.
 	clearlySlower = 1.5
 )
 
@@ -24,7 +25,7 @@ const (
 // cannot write reports, and would otherwise look like a new member.
 type sighting struct {
 	workload.Member
-	at      time.Time // when it last had a report
+	at      time.Time // when a report from the member was last seen
 	absent  bool
 	retrial time.Duration
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// brokerConns are the collector's own connections by node id, so that neither
-// fetching nor the group waits for a measurement.
+// brokerConns holds the collector's connections by node id. They are not
+// shared, so that a measurement delays neither fetches nor group requests.
 type brokerConns map[int32]*transport.Asker
 
 func (b brokerConns) close() {
@@ -36,19 +36,19 @@ type offsetSurvey struct {
 	brokers   brokerConns
 	lag, rate bool
 
-	fetched   chan struct{} // closed when the next three are set
+	fetched   chan struct{} // closed when the next three fields are set
 	committed map[strategy.TopicPartition]groupclient.Offset
 	fetchErr  error
 	refused   map[strategy.TopicPartition]error // nil unless fetchErr is about single partitions
 
 	results sync.Mutex
-	moved   []strategy.TopicPartition // whose leader must be looked up again
+	moved   []strategy.TopicPartition // partitions whose leader must be looked up again
 	failed  map[string]int            // counts of partitions, by error
-	recent  partitionOffsets          // offsets of the last Interval, where the rate is unknown
+	recent  partitionOffsets          // records produced in the last Interval, for partitions without a rate
 }
 
-// measureOffsets measures lag, rate or both. A silent broker costs only the
-// values of its partitions.
+// measureOffsets measures lag, rate or both. If a broker does not respond, only
+// the values of its partitions are missing.
 func (c *collector) measureOffsets(ctx context.Context, brokers brokerConns, scope *signals.Scope, names []string) {
 	s := &offsetSurvey{
 		collector: c, brokers: brokers, fetched: make(chan struct{}), failed: map[string]int{},
@@ -77,7 +77,7 @@ func (c *collector) measureOffsets(ctx context.Context, brokers brokerConns, sco
 	s.storeFirstRates()
 	<-s.fetched
 	if len(s.moved) > 0 {
-		s.failed["no broker leads them"] += len(s.moved) // or the topic was deleted
+		s.failed["no broker leads them"] += len(s.moved) // includes partitions of deleted topics
 		c.opts.Topics.RefreshSoon()
 	}
 	var errs []error
@@ -92,7 +92,7 @@ func (c *collector) measureOffsets(ctx context.Context, brokers brokerConns, sco
 	}
 }
 
-// askLeaders asks all leaders at the same time.
+// askLeaders queries the partitions' leaders for offsets, concurrently.
 func (s *offsetSurvey) askLeaders(ctx context.Context, parts []strategy.TopicPartition) {
 	led, leaderless := s.opts.Topics.ByLeader(parts)
 	s.noteMoved(leaderless...) // an election may be under way
@@ -139,8 +139,9 @@ func (s *offsetSurvey) askLeader(
 	}
 }
 
-// storeFirstRates takes rates from the records' timestamps, so that a new leader
-// has them at once. If no record is recent, the timestamps may be meaningless.
+// storeFirstRates estimates produce rates from record timestamps, so that a new
+// group leader need not wait for a second sample. It stores nothing if no
+// record has a recent timestamp, because the timestamps may then be unreliable.
 func (s *offsetSurvey) storeFirstRates() {
 	if !slices.ContainsFunc(slices.Collect(maps.Values(s.recent)), func(n int64) bool { return n > 0 }) {
 		return
@@ -152,8 +153,8 @@ func (s *offsetSurvey) storeFirstRates() {
 	})
 }
 
-// storeLags stores the lags of one leader's partitions, once the committed
-// offsets are there.
+// storeLags waits for the committed offsets, and stores the lags of the
+// partitions that one broker leads.
 func (s *offsetSurvey) storeLags(ctx context.Context, a *transport.Asker, addr string, ends partitionOffsets) {
 	<-s.fetched // closed by the end of ctx at the latest
 	if s.fetchErr != nil && s.refused == nil {
@@ -180,7 +181,7 @@ func (s *offsetSurvey) storeLags(ctx context.Context, a *transport.Asker, addr s
 		}
 	}
 	for p, start := range s.listOffsets(ctx, a, addr, queries) {
-		if next[p] = start; start < 0 { // no record has that time yet
+		if next[p] = start; start < 0 { // no record is at or after the start timestamp
 			next[p] = ends[p]
 		}
 	}

@@ -20,13 +20,13 @@ type Plan struct {
 	Group      *strategy.Group
 	Assignment strategy.Assignment
 	Took       time.Duration
-	Failures   []strategy.Failure // of the assignors that were tried first
-	DecidedBy  strategy.Assignor  // as it ran; nil for the last resort
-	Spec       string             // its specification or name
+	Failures   []strategy.Failure // failures of the assignors that were tried first
+	DecidedBy  strategy.Assignor  // the assignor that succeeded; nil for the last resort
+	Spec       string             // the specification or name of DecidedBy
 
 	assignor *strategy.FallbackAssignor
-	started  []time.Time // when each member started; zero if it does not say
-	uses     []string    // names of signals
+	started  []time.Time // when each member started; zero if not reported
+	uses     []string    // names of the signals that the assignor uses
 	missing  []signals.Missing
 	snapshot *signalSnapshot
 }
@@ -46,13 +46,15 @@ func (p *Plan) assign(ctx context.Context, o *Options, join *protocol.Join, name
 		p.Assignment, err = own.Assign(ctx, g)
 		return &p.Assignment, err
 	}
-	// The fallback does not guard Name and Protocol.
+	// Use o.Call, because FallbackAssignor does not recover from panics in Name
+	// and Protocol.
 	err := o.Call(func() error { return policy.WithEager(own.Protocol(), join, p.Group, round) })
 	p.Took = time.Since(began)
 	p.Spec = name
 	o.guard("describing an assignor", name, func() error { p.noteDecider(o.SpecOf); return nil })
-	// Another client's strategy uses an error to refuse a group, as when its topics
-	// are not co-partitioned. The last resort would do the harm that it prevents.
+	// A strategy written for another client returns an error to reject a group,
+	// for example if the topics are not co-partitioned. Do not use the
+	// last-resort assignment then, because it would ignore that requirement.
 	if _, foreign := strategy.As[protocol.Foreign](own.First); foreign && len(own.Then) == 0 &&
 		len(p.Failures) > 0 && p.Failures[0].Cause == strategy.CauseError {
 		return p.Failures[0].Err
@@ -60,7 +62,8 @@ func (p *Plan) assign(ctx context.Context, o *Options, join *protocol.Join, name
 	return err
 }
 
-// noteDecider calls the application's code, so it must not run on the event loop.
+// noteDecider records which assignor computed the assignment. It calls the
+// application's code, so it must not run on the event loop.
 func (p *Plan) noteDecider(specOf func(strategy.Assignor) string) {
 	switch n := len(p.Failures); {
 	case n == 0:
@@ -90,8 +93,8 @@ func (p *Plan) next(now time.Time) *strategy.Group {
 	return g
 }
 
-// setUptimes sets the uptime of members that say when they started. One whose
-// clock is ahead of the leader's counts as just started.
+// setUptimes sets the uptime of members that report their start time. If clock
+// skew puts a start time in the future, the member counts as just started.
 func (p *Plan) setUptimes(g *strategy.Group, now time.Time) {
 	for i, at := range p.started {
 		if !at.IsZero() {
@@ -109,13 +112,14 @@ func (p *Plan) withoutUptime() (ids []string) {
 	return ids
 }
 
-// arrange returns the assignment to send, in which postponed moves have not
-// happened. It also returns what the leader sends each member beside its
-// partitions: announced and postponed moves, added partitions and whom to nudge.
+// arrange returns the assignment to send, in which partitions with postponed
+// moves stay with their owners. It also returns each member's user data:
+// upcoming and postponed moves, newly added partitions, and the addresses of
+// peers to notify of rebalances.
 func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment, map[string]protocol.UserData) {
 	sent, hints := &plan.Assignment, map[string]protocol.UserData(nil)
 	if timing := p.opts.HandOver; timing != nil {
-		p.opts.guard("arranging hand-overs", plan.Spec, func() error { // it asks the assignor for units
+		p.opts.guard("arranging hand-overs", plan.Spec, func() error { // Arrange calls the assignor's code
 			units, _ := strategy.As[strategy.UnitProvider](plan.DecidedBy)
 			sent, hints = handover.Arrange(join, plan.Group, &plan.Assignment, units, *timing)
 			return nil
@@ -137,7 +141,9 @@ func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment
 	p.opts.Topics.ShareBaselines(sent, shared)
 	addPeers(join, sent, shared)
 	for i, c := range join.Conversions {
-		// Baselines and peers would block conversion for good.
+		// Baselines and peer addresses are sent with every assignment, and
+		// would permanently block conversion to KIP-848. Omit them for members
+		// that allow conversion.
 		id := join.Members[i].ID
 		if u, ok := shared[id]; ok && c != protocol.ConversionAllowed {
 			hints[id] = u
@@ -146,8 +152,9 @@ func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment
 	return sent, hints
 }
 
-// addPeers gives the members that listen for nudges each other's addresses and
-// a new key, where their user data has room. A group with too many gets none.
+// addPeers sends a new shared key and each other's addresses to the members
+// that listen for nudges (rebalance notifications). It skips a member whose
+// user data is full, and does nothing if more than MaxPeers members listen.
 func addPeers(join *protocol.Join, a *strategy.Assignment, hints map[string]protocol.UserData) {
 	peers := &protocol.Peers{}
 	for _, addr := range join.Nudge {

@@ -28,9 +28,9 @@ var (
 		"consumer: members do not report their uptime; they run an older version, or assignors that do not use it")
 )
 
-// A signalSnapshot holds the signal values used in every round of one rebalance.
-// With newer values each round would move more, and the group would not become
-// stable while they change.
+// A signalSnapshot holds the signal values used in every round of one
+// rebalance. With fresh values, each round could move more partitions, and the
+// group might never become stable.
 type signalSnapshot struct {
 	store *signals.Store
 	scope signals.Scope
@@ -38,8 +38,8 @@ type signalSnapshot struct {
 	clock time.Time // the wall-clock time of the snapshot
 }
 
-// addSignals adds signal values to a plan's group, after a measurement if one is
-// needed. It reports the missing ones.
+// addSignals adds signal values to a plan's group, measuring them first if
+// necessary. It reports the signals that are missing.
 func (c *collector) addSignals(ctx context.Context, p *Plan) {
 	p.uses = c.opts.signalsOf(p.assignor)
 	scope := signals.Scope{Topics: slices.Clone(p.Group.Topics), Members: slices.Clone(p.Group.Members)}
@@ -74,8 +74,8 @@ func (c *collector) addSignals(ctx context.Context, p *Plan) {
 	}
 }
 
-// request sets what to measure from now on. If values are lacking, it returns the
-// number of the measurement that will have them.
+// request sets the scope of future measurements. If values are missing, it
+// returns the sequence number of the measurement to wait for.
 func (c *collector) request(scope signals.Scope, p *Plan) (number int, needed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -99,8 +99,8 @@ func (c *collector) request(scope signals.Scope, p *Plan) (number int, needed bo
 	return c.begun + 1, true
 }
 
-// await waits until all values are there, the numbered measurement has ended, or
-// a plan may wait no longer.
+// await waits until all signal values are known, the measurement with the given
+// number has ended, or Signals.Timeout expires.
 func (c *collector) await(ctx context.Context, number int) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Signals.Timeout)
 	defer cancel()
@@ -119,8 +119,9 @@ func (c *collector) await(ctx context.Context, number int) {
 	}
 }
 
-// snapshotLocked returns the values for a plan. A later round of a rebalance
-// gets those of the round before, plus those of new topics and members.
+// snapshotLocked returns the signal values for a plan. A later round of a
+// rebalance reuses the previous round's values, and adds current values for new
+// topics and members.
 func (c *collector) snapshotLocked(scope signals.Scope) *signalSnapshot {
 	last := c.lastRoundLocked()
 	if last == nil {

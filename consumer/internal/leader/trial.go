@@ -47,8 +47,9 @@ func (c *collector) trial(ctx context.Context) {
 	}
 }
 
-// assignQuietly reports no failures; a real plan will. It returns false unless
-// the same assignor decided as for the last plan.
+// assignQuietly runs the assignor for a trial, without reporting failures. It
+// returns false unless the result comes from the same assignor in the fallback
+// chain as the last plan.
 func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Group) (strategy.Assignment, bool) {
 	failures, hung := 0, false
 	quiet := *was.assignor
@@ -70,7 +71,8 @@ func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Gr
 	return result, ctx.Err() == nil && err == nil && failures == len(was.Failures)
 }
 
-// activeChanged reports a deliberate change, as opposed to a fluctuating value.
+// activeChanged reports whether the signal SignalActive has changed. Such a
+// change is deliberate, and is not measurement noise.
 func activeChanged(was, is *strategy.Group) bool {
 	for i := range is.Topics {
 		if !slices.Equal(is.Topics[i].Signals[strategy.SignalActive], was.Topics[i].Signals[strategy.SignalActive]) {
@@ -80,7 +82,8 @@ func activeChanged(was, is *strategy.Group) bool {
 	return false
 }
 
-// countMoved counts the partitions of a that the same member does not have in b.
+// countMoved counts the partitions in assignment a that have a different owner,
+// or no owner, in assignment b.
 func countMoved(a, b *strategy.Assignment) (moved int) {
 	for id, list := range a.Members {
 		other := b.Members[id]

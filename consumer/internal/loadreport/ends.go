@@ -16,8 +16,9 @@ import (
 // endTimeout keeps a silent broker from delaying the reports of other partitions.
 const endTimeout = Interval
 
-// read fills in the readings. Fetch responses tell where logs end, but a
-// partition that is far behind fetches seldom, so its leader is asked.
+// read fills in each partition's log end offset and lag, normally from fetch
+// responses. A partition with a full buffer is not being fetched, so read sends
+// ListOffsets to its leader.
 func (r *Reporter) read(ctx context.Context, workers []*partition.Worker, readings []meter.Reading) {
 	positions, index := make([]int64, len(workers)), map[strategy.TopicPartition]int{}
 	var stale []strategy.TopicPartition
@@ -54,8 +55,8 @@ func (r *Reporter) read(ctx context.Context, workers []*partition.Worker, readin
 	}
 }
 
-// listEnds returns log end offsets, or nothing after a failure. The next
-// measurement then covers the gap.
+// listEnds returns log end offsets, or nil after a failure. The next successful
+// measurement includes the records produced in the meantime.
 func (r *Reporter) listEnds(
 	ctx context.Context, a *transport.Asker, addr string, parts []strategy.TopicPartition,
 ) []transport.ListedOffset {

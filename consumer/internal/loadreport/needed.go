@@ -10,22 +10,26 @@ import (
 )
 
 const (
-	// surveyInterval is the time between two counts of the members needed.
+	// surveyInterval is how often the number of members that the group needs is
+	// estimated.
 	surveyInterval = 5 * time.Second
-	// sharedSlowdown is the median slowdown that points to a common cause.
+	// sharedSlowdown is the median slowdown factor at which the members
+	// probably share a cause, such as a slow database.
 	sharedSlowdown = 1.5
-	// After firstCounts surveys, the members needed per record rise by at most
-	// a factor of maxRise per survey. Members need a few seconds to tell a
-	// slowdown from costlier records.
+	// After the first firstCounts estimates, the ratio of members needed to
+	// arrival rate may rise by at most a factor of maxRise per estimate. This
+	// gives members a few seconds to distinguish a slowdown from costlier
+	// records.
 	firstCounts, maxRise = 4, 1.1
 )
 
-// A census is the count of the members that a group needs.
+// A census estimates how many members a group needs.
 type census struct {
 	needed float64
 	at     time.Time
-	// perRecord has the last two counts without a slowdown, divided by the arrivals.
-	// The later one may already show a slowdown's beginning.
+	// perRecord holds the last two estimates made without a slowdown, each
+	// divided by the arrival rate. Two are kept because the start of a slowdown
+	// may already have inflated the later estimate.
 	perRecord [2]float64
 	counts    int
 }
@@ -49,8 +53,9 @@ func (c *census) count(s *workload.Survey) {
 	}
 }
 
-// survey counts the members that the group needs. That reads all reports, so only
-// the owner of the group's first partition does it.
+// survey estimates how many members the group needs. Only the owner of the
+// group's first partition does this, because it requires reading all load
+// reports.
 func (r *Reporter) survey(ctx context.Context, owned []strategy.TopicPartition) error {
 	subscribed := r.opts.Topics.Subscribed()
 	first := slices.IndexFunc(subscribed, func(topic string) bool {

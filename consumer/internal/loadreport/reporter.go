@@ -23,7 +23,8 @@ const (
 	// Interval is the time between two measurements.
 	Interval       = time.Second
 	requestTimeout = 5 * time.Second
-	// tolerance is the relative change that is worth a new report.
+	// tolerance is the relative change in load above which a new report is
+	// stored.
 	tolerance = 0.05
 )
 
@@ -45,8 +46,8 @@ type Options struct {
 // A Status is a member's latest measurement.
 type Status struct {
 	Partitions    []strategy.TopicPartition // sorted
-	Results       []meter.Result            // of each partition
-	MembersNeeded float64                   // 0 unless this member counts them
+	Results       []meter.Result            // one result for each of Partitions
+	MembersNeeded float64                   // 0 unless this member computes the group's estimate
 }
 
 // A Reporter measures a member's partitions at intervals, and stores the reports.
@@ -62,7 +63,8 @@ type Reporter struct {
 	warnings wait.LogLimit
 }
 
-// A history is what a reporter remembers of one partition.
+// A history holds a partition's last stored report, and whether the partition
+// was overloaded.
 type history struct {
 	stored workload.Report
 	tooHot bool
@@ -111,7 +113,8 @@ func (r *Reporter) report(ctx context.Context) error {
 	return errors.Join(r.write(ctx, workers, status.Results), inheriting, r.survey(ctx, status.Partitions))
 }
 
-// inherit gives new partitions what their previous owners have measured.
+// inherit initialises newly assigned partitions from their previous owners'
+// load reports.
 func (r *Reporter) inherit(ctx context.Context, workers []*partition.Worker) error {
 	owned := make(map[*partition.Worker]*history, len(workers))
 	var parts []strategy.TopicPartition
@@ -156,8 +159,9 @@ func (r *Reporter) write(ctx context.Context, workers []*partition.Worker, resul
 	return nil
 }
 
-// differs reports whether a report is worth storing. One report is enough to
-// carry the member's speed, so only the first is stored for that.
+// differs reports whether a load report has changed or aged enough to be stored
+// again. A change in the member's speed counts only if first is true, because
+// one partition's report is enough to publish that speed.
 func differs(now, stored *workload.Report, partitions int, first bool) bool {
 	far := func(a, b, least float64) bool { return math.Abs(a-b) > tolerance*max(a, b, least) }
 	speed := now.Member().Speed

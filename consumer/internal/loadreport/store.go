@@ -1,5 +1,5 @@
-// Package loadreport shares the load that members measure. A [Store] keeps their
-// reports on the brokers, and a [Reporter] writes one member's.
+// Package loadreport shares the load that members measure. A [Store] keeps load
+// reports on the brokers, and a [Reporter] writes the reports of one member.
 package loadreport
 
 import (
@@ -106,7 +106,7 @@ func (s *Store) Write(ctx context.Context, reports workload.Reports) error {
 	}
 	codes, err := s.client.CommitOutside(ctx, offsets)
 	for _, code := range codes {
-		if code != wire.None && code != wire.UnknownTopicOrPartition { // it may just have been deleted
+		if code != wire.None && code != wire.UnknownTopicOrPartition { // the topic may just have been deleted
 			err = sarama.KError(code)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ErrDrainEnded is the result of a Drain that SetCapacity has ended.
+// ErrDrainEnded is returned by Drain if SetCapacity cancels the drain.
 var ErrDrainEnded = errors.New("consumer: SetCapacity has ended the draining")
 
 // Deliver takes a response or a disconnection from the group client.
@@ -24,8 +24,8 @@ func (l *Loop) Deliver(d groupclient.Delivery) {
 	})
 }
 
-// SendCommit commits offsets, and calls done with a code for each. Both run on
-// the loop.
+// SendCommit commits offsets, and calls done with an error code for each
+// offset. SendCommit and done both run on the event loop.
 func (l *Loop) SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.Code)) {
 	l.lastCommitID++
 	l.commits[l.lastCommitID] = done
@@ -46,8 +46,8 @@ func (l *Loop) Commit(ctx context.Context, offsets []wire.Offset) ([]wire.Code, 
 // Owns reports whether the member may commit a partition. It runs on the loop.
 func (l *Loop) Owns(p strategy.TopicPartition) bool { return l.parts.Machine.Owns(p) }
 
-// TopicsChanged gives the machine the topic watcher's view. With wait set, it
-// returns only when the machine has it, or the loop has ended.
+// TopicsChanged passes the current topic metadata to the state machine. If wait
+// is true, it blocks until the metadata has been applied or the loop has ended.
 func (l *Loop) TopicsChanged(wait bool) {
 	if wait {
 		_ = l.Call(context.Background(), func() error { l.updateTopics(); return nil })
@@ -85,7 +85,8 @@ func (l *Loop) SignalsChanged(generation int32, reason string) {
 	l.rejoinIfStable(generation, membership.SignalsChanged, reason)
 }
 
-// AssignorRecovered is like SignalsChanged, for an assignor that works again.
+// AssignorRecovered is like SignalsChanged, but is called when a failed
+// assignor has recovered.
 func (l *Loop) AssignorRecovered(generation int32) {
 	l.rejoinIfStable(generation, membership.Asked, "the assignor works again")
 }

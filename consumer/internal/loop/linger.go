@@ -7,9 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// linger starts committing markers for added partitions during shutdown. It
-// returns true if this call started that work, which the state machine must
-// then wait for.
+// linger starts, during shutdown, the commits that mark partitions as newly
+// added for their next owners. It returns true if this call started the
+// commits. The state machine must then wait for them before leaving the group.
 func (l *Loop) linger() bool {
 	if l.stopMarking != nil || !l.parts.Topics.UsesBaselines() {
 		return false
@@ -23,7 +23,7 @@ func (l *Loop) linger() bool {
 	return true
 }
 
-// reserve is a [topics.Reserve].
+// reserve implements [topics.Reserve] by asking the state machine.
 func (l *Loop) reserve(ctx context.Context, parts []strategy.TopicPartition) ([]strategy.TopicPartition, bool) {
 	var out membership.Output
 	if l.Call(ctx, func() error { out = l.try(membership.Reserve{Partitions: parts}); return nil }) != nil {

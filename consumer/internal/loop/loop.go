@@ -30,7 +30,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Machine is one group protocol. It does no I/O and has no clock.
+// A Machine is the state machine of one group protocol. It does no I/O and has
+// no clock.
 type Machine interface {
 	Step(now membership.Time, in membership.Input) membership.Output
 	Status() membership.Status
@@ -63,16 +64,17 @@ type Events struct {
 	CoordinatorLost  func(error)
 	CoordinatorFound func(after time.Duration)
 	Trouble          func(error)
-	// BeforeSend runs in every step, before a request goes out under the identity.
-	// It may block briefly, so that a sentinel knows the identity first.
+	// BeforeSend receives the member's identity in every step, before any
+	// request is sent. It may block briefly to pass the identity to the
+	// sentinel, the process that sends LeaveGroup if the member crashes.
 	BeforeSend func(Identity)
 }
 
-// An Identity is what it takes to leave the group on a member's behalf.
+// An Identity holds the data needed to leave the group on a member's behalf.
 type Identity struct {
 	MemberID    string
-	Coordinator string           // its address; "" if it is unknown
-	Peers       []netip.AddrPort // whom to nudge
+	Coordinator string           // the coordinator's address; "" if unknown
+	Peers       []netip.AddrPort // members to notify of the rebalance
 	PeerKey     [8]byte
 }
 
@@ -86,7 +88,7 @@ type Parts struct {
 	Table       *partition.Table
 	Committer   *commit.Committer
 	Assignments *assignment.Manager
-	Nudger      *Nudger // nil for none
+	Nudger      *Nudger // nil if nudges are disabled
 }
 
 // A Loop runs one member. Exported methods are safe for concurrent use, unless
@@ -103,21 +105,21 @@ type Loop struct {
 
 	// The rest belongs to the loop's goroutine.
 	parts      Parts
-	memberID   string // the latest, also after the group has dropped it
+	memberID   string // the latest member id, even if it has expired
 	wakeAt     membership.Time
 	end        *membership.End
 	running    context.Context // Run's context
-	failure    error           // the first one
+	failure    error           // the first failure
 	subscribed []string
 	viewed     bool // subscribed is set
-	wasOut     bool // the member had no generation, at some time since its last assignment
+	wasOut     bool // the member has been out of the group since its last assignment
 
 	commits      map[uint64]func([]wire.Code)
 	lastCommitID uint64
 	lastUserData uint64 // numbers the requests for user data
 	awaitNotify  func() // waits until the assignor knows the last assignment
 
-	callback       *membership.Callback // the running one
+	callback       *membership.Callback // the running callback, or nil
 	cancelCallback context.CancelCauseFunc
 	stopMarking    context.CancelFunc // nil until linger has begun
 	drainers       []chan error
@@ -140,7 +142,7 @@ func New(opts Options) *Loop {
 
 // A Result says how a loop ended.
 type Result struct {
-	Failure error // the first one, before or during shutdown
+	Failure error // the first failure, before or during shutdown
 	Refusal error // the state machine's final error, unless it equals Failure
 	Leave   error // why leaving the group failed
 	Late    bool  // shutdown exceeded its deadline
@@ -186,7 +188,7 @@ func (l *Loop) Run(ctx context.Context, parts Parts) Result {
 	case result.Leave != nil:
 		l.opts.Log.Warn("stopped without leaving the group", "member", l.memberID, "error", result.Leave)
 	case l.end.Left:
-		parts.Nudger.send() // the others can take over now
+		parts.Nudger.send() // tell the other members to rebalance now
 		l.opts.Log.Info("left the group", "member", l.memberID)
 	default:
 		l.opts.Log.Info("stopped without leaving the group", "member", l.memberID)
@@ -213,8 +215,8 @@ func leaveError(code wire.Code) error {
 
 func (l *Loop) now() membership.Time { return time.Since(l.opts.Started) }
 
-// Close releases everybody who waits for the loop. Call it after Run, or in its
-// place. Later calls do nothing.
+// Close unblocks all goroutines that wait for the loop. Call it after Run, or
+// instead of Run. Later calls do nothing.
 func (l *Loop) Close() {
 	if !wait.Closed(l.done) {
 		close(l.done)
@@ -296,7 +298,7 @@ func (l *Loop) Fail(err error) {
 	})
 }
 
-// setFailure keeps the first failure, and reports whether err is that one. It
+// setFailure records err and returns true if err is the first failure. It
 // ignores errors caused by the end of Run's context.
 func (l *Loop) setFailure(err error) bool {
 	if l.failure != nil || errors.Is(err, l.running.Err()) || errors.Is(err, context.Cause(l.running)) {
@@ -306,7 +308,7 @@ func (l *Loop) setFailure(err error) bool {
 	return true
 }
 
-// beginShutdown starts the clock of shutdown. Later calls do nothing.
+// beginShutdown starts the shutdown timeout. Later calls do nothing.
 func (l *Loop) beginShutdown(reason string) {
 	if !l.opts.Shutdown.HasBegun() {
 		l.opts.Log.Info("shutting down", "member", l.memberID, "reason", reason)
@@ -314,7 +316,7 @@ func (l *Loop) beginShutdown(reason string) {
 	}
 }
 
-// leave begins shutdown. Unless it is prompt, partitions are handed over first.
+// leave begins shutdown. If prompt is false, partitions are handed over first.
 func (l *Loop) leave(reason string, prompt bool) {
 	if l.end != nil {
 		return

@@ -10,21 +10,22 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
-// A Nudger sends and receives the datagrams by which members tell each other of
-// a rebalance. A nil one does nothing.
+// A Nudger sends and receives nudges, the datagrams with which members notify
+// each other of a rebalance. A nil Nudger does nothing.
 type Nudger struct {
 	listener *nudge.Listener
-	addr     netip.AddrPort // advertised
+	addr     netip.AddrPort // the address advertised to peers
 	timers   []*time.Timer  // scheduled nudges; event loop only
 
 	mu      sync.Mutex
-	keys    [2]nudge.Key     // the latest, and the one before, which peers may still use
+	keys    [2]nudge.Key     // the current key and the previous key, which peers may still use
 	unknown nudge.Key        // the last unrecognised key received
-	others  []netip.AddrPort // without this member
+	others  []netip.AddrPort // the other members' addresses
 }
 
-// ListenForNudges returns nil if listen is empty. It also does if listening
-// fails, which it logs: the member works without nudges.
+// ListenForNudges starts a Nudger, or returns nil if listen is empty. If
+// listening fails, it logs the error and returns nil, because the member works
+// without nudges.
 func (l *Loop) ListenForNudges(listen, advertise string) *Nudger {
 	if listen == "" {
 		return nil
@@ -49,7 +50,7 @@ func (l *Loop) ListenForNudges(listen, advertise string) *Nudger {
 	return n
 }
 
-// Addr returns where other members reach this one.
+// Addr returns the address to which other members send nudges.
 func (n *Nudger) Addr() netip.AddrPort {
 	if n == nil {
 		return netip.AddrPort{}
@@ -65,8 +66,9 @@ func (n *Nudger) Close() {
 	}
 }
 
-// accepts reports whether a nudge has the group's key. An unknown key may be the
-// next one, so it is kept for learn.
+// accepts reports whether a nudge has the group's key. It saves an unknown key
+// for [Nudger.learn], because the sender may have received the next
+// generation's key first.
 func (n *Nudger) accepts(key nudge.Key) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -115,9 +117,10 @@ func (n *Nudger) send() {
 	}
 }
 
-// nudgeDelays are when a member nudges after its join, while it waits. Nothing
-// says when the join has reached the coordinator, and an earlier heartbeat finds
-// no rebalance.
+// nudgeDelays are the times after its JoinGroup request at which a member
+// nudges its peers. It nudges repeatedly because it cannot know when the
+// request reaches the coordinator. Before that, a peer's heartbeat finds no
+// rebalance.
 var nudgeDelays = [...]time.Duration{50 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second}
 
 // joining nudges the peers if this member's join starts the rebalance.

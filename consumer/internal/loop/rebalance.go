@@ -8,14 +8,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Rebalance lasts from when the member notices it until its callbacks have
-// returned.
+// A Rebalance describes one rebalance, from when the member notices it until
+// the callbacks have returned.
 type Rebalance struct {
 	Began         time.Time
-	Previous      int32 // the generation that it ends
+	Previous      int32 // the generation before the rebalance
 	Cause, Reason string
 
-	// These are set when the assignment arrives.
+	// These fields are set when the assignment arrives.
 	Joined     time.Duration
 	Generation int32
 	MemberID   string
@@ -25,23 +25,24 @@ type Rebalance struct {
 	Plan       *leader.Plan // nil unless this member led
 	received   bool
 
-	// These are set when it ends.
+	// These fields are set when the rebalance ends.
 	Added, Removed []strategy.TopicPartition
 	Expecting      bool // partitions are being handed over to the member
 }
 
-// rebalances follows the member from one assignment to the next.
+// rebalances tracks the member's unfinished rebalances.
 type rebalances struct {
 	current *Rebalance
 	// later holds the rebalances that began while a callback of the current one
 	// ran. All but the last have received their assignment.
 	later     []*Rebalance
 	plan      *leader.Plan
-	callbacks []*membership.Callback // since the last rebalance ended
+	callbacks []*membership.Callback // callbacks started since the last rebalance ended
 	expecting bool
 }
 
-// planned keeps the member's plan, unless it has a newer one.
+// planned stores a plan that this member computed, unless a newer plan is
+// already stored.
 func (r *rebalances) planned(p *leader.Plan) {
 	if p != nil && (r.plan == nil || r.plan.Group.Generation < p.Group.Generation) {
 		r.plan = p
@@ -55,7 +56,7 @@ func (r *rebalances) latest() *Rebalance {
 	return r.current
 }
 
-// isJoining reports whether a member is on its way into a generation.
+// isJoining reports whether state s is part of joining or rejoining the group.
 func isJoining(s membership.State) bool {
 	switch s {
 	case membership.Revoking, membership.Joining, membership.Assigning, membership.Syncing, membership.Discovering:
@@ -96,8 +97,8 @@ func (l *Loop) beginRebalance(r *Rebalance) {
 	l.opts.RebalanceBegan(r)
 }
 
-// beginUnannounced begins a rebalance whose first sign is its assignment, as is
-// usual in the consumer protocol.
+// beginUnannounced starts tracking a rebalance that the member first notices
+// when the assignment arrives. This is usual under KIP-848.
 func (l *Loop) beginUnannounced(previous int32) {
 	all, r := &l.rebalances, l.newRebalance()
 	r.Previous = previous
@@ -120,8 +121,8 @@ func (l *Loop) noteAssignment(a *membership.Assigned) {
 	l.parts.Planner.Assigned(r.Plan)
 }
 
-// endOvertaken ends the rebalances that the group left behind while a callback
-// ran. The next callback is about the latest assignment.
+// endOvertaken ends the rebalances that a newer assignment superseded while a
+// callback ran. The next callback applies the latest assignment.
 func (l *Loop) endOvertaken() {
 	for r := &l.rebalances; len(r.later) > 0 && r.later[0].received; r.later = r.later[1:] {
 		l.endRebalance()

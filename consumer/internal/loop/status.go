@@ -21,7 +21,7 @@ func (l *Loop) Status() *membership.Status { return l.status.Load() }
 // State names the member's state, as of the last step that was carried out.
 func (l *Loop) State() string { return l.health.Load().state.String() }
 
-// LossReason returns why partitions were lost last.
+// LossReason returns the reason for the most recent loss of partitions.
 func (l *Loop) LossReason() callbacks.LossReason {
 	switch l.Status().LossCode {
 	case wire.IllegalGeneration:
@@ -42,8 +42,8 @@ func (l *Loop) Identity() (memberID string, generation int32) {
 	return status.MemberID, status.Generation
 }
 
-// SessionCause returns the cause that Sarama gives a session that ends now. It is
-// nil for a shutdown.
+// SessionCause returns the error with which Sarama would cancel a session's
+// context in the current state. It returns nil during shutdown.
 func (l *Loop) SessionCause() error {
 	switch status := l.Status(); {
 	case status.LossCode == wire.FencedInstanceID:
@@ -62,7 +62,7 @@ func (l *Loop) SessionCause() error {
 	return sarama.ErrRebalanceInProgress
 }
 
-// health is what readiness depends on.
+// health holds the membership state that the readiness check uses.
 type health struct {
 	state       membership.State
 	joined      bool // the member has joined at least once
@@ -71,7 +71,7 @@ type health struct {
 
 // An outage is a time in which the coordinator is unavailable.
 type outage struct {
-	since     time.Time // zero if there is none
+	since     time.Time // zero if there is no outage
 	responded bool
 }
 
@@ -81,9 +81,10 @@ var (
 	errEndlessRebalance = errors.New("consumer: the rebalance has not ended")
 )
 
-// trackCoordinator notices when the coordinator is lost or back. It is back only
-// when it has responded or holds a JoinGroup request, as brokers name a dead one
-// for a while.
+// trackCoordinator reports when the coordinator becomes unavailable or
+// recovers. It has recovered only once it responds or keeps a JoinGroup request
+// waiting. A FindCoordinator response is not enough, because brokers keep
+// naming a dead coordinator for a while.
 func (l *Loop) trackCoordinator(in membership.Input) {
 	o, state := &l.outage, l.Status().State
 	if r, ok := in.(membership.Replied); ok {
@@ -154,8 +155,9 @@ func (l *Loop) updateHealth(state membership.State) {
 	l.health.Store(&health{state: state, joined: was.joined || stable, unavailable: !l.outage.since.IsZero()})
 }
 
-// Problems returns the membership's readiness problems, followed by other
-// recorded problems that they do not cause.
+// Problems returns the reasons why the member is not ready, with membership
+// problems first. It omits problems that merely result from a rebalance or a
+// coordinator outage.
 func (l *Loop) Problems() (errs []error) {
 	h := l.health.Load()
 	switch {
@@ -171,7 +173,8 @@ func (l *Loop) Problems() (errs []error) {
 		errs = append(errs, fmt.Errorf("consumer: %w", l.Status().Problem))
 	}
 	return append(errs, slices.DeleteFunc(l.opts.Problems.Errors(), func(err error) bool {
-		// Commits wait for a rebalance, and a rebalance for its coordinator.
+		// A rebalance delays commits, and a coordinator outage delays a
+		// rebalance.
 		return errors.Is(err, commit.ErrPending) && h.state != membership.Stable ||
 			errors.Is(err, errEndlessRebalance) && h.unavailable
 	})...)

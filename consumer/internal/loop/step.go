@@ -158,8 +158,8 @@ func (l *Loop) runCallback(cb *membership.Callback) {
 	}()
 }
 
-// assign applies an assignment, outside the loop. It also reports whether the
-// error should end Run. An interruption should not.
+// assign applies an assignment, outside the event loop. It also reports whether
+// the error should end Run. An error caused by cancellation does not end Run.
 func (l *Loop) assign(ctx context.Context, change assignment.Change) (failed bool, err error) {
 	ctx, cancel := l.opts.Shutdown.Assigning(ctx)
 	defer cancel()
@@ -173,7 +173,7 @@ func (l *Loop) assign(ctx context.Context, change assignment.Change) (failed boo
 func (l *Loop) callbackDone(cb *membership.Callback, err error) {
 	l.callback = nil
 	if cb.Kind != membership.Assign {
-		l.parts.Table.Forget(cb.Partitions) // only now, after the commits that the callback did not wait for
+		l.parts.Table.Forget(cb.Partitions) // runs after any asynchronous commits that the callback posted
 	}
 	l.endOvertaken()
 	l.step(membership.CallbackDone{ID: cb.ID, Err: err})
@@ -219,20 +219,20 @@ func (l *Loop) send(requests []membership.Request, status *membership.Status) {
 	for _, r := range requests {
 		p.Client.Send(r)
 		if _, joins := r.Body.(wire.Join); joins {
-			p.Client.Warm(r.Node) // while the join waits for the group
+			p.Client.Warm(r.Node) // open the commit connection while JoinGroup waits
 			p.Nudger.joining(status.Reason.Cause)
 		}
 	}
 }
 
-// requestUserData asks the assignors what to send with the next join, which waits
-// for it.
+// requestUserData asks the assignors for the user data of the next JoinGroup
+// request. The state machine delays that request until the data arrives.
 func (l *Loop) requestUserData() {
 	l.lastUserData++
 	number := l.lastUserData
 	asked := l.parts.Planner.UserData(func(byAssignor map[string][]byte, useUptime []string) {
 		l.Post(func() {
-			if number == l.lastUserData { // else it describes an earlier assignment
+			if number == l.lastUserData { // ignore results for an earlier assignment
 				l.step(membership.UserData{ByName: byAssignor, Uptime: useUptime})
 			}
 		})

@@ -22,7 +22,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// maxAge is how long a topic stays in the cache if no response has it.
+// maxAge is how long a topic stays cached after the last response that included
+// it.
 const maxAge = time.Minute
 
 // A Topic is the metadata of one topic. It must not be changed.
@@ -38,7 +39,7 @@ type Topic struct {
 // A Partition is the metadata of one partition.
 type Partition = kmsg.MetadataResponseTopicPartition
 
-// Partition returns nil if the topic lacks it.
+// Partition returns partition n, or nil if the topic has no such partition.
 func (t *Topic) Partition(n int32) *Partition {
 	i, ok := slices.BinarySearchFunc(t.Partitions, n, func(p Partition, n int32) int { return int(p.Partition - n) })
 	if !ok {
@@ -56,22 +57,23 @@ type Response struct {
 // A Filter selects topics from a response that lists all of them.
 type Filter func(name string, internal bool) bool
 
-// A Cache is safe for concurrent use. It keeps one connection. A request that
-// finds it busy opens another, so that a leader's lookup never waits for a listing
-// of all topics.
+// A Cache holds topic metadata, and is safe for concurrent use. It keeps one
+// connection open. If that connection is busy, a request opens another, so that
+// looking up a partition leader never waits for a listing of all topics.
 type Cache struct {
 	conf    *sarama.Config
 	brokers *conn.Directory
 	timeout conn.Timeout
 
 	mu      sync.Mutex
-	idle    *transport.Asker // or nil
+	idle    *transport.Asker // the idle connection, or nil
 	closed  bool
 	topics  map[string]*Topic
 	updated func(*Response)
 }
 
-// New returns an empty cache. A silent connection is first replaced after timeout.
+// New returns an empty cache. The parameter timeout is the initial request
+// timeout, after which an unresponsive connection is replaced.
 func New(conf *sarama.Config, brokers *conn.Directory, timeout time.Duration) *Cache {
 	own := *conf
 	own.Version = sarama.MaxVersion // older versions of the request return no topic ids
@@ -125,7 +127,8 @@ func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Resp
 	return r, nil
 }
 
-// AskAt asks one broker on a connection of its own. It stores nothing.
+// AskAt requests metadata from one broker on a new connection. It does not
+// update the cache.
 func (c *Cache) AskAt(ctx context.Context, addr string, names []string) (*Response, error) {
 	to, err := transport.Dial(ctx, c.conf, addr, c.timeout.Get())
 	if err != nil {
@@ -157,7 +160,8 @@ func (c *Cache) ask(ctx context.Context, to *transport.Conn, names []string, kee
 	return nil, fmt.Errorf("broker %s: %w", to.Addr(), err)
 }
 
-// Decode returns the topics that keep selects, or all if it is nil.
+// Decode converts a Metadata response. If the filter keep is not nil, Decode
+// includes only the topics that the filter selects.
 func Decode(response *kmsg.MetadataResponse, keep Filter) *Response {
 	r := &Response{Topics: map[string]*Topic{}, Addrs: map[int32]string{}, Racks: map[int32]string{}}
 	for _, b := range response.Brokers {
@@ -200,8 +204,9 @@ func (c *Cache) giveBack(asker *transport.Asker) {
 	}
 }
 
-// Rotate sends the next request to another broker, if the idle connection is at
-// least that old. The broker that was asked may be behind.
+// Rotate makes the next request go to another broker, if the idle connection
+// has reached the given age. Use it when the current broker's metadata may be
+// stale.
 func (c *Cache) Rotate(age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -210,7 +215,8 @@ func (c *Cache) Rotate(age time.Duration) {
 	}
 }
 
-// Close closes the connection, and any other once its request has ended.
+// Close closes the idle connection. Busy connections are closed when their
+// requests end.
 func (c *Cache) Close() {
 	c.mu.Lock()
 	c.closed = true

@@ -10,7 +10,8 @@ const (
 	// samples that they keep regardless of age.
 	arrivalMemory, costMemory, densityMemory = 6, 3, 30
 	fewestArrivals, fewestCalls              = 30, 10
-	// A sample that is surprise standard deviations away resets an average.
+	// surprise is the distance, in standard deviations, at which a sample
+	// counts as an outlier and resets the average.
 	surprise = 4
 	// bursty is the number of recent outliers at which traffic counts as
 	// bursty.
@@ -22,7 +23,7 @@ const (
 type Account struct {
 	meter *Meter
 
-	records, offsets atomic.Int64 // counts read since the last update
+	records, offsets atomic.Int64 // records and offsets read since the last update
 	next             int64        // next offset to read; accessed only by the reader
 	epoch            uint64
 
@@ -32,7 +33,7 @@ type Account struct {
 	expected float64 // relative cost per record, for splitting a poll's time
 	batches  batchFit
 
-	last         usage // of the latest update
+	last         usage // the usage in the latest update interval
 	end          int64
 	unseen       float64 // seconds since end was read
 	density      ratio   // records per offset
@@ -47,16 +48,16 @@ type Account struct {
 	inherited    inheritance
 	normal       float64 // the cost on a normal member; 0 until it is known
 	hotFor       float64
-	result       Result // the latest known one
+	result       Result // the latest result with Known set
 }
 
 // usage is the handler time and record count since the last update.
 type usage struct{ seconds, inFlight, records float64 }
 
-// An inheritance is what the partition's previous owner has measured.
+// An inheritance holds the measurements of the partition's previous owner.
 type inheritance struct {
 	arrivals, cost float64
-	compared       bool // the cost has served to compare the two members
+	compared       bool // cost was already used to compare the old and new owners' speeds
 }
 
 // NewAccount returns an account, or nil for a nil meter.
@@ -74,8 +75,9 @@ func (a *Account) Inherit(arrivals, cost float64) {
 	a.inherited = inheritance{arrivals: arrivals, cost: cost}
 }
 
-// Read notes that records were read, up to the offset last, in a seek epoch.
-// Transaction markers and compaction leave offsets without records.
+// Read counts records that were read, ending at the offset last. The parameter
+// epoch changes with each seek. Records and offsets are counted separately,
+// because transaction markers and compaction leave offsets without records.
 func (a *Account) Read(records int, last int64, epoch uint64) {
 	if a == nil {
 		return
@@ -87,9 +89,9 @@ func (a *Account) Read(records int, last int64, epoch uint64) {
 	a.next, a.epoch = last+1, epoch
 }
 
-// update adds the last dt seconds to the averages. End is the log end offset,
-// or negative if unknown. Jumped says that the member's costs have suddenly
-// changed.
+// update adds the last dt seconds to the averages. The parameter end is the log
+// end offset, or negative if unknown. If jumped is true, the member's time per
+// record has suddenly changed.
 func (a *Account) update(dt float64, end int64, jumped bool) {
 	a.last, a.tick, a.age = a.tick, usage{}, a.age+dt
 	a.density.add(fade(dt, densityMemory), float64(a.records.Swap(0)), float64(a.offsets.Swap(0)))
@@ -140,14 +142,14 @@ func (a *Account) updateCost(dt float64, jumped bool) {
 	a.unfinished, a.costs = 0, a.costs+1
 }
 
-// isJump reports whether records took so much more or less time than expected that
-// earlier ones no longer count.
+// isJump reports whether at least three records took more than twice or less
+// than half the expected time. Older samples then lose most of their weight.
 func isJump(records, seconds, expected float64) bool {
 	return records >= 3 && (seconds > 2*expected || seconds < expected/2)
 }
 
-// measuredCost returns the seconds per record on this member. A call that is still
-// running counts once it has taken longer than the largest call should.
+// measuredCost returns the seconds per record on this member. It includes a
+// running call once that call exceeds the expected time for a full batch.
 func (a *Account) measuredCost() float64 {
 	largest := float64(max(1, a.meter.opts.MaxBatch))
 	if a.unfinished <= largest*a.cost.value() {

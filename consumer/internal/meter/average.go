@@ -23,9 +23,10 @@ func (r *ratio) value() float64 {
 // memory.
 func fade(dt, memory float64) float64 { return math.Exp(-dt / memory) }
 
-// A batchFit is a linear regression of a call's time on its number of records. A
-// handler with a fixed cost per call is always busy, as its batches shrink when
-// it has room. Only the cost per record shows how much more it can take.
+// A batchFit is a linear regression of a call's time on its number of records.
+// A handler with a fixed cost per call always looks busy, because under low
+// load it just gets more, smaller batches. Only the cost per record shows its
+// spare capacity.
 type batchFit struct{ calls, n, t, nn, nt float64 }
 
 // batchMemory is the regression's window, in calls.
@@ -38,7 +39,8 @@ func (f *batchFit) add(records int, took time.Duration) {
 	}
 }
 
-// needed returns the share of the measured time that full batches would take.
+// needed returns the fraction of the measured time that the same records would
+// take in full batches.
 func (f *batchFit) needed(maxBatch int) float64 {
 	if f.calls < 15 || f.t == 0 {
 		return 1
@@ -50,7 +52,7 @@ func (f *batchFit) needed(maxBatch int) float64 {
 	}
 	perRecord := (f.nt/f.calls - size*f.t/f.calls) / variance
 	variable := min(1, max(0, perRecord*f.n/f.t))
-	if variable > 0.75 { // the rest may be noise
+	if variable > 0.75 { // such a small fixed cost may be noise
 		return 1
 	}
 	return variable + (1-variable)*min(1, size/float64(maxBatch))

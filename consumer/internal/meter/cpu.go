@@ -11,18 +11,20 @@ import (
 // saturated is the CPU utilisation at which a process counts as CPU-bound.
 const saturated = 0.8
 
-// A cpuLimit notices when the processors limit the handler. Goroutines take turns
-// on them in slices that are longer than most calls, so [limit] does not see that.
+// A cpuLimit detects a CPU-bound handler. [limit] cannot detect this, because
+// most calls finish within one scheduler time slice and so do not appear to
+// wait.
 type cpuLimit struct {
 	quota     float64       // the container's CPU limit; 0 if there is none
 	used      time.Duration // the process's CPU time
-	saturated bool          // at the last update
+	saturated bool          // the CPU was saturated at the last update
 	limits    bool
 }
 
 // update returns the number of processors if the handler is CPU-bound, or else
-// 0. It counts as CPU-bound after two saturated updates, until calls are seen
-// to wait for something else. Calls is the mean number of calls in flight.
+// 0. The handler counts as CPU-bound after two consecutive updates with a
+// saturated CPU, until its calls mostly wait for something else. The parameter
+// calls is the mean number of calls in flight.
 func (c *cpuLimit) update(dt, used time.Duration, calls float64) int {
 	processors, busy := float64(runtime.GOMAXPROCS(0)), (used-c.used).Seconds()/dt.Seconds()
 	if c.quota > 0 {
@@ -40,9 +42,10 @@ func (c *cpuLimit) update(dt, used time.Duration, calls float64) int {
 // limit up, and is never below 2.
 const quotaFile = "/sys/fs/cgroup/cpu.max"
 
-// readQuota returns the processors that a file allows, or 0 if it sets no limit.
+// readQuota returns the CPU limit in a cgroup file as a number of processors,
+// or 0 if there is no limit.
 func readQuota(path string) float64 {
-	text, _ := os.ReadFile(path) // other systems have no such file
+	text, _ := os.ReadFile(path) // the file exists only with cgroup v2
 	var quota, period float64
 	if _, err := fmt.Sscan(string(text), &quota, &period); err != nil || period <= 0 {
 		return 0

@@ -10,12 +10,13 @@ const (
 	// limitMemory is the estimator's window, in calls. It samples at most
 	// maxSamples calls per update.
 	limitMemory, maxSamples = 2000, 200
-	// maxError keeps one odd call from outweighing many.
+	// maxError caps a sample's squared error, so that one outlier cannot
+	// dominate.
 	maxError = 3
-	// maxWeight is the most records that a call counts for.
+	// maxWeight caps a call's weight, which is its number of records.
 	maxWeight = 8
-	// Another candidate replaces the last if its error is less than betterFit
-	// times the last one's, with leastEvidence to spare.
+	// A candidate replaces the current estimate if its error plus leastEvidence
+	// is less than betterFit times the current estimate's error.
 	betterFit, leastEvidence = 0.85, 1
 	// sharingHandicap penalises the time-sharing model, because dividing by the
 	// calls in flight makes any timings look more regular.
@@ -27,8 +28,8 @@ const (
 	peakMemory = 600
 )
 
-// candidates are the numbers of slots that are tried: 1 to 18, and then about a
-// tenth apart.
+// candidates lists the concurrency limits that the estimator tries: 1 to 18,
+// and then in steps of about 10%.
 var candidates = func() (list []int) {
 	for n := 1; n < len(limit{}.ends); n += max(1, n/9) {
 		list = append(list, n)
@@ -36,27 +37,29 @@ var candidates = func() (list []int) {
 	return list
 }()
 
-// A limit estimates how many calls a member serves at once. For each number of
-// slots, it works out how long each call was served: if calls queue for the slots,
-// and if they share them. The right number leaves the most regular service times.
+// A limit estimates how many handler calls a member can serve at once, its
+// number of slots. For each candidate number, it computes each call's service
+// time under two models: calls queue for the slots, or time-share them. It
+// picks the candidate whose service times vary least.
 //
-// Lists are indexed by candidate. Their last entry stands for no limit, and for
-// all candidates that no call has reached.
+// The slices are indexed like candidates. Their last entry stands for unlimited
+// concurrency, and for all candidates above the observed concurrency.
 type limit struct {
 	ends  [512]time.Duration // ring buffer of the latest calls' end times
 	ended int
 
-	errors     []disciplines // sums of squares
-	overtaking []ratio       // the share of calls that ended before their turn
-	samples    int           // since the last update
-	found      int           // 0 if there is no sign of a limit
+	errors     []disciplines // sums of squared errors
+	overtaking []ratio       // the share of calls that ended too early to have queued
+	samples    int           // calls sampled since the last update
+	found      int           // the estimated number of slots; 0 if no limit was detected
 	sharing    bool          // calls share the slots, instead of queueing
 
-	peak, newPeak int // the most calls at once: lately, and since peakAt
+	peak, newPeak int // the highest concurrency seen recently, and since peakAt
 	peakAt        time.Duration
 }
 
-// disciplines has a value for calls that queue, and one for calls that share.
+// disciplines holds one value for the queueing model and one for the
+// time-sharing model.
 type disciplines [2]float64
 
 // A serviceTime is a partition's mean logarithm of the time per record.
@@ -65,8 +68,9 @@ type serviceTime struct {
 	samples float64
 }
 
-// end notes the end of a span. If it finished records, it is a sample. Calls is the
-// harmonic mean of the number that were in flight during it.
+// end records the end of a span, and samples the span if it finished any
+// records. The parameter calls is the harmonic mean of the number of calls in
+// flight during the span.
 func (l *limit) end(s *Span, now time.Duration, records int, calls float64) {
 	if l.newPeak = max(l.newPeak, s.others+1); records > 0 && l.samples < maxSamples {
 		l.samples++
@@ -119,10 +123,10 @@ func extend[T any](list []T, n int) []T {
 }
 
 // service returns the service time of a span that ends now, assuming that it
-// queued for the given number of slots. Overtook is 1 if it ended too early to
-// have queued.
+// queued for the given number of slots. The result overtook is 1 if the span
+// ended too early to have queued.
 func (l *limit) service(s *Span, now time.Duration, slots int) (took time.Duration, overtook float64) {
-	freeing := s.endedBefore + s.others - slots // the call whose end gave it a slot
+	freeing := s.endedBefore + s.others - slots // the call that freed a slot for s
 	if freeing >= l.ended {
 		overtook = 1
 	} else if slots > 1 { // with one slot, the order does not matter
@@ -134,8 +138,8 @@ func (l *limit) service(s *Span, now time.Duration, slots int) (took time.Durati
 	return min(now-s.began, time.Duration(slots)*(now-l.ends[(l.ended-1)%len(l.ends)])), overtook
 }
 
-// update returns the limit, or 0 if there is no sign of one. It also returns the
-// most calls that have lately run at once.
+// update returns the estimated number of slots, or 0 if no limit was detected.
+// It also returns the recent peak concurrency.
 func (l *limit) update(now time.Duration, running int) (found, peak int) {
 	l.samples, l.newPeak = 0, max(l.newPeak, running)
 	if l.peak = max(1, l.peak, l.newPeak); now-l.peakAt > peakMemory*time.Second {

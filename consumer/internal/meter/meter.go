@@ -1,10 +1,11 @@
 // Package meter measures a member's load: each partition's arrival rate and
 // handler time, and the member's capacity. It does no I/O.
 //
-// The member's limit is often hidden in the handler, as a pool or the CPU. So the
-// meter estimates how many calls are served at once, its slots, and charges time
-// only to that many of the oldest calls. The others count as waiting. If calls
-// rather take turns on the slots, each is charged an equal share.
+// A member's concurrency is often limited inside the handler, for example by a
+// connection pool or the CPU. The meter therefore estimates the member's slots:
+// the number of calls that can make progress at once. With n slots, it charges
+// time only to the n oldest calls, and counts the other calls as waiting. If
+// the calls time-share the slots instead, each call is charged an equal share.
 package meter
 
 import (
@@ -21,26 +22,26 @@ type Meter struct {
 	mu sync.Mutex
 
 	head    Span  // head of the ring of spans in flight, oldest first
-	waiting *Span // the oldest that has no slot; &head if there is none
+	waiting *Span // the oldest span without a slot, or &head
 	running int   // spans in flight
-	serving int   // those that have a slot
+	serving int   // spans that have a slot
 	serves  int   // the number of slots
 	sharing bool  // spans share the slots equally instead of queueing
 	limit   limit
 
-	// Two virtual clocks, in seconds, last updated at clocksAt. Each advances
-	// by one in-flight span's share: of a single slot for callTime, and of all
-	// slots for shareTime.
+	// Two virtual clocks, in seconds, last updated at clocksAt. With n spans in
+	// flight, callTime advances at 1/n of real time, and shareTime at min(1,
+	// serves/n).
 	callTime, shareTime float64
 	clocksAt            time.Duration
 
-	// The rest is for Update.
+	// The remaining fields are used by Update.
 	updated    time.Duration
-	slots      int     // as reported
-	usualSlots int     // before a slowdown
+	slots      int     // the slot count in load reports
+	usualSlots int     // the slot count before any slowdown
 	owned      int     // partitions at the last update
-	calls      float64 // in flight, on average, before the last update
-	active     float64 // seconds with calls
+	calls      float64 // mean calls in flight during the last update interval
+	active     float64 // total seconds of the intervals with handler calls
 	cpu        cpuLimit
 	speed      speed
 	polls      batchFit
@@ -48,10 +49,11 @@ type Meter struct {
 
 // Options say how records are delivered.
 type Options struct {
-	// MaxSlots is the most calls that the delivery makes at once, and any partition
-	// can use them all. It is 0 if each partition has one goroutine.
+	// MaxSlots is the maximum number of concurrent handler calls, which may all
+	// be for one partition. It is 0 if each partition has one goroutine.
 	MaxSlots int
-	// MaxBatch is the most records in a call. It is 0 if a call has one.
+	// MaxBatch is the maximum number of records per handler call. It is 0 if
+	// records are delivered one at a time.
 	MaxBatch int
 }
 

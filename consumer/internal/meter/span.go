@@ -2,7 +2,8 @@ package meter
 
 import "time"
 
-// tie is the time within which the order of two goroutines is chance.
+// tie is the interval within which two calls count as starting simultaneously,
+// because scheduling decides their order.
 const tie = 50 * time.Microsecond
 
 // A Span is an interval that the application spends on records. Its zero value
@@ -10,7 +11,7 @@ const tie = 50 * time.Microsecond
 type Span struct {
 	previous, next *Span
 	account        *Account // nil for a poll
-	parts          []Part   // of a poll
+	parts          []Part   // set only for a poll
 
 	began               time.Duration
 	served              time.Duration // start of the slot time that is not yet charged
@@ -18,8 +19,8 @@ type Span struct {
 	callTime            float64 // Meter.callTime when the span began
 	shareTime           float64 // Meter.shareTime when the span was last charged
 	hasSlot             bool
-	tied                bool // it began with the span before it, so either may be served first
-	others, endedBefore int  // spans that were in flight, and that had ended, when it began
+	tied                bool // began together with the previous span, so their order is unknown
+	others, endedBefore int  // numbers of running and of ended spans when this span began
 }
 
 // A Part is one partition's records in a poll.
@@ -78,7 +79,8 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 	defer m.mu.Unlock()
 	a, took := s.account, now-s.began
 	if holder := m.waiting.previous; !s.hasSlot && holder.hasSlot && !m.sharing {
-		// The span ended without a slot, so it must have used holder's.
+		// The span ended without being given a slot, so assume that it used the
+		// slot of the newest span that has one.
 		from := max(holder.served, s.began)
 		holder.chargeSlot(from)
 		holder.served, s.served = now, from
@@ -143,8 +145,9 @@ func (m *Meter) charge(s *Span, now time.Duration) {
 	}
 }
 
-// chargeSlot adds the time for which a span was served. A poll's time is divided
-// by what its records are expected to cost.
+// chargeSlot charges the time for which a span has held a slot. A poll's time
+// is split among its partitions in proportion to the expected cost of their
+// records.
 func (s *Span) chargeSlot(now time.Duration) {
 	if now < s.served {
 		return
@@ -163,8 +166,8 @@ func (s *Span) chargeSlot(now time.Duration) {
 	}
 }
 
-// setServes charges the spans in flight, so that a stuck call counts before it
-// ends, and then shares out a new number of slots.
+// setServes changes the number of slots and reassigns them. It first charges
+// the spans in flight, so that a stuck call is counted before it ends.
 func (m *Meter) setServes(slots int, now time.Duration) {
 	for s := m.head.next; s != &m.head; s = s.next {
 		m.charge(s, now)

@@ -6,26 +6,29 @@ import (
 )
 
 const (
-	// normalMemory is the seconds in which a partition's normal cost follows a
-	// change that the member's other partitions do not share.
+	// normalMemory is the time constant, in seconds, with which a partition's
+	// normal cost adapts to a change that affects only that partition.
 	normalMemory = 20
-	// slownessMemory is the seconds in which a member that keeps up comes to regard
-	// its speed as normal. Without it, errors would add up for ever.
+	// slownessMemory is the time constant, in seconds, with which slowness
+	// decays to 1 while the member keeps up. The decay stops measurement errors
+	// from accumulating.
 	slownessMemory = 1800
-	// recent is how many seconds a partition's cost counts towards the member's
-	// speed.
+	// recent is how many seconds a partition may be idle and still count
+	// towards the member's speed.
 	recent = 5
 	// A partition's cost is known after enoughCalls calls, and its normal cost
 	// after enoughUpdates updates.
 	enoughCalls, enoughUpdates = 5, 3
-	// slowerThanExpected is a ratio of costs that noise does not explain.
+	// slowerThanExpected is the ratio of measured to expected cost above which
+	// the difference is not treated as noise.
 	slowerThanExpected = 1.6
 	maxSlowness        = 1e6
 )
 
 // A speed distinguishes a slow member from costly partitions. A cost change in
-// most partitions is attributed to the member. Each partition carries its
-// normal cost to the next owner, which makes members comparable.
+// most partitions is attributed to the member. A partition's normal cost is its
+// time per record on a member of normal speed. The next owner inherits that
+// cost, which makes members comparable.
 type speed struct {
 	slowness float64 // measured cost ÷ normal cost
 	usual    float64 // the slowness that the member began with
@@ -67,8 +70,9 @@ func (s *speed) update(dt float64, accounts []*Account, keepsUp bool) {
 }
 
 // calibrate applies the slowness measured on newly assigned partitions. If the
-// member already has measured partitions, it accepts only an increase, and only
-// half of it. The previous owner may have been the outlier.
+// member has already measured other partitions, calibrate accepts only a clear
+// increase, and moves only halfway towards it. This is because the previous
+// owner may have been unusually fast.
 func (s *speed) calibrate(shown float64, known bool, accounts []*Account) {
 	switch {
 	case !known && s.slowness == s.usual: // the member is new

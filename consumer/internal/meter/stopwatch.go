@@ -3,14 +3,16 @@ package meter
 import "time"
 
 const (
-	// shortestSpan is long enough for the meter's own cost not to matter.
+	// shortestSpan is the target duration of a span, at which the overhead of
+	// measuring is negligible.
 	shortestSpan = 100 * time.Microsecond
 	maxStride    = 512
 )
 
-// A Stopwatch times consecutive calls on one partition. It joins fast calls
-// into one span, as reading the clock for each would cost more than they do. A
-// nil Stopwatch does nothing. It is not safe for concurrent use.
+// A Stopwatch times consecutive handler calls on one partition. It times
+// several fast calls as one span, because reading the clock can take longer
+// than a call. A nil Stopwatch does nothing. A Stopwatch is not safe for
+// concurrent use.
 type Stopwatch struct {
 	account *Account
 	span    Span
@@ -26,14 +28,15 @@ func (a *Account) Stopwatch() *Stopwatch {
 	return &Stopwatch{account: a, stride: 1}
 }
 
-// Start says that a call begins.
+// Start starts the stopwatch, unless it is already running.
 func (w *Stopwatch) Start() {
 	if w != nil && w.span.account == nil {
 		w.account.Begin(&w.span)
 	}
 }
 
-// Lap says that a call has finished a record, and that another may follow at once.
+// Lap counts a finished record. The stopwatch may keep running, so the next
+// handler call or Stop must follow immediately.
 func (w *Stopwatch) Lap() {
 	if w != nil {
 		if w.records++; w.records >= w.stride {
@@ -42,7 +45,8 @@ func (w *Stopwatch) Lap() {
 	}
 }
 
-// Stop says that no call follows at once. Records counts those finished since Lap.
+// Stop stops the stopwatch. The parameter records is the number of finished
+// records that Lap has not counted.
 func (w *Stopwatch) Stop(records int) {
 	if w == nil || w.span.account == nil {
 		return
@@ -52,7 +56,8 @@ func (w *Stopwatch) Stop(records int) {
 	w.stride = int(max(1, min(maxStride, 2*int64(w.stride), int64(records)*int64(shortestSpan)/int64(max(1, took)))))
 }
 
-// Drop is like Stop, but for a call whose end is unknown.
+// Drop stops the stopwatch and discards the time. Use it if a call's end time
+// is unknown.
 func (w *Stopwatch) Drop() {
 	if w != nil && w.span.account != nil {
 		w.account.meter.Drop(&w.span)

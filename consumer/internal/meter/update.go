@@ -8,13 +8,15 @@ import (
 )
 
 const (
-	// settled is the warm-up period, in seconds with handler calls.
+	// settled is the warm-up period in seconds, counting only time with handler
+	// calls.
 	settled = 8
-	// heldUp is the seconds of arrivals that a partition may lag while its handler
-	// is idle. With more, it waits for something else, such as a retry.
+	// heldUp is the lag, in seconds of traffic, that a partition may have while
+	// its handler is idle. A larger lag means that something else blocks the
+	// partition, such as a retry backoff.
 	heldUp = 2
-	// hotAfter is how many seconds a partition must stay too hot before it is
-	// reported.
+	// hotAfter is how many seconds a partition's load must exceed the member's
+	// capacity before TooHot is set.
 	hotAfter = 10
 )
 
@@ -26,15 +28,15 @@ type Reading struct {
 	Paused  bool
 }
 
-// A Result is what the meter knows of one partition.
+// A Result is the measured load of one partition.
 type Result struct {
 	workload.Report      // without Writer and At
 	Known           bool // the report may be stored
-	TooHot          bool // the member could not keep up with it even at its usual speed
+	TooHot          bool // the member could not keep up with the partition even at its usual speed
 }
 
-// Update takes in what has happened since the last call, and returns a result for
-// each reading. Call it about once a second, from one goroutine.
+// Update adds the measurements since the last call to the averages, and returns
+// a result for each reading. Call it about once a second, from one goroutine.
 func (m *Meter) Update(readings []Reading) []Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -67,7 +69,7 @@ func (m *Meter) Update(readings []Reading) []Result {
 	busy := served > workload.TargetUtilisation*float64(m.slots)
 	m.updateCosts(readings)
 	m.speed.update(dt, accounts, !busy)
-	if m.cpu.limits { // more members would help, unlike with a slow downstream
+	if m.cpu.limits { // do not report a CPU limit as a slowdown, because more members would help
 		m.speed.usual, m.usualSlots = m.speed.slowness, m.slots
 	}
 	results := make([]Result, len(readings))
@@ -96,8 +98,9 @@ func (m *Meter) recount(accounts []*Account, busy bool) {
 	}
 }
 
-// costsJumped looks at all partitions together, as a slow member finishes too few
-// records of each.
+// costsJumped reports whether the time per record has suddenly changed. It
+// combines all partitions, because a slow member finishes too few records to
+// judge each partition.
 func costsJumped(readings []Reading) bool {
 	var records, seconds, expected float64
 	for _, r := range readings {
@@ -130,10 +133,11 @@ func (m *Meter) updateCosts(readings []Reading) {
 		if a.needed = a.batches.needed(m.opts.MaxBatch); m.opts.MaxSlots > 0 {
 			a.needed = m.polls.needed(m.opts.MaxBatch)
 		}
-		if r.Lag > int64(2*m.opts.MaxBatch) { // its batches cannot grow
+		if r.Lag > int64(2*m.opts.MaxBatch) { // a lagging partition already gets full batches
 			a.needed = 1
 		}
-		// Relative to the mean, so that 1 suits a partition that is new.
+		// Store the cost relative to the mean, so that a new partition's
+		// default of 1 means average cost.
 		if cost := a.cost.value(); cost > 0 {
 			a.expected = cost / mean.value()
 		}
@@ -161,7 +165,7 @@ func (m *Meter) result(r Reading, dt float64, busy bool) Result {
 	if r.Paused || !working && report.Waiting > heldUp*(report.Arrivals+1) {
 		report.Arrivals, report.Waiting = min(report.Arrivals, a.finished.value()), 0
 	}
-	report.Waiting = max(0, report.Waiting-1) // one is in the handler
+	report.Waiting = max(0, report.Waiting-1) // one record is already being handled
 	known := report.Cost > 0 || report.Waiting == 0 && a.last.inFlight == 0 && a.age > heldUp
 	if a.hotFor += dt; report.Work()*min(m.speed.slowness, m.speed.usual) <= report.PartitionSlots {
 		a.hotFor = 0

@@ -11,14 +11,16 @@ import (
 // A Commit is an offset to send to the coordinator.
 type Commit struct {
 	wire.Offset
-	Rewind bool // it follows a seek, so it may be lower than the committed offset
-	// Amend says that the metadata matters, so the commit must be sent even if
-	// its offset is stored already. No higher offset was requested before.
+	Rewind bool // the commit follows a seek, so it may lower the committed offset
+	// Amend means that the metadata has changed, so the commit must be sent
+	// even if its offset is already stored. It is set only if no higher offset
+	// was requested earlier.
 	Amend  bool
 	Worker *Worker // set for an automatic commit
 }
 
-// Epochs are the seek epochs in which offsets were chosen.
+// Epochs holds each partition's seek epoch, a counter of its seeks, at the time
+// when an offset was chosen for a commit.
 type Epochs map[strategy.TopicPartition]uint64
 
 // Epochs returns the current seek epochs of the offsets' partitions.
@@ -34,8 +36,8 @@ func (t *Table) Epochs(offsets map[strategy.TopicPartition]callbacks.Offset) Epo
 	return epochs
 }
 
-// Check checks an offset that the application commits, and returns the one to
-// send.
+// Check validates an offset that the application commits, and returns the
+// offset to send.
 func (t *Table) Check(p strategy.TopicPartition, o callbacks.Offset) (wire.Offset, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -55,9 +57,10 @@ func (t *Table) checkLocked(p strategy.TopicPartition, o callbacks.Offset) (wire
 	return t.opts.Positions.Admit(p, o)
 }
 
-// Admit turns the application's offsets into sorted commits, and returns why it
-// refuses the others. An offset from an earlier epoch would undo a seek. Call
-// Admit on the event loop.
+// Admit turns the application's offsets into sorted commits, and returns an
+// error for each offset that it rejects. It rejects an offset chosen before the
+// latest seek, because committing it would undo the seek. Call Admit on the
+// event loop.
 func (t *Table) Admit(
 	offsets map[strategy.TopicPartition]callbacks.Offset, epochs Epochs,
 ) (list []Commit, refused map[strategy.TopicPartition]error) {
@@ -76,7 +79,7 @@ func (t *Table) Admit(
 		c := Commit{Offset: o, Rewind: t.takeRewind(p)}
 		if e := t.entries[p]; e != nil && e.owned {
 			if e.commits.request(c); c.Rewind && e.worker != nil {
-				e.worker.AutoCommitted = NoOffset // this commit may overwrite it, so resend it
+				e.worker.AutoCommitted = NoOffset // resend the automatic commit, which this commit may overwrite
 			}
 		}
 		list = append(list, c)
@@ -85,8 +88,8 @@ func (t *Table) Admit(
 	return list, refused
 }
 
-// Due returns the automatic commits of workers. It leaves out those that were
-// sent before, unless they are the workers' last. Call it on the event loop.
+// Due returns the workers' automatic commits. Unless last is true, it omits
+// commits that were already sent. Call it on the event loop.
 func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 	t.mu.Lock() // so that an offset and its Rewind belong to the same seek
 	defer t.mu.Unlock()
@@ -139,7 +142,7 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 		}
 	}
 	if !ok {
-		e.rewind = e.rewind || c.Rewind // the next commit may go back instead
+		e.rewind = e.rewind || c.Rewind // let the next commit lower the offset instead
 		if c.Worker != nil && c.Worker.AutoCommitted == c.Offset.Offset {
 			c.Worker.AutoCommitted = NoOffset
 		}

@@ -10,18 +10,19 @@ import (
 )
 
 var (
-	// Lines that say something about the tables near them.
+	// These patterns match lines around a table, such as commands and errors.
 	announcement = lazy.Regexp("onsumer group [' ](.*)[' ] (has no active members|" +
 		"(?:does not exist or )?is rebalancing)")
 	failure      = lazy.Regexp(`\bError(?::| while executing) *(.+)|(Consumer group .* does not exist.*)`)
-	summary      = lazy.Regexp(`(?:^|[ >])(GROUP|STATE|BALANCER|MEMBERS) +(\S+(?: \S+)*)$`) // of rpk
+	summary      = lazy.Regexp(`(?:^|[ >])(GROUP|STATE|BALANCER|MEMBERS) +(\S+(?: \S+)*)$`) // rpk's summary lines
 	command      = lazy.Regexp(`--describe\b|\bdescribe (?:consumer-group|cg)\b|\bgroup describe\b|^\S*[$#] \w`)
 	commandGroup = lazy.Regexp(`(?:--group[= ]+|describe (?:consumer-group|cg) +|group describe +)` +
 		`(?:'([^'$]+)'|"([^"$]+)"|([\pL\w/@.](?:[^\s;|&<>"'(){}$]*[\pL\w/.-])?))`)
 	omission = lazy.Regexp(`^[\[(<]?(?:` + ellipsis + `|snip\b)`)
 	capitals = lazy.Regexp(`^[A-Z#(][A-Z#()_ -]*$`)
 
-	// These tell a damaged row from a message that interrupts a table.
+	// These patterns distinguish a damaged row from a log message inside a
+	// table.
 	surelyRow = lazy.Regexp(`\S +\d+ +(?:\d+|-) +\d+ +(?:\d+|-)(?: |$)`)
 	maybeRow  = lazy.Regexp(`^(?:\S+ +){1,2}\d+ +(?:\d+|-)(?: |$)|(?:^| )/\d+\.|` +
 		`\w\(-?\d+[,)]|\w:\d+,\d|-[0-9a-f]{12}\b`)
@@ -36,8 +37,8 @@ var (
 const wrapped = "the table is wrapped or cut off; " +
 	"save the command's output to a file instead of copying it from a window"
 
-// headless are the tables of offsets that are recognized after grep has removed
-// their header.
+// headless returns the layouts of offset tables that are recognized without a
+// header, for example after grep has removed it.
 var headless = sync.OnceValue(func() []*table {
 	const header = "TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID CLIENT_HOST CLIENT-ID"
 	return []*table{parseHeader("GROUP " + header), parseHeader(header)}
@@ -45,13 +46,13 @@ var headless = sync.OnceValue(func() []*table {
 
 func hasTables(text string) bool { return tableText().MatchString(text) }
 
-// A tableReader finds tables among the lines of a text.
+// A tableReader finds tables in the input, line by line.
 type tableReader struct {
 	*parser
 	table   *table // nil outside a table
-	start   int    // the line of its header
-	first   string // the first word of its latest row; "" before any
-	paused  bool   // a blank line has followed that row
+	start   int    // the line number of the table's header
+	first   string // the first word of the table's latest row; "" before the first row
+	paused  bool   // a blank line has followed the latest row
 	headers map[string]*table
 }
 
@@ -87,7 +88,7 @@ func (r *tableReader) read(line string) error {
 			return r.add(r.start, r.table.kind(), r.table.has[lagField], c)
 		}
 	}
-	t := r.headers[line] // --all-groups repeats few headers many times
+	t := r.headers[line] // cached, because --all-groups repeats the same headers
 	if t == nil {
 		t = parseHeader(line)
 	}
@@ -131,7 +132,7 @@ func (p *parser) unknownTable(words []string) error {
 }
 
 // endsInPartOfColumn reports whether a header was cut within a column's name.
-// Pagers and editors mark the cut.
+// It ignores the marker, such as ">", that a pager or editor puts at the cut.
 func endsInPartOfColumn(header string) bool {
 	last := strings.TrimRight(header[strings.LastIndexByte(header, ' ')+1:], ">$.…")
 	_, whole := columns[last]
@@ -143,8 +144,8 @@ func endsInPartOfColumn(header string) bool {
 	return false
 }
 
-// remark reads a line that names a group or its state, and reports whether it
-// was one.
+// remark parses a line that is a shell command, or that names a group or its
+// state. It returns false for any other line.
 func (r *tableReader) remark(line string) (bool, error) {
 	if m := announcement().FindStringSubmatch(line); m != nil {
 		r.current = m[1]
@@ -175,9 +176,9 @@ func (r *tableReader) remark(line string) (bool, error) {
 	return true, nil
 }
 
-// interruption decides about a line within a table that is not one of its rows.
-// Messages are skipped. A damaged row is an error, as skipping it would change
-// the group.
+// interruption handles a line inside a table that does not parse as a row. It
+// skips log messages. A damaged row is an error, because skipping the row would
+// drop members or partitions.
 func (r *tableReader) interruption(line string) error {
 	first, _, _ := strings.Cut(line, " ")
 	switch {
@@ -211,7 +212,8 @@ func (r *tableReader) resembles(line string) bool {
 	return len(strings.Fields(line)) == len(r.table.columns) && strings.ContainsAny(line, "0123456789")
 }
 
-// note records a remark about the whole text. Only the first few are kept.
+// note records a remark about the whole input. Only the first five remarks are
+// kept.
 func (p *parser) note(format string, args ...any) {
 	if len(p.notes) < 5 {
 		p.notes = append(p.notes, fmt.Sprintf(format, args...))

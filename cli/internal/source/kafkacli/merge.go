@@ -14,7 +14,7 @@ import (
 
 // finish builds the groups.
 func (p *parser) finish() ([]Group, error) {
-	if unnamed := p.groups[""]; unnamed != nil && len(p.order) == 2 { // the name is in only some tables
+	if unnamed := p.groups[""]; unnamed != nil && len(p.order) == 2 { // only some tables name the group
 		p.order = slices.DeleteFunc(p.order, func(name string) bool { return name == "" })
 		h := p.groups[p.order[0]]
 		h.sections = append(h.sections, unnamed.sections...)
@@ -39,7 +39,7 @@ func (p *parser) finish() ([]Group, error) {
 type merger struct {
 	*parser
 	Group
-	rows    [kinds][]row // of the latest description
+	rows    [kinds][]row // the rows of the group's latest description
 	hasLags bool
 	size    string // the number of members, as a state table gives it
 }
@@ -91,7 +91,8 @@ var (
 	base64UUID  = lazy.Regexp(`^[\w-]{22}$`)
 )
 
-// reconciling reports whether a member has a target other than its partitions.
+// reconciling reports whether a member's target assignment differs from its
+// current assignment.
 func reconciling(r row) bool {
 	slices.SortFunc(r.target, strategy.TopicPartition.Compare)
 	owned := slices.SortedFunc(slices.Values(r.partitions), strategy.TopicPartition.Compare)
@@ -104,8 +105,9 @@ func hasClassicID(m Member) bool {
 	return !base64UUID().MatchString(m.ID) || strings.HasPrefix(m.ID, m.ClientID) || m.ID == strings.ToLower(m.ID)
 }
 
-// latest returns the first section of the last description. Going backwards, a
-// description ends where a table of the same kind repeats a partition or member.
+// latest returns the index of the section at which the group's last description
+// begins. It scans backwards until a table repeats a partition or member from a
+// later table of the same kind.
 func latest(sections []*section) int {
 	type key struct {
 		kind kind
@@ -132,7 +134,7 @@ func latest(sections []*section) int {
 // nameTopics handles tables of members that do not name the members' topics.
 func (m *merger) nameTopics() error {
 	var nameless []*strategy.TopicPartition
-	zeros := 0 // one for each topic
+	zeros := 0 // occurrences of partition 0, which equal the number of topics
 	for _, r := range m.rows[assignmentRows] {
 		for i, tp := range r.partitions {
 			if tp.Topic == "" {
@@ -161,8 +163,9 @@ func (m *merger) nameTopics() error {
 	return nil
 }
 
-// members takes the members from the most trusted kind of table, and their
-// partitions from the most trusted kind that has partitions.
+// members fills in the members from the most reliable kind of table in the
+// input. Their partitions come from the most reliable table that lists
+// partitions.
 func (m *merger) members() {
 	index := map[string]int{}
 	var owned map[string][]strategy.TopicPartition
@@ -222,7 +225,8 @@ func (m *merger) members() {
 	m.MembersUnknown = owned == nil && m.size != "0"
 }
 
-// idleMembers adds the members that are counted but own no row of offsets.
+// idleMembers adds placeholders for members that the group's member count
+// includes, but that appear in no row because they own no partitions.
 func (m *merger) idleMembers() {
 	size, err := strconv.Atoi(m.size)
 	idle := size - len(m.Members)

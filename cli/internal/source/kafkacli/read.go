@@ -11,18 +11,18 @@ import (
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
-// Limits of a text.
+// Limits on the size of the input.
 const (
 	MaxText = 64 << 20 // bytes
 	MaxLine = 1 << 20  // bytes
 
-	maxColumns    = 32        // of a table; the command prints ten at the most
-	maxPartition  = 1_000_000 // the highest number; no Kafka cluster has as many in all
-	maxIdle       = 100_000   // members that are only counted
-	maxPartitions = 1 << 22   // of all topics of all groups
+	maxColumns    = 32        // columns per table; Kafka prints at most ten
+	maxPartition  = 1_000_000 // bound on partition numbers; no Kafka cluster has that many
+	maxIdle       = 100_000   // members that are counted but not listed
+	maxPartitions = 1 << 22   // partitions across all topics and groups
 )
 
-// An Error says which line of a text cannot be read.
+// An Error says which line of the input cannot be parsed.
 type Error struct {
 	File    string
 	Line    int // from 1; 0 for the text as a whole
@@ -36,10 +36,10 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s:%d: %s", e.File, e.Line, e.Problem)
 }
 
-// Read returns the groups that a text describes, in the order in which they
-// first appear. The text is UTF-8 with LF line ends. Whatever surrounds the
-// data is skipped. A text without data, or with damaged data, is an [*Error];
-// an error of r is returned as it is.
+// Read returns the groups described in r, in order of first appearance. The
+// input must be UTF-8 with LF line endings. Text around the data is skipped.
+// Read returns an [*Error] if the data is missing or damaged, and returns
+// errors from r unchanged.
 func Read(name string, r io.Reader) ([]Group, error) {
 	data, err := io.ReadAll(io.LimitReader(r, MaxText+1))
 	switch {
@@ -87,30 +87,30 @@ func repair(data []byte) string {
 		}
 	}
 	text := htmlSpaces.Replace(string(data))
-	if m := dashedHeader().FindStringSubmatch(text); m != nil { // otherwise a dash belongs to a name
+	if m := dashedHeader().FindStringSubmatch(text); m != nil { // replace only a dash that occurs in a header
 		text = strings.ReplaceAll(text, m[1], "-")
 	}
 	return text
 }
 
-// A parser collects what the formats of one text say.
+// A parser collects the groups and topics found in one input, in any format.
 type parser struct {
 	file    string
 	line    int
 	groups  map[string]*history
-	order   []string         // of groups
-	topics  map[string]int32 // partitions according to kafka-topics
-	current string           // the group of rows that name none
+	order   []string         // group names, in order of appearance
+	topics  map[string]int32 // partition counts printed by kafka-topics
+	current string           // the group for rows without a group name
 	failure error            // the first error that a command printed
-	notes   []string         // about all groups
-	total   int              // partitions
+	notes   []string         // remarks that apply to all groups
+	total   int              // partitions counted so far, across all groups
 }
 
 func (p *parser) fail(format string, args ...any) error {
 	return &Error{File: p.file, Line: p.line, Problem: fmt.Sprintf(format, args...)}
 }
 
-// clip shortens what an error quotes.
+// clip shortens s for quoting in an error message.
 func clip(s string) string {
 	const most = 200
 	if len(s) <= most {

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A kind says what each row of a table stands for. Where tables name members,
-// the later kind in this list is trusted more.
+// A kind says what each row of a table stands for. If several tables list
+// members, the table whose kind has the highest value takes precedence.
 type kind uint8
 
 const (
@@ -27,12 +27,12 @@ const (
 // A history holds everything parsed from the input about one group.
 type history struct {
 	sections []*section
-	own      *ownDocument // the latest, if any
+	own      *ownDocument // assignctl's latest JSON description of the group, or nil
 }
 
 // A section is the rows of one group in one table.
 type section struct {
-	line int // of the header
+	line int // the line number of the header
 	kind kind
 	lags bool // the table has a column of lags
 	rows []row
@@ -68,7 +68,8 @@ func (p *parser) add(start int, k kind, lags bool, c cells) error {
 	return err
 }
 
-// markup matches what a paste glues to the last cell, such as </pre> or {code}.
+// markup matches markup that pasting has appended to the last cell, such as
+// </pre> or {code}.
 var markup = lazy.Regexp(`[<{\["'].*`)
 
 func (p *parser) parseRow(c cells) (r row, err error) {

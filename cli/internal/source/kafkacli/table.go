@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
-// A field is what a column means, whatever a tool calls it.
+// A field identifies a column's meaning, independently of each tool's header
+// name.
 type field uint8
 
 const (
@@ -23,25 +24,25 @@ const (
 	instanceField
 	hostField
 	clientField
-	countField // of a member's partitions
+	countField // the number of a member's partitions
 	epochField
 	assignmentField
 	targetField  // the assignment that a KIP-848 member is moving to
 	numbersField // a member's partitions of one topic
 	strategyField
 	stateField
-	sizeField // of the group
+	sizeField // the number of members in the group
 	fields
 )
 
-// cells are the values of one row, "" where there is none.
+// cells holds the values of one row by field. A missing value is "".
 type cells [fields]string
 
 // A column describes the valid values under a header.
 type column struct {
 	field   field
-	pattern string // of its values; "" for a name
-	blank   string // "?" if it may be blank, "??" if it usually is
+	pattern string // regular expression for the values; "" accepts any name
+	blank   string // "?" if a cell may be blank, "??" if it is usually blank
 }
 
 const (
@@ -92,9 +93,9 @@ var columns = map[string]column{
 type table struct {
 	has     [fields]bool
 	columns []column
-	starts  []int            // of columns, in characters
-	values  []*regexp.Regexp // of each column
-	words   *regexp.Regexp   // a row whose values are separated by any spaces
+	starts  []int            // the position of each column, in characters
+	values  []*regexp.Regexp // match the valid values of each column
+	words   *regexp.Regexp   // matches a row with any number of spaces between values
 	prefix  *regexp.Regexp   // matches the text before the header, which also precedes each row
 	unknown []string         // words of the header that name no known column
 	borders bool             // pipes separate the columns
@@ -109,7 +110,8 @@ var (
 	gluedHost = lazy.Regexp(`(-[0-9a-f]{12})/`)
 )
 
-// parseHeader returns the table that line begins, or nil if it is no header.
+// parseHeader returns the table that line begins, or nil if line is not a
+// header.
 func parseHeader(line string) *table {
 	at := firstColumn().FindStringIndex(line)
 	if at == nil {
@@ -138,7 +140,7 @@ func parseHeader(line string) *table {
 	var row strings.Builder
 	for i, c := range t.columns {
 		if c.field == hostField && t.has[countField] && !t.has[assignmentField] {
-			c = column{hostField, address, ""} // or "exit code 1" would be a row
+			c = column{hostField, address, ""} // require an address, so that "exit code 1" is no row
 		}
 		t.columns[i] = c
 		t.values = append(t.values, regexp.MustCompile(`^(?:`+cmp.Or(c.pattern, `\S+(?: \S+)*`)+`)$`))
@@ -194,9 +196,9 @@ func (t *table) strip(line string) string {
 	return strings.TrimSpace(comment().ReplaceAllString(strings.TrimSpace(line), ""))
 }
 
-// split returns the cells of a row, and whether line is one. It tries the
-// header's positions first, because only they tell blank cells and names with
-// spaces apart for certain.
+// split returns the cells of line, or false if line is not a row. It first
+// splits at the header's column positions, because splitting at spaces is
+// ambiguous for blank cells and for names that contain spaces.
 func (t *table) split(line string) (c cells, ok bool) {
 	values := t.aligned([]rune(line))
 	if values == nil {
@@ -212,7 +214,8 @@ func (t *table) split(line string) (c cells, ok bool) {
 			c[f] = v
 		}
 	}
-	// Without a host after it, a member id may have lost its end.
+	// If the host is missing, the line may have been truncated inside the
+	// member id.
 	return c, !cut || c[memberField] == ""
 }
 

@@ -116,8 +116,9 @@ func after(g *strategy.Group, recorded, answer *strategy.Assignment) strategy.Gr
 	return c
 }
 
-// compare returns what happened from one generation to the next. With load, a
-// change of load signals counts, as it causes rebalances of its own.
+// compare returns the changes to members and topics between two generations. If
+// load is true, it includes changes to load signals, because those can trigger
+// a rebalance too.
 func compare(before, after *strategy.Group, load bool) (e simulation.Change, changed bool) {
 	was := make(map[string]*strategy.Member, len(before.Members))
 	for i := range before.Members {

@@ -16,8 +16,8 @@ const maxMembers = 4_000_000
 
 // Generations holds the trace lines of one group's leaders, sorted by
 // generation and without duplicates. File order is unreliable, because a leader
-// writes only after its callbacks return. So are timestamps, because clocks
-// differ.
+// writes only after its callbacks return. Timestamps are unreliable too,
+// because clocks differ.
 type Generations struct {
 	list  []*trace.Rebalance
 	first int // where the group's current incarnation begins in list; a recreated group restarts at generation 1
@@ -25,11 +25,12 @@ type Generations struct {
 	members, partitions int64
 }
 
-// sameLife is the tolerated clock skew. A line with a lower generation that is
-// later by more than this belongs to a recreated group.
+// sameLife is the tolerated clock skew. If a line has a lower generation than
+// the last line but is newer by more than sameLife, the group was recreated.
 const sameLife = time.Hour
 
-// List returns the lines. Each has its writer, time, group and assignment.
+// List returns the trace lines. Each line has the leader's id, the time, the
+// group and the assignment.
 func (g *Generations) List() []*trace.Rebalance { return g.list }
 
 // Add inserts a leader's line in order. It returns a [*SizeError] for file if

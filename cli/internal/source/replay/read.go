@@ -27,8 +27,8 @@ type Past struct {
 	Generations int      // generations that have a leader's line
 	Missing     int      // generations in between whose leader wrote no trace
 	Backwards   int      // generations dated before their predecessor, due to clock skew
-	First, Last int32    // generations
-	Assignors   []string // by name on the wire, in the order of their first use
+	First, Last int32    // the first and last generation
+	Assignors   []string // protocol names, in order of first use
 	Sources     []string // the lines' sources, in order of first use; "" is a consumer
 	From, To    time.Time
 	Cut         error // says where the last line was cut off, nil if it was not
@@ -40,7 +40,7 @@ type Past struct {
 	// Answers holds the recorded assignments, one or more for each step of
 	// Scenario. It is nil if any is missing.
 	Answers [][]strategy.Assignment
-	// Now is the group as the last generation has left it: members own what they were given.
+	// Now is the group after the last generation's assignment has been applied.
 	Now strategy.Group
 }
 
@@ -71,7 +71,7 @@ type GroupError struct {
 	Wanted string   // "" if no group was named
 	Groups []string // the groups in the trace, sorted
 
-	ByBroker bool // the wanted group has lines of the consumer protocol, and none of a leader
+	ByBroker bool // the group uses the consumer protocol, so it has no leader
 }
 
 func (e *GroupError) Error() string {
@@ -88,9 +88,10 @@ func (e *GroupError) Error() string {
 }
 
 // Read reads one group's history from a trace. If group is "", the trace must
-// have only one. Errors name the trace as file; they are a [*trace.Error], a
-// [*GroupError] or a [*SizeError], or describe an impossible history. Read
-// streams the lines, and keeps only each leader's input and assignment.
+// contain only one group. The parameter file names the trace in errors. An
+// error is a [*trace.Error], a [*GroupError] or a [*SizeError], or describes an
+// impossible history. Read streams the lines, and keeps only each leader's
+// input and assignment.
 func Read(file string, in io.Reader, group string) (*Past, error) {
 	lines, cut, err := leaders(file, in, group)
 	if err != nil {

@@ -126,8 +126,9 @@ func (b Batch) Producer() (id int64, transactional bool) {
 	return int64At(b, producerAt), true
 }
 
-// Decode decompresses the batch and checks its records. It also returns how
-// many bytes it allocated for them; with 0 they refer to the batch.
+// Decode decompresses the batch and checks its records. It also returns the
+// number of bytes allocated. If that is 0, the records share the batch's
+// memory.
 func (b Batch) Decode() (r Records, allocated int, err error) {
 	if b.legacy() {
 		r, err = b.convert()

@@ -25,19 +25,20 @@ var (
 	lz4Readers  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
 	gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
-	// A zstd decoder's limit is fixed, and also bounds the window. So lower
-	// limits are checked afterwards. The decoders are not made lazily, because
-	// their channels must not belong to a testing/synctest bubble.
+	// A zstd decoder's memory limit cannot be changed, and also bounds its
+	// window size. A lower configured limit is therefore checked after
+	// decoding. The decoders are created at startup, because their channels
+	// must not belong to a testing/synctest bubble.
 	zstdDefault, zstdLarge = newZstd(DefaultLimit), newZstd(math.MaxInt32)
 )
 
 func newZstd(limit uint64) *zstd.Decoder {
-	// Both options are valid.
+	// NewReader fails only for invalid options.
 	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(limit))
 	return decoder
 }
 
-// decompress returns a batch's records in memory of their own.
+// decompress returns a batch's decompressed records in newly allocated memory.
 func decompress(codec sarama.CompressionCodec, raw []byte) ([]byte, error) {
 	limit := int(cmp.Or(max(0, sarama.MaxDecompressedBatchSize), DefaultLimit))
 	all, err := inflate(codec, raw, limit)
@@ -52,8 +53,8 @@ func decompress(codec sarama.CompressionCodec, raw []byte) ([]byte, error) {
 	return all, nil
 }
 
-// inflate decompresses into a pooled buffer where the size is not known
-// beforehand, and returns a copy of the exact size.
+// inflate decompresses raw. If the size is not known in advance, inflate
+// decompresses into a pooled buffer and returns a copy.
 func inflate(codec sarama.CompressionCodec, raw []byte, limit int) ([]byte, error) {
 	buffer := buffers.Get().(*bytes.Buffer)
 	defer buffers.Put(buffer)
@@ -73,7 +74,7 @@ func inflate(codec sarama.CompressionCodec, raw []byte, limit int) ([]byte, erro
 		reader.Reset(bytes.NewReader(raw))
 		all, err = readAll(buffer, reader, limit)
 	case sarama.CompressionSnappy:
-		const ratio = 22 // the best that snappy achieves: 3 bytes for 64
+		const ratio = 22 // at best, snappy encodes 64 bytes in 3
 		buffer.Grow(min(limit, ratio*len(raw)))
 		all, err = snappy.DecodeCapped(buffer.AvailableBuffer(), raw)
 		if errors.Is(err, snappy.ErrDstTooSmall) && limit < ratio*len(raw) {

@@ -35,8 +35,8 @@ func parseMessage(b Batch) (m message, err error) {
 	return m, nil
 }
 
-// convert rewrites a message, or those compressed in it, as records of format
-// 2, so that there is one decoder for all formats.
+// convert rewrites a legacy message or compressed message set as records of
+// format 2, so that one decoder serves all formats.
 func (b Batch) convert() (Records, error) {
 	outer, err := parseMessage(b)
 	if err != nil {
@@ -67,7 +67,7 @@ func (b Batch) convert() (Records, error) {
 		r.add(&inner)
 		raw = raw[len(next):]
 	}
-	if b[magicAt] == 1 { // inner offsets are relative, and the outer one is the last
+	if b[magicAt] == 1 { // inner offsets are relative; the wrapper has the last message's absolute offset
 		r.offset = outer.offset - inner.offset
 		if outer.attributes&appendTimeBit != 0 {
 			r.appended, r.time = true, outer.time

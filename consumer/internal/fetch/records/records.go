@@ -4,7 +4,8 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// smallRecord is the average size up to which preloading a batch pays.
+// smallRecord is the average record size below which it is faster to preload a
+// batch into the CPU cache.
 const smallRecord = 512
 
 // Records iterates over a batch's unread records. It is not safe for concurrent
@@ -17,8 +18,9 @@ type Records struct {
 	appended bool  // time is the log append time
 }
 
-// A Record may be kept, and must not be changed. It keeps alive the memory of
-// its partition's other records from the same response.
+// A Record is a decoded Kafka record. Callers may keep it, but must not modify
+// it. Keeping it retains the memory of its partition's other records from the
+// same response.
 type Record struct {
 	Key, Value []byte // nil if the record has none
 	Headers    []*sarama.RecordHeader
@@ -114,7 +116,7 @@ func (r *Records) Next(record *Record) {
 	}
 }
 
-// Skip drops the records up to the first one that has at least this offset.
+// Skip drops the leading records whose offsets are below the given offset.
 func (r *Records) Skip(before int64) {
 	var record Record
 	for r.left > 0 {
@@ -147,8 +149,9 @@ func field(raw []byte, at int) ([]byte, int) {
 	return raw[at:end:end], end
 }
 
-// preload reads one byte of each cache line. These loads overlap, whereas going
-// from record to record waits for each in turn.
+// preload brings raw into the CPU cache by reading one byte of each cache line.
+// The CPU runs these loads in parallel, whereas parsing record by record would
+// wait for each cache miss.
 //
 //go:noinline
 func preload(raw []byte) (sum byte) {

@@ -13,12 +13,12 @@ type Missing struct {
 	Signal string
 	Topics []string // topics without the signal
 	Partly []string // topics in which missing values were replaced by the mean
-	// Members are those without the signal.
+	// Members lists the ids of the members without the signal.
 	Members []string
 }
 
-// Apply sets the known signal values on a group that has none yet, in new maps.
-// It returns the missing signals, sorted.
+// Apply replaces the signal maps of g's topics and members with new maps of the
+// known values. It returns the missing signals, sorted.
 //
 // An assignor sees a signal for all of a topic's partitions or for none. One
 // unresponsive broker could therefore hide the signal for every topic. To avoid
@@ -76,8 +76,8 @@ func (s *Store) Apply(now Time, g *strategy.Group) []Missing {
 	return out
 }
 
-// topic returns a signal's values for a topic, or nil if too few are known.
-// Partly reports whether some were replaced by the mean.
+// topic returns a signal's values for a topic, or nil if fewer than half are
+// known. The result partly is true if missing values were replaced by the mean.
 func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float64, partly bool) {
 	readings := s.partitions[signal][t.Name]
 	if len(readings) != int(t.Partitions) {

@@ -11,5 +11,5 @@ package signals
 
 import "time"
 
-// Time is the time since some moment that the caller chooses. It never goes back.
+// Time is the monotonic time elapsed since a start that the caller chooses.
 type Time = time.Duration

@@ -15,8 +15,8 @@ import (
 type Store struct {
 	maxAge     time.Duration
 	scope      Scope
-	counts     map[string]int32                // partitions of the scope's topics
-	ids        map[string]bool                 // of the scope's members
+	counts     map[string]int32                // partition counts of the scope's topics
+	ids        map[string]bool                 // ids of the scope's members
 	partitions map[string]map[string][]reading // by signal and topic
 	members    map[string]map[string]reading   // by signal and member
 }
@@ -78,8 +78,9 @@ func (s *Store) Clone() *Store {
 	return c
 }
 
-// Follow is like Narrow, but copies from other the values that are new to the
-// scope. Values that were in the old scope but unknown stay unknown.
+// Follow is like Narrow, but also fills in values from another store for the
+// signals, topics and members that are new to the scope. Values that were in
+// the old scope but unknown stay unknown.
 func (s *Store) Follow(scope Scope, other *Store) {
 	was, counts, ids := s.scope, s.counts, s.ids
 	s.Narrow(scope)

@@ -6,32 +6,37 @@ import (
 )
 
 const (
-	// maxDoublings bounds the hold-down, by default at five hours.
+	// maxDoublings limits how often HoldDown doubles. By default, the longest
+	// wait is about five hours.
 	maxDoublings = 6
-	// keepsUp is the highest utilisation at which a rebalance has helped.
+	// keepsUp is the highest utilisation at which a member does not count as
+	// overloaded.
 	keepsUp = 0.97
-	// severe is the utilisation at which a member cannot wait for the hold-down.
+	// severe is the utilisation at which a rebalance does not wait for
+	// HoldDown.
 	severe = 1.3
-	// maxUrgent is how many rebalances in a row may skip the hold-down.
+	// maxUrgent is how many consecutive rebalances may skip the wait for
+	// HoldDown.
 	maxUrgent = 4
 	// settleTime is how long measurements take to show the effect of a move.
 	settleTime = 2 * time.Second
-	// worsening is the factor by which the worst lag must grow to reset the
-	// hold-down.
+	// worsening is the factor by which the worst lag must grow for the next
+	// rebalance to wait only for HoldDown, without doublings.
 	worsening = 1.5
 )
 
-// A Trigger decides when measurements justify a rebalance. An assignor may want
-// moves at every trial, so the hold-down doubles after each rebalance. It
+// A Trigger decides when measurements justify a rebalance. It enforces a
+// minimum time between rebalances, the hold-down. The hold-down doubles after
+// each rebalance, because an assignor may propose moves in every [Trial]. It
 // resets when a trial finds nothing to move. While a member is overloaded, the
 // reset also waits for twice the hold-down, and at least a minute.
 type Trigger struct {
-	HoldDown time.Duration // the least time between two rebalances; if negative, there are none
+	HoldDown time.Duration // the minimum time between rebalances; a negative value disables them
 
 	asked   bool
 	last    Time    // time of the last rebalance
 	lastLag float64 // worst lag at the last rebalance
-	showing int     // trials in a row with moves
+	showing int     // consecutive trials that would move partitions
 	vain    int     // rebalances since the hold-down was reset
 }
 
@@ -73,7 +78,8 @@ func (t *Trigger) Tried(now Time, trial Trial) bool {
 	return true
 }
 
-// Settled says that the group has a new assignment, so earlier trials do not count.
+// Settled discards the results of earlier trials. Call it when the group has a
+// new assignment.
 func (t *Trigger) Settled() { t.showing = 0 }
 
 // wait returns the hold-down with its doublings.
