@@ -25,9 +25,10 @@ func main() {
 	if *brokers == "" {
 		addrs, stop = embeddedCluster()
 	}
-	defer stop()
-	if err := hello(context.Background(), addrs, os.Stdout); err != nil {
-		log.Print(err)
+	err := hello(context.Background(), addrs, os.Stdout)
+	stop()
+	if err != nil {
+		log.Fatal(err)
 	}
 }
 

@@ -28,9 +28,10 @@ func main() {
 	if *brokers == "" {
 		addrs, stop = embeddedCluster()
 	}
-	defer stop()
-	if err := show(context.Background(), addrs, nil, os.Stdout); err != nil {
-		log.Print(err)
+	err := show(context.Background(), addrs, nil, os.Stdout)
+	stop()
+	if err != nil {
+		log.Fatal(err)
 	}
 }
 

@@ -34,11 +34,12 @@ func main() {
 	if *brokers == "" {
 		addrs, stop = embeddedCluster(*topic, from.Add(-30*time.Minute))
 	}
-	defer stop()
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer cancel()
-	if err := replay(ctx, addrs, *topic, from, os.Stdout); err != nil {
-		log.Print(err)
+	err = replay(ctx, addrs, *topic, from, os.Stdout)
+	cancel()
+	stop()
+	if err != nil {
+		log.Fatal(err)
 	}
 }
 

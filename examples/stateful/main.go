@@ -28,7 +28,7 @@ func main() {
 	name := flag.String("name", "member", "name of this member in the output")
 	flag.Parse()
 	if err := run(context.Background(), *brokers, *topic, *dir, *name); err != nil {
-		log.Print(err)
+		log.Fatal(err)
 	}
 }
 

@@ -28,11 +28,12 @@ func main() {
 	if *brokers == "" {
 		addrs, change, stop = embeddedCluster()
 	}
-	defer stop()
 	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer cancel()
-	if err := show(ctx, addrs, change, os.Stdout); err != nil {
-		log.Print(err)
+	err := show(ctx, addrs, change, os.Stdout)
+	cancel()
+	stop()
+	if err != nil {
+		log.Fatal(err)
 	}
 }
 

@@ -25,7 +25,7 @@ func main() {
 	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
 	flag.Parse()
 	if err := run(context.Background(), *brokers, os.Stdout); err != nil {
-		log.Print(err)
+		log.Fatal(err)
 	}
 }
 

@@ -37,9 +37,10 @@ func main() {
 	if *brokers == "" {
 		addrs, stop = embeddedCluster()
 	}
-	defer stop()
-	if err := show(context.Background(), addrs, os.Stdout); err != nil {
-		log.Print(err)
+	err := show(context.Background(), addrs, os.Stdout)
+	stop()
+	if err != nil {
+		log.Fatal(err)
 	}
 }
 
