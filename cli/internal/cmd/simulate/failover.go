@@ -38,6 +38,7 @@ func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Ca
 		if err != nil {
 			return err
 		}
+		r.noteMissing(&inputs[0], c, result.Steps)
 		step := firstRebalance(result)
 		if step == 0 {
 			return cmdutil.Usage("--failover needs a rebalance after the start; add an event such as --join 1")
@@ -74,7 +75,7 @@ func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Ca
 		}
 		return output.Print(o.IO.Out, o.format, doc)
 	}
-	_, err := o.IO.Out.Write(o.appendFailover(nil, all))
+	_, err := o.IO.Out.Write(r.appendNotes(o.appendFailover(nil, all), o.term()))
 	return err
 }
 

@@ -36,12 +36,13 @@ func (b *htmlReport) add(out *outcomes) error {
 }
 
 // writeHTML writes the report requested with --html.
-func (o *options) writeHTML(b *htmlReport) error {
-	d := &b.data
+func (o *options) writeHTML(r *runner) error {
+	d := &r.htmlReport.data
 	d.Title, d.Command = "Simulation", o.IO.Command()
 	if n := len(d.Cases); n > 1 {
 		d.Facts = []string{output.Count(n, "case") + "."}
 	}
+	d.Facts = append(d.Facts, r.notes...)
 	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}

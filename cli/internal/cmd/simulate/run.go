@@ -221,7 +221,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if o.failover {
 		return o.runFailover(ctx, r, inputs)
 	}
-	r.htmlReport.wanted, r.htmlReport.data.Facts = o.html != "", r.notes
+	r.htmlReport.wanted = o.html != ""
 	if r.verdicts.Keep = o.junit != ""; r.verdicts.Keep &&
 		!slices.ContainsFunc(inputs, func(s source.Case) bool { return len(s.Scenario.Assertions) > 0 }) {
 		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
@@ -272,7 +272,7 @@ func (o *options) finish(ctx context.Context, r *runner) error {
 	if o.html == "" {
 		return nil
 	}
-	return o.writeHTML(&r.htmlReport)
+	return o.writeHTML(r)
 }
 
 func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case) error {
