@@ -30,7 +30,7 @@ func (c *choices) Set(text string) error {
 	if at < 0 {
 		*c = append(*c, choice{topic: topic, has: map[int32]bool{}})
 		at = len(*c) - 1
-	} else if !some || (*c)[at].partitions == nil {
+	} else if whole := (*c)[at].partitions == nil; whole == some {
 		return fmt.Errorf("topic %s is given both as a whole and with partition numbers", topic)
 	}
 	if !some {

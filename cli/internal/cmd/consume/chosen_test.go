@@ -12,6 +12,7 @@ func TestChoices(t *testing.T) {
 		want  string // the result, or part of the error
 	}{
 		{"orders:3", "orders[3]"},
+		{"orders orders payments:1", "orders payments[1]"},
 		{"orders:0-3,7 payments orders:5", "orders[0 1 2 3 7 5] payments"},
 		{"orders:2147483647", "orders[2147483647]"},
 		{"orders:2147483646-2147483647", "orders[2147483646 2147483647]"},
