@@ -114,7 +114,7 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 	}
 	t := w.table
 	if w.onReset != nil {
-		before := w.pendingSeek()
+		before := w.Target()
 		w.Dispatcher.Idle()
 		t.mu.Lock()
 		t.entry(w.At).rewind = true // OnReset may commit the lower offset
@@ -123,7 +123,7 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 		if !t.opts.CallReset(w, w.onReset, callbacks.Reset{Partition: w.At, Next: b.Next, Diverged: b.Diverged}) {
 			return false
 		}
-		if w.pendingSeek() != before {
+		if w.Target() != before {
 			w.Positions.Read(w.At, b) // a seek by OnReset refers to the new log
 		}
 	}
@@ -141,13 +141,6 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 	w.skip = 0
 	w.reset(b.Next)
 	return true
-}
-
-// pendingSeek returns a distinct pointer for each seek, or nil if none is due.
-func (w *Worker) pendingSeek() *callbacks.Start {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.target
 }
 
 // ResolveSeeks prepares the pending seeks of revoked partitions for the final

@@ -1,6 +1,7 @@
 package jsonscan
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -19,7 +20,8 @@ func TestObjectRejectsDuplicateAtAnyPosition(t *testing.T) {
 	for i := range keys {
 		r := newReader(fmt.Sprintf(`{%s"%d":0}`, &entries, i))
 		err := r.Object(Key, func(string) error { r.Skip(); return nil })
-		if want := fmt.Sprintf(`["%d"]: appears twice`, i); err == nil || err.Error() != want {
+		e, ok := errors.AsType[*Error](err)
+		if want := fmt.Sprintf(`["%d"]: appears twice`, i); !ok || e.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}
