@@ -39,8 +39,9 @@ func text(list []strategy.TopicPartitions) string {
 	return b.String()
 }
 
-// runEnd returns the end of the run of consecutive numbers that begins at i. It
-// splits a run of two, which is no shorter when printed as a range.
+// runEnd returns the end of the run of consecutive numbers that begins at i.
+// Two numbers do not count as a run, because printing them as a range saves no
+// space.
 func runEnd(numbers []int32, i int) int {
 	j := i + 1
 	for j < len(numbers) && numbers[j] == numbers[j-1]+1 {

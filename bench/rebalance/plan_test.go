@@ -55,7 +55,8 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-// Java is compiled where it is needed: for its own clients, and beside ours.
+// A plan compiles the Java code only if it runs Java clients, alone or in a
+// group with assignkit members.
 func TestPlanNeedsJava(t *testing.T) {
 	for args, want := range map[string]bool{"-client assignkit -scenario join": false, "-client assignkit -scenario beside": true, "-client java -scenario join": true} {
 		if got := planned(t, args)[0].java; got != want {

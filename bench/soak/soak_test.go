@@ -65,7 +65,7 @@ func TestSoak(t *testing.T) {
 	}
 }
 
-// soak runs and judges one group, on a cluster of its own.
+// soak runs one group on its own cluster, then checks the journals for faults.
 func soak(t *testing.T, dir string, p consumer.GroupProtocol, d time.Duration) {
 	t.Logf("journals are in %s", dir)
 	if !*rejudge {

@@ -128,9 +128,9 @@ const (
 func (s *statements) with(text string) string { return strings.ReplaceAll(text, "#", s.mark) }
 
 // storedAll returns a statement that writes n partitions' offsets in one round
-// trip and returns the updated partitions. Its parameters are the group, then
-// each partition's topic, number, epoch, and next, first and expected offsets.
-// Rows are locked in that order.
+// trip and returns the updated partitions. The first parameter is the group.
+// Six follow for each partition: topic, partition number, epoch, next offset,
+// first offset and expected offset. Rows are locked in parameter order.
 func (s *statements) storedAll(n int) string {
 	var b strings.Builder
 	b.WriteString("WITH given (n, t, p, e, next, first, expected) AS (VALUES ")

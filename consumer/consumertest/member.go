@@ -140,8 +140,8 @@ func (m *Member) end() (err error) {
 // Owned returns the member's partitions, sorted.
 func (m *Member) Owned() []strategy.TopicPartitions { return m.consumer.Owned() }
 
-// Handled returns the records that the member has received, in offset order
-// within each partition.
+// Handled returns the records that the member has received, in delivery order.
+// A redelivered record appears again.
 func (m *Member) Handled() []*consumer.Message {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -8,9 +8,10 @@ import (
 var ungrouped bool
 
 // A grouping shrinks the exchange when there are no owners, racks or hosts.
-// Topics with the same size and takers are then interchangeable, as are members
-// with the same topics and bounds. Each such group becomes one node. Any flow
-// between groups can be split evenly inside them, which is optimal for spread.
+// Topics with the same partition count and eligible members are then
+// interchangeable. So are members with the same topics and load limits. Each
+// such group becomes one node. Any flow between groups can be split evenly
+// inside them, which is optimal for spread.
 type grouping struct {
 	*placement
 	bounds  *limits

@@ -80,8 +80,9 @@ func withhold(p *Problem, target []int32) []int32 {
 	return next
 }
 
-// A follow-up round moves nothing. Each rebalance keeps the limit and the
-// balance, and gains locality until nothing moves.
+// The second round of a cooperative rebalance takes no partition from its
+// owner. Each rebalance respects LocalityMoves, keeps the balance, and improves
+// locality until nothing moves.
 func TestLocalityRounds(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(12, 8))

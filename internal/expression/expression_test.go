@@ -363,8 +363,8 @@ func TestPatternsAreRefusedEarly(t *testing.T) {
 	}
 }
 
-// A program is never run on another type, where field numbers would mean other
-// fields.
+// A program accesses struct fields by index, so the evaluator rejects any type
+// except the one that the program was compiled for.
 func TestOtherType(t *testing.T) {
 	p, err := compile(`member.load`, expression.Number)
 	if err != nil {

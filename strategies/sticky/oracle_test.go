@@ -219,8 +219,7 @@ func TestTolerance(t *testing.T) {
 	})
 }
 
-// Any budget gives a valid, reproducible assignment, at least as balanced as a
-// greedy one.
+// Any budget gives a valid, reproducible assignment.
 func TestBudget(t *testing.T) {
 	property(t, 2_000, func(t *rapid.T) {
 		g := drawSmall(t)

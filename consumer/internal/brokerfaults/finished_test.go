@@ -224,7 +224,9 @@ func TestLowMetadataLimitBlocksNoCommit(t *testing.T) {
 	}
 }
 
-// A manual commit is sent again, with its metadata, to move it past a marker.
+// The consumer resends a manual commit, with its metadata, to advance the
+// offset past a transaction marker. If the broker rejects the metadata, the
+// consumer reports CommitFailed.
 func TestRefusedMetadataWithoutWorkersIsReported(t *testing.T) {
 	withOrders(t, 1, 1, func(w *world) {
 		a := w.start(setup{config: consumer.Config{Commits: consumer.CommitManual}, noCommits: true})

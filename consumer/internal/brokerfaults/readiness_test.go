@@ -52,8 +52,8 @@ func (s *service) becomes(limit time.Duration, reason string) {
 	s.world.within(limit, func() error { return s.probe(reason) })
 }
 
-// forEachReadyMember runs a test with each kind of member, which owns two
-// partitions. Each OnRevoke calls *onRevoke.
+// forEachReadyMember runs a test once for each kind of member. The member owns
+// two partitions. Each OnRevoke calls *onRevoke.
 func forEachReadyMember(t *testing.T, test func(w *world, s *service, onRevoke *func())) {
 	forEachMembership(t, func(t *testing.T, cfg consumer.Config) {
 		simulate(t, sim.Options{}, func(w *world) {

@@ -30,8 +30,9 @@ type Offsets struct {
 }
 
 // FetchOffsets fetches committed offsets, and retries until ctx ends. It waits
-// at most patience for offsets that are pending in an open transaction. A
-// returned error concerns the whole group.
+// at most patience for offsets that are pending in an open transaction. It
+// returns an error only if the whole fetch fails. Errors for single partitions
+// are in the result.
 func (t *Table) FetchOffsets(
 	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
 ) (Offsets, error) {

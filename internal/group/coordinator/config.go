@@ -13,7 +13,7 @@ type Config struct {
 	// InitialDelay is how long the first round of an empty group waits for more
 	// members (group.initial.rebalance.delay.ms); 0 is none.
 	InitialDelay time.Duration
-	// MaxSize bounds the members of a group; no bound if 0.
+	// MaxSize is the maximum number of members in a group; 0 means no limit.
 	MaxSize int
 }
 

@@ -43,8 +43,8 @@ type Config struct {
 	// Conversion tells the leader whether this classic member allows the
 	// group's conversion to the consumer protocol.
 	Conversion protocol.Conversion
-	// OwnAssignors says that the assignors may read more than topics, such as
-	// the rack.
+	// OwnAssignors is true if the assignors may use member metadata other than
+	// the subscription, such as the rack.
 	OwnAssignors bool
 
 	// The next fields apply only to the consumer protocol. ServerAssignor is ""

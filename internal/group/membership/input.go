@@ -36,9 +36,9 @@ type Subscribe struct {
 	Created []string
 	// Regex is the pattern in a form that a broker can evaluate, or "".
 	Regex string
-	// Unmarked lists topics that may be newer than the group, which only
-	// running members can know. A new [ConsumerMachine] defers subscribing to
-	// them.
+	// Unmarked lists topics that may have been created after the group started.
+	// Only members that were already running can know whether they were. A new
+	// [ConsumerMachine] defers subscribing to these topics.
 	Unmarked []string
 	// Known, unless nil, is applied like [Metadata] in the same rebalance.
 	Known []TopicCount

@@ -20,7 +20,7 @@ type Machine struct {
 	round           int32  // generation of the last join response
 	seen            int32  // highest round under this member id
 	missed          bool   // a round was skipped, so its partitions may have had other owners
-	protocol        string // the assignor chosen in round
+	protocol        string // the assignor named in the last join response
 	leader          string // the leader in round
 
 	next     announcedRound

@@ -10,7 +10,8 @@ import (
 // ErrSilent is the error of a connection on which nothing arrived in time.
 var ErrSilent = errors.New("no answer")
 
-// Silence returns [ErrSilent] with the time that was waited.
+// Silence returns an error that wraps [ErrSilent] and says how long the caller
+// waited.
 func Silence(waited time.Duration) error { return fmt.Errorf("%w within %v", ErrSilent, waited) }
 
 // A Timeout says how long to wait for a broker before trying a new connection.

@@ -1,8 +1,8 @@
 // Package sentinelproto implements the protocol between a group member and its
-// sentinel. The sentinel is a second process that leaves the group if the
-// member dies, so that others take over before the session times out. The
-// messages carry the member's identity, its connection settings and the peers
-// to notify.
+// sentinel. The sentinel is a second process that removes the member from the
+// group if the member dies. Other members then take over before the session
+// times out. The messages carry the member's identity, its connection settings
+// and the peers to notify.
 //
 // The two processes share a private stream, such as a socket pair. The member
 // first sends a [Message] with a Hello, then one with a Member after each

@@ -129,7 +129,8 @@ func (m *rawMember) sync(assignments map[string][]byte) error {
 	return nil
 }
 
-// together has two raw members in one stable group. They say and are given what is said here.
+// together creates a stable group of two raw members. Member i joins with the
+// metadata says[i] and receives the assignment given[i].
 func together(t *testing.T, c *embedded.Cluster, group, protocol string, says, given [2][]byte) (ids [2]string) {
 	t.Helper()
 	a, b := newRaw(t, c, group), newRaw(t, c, group)
