@@ -109,13 +109,14 @@ func (f flow) check(t *testing.T) (text string, took time.Duration) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		var lines []byte
 		for _, f := range report.Findings {
-			text += fmt.Sprintf("%s: %s\n", f.Kind, f.Message)
+			lines = fmt.Appendf(lines, "%s: %s\n", f.Kind, f.Message)
 		}
 		for _, r := range report.Failed {
-			text += fmt.Sprintf("%d checked: %v\n", report.Checked, r.Err)
+			lines = fmt.Appendf(lines, "%d checked: %v\n", report.Checked, r.Err)
 		}
-		took = time.Since(start)
+		text, took = string(lines), time.Since(start)
 	})
 	return text, took
 }
