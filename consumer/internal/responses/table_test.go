@@ -361,6 +361,9 @@ func (s *stage) checkRates(since time.Time, rejoins, alternates bool) {
 		if rejoins && what == kmsg.Fetch.Name() {
 			most += 2 * 50 // each broker is polled for new partitions until they are in its session
 		}
+		if what == kmsg.FindCoordinator.Name() && seconds >= faultLasts.Seconds() {
+			most = 8 // a backoff that never grows makes 10
+		}
 		if alternates && what == kmsg.Fetch.Name() {
 			most *= 2 // two requests per backoff
 		}

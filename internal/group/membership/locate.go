@@ -4,6 +4,10 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
+// rediscoveryDoublings limits the backoff while the coordinator is found but
+// accepts no heartbeat.
+const rediscoveryDoublings = 1
+
 // locate sends FindCoordinator, unless one is in flight or backing off.
 func (m *member) locate() {
 	if m.inFlight[slotFind] == nil && m.now >= m.retryAt {
@@ -36,7 +40,11 @@ func (m *Machine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 			m.becomeRevoking(m.reason, m.joinAt)
 			return
 		}
+		// Brokers may still name a dead coordinator, so only a heartbeat ends the
+		// backoff. It stays short, because the session is running out.
+		attempt := min(m.attempt, rediscoveryDoublings)
 		m.becomeStable()
+		m.attempt = attempt
 		m.heartbeatAt = m.now // check at once that the new coordinator knows the member
 	}
 }

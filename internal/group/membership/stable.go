@@ -76,6 +76,9 @@ func (m *Machine) handleHeartbeat(f *inFlightRequest, code wire.Code) {
 	if m.heartbeatTries++; code.Kind() != wire.Passing {
 		m.heartbeatTries = 0
 	}
+	if m.state == Stable && (code == wire.None || code == wire.RebalanceInProgress) {
+		m.attempt = 0
+	}
 	switch {
 	case code == wire.None:
 		m.contact, m.rebalanceFrom = max(m.contact, f.sent), f.sent
