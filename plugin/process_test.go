@@ -112,7 +112,7 @@ func TestUpgradeHangs(t *testing.T) {
 		return
 	}
 	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: 3 * time.Second}, "sticky")
+	a := s.plugin(t, Config{StartTimeout: patience}, "sticky")
 	warm(t, a)
 	first := pid(t, a)
 	i := a.supervisor.image
