@@ -22,9 +22,6 @@ import (
 // excess is how far a call may overrun its deadline on a busy machine.
 const excess = 5 * time.Second
 
-// patience is the deadline of calls that fail at once, or not at all.
-const patience = 30 * time.Second
-
 // A fault is a test case: a plugin, a disturbance and the expected result.
 type fault struct {
 	plugin string

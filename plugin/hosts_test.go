@@ -27,7 +27,10 @@ const (
 // playDoomedHost starts a plugin, prints its PID, calls it and waits to be
 // killed.
 func playDoomedHost() {
-	a, err := Unlocked(context.Background(), Config{Private: os.Getenv(hostPrivate), CallTimeout: time.Hour, Logger: slog.New(slog.DiscardHandler), Memory: -1}, os.Getenv(hostPlugin))
+	a, err := Unlocked(context.Background(), Config{
+		StartTimeout: patience, Private: os.Getenv(hostPrivate), CallTimeout: time.Hour,
+		Logger: slog.New(slog.DiscardHandler), Memory: -1,
+	}, os.Getenv(hostPlugin))
 	if err != nil {
 		fmt.Println("error:", err)
 		os.Exit(1)

@@ -21,7 +21,10 @@ func quiet(t testing.TB, dir string) Config {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(private) })
-	return Config{Lock: filepath.Join(dir, DefaultLock), Folders: []string{dir}, Private: private, Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	return Config{
+		StartTimeout: patience, Lock: filepath.Join(dir, DefaultLock), Folders: []string{dir}, Private: private,
+		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+	}
 }
 
 // sumOfSelf returns the checksum of the test binary, which acts as every

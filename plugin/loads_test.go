@@ -34,7 +34,10 @@ func lockedPlugins(t testing.TB, plugins int) (cfg Config, names []string) {
 		})
 		names = append(names, name)
 	}
-	cfg = Config{Lock: filepath.Join(dir, DefaultLock), Private: private, Logger: slog.New(slog.DiscardHandler)}
+	cfg = Config{
+		StartTimeout: patience, Lock: filepath.Join(dir, DefaultLock), Private: private,
+		Logger: slog.New(slog.DiscardHandler),
+	}
 	if err := lock.Write(cfg.Lock); err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +100,10 @@ func TestSpoiled(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newStage(t)
 			dir := folder(t)
-			cfg := Config{Lock: filepath.Join(dir, DefaultLock), Private: s.dir, Logger: slog.New(slog.NewTextHandler(s.log, nil))}
+			cfg := Config{
+				StartTimeout: patience, Lock: filepath.Join(dir, DefaultLock), Private: s.dir,
+				Logger: slog.New(slog.NewTextHandler(s.log, nil)),
+			}
 			path := filepath.Join(dir, FilePrefix+"p")
 			write(t, path, c.locked, 0o755)
 			entry := anEntry("p")
@@ -178,7 +184,7 @@ func TestNotExecuted(t *testing.T) {
 
 func TestTooLarge(t *testing.T) {
 	s := newStage(t)
-	a := s.plugin(t, Config{}, "sticky")
+	a := s.plugin(t, Config{StartTimeout: patience}, "sticky")
 	g := smallGroup()
 	g.Members[0].UserData = make([]byte, 65<<20)
 	if _, err := a.Assign(context.Background(), g); !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "2 members and 4 partitions has 68") {

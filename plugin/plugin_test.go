@@ -16,7 +16,10 @@ import (
 func TestAnswers(t *testing.T) {
 	for _, name := range []string{"sticky", "prints"} {
 		t.Run(name, func(t *testing.T) {
-			a, err := Unlocked(context.Background(), Config{Logger: slog.New(slog.NewTextHandler(t.Output(), nil)), Private: t.TempDir()}, executable(t, folder(t), name))
+			a, err := Unlocked(context.Background(), Config{
+				StartTimeout: patience,
+				Logger:       slog.New(slog.NewTextHandler(t.Output(), nil)), Private: t.TempDir(),
+			}, executable(t, folder(t), name))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -38,7 +41,9 @@ func TestContract(t *testing.T) {
 	if ranInSubprocess(t) {
 		return
 	}
-	a, err := Unlocked(context.Background(), Config{Private: t.TempDir()}, executable(t, folder(t), "sticky"))
+	a, err := Unlocked(context.Background(), Config{
+		StartTimeout: patience, Private: t.TempDir(),
+	}, executable(t, folder(t), "sticky"))
 	if err != nil {
 		t.Fatal(err)
 	}

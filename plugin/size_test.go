@@ -48,7 +48,10 @@ func TestSizes(t *testing.T) {
 	if ranInSubprocess(t) {
 		return
 	}
-	cfg := Config{Private: t.TempDir(), CallTimeout: time.Minute, Logger: slog.New(slog.DiscardHandler)}
+	cfg := Config{
+		StartTimeout: patience, Private: t.TempDir(), CallTimeout: time.Minute,
+		Logger: slog.New(slog.DiscardHandler),
+	}
 	a, err := Unlocked(t.Context(), cfg, executable(t, folder(t), "echo"))
 	if err != nil {
 		t.Fatal(err)

@@ -17,7 +17,10 @@ import (
 
 // registerPlugin registers the "plugin" specification once.
 var registerPlugin = sync.OnceFunc(func() {
-	strategy.Register("plugin", Definition(Config{Logger: slog.New(slog.DiscardHandler)}))
+	strategy.Register("plugin", Definition(Config{
+		StartTimeout: patience,
+		Logger:       slog.New(slog.DiscardHandler),
+	}))
 })
 
 // lockedFolder makes a folder with a plugin "sticky", and a lock file that names it, and returns the path of the lock file.
@@ -32,7 +35,10 @@ func lockedFolder(t *testing.T) string {
 
 func lockAgain(t *testing.T, dir string) {
 	t.Helper()
-	p, err := Describe(context.Background(), Config{Logger: slog.New(slog.DiscardHandler)}, filepath.Join(dir, "assignor-sticky"))
+	p, err := Describe(context.Background(), Config{
+		StartTimeout: patience,
+		Logger:       slog.New(slog.DiscardHandler),
+	}, filepath.Join(dir, "assignor-sticky"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 // that were started from it with Pdeathsig.
 func TestThreadsStay(t *testing.T) {
 	s := newStage(t)
-	a := s.plugin(t, Config{}, "sticky")
+	a := s.plugin(t, Config{StartTimeout: patience}, "sticky")
 	g := &strategy.Group{Name: "g", Generation: 1, Leader: "m", Topics: []strategy.Topic{{Name: "t", Partitions: 1}}, Members: []strategy.Member{{ID: "m", Topics: []string{"t"}}}}
 	use := func() {
 		t.Helper()
@@ -26,7 +26,7 @@ func TestThreadsStay(t *testing.T) {
 	use()
 	before := threads(t)
 	for range 3 {
-		a = s.plugin(t, Config{}, "sticky")
+		a = s.plugin(t, Config{StartTimeout: patience}, "sticky")
 		use()
 	}
 	after := threads(t)

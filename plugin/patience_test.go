@@ -1,0 +1,6 @@
+package plugin
+
+import "time"
+
+// patience limits waits that must not time out, even on a busy machine.
+const patience = 30 * time.Second
