@@ -42,6 +42,9 @@ type runner struct {
 	exited  chan struct{} // closed when the process has ended and all that it wrote has been read
 	waited  error         // result of Wait, valid once exited is closed
 
+	stderr   *io.PipeReader // always empty; see Stderr
+	stderrIn *io.PipeWriter
+
 	mu     sync.Mutex
 	pid    int            // 0 before the start
 	stdin  *os.File       // closing it asks the plugin to exit
@@ -58,6 +61,7 @@ func newRunner(path, id string, memory int64, out *output) *runner {
 	cmd.Dir = filepath.Dir(path)
 	r := &runner{cmd: cmd, id: id, memory: memory, out: out, exited: make(chan struct{})}
 	r.lines, r.linesIn = io.Pipe()
+	r.stderr, r.stderrIn = io.Pipe()
 	return r
 }
 
@@ -258,11 +262,17 @@ func (r *runner) how() string {
 
 func (r *runner) Wait(context.Context) error { <-r.exited; return r.waited }
 func (r *runner) Kill(context.Context) error { r.kill(); return nil }
-func (r *runner) Stdout() io.ReadCloser      { return r.lines }
+
+func (r *runner) Stdout() io.ReadCloser {
+	_ = r.stderrIn.Close()
+	return r.lines
+}
 
 // Stderr returns an empty reader, because the runner logs standard error
-// itself.
-func (r *runner) Stderr() io.ReadCloser           { return io.NopCloser(strings.NewReader("")) }
+// itself. The reader ends only once Stdout has been called. go-plugin counts
+// both readers in a WaitGroup, and starts waiting before it adds the second. If
+// the count reached zero in between, the WaitGroup could panic.
+func (r *runner) Stderr() io.ReadCloser           { return r.stderr }
 func (r *runner) Name() string                    { return r.cmd.Path }
 func (r *runner) Diagnose(context.Context) string { return "" }
 
