@@ -302,7 +302,8 @@ func TestGoesUncommitted(t *testing.T) {
 	c := startCluster(t, 1, 100)
 	answered := answer(c, kmsg.EndTxn, 1<<30, endTxn(kerr.CoordinatorLoadInProgress))
 	cfg := config(c, "a")
-	cfg.Consumer.RebalanceTimeout, cfg.Consumer.CloseTimeout = 2*time.Second, 2*time.Second
+	// RevokeTimeout must expire first, even if the machine stalls for seconds.
+	cfg.Consumer.RevokeTimeout, cfg.Consumer.CloseTimeout = time.Second, 15*time.Second
 	a := start(t, cfg, copying)
 	embeddedtest.Eventually(t, "a commit that fails", func() bool { return answered.Load() > 0 })
 	a.Stop()
