@@ -21,8 +21,9 @@ func autoscaleDivisors(seed uint64) *Sequence {
 	})
 }
 
-// autoscale follows a daily load cycle with 10% noise. It resizes the group
-// every 15 minutes, but scales in only if two checks in a row call for that.
+// autoscale models a group that follows a daily load cycle with 10% noise. It
+// resizes the group every 15 minutes, but removes members only if two checks in
+// a row find too many.
 func autoscale(seed uint64, least, most int, allowed func(int) int) *Sequence {
 	const day, period = 24 * time.Hour, 15 * time.Minute
 	p := newPods(seed, 9, least)

@@ -44,7 +44,7 @@ func (c *clock) run() {
 	c.flush()
 }
 
-// begin opens a window unless one is open.
+// begin opens a rebalance window, unless a window is already open.
 func (c *clock) begin() {
 	if !c.open {
 		c.open, c.since = true, c.now
@@ -71,8 +71,8 @@ func (c *clock) join(m strategy.Member) {
 	c.pending.Join = append(c.pending.Join, m)
 }
 
-// leave records that a member left or timed out. It cancels out a join in the
-// same window.
+// leave records that a member left or timed out. If the member joined in the
+// same rebalance window, neither change is recorded.
 func (c *clock) leave(id string) {
 	for i := range c.pending.Join {
 		if c.pending.Join[i].ID == id {

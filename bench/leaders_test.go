@@ -25,7 +25,8 @@ func TestLeadersMoveATenthEachRound(t *testing.T) {
 	}
 }
 
-// By default, sticky moves nothing for racks, so about a third stay local.
+// By default, the sticky assignor moves no partitions to improve rack locality.
+// So only about a third end up in their owner's rack.
 func TestLeadersLocalityDecays(t *testing.T) {
 	r := run(t, "leaders", sticky.Assignor{}, bench.Options{})
 	first, last := r.Steps[0].Metrics, r.Steps[len(r.Steps)-1].Metrics
@@ -34,7 +35,8 @@ func TestLeadersLocalityDecays(t *testing.T) {
 	}
 }
 
-// A cap holds for a whole rebalance, including a cooperative follow-up round.
+// The LocalityMoves limit applies to a whole rebalance, including the second
+// round of a cooperative rebalance.
 func TestLeadersCapHolds(t *testing.T) {
 	const limit = 4
 	r := run(t, "leaders", strategy.Cooperative(sticky.Assignor{Locality: true, LocalityMoves: limit}), bench.Options{})

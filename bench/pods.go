@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// These durations are this project's choice, unless [Profiles] names a source.
+// This project chose these durations, except where [Profiles] cites a source.
 const (
 	session = 45 * time.Second // Kafka's default session timeout
 	raised  = 60 * time.Second // a common session timeout for static members, to cover a restart
@@ -112,8 +112,8 @@ func (p *pods) start(i int, gone bool) {
 	p.join(*m)
 }
 
-// roll restarts all members, atOnce at a time. Each replacement must be ready
-// before the next member stops.
+// roll restarts all members, with up to atOnce restarts in progress. Each
+// replacement must be ready before the next member stops.
 func (p *pods) roll(atOnce int, then func()) {
 	next, left := 0, len(p.members)
 	var more func()
@@ -135,8 +135,8 @@ func (p *pods) roll(atOnce int, then func()) {
 	}
 }
 
-// surge replaces all members, atOnce at a time. Each stops after its
-// replacement has joined.
+// surge replaces all members, with up to atOnce replacements in progress. Each
+// old member stops after its replacement has joined.
 func (p *pods) surge(atOnce int) {
 	next := 0
 	var more func()

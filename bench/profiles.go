@@ -58,7 +58,7 @@ func Profiles() []Workload {
 	return list
 }
 
-// Sizes of the profiles.
+// Group and topic sizes that the workloads use.
 const (
 	deployed      = 40 // members that a deploy replaces
 	mostPartition = 12

@@ -22,8 +22,8 @@ func drawShape(t *rapid.T) Shape {
 	}
 }
 
-// For any shape and phase, sticky has no excess or regret, and the counts are
-// consistent.
+// For any generated group and change, the sticky assignor reaches the best
+// balance with the fewest moves. The reported move counts are consistent.
 func TestShapesAreExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawShape(t)
@@ -87,8 +87,8 @@ func plain(members []strategy.Member) []strategy.Member {
 	return list
 }
 
-// For any joins and leaves, the events are valid, at least a window apart, and
-// result in the right members.
+// Any sequence of joins and leaves gives valid events that end with the right
+// members. The events are more than one rebalance window apart.
 func TestClock(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type turn struct {

@@ -80,8 +80,8 @@ type Total struct {
 	CV          float64 `json:"cv"`
 	Regret      float64 `json:"regret"`
 	RegretRatio float64 `json:"regret_ratio"`
-	// Bound is true if any step used a lower bound for minimum, excess and
-	// regret.
+	// Bound is true if, in any step, the minimum moves, excess and regret were
+	// computed from a lower bound instead of the exact optimum.
 	Bound      bool `json:"bound,omitempty"`
 	TopicSkew  int  `json:"topic_skew"`
 	Unassigned int  `json:"unassigned"`
@@ -111,7 +111,7 @@ func disturbed(s *simulation.Step) (n int) {
 	return n
 }
 
-// same compares partitions in any order.
+// same reports whether a and b hold the same partitions, ignoring order.
 func same(a, b []strategy.TopicPartitions) bool {
 	if slices.EqualFunc(a, b, strategy.TopicPartitions.Equal) {
 		return true

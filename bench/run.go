@@ -24,8 +24,8 @@ type Options struct {
 	Assertions []*simulation.Assertion
 }
 
-// Run runs a workload with one seed. spec identifies the assignor a in the
-// result and in errors. Run does not close a. It is safe for concurrent use,
+// Run runs a workload with one seed. spec names the assignor in the result and
+// in errors. Run does not close the assignor. It is safe for concurrent use,
 // even with the same assignor.
 //
 // It returns errors from the workload, [simulation.Run] and

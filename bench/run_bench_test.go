@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategies/sticky"
 )
 
-// BenchmarkRun times whole runs: a profile with many steps, and a grid shape
-// with many partitions.
+// BenchmarkRun times two whole workloads: the first has many steps, and the
+// second has many partitions.
 func BenchmarkRun(b *testing.B) {
 	for _, w := range []bench.Workload{
 		bench.Profiles()[0],
@@ -25,7 +25,8 @@ func BenchmarkRun(b *testing.B) {
 	}
 }
 
-// All profiles under three strategies with five seeds.
+// BenchmarkSuite runs all of [bench.Profiles] with three strategies and five
+// seeds.
 func BenchmarkSuite(b *testing.B) {
 	s := bench.Suite{Workloads: bench.Profiles(), Strategies: strategies(), First: 1, Seeds: 5}
 	for b.Loop() {

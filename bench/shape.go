@@ -260,8 +260,9 @@ func (m *maker) change(phase string, g *strategy.Group) simulation.Change {
 	return c
 }
 
-// Own returns the group in the next generation, with each member owning the
-// partitions that a assigns to it. The result shares memory with g and a.
+// Own returns the group in the next generation, with each member owning its
+// partitions from the given assignment. The result shares memory with both
+// arguments.
 func Own(g *strategy.Group, a *strategy.Assignment) *strategy.Group {
 	next := *g
 	next.Members = slices.Clone(g.Members)

@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// offers is the label that lists a member's assignors, in order of preference,
-// in the profile "switch".
+// offers is the member label that lists the member's assignors in order of
+// preference. The "switch" workload uses it.
 const offers = "offers"
 
 // switching models two rolling deploys. The first adds the measured assignor

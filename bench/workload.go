@@ -30,9 +30,9 @@ type Sequence struct {
 	// if any event has several steps.
 	At []time.Duration
 
-	// Other, if not nil, returns the assignor to use for g instead of the
-	// measured one, or nil to use the measured one. It models groups whose
-	// members do not all offer the measured assignor yet. Its result must
+	// Other may replace the measured assignor for a group g. If Other is nil or
+	// returns nil, the measured assignor is used. Other models groups whose
+	// members do not all support the measured assignor yet. Its result must
 	// depend only on g.
 	Other func(g *strategy.Group) strategy.Assignor
 }

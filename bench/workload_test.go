@@ -161,7 +161,7 @@ func TestProfiles(t *testing.T) {
 			t.Errorf("%d steps; each of 40 members leaves and joins", len(r.Steps))
 		}
 	})
-	t.Run("static", func(t *testing.T) { // all are back in time, with this seed
+	t.Run("static", func(t *testing.T) { // with this seed, every member restarts within its session timeout
 		r := run(t, "rolling/static/one", roundrobin.Assignor{}, bench.Options{})
 		if r.Total.Rounds != 1 || r.Total.Voluntary+r.Total.Forced > 0 || len(r.Steps) != 41 {
 			t.Errorf("%+v", r.Total)
@@ -216,8 +216,8 @@ func TestProfiles(t *testing.T) {
 	})
 }
 
-// Range assigns while any member offers only range. After that, the measured
-// assignor takes over.
+// The group uses the range assignor while any member supports only range. After
+// that, the measured assignor takes over.
 func TestSwitch(t *testing.T) {
 	r := run(t, "switch", roundrobin.Assignor{}, bench.Options{Keep: true, Assertions: assertions(t, "excess == 0", "step.number < 80")})
 	foreign := 0
@@ -305,7 +305,8 @@ func TestDisturbed(t *testing.T) {
 	}
 }
 
-// Costs are measured only on request, and cover all calls.
+// Time and allocations are measured only with Options.Time, and cover all
+// assignor calls.
 func TestCosts(t *testing.T) {
 	if c := run(t, "herd", sticky.Assignor{}, bench.Options{}).Total.Cost; c != (bench.Cost{}) {
 		t.Errorf("%+v", c)
@@ -342,7 +343,8 @@ func (g growing) Assign(ctx context.Context, group *strategy.Group) (strategy.As
 	return g.Assignor.Assign(ctx, group)
 }
 
-// Each call is charged to its own step, and while time is measured nothing else runs.
+// Each assignor call's allocations count toward its own step. With
+// Options.Time, calls never run concurrently.
 func TestCostsOfSteps(t *testing.T) {
 	a := growing{sticky.Assignor{}, new(atomic.Int32), new(atomic.Int32), new(atomic.Bool), new(atomic.Pointer[[]byte])}
 	s := bench.Suite{
@@ -380,7 +382,8 @@ func (f failing) Assign(ctx context.Context, g *strategy.Group) (strategy.Assign
 	return f.Assignor.Assign(ctx, g)
 }
 
-// The first error in the order of results ends a suite, and says where it was.
+// A suite stops at the first error in result order. The error names the
+// workload and seed.
 func TestSuiteFails(t *testing.T) {
 	broken := errors.New("out of ideas")
 	s := bench.Suite{

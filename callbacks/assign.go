@@ -40,8 +40,9 @@ type OnAssign interface {
 	Assigned(ctx context.Context, a *Assignment) error
 }
 
-// An Assignment is the argument of [OnAssign]. A host or a test creates one by
-// setting the exported fields. It must not be copied.
+// An Assignment is the argument of [OnAssign]. The host (the consumer that
+// invokes callbacks) or a test creates it by setting the exported fields. It
+// must not be copied.
 type Assignment struct {
 	Event
 	// Added lists the newly assigned partitions. It is never empty.
@@ -103,8 +104,8 @@ func (a *Assignment) SetStart(p strategy.TopicPartition, s Start) error {
 	return nil
 }
 
-// A Reset says that a partition goes back to a lower offset, because its log
-// now ends before the consumer's position.
+// A Reset reports that reading of a partition moves back to a lower offset,
+// because its log now ends before the consumer's position.
 type Reset struct {
 	Partition strategy.TopicPartition
 	Next      int64 // the offset at which reading resumes
@@ -141,9 +142,10 @@ func (a *Assignment) OnReset(f ResetFunc) error {
 	return nil
 }
 
-// Resets is for hosts and tests. It returns a function that calls the functions
-// registered with [Assignment.OnReset] in order, stopping at the first error.
-// It returns nil if none are registered.
+// Resets is meant for code that invokes callbacks, such as a consumer or a
+// test. It returns a function that calls the functions registered with
+// [Assignment.OnReset] in order, stopping at the first error. It returns nil if
+// none are registered.
 func (a *Assignment) Resets() ResetFunc {
 	a = a.target()
 	a.mu.Lock()
@@ -170,8 +172,9 @@ func (a *Assignment) isAdded(p strategy.TopicPartition) bool {
 	return a.added[p]
 }
 
-// End is for hosts and tests. It returns the start positions that were set, and
-// makes later calls of [Assignment.SetStart] fail.
+// End is meant for code that invokes callbacks, such as a consumer or a test.
+// It returns the start positions that were set, and makes later calls of
+// [Assignment.SetStart] fail.
 func (a *Assignment) End() map[strategy.TopicPartition]Start {
 	a = a.target()
 	a.mu.Lock()
@@ -180,8 +183,8 @@ func (a *Assignment) End() map[strategy.TopicPartition]Start {
 	return maps.Clone(a.starts)
 }
 
-// child returns a copy with its own start positions. They affect the original
-// only if they are passed to adopt.
+// child returns a copy with its own start positions. These positions affect the
+// original only if they are passed to [Assignment.adopt].
 func (a *Assignment) child() *Assignment {
 	return &Assignment{
 		Event: a.clone(), Added: cloneList(a.Added), Committed: maps.Clone(a.Committed),
@@ -200,7 +203,7 @@ func (a *Assignment) view() *Assignment {
 func (a *Assignment) target() *Assignment { return cmp.Or(a.viewOf, a) }
 
 // adopt takes over the start positions and reset function of a copy made by
-// child, unless End has been called.
+// [Assignment.child]. It does nothing after End has been called.
 func (a *Assignment) adopt(starts map[strategy.TopicPartition]Start, reset ResetFunc) {
 	if a.OnReset(reset) != nil {
 		return

@@ -18,7 +18,7 @@ func TestSetStart(t *testing.T) {
 		name  string
 		p     strategy.TopicPartition
 		start callbacks.Start
-		want  string // the error
+		want  string // the expected error message
 	}{
 		{"zero", order(1), callbacks.Start{}, ""},
 		{"earliest", order(1), callbacks.Start{From: callbacks.FromEarliest}, ""},

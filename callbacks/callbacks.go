@@ -1,7 +1,7 @@
 package callbacks
 
-// Callbacks combines the three callbacks that a host calls. To implement only
-// some of them, use [Funcs]:
+// Callbacks combines the three callbacks that a consumer calls. To implement
+// only some of them, use [Funcs]:
 //
 //	callbacks.Funcs{OnRevoke: flusher.Revoked}
 type Callbacks interface {

@@ -19,8 +19,8 @@ func TestCommit(t *testing.T) {
 		name   string
 		commit offsets
 		host   error
-		sent   offsets // to the host
-		want   string  // the error
+		sent   offsets // the offsets that CommitFunc should receive
+		want   string  // the expected error message
 	}{
 		{"removed", offsets{order(1): {Offset: 5, Metadata: "m"}}, nil, offsets{order(1): {Offset: 5, Metadata: "m"}}, ""},
 		{"current", offsets{order(8): {Offset: 5}}, nil, offsets{order(8): {Offset: 5}}, ""},

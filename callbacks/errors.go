@@ -42,10 +42,11 @@ func (e *PartitionError) Error() string {
 // Unwrap returns the cause.
 func (e *PartitionError) Unwrap() error { return e.Err }
 
-// ErrMisconfigured tells the consumer that an error is due to the program's
-// set-up, so that no record is at fault and no retry can help. Wrap it in the error
-// that a handler, DeadLetter or OnAssign returns. Run then ends, whatever its
-// failure policy and RetryAssign say, and the record stays unprocessed.
+// ErrMisconfigured marks an error as caused by the program's configuration. No
+// record is at fault, and no retry can help. Wrap it in the error that a
+// handler, DeadLetter or OnAssign returns. The consumer's Run then returns,
+// regardless of the failure policy and RetryAssign. The record stays
+// unprocessed.
 var ErrMisconfigured = errors.New("misconfigured")
 
 // ErrRepositioned tells the consumer that a seek has made the handler's records

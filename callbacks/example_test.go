@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A count for each partition, kept in a table while nobody owns the partition. In a program, the host makes the events.
+// This example counts each partition's records, and saves the count to a table
+// on revocation. In a real program, the consumer calls the callbacks.
 func ExamplePartitionState() {
 	table := map[strategy.TopicPartition]int{order(1): 40}
 	state := &callbacks.PartitionState[*int]{
@@ -25,7 +26,7 @@ func ExamplePartitionState() {
 			table[p] = *n
 			next, ok := r.Positions[p]
 			if !ok {
-				return nil // no record was handled: what is committed stays
+				return nil // no record was handled, so keep the committed offset
 			}
 			return r.Commit(ctx, map[strategy.TopicPartition]callbacks.Offset{p: {Offset: next}})
 		},
@@ -41,7 +42,7 @@ func ExamplePartitionState() {
 	fmt.Println(state.Assigned(ctx, &callbacks.Assignment{Added: orders(0, 1)}))
 	handle(order(0))
 	handle(order(1))
-	handle(order(2)) // not ours
+	handle(order(2)) // the member does not own this partition
 	fmt.Println(state.Revoked(ctx, &callbacks.Revocation{
 		Removed:   orders(1),
 		Positions: map[strategy.TopicPartition]int64{order(1): 1001},
@@ -62,7 +63,7 @@ func ExamplePartitionState() {
 
 // Every event is logged, and an error names the callback that failed.
 func ExampleChain() {
-	logger := plain(os.Stdout, slog.LevelInfo) // without times
+	logger := plain(os.Stdout, slog.LevelInfo) // omits timestamps and durations
 	cb := callbacks.Chain(
 		callbacks.Log(nil, logger),
 		callbacks.Funcs{
@@ -100,7 +101,8 @@ func ExampleChain() {
 	// open [{orders [7]}]
 }
 
-// Where nothing was committed yet, reading starts with the records of the last hour.
+// A partition without a committed offset starts with the records of the last
+// hour.
 func ExampleAssignment_SetStart() {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	cb := callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {

@@ -24,7 +24,7 @@ func loss(removed ...int32) *callbacks.Loss {
 	return &callbacks.Loss{Event: billing(), Removed: orders(removed...), Reason: callbacks.LossExpired}
 }
 
-// A journal takes down what happened, in order.
+// A journal records events in order.
 type journal struct {
 	mu    sync.Mutex
 	lines []string
@@ -42,7 +42,8 @@ func (j *journal) String() string {
 	return strings.Join(j.lines, " ")
 }
 
-// named writes "NAME+", "NAME-" and "NAME!" into the journal and returns err, or panics with it.
+// named returns callbacks that log "NAME+" on assignment, "NAME-" on revocation
+// and "NAME!" on loss. Each callback then returns err, or panics with it.
 func (j *journal) named(name string, err error, panics bool) callbacks.Callbacks {
 	say := func(sign string) error {
 		j.add(name + sign)

@@ -19,7 +19,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The code that docs/consumer.md shows. It only has to compile.
+// This file holds the code that docs/consumer.md shows. The code only has to
+// compile.
 
 func stateless(ctx context.Context, store func(ctx context.Context, key, value []byte) error) error {
 	c, err := consumer.New(consumer.Config{
@@ -155,7 +156,8 @@ func truncated(cfg *consumer.Config, saveOffset func(context.Context, strategy.T
 	}}
 }
 
-// TestKinds compares the code of docs/consumer.md with what compiles here.
+// TestKinds checks that every Go block in docs/consumer.md also appears in this
+// file.
 func TestKinds(t *testing.T) {
 	doc, err := os.ReadFile(filepath.Join("..", "docs", "consumer.md"))
 	if err != nil {

@@ -98,7 +98,7 @@ func TestLogPartitions(t *testing.T) {
 	}
 	for _, test := range []struct {
 		list []strategy.TopicPartitions
-		want string // a substring
+		want string // text that the log line must contain
 	}{
 		{orders(3), "added=orders[3] "},
 		{orders(0, 1), "added=orders[0,1] "},

@@ -11,9 +11,10 @@ import (
 // processing. It is optional: implement it beside [Callbacks], or set
 // [Funcs.OnPrepare].
 //
-// Both methods are about one partition. They run concurrently with handlers,
-// and with callbacks for other partitions. Each call of Preparing is followed
-// by exactly one of Assigned and Discarded for its partition.
+// Each call of either method concerns one partition. The methods run
+// concurrently with handlers, and with callbacks for other partitions. Each
+// call of Preparing is followed by either Assigned or Discarded for its
+// partition, never both.
 type OnPrepare interface {
 	// Preparing is called when a partition is about to move from another member
 	// to this member. The partition moves when Preparing returns, fails, or

@@ -26,7 +26,8 @@ func assignIncoming(ctx context.Context, cb callbacks.Callbacks) error {
 	return cb.Assigned(ctx, &callbacks.Assignment{Added: strategy.ByTopic([]strategy.TopicPartition{incoming})})
 }
 
-// ownPreparer embeds Funcs, whose nil OnPrepare must not hide its methods.
+// ownPreparer has its own Preparing and Discarded methods. They must be used
+// even though the embedded Funcs has a nil OnPrepare.
 type ownPreparer struct{ callbacks.Funcs }
 
 func (ownPreparer) Preparing(context.Context, *callbacks.Preparation) error { return errors.New("own") }
@@ -81,7 +82,8 @@ func TestChainAndLogPrepare(t *testing.T) {
 }
 
 func TestTimeoutOrdersPrepareAndAssign(t *testing.T) {
-	// The assignment waits for the abandoned call, but for at most a second.
+	// Assigned waits for the timed-out OnPrepare call, but for at most a
+	// second.
 	for overrun, wait := range map[time.Duration]time.Duration{
 		time.Millisecond: time.Millisecond, time.Hour: time.Second,
 	} {
@@ -111,7 +113,7 @@ func TestAbandonedPrepareLeavesAssignItsLimit(t *testing.T) {
 			OnPrepare: func(context.Context, *callbacks.Preparation) error { <-release; return nil },
 			OnAssign:  func(ctx context.Context, _ *callbacks.Assignment) error { return ctx.Err() },
 		}, time.Second/2)
-		_ = callbacks.PreparerOf(cb).Preparing(t.Context(), preparation) // it times out
+		_ = callbacks.PreparerOf(cb).Preparing(t.Context(), preparation) // this call times out
 		if err := assignIncoming(t.Context(), cb); err != nil {
 			t.Errorf("Assigned returned %v", err)
 		}
@@ -177,8 +179,9 @@ func TestPartitionStatePrepares(t *testing.T) {
 	}
 }
 
-// In a chain, Prepare may get its turn only after the partition was assigned.
-// A value prepared then would be used, outdated, in a later assignment.
+// In a Chain, the call of Prepare may be reached only after the partition was
+// assigned. Prepare must then be skipped, or a later assignment would use its
+// outdated value.
 func TestPartitionStateSkipsPrepare(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -30,7 +30,7 @@ func registering(f callbacks.ResetFunc) callbacks.Callbacks {
 func TestResetsRunInOrderUntilOneFails(t *testing.T) {
 	for _, test := range []struct {
 		name string
-		err  error // of the second function
+		err  error // the error that the second function returns
 		want string
 	}{
 		{"all succeed", nil, "a:1@7 b:1@7 c:1@7"},

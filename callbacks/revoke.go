@@ -31,8 +31,9 @@ type OnRevoke interface {
 	Revoked(ctx context.Context, r *Revocation) error
 }
 
-// A Revocation is the argument of [OnRevoke]. A host or a test creates one by
-// setting the exported fields. It must not be copied.
+// A Revocation is the argument of [OnRevoke]. The host (the consumer that
+// invokes callbacks) or a test creates it by setting the exported fields. It
+// must not be copied.
 type Revocation struct {
 	Event
 	// Removed lists the revoked partitions. It is never empty.
@@ -54,8 +55,9 @@ type Revocation struct {
 	ended bool
 }
 
-// End is for hosts and tests. It makes later calls of [Revocation.Commit] fail.
-// It does not cancel a commit in flight.
+// End is meant for code that invokes callbacks, such as a consumer or a test.
+// It makes later calls of [Revocation.Commit] fail. It does not cancel a commit
+// in flight.
 func (r *Revocation) End() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -56,8 +56,8 @@ type PartitionState[S any] struct {
 	// calls run one after another in partition order. Calls of Prepare are
 	// counted separately, and run in any order. Their time in the queue
 	// normally counts neither against the consumer's PrepareTimeout nor against
-	// a [Timeout]. It starts to count once all running calls have outlasted
-	// their contexts by a second.
+	// a [Timeout]. Queue time starts to count only if all running calls are
+	// still running a second after their contexts ended.
 	Concurrency int
 
 	mu   sync.RWMutex

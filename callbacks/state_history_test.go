@@ -17,11 +17,11 @@ import (
 // A counter is the state of a partition in the tests.
 type counter struct{ n int }
 
-// A store stands for the database that outlives members, and has faults.
+// A store is a fake database that outlives members and can inject faults.
 type store struct {
 	mu      sync.Mutex
 	saved   map[strategy.TopicPartition]int
-	faults  map[strategy.TopicPartition]string // "error" or "panic", of loading and saving
+	faults  map[strategy.TopicPartition]string // how loading and saving fail: "error" or "panic"
 	loaded  map[*counter]bool                  // neither saved nor dropped yet
 	dropped int
 }
@@ -73,8 +73,8 @@ func (s *store) drop(_ strategy.TopicPartition, c *counter) {
 	s.dropped++
 }
 
-// history applies random host events to a PartitionState, and models the held
-// and saved values with two maps.
+// history applies random assignments, revocations and losses to a
+// PartitionState. Two maps track the values that should be in memory and saved.
 type history struct {
 	state *callbacks.PartitionState[*counter]
 	store *store
@@ -122,7 +122,7 @@ func (h *history) context(t *rapid.T) (ctx context.Context, ended bool) {
 	return ctx, ended
 }
 
-// wantErrors checks that err is about just the partitions that are at fault, in order.
+// wantErrors checks that err names exactly the failed partitions, in order.
 func wantErrors(t *rapid.T, err error, op string, bad []int32) {
 	var got, want []string
 	if err != nil {

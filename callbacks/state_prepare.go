@@ -70,9 +70,9 @@ type slots struct {
 	stalled chan struct{} // closed while overdue calls hold all slots
 }
 
-// take waits for a slot, and pauses ctx's time limits meanwhile. If overdue
-// calls hold all slots, the limits resume, so that the wait cannot last
-// forever.
+// take waits for a free slot, and pauses ctx's time limits meanwhile. The
+// limits resume if all slots are held by calls that ignore their cancelled
+// contexts. The wait therefore cannot last forever.
 func (s *slots) take(ctx context.Context) (release func(), err error) {
 	resume := guard.Pause(ctx)
 	defer resume()
@@ -94,7 +94,8 @@ func (s *slots) take(ctx context.Context) (release func(), err error) {
 	}
 }
 
-// watch counts a cancelled call as overdue, unless it returns soon.
+// watch counts a cancelled call of Prepare in s.overdue, unless the call
+// returns within prepareGrace.
 func (s *slots) watch(returned <-chan struct{}) {
 	select {
 	case <-returned:

@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// textLimit caps a logged partition list, in bytes. Round-robin lists have no
-// ranges to abbreviate.
+// textLimit caps a logged partition list, in bytes. A round-robin assignment
+// gives a long list, because it has no consecutive partitions to print as
+// ranges.
 const textLimit = 1000
 
 // text formats partitions as "orders[0-3,7] payments[1]". After textLimit

@@ -48,7 +48,8 @@ type timeout struct {
 	preparing map[strategy.TopicPartition]*timeout // orders each partition's OnPrepare calls
 }
 
-// prepareGrace is how long an assignment waits for an abandoned preparation.
+// prepareGrace is how long OnAssign waits for an OnPrepare call that is still
+// running after its context ended.
 const prepareGrace = time.Second
 
 func (t *timeout) preparer() OnPrepare {
@@ -77,7 +78,8 @@ func (t *timeout) preparer() OnPrepare {
 	return prepareFuncs{limited(inner.Preparing), limited(inner.Discarded)}
 }
 
-// awaitPreparing waits briefly for the abandoned preparations of partitions.
+// awaitPreparing waits up to prepareGrace for any OnPrepare calls that are
+// still running for these partitions.
 func (t *timeout) awaitPreparing(ctx context.Context, parts []strategy.TopicPartitions) {
 	ctx, cancel := context.WithTimeout(ctx, prepareGrace)
 	defer cancel()
@@ -121,8 +123,8 @@ func (t *timeout) Lost(ctx context.Context, l *Loss) error {
 	return err
 }
 
-// run calls f after earlier calls return, and waits for it up to the limit.
-// late tells f that the limit expired before its turn.
+// run calls f after earlier calls return, and waits for f until the time limit.
+// f receives late == true if the limit expired before f could start.
 func (t *timeout) run(ctx context.Context, f func(ctx context.Context, late bool) error) (inTime bool, err error) {
 	cancel := context.CancelFunc(func() {})
 	if t.limit > 0 {

@@ -84,7 +84,7 @@ func TestTimeoutPassesCommitsAndStarts(t *testing.T) {
 	})
 }
 
-// Start positions are discarded if the host has already ended the assignment.
+// Start positions are discarded if Assignment.End has already been called.
 func TestTimeoutUnderEndedAssignment(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		a := assignment(1)
@@ -101,7 +101,8 @@ func TestTimeoutUnderEndedAssignment(t *testing.T) {
 	})
 }
 
-// A callback that does not return is given up, and what it does afterwards has no effect.
+// Timeout stops waiting for a stuck callback, and the callback's later actions
+// have no effect.
 func TestTimeoutGivesUp(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		var late []error

@@ -54,7 +54,7 @@ func member(t *testing.T, cluster *embedded.Cluster, more string) (out *printed,
 	return out, interrupt
 }
 
-// told is one JSON explain event.
+// told is the JSON form of an "explain" event.
 type told struct {
 	Event       string
 	Generation  int32
@@ -79,8 +79,8 @@ func allTold(t *testing.T, text string) (list []told) {
 	return list
 }
 
-// The leader explains some moves and counts the rest. A follower names the
-// leader.
+// With --explain, the group leader explains some partition moves and prints a
+// count of the rest. A follower only prints which member is the leader.
 func TestConsumeExplain(t *testing.T) {
 	t.Parallel()
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 40})

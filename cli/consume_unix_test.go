@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// whileParentLives is a hook that ends only with the process that runs it.
+// whileParentLives is a shell command that runs until its parent process exits.
 const whileParentLives = "while kill -0 $PPID; do sleep 0.1; done"
 
 // consumeProcess runs assignctl consume as a process, and returns what it prints
@@ -23,7 +23,8 @@ func consumeProcess(t *testing.T, c *embedded.Cluster, more ...string) (*exec.Cm
 	args := strings.Fields("consume --group g --topics orders --heartbeat 50ms --brokers " + c.Addrs()[0])
 	cmd, out := exec.CommandContext(t.Context(), "assignctl", append(args, more...)...), &printed{}
 	cmd.Stdout, cmd.Stderr = out, out
-	// Other members would wait for a killed one when they hand over.
+	// Stop with SIGTERM. After SIGKILL, other members would wait for the dead
+	// member when they hand over partitions.
 	cmd.Cancel, cmd.WaitDelay = func() error { return cmd.Process.Signal(syscall.SIGTERM) }, time.Minute
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -54,7 +55,8 @@ func TestConsumeHandsOverOnSignal(t *testing.T) {
 	}
 	<-ended
 	next.await(t, "assign +orders:0")
-	// Without a hand-over, it would revoke its partition in generation 2.
+	// Without a hand-over, the stopped member would revoke its partition in
+	// generation 2.
 	if !cmd.ProcessState.Success() || !strings.Contains(out.String(), "revoke -orders:0  generation 3") {
 		t.Errorf("%v after:\n%s", cmd.ProcessState, out)
 	}
@@ -69,11 +71,12 @@ func TestConsumeEndsOnSecondSignal(t *testing.T) {
 		t.Fatal(err)
 	}
 	out.await(t, "revoke -")
-	// Nothing shows when the process has stopped catching signals, so repeat.
+	// The test cannot see when the process stops catching signals, so it
+	// repeats the signal.
 	for repeat := time.Tick(50 * time.Millisecond); ; {
 		select {
 		case <-repeat:
-			_ = cmd.Process.Signal(syscall.SIGTERM) // it may have just ended
+			_ = cmd.Process.Signal(syscall.SIGTERM) // the process may have just exited
 		case <-ended:
 			if cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
 				t.Errorf("%v after:\n%s", cmd.ProcessState, out)
@@ -85,7 +88,8 @@ func TestConsumeEndsOnSecondSignal(t *testing.T) {
 
 func TestConsumeOnPrepare(t *testing.T) {
 	t.Parallel()
-	// join adds a member with a hook to a group whose only member has two partitions.
+	// join starts a group whose only member owns two partitions. It then adds a
+	// second member with the given flags.
 	join := func(t *testing.T, args ...string) (cmd *exec.Cmd, owner, out *printed) {
 		t.Parallel()
 		c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2})

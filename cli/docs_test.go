@@ -81,7 +81,7 @@ func TestStrategiesInDocs(t *testing.T) {
 	}
 }
 
-// Every objective has its row in docs/simulate.md.
+// docs/simulate.md lists every strategy.Objective constant.
 func TestObjectivesInDocs(t *testing.T) {
 	text := page(t, "docs/simulate.md")
 	source := page(t, "strategy/explanation.go")

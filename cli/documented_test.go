@@ -12,12 +12,18 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// documented follows pages as a reader would: each from top to bottom in one shell, so that cd, variables and background jobs carry over.
+// documented runs the commands in documentation pages, as a reader would. Each
+// page runs from top to bottom in one shell, so the directory, variables and
+// background jobs carry over.
 //
-//   - A yaml or go block whose first line is a comment with nothing but a file name is saved under that name.
-//   - An sh block has to succeed. Outside tutorials it runs only if it calls assignctl.
-//   - In a console block, each command ("$ ", continued by "> ") has to print what is shown below it, standard error included; "..." stands for
-//     text that is left out. It has to succeed, unless "echo $?" follows. With -update, output that differs is written into the page.
+//   - A yaml or go block is saved as a file if its first line is a comment that
+//     holds only the file name.
+//   - An sh block must succeed. Outside tutorials it runs only if it calls
+//     assignctl.
+//   - In a console block, a command starts with "$ " and continues with "> ".
+//     Its stdout and stderr must match the text below it, where "..." matches
+//     anything. The command must succeed, unless "echo $?" follows. With
+//     -update, differing output is written into the page.
 //
 // It skips lines that need the reader's own brokers, and blocks that build an
 // example, as examples have their own tests. Paths to a clone refer to this
@@ -49,7 +55,8 @@ func documented(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// endJobs keeps a page that fails halfway from leaving its background jobs behind.
+// endJobs is a shell trap that kills a page's background jobs, even if a
+// command fails.
 const endJobs = `trap 'jobs -p >"$WORK/.jobs"; kill $(cat "$WORK/.jobs") 2>/dev/null || :' EXIT` + "\n"
 
 var (
@@ -61,7 +68,8 @@ var (
 	inThisClone = strings.NewReplacer("go run ./cmd/assignctl", "assignctl", "--replace .", `--replace "$PROJECT"`)
 )
 
-// A walkthrough is a page as a shell script, which leaves the output of the nth console command in $WORK/.outputN.
+// A walkthrough is a documentation page converted to a shell script. The script
+// writes the output of console command N to $WORK/.outputN.
 type walkthrough struct {
 	script   strings.Builder
 	commands int
@@ -87,7 +95,8 @@ func walkThrough(text string, tutorial bool) *walkthrough {
 		case "sh":
 			if tutorial || strings.Contains(block, "assignctl ") {
 				w.commands++
-				// sh -e alone would let "! command" and "a && b" fail.
+				// Check the status explicitly, because sh -e can ignore
+				// failures of "! command" and "a && b".
 				fmt.Fprintf(&w.script, "%s[ $? = 0 ]\n", ownBrokers.ReplaceAllString(inThisClone.Replace(block), ""))
 			}
 		case "console":
@@ -119,7 +128,9 @@ func (w *walkthrough) console(block string, offset int) {
 
 func lineAt(text string, offset int) int { return 1 + strings.Count(text[:offset], "\n") }
 
-// shows says whether a page shows what was printed. A line "..." stands for any lines, and "..." within a line for any text of that line.
+// shows reports whether a page's expected output matches the actual output. A
+// line "..." matches any lines, and "..." within a line matches any text on
+// that line.
 func shows(shown, got string) bool {
 	var pattern strings.Builder
 	for line := range strings.Lines(shown) {

@@ -10,7 +10,8 @@ import (
 	_ "github.com/assignkit/assignkit/strategies/standard"
 )
 
-// A command runs on streams of the caller's choice. A main passes os.Args[1:] and cli.OS(), and exits with the result.
+// This example runs a command with custom input and output streams. A real main
+// function passes os.Args[1:] and cli.OS(), and exits with the returned code.
 func ExampleMain() {
 	group := `{"topics": {"orders": 3}, "members": [{"id": "a", "topics": ["orders"]}, {"id": "b", "topics": ["orders"]}]}`
 	streams := cli.Streams{In: strings.NewReader(group), Out: os.Stdout, Err: os.Stderr}

@@ -15,9 +15,9 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// BenchmarkKafkaCheck runs group check and Kafka's own tool in turns, each as a
-// process. There are 500 groups with one member and 12 partitions that all lag,
-// and nothing has been produced for a minute.
+// BenchmarkKafkaCheck alternates between "assignctl group check" and
+// kafka-consumer-groups, each run as a process. There are 500 groups, each with
+// one member and 12 lagging partitions. The newest record is a minute old.
 func BenchmarkKafkaCheck(b *testing.B) {
 	const groups, topics, partitions = 500, 20, 12
 	program := filepath.Join(b.TempDir(), "assignctl")

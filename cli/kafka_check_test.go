@@ -34,7 +34,8 @@ func (c *checked) kinds() (kinds []string) {
 }
 
 // unreadable returns the errors of the groups that were not checked. It omits
-// undecided groups, whose number depends on how long the test has taken.
+// groups whose lag was inconclusive, because their number depends on how long
+// the test has taken.
 func (c *checked) unreadable() (errs []string) {
 	for _, n := range c.NotChecked {
 		if !strings.HasPrefix(n.Error, "undecided") {
@@ -44,7 +45,8 @@ func (c *checked) unreadable() (errs []string) {
 	return errs
 }
 
-// testCheck has one group for each kind of finding, and some healthy ones.
+// testCheck runs "group check" on groups with different problems, and on some
+// healthy groups.
 func (s *suite) testCheck(t *testing.T) {
 	s.ok(t, "group", "check") // a cluster without groups is healthy
 	s.populate(t)
@@ -52,7 +54,7 @@ func (s *suite) testCheck(t *testing.T) {
 		s.outside.Create(t, topic, 1)
 	}
 	s.commit(t, "standalone", "orders")
-	s.commit(t, "idle", "orders") // it has lag, which does not grow
+	s.commit(t, "idle", "orders") // this group's lag is constant
 	s.franz(t, "idle", "idle", kgo.ConsumeTopics("orders"))
 	s.commit(t, "abandoned", "orders")
 	abandoned := s.franz(t, "abandoned", "abandoned", kgo.ConsumeTopics("orders"))
@@ -60,7 +62,7 @@ func (s *suite) testCheck(t *testing.T) {
 	for _, id := range []string{"a", "b"} {
 		s.franz(t, "skewed", id, kgo.ConsumeTopics("orders", "single"), kgo.Balancers(kgo.RangeBalancer()))
 	}
-	for i := range 4 { // growing is no churn
+	for i := range 4 { // rebalances from adding members must not make the group count as unstable
 		s.franz(t, "scaled", fmt.Sprint("scaled-", i), kgo.ConsumeTopics("payments"))
 		s.settled(t, "scaled", i+1)
 	}
@@ -74,7 +76,7 @@ func (s *suite) testCheck(t *testing.T) {
 		b := s.beater(t, "flapping-848", fmt.Sprint("member", i))
 		b.topics = []string{"single"}
 		b.beat(t)
-		b.epoch = -1 // leaves
+		b.epoch = -1 // epoch -1 leaves the group
 		b.beat(t)
 	}
 	stalled := s.franz(t, "stalled", "stalled", kgo.ConsumeTopics("busy"))
@@ -121,7 +123,7 @@ func (s *suite) testCheck(t *testing.T) {
 	}
 	got := c.kinds()
 	if len(got) > 4 {
-		slices.Sort(got[3:5]) // by their numbers of rebalances, which vary
+		slices.Sort(got[3:5]) // the order of these two depends on their rebalance counts, which vary
 	}
 	if a.code != exitAssertion || c.Checked+len(c.NotChecked) != 10 || len(c.unreadable()) != 1 ||
 		!slices.Equal(got, want) {
@@ -148,7 +150,8 @@ func (s *suite) testCheck(t *testing.T) {
 	t.Run("denied", s.testCheckDenied)
 }
 
-// A user who may list all groups, but describe only one, learns about that one.
+// A user who may list all groups but describe only one group still gets that
+// group's findings.
 func (s *suite) testCheckDenied(t *testing.T) {
 	t.Setenv("ASSIGNKIT_SASL_PASSWORD", "secret")
 	bob := *s

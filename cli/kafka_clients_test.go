@@ -140,7 +140,7 @@ func (b *beater) beat(t *testing.T) {
 		t.Fatalf("heartbeat of %s: %v", b.member, err)
 	}
 	b.epoch = resp.MemberEpoch
-	if resp.Assignment == nil { // unchanged
+	if resp.Assignment == nil { // the assignment has not changed
 		return
 	}
 	b.given = b.given[:0]
@@ -160,8 +160,8 @@ func (b *beater) has() int {
 	return n
 }
 
-// until sends heartbeats until the assignment has that many partitions. It does
-// not acknowledge that assignment.
+// until sends heartbeats until the assignment has the given number of
+// partitions. It does not acknowledge that assignment.
 func (b *beater) until(t *testing.T, partitions int) {
 	t.Helper()
 	eventually(t, func() bool {

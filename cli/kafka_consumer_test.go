@@ -27,7 +27,7 @@ func (s *suite) testReconciliation(t *testing.T) {
 	first.until(t, 4)
 	s.settled(t, "slow-consumer", 1)
 	second.beat(t)
-	first.until(t, 2) // it does not acknowledge the revocation
+	first.until(t, 2) // the first member does not acknowledge the revocation yet
 	type summary struct{ Group, State string }
 	list := decoded[struct{ Groups []summary }](t, s.ok(t, "group", "list", "-o", "json"))
 	if !slices.Contains(list.Groups, summary{"slow-consumer", "Reconciling"}) {

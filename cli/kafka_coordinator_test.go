@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// located is what coordinator -o json prints.
+// located is the output of "assignctl coordinator -o json".
 type located struct {
 	Partitions int32
 	Groups     []locatedGroup
@@ -58,7 +58,8 @@ type locatedGroup struct {
 
 func (g *locatedGroup) agrees() bool { return g.Cluster.Agrees != nil && *g.Cluster.Agrees }
 
-// TestKafkaCoordinator compares what is computed with what three brokers do.
+// TestKafkaCoordinator compares the coordinators that assignctl computes with
+// those of a real three-broker cluster.
 func TestKafkaCoordinator(t *testing.T) {
 	s := startSuite(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"offsets.topic.num.partitions": "50"}})
 	s.populate(t)
@@ -143,7 +144,8 @@ func (s *suite) testStored(t *testing.T, names, flags []string) {
 	}
 }
 
-// places reads all of the topic, and says in which partitions each group has records.
+// places reads all of __consumer_offsets, and returns the partitions in which
+// each group has records.
 func (s *suite) places(t *testing.T) map[string][]int32 {
 	t.Helper()
 	const topic = "__consumer_offsets"

@@ -24,8 +24,8 @@ type clientGroup struct {
 	strategy string
 	clients  []string // the members' client ids
 	static   bool     // the members' instance ids are their client ids
-	rack     string   // of all members
-	topics   []string // that all members read
+	rack     string   // the rack of every member
+	topics   []string // the topics that every member subscribes to
 	even     string   // strategies that would keep the current assignment
 }
 
@@ -96,7 +96,7 @@ func TestKafka(t *testing.T) {
 	})
 }
 
-// The list shows every group correctly.
+// testList checks that "group list" shows every group correctly.
 func (s *suite) testList(t *testing.T) {
 	type summary struct {
 		Group        string
@@ -126,7 +126,7 @@ func (s *suite) testList(t *testing.T) {
 	}
 }
 
-// check compares a description with what is known of the group beforehand.
+// check compares the output of "group describe" with the expected values in g.
 func (g *clientGroup) check(t *testing.T, s *suite, d *described) {
 	if d.Group != g.name || d.Type != g.kind || d.ProtocolType != "consumer" || d.Strategy != g.strategy || d.State != "Stable" || len(d.Remarks) != 0 {
 		t.Errorf("%+v", d)
@@ -176,7 +176,8 @@ func (g *clientGroup) check(t *testing.T, s *suite, d *described) {
 	}
 }
 
-// equal compares a number that may not be known.
+// equal reports whether got points to the wanted number, or is nil if the
+// number should be unknown.
 func equal(got *int64, want int64, known bool) bool {
 	return (got != nil) == known && (!known || *got == want)
 }
@@ -250,8 +251,9 @@ func topicsOf(d *described) []string {
 	return names
 }
 
-// checkSimulate previews one more member. Every strategy must start from the
-// described assignment, and those in even must initially move nothing.
+// checkSimulate simulates adding a member. Every strategy must start from the
+// described assignment. The strategy named by the last argument must move
+// nothing before the member joins.
 func (s *suite) checkSimulate(t *testing.T, d *described, even string) {
 	out := s.ok(t, "simulate", "--group", d.Group, "--strategy", "range-even,sticky", "--join", "1", "-o", "json")
 	results := decoded[simulated](t, out).Results
@@ -280,8 +282,8 @@ func (s *suite) checkSimulate(t *testing.T, d *described, even string) {
 	}
 }
 
-// checkTool checks that Kafka's tool agrees with us, and that simulate accepts
-// its output.
+// checkTool checks that kafka-consumer-groups agrees with assignctl, and that
+// "assignctl simulate" can import that tool's output.
 func (s *suite) checkTool(t *testing.T, names ...string) {
 	t.Helper()
 	var which []string
@@ -326,8 +328,9 @@ func (s *suite) checkTool(t *testing.T, names ...string) {
 	}
 }
 
-// checkText compares a description with the tool's. The tool's offsets table
-// omits instance ids and idle members.
+// checkText compares assignctl's description with the output of
+// kafka-consumer-groups. That tool's offsets table omits instance ids and idle
+// members.
 func checkText(t *testing.T, d *described, text string, members, lags bool) {
 	t.Helper()
 	groups, err := kafkacli.Read("tool", strings.NewReader(text))

@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// chronicle is what history -o json prints.
+// chronicle is the output of "assignctl history -o json".
 type chronicle struct {
 	Summary     struct{ Joined, Left, Gone, Excess int }
 	Remarks     []string
@@ -88,7 +88,7 @@ func (s *suite) testHistory(t *testing.T) {
 	b := s.beater(t, "past-consumer", "only")
 	b.topics = []string{"payments"}
 	b.until(t, 4)
-	b.epoch = -1 // leaves
+	b.epoch = -1 // epoch -1 leaves the group
 	b.beat(t)
 	if h, text := s.history(t, "past-consumer"); h.Summary.Left != 1 || fmt.Sprint(h.Generations[0].Members) != "[{only map[payments:[0 1 2 3]]}]" {
 		t.Error(text)

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// testLag has the findings that need a minute of traffic, and healthy groups
-// that look like them.
+// testLag covers lag problems that take a minute of traffic to detect. It also
+// checks that similar but healthy groups are not reported.
 func (s *suite) testLag(t *testing.T) {
 	for _, topic := range []string{"flow", "quiet", "marked"} {
 		s.outside.Create(t, topic, 1)

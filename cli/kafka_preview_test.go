@@ -20,7 +20,8 @@ import (
 //go:embed testdata/Members.java
 var membersSource []byte
 
-// TestKafkaOperator tries previews and group check on one broker.
+// TestKafkaOperator runs the commands "simulate" and "group check" against one
+// broker.
 func TestKafkaOperator(t *testing.T) {
 	s := startSuite(t, kafkatest.Config{
 		Users: map[string]string{"bob": "secret"},
@@ -55,11 +56,13 @@ func (s *suite) javaMembers(t *testing.T) io.Writer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
+	t.Cleanup(func() { _ = cmd.Wait() }) // cancelling the test's context has killed the process
 	return in
 }
 
-// testPreviews predicts a change of a group of Java members, makes it, and compares.
+// testPreviews predicts the assignment after a change to a group of Java
+// members. It then makes the change, and compares the real assignment with the
+// prediction.
 func (s *suite) testPreviews(t *testing.T) {
 	java := s.javaMembers(t)
 	const classic = "heartbeat.interval.ms=300 partition.assignment.strategy=org.apache.kafka.clients.consumer."
@@ -79,7 +82,7 @@ func (s *suite) testPreviews(t *testing.T) {
 }
 
 type previewedGroup struct {
-	model  string // also the group's name
+	model  string // the strategy that models the Java assignor; also used as the group's name
 	config string
 	exact  bool // the model predicts each partition's owner
 }

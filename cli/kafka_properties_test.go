@@ -76,8 +76,9 @@ func testCommandConfig(t *testing.T, s *suite) {
 	}
 }
 
-// makeStores writes trust.* and key.* as jks, p12 and pem. keytool makes all
-// but key.pem, because it cannot export a key.
+// makeStores writes a trust store and a key store in the JKS, PKCS12 and PEM
+// formats. keytool creates every file except key.pem, because it cannot export
+// a key.
 func makeStores(t *testing.T, s *suite, dir string) {
 	must := func(data []byte, err error) []byte {
 		t.Helper()
@@ -100,7 +101,9 @@ func makeStores(t *testing.T, s *suite, dir string) {
 	for _, args := range []string{
 		addCA + "-keystore trust.jks -storetype JKS",
 		addCA + "-keystore trust.p12 -storetype PKCS12",
-		addCA + "-keystore key.p12 -storetype PKCS12", // before the key, so the client's certificate is not first
+		// Add the CA before the key, so that the client's certificate is not
+		// the first entry.
+		addCA + "-keystore key.p12 -storetype PKCS12",
 		addKey + "-destkeystore key.p12 -deststoretype PKCS12",
 		addKey + "-destkeystore key.jks -deststoretype JKS -destkeypass other-pw",
 		"-exportcert -rfc -alias ca -keystore trust.jks -file trust.pem",

@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// TestKafkaSecure runs the commands through TLS and a login, against a group whose member has logged in as well.
+// TestKafkaSecure runs the commands over TLS and SASL, against a group whose
+// member also uses both.
 func TestKafkaSecure(t *testing.T) {
 	const user, password, wrong = "alice", "right-pw", "wr0ng-pw"
 	s := startSuite(t, kafkatest.Config{
@@ -77,7 +78,8 @@ func TestKafkaSecure(t *testing.T) {
 				if a.code != exitOK || !strings.Contains(a.out, "billing") && command[0] == "group" || strings.Contains(a.out+a.errs, password) {
 					t.Errorf("exit code %d: %s%s", a.code, a.errs, a.out)
 				}
-				// The brokers' addresses come from the listener that was asked, not from the plain one.
+				// The output must show the addresses of the secure listener,
+				// not of the plain-text listener.
 				if strings.Contains(a.out+a.errs, s.Addrs()[0]) {
 					t.Errorf("the plain listener is named: %s%s", a.errs, a.out)
 				}

@@ -22,7 +22,8 @@ func (s *suite) testStates(t *testing.T) {
 	t.Run("assert", s.testAssertOwned)
 }
 
-// fails runs a command that has to fail with a message, before it has printed anything.
+// fails runs a command that must fail with the given message and print nothing
+// to standard output.
 func (s *suite) fails(t *testing.T, message string, args ...string) {
 	t.Helper()
 	if a := s.run(t, args...); a.code != exitError || a.out != "" || !strings.Contains(a.errs, message) {
@@ -42,7 +43,7 @@ func (s *suite) testRebalance(t *testing.T) {
 	s.outside.Create(t, "slow", 4)
 	let := make(chan struct{})
 	release := sync.OnceFunc(func() { close(let) })
-	defer release() // before the cleanups, or the member could not leave
+	defer release() // must run before the cleanups, because a blocked member cannot leave
 	first := s.franz(t, "slow", "first", kgo.ConsumeTopics("slow"), kgo.Balancers(kgo.RangeBalancer()),
 		kgo.OnPartitionsRevoked(func(context.Context, *kgo.Client, map[string][]int32) { <-let }))
 	s.settled(t, "slow", 1)
@@ -53,8 +54,8 @@ func (s *suite) testRebalance(t *testing.T) {
 	}
 }
 
-// waits checks that commands wait out a transient state within their limit. It
-// then lets the group settle with two members.
+// waits checks that commands wait, up to their time limit, while a group is in
+// a transient state. It then lets the group become stable with two members.
 func (s *suite) waits(t *testing.T, group, state string, settle func()) {
 	t.Helper()
 	s.until(t, func(a answer) bool { return a.code == exitError && strings.Contains(a.errs, "("+state+")") }, "group", "describe", group, "--wait", "0")
@@ -102,7 +103,8 @@ func (s *suite) waits(t *testing.T, group, state string, settle func()) {
 	}
 }
 
-// An empty group has no owners, but can still be previewed.
+// A group without members has no partition owners, but "simulate" still works
+// on it.
 func (s *suite) testEmpty(t *testing.T) {
 	cl := s.franz(t, "left", "left", kgo.ConsumeTopics(both...))
 	d := s.settled(t, "left", 1)
@@ -139,8 +141,8 @@ func (s *suite) testEmpty(t *testing.T) {
 	}
 }
 
-// Added partitions are unowned until a member refreshes its metadata. Groups
-// that own all their partitions pass.
+// Added partitions are unowned until a member refreshes its metadata.
+// --assert-owned succeeds only while every partition has an owner.
 func (s *suite) testAssertOwned(t *testing.T) {
 	s.outside.Create(t, "grown", 2)
 	s.franz(t, "grown", "grown", kgo.ConsumeTopics("grown"), kgo.MetadataMaxAge(time.Hour))

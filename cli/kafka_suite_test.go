@@ -22,7 +22,8 @@ import (
 // patience is a generous timeout for busy machines.
 const patience = 90 * time.Second
 
-// described is the JSON of group describe, as documented in docs/groups.md.
+// described is the JSON output of "group describe", as documented in
+// docs/groups.md.
 type described struct {
 	Group        string
 	Type         string
@@ -66,7 +67,7 @@ type describedTopic struct {
 	}
 }
 
-// owners says who has each partition, by TOPIC:N.
+// owners returns each partition's owner, keyed by "TOPIC:N".
 func (d *described) owners() map[string]string {
 	out := map[string]string{}
 	for _, t := range d.Topics {
@@ -79,7 +80,7 @@ func (d *described) owners() map[string]string {
 	return out
 }
 
-// simulated is what simulate -o json prints.
+// simulated is the output of "assignctl simulate -o json".
 type simulated struct {
 	Results []simulatedResult
 }
@@ -101,7 +102,8 @@ type simulatedResult struct {
 	}
 }
 
-// before says who had each partition before the first step: what is assigned, with the moves undone.
+// before returns each partition's owner before the first step. It takes that
+// step's assignment and undoes the moves.
 func (r *simulatedResult) before() map[string]string {
 	out := map[string]string{}
 	for member, topics := range r.Steps[0].Assignment {
@@ -144,7 +146,8 @@ func startSuite(t *testing.T, config kafkatest.Config) *suite {
 		t.Setenv(name, "")
 	}
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir()) // ignore the user's profiles
-	// The first cleanup runs last. Sarama's metrics share one goroutine for all clients of a process, for ever.
+	// Register the leak check first, so that it runs last. Sarama's metrics
+	// library starts one goroutine per process, which never exits.
 	leaks := []goleak.Option{goleak.IgnoreCurrent(), goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick")}
 	t.Cleanup(func() { goleak.VerifyNone(t, leaks...) })
 	s := &suite{Cluster: kafkatest.Start(t, config)}
@@ -184,7 +187,7 @@ func decoded[T any](t *testing.T, text string) *T {
 	return out
 }
 
-// until repeats a command until good accepts its result.
+// until repeats a command until its result satisfies the given condition.
 func (s *suite) until(t *testing.T, good func(answer) bool, args ...string) answer {
 	t.Helper()
 	var a answer
@@ -195,7 +198,8 @@ func (s *suite) until(t *testing.T, good func(answer) bool, args ...string) answ
 	return a
 }
 
-// eventually polls good. On timeout, say supplies the failure message.
+// eventually polls a condition. On timeout, it fails the test with the message
+// from the second function.
 func eventually(t *testing.T, good func() bool, say func() string) {
 	t.Helper()
 	for deadline := time.Now().Add(patience); !good(); time.Sleep(50 * time.Millisecond) {
@@ -205,8 +209,8 @@ func eventually(t *testing.T, good func() bool, say func() string) {
 	}
 }
 
-// settled waits until a group has that many members and every subscribed
-// partition has an owner.
+// settled waits until a group has the given number of members and every
+// subscribed partition has an owner.
 func (s *suite) settled(t *testing.T, name string, members int) *described {
 	t.Helper()
 	a := s.until(t, func(a answer) bool {
@@ -219,8 +223,8 @@ func (s *suite) settled(t *testing.T, name string, members int) *described {
 	return decoded[described](t, a.out)
 }
 
-// topicSizes has the topics that most groups read, with their numbers of partitions. Their sum is no multiple of
-// the numbers of members.
+// topicSizes holds the partition counts of the topics that most groups read.
+// The total does not divide evenly among the members.
 var topicSizes = map[string]int32{"orders": 7, "payments": 4}
 
 // recordsIn returns a different record count for each partition, and 0 for the
@@ -232,8 +236,8 @@ func recordsIn(topic string, partition int32) int64 {
 	return 3 + 2*int64(partition) + int64(len(topic))
 }
 
-// toCommit returns the offset to commit: the end for partition 0, none for
-// partition 1, and a small one otherwise.
+// toCommit returns the offset to commit. Partition 0 gets its log end offset,
+// partition 1 gets no commit, and other partitions get a small offset.
 func toCommit(topic string, partition int32) (offset int64, ok bool) {
 	switch partition {
 	case 0:

@@ -22,20 +22,21 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A reportingGroup is group g, whose one member reads the 4 partitions of t. The
-// test writes its reports.
+// A reportingGroup is the group "g", whose only member reads the 4 partitions
+// of topic "t". The test itself writes the member's load reports.
 type reportingGroup struct {
 	t       *testing.T
 	cluster *embedded.Cluster
 	member  string
 
-	asked  atomic.Int32 // requests for the reports
+	asked  atomic.Int32 // number of OffsetFetch requests for the load reports
 	denied atomic.Bool
 }
 
 const reportGroup = "g" + workload.GroupSuffix
 
-// namedLoad has the name of load, but does not make its member measure.
+// namedLoad wraps the "load" assignor and keeps its name, but does not turn on
+// load measurement in the member.
 type namedLoad struct{ strategy.Assignor }
 
 func startReportingGroup(t *testing.T, cfg consumer.Config) *reportingGroup {
@@ -73,7 +74,8 @@ func startReportingGroup(t *testing.T, cfg consumer.Config) *reportingGroup {
 	return g
 }
 
-// describe responds for the fake, which leaves out the names of assigned topics.
+// describe handles ConsumerGroupDescribe, because the fake broker's own
+// response omits the names of assigned topics.
 func (g *reportingGroup) describe(r kmsg.Request) (kmsg.Response, error, bool) {
 	g.cluster.Fake().KeepControl()
 	resp := r.ResponseKind().(*kmsg.ConsumerGroupDescribeResponse)
@@ -113,7 +115,8 @@ func (g *reportingGroup) store(metadata ...string) {
 	}
 }
 
-// prints runs a command, whose two streams must match the patterns.
+// prints runs a command, whose combined stderr and stdout must match every
+// pattern.
 func (g *reportingGroup) prints(command string, patterns ...string) string {
 	g.t.Helper()
 	var out, errs bytes.Buffer

@@ -37,8 +37,8 @@ const (
 )
 
 // grace limits the wait for a command after an interrupt, because blocked reads
-// and some assignors ignore the context. A command that needs longer sets
-// Linger.
+// and some assignors ignore the context. A command that needs more time sets
+// [iostreams.Streams.Linger].
 const grace = 200 * time.Millisecond
 
 // Main runs assignctl and returns its exit code. args holds the arguments after

@@ -18,14 +18,15 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// testPlugin builds package testplugin, and returns its launcher. A VCS stamp
-// would become its version.
+// testPlugin builds package testplugin, and returns the bytes of its launcher
+// executable. The build omits the VCS stamp, which would become the plugin's
+// version.
 var testPlugin = sync.OnceValues(func() ([]byte, error) {
 	assignctl, err := exec.LookPath("assignctl")
 	if err != nil {
 		return nil, err
 	}
-	dir := filepath.Dir(assignctl) // testscript removes it after the tests
+	dir := filepath.Dir(assignctl) // testscript removes this directory after the tests
 	flags := fmt.Sprintf("-ldflags=-s -X 'main.target=%s'", filepath.Join(dir, "testplugin"))
 	build := exec.Command("go", "build", "-buildvcs=false", flags, "-o", dir, "../internal/testkit/testplugin/...")
 	if out, err := build.CombinedOutput(); err != nil {
@@ -34,7 +35,8 @@ var testPlugin = sync.OnceValues(func() ([]byte, error) {
 	return os.ReadFile(filepath.Join(dir, "launcher"))
 })
 
-// putPlugin installs testplugin under a name. Appended text makes it another build.
+// putPlugin installs testplugin under the given name. Appending text to the
+// executable makes it look like a different build.
 func putPlugin(folder, name, appended string) error {
 	program, err := testPlugin()
 	if err != nil {
@@ -79,10 +81,11 @@ func nothingleft(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-// pluginRemains lists what is left of plugins: private folders, and on Linux processes.
+// pluginRemains lists the private folders that plugins have left behind. On
+// Linux it also lists their running processes.
 func pluginRemains(temp, work string) []string {
 	left, _ := filepath.Glob(filepath.Join(temp, "ak-*"))
-	processes, _ := filepath.Glob("/proc/[0-9]*") // a longer pattern would list each folder
+	processes, _ := filepath.Glob("/proc/[0-9]*") // matching /cmdline too would make Glob list every directory
 	for _, process := range processes {
 		line, _ := os.ReadFile(process + "/cmdline")
 		path, _, _ := strings.Cut(string(line), "\x00")
@@ -100,13 +103,14 @@ func shortTemp(env *testscript.Env) error {
 	if err != nil {
 		return err
 	}
-	env.Defer(func() { _ = os.RemoveAll(dir) }) // nothingleft checks for leaks
+	env.Defer(func() { _ = os.RemoveAll(dir) }) // the script command "nothingleft" checks for leaks
 	env.Setenv("TMPDIR", dir)
 	return nil
 }
 
-// goEnvironment returns the variables that let scripts use the Go tool as this
-// test could. Scripts that need the tool look for it first.
+// goEnvironment returns this test's Go environment variables, so that scripts
+// can run the go command. It returns nil if "go env" fails. Scripts that need
+// the command check for it first.
 func goEnvironment() map[string]string {
 	names := []string{"GOFLAGS", "GOCACHE", "GOMODCACHE", "GOPROXY", "GOSUMDB", "GONOSUMDB", "GOTOOLCHAIN"}
 	out, err := exec.Command("go", append([]string{"env"}, names...)...).Output()
@@ -123,7 +127,7 @@ func goEnvironment() map[string]string {
 	return env
 }
 
-// shared is a buffer that is read while it is written.
+// shared is a buffer that is safe for concurrent use.
 type shared struct {
 	mu  sync.Mutex
 	buf bytes.Buffer
@@ -151,8 +155,9 @@ func until(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-// lockedPlugin returns a folder with a locked plugin, and the parent of its
-// private folders.
+// lockedPlugin installs a plugin and writes its lock file. It returns the
+// plugin's folder, and the temporary directory in which running plugins get
+// their private folders.
 func lockedPlugin(t *testing.T, name string) (folder, temp string) {
 	t.Helper()
 	folder, temp = t.TempDir(), t.TempDir()
@@ -209,7 +214,7 @@ func TestPluginsInterrupted(t *testing.T) {
 	}
 }
 
-// groupThenNever is an input of one group.
+// groupThenNever is a reader that returns one group's JSON and then blocks.
 type groupThenNever struct {
 	group string
 	never

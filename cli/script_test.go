@@ -22,13 +22,14 @@ import (
 
 var update = flag.Bool("update", false, "write what the commands print into the scripts that expect it")
 
-// TestMain lets the test binary play the program.
+// TestMain lets scripts run the test binary as assignctl.
 func TestMain(m *testing.M) {
 	tune.Parallel(8)
 	testscript.Main(m, map[string]func(){
 		"assignctl": func() {
-			// Waking other threads takes up to half of a short command's CPU time.
-			// Only bench divides its work among them.
+			// Waking other threads takes up to half of a short command's CPU
+			// time. Only the "bench" command spreads its work over several
+			// threads.
 			if !slices.Contains(os.Args, "bench") {
 				runtime.GOMAXPROCS(1)
 			}
@@ -37,7 +38,8 @@ func TestMain(m *testing.M) {
 	})
 }
 
-// TestScripts runs testdata/COMMAND_WHAT.txtar. Beside what testscript has, they may use
+// TestScripts runs testdata/COMMAND_WHAT.txtar. Scripts may use these commands
+// in addition to testscript's own:
 //
 //	exits CODE COMMAND...   run a command that has to end with this code
 //	examples COMMAND...     run every example in the help of a command

@@ -16,8 +16,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// Each command gets an invalid value for each shared setting. One that ignores
-// the setting does not name the value in its error.
+// Each command gets an invalid value for each shared setting. The error must
+// quote that value, which proves that the command did not ignore the setting.
 func TestSharedFlagsAndVariables(t *testing.T) {
 	arguments := map[string]string{
 		"simulate": "g", "explain": "g --topic t:0", "history": "g", "coordinator": "g",
@@ -68,7 +68,7 @@ func TestSharedFlagsAndVariables(t *testing.T) {
 		if slices.Contains(withTable, name) {
 			refuses("--member-table", "--member-table", "wrong", "--brokers", "embedded")
 		}
-		if name == "serve" { // it inherits the variables of a Java application
+		if name == "serve" { // "serve" is exempt, because it inherits a Java application's environment
 			continue
 		}
 		for _, variable := range []string{"ASSIGNKIT_BROKERS", "ASSIGNKIT_PROFILE"} {

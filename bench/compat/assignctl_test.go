@@ -11,7 +11,8 @@ import (
 	_ "github.com/assignkit/assignkit/strategies/standard"
 )
 
-// assignctl runs a command line that has to succeed, decodes its JSON into result unless that is nil, and returns it.
+// assignctl runs a command that must succeed, and returns its JSON output. It
+// also decodes the output into result, unless result is nil.
 func (t *trial) assignctl(line string, result any) string {
 	t.Helper()
 	var out bytes.Buffer
@@ -25,7 +26,8 @@ func (t *trial) assignctl(line string, result any) string {
 	return out.String()
 }
 
-// idleGroup leaves a stable group of two static members that have committed offset 4 everywhere and stopped. It returns the generation.
+// idleGroup creates a stable group of two static members, which commit offset 4
+// on every partition and then stop. It returns the group's generation.
 func (t *trial) idleGroup() int32 {
 	a, b := t.pair(t.instance("a"), t.instance("b"))
 	t.must(a.Close())

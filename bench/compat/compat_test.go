@@ -65,10 +65,10 @@ func TestCompatibility(t *testing.T) {
 
 const (
 	partitions = 4
-	patience   = 40 * time.Second // less than a session, so that an expiry cannot pass for a clean leave
+	patience   = 40 * time.Second // below the session timeout, so an expiry is not mistaken for a clean leave
 )
 
-// A trial is one check on one release.
+// A trial is one compatibility check against one Kafka release.
 type trial struct {
 	*testing.T
 	name    string // names both the topic and the group
@@ -78,7 +78,7 @@ type trial struct {
 	written []string
 
 	mu      sync.Mutex
-	handled map[string]int // by value
+	handled map[string]int // how often each record value was handled
 	owners  map[strategy.TopicPartition]*member
 }
 
@@ -96,7 +96,7 @@ func (t *trial) equal(what string, got, want any) {
 	}
 }
 
-// await polls done with the trial locked.
+// await polls a condition until it is true. It holds t.mu during each poll.
 func (t *trial) await(what string, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
@@ -157,7 +157,8 @@ type member struct {
 	causes                     sync.Map // the causes of its rebalances
 }
 
-// join runs a member, which fails the trial if it loses a partition or is given one that has an owner.
+// join starts a member. The test fails if the member loses a partition, or is
+// assigned a partition that still has an owner.
 func (t *trial) join(cfg consumer.Config) *member {
 	m := &member{}
 	cfg.Callbacks = callbacks.Funcs{
@@ -210,7 +211,8 @@ func (t *trial) move(list []strategy.TopicPartitions, from, to *member) (n int32
 	return n
 }
 
-// settle waits until the members have equal shares in one generation, and has them handle new records.
+// settle waits until the members own equal numbers of partitions in one
+// generation. It then produces records and waits until they are handled.
 func (t *trial) settle(members ...*member) {
 	t.Helper()
 	t.await("equal shares", func() bool {
@@ -225,7 +227,7 @@ func (t *trial) settle(members ...*member) {
 	t.handledOnce()
 }
 
-// pair has one member join, which leads, and then another.
+// pair starts two members in turn. The first becomes the group leader.
 func (t *trial) pair(first, second consumer.Config) (a, b *member) {
 	t.Helper()
 	a = t.join(first)

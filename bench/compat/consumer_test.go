@@ -70,7 +70,8 @@ func (t *trial) instance(id string) consumer.Config {
 	return cfg
 }
 
-// static restarts the follower, which costs no rebalance, and then the leader, which asks for one.
+// static restarts two static members. Restarting the follower causes no
+// rebalance. The restarted leader requests a rebalance.
 func static(t *trial) {
 	a, b := t.pair(t.instance("a"), t.instance("b"))
 	generation, owned := a.generation.Load(), b.Owned()
@@ -142,7 +143,8 @@ func reader(t *trial) {
 	}
 }
 
-// transactions has two sessions, one after the other, copy a topic that begins with an aborted record.
+// transactions copies a topic with two consecutive transactional sessions. The
+// topic begins with an aborted record.
 func transactions(t *trial) {
 	results := t.config()
 	results.Group, results.Topics, results.Sarama = "results", []string{"results"}, sarama.NewConfig()
@@ -187,7 +189,8 @@ func copyBatch(_ context.Context, batch *consumer.Batch, out *transact.Output) e
 	return nil
 }
 
-// measureLoad has one member read the reports of both.
+// measureLoad checks that a member of a two-member group reads the load reports
+// and estimates how many members are needed.
 func measureLoad(t *trial) {
 	cfg := t.config()
 	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(load.Assignor{})}

@@ -14,7 +14,8 @@ import (
 
 var tiny = Case{bench.Shape{Topics: 2, Partitions: 6, Members: 3, Subscriptions: bench.Equal}, "join"}
 
-// brokenPeers returns peers with one fault each, named after it.
+// brokenPeers returns assignors that each have one fault and are named after
+// that fault.
 func brokenPeers() []Peer {
 	peer := func(name string, cooperative bool, answer func(g *strategy.Group) (plan, error)) Peer {
 		return Peer{
@@ -31,7 +32,7 @@ func brokenPeers() []Peer {
 	return []Peer{
 		peer("hangs", false, func(*strategy.Group) (plan, error) { select {} }),
 		peer("spins", false, func(*strategy.Group) (plan, error) {
-			for { //nolint:staticcheck // does not end, and never asks whether it should
+			for { //nolint:staticcheck // this assignor loops forever and ignores its context
 			}
 		}),
 		peer("eats", false, func(*strategy.Group) (plan, error) {
@@ -75,7 +76,8 @@ func brokenPeers() []Peer {
 	}
 }
 
-// withhold revokes alternate halves of the partitions, so it never settles.
+// withhold revokes alternate halves of the partitions in each round, so the
+// rebalance never completes.
 func withhold(g *strategy.Group) (plan, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {

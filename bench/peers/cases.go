@@ -27,8 +27,8 @@ func (c Case) Group(ctx context.Context) (*strategy.Group, error) {
 	return c.Shape.Group(ctx, c.Phase, sticky.Assignor{})
 }
 
-// largeCases returns the default groups, whose size or subscriptions the grid
-// does not cover.
+// largeCases returns the groups that are measured by default. They have sizes
+// or subscriptions that [bench.Grid] does not cover.
 func largeCases() []Case {
 	return []Case{
 		{bench.Shape{Topics: 1000, Partitions: 1000, Members: 5000, Subscriptions: bench.Equal}, "join"},
@@ -57,7 +57,7 @@ func (c Case) smaller(other Case) bool {
 	return fits && c != other && a == b && c.Phase == other.Phase
 }
 
-// quickCases returns the small groups of -quick.
+// quickCases returns the small groups that the -quick flag selects.
 func quickCases() []Case {
 	list := each(bench.Shape{Topics: 20, Partitions: 10, Members: 15, Subscriptions: bench.Equal}, "fresh", "join")
 	list = append(list, each(bench.Shape{Topics: 12, Partitions: 10, Members: 10, Subscriptions: bench.Half}, "join", "arbitrary")...)

@@ -2,7 +2,8 @@ package main
 
 import "testing"
 
-// results makes a table of ours and one peer.
+// results returns a table with our assignor's result and one other library's
+// result.
 func results(c Case, our Result, peer Result) table {
 	our.Library, our.Assignor, our.Calls = ours, "sticky", 1
 	peer.Library, peer.Assignor, peer.Calls = "franz-go", "sticky", 1

@@ -16,22 +16,23 @@ import (
 type limits struct {
 	Time      time.Duration `json:"time_ns"` // timeout of one call
 	Calls     int           `json:"calls"`
-	Least     time.Duration `json:"least_ns"` // minimum total time, as short calls are noisy
+	Least     time.Duration `json:"least_ns"` // minimum total time of all calls, because short timings are noisy
 	Most      time.Duration `json:"most_ns"`  // after this time two calls suffice; 0 disables it
 	Megabytes int           `json:"megabytes"`
 	Warm      time.Duration `json:"warm_ns"` // duration of untimed calls for the JIT compiler
 }
 
-// overheadFactor times [limits.Least] caps the wall time spent on reaching that
-// minimum. Wall time includes preparing and checking the calls.
+// overheadFactor limits how long calls are repeated to reach [limits.Least].
+// The limit is overheadFactor times Least in wall time, which includes
+// preparing and checking the calls.
 const overheadFactor = 4
 
 // maxRounds limits a cooperative peer's rounds. A correct peer needs two.
 const maxRounds = 5
 
 // examine calls a peer repeatedly, and validates and scores each distinct
-// assignment. Failures are reported in the result. The optional callback
-// calling receives true before each call and false after it.
+// assignment. Failures are reported in the result. The last argument is an
+// optional callback, which receives true before each call and false after it.
 func examine(ctx context.Context, p *Peer, g *strategy.Group, l limits, calling func(bool)) Result {
 	e := examination{peer: p, limits: l, calling: calling, seen: map[uint64]bool{}}
 	e.result = Result{Library: p.Library, Assignor: p.Assignor, Status: Valid, Rounds: 1}
@@ -154,7 +155,8 @@ func (e *examination) repeat(ctx context.Context, t *strategy.Table) error {
 	return faulty
 }
 
-// enough reports whether to stop calling. ago is the time since the first call.
+// enough reports whether the peer has been called often enough. The argument is
+// the time since the first call.
 func (e *examination) enough(ago time.Duration) bool {
 	switch {
 	case len(e.times) == 0:
@@ -196,7 +198,7 @@ func (e *examination) call(ctx context.Context, g *strategy.Group) (p plan, took
 }
 
 // evaluate validates and scores an assignment. A cooperative peer first runs
-// more rounds, until it withholds nothing.
+// more rebalance rounds, until it has assigned every partition.
 func (e *examination) evaluate(ctx context.Context, t *strategy.Table, a *strategy.Assignment) error {
 	if err := t.Validate(a, e.peer.protocol()); err != nil {
 		return errors.Join(err, e.score(t, a))

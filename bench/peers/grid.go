@@ -14,14 +14,16 @@ var gridLibraries = []string{"franz-go", "java"}
 
 const gridAssignor = "cooperative-sticky"
 
-// headline reports whether the peer is in the main comparison, whose times are
-// measured with more calls.
+// headline reports whether the peer is the cooperative sticky assignor of
+// assignkit, franz-go or Java. These form the main comparison, and are timed
+// with more calls.
 func (p *Peer) headline() bool {
 	return p.Assignor == gridAssignor && (p.Library == ours || slices.Contains(gridLibraries, p.Library))
 }
 
-// If a peer in the main comparison is within a factor of closeTimes of our
-// time, both assignors run closeRounds more times, alternating.
+// Two times count as close if they differ by less than a factor of closeTimes.
+// If a peer in the main comparison is close to our assignor, both run
+// closeRounds more times, alternating.
 const closeTimes, closeRounds = 2, 3
 
 // repeatIfClose measures assignors with similar times again and keeps their

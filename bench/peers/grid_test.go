@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/bench"
 )
 
-// Smaller groups must come first, so that a timeout can skip the larger ones.
+// Smaller groups must come first, so that larger groups can be skipped after a
+// timeout.
 func TestGridCasesAscend(t *testing.T) {
 	list := gridCases()
 	if len(list) != len(bench.Grid())*7 {
@@ -56,8 +57,8 @@ func TestSmaller(t *testing.T) {
 	}
 }
 
-// gridReport returns a report with the peer's result on a small group, and a
-// larger case of the same kind.
+// gridReport returns a report that holds the peer's result on a small group. It
+// also returns a similar case with twice as many members.
 func gridReport(peer Result) (r report, larger Case) {
 	larger = tiny
 	larger.Shape.Members *= 2
@@ -183,7 +184,8 @@ func TestEnough(t *testing.T) {
 	}
 }
 
-// Close results are repeated equally for both sides, whichever is faster.
+// If two assignors have similar times, both are measured again equally often,
+// whichever was faster.
 func TestRepeatIfClose(t *testing.T) {
 	const us = time.Microsecond
 	peers := []Peer{{Library: ours, Assignor: gridAssignor}, {Library: "franz-go", Assignor: gridAssignor}}

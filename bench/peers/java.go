@@ -16,9 +16,9 @@ import (
 //go:embed driver/AssignDriver.java
 var driverSource []byte
 
-// A javaLibrary runs Kafka's assignors in a JVM. Call open before using its
-// peers; if that fails, they report [Missing]. It is not safe for concurrent
-// use.
+// A javaLibrary runs Kafka's assignors in a JVM. Call the open method before
+// using these assignors. If open fails, their results have the status
+// [Missing]. A javaLibrary is not safe for concurrent use.
 type javaLibrary struct {
 	megabytes int  // heap limit
 	racks     bool // send member and replica racks to the client-side assignors
@@ -29,8 +29,8 @@ type javaLibrary struct {
 	process   *javaProcess
 }
 
-// peers returns Kafka's client assignors and its KIP-848 broker assignors. The
-// latter return the target assignment, and withhold nothing.
+// peers returns Kafka's client assignors and its KIP-848 broker assignors. A
+// broker assignor returns the complete target assignment in one round.
 func (j *javaLibrary) peers() []Peer {
 	var list []Peer
 	for _, name := range []string{"cooperative-sticky", "sticky", "range", "roundrobin", "server-uniform", "server-range"} {

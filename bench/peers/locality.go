@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// localitySeeds is the number of runs that each figure is the mean of.
+// localitySeeds is the number of runs over which each result is averaged.
 const localitySeeds = 5
 
 // localitySpecs are our strategies. They are cooperative, like the peers.
@@ -25,8 +25,9 @@ var localitySpecs = []string{
 	"sticky?cooperative&locality&racks=leader&locality_moves=10",
 }
 
-// compareLocality runs [bench.Leaders] with one replica of each partition, then
-// with a replica in every rack, and prints locality beside moves.
+// compareLocality prints each assignor's rack locality and partition moves on
+// [bench.Leaders]. It runs the workload first with one replica of each
+// partition, then with a replica in every rack.
 func compareLocality(ctx context.Context, o options, w io.Writer) error {
 	java := &javaLibrary{megabytes: o.limits.Megabytes, racks: true}
 	defer java.close()

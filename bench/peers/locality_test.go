@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/bench"
 )
 
-// A peer that got no racks would keep about 140 partitions local, and the
+// checkLocality checks that an assignor receives rack information. Without it,
+// only about 140 partitions would stay in their owner's rack, and the
 // comparison would be unfair.
 func checkLocality(t *testing.T, p Peer, everyRack, lasts bool) {
 	t.Helper()

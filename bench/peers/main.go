@@ -227,7 +227,9 @@ func (r *report) measure(ctx context.Context, c Case, peers []Peer) (table, erro
 			l.Least /= 6
 		}
 		result, err := runPeer(ctx, &peers[i], c, l)
-		if err == nil && r.grid && headline && result.Status == Late { // retry, because a timeout skips larger groups
+		// Retry once, because after a timeout this peer is skipped on all
+		// larger groups.
+		if err == nil && r.grid && headline && result.Status == Late {
 			result, err = runPeer(ctx, &peers[i], c, l)
 		}
 		if err != nil {

@@ -162,7 +162,8 @@ func (p *markdownPrinter) end(r *report) error {
 	return p.checks(r)
 }
 
-// checks lists the peers' failures, unless brief is set, and then the verdicts.
+// checks prints the outcome of each check. Unless p.brief is set, it first
+// lists the peers' failures.
 func (p *markdownPrinter) checks(r *report) error {
 	var b strings.Builder
 	for i := range r.Tables {

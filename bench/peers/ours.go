@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ours is the library that the others are compared with.
+// ours names this project's library, with which all other libraries are
+// compared.
 const ours = "assignkit"
 
 // ourPeers returns our eager and cooperative sticky assignors, the baselines.

@@ -43,7 +43,7 @@ func (p *Peer) protocol() strategy.Protocol {
 	return strategy.ProtocolEager
 }
 
-// all lists the peers, ours first.
+// all lists all assignors to compare, starting with assignkit's own.
 func all(java *javaLibrary) []Peer {
 	return slices.Concat(ourPeers(), franzPeers(), saramaPeers(), kafkagoPeers(), java.peers())
 }

@@ -30,7 +30,8 @@ var openShared = sync.OnceValue(func() error {
 	return sharedJava.open(context.Background())
 })
 
-// openJava skips a test that needs Java where there is none.
+// openJava returns the shared Java library. If Java is missing, it skips the
+// test, or fails it with -require-java.
 func openJava(t *testing.T) *javaLibrary {
 	t.Helper()
 	if err := openShared(); err != nil {
@@ -51,7 +52,7 @@ func TestJavaPeers(t *testing.T) {
 	examineAll(t, append(ourPeers(), openJava(t).peers()...))
 }
 
-// goPeers are ours and those that need no Java.
+// goPeers returns the assignors that need no JVM, including assignkit's own.
 func goPeers() []Peer {
 	return slices.DeleteFunc(all(nil), func(p Peer) bool { return p.Outside })
 }
@@ -104,7 +105,8 @@ func TestJavaRangeAndRoundRobinAgree(t *testing.T) {
 	agree(t, openJava(t).peers(), equal, true)
 }
 
-// agree compares peers with assignors of ours on random groups.
+// agree checks that other libraries' assignors give the same results as their
+// assignkit equivalents on random groups.
 func agree(t *testing.T, peers []Peer, equal map[string]strategy.Assignor, static bool) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
@@ -138,7 +140,8 @@ func agree(t *testing.T, peers []Peer, equal map[string]strategy.Assignor, stati
 	}
 }
 
-// randomGroup has up to 5 topics and 6 members, whose names sort as their numbers do.
+// randomGroup returns a group with up to 5 topics and 6 members. Their names
+// sort in numeric order.
 func randomGroup(r *rand.Rand, static bool) *strategy.Group {
 	g := &strategy.Group{Name: "test", Generation: 3}
 	for i := range 1 + r.IntN(5) {
@@ -184,8 +187,8 @@ func claimsArrive(t *testing.T, peers []Peer) {
 	}
 }
 
-// After a stale claim, Sarama's sticky assigns a topic to a member that does
-// not subscribe to it. Validation must catch that.
+// If a member reports outdated owned partitions, Sarama's sticky assignor gives
+// it a topic that it does not subscribe to. Validation must catch that mistake.
 func TestStaleClaims(t *testing.T) {
 	g := &strategy.Group{Name: "test", Generation: 3, Topics: []strategy.Topic{{Name: "t0", Partitions: 4}, {Name: "t1", Partitions: 2}}}
 	g.Members = []strategy.Member{

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// charted is the scenario that is drawn.
+// charted names the scenario that the chart shows.
 const charted = "join"
 
 const chartTitle = "How long partitions are silent when a third member joins"
@@ -36,8 +36,9 @@ const chartStyle = `<style>
 }
 </style>`
 
-// writeChart draws each client's median and longest gap, for kept and for moved
-// partitions. A line marks the control reader's median.
+// writeChart draws each client's median and longest delivery gap, separately
+// for partitions that kept their owner and partitions that moved. A line marks
+// the median gap of the control reader, which reads outside any group.
 func (r *Report) writeChart(w io.Writer) error {
 	rows := r.chartRows()
 	if len(rows) == 0 {
@@ -109,7 +110,8 @@ func drawAxis(b *strings.Builder, bottom int) {
 	chartText(b, "faint", (chartLeft+chartRight)/2, bottom+42, "middle", "", "logarithmic; a dot is the median, its line ends at the longest")
 }
 
-// drawControl draws the control reader's median gap.
+// drawControl draws the median delivery gap of the control reader, which reads
+// outside any group.
 func drawControl(b *strings.Builder, bottom int, rows []*Row) {
 	var all []float64
 	for _, row := range rows {

@@ -13,8 +13,8 @@ type client struct {
 	name string
 	// commits lists the supported commit modes.
 	commits []commits
-	// start starts a member, which runs until it is stopped. ctx applies only
-	// to the start. Later errors go to m.fail.
+	// start starts a member, which runs until it is stopped. ctx limits only
+	// the startup. Errors after startup are passed to m.fail.
 	start func(ctx context.Context, m *member) (running, error)
 }
 
@@ -31,7 +31,7 @@ type running struct {
 	kill func() error
 }
 
-// commits is how a member commits.
+// A commits value selects how a member commits offsets.
 type commits string
 
 const (
@@ -103,7 +103,8 @@ func (m *member) revoke(partitions ...int32) {
 // gone reports that the member no longer owns the partitions.
 func (m *member) gone(partitions ...int32) { m.hears.own(m.name, partitions, false) }
 
-// committing reports the start of a commit. A call of committed must follow.
+// committing reports the start of a commit. The caller must report the result
+// with m.committed.
 func (m *member) committing() { m.hears.commitSent() }
 
 func (m *member) committed(err error) { m.hears.commitAnswered(err) }
@@ -114,7 +115,7 @@ func (m *member) commitFailed(err error) { m.hears.commitFailed(err) }
 // generation reports the member's generation, possibly with a delay.
 func (m *member) generation(n int32) { m.hears.reach(n) }
 
-// leads reports whether the member is the group leader. Not every client calls
+// leads records whether the member is the group leader. Not every client calls
 // it.
 func (m *member) leads(does bool) { m.hears.lead(m.name, does) }
 

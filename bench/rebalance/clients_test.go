@@ -33,7 +33,8 @@ func TestClientsJoinAndLeave(t *testing.T) {
 	}
 }
 
-// The same with another library's members beside ours, and with restarts of all members.
+// The assignkit client runs the scenarios that mix two libraries in one group,
+// and the scenarios that restart all members.
 func TestClientsBesideOthersAndInDeploys(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
 	list := clients(&javaLibrary{})
@@ -61,8 +62,8 @@ func TestClientsBesideOthersAndInDeploys(t *testing.T) {
 	}
 }
 
-// With a sentinel, a killed member's partitions move long before its session
-// ends.
+// A sentinel process reports a killed member's death, so its partitions move
+// long before the session timeout.
 func TestKilled(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
 	s := settings{Partitions: 6, Every: 10 * time.Millisecond, Heartbeat: 100 * time.Millisecond, Patience: 40 * time.Second}
@@ -99,7 +100,8 @@ func TestOutside(t *testing.T) {
 	}
 }
 
-// A mixed scenario fails without its second client.
+// A scenario that mixes two client libraries fails if the second client is
+// missing.
 func TestNobodyBeside(t *testing.T) {
 	if _, err := scenarios[4].runOnce(t.Context(), nil, new(client), nil, settings{}, 0); err == nil {
 		t.Error("it began")

@@ -28,9 +28,9 @@ func withCluster(ctx context.Context, brokers int, do func(*kafkatest.Cluster) e
 	}}))
 }
 
-// A shim stands in for [testing.TB], so that kafkatest works outside a test.
-// Fatal errors panic with a failure. Methods that kafkatest does not use panic
-// too.
+// A shim implements [testing.TB], so that kafkatest works outside a test. A
+// fatal error causes a panic with a value of type [failure]. Methods that
+// kafkatest does not use are not implemented, and panic too.
 type shim struct {
 	testing.TB
 	ctx      context.Context

@@ -34,9 +34,9 @@ func crashScenario(c crash, runs int, takes time.Duration) scenario {
 	return sc
 }
 
-// adapt applies the crash's heartbeat interval, unless one is already set. The
-// settling time stays the same, because a new topic on three brokers delivers
-// nothing for about a second.
+// adapt applies the scenario's heartbeat interval, unless s already sets an
+// interval. It does not shorten the wait for a stable group, because a new
+// topic on three brokers delivers nothing for about a second.
 func (c *crash) adapt(s settings) settings {
 	if c.heartbeat > 0 && s.Heartbeat == 0 {
 		s.Heartbeat, s.Quiet = c.heartbeat, s.quiet()

@@ -20,8 +20,9 @@ func crowdSettings(s settings) settings {
 	return s
 }
 
-// crowd adds a member to a large group. The overload starts only once the group
-// has settled, which keeps a run short.
+// crowd adds a member to a large group while the CPU is overloaded. The
+// overload starts only once the initial group is stable, which keeps a run
+// short.
 func crowd(g *stage, run int) (err error) {
 	for i := range g.settings.Members {
 		if err := g.start(fmt.Sprint("m", i+1)); err != nil {

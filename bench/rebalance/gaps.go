@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A window lasts from a change to the group until the group has settled.
+// A window is the period from a change to the group until the group is stable
+// again.
 type window struct{ from, to time.Time }
 
 // A silence is a partition's longest gap between deliveries in one window.

@@ -61,7 +61,7 @@ func TestBeyond(t *testing.T) {
 			}
 		})
 	}
-	// Splitting a window changes the sum only by the usual gap.
+	// With a usual gap of 0, splitting a time window does not change the sum.
 	list := []delivery{at(120, "a", 0, 1), at(280, "a", 0, 2)}
 	next := window{w.to, time.UnixMilli(300)}
 	if got := beyond(list, w, 0) + beyond(list, next, 0); got != beyond(list, window{w.from, next.to}, 0) {

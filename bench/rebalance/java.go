@@ -17,14 +17,14 @@ import (
 //go:embed driver/Member.java
 var memberSource []byte
 
-// errNoJava says that Java's client is left out.
+// errNoJava means that the Java client cannot be run, and so is not measured.
 var errNoJava = errors.New("java's client cannot be run")
 
-// A javaLibrary is driver/Member.java, compiled against the brokers' jars by
-// open.
+// A javaLibrary holds the compiled driver/Member.java. Its open method compiles
+// that file against the brokers' jars.
 type javaLibrary struct{ classes, classPath string }
 
-// open compiles the program.
+// open compiles driver/Member.java.
 func (j *javaLibrary) open(ctx context.Context) (err error) {
 	if j.classes, j.classPath, err = kafkatest.Compile(ctx, "Member.java", memberSource); err != nil {
 		return fmt.Errorf("%w: %w", errNoJava, err)

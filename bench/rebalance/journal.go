@@ -10,7 +10,7 @@ import (
 // A delivery is a record that has reached a handler, or the control reader.
 type delivery struct {
 	at        time.Time
-	member    string // "" is the control reader
+	member    string // empty for the control reader, which is not a group member
 	partition int32
 	offset    int64
 }
@@ -25,7 +25,7 @@ type journal struct {
 	control    []delivery
 	last       []delivery                // latest delivery to a member, by partition
 	owned      map[string]map[int32]bool // by member
-	changed    time.Time                 // last change of owned
+	changed    time.Time                 // when partition ownership last changed
 	callbacks  int
 	generation int32  // the highest generation that any member reported
 	led        string // the leader, or "" if unknown
@@ -68,7 +68,7 @@ func (j *journal) own(member string, partitions []int32, mine bool) {
 	}
 }
 
-// reach notes a generation that a member is in.
+// reach records that a member has joined the given generation.
 func (j *journal) reach(generation int32) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -282,7 +282,7 @@ func backlog(l load, t *tally, started time.Time) (usage, error) {
 	return usage{Took: took, Records: l.Each * int64(l.Partitions)}, nil
 }
 
-// A cost is the result of one reader in one round.
+// A cost holds one reader's CPU time and throughput in one benchmark round.
 type cost struct {
 	cpu  float64 // nanoseconds a record
 	rate float64 // records a second

@@ -35,9 +35,10 @@ func main() {
 	os.Exit(code)
 }
 
-// play runs a child process's role and exits. A child is a sentinel, a member,
-// a throughput reader or a CPU burner. In the parent process, play returns at
-// once.
+// play checks whether this process is a child of the benchmark. If so, it runs
+// the child's task and exits. A child is a group member, a sentinel that
+// reports a member's death, a throughput reader or a CPU burner. In the parent
+// process, play returns at once.
 func play() {
 	sentinel.Main()
 	if text := os.Getenv(memberVariable); text != "" {

@@ -88,7 +88,7 @@ func sample() *Report {
 	return r
 }
 
-// once returns a run with one window.
+// once returns the results of a run that measured one group change.
 func once(moved, apart []float64, control float64) Run {
 	return Run{Kept: []float64{control}, Moved: moved, Apart: apart, Control: []float64{control}}
 }

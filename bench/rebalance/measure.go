@@ -79,7 +79,8 @@ func (m *runner) run(ctx context.Context, cluster *kafkatest.Cluster, legs []leg
 	return nil
 }
 
-// openJava compiles the Java member. Starting the brokers has fetched the jars.
+// openJava compiles the Java member. The jars were downloaded when the brokers
+// started.
 func (m *runner) openJava(ctx context.Context) error {
 	if m.java.classes != "" {
 		return nil
@@ -157,8 +158,8 @@ func (m *runner) failovers(ctx context.Context, cluster *kafkatest.Cluster) erro
 	return nil
 }
 
-// once runs do and adds its result to a row, unless an earlier run of the row
-// failed.
+// once calls the given function and adds its result to a row of the report. It
+// does nothing if an earlier run for that row failed.
 func (m *runner) once(ctx context.Context, row *Row, run int, do func() (Run, error)) error {
 	if row.Problem != "" {
 		return nil

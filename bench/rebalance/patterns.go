@@ -32,7 +32,7 @@ const (
 // topics.
 type follower struct {
 	name  string
-	waits time.Duration // interval of automatic refreshes, if it relies on them
+	waits time.Duration // interval of automatic metadata refreshes, if the client relies on them
 	asks  int           // number of members that refresh explicitly
 	start func(f *following, pattern string) (followed, error)
 }
@@ -50,7 +50,7 @@ var followers = []follower{
 	{"franz-go, asked in all members", 0, patternMembers, followFranz},
 }
 
-// A Pattern holds one follower's results.
+// A Pattern holds the times that one client took to discover new topics.
 type Pattern struct {
 	Client  string    `json:"client"`
 	Times   []float64 `json:"times"` // ms per run, until every new partition has delivered
@@ -185,7 +185,8 @@ func (m *runner) patterns(ctx context.Context, brokers []string, runs int) error
 	return nil
 }
 
-// followers returns the followers that -client selects.
+// followers returns the clients with pattern subscriptions that the -client
+// flag selects.
 func (m *runner) followers() []follower {
 	return slices.DeleteFunc(slices.Clone(followers), func(w follower) bool {
 		return !m.options.client.MatchString(w.name)

@@ -69,7 +69,7 @@ func (o *options) on(brokers int, client string) bool {
 	return o.brokers == strconv.Itoa(brokers)
 }
 
-// plan returns the selected legs in order.
+// plan returns the parts of the benchmark that the flags select, in order.
 func (m *runner) plan() ([]leg, error) {
 	var legs []leg
 	o := m.options
@@ -106,7 +106,8 @@ func (m *runner) plan() ([]leg, error) {
 	return legs, nil
 }
 
-// planScenario returns a scenario's leg, or nil if no selected client fits it.
+// planScenario plans one scenario on the given number of brokers. It returns
+// nil if none of the selected clients takes part.
 func (m *runner) planScenario(sc *scenario, brokers int) *leg {
 	if sc.application && brokers > 1 && m.options.brokers == "" {
 		return nil
@@ -132,8 +133,8 @@ func (m *runner) planFailover() leg {
 	return l
 }
 
-// commitModes returns how many of a client's commit modes the failover
-// measures.
+// commitModes returns how many of a client's commit modes are tested in the
+// failover scenario.
 func (m *runner) commitModes(c *client) int {
 	if m.options.quick {
 		return 1
@@ -164,7 +165,8 @@ func scenarioNames() string {
 	return strings.Join(append(names, protocolGapsName, protocolRequestsName), ", ")
 }
 
-// announce prints the legs and their estimated durations.
+// announce prints the planned parts of the benchmark and their estimated
+// durations.
 func (m *runner) announce(legs []leg) {
 	if m.options.quick {
 		m.say("-quick leaves out %s unless -scenario is given, three brokers unless -brokers is, other clients unless -client is, and most runs, "+

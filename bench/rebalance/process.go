@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// patience is how long a member has to leave.
+// patience is the timeout for a member to leave the group.
 const patience = time.Minute
 
 // A processMember is a member in a child process. It leaves when its stdin

@@ -21,14 +21,15 @@ const (
 const (
 	brokerInterval = 5 * time.Second // the default of group.consumer.heartbeat.interval.ms
 
-	// A cycle is a leave and a join.
+	// In one cycle, one member leaves and another joins.
 	gapCycles, javaGapCycles = 10, 4
 	gapCycleTakes            = 18 * time.Second
 	formingTakes             = 15 * time.Second
 )
 
-// protocolScenarios describes the leave and the join of a cycle, in that order.
-// They have no play function, because one group goes through all cycles.
+// protocolScenarios describes two scenarios: first a member leaves, then
+// another joins. Their play fields are nil, because one long-lived group
+// alternates between the two.
 var protocolScenarios = []scenario{
 	protocolScenario("consumer-leave", "one of three members leaves"),
 	protocolScenario("consumer-join", "a third member joins"),
@@ -98,7 +99,7 @@ type trial struct {
 	settings settings
 
 	stage *stage
-	total Run // results over all windows
+	total Run // combined results of the group's whole run
 	err   error
 }
 

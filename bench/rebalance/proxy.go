@@ -113,7 +113,7 @@ func relay(from, to net.Conn, edit func(frame []byte) []byte) {
 	}
 }
 
-// during returns the requests of a window.
+// during returns the requests that were sent within the time window w.
 func (p *proxy) during(w window) []request {
 	p.mu.Lock()
 	defer p.mu.Unlock()

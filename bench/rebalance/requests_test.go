@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// A client reaches the coordinator at the address in a response.
+// A client takes the coordinator's address from a response. Its requests to
+// that address must still go through the proxy.
 func TestProxySeesRequestsToTheCoordinator(t *testing.T) {
 	p, err := startProxy(embeddedtest.Start(t, embedded.Options{Brokers: 1}).Addrs()[0])
 	if err != nil {

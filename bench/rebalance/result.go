@@ -6,15 +6,15 @@ import (
 )
 
 // A Run holds the results of one run of a scenario. Its lists hold each
-// partition's longest gap per window, in milliseconds.
+// partition's longest delivery gap in each [window], in milliseconds.
 type Run struct {
 	Kept    []float64 `json:"kept"`              // partitions that kept their owner
 	Moved   []float64 `json:"moved,omitempty"`   // partitions that moved, except those in Apart
 	Apart   []float64 `json:"apart,omitempty"`   // partitions that left a member in roles.apart
 	Waiting []float64 `json:"waiting,omitempty"` // the partition with synchronous commits
 	Control []float64 `json:"control"`           // the control reader's longest gap per window
-	// Excess and MovedExcess are the most by which a gap in Kept or Moved
-	// exceeds the control reader's in the same window.
+	// Excess is the largest amount by which a gap in Kept exceeds the control
+	// reader's gap in the same window. MovedExcess is the same for Moved.
 	Excess      float64 `json:"excess"`
 	MovedExcess float64 `json:"moved_excess"`
 
@@ -22,7 +22,7 @@ type Run struct {
 	// partition-seconds. It sums the time by which each delivery gap exceeds
 	// the control reader's longest gap.
 	Ownerless float64 `json:"ownerless"`
-	Rounds    int     `json:"rounds"` // generations that began in the windows
+	Rounds    int     `json:"rounds"` // generations that began during the measurement
 
 	Repeated    int `json:"repeated"`    // deliveries of records that had been delivered before
 	Lost        int `json:"lost"`        // records that were never delivered
@@ -49,8 +49,8 @@ type roles struct {
 	apart []string // partitions that move away from these members go into Run.Apart
 }
 
-// add records one window's gaps. members and control hold deliveries by
-// partition.
+// add records the delivery gaps within one time window. The members and control
+// arguments hold deliveries by partition.
 func (r *Run) add(w window, members, control [][]delivery, special roles) {
 	noise := longest(silences(control, w))
 	var kept, moved float64
@@ -100,7 +100,7 @@ func (r *Row) collect(of func(*Run) []float64) []float64 {
 	return all
 }
 
-// Selectors for collect.
+// These functions select a list for [Row.collect].
 func ofKept(r *Run) []float64    { return r.Kept }
 func ofMoved(r *Run) []float64   { return r.Moved }
 func ofApart(r *Run) []float64   { return r.Apart }
@@ -124,7 +124,8 @@ func (r *Row) sum(of func(*Run) int) int {
 	return total
 }
 
-// A Load holds one reader's costs, with a value per round.
+// A Load holds one reader's CPU time and throughput, with a value for each
+// benchmark round.
 type Load struct {
 	Client  string    `json:"client"`
 	CPU     []float64 `json:"cpu"`            // nanoseconds per record
@@ -133,7 +134,7 @@ type Load struct {
 	Problem string    `json:"problem,omitempty"`
 }
 
-// Selectors for medianRatio.
+// These functions select the figure that [medianRatio] compares.
 func ofCPU(l *Load) []float64  { return l.CPU }
 func ofSent(l *Load) []float64 { return l.Sent }
 

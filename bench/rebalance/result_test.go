@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// ticks are deliveries each 10 ms from one time to another.
+// ticks returns a delivery for every 10 ms between the two times.
 func ticks(member string, partition int32, from, to int) []delivery {
 	var list []delivery
 	for ms := from; ms <= to; ms += 10 {
@@ -46,7 +46,7 @@ func TestRunAddsWindows(t *testing.T) {
 	if r.Excess != 30 || r.MovedExcess != 40 {
 		t.Errorf("%v and %v ms above control, want 30 and 40", r.Excess, r.MovedExcess)
 	}
-	if math.Abs(r.Ownerless-0.36) > 1e-9 { // 40, 290 and 30 ms
+	if math.Abs(r.Ownerless-0.36) > 1e-9 { // the three long gaps exceed the baseline by 40, 290 and 30 ms
 		t.Errorf("%v partition-seconds without an owner, want 0.36", r.Ownerless)
 	}
 	r = Run{}

@@ -13,7 +13,7 @@ type scenario struct {
 	name, title string
 	play        func(g *stage, run int) error
 
-	ours, others effort // if others is zero, only assignkit runs
+	ours, others effort // run counts for assignkit and for other clients; other clients are skipped if theirs is zero
 	without      string // an excluded client
 	deploy       bool   // use options.deploys as the settings
 	beside       bool   // members of another library take part
@@ -132,8 +132,9 @@ func slow(g *stage, run int) error {
 	return g.watch(func() error { return g.start("c") })
 }
 
-// beside adds a member to a mixed group, which assignkit leads because it joins
-// first. The other library commits on revoke, so no record should repeat.
+// beside adds a member to a group that mixes two client libraries. The
+// assignkit member joins first, so it is the leader. The other library commits
+// on revoke, so no record should repeat.
 func beside(g *stage, run int) error {
 	if err := g.start("a"); err != nil {
 		return err
@@ -167,7 +168,8 @@ func (g *stage) ready(run int) error {
 	return g.phase(run)
 }
 
-// runOnce runs a scenario once. Only mixed groups need the other client.
+// runOnce runs a scenario once. The second client may be nil, unless the
+// scenario mixes two libraries in one group.
 func (sc *scenario) runOnce(ctx context.Context, brokers []string, c, other *client, s settings, run int) (Run, error) {
 	if sc.beside && other == nil {
 		return Run{}, errors.New("there is no client to play beside this one")

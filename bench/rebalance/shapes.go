@@ -14,11 +14,11 @@ type shape struct {
 	partitions  int32
 	size        int     // bytes per value
 	zstd        bool    // values are JSON, and batches are compressed
-	share       float64 // number of records in the backlog, relative to the first shape
+	share       float64 // number of records in the backlog, relative to shapes[0]
 	run         int64   // records that are produced to one partition in a row
 	rate        int     // records a second that arrive during the measurement; 0 for a backlog
 
-	round time.Duration // estimate for one round of all readers
+	round time.Duration // estimated time to run every reader once
 }
 
 // shapes lists the throughput workloads in the order in which they are
@@ -55,10 +55,11 @@ const (
 	loadReader   = "assignkit measuring load"
 )
 
-// quickPartitions is the most partitions that a shape has with -quick.
+// quickPartitions limits a throughput workload's partition count when -quick is
+// set.
 const quickPartitions = 50
 
-// A Shape holds the results of one shape.
+// A Shape holds the results of one throughput workload.
 type Shape struct {
 	Name       string        `json:"name"`
 	Partitions int32         `json:"partitions"`
@@ -68,7 +69,7 @@ type Shape struct {
 	Loads      []Load        `json:"loads"`
 }
 
-// readers returns the readers that are measured in this shape.
+// readers returns the names of the readers that are measured on this workload.
 func (s *shape) readers() []string {
 	switch {
 	case s.rate > 0:
@@ -83,7 +84,8 @@ func (s *shape) readers() []string {
 	return all
 }
 
-// load returns the shape's load, without a reader and a group.
+// load describes the records to read in this workload. It leaves the Reader and
+// Group fields unset.
 func (s *shape) load(o *options, brokers []string) load {
 	l := load{Brokers: brokers, Partitions: s.partitions, Size: s.size, Zstd: s.zstd, Run: s.run, Rate: s.rate}
 	if o.quick {
@@ -102,12 +104,12 @@ func (s *shape) load(o *options, brokers []string) load {
 	return l
 }
 
-// wantedShapes returns the shapes that the command line selects.
+// wantedShapes returns the throughput workloads that the command line selects.
 func (o *options) wantedShapes() []shape {
 	return slices.DeleteFunc(slices.Clone(shapes), func(s shape) bool { return !o.wants(s.name) })
 }
 
-// throughput measures shapes one after the other.
+// throughput measures the given workloads one after the other.
 func (m *runner) throughput(ctx context.Context, brokers []string, list []shape, rounds int) error {
 	for i := range list {
 		s := &list[i]
@@ -132,7 +134,7 @@ func (m *runner) throughput(ctx context.Context, brokers []string, list []shape,
 	return nil
 }
 
-// takeTurns runs each reader of a shape once per round.
+// takeTurns runs each reader of a throughput workload once per round.
 func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([]Load, error) {
 	names := s.readers()
 	loads := make([]Load, len(names))
@@ -164,7 +166,8 @@ func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([
 	return loads, nil
 }
 
-// shape returns the results of a shape, which are empty if it was not measured.
+// shape returns the results of the named throughput workload. They are empty if
+// the workload was not measured.
 func (r *Report) shape(name string) Shape {
 	if i := slices.IndexFunc(r.Shapes, func(s Shape) bool { return s.Name == name }); i >= 0 {
 		return r.Shapes[i]
@@ -172,8 +175,8 @@ func (r *Report) shape(name string) Shape {
 	return Shape{}
 }
 
-// shapeTables returns a table for each shape but the first, which loadTable
-// prints with Sarama's readers.
+// shapeTables returns a table for each throughput workload except the first.
+// That workload also has Sarama's readers, and loadTable prints it.
 func (r *Report) shapeTables() []table {
 	var all []table
 	for _, s := range shapes[1:] {

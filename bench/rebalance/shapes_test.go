@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// Every shape runs on a cluster in this process. Speed is not checked.
+// The throughput workloads run on an in-process cluster. Speed is not checked.
 func TestShapes(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
 	m := &runner{options: &options{quick: true, records: 2400}, report: &Report{}, progress: io.Discard}
@@ -45,7 +45,7 @@ func TestShapeSelection(t *testing.T) {
 	}
 }
 
-// The page says that values compress to about a fifth.
+// Record values compress to about a fifth of their size, as documented.
 func TestValuesCompress(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var batch []byte

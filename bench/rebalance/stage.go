@@ -19,7 +19,7 @@ type settings struct {
 	Heartbeat  time.Duration `json:"heartbeat"`         // 0: the client's default
 	Slow       time.Duration `json:"slow,omitempty"`    // how long a slow revoke callback takes
 	Members    int           `json:"members,omitempty"` // group size, in scenarios that vary it
-	Quiet      time.Duration `json:"quiet,omitempty"`   // see quiet
+	Quiet      time.Duration `json:"quiet,omitempty"`   // time without changes until a group counts as stable
 	Patience   time.Duration `json:"patience"`          // timeout for a group to settle
 
 	Overload int `json:"overload,omitempty"` // busy threads per core in the scenario "crowd"
@@ -74,7 +74,7 @@ type stage struct {
 	control    *control
 	members    []*actor
 	windows    []window
-	generation int32  // the generation at the start of the first window
+	generation int32  // the generation when measuring began
 	pool       *Pool  // nil without workers
 	proxy      *proxy // if set, members connect through it
 }
@@ -85,7 +85,8 @@ type actor struct {
 	running
 }
 
-// runs numbers the stages of this process.
+// runs counts the benchmark runs of this process, so that each gets its own
+// number.
 var runs atomic.Int64
 
 // openStage connects to the brokers for one run. The caller must close the
@@ -139,7 +140,8 @@ func (g *stage) start(names ...string) error {
 	return nil
 }
 
-// launch completes m with the stage's settings and starts it.
+// launch fills in the member's remaining settings from g, and starts the
+// member.
 func (g *stage) launch(c *client, m *member) error {
 	m.brokers, m.group, m.topic, m.heartbeat, m.hears = g.brokers, g.topic, g.topic, g.settings.Heartbeat, g.journal
 	m.guards, m.application = g.guards, g.app
@@ -225,7 +227,8 @@ func (g *stage) phase(run int) error {
 	return g.sleep(time.Duration((part - float64(int(part))) * float64(g.settings.heartbeat())))
 }
 
-// watch calls do, and records a window from then until the group has settled.
+// watch calls a function that changes the group. It records the time window
+// from that call until the group is stable again.
 func (g *stage) watch(do func() error) error {
 	if len(g.windows) == 0 {
 		g.generation = g.journal.counters().generation
@@ -351,7 +354,7 @@ func (g *stage) committed() ([]int64, error) {
 // close stops the members, the producer and the control reader, and deletes the
 // topic.
 func (g *stage) close() {
-	_ = g.stopAll() // finish has reported any error that matters
+	_ = g.stopAll() // the finish method has already returned any relevant error
 	if g.proxy != nil {
 		g.proxy.close()
 	}

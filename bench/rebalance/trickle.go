@@ -11,12 +11,12 @@ import (
 // A countingDialer counts the bytes that are written to its connections.
 type countingDialer struct{ sent atomic.Int64 }
 
-// Dial is for Sarama.
+// Dial opens a connection for Sarama.
 func (d *countingDialer) Dial(network, addr string) (net.Conn, error) {
 	return d.DialContext(context.Background(), network, addr)
 }
 
-// DialContext is for franz-go.
+// DialContext opens a connection for franz-go.
 func (d *countingDialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	c, err := (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, network, addr)
 	if err != nil {

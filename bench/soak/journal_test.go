@@ -43,9 +43,9 @@ const (
 	lost       = "lost"       // OnLost
 	killed     = "killed"     // a member's process is gone after SIGKILL
 	rebalanced = "rebalanced" // a member completed a generation
-	sampled    = "sampled"    // a resident measured itself
-	noted      = "noted"      // an event that the report counts, by Text
-	failed     = "failed"     // something that fails the run, in Text
+	sampled    = "sampled"    // a long-lived member measured its resource usage
+	noted      = "noted"      // an event that the report counts; Text names it
+	failed     = "failed"     // an error that fails the run; Text describes it
 )
 
 // readJournals merges the journals of a directory in order of time.

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Gauges of a sample.
+// Names of the values that a long-lived member measures about itself.
 const (
 	heap        = "live heap, KiB"
 	rss         = "resident set, KiB"
@@ -17,18 +17,19 @@ const (
 	partitions  = "partitions owned"
 )
 
-// allowance is how far the median of a gauge may rise from the second quarter of a run to the last; the first is warm-up. It leaves room for
-// a member to own a partition or two more, on one more broker, as the topic grows.
+// allowance limits how far each gauge's median may rise from the second quarter
+// of a run to the last. The first quarter is warm-up. As the topic grows, the
+// limits allow a member one or two more partitions, on one more broker.
 var allowance = map[string]int64{heap: 512, rss: 8 << 10, goroutines: 6, descriptors: 3}
 
-// A verdict is what the journals show.
+// A verdict holds the faults and statistics found in the journals.
 type verdict struct {
 	faults []string
 	counts map[string]int
 	trends []string // rows of a table
 }
 
-// judge checks entries that are in order of time.
+// judge runs all checks on the journal entries, which must be sorted by time.
 func judge(entries []entry) *verdict {
 	v := &verdict{counts: map[string]int{}}
 	generations := map[int32]bool{}
@@ -67,7 +68,8 @@ func (v *verdict) fault(e entry, format string, args ...any) {
 	v.faults = append(v.faults, fmt.Sprintf("at %d %s: ", e.At, e.Member)+fmt.Sprintf(format, args...))
 }
 
-// checkDelivery wants every acknowledged record handled, with the value and at the position that the producer saw.
+// checkDelivery checks that every acknowledged record was handled, with the
+// value, partition and offset that the producer recorded.
 func (v *verdict) checkDelivery(entries []entry) {
 	key := func(e entry) [3]int64 { return [3]int64{int64(e.Partition), e.Offset, e.Record} }
 	first := map[[3]int64]time.Duration{}
@@ -94,14 +96,16 @@ func (v *verdict) checkDelivery(entries []entry) {
 	v.counts["seconds that a record waited at most"] = int(slices.Max(waits).Round(time.Second).Seconds())
 }
 
-// checkRepeats allows a record to be handled again only if its last handler had no chance to commit: it was killed or lost the partition.
-// The one exception is a record that workers finished after an unfinished one.
-// An owner without workers ignores that part of a commit.
+// checkRepeats reports records that were handled twice without good reason. A
+// repeat is allowed if the previous owner could not commit, because it was
+// killed or lost the partition. It is also allowed if workers finished the
+// record out of order and a later owner has no workers. Such an owner ignores
+// the out-of-order records listed in a commit.
 func (v *verdict) checkRepeats(entries []entry) {
 	type tenure struct {
 		member  string
 		unclean bool
-		ignored bool // by a later owner without workers
+		ignored bool // a later owner without workers ignored these out-of-order records
 	}
 	ends, afterGap := map[int32]int64{}, map[int32][]*tenure{}
 	current, last := map[int32]*tenure{}, map[[2]int64]*tenure{}
@@ -143,8 +147,10 @@ func (v *verdict) checkRepeats(entries []entry) {
 	}
 }
 
-// checkOwners wants at most one owner of a partition at any time, from OnAssign to OnRevoke, OnLost or death, and every call of a handler
-// within that time. A member without workers keeps offset order.
+// checkOwners checks that a partition has at most one owner at any time.
+// Ownership lasts from OnAssign until OnRevoke, OnLost or the member's death.
+// Every handler call must fall within that period. A member without workers
+// must handle records in offset order.
 func (v *verdict) checkOwners(entries []entry) {
 	owners, next := map[int32]entry{}, map[int32]int64{}
 	for _, e := range entries {
@@ -182,7 +188,8 @@ func (v *verdict) checkOwners(entries []entry) {
 	}
 }
 
-// checkGrowth compares medians, which the spike of a rebalance does not move.
+// checkGrowth checks for resource leaks. It compares medians, so that a brief
+// spike during a rebalance does not count.
 func (v *verdict) checkGrowth(entries []entry) {
 	samples := map[string][]entry{}
 	for _, e := range entries {

@@ -32,10 +32,10 @@ import (
 const (
 	topic, group = "soak", "soak"
 
-	roleVariable = "SOAK_ROLE" // a role as JSON
+	roleVariable = "SOAK_ROLE" // passes a member's configuration as JSON
 	dirVariable  = "SOAK_DIR"
-	pidFile      = "plugin.pid"  // of the plugin process that was asked last
-	trapFile     = "plugin.trap" // the next Assign removes it and dies
+	pidFile      = "plugin.pid"  // holds the pid of the plugin process that was called last
+	trapFile     = "plugin.trap" // if this file exists, the next Assign removes it and kills the plugin
 
 	revokeTimeout = 10 * time.Second
 )
@@ -46,7 +46,7 @@ func TestMain(m *testing.M) {
 	case os.Getenv("ASSIGNKIT_PLUGIN") != "":
 		plugin.Serve(mortal{dir})
 	case os.Getenv(roleVariable) != "":
-		runtime.MemProfileRate = 16 << 10 // the heap is too small for the default to show anything
+		runtime.MemProfileRate = 16 << 10 // the default rate takes too few samples of such a small heap
 		var r role
 		must(json.Unmarshal([]byte(os.Getenv(roleVariable)), &r))
 		must(r.consume(dir))
@@ -61,14 +61,15 @@ func must(err error) {
 	}
 }
 
-// now reads the clock that all processes of the machine share and that nobody can set.
+// now reads the monotonic clock, which all processes on the machine share.
 func now() time.Duration {
 	var t unix.Timespec
 	must(unix.ClockGettime(unix.CLOCK_MONOTONIC, &t))
 	return time.Duration(t.Nano())
 }
 
-// A journal is unbuffered, so that what was added survives SIGKILL. It is safe for concurrent use.
+// A journal is a log file of events. It is unbuffered, so its entries survive
+// SIGKILL. It is safe for concurrent use.
 type journal struct{ file *os.File }
 
 func newJournal(dir, name string) journal {
@@ -99,12 +100,12 @@ func (m mortal) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 type role struct {
 	Name     string
 	Instance string        // "" for a dynamic member
-	Resident bool          // it lives through the whole run and measures itself
-	Workers  int           // if not 0, it also prepares partitions and defers records
-	WarmUp   time.Duration // of OnPrepare; 0: random, up to 3 s
+	Resident bool          // the member is never restarted, and measures its resource usage
+	Workers  int           // if not 0, the member also uses OnPrepare and deferred acknowledgements
+	WarmUp   time.Duration // duration of OnPrepare; 0 means random, up to 3 s
 	Brokers  []string
 	Protocol consumer.GroupProtocol
-	Lock     string // of the plugin, which only the classic protocol has
+	Lock     string // the plugin's lock file; only the classic protocol uses a plugin
 }
 
 // consume runs a member until standard input ends.
@@ -144,7 +145,8 @@ func (r role) consume(dir string) error {
 	return c.Run(context.Background(), r.handler(j))
 }
 
-// handler takes as long as the record tells it to.
+// handler returns a handler that waits for the duration given in the record's
+// value.
 func (r role) handler(j journal) consumer.Handler {
 	return func(ctx context.Context, m *consumer.Message) (err error) {
 		e := entry{Kind: handled, Member: r.Name, Partition: m.Partition, Offset: m.Offset, Began: now()}
@@ -154,7 +156,7 @@ func (r role) handler(j journal) consumer.Handler {
 			return err
 		}
 		if e.Parallel {
-			work = cmp.Or(work, rand.N(time.Second)) // so that moves meet unfinished records
+			work = cmp.Or(work, rand.N(time.Second)) // so that records are in flight when partitions move
 			if rand.N(2) == 0 {
 				ack := m.Defer()
 				time.AfterFunc(work, func() { ack(j.addDeferred(ctx, e)) })
@@ -173,8 +175,9 @@ func (r role) handler(j journal) consumer.Handler {
 	}
 }
 
-// addDeferred adds a deferred record unless its context has ended. It reads the
-// clock first, as the partition may be gone right after the check.
+// addDeferred logs a record whose acknowledgement was deferred, unless its
+// context has ended. It reads the clock first, because the partition may be
+// revoked right after the context check.
 func (j journal) addDeferred(ctx context.Context, e entry) error {
 	e.At, e.Deferred = now(), true
 	if err := ctx.Err(); err != nil {
@@ -225,13 +228,16 @@ func (r role) observer(j journal) consumer.ObserverFunc {
 		case consumer.AssignorFailed, consumer.CoordinatorLost, consumer.CommitFailed, consumer.FetchRestarted,
 			consumer.GroupTrouble:
 			j.add(entry{Kind: noted, Member: r.Name, Text: fmt.Sprintf("%T", e)})
-		case consumer.OffsetOutOfRange, consumer.HandlerFailed, consumer.TopicRecreated: // nothing in the run gives cause for these
+		// These events should never occur in this test.
+		case consumer.OffsetOutOfRange, consumer.HandlerFailed, consumer.TopicRecreated:
 			j.add(entry{Kind: failed, Member: r.Name, Text: fmt.Sprintf("%T%+v", e, e)})
 		}
 	}
 }
 
-// measure samples the process every ten seconds. Every five minutes it writes profiles, which locate a leak without a second run.
+// measure samples the process's resource usage every ten seconds. Every five
+// minutes it writes pprof profiles, so that a leak can be located without a
+// second run.
 func (r role) measure(j journal, c *consumer.Consumer, dir string) {
 	for i := 1; ; i++ {
 		time.Sleep(10 * time.Second)

@@ -8,9 +8,10 @@ import (
 	"time"
 )
 
-// checkKeyOrder wants the records of one partition and key handled one at a
-// time and in offset order, across owners. Only a new owner may go back, and
-// only to a record that was handled before; checkRepeats judges that.
+// checkKeyOrder checks that records with the same partition and key are handled
+// one at a time in offset order, even across owners. Only a new owner may
+// return to a lower offset, and only to a record that was handled before.
+// checkRepeats decides whether such a repeat is allowed.
 func (v *verdict) checkKeyOrder(entries []entry) {
 	type key struct {
 		partition int32
@@ -36,8 +37,8 @@ func (v *verdict) checkKeyOrder(entries []entry) {
 	}
 }
 
-// checkPreparations wants each OnPrepare followed by exactly one OnAssign or
-// OnDiscard, unless the member is killed first.
+// checkPreparations checks that each OnPrepare is followed by exactly one
+// OnAssign or OnDiscard, unless the member is killed first.
 func (v *verdict) checkPreparations(entries []entry) {
 	type key struct {
 		member    string

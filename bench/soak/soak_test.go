@@ -23,11 +23,14 @@ var (
 	rejudge  = flag.Bool("rejudge", false, "run nothing, and judge what an earlier run left in -journals")
 )
 
-// roundTime is the time over which one round of disturbances is spread.
+// roundTime is the duration of one round of restarts, kills and other
+// disruptions.
 const roundTime = 450 * time.Second
 
 var (
-	slots = []string{"resident-a", "resident-b", "dynamic-a", "dynamic-b", "static"} // the first leads the group, and so hosts the plugin
+	// slots names the members. The first member leads the group, and so runs
+	// the assignor plugin.
+	slots = []string{"resident-a", "resident-b", "dynamic-a", "dynamic-b", "static"}
 	roles = map[string]role{
 		"resident-a": {Resident: true}, "resident-b": {Resident: true, Workers: workers},
 		"dynamic-b": {Workers: workers}, "static": {Instance: "static"},
@@ -101,7 +104,7 @@ func (s *stage) run(d time.Duration) {
 		time.Sleep(time.Until(began.Add(d * time.Duration(i+1) / time.Duration(n))))
 	}
 	stop()
-	client := s.cluster.Client() // without connections to brokers that have since been restarted
+	client := s.cluster.Client() // a new client has no stale connections to restarted brokers
 	s.await("the group to commit the end of every partition", func() bool { return s.drained(client) })
 	for _, slot := range slots {
 		s.stop(slot)
@@ -122,7 +125,8 @@ func (s *stage) rollMembers(int) {
 	}
 }
 
-// grow adds a partition, which is written to before the group knows of it.
+// grow adds a partition. The producer writes to it before the group discovers
+// it.
 func (s *stage) grow(int) {
 	s.note("partition added")
 	n := s.partitions.Load() + 1
@@ -134,8 +138,10 @@ func (s *stage) grow(int) {
 	s.partitions.Store(n)
 }
 
-// killMember kills the static member, whose successor takes its place, and a dynamic one, whose session has to expire.
-// With the consumer protocol, the static member's session has to expire too.
+// killMember kills and restarts the static member and a dynamic member. The
+// dynamic member's session has to expire. With the classic protocol, the
+// restarted static member takes over at once. With the consumer protocol, its
+// old session has to expire too.
 func (s *stage) killMember(int) {
 	for _, slot := range []string{"static", "dynamic-a"} {
 		s.note("member killed")
@@ -144,7 +150,8 @@ func (s *stage) killMember(int) {
 	}
 }
 
-// slowHandlers moves partitions while all handlers are busy: in turn for longer than a revocation waits, and for less.
+// slowHandlers moves partitions while all handlers are busy. In even rounds the
+// handlers outlast the revoke timeout. In odd rounds they finish before it.
 func (s *stage) slowHandlers(round int) {
 	work := []time.Duration{2 * revokeTimeout, revokeTimeout * 8 / 10}[round%2]
 	s.note(fmt.Sprintf("all handlers blocked for %v", work))
@@ -152,8 +159,8 @@ func (s *stage) slowHandlers(round int) {
 	s.restart("dynamic-b")
 }
 
-// moveBacklog has a member with workers join while the others' workers have a
-// backlog, so that commits carry records finished after an unfinished one.
+// moveBacklog adds a member with workers while the other members have a
+// backlog. Commits then list records that were finished out of order.
 func (s *stage) moveBacklog(int) {
 	s.note("member with workers joined during a backlog")
 	s.stop("dynamic-b")
@@ -161,7 +168,7 @@ func (s *stage) moveBacklog(int) {
 	s.launch("dynamic-b", role{Workers: workers}, assigned)
 }
 
-// callOffMoves stops a new member while it prepares its partitions.
+// callOffMoves stops a new member while its OnPrepare callback is running.
 func (s *stage) callOffMoves(int) {
 	s.note("member stopped during OnPrepare")
 	s.stop("dynamic-a")
@@ -169,12 +176,13 @@ func (s *stage) callOffMoves(int) {
 	s.restart("dynamic-a")
 }
 
-// killPlugin kills the leader's plugin between two calls, and its successor during one.
+// killPlugin kills the leader's plugin process while it is idle. It then kills
+// the replacement process during a call of Assign.
 func (s *stage) killPlugin(int) {
 	text, _ := os.ReadFile(filepath.Join(s.dir, pidFile))
 	pid, _ := strconv.Atoi(string(text))
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	for _, p := range s.members { // the pid may have been reused: only a member's child is ours
+	for _, p := range s.members { // the pid may have been reused, so kill it only if its parent is a member
 		if strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", p.cmd.Process.Pid)) && syscall.Kill(pid, syscall.SIGKILL) == nil {
 			s.note("plugin killed while idle")
 		}
@@ -202,7 +210,7 @@ func (s *stage) disturbBrokers(round int) {
 			return
 		}
 		s.note("coordinator's broker killed")
-		s.stop("dynamic-b") // its successor has to join a group that has no coordinator
+		s.stop("dynamic-b") // the restarted member has to join while the group has no coordinator
 		s.cluster.Kill(int(coordinator.ID()))
 		s.start("dynamic-b")
 		s.note("member restarted")

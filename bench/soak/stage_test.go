@@ -25,8 +25,8 @@ import (
 
 const (
 	firstPartitions = 15
-	perSecond       = 60 // records
-	keys            = 4  // of each partition
+	perSecond       = 60 // records produced per second
+	keys            = 4  // distinct keys per partition
 	workers         = 16
 	patience        = 3 * time.Minute
 )
@@ -39,7 +39,7 @@ type stage struct {
 	journal   journal
 	cluster   *kafkatest.Cluster
 	client    *kafkatest.Client
-	members   map[string]*process // by slot, which a restart keeps
+	members   map[string]*process // keyed by a member name that stays the same across restarts
 	starts    int
 
 	partitions atomic.Int32
@@ -63,7 +63,8 @@ func newStage(t *testing.T, dir string, protocol consumer.GroupProtocol) *stage 
 	}
 	s.cluster = kafkatest.Start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{
 		"min.insync.replicas": "2",
-		// Idle brokers compute little with these, and a busy machine does not make them look dead.
+		// These settings reduce the CPU use of idle brokers, and keep brokers
+		// from timing out on a busy machine.
 		"broker.heartbeat.interval.ms":       "2000",
 		"broker.session.timeout.ms":          "15000",
 		"controller.quorum.fetch.timeout.ms": "5000",
@@ -96,7 +97,8 @@ func (s *stage) note(what string) {
 	s.journal.add(entry{Kind: noted, Text: what})
 }
 
-// fail records a failure for the verdict. The run goes on.
+// fail writes a failure to the journal, to be reported at the end. The run
+// continues.
 func (s *stage) fail(format string, args ...any) {
 	s.journal.add(entry{Kind: failed, Text: fmt.Sprintf(format, args...)})
 }
@@ -110,8 +112,8 @@ func (s *stage) await(what string, done func() bool) {
 	}
 }
 
-// start starts a member and waits until it has been assigned partitions. The
-// processes of a slot take turns at having workers.
+// start starts a member and waits until it has been assigned partitions. On
+// each restart, the member alternates between running with and without workers.
 func (s *stage) start(slot string) {
 	r := roles[slot]
 	if last := s.members[slot]; last != nil {
@@ -120,7 +122,8 @@ func (s *stage) start(slot string) {
 	s.launch(slot, r, assigned)
 }
 
-// launch starts a member and waits for a kind of entry in its journal.
+// launch starts a member and waits until its journal has an entry of the given
+// kind.
 func (s *stage) launch(slot string, r role, kind string) {
 	s.starts++
 	r.Protocol = s.protocol
@@ -202,7 +205,7 @@ func (s *stage) send(n int64, work time.Duration) {
 			Value: sarama.StringEncoder(fmt.Sprintf("%-80d %19d", id, work)),
 		})
 	}
-	s.client.Producer.SendMessages(batch) // those that fail keep their offset of -1
+	s.client.Producer.SendMessages(batch) // records that fail keep their offset of -1
 	for _, m := range batch {
 		if m.Offset < 0 {
 			s.journal.add(entry{Kind: noted, Text: "record not acknowledged"})
@@ -212,7 +215,8 @@ func (s *stage) send(n int64, work time.Duration) {
 	}
 }
 
-// replicated reports whether all replicas are in sync, so that the next broker may go.
+// replicated reports whether all replicas are in sync, so that the next broker
+// can be stopped safely.
 func (s *stage) replicated() bool {
 	for _, name := range []string{topic, "__consumer_offsets"} {
 		if s.client.RefreshMetadata(name) != nil {

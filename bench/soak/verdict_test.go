@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// cleanRun has a hand-over from a to b, the death of b, and c repeating b's record.
+// cleanRun returns the journal of a run without faults. Member "a" hands a
+// partition to "b". Then "b" is killed, and "c" handles its last record again.
 func cleanRun() []entry {
 	run := []entry{
 		0:  {Kind: produced, Offset: 0, Record: 1},

@@ -13,14 +13,15 @@ const chartTitle = "99th percentile of end-to-end latency under uneven load"
 // The chart's layout, in pixels.
 const (
 	chartWidth = 720
-	chartLeft  = 210 // of the bars
+	chartLeft  = 210 // x coordinate at which the bars start
 	chartRight = 640
 	chartTop   = 76
 	chartBar   = 17
-	chartGap   = 14 // between workloads
+	chartGap   = 14 // vertical space between workloads
 )
 
-// chartStyle has the colours for dark pages. The shapes have those for light.
+// chartStyle has the colours for dark mode. The colours for light mode are
+// attributes of the SVG elements.
 const chartStyle = `<style>
 @media (prefers-color-scheme: dark) {
   .page { fill: #161b22 } .text { fill: #e6edf3 } .faint { fill: #9aa4af }
@@ -28,7 +29,7 @@ const chartStyle = `<style>
 }
 </style>`
 
-// chartColours has a colour for each setup that is drawn, and for other shapes.
+// chartColours holds the light-mode colours of the bars and the text.
 var chartColours = map[string]string{
 	"sticky": "#6e7781", "franz-go": "#8c959f", "load": "#bc4c00", "true-weights": "#0969da",
 	"text": "#1f2328", "faint": "#59636e",
@@ -41,7 +42,8 @@ type bar struct {
 	p99             float64
 }
 
-// drawChart draws the median p99 of each workload in the mode one-slot.
+// drawChart draws each workload's median p99 latency in the "one-slot" mode, in
+// which a member handles one record at a time.
 func drawChart(rows []row) (string, error) {
 	bars := chartBars(rows)
 	if len(bars) == 0 {

@@ -55,7 +55,8 @@ func (g *group) startFranz(m *member) error {
 	return nil
 }
 
-// MemberBalancer is called only on the leader, and so reveals it.
+// MemberBalancer records that this member is the group leader, because franz-go
+// calls it only on the leader.
 func (f *franzMember) MemberBalancer(
 	members []kmsg.JoinGroupResponseMember,
 ) (kgo.GroupMemberBalancer, map[string]struct{}, error) {

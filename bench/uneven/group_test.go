@@ -18,7 +18,7 @@ type group struct {
 	topic    string    // also the group's name
 	members  []*member // only the run's own goroutine uses the slice
 	running  sync.WaitGroup
-	draining chan struct{} // once it is closed, records cost nothing
+	draining chan struct{} // once this is closed, handlers no longer sleep
 
 	mu         sync.Mutex
 	began      time.Time
@@ -42,7 +42,7 @@ type member struct {
 }
 
 type partitionLog struct {
-	number  int // in the workload
+	number  int // the number by which the workload refers to this partition
 	owner   *member
 	records []record // by offset
 	lag     int
@@ -157,7 +157,8 @@ func (g *group) beginIfSettled() bool {
 	return true
 }
 
-// drain lets the members finish all records at once, and counts the lost ones.
+// drain lets the members finish the remaining records without sleeping. Records
+// that are never handled count as lost.
 func (g *group) drain() {
 	close(g.draining)
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(tick) {

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// realSlack is the longest delay in waking up that costs a slot no capacity.
+// realSlack is the longest scheduling delay, in seconds, that runs on a real
+// broker compensate for. Shorter delays do not reduce a member's throughput.
 const realSlack = 0.05
 
 // A limit is a first-in, first-out semaphore. It holds the time at which each
@@ -21,7 +22,8 @@ func (l limit) reserve(notBefore, seconds float64) float64 {
 	return l[i]
 }
 
-// handler returns m's handler, which sleeps for as long as the records cost.
+// handler returns m's handler, which sleeps for the records' simulated
+// processing time.
 func (g *group) handler(m *member) handler {
 	return func(ctx context.Context, partition int32, offsets ...int64) error {
 		timer := time.NewTimer(g.schedule(m, partition, offsets))
@@ -46,7 +48,8 @@ func (g *group) handler(m *member) handler {
 	}
 }
 
-// schedule returns how long the records take, with the wait for a slot.
+// schedule returns the records' processing time, including any wait imposed by
+// the concurrency limit.
 func (g *group) schedule(m *member, partition int32, offsets []int64) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()

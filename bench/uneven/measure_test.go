@@ -6,26 +6,27 @@ import (
 )
 
 const (
-	needsFrom = 15.0 // the second from which members needed are sampled
-	window    = 20.0 // the seconds that count as a run's start, and as its end
+	needsFrom = 15.0 // seconds until sampling of the required member count begins
+	window    = 20.0 // length in seconds of a run's first and last periods
 )
 
 // A result is what one run measured. Times are in seconds.
 type result struct {
 	p99      float64
-	p99Late  float64 // of the records that were produced after the first 20 s
-	p99Last  float64 // of the records that were unfinished 20 s before the end
+	p99Late  float64 // p99 latency of the records that were produced after the first 20 s
+	p99Last  float64 // p99 latency of the records that were unfinished 20 s before the end
 	moves    int
-	lastMove float64 // 0 without moves
+	lastMove float64 // time of the last partition move; 0 if nothing moved
 
-	needs     []float64 // members needed as reported, each second; 0: no report
+	needs     []float64 // required member count that the group reported each second; 0 if there was no report
 	trueNeeds []float64
 
 	repeated, lost int
-	timeline       string // if the scenario asks for it
+	timeline       string // empty unless scenario.trace is set
 }
 
-// sample notes the members needed, and writes the members to the timeline.
+// sample records how many members the group needs, and adds each member's state
+// to the timeline.
 func (g *group) sample(t float64) {
 	need, values := 0.0, make([]any, len(g.members))
 	for i, m := range g.members {
@@ -72,7 +73,8 @@ func (g *group) tracef(format string, args ...any) {
 	}
 }
 
-// finish ends the measurement. Unfinished records count with their age.
+// finish ends the measurement. An unfinished record's age counts as its
+// latency.
 func (g *group) finish() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -12,11 +12,12 @@ import (
 // A mode is a way in which an application handles records.
 type mode struct {
 	name string
-	// parallel is how many records a member handles at once. Each takes that
-	// many times longer, so a member's capacity is the same in every mode.
+	// parallel is how many records a member handles at once. Each record's
+	// processing time is multiplied by this number, so a member's capacity is
+	// the same in every mode.
 	parallel int
-	workers  bool // Config.Workers is the limit, and the handler has none
-	franz    bool // the setup franz-go has this mode too
+	workers  bool // Config.Workers limits concurrency, instead of a semaphore in the handler
+	franz    bool // franz-go is also measured in this mode
 	consume  func(context.Context, *consumer.Consumer, handler) error
 }
 

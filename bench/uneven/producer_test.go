@@ -14,8 +14,8 @@ import (
 // tick is the time between two writes of the producer.
 const tick = 100 * time.Millisecond
 
-// produce writes the workload's records, changes the members on time, and takes
-// a sample each second.
+// produce writes the workload's records, adds and removes members as scheduled,
+// and samples the group each second.
 func (g *group) produce(ctx context.Context) error {
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(g.brokers...), kgo.Dialer(embeddedtest.Dialer{}.DialContext),
@@ -47,8 +47,9 @@ func (g *group) produce(ctx context.Context) error {
 	return nil
 }
 
-// arrivals draws one tick's records. They arrive as a Poisson process, cost 50%
-// to 150% of the mean, and have distinct keys.
+// arrivals generates the random records for one tick. They arrive as a Poisson
+// process and have distinct keys. Each takes 50% to 150% of the mean processing
+// time.
 func (g *group) arrivals(r *rand.Rand, t float64) (records []*kgo.Record) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

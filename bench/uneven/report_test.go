@@ -28,7 +28,7 @@ var (
 
 const mostMembers = 24
 
-// A row is a scenario with the results of its seeds.
+// A row holds a scenario and its result for each seed.
 type row struct {
 	scenario
 	results []result
@@ -87,7 +87,8 @@ func selectScenarios(t *testing.T) (list []scenario) {
 	return list
 }
 
-// selectByName returns the items whose whole name matches, at least one.
+// selectByName returns the items whose whole name matches the pattern. It fails
+// the test if none matches.
 func selectByName[T fmt.Stringer](t *testing.T, all []T, pattern string) (list []T) {
 	t.Helper()
 	re, err := regexp.Compile("^(?:" + pattern + ")$")
@@ -105,8 +106,9 @@ func selectByName[T fmt.Stringer](t *testing.T, all []T, pattern string) (list [
 	return list
 }
 
-// measureRows measures rows in parallel and shows them in order. On virtual
-// time, only two rows are under way at once, so that the first appear early.
+// measureRows measures rows in parallel and prints them in order. On virtual
+// time, it measures only two rows at once, so that the first results are
+// printed early.
 func measureRows(t *testing.T, list []scenario, measure func(*testing.T, scenario) row, show func(row)) []row {
 	rows, done, started := make([]row, len(list)), make([]chan struct{}, len(list)), 0
 	for i := range list {
@@ -124,7 +126,8 @@ func measureRows(t *testing.T, list []scenario, measure func(*testing.T, scenari
 	return rows
 }
 
-// cores limits the runs on virtual time, each of which keeps a core busy.
+// cores is a semaphore that limits concurrent runs on virtual time, because
+// each run keeps a CPU core busy.
 var cores = make(chan struct{}, runtime.GOMAXPROCS(0))
 
 func runSeeds(t *testing.T, s scenario) row {

@@ -6,7 +6,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// reportedNeed returns the members that c says the group needs, or 0.
+// reportedNeed returns c's estimate of how many members the group needs, or 0.
 func reportedNeed(c *consumer.Consumer) float64 {
 	if load := c.Stats().Load; load != nil {
 		return load.MembersNeeded
@@ -14,7 +14,8 @@ func reportedNeed(c *consumer.Consumer) float64 {
 	return 0
 }
 
-// traceValue returns what the timeline prints for c, or nil.
+// traceValue formats c's load statistics for the timeline. It returns nil if c
+// has none.
 func traceValue(c *consumer.Consumer) any {
 	if l := c.Stats().Load; l != nil {
 		return fmt.Sprintf("measured %.2f, slots %d, slowdown %.2f, needed %.1f",

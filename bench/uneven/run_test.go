@@ -18,20 +18,21 @@ type scenario struct {
 	mode     mode
 	setup    setup
 	seed     uint64
-	length   time.Duration // 0: 90 s
-	strength int           // the members at full strength; 0: 6
+	length   time.Duration // defaults to 90 s
+	strength int           // the normal number of members; defaults to 6
 	trace    bool          // fills result.timeline
 	cluster  *cluster      // nil: an in-memory broker, on virtual time
 }
 
-// A cluster is a real Kafka that runs share.
+// A cluster is a real Kafka cluster that is shared by all runs.
 type cluster struct {
 	brokers []string
 	create  func(topic string)
 	topics  atomic.Int32
 }
 
-// newScenario looks a scenario up by its names. Its seed is 1.
+// newScenario returns the scenario with the named workload, mode and setup. Its
+// seed is 1.
 func newScenario(t *testing.T, workload, mode, setup string) scenario {
 	t.Helper()
 	return scenario{

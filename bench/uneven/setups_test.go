@@ -49,8 +49,8 @@ func withRules(path string) func(*group, *consumer.Config) error {
 	}
 }
 
-// withTrueWeights gives the solver the workload's own weights and speeds, twice
-// a second. It ignores backlogs and noise.
+// withTrueWeights gives the assignor the workload's exact partition weights and
+// member speeds, twice a second. These values ignore backlogs and random noise.
 func withTrueWeights(g *group, cfg *consumer.Config) error {
 	a, err := rules.New(rules.Config{
 		Name: "true-weights", Weight: "partition.signals.work", Capacity: `number(member.signals, "speed", 1)`,

@@ -22,7 +22,8 @@ func TestStickyLagsOnSkewedRates(t *testing.T) {
 	}
 }
 
-// The limits leave room for the order in which goroutines run.
+// The limits on latency and moves are generous, because results vary with
+// goroutine scheduling.
 func TestLoadKeepsUp(t *testing.T) {
 	for _, c := range []struct {
 		workload, mode string
@@ -44,12 +45,13 @@ func TestLoadKeepsUp(t *testing.T) {
 	}
 }
 
-// Runs differ by the order of goroutines, so the test takes the median of five.
+// Results vary with goroutine scheduling, so the test takes the median of five
+// runs.
 func TestSharedSlowdownNeedsNoMembers(t *testing.T) {
 	var results []result
 	for range 5 {
 		s := newScenario(t, "shared", "one-slot", "load")
-		s.length = 40 * time.Second // twice as slow from second 20
+		s.length = 40 * time.Second // processing takes twice as long after 20 s
 		results = append(results, run(t, s))
 	}
 	needs := median(results, func(r result) float64 { return slices.Max(r.needs) })

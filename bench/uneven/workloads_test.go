@@ -7,34 +7,37 @@ import (
 
 const (
 	partitions = 48
-	fleet      = 6     // the members that the workloads are sized for
+	fleet      = 6     // the number of members that the workloads are sized for
 	totalRate  = 450.0 // records per second
 	meanCost   = 0.010 // seconds per record
 	slowMember = 2
 
-	// targetUtilisation is how busy a needed member may be.
+	// targetUtilisation is the utilisation per member that is assumed when
+	// computing how many members are needed.
 	targetUtilisation = 0.8
 )
 
-// A workload defines the true load of a run. Times are seconds since the first
-// record. Partitions are numbered in the order of their first owners, so that a
-// seed gives every setup the same start.
+// A workload defines the actual load of a run. Times are seconds since the
+// first record. Partitions are numbered in the order of their first owners. For
+// a given seed, every assignor therefore starts with the same load on each
+// member.
 type workload struct {
 	rate     func(t float64, p int) float64      // records per second
-	cost     func(t float64, p int) float64      // mean member-seconds per record
+	cost     func(t float64, p int) float64      // mean processing time per record, in seconds
 	slowness func(t float64, member int) float64 // multiplies the cost
 
-	// batchCost is added to each batch, in member-seconds. Without batches it
-	// is added to each record. The true loads leave it out.
+	// batchCost is extra processing time per batch, in seconds. Without batches
+	// it is added to each record. The work and membersNeeded methods ignore it.
 	batchCost float64
-	// unlimited removes the handler's limit. Records then take their plain
-	// cost in every mode.
+	// unlimited removes the handler's concurrency limit. A record's processing
+	// time is then the same in every mode.
 	unlimited bool
-	// downstream, if set, replaces the handler's limit with six slots that all
-	// members share. It returns their slowness.
+	// downstream, if set, models a shared service that handles six calls at
+	// once. It replaces each member's own concurrency limit. It returns the
+	// factor by which the service is slowed at time t.
 	downstream func(t float64) float64
 
-	extra   int      // members at the start, beyond the full strength
+	extra   int      // initial members in addition to the normal number; may be negative
 	changes []change // in order of time
 }
 
@@ -46,7 +49,7 @@ type change struct {
 	leaderLeaves bool
 }
 
-// A profile turns the even workload into a named one.
+// A profile is a named modification of the evenly loaded base workload.
 type profile struct {
 	name  string
 	shape func(w *workload, d draw)
@@ -78,7 +81,7 @@ var profiles = []profile{
 	{"nolimit", func(w *workload, d draw) { w.rate, w.cost, w.unlimited = d.skewed, constant(0.015), true }},
 
 	// These profiles cover cases that the ones above do not.
-	{"bursts", func(w *workload, _ draw) { // 5 s of records arrive within one
+	{"bursts", func(w *workload, _ draw) { // five seconds' worth of records arrive within one second
 		w.rate = func(t float64, _ int) float64 { return step(math.Mod(t, 5) < 1, 5, 0) * totalRate / partitions }
 	}},
 	{"wave", func(w *workload, _ draw) { // each rate swings by 80 % in a minute
@@ -86,7 +89,7 @@ var profiles = []profile{
 			return (1 + 0.8*math.Sin(2*math.Pi*(t/60+float64(p/8)/fleet))) * totalRate / partitions
 		}
 	}},
-	{"tenant", func(w *workload, d draw) { // two partitions turn six times as costly
+	{"tenant", func(w *workload, d draw) { // after 30 s, two partitions take six times the mean processing time
 		w.cost = func(t float64, p int) float64 { return step(t >= 30 && d.rank[p] < 2, 6, 0.8) * meanCost }
 	}},
 	{"rolling", func(w *workload, d draw) {
@@ -96,7 +99,7 @@ var profiles = []profile{
 			w.changes = append(w.changes, change{at: at, join: 1}, change{at: at + 5, leave: []int{m}})
 		}
 	}},
-	{"sparse", func(w *workload, d draw) { // few records of 200 ms
+	{"sparse", func(w *workload, d draw) { // few records arrive, and each takes 200 ms
 		w.rate, w.cost = func(t float64, p int) float64 { return d.skewed(t, p) / 20 }, constant(20*meanCost)
 	}},
 	{"flush", func(w *workload, d draw) { w.rate, w.batchCost = d.skewed, meanCost/5 }},
@@ -117,10 +120,11 @@ func (p profile) workload(seed uint64) workload {
 	return w
 }
 
-// work returns the member-seconds that arrive for a partition each second.
+// work returns how many seconds of processing a partition needs per second.
 func (w workload) work(t float64, p int) float64 { return w.rate(t, p) * w.cost(t, p) }
 
-// membersNeeded returns the true need. No partition can use more than one.
+// membersNeeded returns how many members the workload actually needs. A
+// partition counts for at most one member.
 func (w workload) membersNeeded(t float64) (sum float64) {
 	for p := range partitions {
 		sum += min(1, w.work(t, p)/targetUtilisation)
@@ -145,7 +149,8 @@ func (d draw) shifted(t float64, p int) float64 {
 	return d.rates[p]
 }
 
-// costly makes eight partitions ten times as costly, and keeps the mean.
+// costly makes records of eight partitions take ten times as long as the
+// others. The mean processing time is unchanged.
 func (d draw) costly(_ float64, p int) float64 {
 	if d.rank[p] < 8 {
 		return 4 * meanCost
@@ -153,7 +158,8 @@ func (d draw) costly(_ float64, p int) float64 {
 	return 0.4 * meanCost
 }
 
-// noisy varies the even rate by up to 30%, anew every 5 s.
+// noisy varies each partition's rate by a random amount of up to 30%, which
+// changes every 5 s.
 func (d draw) noisy(t float64, p int) float64 {
 	r := rand.New(rand.NewPCG(d.seed<<20+uint64(t/5), uint64(p)*0x9e3779b97f4a7c15))
 	return (0.7 + 0.6*r.Float64()) * totalRate / partitions

@@ -25,7 +25,7 @@ type syntax struct {
 	lock    string // serializes table creation; "" if not needed
 	lockRow string // SELECT suffix that waits for writers of the selected rows
 	exists  string // query for a table by name; %s is "schema." or empty
-	quoted  bool   // the exists query takes a quoted, schema-qualified name
+	quoted  bool   // the query above needs a quoted, schema-qualified table name
 	inside  bool   // in-process database: cache prepared statements and skip costly cancellation
 	passing func(error) bool
 }
@@ -48,10 +48,10 @@ var syntaxes = map[Dialect]syntax{
 		mark: "?", bytes: "BLOB", inside: true,
 		exists: "SELECT count(*) FROM %ssqlite_master WHERE type = 'table' AND name = ?1",
 		passing: func(err error) bool {
-			var coded interface{ Code() int } // what modernc.org/sqlite returns
+			var coded interface{ Code() int } // errors from modernc.org/sqlite have this method
 			if errors.As(err, &coded) {
 				code := coded.Code() & 0xff
-				return code == 5 || code == 6 // busy, locked
+				return code == 5 || code == 6 // SQLITE_BUSY or SQLITE_LOCKED
 			}
 			return err != nil && strings.Contains(err.Error(), "database is locked")
 		},

@@ -51,7 +51,9 @@ func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.
 	if stored, err := m.resolve(ctx, w); stored || err != nil {
 		return err
 	}
-	kept, err := m.store.keep(ctx, text) // before BeginTx, which may take the pool's only connection
+	// Prepare the statement before BeginTx, which may take the pool's only
+	// connection.
+	kept, err := m.store.keep(ctx, text)
 	if err != nil {
 		return fmt.Errorf("sqlstate: preparing to store the offset of %s: %w", name(w.Partition), err)
 	}

@@ -14,7 +14,7 @@
 //		Brokers: brokers, Group: "billing", Topics: []string{"orders"},
 //		Callbacks:   member,
 //		RetryAssign: true,                                // retry while the database is unavailable
-//		Failure:     consumer.FailurePolicy{Retries: -1}, // in handlers, too
+//		Failure:     consumer.FailurePolicy{Retries: -1}, // retry failed handlers too
 //	})
 //	if err != nil {
 //		return err
@@ -92,9 +92,9 @@
 //   - After sqlstate seeks, its error wraps callbacks.ErrRepositioned. Run and
 //     RunBatches log it and continue, regardless of the failure policy. A Poll
 //     loop should call GiveBack and poll again.
-//   - Only Do and Tx store offsets. So a dead-lettered or skipped record comes
-//     again after a move, unless a later one was stored. To prevent that, call
-//     Do in DeadLetter too.
+//   - Only Do and Tx store offsets. So a dead-lettered or skipped record is
+//     redelivered when its partition moves, unless a later record was stored.
+//     To prevent that, call Do in DeadLetter too.
 //   - Tx seeks and returns a *StoredError if any record is already stored, so
 //     call it before inserts with a unique constraint. If you roll back records
 //     and skip them, they look like lost commits and are delivered once more.

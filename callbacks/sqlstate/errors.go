@@ -89,7 +89,7 @@ func (e *BehindError) Error() string {
 		"the partition must be read again from the stored offset", name(e.Partition), e.Stored, e.Expected)
 }
 
-// missing is the version of tables that do not exist.
+// missing is reported as the schema version if the tables do not exist.
 const missing = -1
 
 // A SchemaError reports that the tables are missing, or have a schema version

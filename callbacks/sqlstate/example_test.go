@@ -13,8 +13,9 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// Orders are stored exactly once: each batch in one transaction with its offset. This needs brokers, a database and its driver;
-// databases/exactly-once is a program that brings all three.
+// This example stores orders exactly once, by writing each batch and its offset
+// in one transaction. It needs brokers, a database and a driver. The program in
+// databases/exactly-once includes all three.
 func Example() {
 	ctx := context.Background()
 	db, err := sql.Open("pgx", "postgres://localhost/billing")

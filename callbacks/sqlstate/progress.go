@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A claim is one assignment of a partition. The member's mutex guards origin,
-// progress, Next and State. The other fields do not change.
+// A claim is a member's ownership of a partition, from assignment until
+// revocation or loss. The member's mutex guards the fields origin, progress,
+// Next and State. The other fields do not change.
 type claim struct {
 	Claim
 	progress
@@ -16,7 +17,7 @@ type claim struct {
 
 	member     string
 	generation int32
-	claimedAt  string                                               // by the database's clock
+	claimedAt  string                                               // time of the claim, by the database's clock
 	seek       func(strategy.TopicPartition, callbacks.Start) error // may be nil
 }
 
@@ -26,13 +27,14 @@ type claim struct {
 type progress struct {
 	floor     int64   // the highest offset known to be committed; -1 if none
 	tried     *write  // the last write, while its outcome is unknown
-	tx        *sql.Tx // the caller's transaction that contains tried; nil for Do
+	tx        *sql.Tx // the caller's transaction for that write; nil if Member.Do made the write
 	recovered Span    // records stored by a commit that seemed to fail
 	missing   int64   // the database lost writes up to this offset; 0 once they are redelivered
 	reread    int64   // the expected offset at the last BehindError
 }
 
-// A write stores the offset after some records of one partition.
+// A write is one update of a partition's stored offset, which moves it past a
+// range of records.
 type write struct {
 	Span
 	group     string
@@ -43,7 +45,8 @@ type write struct {
 	inMemory  bool // the caller may hold state in memory, so rereading would apply records twice
 }
 
-// prepare returns the writes for records, in the order in which to lock rows.
+// prepare returns an offset update for each range of records. The updates are
+// sorted in the order in which rows must be locked.
 func (m *Member) prepare(done []Records, withState bool) ([]write, error) {
 	sorted, err := spans(done)
 	if err != nil {
@@ -64,7 +67,8 @@ func (m *Member) prepare(done []Records, withState bool) ([]write, error) {
 	return list, nil
 }
 
-// expect sets the lowest stored offset that a write accepts.
+// expect sets w.expected. The write is rejected if the stored offset is below
+// that value.
 func (m *Member) expect(w *write) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -84,7 +88,8 @@ func (m *Member) expect(w *write) {
 	}
 }
 
-// written notes a write that is not committed yet. tx is nil for Do.
+// written records an offset update that is not committed yet. tx is nil if
+// [Member.Do] made the update.
 func (m *Member) written(w *write, tx *sql.Tx) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

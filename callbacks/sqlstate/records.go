@@ -30,8 +30,8 @@ func (s Span) At() strategy.TopicPartition { return s.Partition }
 // Offsets returns First and Next.
 func (s Span) Offsets() (first, next int64) { return s.First, s.Next }
 
-// spans sorts records into the order in which claims lock rows, to avoid
-// deadlocks.
+// spans converts record ranges to sorted spans. Claiming partitions locks rows
+// in the same order, which avoids deadlocks.
 func spans(done []Records) ([]Span, error) {
 	list := make([]Span, len(done))
 	for i, r := range done {
@@ -40,7 +40,7 @@ func spans(done []Records) ([]Span, error) {
 		}
 		first, next := r.Offsets()
 		list[i] = Span{Partition: r.At(), First: first, Next: next}
-		if first == -1 && next == -1 { // a message of a consumer with Workers
+		if first == -1 && next == -1 { // a consumer with Config.Workers reports these offsets
 			return nil, errUnordered
 		}
 		if first < 0 || next < first {

@@ -37,7 +37,7 @@ func (m *Member) resolve(ctx context.Context, w *write) (stored bool, err error)
 	return false, m.skipStored(w, done.Next)
 }
 
-// overlaps reports whether other begins within s.
+// overlaps reports whether the other span's first offset lies within s.
 func (s Span) overlaps(other Span) bool { return s.First <= other.First && other.First < s.Next }
 
 // recover handles a rejected transaction. It seeks past records that are
@@ -111,7 +111,7 @@ func (m *Member) reload(ctx context.Context, w *write) error {
 	}
 	refusal := &BehindError{Partition: w.Partition, Stored: r.next, Expected: w.expected}
 	if again {
-		return refusal // Kafka may have deleted the records: seeking would loop
+		return refusal // Kafka may have deleted the lost records, so seeking again could loop forever
 	}
 	start := m.store.start(r.next)
 	if r.next < 0 && c.Epoch == 1 {
@@ -152,8 +152,9 @@ func (m *Member) skipStored(w *write, stored int64) error {
 	return m.reposition(w, m.store.start(stored), refusal)
 }
 
-// reposition seeks if that is possible and safe. It returns reason, combined
-// with ErrRepositioned or the seek's error if it tried to seek.
+// reposition moves the consumer if that is possible and safe. It always returns
+// an error that matches the reason argument. After a seek, the error also wraps
+// ErrRepositioned, or the seek's error if the seek failed.
 func (m *Member) reposition(w *write, to callbacks.Start, reason error) error {
 	if _, c, _ := m.held(w.Partition); c != w.claim || c.seek == nil || w.inMemory {
 		return reason

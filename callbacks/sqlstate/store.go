@@ -83,10 +83,10 @@ func (s *Store) keeps(topic string) bool {
 	return s.cfg.Topics == nil || slices.Contains(s.cfg.Topics, topic)
 }
 
-// Member returns the callbacks for one consumer, whose handlers also write
-// through it. Each consumer needs its own Member, even within one process. A
-// shared Member could not tell one consumer's lost claim from another's new
-// one.
+// Member returns the callbacks for one consumer. That consumer's handlers also
+// write to the store through the Member. Each consumer needs its own Member,
+// even within one process. A shared Member could not distinguish a partition's
+// former owner from its new owner.
 func (s *Store) Member() *Member { return &Member{store: s} }
 
 // The default timeout and the retry pause for conflicting transactions.

@@ -49,8 +49,8 @@ func (m *Member) Tx(ctx context.Context, tx *sql.Tx, done ...Records) error {
 // storeAtOnce is how many partitions' offsets one statement stores.
 const storeAtOnce = 200
 
-// repeats reports whether list has a duplicate partition or is too short to
-// batch.
+// repeats reports whether the writes cannot be batched, because there are too
+// few or a partition appears twice.
 func repeats(list []write) bool {
 	for i := 1; i < len(list); i++ {
 		if list[i].Partition == list[i-1].Partition {
@@ -174,7 +174,7 @@ func affected(r sql.Result, err error) (int64, error) {
 	return r.RowsAffected()
 }
 
-// refused says why a row was not written.
+// refused returns an error that explains why a row was not updated.
 func (s *Store) refused(ctx context.Context, tx *sql.Tx, w *write) error {
 	var current int64
 	var next sql.NullInt64

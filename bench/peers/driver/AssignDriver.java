@@ -184,7 +184,7 @@ public final class AssignDriver {
         return s;
     }
 
-    /** A prepared call. Only run is timed; answer gives its result. */
+    /** A prepared call. Only run() is timed; answer() returns its result. */
     private interface Prepared {
         void run();
 
@@ -279,7 +279,7 @@ public final class AssignDriver {
         };
     }
 
-    /** Topics have ids on brokers; small ones are reserved. */
+    /** Returns a topic id that avoids the small ids that Kafka reserves. */
     private static Uuid id(int topic) {
         return new Uuid(1 << 16, topic);
     }

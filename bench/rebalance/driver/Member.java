@@ -20,11 +20,27 @@ import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /**
- * A member of a group with Kafka's own consumer, which tells what happens line by line and leaves when its input ends.
+ * A group member that uses Kafka's Java consumer. It prints a line for each
+ * event, and leaves the group when stdin closes.
  *
- * <p>Arguments: brokers, group, topic, commits (automatic, asynchronous, synchronous), heartbeat and duration of the revoke callback in
- * milliseconds, the partition that waits for synchronous commits, group protocol (classic, consumer), instance id or nothing. Lines: D
- * partition offset microseconds, A or R or L with partitions, S for a commit that is sent, C with its error if there is one, G generation.
+ * <p>The arguments are, in order:
+ * <ul>
+ * <li>brokers, group and topic
+ * <li>the commit mode: automatic, asynchronous or synchronous
+ * <li>the heartbeat interval and the revoke callback's duration, in ms
+ * <li>the partition that waits for synchronous commits
+ * <li>the group protocol: classic or consumer
+ * <li>the instance id, which may be empty
+ * </ul>
+ *
+ * <p>The output lines are:
+ * <pre>
+ * D partition offset microseconds   a record was delivered
+ * A, R or L, then partitions        partitions were assigned, revoked or lost
+ * S                                 a commit was sent
+ * C [error]                         a commit has completed
+ * G generation                      the generation has changed
+ * </pre>
  */
 public final class Member implements ConsumerRebalanceListener {
     private final PrintStream out = new PrintStream(new BufferedOutputStream(System.out, 1 << 16), false);
@@ -44,7 +60,7 @@ public final class Member implements ConsumerRebalanceListener {
         p.put(ConsumerConfig.AUTO_OFFSET_RESET_CONFIG, "earliest");
         p.put(ConsumerConfig.ENABLE_AUTO_COMMIT_CONFIG, !commits.equals("asynchronous"));
         p.put(ConsumerConfig.GROUP_PROTOCOL_CONFIG, args[7]);
-        if (args[7].equals("classic")) { // in the other one brokers assign, and say how often to send heartbeats
+        if (args[7].equals("classic")) { // with KIP-848, the broker assigns and sets the heartbeat interval
             p.put(ConsumerConfig.PARTITION_ASSIGNMENT_STRATEGY_CONFIG, CooperativeStickyAssignor.class.getName());
             if (!args[4].equals("0")) {
                 p.put(ConsumerConfig.HEARTBEAT_INTERVAL_MS_CONFIG, args[4]);
@@ -70,10 +86,10 @@ public final class Member implements ConsumerRebalanceListener {
     private void waitForEnd() {
         try {
             while (System.in.read() >= 0) {
-                // nothing is said
+                // ignore all input
             }
         } catch (IOException e) {
-            // the end as well
+            // treat a read error as the end of input
         }
         ending = true;
         consumer.wakeup();
@@ -92,7 +108,7 @@ public final class Member implements ConsumerRebalanceListener {
                 out.flush();
             }
         } catch (WakeupException e) {
-            // the end
+            // stdin has closed, so shut down
         } finally {
             consumer.close();
             out.flush();
@@ -120,7 +136,7 @@ public final class Member implements ConsumerRebalanceListener {
             consumer.commitSync(Map.of(new TopicPartition(r.topic(), r.partition()), new OffsetAndMetadata(r.offset() + 1)));
             committed(null);
         } catch (WakeupException e) {
-            committed(null); // what the end of the program interrupts has not failed
+            committed(null); // a commit interrupted by shutdown does not count as failed
             throw e;
         } catch (RuntimeException e) {
             committed(e);
@@ -156,7 +172,7 @@ public final class Member implements ConsumerRebalanceListener {
         say("L", removed);
     }
 
-    /** Java calls its callbacks also with nothing; that is no callback that anybody would count. */
+    /** Prints a callback event, unless the consumer passed no partitions. */
     private void say(String what, Collection<TopicPartition> partitions) {
         if (!partitions.isEmpty()) {
             out.println(what + " " + partitions.stream().map(p -> Integer.toString(p.partition())).collect(Collectors.joining(" ")));

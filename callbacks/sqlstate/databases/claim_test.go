@@ -16,7 +16,7 @@ func TestClaims(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		var parts []strategy.TopicPartition
-		for n := range int32(450) { // needs several statements
+		for n := range int32(450) { // claiming this many partitions takes several SQL statements
 			parts = append(parts, orders(n))
 		}
 		a := assignment(parts...)
@@ -89,7 +89,8 @@ func TestFirstClaim(t *testing.T) {
 	})
 }
 
-// TestGroups has two groups in one table, and several members in one process.
+// TestGroups stores two groups in one table, using several members in one
+// process.
 func TestGroups(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
@@ -186,7 +187,8 @@ func TestDeadline(t *testing.T) {
 	})
 }
 
-// TestClaimsAtOnce has many members claim the same partitions, in either order.
+// TestClaimsAtOnce checks that members that claim the same partitions
+// concurrently all get different epochs.
 func TestClaimsAtOnce(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})

@@ -67,7 +67,8 @@ func inserting(m *sqlstate.Member) consumer.BatchHandler {
 	}
 }
 
-// run runs a consumer until there are so many results, and then stops it.
+// run runs a consumer until the results table has the given number of rows, and
+// then stops the consumer.
 func run(t *testing.T, db *database, cfg consumer.Config, h consumer.BatchHandler, results int64) {
 	t.Helper()
 	if err := runUntil(t, db, cfg, h, results); err != nil {
@@ -191,7 +192,8 @@ func TestDual(t *testing.T) {
 	})
 }
 
-// TestMixed has one topic's offsets in the store and the other's in Kafka.
+// TestMixed keeps one topic's offsets in the database and another topic's
+// offsets in Kafka.
 func TestMixed(t *testing.T) {
 	db := openSQLite(t)
 	db.results(t)
@@ -381,7 +383,8 @@ func TestSchemaComes(t *testing.T) {
 	})
 }
 
-// TestAssignFails has OnAssign fail without RetryAssign, which ends the consumer with the reason.
+// Without RetryAssign, a failed OnAssign stops the consumer, which returns the
+// cause.
 func TestAssignFails(t *testing.T) {
 	db := openSQLite(t)
 	c := cluster(t, "orders")
@@ -398,7 +401,8 @@ func TestAssignFails(t *testing.T) {
 	}
 }
 
-// TestMovesInProcess has several consumers of a process take partitions from each other, each with a Member of its own.
+// TestMovesInProcess moves partitions between several consumers in one process.
+// Each consumer has its own Member.
 func TestMovesInProcess(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)

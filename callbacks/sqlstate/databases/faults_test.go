@@ -170,7 +170,7 @@ func TestLostAnswerOfUniqueResults(t *testing.T) {
 			t.Errorf("the state is %d, %v", s, err)
 		}
 
-		// Another member claims the partition before it is tried again.
+		// Another member claims the partition before the batch is retried.
 		faults.losing.Store(true)
 		if err := m.Do(t.Context(), span(0, 3, 4), nothing); !errors.Is(err, errLost) {
 			t.Fatalf("the commit: %v", err)
@@ -240,7 +240,7 @@ func TestTxStateIsRefused(t *testing.T) {
 	})
 }
 
-// TestMemberOfTwoGroups has consumers of two groups share a Member, one after the other.
+// A Member that one group has used rejects an assignment from another group.
 func TestMemberOfTwoGroups(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
@@ -351,7 +351,8 @@ func (s *total) add(first, next int64) {
 	s.next = next
 }
 
-// sums keeps totals of partitions that a member has claimed.
+// sums returns callbacks that load and save a record count for each of the
+// member's partitions.
 func sums(m *sqlstate.Member) *callbacks.PartitionState[*total] {
 	var codec sqlstate.Codec[total]
 	return &callbacks.PartitionState[*total]{

@@ -23,13 +23,14 @@ const (
 	session    = 1500 * time.Millisecond
 	partitions = 6
 	rounds     = 10
-	portions   = 20  // per round
-	portion    = 500 // records
+	portions   = 20  // batches produced per round
+	portion    = 500 // records per batch
 )
 
-// TestKills inserts at least 100,000 records from three processes. At random,
-// one is killed, suspended past its session timeout, or suspended in a batch
-// that others take over. Every record must end up with exactly one result.
+// TestKills inserts at least 100,000 records from three processes, and disrupts
+// a random process in each round. The process is killed, suspended past its
+// session timeout, or suspended in the middle of a batch. Every record must end
+// up with exactly one result.
 func TestKills(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		t.Parallel()
@@ -129,7 +130,7 @@ func (k *kills) begin() {
 	k.line(w, "begins")
 }
 
-// line waits for what a worker says next.
+// line waits for a worker's next output line, which must have the given prefix.
 func (k *kills) line(w *child, begins string) string {
 	k.Helper()
 	select {
@@ -204,7 +205,7 @@ func (k *kills) kill() {
 	if err := w.cmd.Process.Kill(); err != nil {
 		k.Fatal(err)
 	}
-	w.cmd.Wait() // it was killed
+	w.cmd.Wait() // an error is expected, because the worker was killed
 	k.running = append(k.running[:i:i], k.running[i+1:]...)
 	k.begin()
 }
@@ -244,9 +245,9 @@ func (k *kills) expire(w *child) {
 	})
 }
 
-// standStill suspends a worker in a batch until another claims the partition.
-// The new owner stores the batch unless alone is set. Either way, the first
-// worker's write must be rejected.
+// standStill suspends a worker in the middle of a batch, until another worker
+// claims the partition. If the argument is false, the new owner also stores the
+// batch. Either way, the suspended worker's write must be rejected.
 func (k *kills) standStill(alone bool) {
 	k.Helper()
 	_, w := k.pick()
@@ -303,7 +304,7 @@ func (k *kills) end() {
 		k.signal(w, syscall.SIGTERM)
 	}
 	for _, w := range k.running {
-		for range w.lines { // until it has ended
+		for range w.lines { // drain the output until the worker exits
 		}
 		if err := w.cmd.Wait(); err != nil {
 			k.Errorf("%s: %v", w.name, err)

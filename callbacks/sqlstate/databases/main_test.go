@@ -40,7 +40,8 @@ func TestMain(m *testing.M) {
 			code = 1
 		}
 	}
-	// Sarama's metrics share one goroutine for all clients of a process, for ever.
+	// Sarama's metrics library starts one goroutine per process, which never
+	// exits.
 	if err := goleak.Find(goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick")); err != nil && code == 0 {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
@@ -64,7 +65,7 @@ func each(t *testing.T, f func(t *testing.T, db *database)) {
 
 func openSQLite(t *testing.T) *database {
 	t.Helper()
-	file := (&url.URL{Path: filepath.Join(t.TempDir(), "test.db")}).EscapedPath() // names of tests have # in them
+	file := (&url.URL{Path: filepath.Join(t.TempDir(), "test.db")}).EscapedPath() // test names may contain #
 	db := &database{
 		dialect: sqlstate.SQLite, driver: "sqlite",
 		dsn: "file:" + file + "?_txlock=immediate&_pragma=busy_timeout(20000)&_pragma=journal_mode(WAL)&_pragma=synchronous(OFF)",
@@ -126,7 +127,8 @@ func storeOf(t *testing.T, pool *sql.DB, d sqlstate.Dialect, cfg sqlstate.Config
 	return s
 }
 
-// results makes a table in which every record should come once.
+// results creates the results table, which should get exactly one row per
+// record.
 func (db *database) results(t *testing.T) {
 	t.Helper()
 	db.exec(t, "CREATE TABLE results (place TEXT NOT NULL, at BIGINT NOT NULL)")
@@ -166,7 +168,7 @@ func assignment(parts ...strategy.TopicPartition) *callbacks.Assignment {
 	}
 }
 
-// assign has a member claim partitions, and returns where they start.
+// assign assigns partitions to a member, and returns their start positions.
 func assign(t *testing.T, m *sqlstate.Member, parts ...strategy.TopicPartition) map[strategy.TopicPartition]callbacks.Start {
 	t.Helper()
 	a := assignment(parts...)
@@ -186,7 +188,7 @@ func fromOffset(n int64) callbacks.Start {
 	return callbacks.Start{From: callbacks.FromOffset, Offset: n}
 }
 
-// begin begins a transaction, which is rolled back with the test.
+// begin begins a transaction, which is rolled back when the test ends.
 func begin(t *testing.T, pool *sql.DB, o *sql.TxOptions) *sql.Tx {
 	t.Helper()
 	tx, err := pool.BeginTx(t.Context(), o)

@@ -54,7 +54,7 @@ var loops = map[string]loop{
 	},
 	"Poll": func(ctx context.Context, c *consumer.Consumer, h consumer.BatchHandler) error {
 		for i := 0; ; i++ {
-			batches, err := c.Poll(ctx, []int{7, 3, 11}[i%3]) // each batch is cut differently
+			batches, err := c.Poll(ctx, []int{7, 3, 11}[i%3]) // vary the batch boundaries between polls
 			if err != nil {
 				return c.Close()
 			}
@@ -140,7 +140,7 @@ func TestDatabaseGoesBack(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachPipeline(t, func(p *pipeline) {
-				p.start(0) // reading again uses no retry
+				p.start(0) // rereading lost records must work without any retries
 				p.produce(70, 70)
 				p.produce(30, 100)
 				p.exec(p.t, fmt.Sprintf("DELETE FROM results WHERE at >= %d", back.kept))
@@ -322,8 +322,9 @@ func TestTopicRecreatedWhileStopped(t *testing.T) {
 	})
 }
 
-// TestTopicIDsBesideOlderMembers starts from a row that has no topic id, and
-// lets a member that stores none claim it in between.
+// TestTopicIDsBesideOlderMembers starts from a row that has no topic id.
+// Midway, a member of an older release, which stores no topic ids, claims the
+// row.
 func TestTopicIDsBesideOlderMembers(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An offset that Kafka refuses to return must not pass for no offset.
+// If Kafka refuses to return a committed offset, the member must not assume
+// that none exists.
 func TestFirstClaimWithRefusedOffset(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		m, denied := db.store(t, sqlstate.Config{}).Member(), errors.New("an ACL is missing")

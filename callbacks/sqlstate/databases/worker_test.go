@@ -22,7 +22,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// worker is the variable that passes a task to a worker process.
+// worker names the environment variable that passes a task to a worker process.
 const worker = "ASSIGNKIT_SQLSTATE_WORKER"
 
 // A task configures a worker.
@@ -34,9 +34,10 @@ type task struct {
 	Dialect sqlstate.Dialect
 }
 
-// work is a worker's main function. SIGTERM stops it cleanly, and it exits if
-// its parent dies. SIGUSR1 suspends it in its next batch. A partition number on
-// standard input holds back that partition until -1 follows.
+// work is a worker's main function. The worker stops cleanly on SIGTERM, and
+// exits if its parent dies. After SIGUSR1, it suspends itself during its next
+// batch. If it reads a partition number on standard input, it stops processing
+// that partition until it reads -1.
 func work() int {
 	h := &recorder{}
 	h.held.Store(-1)
@@ -102,12 +103,13 @@ func process(h *recorder) error {
 	return c.RunBatches(context.Background(), h.handle)
 }
 
-// A recorder writes a result for each record, and counts those of its partition in the state.
+// A recorder writes a result row for each record. It also keeps each
+// partition's record count as that partition's state.
 type recorder struct {
 	member *sqlstate.Member
 	count  sqlstate.Codec[int64]
 	pause  atomic.Bool
-	held   atomic.Int64 // partition, -1 for none
+	held   atomic.Int64 // the partition whose processing is blocked, or -1
 }
 
 func (r *recorder) handle(ctx context.Context, b *consumer.Batch) error {

@@ -16,7 +16,7 @@ import (
 // nothing is an empty transaction body.
 func nothing(*sql.Tx) error { return nil }
 
-// keep makes text the state.
+// keep returns a function for DoState that sets the state to the given text.
 func keep(text string) func(*sql.Tx, []byte) ([]byte, error) {
 	return func(*sql.Tx, []byte) ([]byte, error) { return []byte(text), nil }
 }
@@ -116,8 +116,8 @@ func TestClaimWaits(t *testing.T) {
 	}
 }
 
-// awaitLock waits until a session blocks on a lock. SQLite does not expose
-// that.
+// awaitLock waits until a PostgreSQL session blocks on a lock. With SQLite it
+// returns at once, because SQLite does not expose lock waits.
 func (db *database) awaitLock(t *testing.T) {
 	t.Helper()
 	if db.dialect == sqlstate.PostgreSQL {
@@ -136,7 +136,8 @@ func await(t *testing.T, condition func() bool) {
 	}
 }
 
-// TestIsolation takes the old owner's snapshot before the new owner's claim.
+// In TestIsolation, the old owner's transaction takes its database snapshot
+// before the new owner claims the partition.
 func TestIsolation(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
@@ -146,7 +147,8 @@ func TestIsolation(t *testing.T) {
 			levels = append(levels, sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable)
 		} else {
 			lazy := *db
-			lazy.dsn = strings.ReplaceAll(db.dsn, "_txlock=immediate&", "") // begins by reading
+			// transactions then begin without a write lock
+			lazy.dsn = strings.ReplaceAll(db.dsn, "_txlock=immediate&", "")
 			pool = lazy.again(t)
 		}
 		store := db.store(t, sqlstate.Config{})
@@ -171,7 +173,8 @@ func TestIsolation(t *testing.T) {
 	})
 }
 
-// TestDeadlock has an old owner write two partitions in the wrong order while they are claimed.
+// In TestDeadlock, the old owner locks two partitions' rows in reverse order
+// while the new owner is claiming them.
 func TestDeadlock(t *testing.T) {
 	db := openPostgreSQL(t)
 	store := db.store(t, sqlstate.Config{})
@@ -186,7 +189,7 @@ func TestDeadlock(t *testing.T) {
 	result := make(chan error, 1)
 	go func() { result <- owner.Assigned(t.Context(), a) }()
 	db.awaitLock(t)
-	err := old.Tx(t.Context(), tx, span(0, 0, 5)) // waits for the claim, which waits for it
+	err := old.Tx(t.Context(), tx, span(0, 0, 5)) // this write and the new owner's claim wait for each other
 	if err == nil {
 		err = tx.Commit()
 	}
@@ -224,8 +227,8 @@ func TestOrder(t *testing.T) {
 	})
 }
 
-// TestMany stores enough partitions for several statements, and one is
-// rejected.
+// TestMany stores the offsets of so many partitions that several statements are
+// needed. If one partition is rejected, no offset is stored.
 func TestMany(t *testing.T) {
 	const many = 250
 	each(t, func(t *testing.T, db *database) {
@@ -236,7 +239,8 @@ func TestMany(t *testing.T) {
 			parts = append(parts, orders(n))
 		}
 		assign(t, m, parts...)
-		// all returns a span for each partition, replacing one with but.
+		// all returns the same offset range for every partition. The last
+		// argument overrides one partition's range.
 		all := func(first, next int64, but sqlstate.Span) (list []sqlstate.Records) {
 			for n := range int32(many) {
 				if n == but.Partition.Partition {
@@ -336,7 +340,7 @@ func TestStored(t *testing.T) {
 				t.Errorf("%+v again: %v", again, err)
 			}
 		}
-		if err := m.Do(t.Context(), span(0, 8, 9), work); err != nil { // there are gaps in logs
+		if err := m.Do(t.Context(), span(0, 8, 9), work); err != nil { // Kafka's offsets may have gaps
 			t.Error(err)
 		}
 		if err := m.Rewind(t.Context(), orders(0), 2); err != nil {
@@ -351,7 +355,8 @@ func TestStored(t *testing.T) {
 	})
 }
 
-// TestFails has the work of a transaction fail, or panic.
+// TestFails checks that nothing is stored if the transaction's function returns
+// an error or panics.
 func TestFails(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)

@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// changedGroup returns a random group that a has assigned, after a member has
-// joined or left or a topic has grown.
+// changedGroup assigns a random group with the given assignor. It then adds a
+// member, removes a member or grows a topic, and returns the changed group.
 func changedGroup(t *testing.T, rng *rand.Rand, a strategy.Assignor, mixed bool) *strategy.Table {
 	t.Helper()
 	g := strategy.Group{}

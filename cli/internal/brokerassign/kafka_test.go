@@ -83,7 +83,7 @@ func TestKafkaAssignors(t *testing.T) {
 		name     string
 		assignor strategy.Assignor
 		mixed    bool
-		agree    int // groups with the same sorted loads and number of moves, at least
+		agree    int // minimum number of groups whose sorted loads and move count must match Kafka's
 	}{
 		{"range", Range{}, false, groups},
 		{"range, mixed subscriptions", Range{}, true, groups},

@@ -9,11 +9,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Uniform is the broker's default assignor. If all members subscribe to the
-// same topics, the loads and the number of moves equal the broker's. With
-// different subscriptions, the broker balances topic by topic and breaks ties
-// by topic id. A preview does not know the ids, so in rare cases its result
-// differs.
+// Uniform models the broker's default assignor. If all members subscribe to the
+// same topics, it gives the same partition counts and number of moves as the
+// broker. With different subscriptions, the broker balances topic by topic and
+// breaks ties by topic id. Uniform does not know the ids, so in rare cases its
+// result differs.
 type Uniform struct{}
 
 // Name returns the value of group.remote.assignor that selects it.

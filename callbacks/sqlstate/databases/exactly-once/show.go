@@ -98,7 +98,8 @@ func (s *stage) play(ctx context.Context) error {
 	return err
 }
 
-// run runs a member, and stops it when the function until returns.
+// run starts a member, calls until(), and stops the member when that call
+// returns.
 func (s *stage) run(ctx context.Context, l *ledger, h consumer.BatchHandler, until func() error) error {
 	cfg := l.config(s.cluster.Addrs(), "payments")
 	cfg.CloseTimeout = time.Second

@@ -6,8 +6,10 @@ import org.apache.kafka.coordinator.group.assignor.*;
 import org.apache.kafka.coordinator.group.modern.*;
 
 /**
- * Runs the broker's assignors. An input line has an assignor's name, the number of topics and their sizes, then for
- * each member its id and, for each topic, -1 if it does not subscribe or else a count and the partitions it owns.
+ * Runs the broker's assignors. An input line starts with an assignor's name,
+ * the number of topics and their sizes. Each member follows, as its id and one
+ * entry per topic. An entry is -1 if the member does not subscribe, or else a
+ * count followed by the owned partitions.
  * The output line has the owner of each partition.
  */
 public class Oracle {

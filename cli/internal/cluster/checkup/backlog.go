@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// slack is the lag that a consumer at the end of a log may show: a
-	// transaction marker, and one more if it commits the last offset it read.
+	// slack is the lag that a fully caught-up consumer may show. A transaction
+	// marker adds 1. Committing the last offset read, instead of the next
+	// offset, adds another 1.
 	slack = 2
 	// minWait is how long records must wait, or lag must grow, before the check
 	// reports it.
@@ -95,7 +96,7 @@ func judge(ctx context.Context, cluster Cluster, groups []*watched) error {
 }
 
 // verdict classifies one partition's lag. Its offset lookups must not depend on
-// each other's results, because judge batches them.
+// each other's results, because the [judge] function sends them as a batch.
 func (w *watched) verdict(p strategy.TopicPartition, t *track, lookUp func(at int64) int64) verdict {
 	lag := t.end - max(0, t.committed)
 	if lag <= slack {
@@ -177,9 +178,9 @@ func (w *watched) pastSamples(p strategy.TopicPartition, lag int64, endAt func(t
 const quarters = 4
 
 // trend returns the growth of lag in records per second, or 0 if lag is not
-// growing. The lowest lag must rise from each quarter of the samples to the
-// next. This rule excludes a single burst, and repeated bursts that the
-// consumer keeps up with.
+// growing. It splits the samples into four periods. Lag counts as growing only
+// if its minimum rises from each period to the next. This rule excludes a
+// single burst, and repeated bursts that the consumer keeps up with.
 func trend(samples []sample, lag int64) float64 {
 	n := len(samples)
 	if n < quarters || samples[n-1].time.Sub(samples[0].time) < minWait {
@@ -213,7 +214,8 @@ func trend(samples []sample, lag int64) float64 {
 // rises reports whether lag grew by more than 5% of the records that arrived.
 func rises(from, to sample) bool { return 20*(to.lag()-from.lag()) > max(0, to.end-from.end) }
 
-// follow updates each partition's track from the latest poll.
+// follow updates each partition's tracked offsets from the latest poll of the
+// group.
 func (w *watched) follow(g *live.Group, now time.Time) {
 	before := w.tracks
 	w.tracks = make(map[strategy.TopicPartition]*track, len(before))

@@ -16,17 +16,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A flow is a group of two members with two partitions each, second by second.
+// A flow simulates a group's offsets second by second. The group has two
+// members with two partitions each.
 type flow struct {
 	arrive   func(second int) int64
-	speed    int64 // records a second that a slow partition is read at
+	speed    int64 // read rate of a slow partition, in records per second
 	slow     int   // how many partitions are slow; the others keep up
 	every    int   // seconds between commits
 	stops    int   // the second at which commits end, if any
 	age      int   // the second at which the check starts
 	logStart int64
 	stable   int64 // where an open transaction starts, if any
-	blind    bool  // __consumer_offsets is denied
+	blind    bool  // the user may not read __consumer_offsets
 	watch    time.Duration
 	ignore   []string
 	change   func(*live.Group)
@@ -34,7 +35,8 @@ type flow struct {
 
 func steady(n int64) func(int) int64 { return func(int) int64 { return n } }
 
-// bursts has n records a second for some seconds of each period.
+// bursts returns an arrival rate of n records per second during the first part
+// of each period, and 0 for the rest.
 func bursts(n int64, first, length, period int) func(int) int64 {
 	return func(s int) int64 {
 		if s >= first && (s-first)%period < length {

@@ -20,8 +20,9 @@ import (
 )
 
 const (
-	// DefaultWatch is three of the Java client's automatic commit intervals, and
-	// longer than the two heartbeats that a KIP-848 rebalance takes.
+	// DefaultWatch is how long an unhealthy-looking group is observed by
+	// default. It spans three of the Java client's auto-commit intervals. It
+	// also exceeds the two heartbeat intervals that a KIP-848 rebalance takes.
 	DefaultWatch = 15 * time.Second
 	// History is how far back rebalances are counted.
 	History = 10 * time.Minute
@@ -35,12 +36,12 @@ const (
 	maxRecords = 1_000_000        // most records to read from __consumer_offsets
 )
 
-// Options say what to check.
+// Options selects the groups and problems to check.
 type Options struct {
 	Groups    []string               // if empty, all consumer groups
 	Assignors []string               // expected assignors; if empty, any is accepted
 	Ignore    []string               // kinds of findings to omit
-	Relabel   func(*strategy.Member) // applies the member table; may be nil
+	Relabel   func(*strategy.Member) // overrides a member's labels and capacity; may be nil
 	// Watch makes the check watch every group for that long. If it is zero,
 	// only groups that look unhealthy are watched, usually for at most
 	// DefaultWatch.
@@ -87,7 +88,8 @@ func Of(client *connect.Client) Cluster {
 	}
 }
 
-// Run checks the groups. An error is about the cluster as a whole.
+// Run checks the groups. It returns an error only for a failure that affects
+// the whole cluster.
 func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 	results, err := cluster.Groups(ctx, o.Groups, func(done, total int) {
 		o.Progress(fmt.Sprintf("reading groups: %d of %d", done, total))
@@ -198,7 +200,7 @@ func watch(
 			(limit - last.Sub(start)).Round(time.Second)))
 		pause := interval
 		if o.Watch == 0 && last.Equal(start) && !slices.Contains(slices.Collect(maps.Values(active)), true) {
-			pause /= 2 // most likely the last poll
+			pause /= 2 // no lagging partition has recent records, so one early poll probably suffices
 		}
 		select {
 		case <-time.After(time.Until(last.Add(pause))):

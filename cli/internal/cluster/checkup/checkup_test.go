@@ -40,7 +40,8 @@ func rebalancing(g *live.Group) { g.State = "PreparingRebalance" }
 func unowned(g *live.Group)     { g.Members[0].Owned, g.Topics[0].Owner[0] = nil, strategy.NoOwner }
 func replaced(g *live.Group)    { g.Members[0].ID = "n" }
 
-// commitsAt returns the activity of commits so many seconds ago, the last of offset 100.
+// commitsAt returns a group history with one commit for each given age in
+// seconds. The last commit is of offset 100.
 func commitsAt(ago ...int) *stored.Activity {
 	a := &stored.Activity{}
 	for i, s := range ago {
@@ -51,7 +52,8 @@ func commitsAt(ago ...int) *stored.Activity {
 	return a
 }
 
-// generations returns the activity of rebalances that end with so many members.
+// generations returns a group history with one rebalance for each given member
+// count.
 func generations(protocol string, members ...int) *stored.Activity {
 	a := &stored.Activity{}
 	for i, n := range members {

@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Kind is a kind of finding.
+// A Kind classifies a problem that the check found.
 type Kind string
 
 // The kinds of findings.

@@ -32,7 +32,7 @@ func (w *watched) reportLag(lasted time.Duration, found reportFunc) {
 	stalled, uncommitted := w.stalled(lasted), map[string][]strategy.TopicPartition{}
 	for _, partitions := range stalled {
 		for _, p := range partitions {
-			w.tracks[p].verdict = fine // one finding is enough
+			w.tracks[p].verdict = fine // avoid a second finding for a stalled partition
 		}
 	}
 	for _, p := range w.with(overdue) {
@@ -68,12 +68,12 @@ func (w *watched) reportLag(lasted time.Duration, found reportFunc) {
 	}
 }
 
-// doubt describes the partitions whose lag is inconclusive, or returns "".
-// serious is false if they only lack a first commit and their owners commit
-// other partitions. Many clients never commit a partition from which they have
-// read nothing.
+// doubt describes the partitions whose lag is inconclusive, or returns "". The
+// second result is false if these partitions only lack a first commit, while
+// their owners do commit other partitions. Many clients never commit a
+// partition from which they have read nothing.
 func (w *watched) doubt(ignore []string) (text string, serious bool) {
-	if len(w.last.Members) == 0 && !w.standalone { // already judged as Empty
+	if len(w.last.Members) == 0 && !w.standalone { // the check for empty groups covers this group
 		return "", false
 	}
 	commits := map[string]bool{}

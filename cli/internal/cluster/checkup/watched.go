@@ -24,8 +24,8 @@ type watched struct {
 	positions     map[strategy.TopicPartition]position // partitions that may be stalled
 
 	tracks      map[strategy.TopicPartition]*track
-	historyFrom time.Time     // activity is complete from this time on; zero if it is incomplete
-	watch       time.Duration // as in Options
+	historyFrom time.Time     // the activity field is complete from this time on; zero if it is incomplete
+	watch       time.Duration // the value of Options.Watch
 	standalone  bool          // consumers commit without joining
 }
 
@@ -34,7 +34,7 @@ type watched struct {
 type position struct {
 	member         string
 	committed, end int64
-	grew           time.Time // when the log end offset was first seen above end, or zero
+	grew           time.Time // when the log was first seen to grow past the end field; zero until then
 	overdue        time.Time // when the next commit is overdue, given the group's commit interval
 }
 
@@ -52,9 +52,9 @@ func newWatched(g *live.Group, activity *stored.Activity, historyFrom, now time.
 	return w
 }
 
-// update records the result of a poll. If a partition's owner or offset has
-// changed, its position is dropped, or replaced with a new position if all is
-// true.
+// update records the result of polling the group. If a partition's owner or
+// committed offset has changed, its entry in w.positions is dropped. If the
+// last argument is true, a new entry replaces it.
 func (w *watched) update(r live.Result, now time.Time, all bool) {
 	if w.err = r.Err; r.Err != nil {
 		return

@@ -54,8 +54,8 @@ func (s settings) override(p clientprops.Properties) {
 	drop := func(prefix string) {
 		maps.DeleteFunc(p, func(key, _ string) bool { return strings.HasPrefix(key, prefix) })
 	}
-	// Drop librdkafka's switch too, so that it cannot turn certificate
-	// verification off once Java's settings are removed below.
+	// Also drop librdkafka's verification property. It could turn certificate
+	// verification off once the Java properties are removed below.
 	if s.tlsCA != "" || s.tlsServerName != "" || s.tlsInsecure != nil || p["sasl.jaas.config"] != "" {
 		drop("enable.ssl.certificate.verification")
 	}
@@ -87,8 +87,9 @@ func (s settings) override(p clientprops.Properties) {
 	}
 }
 
-// advice returns a hint for an error message. It suggests the setting if a
-// properties file is in use, and the flags if file is "".
+// advice returns a hint for an error message. If a properties file is in use,
+// the hint suggests a setting in that file. If not, it suggests command-line
+// flags.
 func advice(file, flags, setting string) string {
 	if file == "" {
 		return flags

@@ -136,7 +136,8 @@ func (c *configFile) mapping(n *yaml.Node, what string, known keys) error {
 	})
 }
 
-// each calls take for every key and value of a mapping, and joins the errors.
+// each passes every key and value of a YAML mapping to the callback, and joins
+// the errors.
 func (c *configFile) each(n *yaml.Node, what string, take func(key, value *yaml.Node) error) error {
 	if n.Kind != yaml.MappingNode {
 		return c.At(n, "%s must be a mapping, not %s", what, strictyaml.Kind(n))
@@ -149,7 +150,8 @@ func (c *configFile) each(n *yaml.Node, what string, take func(key, value *yaml.
 	return errors.Join(append(errs, err)...)
 }
 
-// checked returns a parser that passes a scalar's text to set.
+// checked returns a parser that passes a YAML scalar's text to the given
+// function.
 func (c *configFile) checked(set func(string) error) func(*yaml.Node) error {
 	return func(n *yaml.Node) error {
 		if n.Kind != yaml.ScalarNode || n.ShortTag() == "!!null" {

@@ -63,8 +63,9 @@ type outcome struct {
 	err    error
 }
 
-// race returns a client for the first usable address. Each attempt starts when
-// the previous one has failed or used its headStart. No attempt outlives race.
+// race returns a client for the first usable address. Each connection attempt
+// starts when the previous attempt has failed or has run for [headStart]. All
+// attempts have ended when the method returns.
 func (t *target) race(ctx context.Context, secured *tls.Config) (*Client, error) {
 	until := time.Now().Add(t.timeout)
 	attempts, cancel := context.WithDeadlineCause(ctx, until, errTimeout)

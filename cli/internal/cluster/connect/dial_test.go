@@ -23,7 +23,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// listen serves each connection with a function and ends with the test.
+// listen starts a server that passes each connection to a function. The server
+// stops when the test ends.
 func listen(t *testing.T, serve func(net.Conn)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -51,10 +52,11 @@ func serveOn(t *testing.T, l net.Listener, serve func(net.Conn)) string {
 	return l.Addr().String()
 }
 
-// hang reads what it is sent until the other side ends, and says nothing.
+// hang discards input until the client closes the connection, and never
+// responds.
 func hang(conn net.Conn) { io.Copy(io.Discard, conn) }
 
-// say reads once, answers, and hangs up.
+// say returns a connection handler that reads once, writes text and returns.
 func say(text string) func(net.Conn) {
 	return func(conn net.Conn) {
 		conn.Read(make([]byte, 1024))
@@ -92,7 +94,8 @@ func pool(t *testing.T, a *kafkatest.Authority) *x509.CertPool {
 	return p
 }
 
-// Every way in which a broker can be wrong has an error that says so, with its address and what to do.
+// Each kind of connection failure has an error that names the cause, the
+// broker's address and the fix.
 func TestDialErrors(t *testing.T) {
 	t.Parallel()
 	ca, other := kafkatest.NewAuthority(t), kafkatest.NewAuthority(t)
@@ -100,7 +103,8 @@ func TestDialErrors(t *testing.T) {
 	mutual := good.Clone()
 	mutual.ClientAuth, mutual.ClientCAs = tls.RequireAndVerifyClientCert, pool(t, ca)
 	foreign := other.Issue(t, "client", time.Time{})
-	users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right"), kfake.Superuser("SCRAM-SHA-256", "alice", "right"), kfake.Superuser("SCRAM-SHA-512", "alice", "right")}
+	users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right"),
+		kfake.Superuser("SCRAM-SHA-256", "alice", "right"), kfake.Superuser("SCRAM-SHA-512", "alice", "right")}
 	password, token := write(t, "password", "wr0ng-pw\n"), write(t, "token", "a.b.c\n")
 
 	tests := map[string]struct {
@@ -195,7 +199,7 @@ func TestDialErrors(t *testing.T) {
 	}
 }
 
-// tlsListen shakes hands before it serves.
+// tlsListen is like [listen], but serves TLS connections.
 func tlsListen(t *testing.T, conf *tls.Config, serve func(net.Conn)) string {
 	t.Helper()
 	l, err := tls.Listen("tcp", "127.0.0.1:0", conf)
@@ -205,7 +209,8 @@ func tlsListen(t *testing.T, conf *tls.Config, serve func(net.Conn)) string {
 	return serveOn(t, l, serve)
 }
 
-// quietTLS closes a connection that does not begin with TLS without a word.
+// quietTLS starts a TLS server that closes plain-text connections without
+// sending an alert.
 func quietTLS(t *testing.T, conf *tls.Config) string {
 	return listen(t, func(conn net.Conn) {
 		first := make([]byte, 1)
@@ -216,8 +221,9 @@ func quietTLS(t *testing.T, conf *tls.Config) string {
 	})
 }
 
-// plainOnly is a broker without TLS that passes TLS connections to onTLS. kfake
-// itself reads a ClientHello as the size of a 369 MB request, and allocates it.
+// plainOnly starts a broker without TLS, and passes TLS connection attempts to
+// onTLS. They must not reach kfake, which would read a ClientHello as a request
+// size and allocate 369 MB.
 func plainOnly(t *testing.T, onTLS func(net.Conn)) string {
 	addr := fake(t)
 	return listen(t, func(conn net.Conn) {
@@ -256,7 +262,8 @@ func (p *prefixed) Read(b []byte) (int, error) {
 	return p.Conn.Read(b)
 }
 
-// noLogin refuses handshakes as a broker without logins does.
+// noLogin starts a broker that rejects SaslHandshake, as a listener without
+// SASL does.
 func noLogin(t *testing.T) string {
 	return controlled(t, 17, func(req kmsg.Request) (kmsg.Response, error, bool) {
 		resp := req.ResponseKind().(*kmsg.SASLHandshakeResponse)
@@ -290,7 +297,8 @@ func TestMissingSASLIsNotBlamedOnTLS(t *testing.T) {
 	}
 }
 
-// silentMetadata answers who it is and then nothing.
+// silentMetadata starts a server that responds to ApiVersions and ignores all
+// later requests.
 func silentMetadata(t *testing.T) string {
 	return listen(t, func(conn net.Conn) {
 		head := make([]byte, 4)
@@ -320,7 +328,8 @@ func TestDial(t *testing.T) {
 	mutual := serverTLS(t, pair)
 	mutual.ClientAuth, mutual.ClientCAs = tls.RequireAndVerifyClientCert, pool(t, ca)
 	named := serverTLS(t, ca.Issue(t, "named", time.Time{}, "kafka.example"))
-	users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right"), kfake.Superuser("SCRAM-SHA-256", "alice", "right"), kfake.Superuser("SCRAM-SHA-512", "alice", "right")}
+	users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right"),
+		kfake.Superuser("SCRAM-SHA-256", "alice", "right"), kfake.Superuser("SCRAM-SHA-512", "alice", "right")}
 	password := write(t, "password", "right\n")
 	login := func(mechanism string) []string {
 		return []string{"--sasl", mechanism, "--sasl-user", "alice", "--sasl-password-file", password}
@@ -344,7 +353,8 @@ func TestDial(t *testing.T) {
 			"including credentials\n"},
 		"PLAIN": {fake(t, users...), login("plain"),
 			"assignctl: warning: PLAIN without --tls sends the credentials unencrypted\n"},
-		"PLAIN, TLS":        {fake(t, append(users, kfake.TLS(serverTLS(t, pair)))...), append(login("PLAIN"), "--tls-ca", ca.File), ""},
+		"PLAIN, TLS": {fake(t, append(users, kfake.TLS(serverTLS(t, pair)))...),
+			append(login("PLAIN"), "--tls-ca", ca.File), ""},
 		"SCRAM-SHA-256":     {fake(t, users...), login("SCRAM-SHA-256"), ""},
 		"SCRAM-SHA-512":     {fake(t, users...), login("SCRAM-SHA-512"), ""},
 		"one of three dead": {embeddedtest.Nobody(t) + "," + fake(t) + "," + embeddedtest.Nobody(t), nil, ""},
@@ -403,7 +413,8 @@ func TestDialEmbedded(t *testing.T) {
 	}
 }
 
-// Several brokers that fail are listed with their causes, in the order that they were named in.
+// If all brokers fail, the error lists each broker and its cause, in the order
+// of --brokers.
 func TestDialNoneOfSeveral(t *testing.T) {
 	t.Parallel()
 	first, second, third := embeddedtest.Nobody(t), listen(t, say("HTTP/1.1 400\r\n")), listen(t, hang)
@@ -424,18 +435,19 @@ func TestDialNoneOfSeveral(t *testing.T) {
 	})
 }
 
-// A login that is refused is not tried at all brokers.
+// Credentials that one broker rejects are not tried on the other brokers.
 func TestDialRefusedOnce(t *testing.T) {
 	t.Parallel()
 	password := write(t, "password", "wrong")
 	users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right")}
-	_, _, err := dial(t, t.Context(), "--brokers", fake(t, users...)+","+listen(t, hang), "--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", password)
+	_, _, err := dial(t, t.Context(), "--brokers", fake(t, users...)+","+listen(t, hang),
+		"--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", password)
 	if !errors.Is(err, ErrCredentials) || errors.Is(err, ErrSilent) {
 		t.Error(err)
 	}
 }
 
-// A dial in progress ends with its context, whatever it waits for.
+// Dial returns when its context ends, at any stage of connecting.
 func TestDialCancel(t *testing.T) {
 	t.Parallel()
 	ca := kafkatest.NewAuthority(t)
@@ -457,7 +469,8 @@ func TestDialCancel(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if _, _, err := dial(t, ctx, "--brokers", listen(t, hang), "--timeout", "1m"); !errors.Is(err, context.DeadlineExceeded) {
+	if _, _, err := dial(t, ctx, "--brokers", listen(t, hang),
+		"--timeout", "1m"); !errors.Is(err, context.DeadlineExceeded) {
 		t.Error(err)
 	}
 }

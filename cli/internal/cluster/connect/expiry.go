@@ -24,9 +24,10 @@ func validity(c *x509.Certificate) string {
 	return ""
 }
 
-// explainExpiry attributes err to the client certificate if that is expired or
-// not yet valid, and returns nil if not. The broker does not always name the
-// cause: it may send a generic alert or just close the connection.
+// explainExpiry blames err on the client certificate if the certificate is
+// expired or not yet valid. In any other case it returns nil. The broker does
+// not always name the cause: it may send a generic alert or just close the
+// connection.
 func (p *prober) explainExpiry(err error) error {
 	if p.secured == nil {
 		return nil

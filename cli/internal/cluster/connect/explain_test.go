@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// What a cluster refuses is said as the ACL that is missing.
+// After an authorization failure, the error names the missing ACL.
 func TestExplainDenied(t *testing.T) {
 	t.Parallel()
 	addr := fake(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"), kfake.User("PLAIN", "alice", "pw",
@@ -70,7 +70,8 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// A broker that stops answering after the dial is named as well, and Cut ends the wait.
+// If a broker stops responding after Dial, the error names that broker.
+// Client.Cut aborts a pending request.
 func TestExplainSilent(t *testing.T) {
 	t.Parallel()
 	stop := make(chan struct{})

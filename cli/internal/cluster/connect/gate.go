@@ -30,7 +30,8 @@ func (g *gate) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	return c, nil
 }
 
-// backoff returns the delay before a metadata retry, or 0 if it cannot succeed.
+// backoff returns the delay before a metadata retry. It returns 0 after all
+// connections were closed, because no retry can succeed then.
 func (g *gate) backoff() time.Duration {
 	if g.Cause() != nil {
 		return 0
@@ -38,8 +39,8 @@ func (g *gate) backoff() time.Duration {
 	return backoff
 }
 
-// dialError keeps the address as written. Network errors have only the resolved
-// address, if any.
+// dialError keeps the broker address as it was given. Go's network errors
+// contain at most the resolved address.
 type dialError struct {
 	addr string
 	err  error

@@ -24,7 +24,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// The secure listener takes the right password from those who speak TLS, and each mistake has its error.
+// Dial succeeds on the SASL_SSL listener with TLS and the right credentials.
+// Each misconfiguration gives a specific error.
 func TestKafkaLogins(t *testing.T) {
 	const jaas = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required " +
 		`unsecuredLoginStringClaim_sub="broker";`
@@ -106,8 +107,9 @@ func TestKafkaLogins(t *testing.T) {
 	}
 }
 
-// consumerHints connects a consumer to a port that needs both TLS and SASL. It is
-// here because this test has such a broker.
+// consumerHints checks the hints in a consumer's errors on a port that needs
+// both TLS and SASL. It is in this package to reuse the broker of
+// TestKafkaLogins.
 func consumerHints(t *testing.T, addr, caFile string) {
 	ca, err := os.ReadFile(caFile)
 	if err != nil {
@@ -132,7 +134,8 @@ func consumerHints(t *testing.T, addr, caFile string) {
 	}
 }
 
-// unsigned writes a token that brokers accept that are not told how tokens are signed.
+// unsigned writes an unsigned JWT to a file. Brokers accept such tokens unless
+// signature validation is configured.
 func unsigned(t *testing.T, name string, until time.Time) string {
 	t.Helper()
 	part := base64.RawURLEncoding.EncodeToString

@@ -31,7 +31,8 @@ func parse(t *testing.T, args ...string) (*Options, error) {
 	return &o, cmd.Execute()
 }
 
-// dial connects as a command line says and returns what is printed on the way.
+// dial connects with the given flags, and returns the client and any printed
+// warnings.
 func dial(t *testing.T, ctx context.Context, args ...string) (*Client, string, error) {
 	t.Helper()
 	o, err := parse(t, args...)

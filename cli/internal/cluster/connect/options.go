@@ -61,8 +61,9 @@ func (o *Options) profileNames() []string {
 type target struct {
 	settings
 	password Secret
-	// The path of --command-config, for error hints. Each is empty if flags
-	// override the file's TLS or SASL settings.
+	// Both fields hold the path of the --command-config file, for hints in
+	// error messages. tlsFile is empty if flags override the file's TLS
+	// settings. saslFile is empty if flags override its SASL settings.
 	tlsFile, saslFile string
 }
 

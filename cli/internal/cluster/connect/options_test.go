@@ -32,7 +32,7 @@ const profiles = `profiles:
     sasl: {mechanism: PLAIN, user: lois, password_file: secret}
 `
 
-// What the command line says goes before the environment, and that before the profile.
+// Flags override environment variables, which override the profile.
 func TestPrecedence(t *testing.T) {
 	config := write(t, "config.yaml", profiles)
 	dir := filepath.Dir(config)
@@ -44,7 +44,7 @@ func TestPrecedence(t *testing.T) {
 	tests := []struct {
 		args string
 		env  string
-		want string // brokers, TLS, its CA, login, password, timeout, version
+		want string // brokers, TLS, CA file, SASL mechanism and user, password, timeout, version
 	}{
 		{"--brokers a:1,b:2,a:1", "", "a:1,b:2 false   10s "},
 		{"", "BROKERS=e:1", "e:1 false   10s "},
@@ -86,7 +86,7 @@ func TestPrecedence(t *testing.T) {
 			password := r.password.Reveal()
 			got := strings.Join([]string{strings.Join(r.brokers, ","), strconv.FormatBool(r.tls != nil && *r.tls), ca, login, password, r.timeout.String(), r.version}, " ")
 			want := test.want
-			if login == "" { // neither login nor password
+			if login == "" { // without SASL, the expected text has no password column
 				got = strings.Join([]string{strings.Join(r.brokers, ","), strconv.FormatBool(r.tls != nil && *r.tls), ca, "", r.timeout.String(), r.version}, " ")
 			}
 			if got != want {
@@ -125,7 +125,7 @@ func TestUsageErrors(t *testing.T) {
 	}
 	for _, test := range tests {
 		o, err := parse(t, strings.Fields(test.args)...)
-		inFlag := err != nil // which package root makes a usage error of
+		inFlag := err != nil // package root turns flag parsing errors into usage errors
 		if err == nil {
 			_, err = o.resolve(nil)
 		}
@@ -139,7 +139,7 @@ func TestUsageErrors(t *testing.T) {
 func TestConfigErrors(t *testing.T) {
 	tests := []struct {
 		text string
-		says []string // after the name of the file
+		says []string // texts that must follow the file name in the error
 	}{
 		{"", []string{": the file is empty"}},
 		{"profiles:\n", []string{":1:10: profiles must be a mapping, not nothing"}},
@@ -219,7 +219,8 @@ func TestConfigPath(t *testing.T) {
 	}
 }
 
-// No way of printing shows a secret, also not inside what has it.
+// Printing, logging or encoding never reveals a Secret, even when it is a field
+// of another value.
 func TestRedaction(t *testing.T) {
 	const password = "hunter2"
 	r := &target{settings: settings{user: "alice"}, password: NewSecret(password)}
@@ -274,7 +275,8 @@ func TestSecretFiles(t *testing.T) {
 	}
 }
 
-// A token is read whenever one is needed, as it changes.
+// The token file is read again for each authentication, because the token can
+// change.
 func TestToken(t *testing.T) {
 	path := write(t, "token", "first\n")
 	f := tokenFile(path)

@@ -15,9 +15,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A prober diagnoses a broker before Sarama connects. It inspects the bytes
-// that the peer sends, where Sarama reports only a closed connection. Only its
-// last step, authentication, sends a secret. It closes all its connections.
+// A prober diagnoses a broker before Sarama connects. Sarama often reports only
+// a closed connection, so the prober inspects the bytes that the server sends.
+// Only its last step, authentication, sends a secret. It closes all its
+// connections.
 type prober struct {
 	target  *target
 	secured *tls.Config // nil without TLS
@@ -121,7 +122,8 @@ func (p *prober) login() error {
 		reason(err), hint)
 }
 
-// open dials, and performs a TLS handshake unless secured is nil.
+// open connects to the broker, and performs a TLS handshake unless the TLS
+// configuration is nil.
 func (p *prober) open(secured *tls.Config) (net.Conn, error) {
 	conn, err := p.gate.Dial("tcp", p.addr)
 	if err != nil {
@@ -303,7 +305,7 @@ var hungUp = []error{
 	io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, syscall.Errno(10053), syscall.Errno(10054),
 }
 
-// closed reports that the other side hung up.
+// closed reports whether err means that the other side closed the connection.
 func closed(err error) bool {
 	return slices.ContainsFunc(hungUp, func(target error) bool { return errors.Is(err, target) })
 }

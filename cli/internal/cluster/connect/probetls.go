@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// The TLS alerts that say something about certificates.
+// The TLS alerts that can indicate a certificate problem.
 const (
 	alertHandshakeFailure    = 40
 	alertBadCertificate      = 42

@@ -15,7 +15,7 @@ const redacted = "[secret]"
 // A Secret holds a password or token. It is always printed, encoded and logged
 // as "[secret]", and only Reveal returns its value. The zero value is empty.
 type Secret struct {
-	reveal func() string // a function, as reflection can print any other field
+	reveal func() string // a closure hides the value from code that prints fields by reflection
 }
 
 // NewSecret wraps text in a Secret.

@@ -81,7 +81,7 @@ func (s settings) secures() bool {
 	return s.tlsCA != "" || s.tlsCert != "" || s.tlsKey != "" || s.tlsServerName != "" || s.tlsInsecure != nil && *s.tlsInsecure
 }
 
-// addFlags adds the flags that profiles have keys for.
+// addFlags adds the flags for the settings that a profile can also contain.
 func (s *settings) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Var(&value{kind: "list", set: func(text string) (err error) { s.brokers, err = addresses(text); return err }},

@@ -16,7 +16,9 @@ func (t *target) tlsConfig() (*tls.Config, error) {
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	if t.properties != nil && t.properties.Net.TLS.Enable {
-		conf = t.properties.Net.TLS.Config // not a copy: its VerifyConnection must see the RootCAs of --tls-ca
+		// Do not copy this configuration: its VerifyConnection function must
+		// see the RootCAs that --tls-ca sets.
+		conf = t.properties.Net.TLS.Config
 	}
 	conf.ServerName = t.tlsServerName
 	if t.tlsInsecure != nil {
@@ -35,7 +37,7 @@ func (t *target) tlsConfig() (*tls.Config, error) {
 	}
 	if t.tlsCert != "" {
 		cert, err := keyPair(t.tlsCert, t.tlsKey)
-		if err != nil { // err names neither file if they do not match
+		if err != nil { // if certificate and key do not match, err names neither file
 			return nil, fmt.Errorf("--tls-cert %s and --tls-key %s: %w", t.tlsCert, t.tlsKey, err)
 		}
 		conf.Certificates = []tls.Certificate{cert}

@@ -14,7 +14,8 @@ import (
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
-// TestSend asks a broker for all kinds of offsets, in requests of old versions and of the newest.
+// TestSend requests start and end offsets with old and current versions of
+// ListOffsets.
 func TestSend(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5, 0}})
 	for _, version := range []sarama.KafkaVersion{sarama.V0_10_1_0, sarama.V2_4_0_0, sarama.MaxVersion} {
@@ -41,7 +42,7 @@ func TestSend(t *testing.T) {
 	}
 }
 
-// TestAnswers has answers of all shapes.
+// TestAnswers decodes each form of a ListOffsets response.
 func TestAnswers(t *testing.T) {
 	for _, test := range []struct {
 		name    string

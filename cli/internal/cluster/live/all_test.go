@@ -13,7 +13,7 @@ import (
 func TestSurvey(t *testing.T) {
 	t.Parallel()
 	c, _ := sample(t)
-	for _, version := range []string{"2.4.0", "4.0.0"} { // offsets of one group a request, and of many
+	for _, version := range []string{"2.4.0", "4.0.0"} { // OffsetFetch takes one group in 2.4, and many in 4.0
 		client := dial(t, c, "--kafka-version", version)
 		results, err := (&live.Survey{Client: client}).Read(t.Context(), nil, func(int, int) {})
 		if err != nil || len(results) != 3 {

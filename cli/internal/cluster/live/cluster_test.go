@@ -22,14 +22,14 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// start starts a cluster with the topics given, and a client of it.
+// start starts a cluster with the given topics, and connects a client to it.
 func start(t *testing.T, topics ...embedded.Topic) (*embedded.Cluster, *connect.Client) {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{}, topics...)
 	return c, dial(t, c)
 }
 
-// sample starts the sample cluster, and a client of it.
+// sample starts the sample cluster, and connects a client to it.
 func sample(t *testing.T) (*embedded.Cluster, *connect.Client) {
 	t.Helper()
 	c, err := embedded.StartSample(t.Context())
@@ -78,7 +78,9 @@ func read(t *testing.T, client *connect.Client, name string) *live.Group {
 	return g
 }
 
-// A rawMember is in a group by requests of its own, with whatever bytes it likes. It sends no heartbeats: the session outlasts the test.
+// A rawMember joins a group with hand-built requests, which may carry any
+// bytes. It sends no heartbeats, because its session timeout is longer than the
+// test.
 type rawMember struct {
 	t          *testing.T
 	broker     *sarama.Broker
@@ -97,7 +99,7 @@ func newRaw(t *testing.T, c *embedded.Cluster, group string) *rawMember {
 	return &rawMember{t: t, broker: b, group: group}
 }
 
-// join sends what the member says under the name of an assignor.
+// join sends a JoinGroup request with one assignor name and its metadata.
 func (m *rawMember) join(protocolType, protocol string, metadata []byte) error {
 	resp, err := m.broker.JoinGroup(&sarama.JoinGroupRequest{
 		Version: 2, GroupId: m.group, MemberId: m.id, ProtocolType: protocolType, SessionTimeout: 30_000, RebalanceTimeout: 30_000,
@@ -113,7 +115,8 @@ func (m *rawMember) join(protocolType, protocol string, metadata []byte) error {
 	return nil
 }
 
-// sync sends assignments if there are any, as the leader does, and waits for its own.
+// sync sends a SyncGroup request and waits for the response. Only the leader
+// passes assignments.
 func (m *rawMember) sync(assignments map[string][]byte) error {
 	req := &sarama.SyncGroupRequest{Version: 2, GroupId: m.group, GenerationId: m.generation, MemberId: m.id}
 	for id, bytes := range assignments {
@@ -162,7 +165,8 @@ func waitFor(t *testing.T, c *embedded.Cluster, group, state string) {
 	})
 }
 
-// show prints a group, with the random ends of its members' ids cut off.
+// show formats a group as text. It names members by client id, because member
+// ids are random.
 func show(g *live.Group) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s %s %s\n", g.Name, g.Type, g.Protocol, g.State)
@@ -206,7 +210,7 @@ func show(g *live.Group) string {
 	return b.String()
 }
 
-// commit commits an offset for a group that nobody is in.
+// commit commits an offset for a group without members.
 func commit(t *testing.T, c *embedded.Cluster, group, topic string, partition int32, offset int64) {
 	t.Helper()
 	m := newRaw(t, c, group)

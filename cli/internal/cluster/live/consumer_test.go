@@ -16,7 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Groups of the consumer protocol are asked for by another request, and their epochs are known.
+// KIP-848 groups are read with ConsumerGroupDescribe, which also returns their
+// epochs.
 func TestConsumerProtocol(t *testing.T) {
 	t.Parallel()
 	c, client := start(t, embedded.Topic{Name: "t", Partitions: 4, Records: []int{3}}, embedded.Topic{Name: "t.retry", Partitions: 1})
@@ -74,8 +75,9 @@ func TestConsumerProtocol(t *testing.T) {
 		t.Errorf("%+v, %v", groups, err)
 	}
 
-	// A cluster that does not have the protocol yet is not asked about it; what is neither is told from what does not exist, and from what is
-	// about to.
+	// An older cluster gets no ConsumerGroupDescribe request. A group that is
+	// still forming and a share group each have their own error, and are not
+	// reported as missing.
 	asked = 0
 	old := dial(t, c, "--kafka-version", "3.6.0")
 	_, err = live.Read(t.Context(), old, "next", live.Options{Wait: 100 * time.Millisecond})
@@ -89,7 +91,8 @@ func TestConsumerProtocol(t *testing.T) {
 	}
 }
 
-// Thousands of members and a hundred thousand partitions are read by few requests.
+// Reading a group with 5,000 members and 100,000 partitions takes only a few
+// requests.
 func TestLarge(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

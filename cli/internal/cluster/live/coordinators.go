@@ -21,7 +21,7 @@ type Placement struct {
 	Partitions []Replicated
 	// Unknown is set if the user may not describe the topic.
 	Unknown error
-	// Groups is in request order.
+	// Groups lists the groups in the order in which the caller named them.
 	Groups []Coordinated
 }
 

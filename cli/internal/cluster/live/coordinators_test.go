@@ -17,7 +17,9 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// coordinated is a cluster of three that keeps groups as Kafka does. answer may change what is said of a group, and is called before it is said.
+// coordinated starts three brokers that map groups to coordinators as Kafka
+// does. The callback runs before each FindCoordinator response, and may change
+// the coordinator that it names.
 func coordinated(t *testing.T, answer func(group string, leader int32) int32) (*embedded.Cluster, *connect.Client) {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{Brokers: 3}, embedded.Topic{Name: grouplog.Topic, Partitions: 50})
@@ -44,7 +46,7 @@ func coordinated(t *testing.T, answer func(group string, leader int32) int32) (*
 
 func same(_ string, leader int32) int32 { return leader }
 
-// place prints what was found.
+// place formats each group's coordinator and replicas as text.
 func place(p *live.Placement) string {
 	var b strings.Builder
 	for i := range p.Groups {
@@ -90,7 +92,8 @@ coord-g3: replicas 3, 3 in sync, led by 2, broker 2, agrees true true, listed fa
 	}
 }
 
-// Leaders move: what contradicts itself, or has no answer yet, is asked for again, and shown if it stays so.
+// The lookup is retried if the coordinator is unavailable or does not lead the
+// group's offsets partition. A lasting mismatch is reported.
 func TestCoordinatorsMove(t *testing.T) {
 	t.Parallel()
 	asked := 0
@@ -117,7 +120,8 @@ func TestCoordinatorsMove(t *testing.T) {
 	}
 }
 
-// What may not be known is told, and the rest is there.
+// Missing ACLs are reported, and the information that the user may see is still
+// returned.
 func TestCoordinatorsDenied(t *testing.T) {
 	t.Parallel()
 	c, client := coordinated(t, func(group string, leader int32) int32 {
@@ -143,7 +147,8 @@ func TestCoordinatorsDenied(t *testing.T) {
 	}
 }
 
-// Without the topic nobody is asked for a coordinator, as that would have brokers make it.
+// No FindCoordinator request is sent while __consumer_offsets is missing,
+// because the request would create that topic.
 func TestCoordinatorsOfNobody(t *testing.T) {
 	t.Parallel()
 	c, client := start(t)

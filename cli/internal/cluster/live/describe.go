@@ -54,7 +54,7 @@ func (s *session) describe(coordinator Broker, names []string) []Result {
 }
 
 // describeConsumer fills in the results for KIP-848 groups, and removes them
-// from open, the map of pending results.
+// from the map of pending results.
 func (s *session) describeConsumer(coordinator Broker, open map[string]*Result) error {
 	req := sarama.NewConsumerGroupDescribeRequest(s.version())
 	req.GroupIDs = slices.Sorted(maps.Keys(open))
@@ -109,7 +109,7 @@ func consumerMember(d *sarama.ConsumerGroupMemberDescription) Member {
 }
 
 // describeClassic fills in the results for classic groups, and removes them
-// from open, the map of pending results.
+// from the map of pending results.
 func (s *session) describeClassic(coordinator Broker, open map[string]*Result) error {
 	req := s.describeRequest(slices.Sorted(maps.Keys(open))...)
 	resp, err := ask(s, s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) {

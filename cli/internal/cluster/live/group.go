@@ -61,7 +61,7 @@ type Member struct {
 	Pattern string
 	Owned   []strategy.TopicPartitions // the current assignment, sorted
 	Target  []strategy.TopicPartitions // the target assignment (KIP-848)
-	Epoch   int32                      // as in Group
+	Epoch   int32                      // the member epoch; see Group.Epoch
 
 	// Only assignkit members send these fields.
 	Labels   map[string]string
@@ -167,9 +167,11 @@ func (g *Group) Unconsumed() []strategy.TopicPartitions {
 // g. It includes the subscribed topics, or all topics of an empty group. It
 // omits user data, which only the group's own assignor understands.
 //
-// If a topic's log end offsets are known, its lags become [strategy.SignalLag]
-// and weights, with 0 for unknown lag. A group without lag gets no weights, as
-// every assignment would look balanced. Load reports become the load signals.
+// If a topic's log end offsets are known, each partition's lag becomes its
+// weight and its [strategy.SignalLag] value. An unknown lag counts as 0. A
+// group without lag gets no weights, as every assignment would look balanced.
+// The load that members have reported is also passed to the assignor as
+// signals.
 func (g *Group) Strategy() strategy.Group {
 	out := strategy.Group{Name: g.Name, Generation: g.Epoch + 1}
 	lags := slices.ContainsFunc(g.Topics, func(t Topic) bool { return t.TotalLag() > 0 })
@@ -208,8 +210,8 @@ func (g *Group) Strategy() strategy.Group {
 	return out
 }
 
-// Relabel calls apply to change each member's labels and capacity, for example
-// from a member table file.
+// Relabel calls the given function to change each member's labels and capacity,
+// for example from a --member-table file.
 func (g *Group) Relabel(apply func(*strategy.Member)) {
 	for i := range g.Members {
 		m := &g.Members[i]

@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// consume has a member of Sarama's in a group until the test ends.
+// consume runs a Sarama consumer in a group until the test ends.
 func consume(t *testing.T, c *kafkatest.Cluster, group, topic, id string) {
 	t.Helper()
 	conf := sarama.NewConfig()
@@ -42,7 +42,7 @@ func (reader) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroup
 	return nil
 }
 
-// populate creates topics, in whose partitions are one record more each.
+// populate creates topics, and produces p+1 records to each partition p.
 func populate(t *testing.T, c *kafkatest.Cluster, topics map[string]int32) {
 	t.Helper()
 	outside := c.Client()
@@ -54,7 +54,8 @@ func populate(t *testing.T, c *kafkatest.Cluster, topics map[string]int32) {
 	}
 }
 
-// settled reads a group until it has so many members that have something.
+// settled polls a group until it has the given number of members, and each
+// member owns partitions.
 func settled(t *testing.T, client *connect.Client, name string, members int, ok func(*live.Group) bool) *live.Group {
 	t.Helper()
 	until := time.Now().Add(time.Minute)
@@ -81,7 +82,8 @@ func consumed(g *live.Group) bool {
 	return lag == 0 && !slices.ContainsFunc(g.Topics, func(t live.Topic) bool { return slices.Contains(t.Committed, live.Unknown) })
 }
 
-// Groups of several clients are read as they are, from the coordinator that there is.
+// Groups of Java and Sarama clients are described correctly, even after the
+// coordinator changes.
 func TestKafkaGroupsOfClients(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Config{Brokers: 3})
 	populate(t, c, map[string]int32{"orders": 6, "orders.retry": 2})
@@ -138,7 +140,8 @@ func TestKafkaGroupsOfClients(t *testing.T) {
 		t.Error(err)
 	}
 
-	// The coordinator dies: the next one is found, by the same client.
+	// After the coordinator is killed, the same client finds the new
+	// coordinator.
 	before := settled(t, client, "sarama", 2, nil)
 	c.Kill(int(before.Coordinator.ID))
 	after := settled(t, client, "sarama", 2, func(g *live.Group) bool { return g.Coordinator != before.Coordinator })
@@ -147,7 +150,7 @@ func TestKafkaGroupsOfClients(t *testing.T) {
 	}
 	groups, err = live.List(t.Context(), client)
 	for end := time.Now().Add(embeddedtest.Patience); errors.Is(err, sarama.ErrOffsetsLoadInProgress) && time.Now().Before(end); {
-		time.Sleep(100 * time.Millisecond) // the new coordinator reads what the old one has left
+		time.Sleep(100 * time.Millisecond) // the new coordinator is still loading its groups
 		groups, err = live.List(t.Context(), client)
 	}
 	if err != nil || len(groups) != 4 {
@@ -155,7 +158,8 @@ func TestKafkaGroupsOfClients(t *testing.T) {
 	}
 }
 
-// A user sees what ACLs allow, and is told which are missing.
+// A user sees only the groups and topics that ACLs allow. Errors and remarks
+// name the missing ACLs.
 func TestKafkaACLs(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Config{
 		Users: map[string]string{"bob": "secret"},
@@ -202,7 +206,8 @@ func TestKafkaACLs(t *testing.T) {
 	}
 }
 
-// allow lets bob describe something, and waits until brokers know it.
+// allow grants user bob Describe on a resource, and sleeps briefly so that the
+// ACL takes effect.
 func allow(t *testing.T, c *kafkatest.Cluster, kind sarama.AclResourceType, name string) {
 	t.Helper()
 	acl := &sarama.Acl{Principal: "User:bob", Host: "*", Operation: sarama.AclOperationDescribe, PermissionType: sarama.AclPermissionAllow}

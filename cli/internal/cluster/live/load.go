@@ -20,7 +20,7 @@ type Load struct {
 	Utilisation   map[string]float64                  // by member id
 	Shares        map[strategy.TopicPartition]float64 // fraction of its owner's capacity that a partition uses
 	MembersNeeded float64
-	TooHot        []strategy.TopicPartition // sorted
+	TooHot        []strategy.TopicPartition // partitions that no single member can keep up with, sorted
 
 	survey *workload.Survey
 }
@@ -29,10 +29,11 @@ type Load struct {
 // not balance partition counts.
 func (g *Group) BalancesLoad() bool { return strings.TrimPrefix(g.Protocol, "cooperative-") == "load" }
 
-// ReportsOf returns the group whose load reports g stores, or "" if g is an
+// ReportsOf checks whether g is an auxiliary group that only stores another
+// group's load reports. It returns that other group's name, or "" if g is an
 // ordinary group.
 func (g *Group) ReportsOf() string {
-	if len(g.Topics) > 0 { // it has real offsets
+	if len(g.Topics) > 0 { // a group with real offsets is an ordinary group
 		return ""
 	}
 	return ReportsOf(g.Name, len(g.Members))

@@ -122,7 +122,7 @@ type ends struct {
 	mu     sync.Mutex
 	moved  []strategy.TopicPartition // partitions whose leader has changed or is unknown
 	found  map[strategy.TopicPartition]int64
-	failed map[strategy.TopicPartition]string // the reason
+	failed map[strategy.TopicPartition]string // why each partition's lookup failed
 }
 
 func (s *session) newEnds(at int64) *ends {
