@@ -35,9 +35,10 @@ func Load(path string) (brokers []string, config *sarama.Config, err error) {
 	return p.Brokers(), config, nil
 }
 
-// Config returns Sarama's defaults with the client id, TLS and SASL settings
-// of p. It reads the stores that p names, relative to the working directory as
-// in Java. It opens no connection: OAuth tokens are fetched at login.
+// Config returns Sarama's defaults with the client id, TLS and SASL settings of
+// p. It reads keystores and truststores, resolving relative paths against the
+// working directory as Java does. It opens no connection: OAuth tokens are
+// fetched later, during SASL authentication.
 func (p Properties) Config() (*sarama.Config, error) {
 	p = p.withJavaNames()
 	protocol := strings.ToUpper(p["security.protocol"])
@@ -98,8 +99,9 @@ var (
 	firstWord     = lazy.Regexp(`^["']?[\w.$-]*["']?`)
 )
 
-// check refuses settings that would otherwise be dropped or misread. Like
-// Java, it ignores the ssl.* and sasl.* settings that the protocol does not use.
+// check rejects settings that this package would silently ignore or misread.
+// Like Java, it skips the ssl.* and sasl.* settings that security.protocol does
+// not use.
 func (p Properties) check() error {
 	keys := slices.Sorted(maps.Keys(p))
 	for _, key := range keys {
@@ -129,7 +131,8 @@ func (p Properties) check() error {
 	return nil
 }
 
-// secures reports whether key is a security setting that the protocol uses.
+// secures reports whether key is a security setting that applies under the
+// configured security.protocol.
 func (p Properties) secures(key string) bool {
 	protocol := strings.ToUpper(p["security.protocol"])
 	return key == "security.protocol" || strings.HasPrefix(key, "ssl.") && strings.HasSuffix(protocol, "SSL") ||
@@ -142,8 +145,9 @@ var essential = strings.Fields(`bootstrap.servers security.protocol sasl.mechani
 	ssl.truststore.location ssl.truststore.password ssl.keystore.location ssl.keystore.password
 	ssl.endpoint.identification.algorithm`)
 
-// misspelled returns the unset essential setting that differs from key only in
-// case, separators or two adjacent characters, if there is one.
+// misspelled returns the setting that key is probably a typo for, or "". It
+// considers the unset settings in [essential] that differ from key only in
+// case, separators or two adjacent characters.
 func (p Properties) misspelled(key string) string {
 	for _, name := range essential {
 		a, b := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key)), name
@@ -153,7 +157,7 @@ func (p Properties) misspelled(key string) string {
 		for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
 			a, b = a[:len(a)-1], b[:len(b)-1]
 		}
-		// sasl.mechanisms is librdkafka's name.
+		// sasl.mechanisms is not a typo, but librdkafka's name for the setting.
 		if _, set := p[name]; !set && max(len(a), len(b)) <= 2 && key != "sasl.mechanisms" {
 			return name
 		}

@@ -52,7 +52,8 @@ func load(t *testing.T, text string) *sarama.Config {
 	return c
 }
 
-// refused checks that the error says want and shows no secret.
+// refused checks that loading fails with an error that contains the expected
+// text and no secret.
 func refused(t *testing.T, text, want string) error {
 	t.Helper()
 	_, _, err := clientprops.Load(write(t, text))
@@ -165,7 +166,8 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-// Applications that import only consumer must not pay for these libraries.
+// Applications that import only package consumer must not depend on these
+// libraries.
 func TestConsumerDoesNotImportLibraries(t *testing.T) {
 	deps := func(pkg string) string { return string(must(exec.Command("go", "list", "-deps", pkg).Output())) }
 	ours, consumer := deps("."), deps("../consumer")

@@ -20,7 +20,9 @@ func TestLibrdkafka(t *testing.T) {
 	caPEM := string(must(os.ReadFile(ca.File)))
 	base := "security.protocol=sasl_ssl\r\nsasl.password=a\\u\"#=\\\r\nsasl.username=CORP\\tom\n" +
 		"sasl.mechanisms=SCRAM-SHA-256\nssl.certificate.location=" + own.Cert + "\nssl.key.location=" + own.Key + "\n"
-	for extra, want := range map[string]string{ // own roots, checks the host, checks only the chain
+	// Each value says whether the TLS config has custom root CAs, verifies the
+	// host name, and verifies only the certificate chain.
+	for extra, want := range map[string]string{
 		"ssl.ca.location=" + ca.File:                          "true true false",
 		"ssl.ca.location=" + filepath.Dir(write(t, caPEM)):    "true true false",
 		"ssl.ca.pem=" + strings.ReplaceAll(caPEM, "\n", `\n`): "true true false",

@@ -12,7 +12,8 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Pass both to sarama.NewClient, or as Brokers and Sarama to consumer.New.
+	// Pass brokers and config to sarama.NewClient, or set them as the Brokers
+	// and Sarama fields of consumer.Config.
 	fmt.Println(brokers)
 	fmt.Println(config.Net.TLS.Enable, config.Net.SASL.Mechanism, config.Net.SASL.User)
 	// Output:

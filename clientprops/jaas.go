@@ -44,9 +44,9 @@ func parseJAAS(text string) (module string, options Properties, err error) {
 	return module, options, nil
 }
 
-// explainJAAS returns an error that says why rest could not be parsed. The
-// error includes none of the input, because after a misplaced quote any part
-// may belong to a password.
+// explainJAAS returns an error that says why the remaining text could not be
+// parsed. The error never quotes the input: after a misplaced quote, any part
+// of the input may belong to a password.
 func explainJAAS(module, rest string) error {
 	rest = strings.TrimSpace(rest)
 	problem := `has a malformed option; write name="value", with straight quotes and no commas between options`

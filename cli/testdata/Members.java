@@ -33,7 +33,7 @@ public class Members {
                     }
                 } catch (WakeupException left) {
                     consumer.close(CloseOptions.groupMembershipOperation(
-                        CloseOptions.GroupMembershipOperation.LEAVE_GROUP)); // a static member too
+                        CloseOptions.GroupMembershipOperation.LEAVE_GROUP)); // makes static members leave too
                 }
             }).start();
         }

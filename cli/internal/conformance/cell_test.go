@@ -17,10 +17,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The topic has four partitions. Policies assign three, which no default does.
+// The topic has four partitions. The test policies assign only three, which
+// distinguishes their result from that of any default assignor.
 const partitions, byPolicy = 4, 3
 
-// A cell is one feature's test in one host.
+// A cell tests one feature in one client or broker. It fills one cell of the
+// table in docs/any-client.md.
 type cell struct {
 	*testing.T
 	host                               host
@@ -43,7 +45,8 @@ type round struct {
 	generation int32
 }
 
-// start runs a specification until the member has an assignment.
+// start starts a member with the given strategy, and waits until the member has
+// an assignment.
 func (c *cell) start(spec string) {
 	c.spec, c.grow = spec, c.startFollower
 	c.host.start(c)
@@ -73,7 +76,8 @@ func (c *cell) owns(n int) func() bool {
 	return func() bool { return strategy.Count(c.last().Partitions) == n }
 }
 
-// brokers starts the cluster, and records the assignments that leaders send it.
+// brokers starts the cluster if necessary, and returns its addresses. It
+// records the assignments in the leader's SyncGroup requests.
 func (c *cell) brokers() []string {
 	if c.cluster == nil {
 		c.cluster = embeddedtest.Start(c.T, embedded.Options{}, embedded.Topic{Name: c.topic, Partitions: partitions})
@@ -100,8 +104,8 @@ func (c *cell) brokers() []string {
 	return c.cluster.Addrs()
 }
 
-// readmit lets a restarted static member back in without a rebalance, as Kafka
-// does for a follower whatever its metadata says.
+// readmit lets a restarted static member rejoin without a rebalance. Kafka does
+// this for a follower even if the follower's metadata has changed.
 func (c *cell) readmit(q *kmsg.JoinGroupRequest) (kmsg.Response, error, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

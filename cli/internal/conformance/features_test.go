@@ -13,18 +13,21 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A feature is a row of the table. Its name has what it covers in backquotes.
+// A feature is a row of the table in docs/any-client.md. Its name lists, in
+// backquotes, the variables, parameters or interfaces that it tests.
 type feature struct {
 	name string
 	test func(*cell) string
-	// except has "-" for the hosts that have no such thing.
+	// except maps a host's name to "-" if the feature does not apply there.
 	except map[string]string
-	// external has the cells that need the jar or a real broker.
+	// external lists, by host, the tests that run elsewhere because they need
+	// the Java assignor or a real broker.
 	external map[string]externalTest
 	serial   bool
 }
 
-// An externalTest establishes a cell's outcome in another test suite.
+// An externalTest names a test in another suite, and the outcome that the test
+// verifies.
 type externalTest struct{ outcome, file, function string }
 
 const javaTests, fleetTests = "java/src/test/java/io/github/assignkit/", "internal/testkit/fleet/"
@@ -41,8 +44,9 @@ func variable(name, condition, warning string) feature {
 	}}
 }
 
-// options checks that a host takes options and has their inputs. Their effect
-// is inside the strategy.
+// options checks that a client or broker accepts a strategy's options and
+// supplies the data that they need. It does not check the options' effect,
+// which depends only on the strategy.
 func options(name, spec string) feature {
 	return feature{name: name, test: func(c *cell) string {
 		c.start(spec)
@@ -151,7 +155,8 @@ var features = []feature{
 		c.rebalance()
 		return c.outcome("", c.owns(1))
 	}},
-	// Serial, because any serve reloads the plugins of the whole process.
+	// This test cannot run in parallel, because every running serve command
+	// reloads all plugins in the process.
 	{name: "Reloading plugins", except: liveOnly, serial: true, test: reloadPlugin},
 	{name: "The strategy fails", test: func(c *cell) string {
 		c.start(c.probe() + "?broken")
@@ -172,7 +177,8 @@ var features = []feature{
 	},
 }
 
-// reloadPlugin tells versions apart by the tenant in the test plugin's error.
+// reloadPlugin checks that a running member picks up a new plugin version. The
+// two versions print different TENANT values in their errors.
 func reloadPlugin(c *cell) string {
 	install := func(tenant string) {
 		path := c.write("assignor-p", fmt.Sprintf("#!/bin/sh\nTENANT=%s exec %q/assignor-dealer\n", tenant, plugins))
@@ -206,14 +212,14 @@ func offers(spec, name string) func(*cell) string {
 	}
 }
 
-// A probe writes its calls to the cell's log.
+// A probe is an assignor that logs each call that it receives.
 type probe struct {
 	strategy.Assignor
 	cell   *cell
-	broken bool // until the log says "mended"
+	broken bool // Assign fails until the test writes "mended" to the log
 }
 
-var probes sync.Map // by directory
+var probes sync.Map // maps each cell's directory to the cell
 
 func init() {
 	strategy.Register("probe", strategy.Definition{

@@ -25,13 +25,14 @@ import (
 )
 
 const (
-	rack      = "krack" // of every embedded broker
+	rack      = "krack" // the rack of every embedded broker
 	heartbeat = 20 * time.Millisecond
 	patience  = embeddedtest.Patience
 )
 
-// A host starts one static member with all that it can supply, and sets the
-// cell's rejoin and stop.
+// A host is a client, broker or command that can run an assignor. Its start
+// function starts one static member with every assignor input that the host
+// supports. It also sets cell.rejoin and cell.stop.
 type host struct {
 	name  string
 	start func(*cell)
@@ -71,7 +72,7 @@ func startConsumer(c *cell) {
 		e, err := decision.Load().Explain(c.Context(), strategy.TopicPartition{Topic: c.topic})
 		fmt.Fprintln(c, e.Notes, err)
 	}
-	// The first rate needs a recent record.
+	// The first rate measurement needs a record with a recent timestamp.
 	recent := &sarama.ProducerMessage{Topic: c.topic, Timestamp: time.Now().Add(time.Minute)}
 	embeddedtest.Send(c.T, c.brokers(), sarama.NewConfig(), recent)
 	member, err := consumer.New(cfg)
@@ -98,7 +99,8 @@ func startFranz(c *cell) {
 	c.rejoin, c.stop = client.ForceRebalance, sync.OnceFunc(client.Close)
 }
 
-// startFollower joins with the probe's protocol name, but without the probe.
+// startFollower adds a second member. Its assignor has the same protocol name
+// as the [probe], but does not log its calls.
 func (c *cell) startFollower() {
 	a, err := strategy.Parse(c.rules("true") + "?cooperative")
 	c.must(err)
@@ -152,7 +154,7 @@ func (idleHandler) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.Cons
 	return nil
 }
 
-// serve starts the process as the jar does.
+// serve starts the serve command as the Java assignor does.
 func (c *cell) serve(args ...string) (exchange func([]byte) []byte) {
 	stdin, in := io.Pipe()
 	out, stdout := io.Pipe()
@@ -224,7 +226,8 @@ func startJava(c *cell) {
 	}
 }
 
-// startBroker shows no racks of partitions, like Kafka 4.0.
+// startBroker acts as a broker-side assignor. Like Kafka 4.0, it passes no
+// partition racks.
 func startBroker(c *cell) {
 	table := c.write("members.yaml", "members: [{instance: i, capacity: 2, labels: {host: h, tier: gold}}]")
 	exchange := c.serve("--brokers", c.brokers()[0], "--member-table", table)

@@ -30,8 +30,8 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// The page holds the expected outcomes. A cell that neither works nor warns
-// fails even with -update.
+// The table in docs/any-client.md holds the expected outcomes. If a feature
+// neither works nor causes a warning, the test fails even with -update.
 func TestTable(t *testing.T) {
 	buildPlugin(t)
 	dir, rows := t.TempDir(), make([][]string, len(features))
@@ -53,7 +53,8 @@ func TestTable(t *testing.T) {
 					if !f.serial {
 						t.Parallel()
 					}
-					// A path with the test's name could pass for a warning.
+					// Keep the test's name out of the path. If logged, such a
+					// path could be mistaken for the expected warning.
 					c := &cell{T: t, host: h, dir: fmt.Sprintf("%s/%d-%d", dir, i, k), topic: "t", tier: "gold"}
 					c.must(os.Mkdir(c.dir, 0o700))
 					defer c.update(func() { t.Log(&c.log) })
@@ -62,7 +63,7 @@ func TestTable(t *testing.T) {
 			}
 		}
 	})
-	if !slices.Contains(slices.Concat(rows...), "") { // or some failed or were not selected
+	if !slices.Contains(slices.Concat(rows...), "") { // a cell is empty if its subtest failed or did not run
 		const page = "docs/any-client.md"
 		part := regexp.MustCompile(`(?s)<!-- hosts[^>]*-->\n(.*?)<!-- end -->`).FindStringSubmatchIndex(read(t, page))
 		golden.Check(t, root+page, read(t, page)[:part[2]]+format(rows)+read(t, page)[part[3]:])
@@ -88,7 +89,7 @@ func format(rows [][]string) string {
 func TestTableIsComplete(t *testing.T) {
 	var names []string
 	for files, pattern := range map[string]string{
-		"docs/rules.md": "(?m)^\\| `(\\w+\\.\\w+)` \\|", // generated from the variables
+		"docs/rules.md": "(?m)^\\| `(\\w+\\.\\w+)` \\|", // this table is generated from the list of rule variables
 		"strategy/*.go": `// (\w+) is an optional interface for an \[Assignor\]`,
 	} {
 		found := regexp.MustCompile(pattern).FindAllStringSubmatch(read(t, files), -1)
@@ -106,7 +107,7 @@ func TestTableIsComplete(t *testing.T) {
 		}
 	}
 	for _, name := range names {
-		exempt := name == "broken" // the probe's
+		exempt := name == "broken" // this parameter belongs to the test-only probe strategy
 		covers := func(f feature) bool { return strings.Contains(f.name, "`"+name+"`") }
 		if !exempt && !slices.ContainsFunc(features, covers) {
 			t.Errorf("%s has no row", name)

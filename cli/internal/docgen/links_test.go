@@ -16,7 +16,8 @@ import (
 	"github.com/yuin/goldmark/text"
 )
 
-// TestLinks follows the relative links and images of all Markdown files, down to their anchors.
+// TestLinks checks that the relative links and images in all Markdown files
+// point to existing files and anchors.
 func TestLinks(t *testing.T) {
 	pages := readPages(t)
 	for name, p := range pages {
@@ -30,7 +31,8 @@ func TestLinks(t *testing.T) {
 	}
 }
 
-// TestIndex finds every page of docs and of the top directory in docs/README.md. Generated pages have a generated index.
+// TestIndex checks that docs/README.md links to every page in docs and in the
+// repository root. Generated pages are listed in their own generated index.
 func TestIndex(t *testing.T) {
 	const index, reference = "docs/README.md", "docs/reference/README.md"
 	pages := readPages(t)
@@ -110,7 +112,7 @@ func (p *page) addLink(t *testing.T, from string, destination []byte) {
 
 var punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 
-// anchor is what GitHub makes of a heading.
+// anchor returns the anchor that GitHub generates for a heading.
 func anchor(title string) string {
 	return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(title), ""), " ", "-")
 }

@@ -85,7 +85,8 @@ func (o *options) values(typ *doc.Type) {
 	}
 }
 
-// lookup finds the type of a field, or of its elements, if that gets a section.
+// lookup returns the type of a field, or of the field's elements. It returns
+// nil if that type gets no section on the page.
 func (o *options) lookup(of ast.Expr) *doc.Type {
 	for _, typ := range o.pkg.Types {
 		if typ.Name == strings.TrimLeft(types.ExprString(of), "[]*") && listable(typ) {

@@ -51,9 +51,11 @@ func examples(p *doc.Package) []*doc.Example {
 	return list
 }
 
-// publicPackages reads the packages that users can import, of all modules, for Linux as pkg.go.dev does.
+// publicPackages parses the importable packages of all modules. Like
+// pkg.go.dev, it selects the files for Linux.
 func publicPackages(t *testing.T) (list []*doc.Package) {
-	private := regexp.MustCompile(`(^|/)(internal|testdata|examples|databases)/`) // the last is the tests of sqlstate
+	// The databases directory holds only tests of package sqlstate.
+	private := regexp.MustCompile(`(^|/)(internal|testdata|examples|databases)/`)
 	var dirs []string
 	for _, file := range files(t, ".go") {
 		if !private.MatchString(file) && !strings.HasSuffix(file, "_test.go") {

@@ -38,7 +38,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestReference keeps docs/reference in step with the code.
+// TestReference checks that docs/reference matches the code.
 func TestReference(t *testing.T) {
 	pages := map[string]string{
 		"strategies.md": strategiesPage(t),
@@ -63,9 +63,10 @@ func TestReference(t *testing.T) {
 	}
 }
 
-// addCommand adds the pages of a command and of those below it, and their rows in the index.
+// addCommand adds a page and an index row for a command and for each of its
+// subcommands.
 func addCommand(t *testing.T, pages map[string]string, cmd *cobra.Command) {
-	cmd.DisableAutoGenTag = true // it has the date
+	cmd.DisableAutoGenTag = true // the tag contains the current date, so the pages would change daily
 	if cmd.Long != "" {
 		cmd.Long = "```text\n" + strings.TrimSpace(cmd.Long) + "\n```" // help is laid out for a terminal, and is not Markdown
 	}
@@ -119,7 +120,7 @@ func strategiesPage(t *testing.T) string {
 	return page.String()
 }
 
-// row is a row of a Markdown table.
+// row formats a row of a Markdown table.
 func row(cells ...string) string {
 	for i, cell := range cells {
 		cells[i] = strings.ReplaceAll(strings.Join(strings.Fields(cell), " "), "|", `\|`)

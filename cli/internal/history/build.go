@@ -39,9 +39,9 @@ func (e *entry) time() time.Time {
 	return e.note.Time
 }
 
-// mergeEntries pairs each snapshot with its note. A note whose generation falls
-// between two snapshots is absorbed by the later one. Other notes become
-// entries of their own, ordered by time.
+// mergeEntries pairs each [Snapshot] with the [Note] of its generation. If a
+// note's generation falls between two snapshots, the note is merged into the
+// later snapshot's entry. Other notes become separate entries, ordered by time.
 func mergeEntries(snapshots []*Snapshot, notes []*Note) []*entry {
 	list := make([]*entry, len(snapshots))
 	byNumber := map[int32][]*entry{}
@@ -93,8 +93,9 @@ func (e *entry) absorb(n *Note) {
 	e.note = &both
 }
 
-// nearest returns the entry closest to at, or nil if none is within
-// sameGeneration. Time matters because a recreated group reuses generations.
+// nearest returns the entry closest to the given time, or nil if no entry is
+// within sameGeneration of it. The generation number alone is ambiguous,
+// because a recreated group reuses the numbers.
 func nearest(list []*entry, at time.Time) (best *entry) {
 	for _, e := range list {
 		if e.time().Sub(at).Abs() < sameGeneration && (best == nil || e.time().Sub(at).Abs() < best.time().Sub(at).Abs()) {
@@ -293,8 +294,8 @@ func (b *builder) measure(group string, g *Generation) {
 	for _, m := range g.Members {
 		given.Members[m.ID] = m.Assigned
 	}
-	// If the group cannot be measured, the rest of the generation is still
-	// valid.
+	// Ignore an error from Measure: the generation is still valid without
+	// metrics.
 	if metrics, err := strategy.Measure(asked, given); err == nil {
 		g.Metrics, g.Measured = metrics, true
 	}
@@ -324,9 +325,9 @@ func (b *builder) cause(g *Generation) Cause {
 	return Unknown
 }
 
-// Keep selects the newest generations: at most last of them, and none older
-// than since. A zero argument sets no limit. Earlier generations remain as the
-// baseline for counting moves.
+// Keep selects the newest generations. The parameter last limits their number,
+// and the parameter since sets their earliest time. A zero argument sets no
+// limit. Earlier generations remain as the baseline for counting moves.
 func (h *History) Keep(since time.Time, last int) {
 	from := 0
 	for from < len(h.Generations) && h.Generations[from].Time.Before(since) {
@@ -341,8 +342,8 @@ func (h *History) Keep(since time.Time, last int) {
 // Told returns the generations that [History.Keep] selected; by default, all.
 func (h *History) Told() []*Generation { return h.Generations[h.from:] }
 
-// Walk calls each for every selected generation, with its moves in partition
-// order. It stops at the first error.
+// Walk passes every generation selected by [History.Keep] to the callback, with
+// its moves in partition order. It stops at the first error.
 func (h *History) Walk(each func(g *Generation, moves []Move) error) error {
 	t := newTracker()
 	for i, g := range h.Generations {
@@ -360,9 +361,9 @@ func (h *History) Walk(each func(g *Generation, moves []Move) error) error {
 	return nil
 }
 
-// Groups calls each with the assignor's input and output for every selected
-// generation that has known members. In the input, members own their partitions
-// from the previous generation.
+// Groups passes the assignor's input and output to the callback, for every
+// selected generation whose members are known. In the input, members own their
+// partitions from the previous generation.
 func (h *History) Groups(each func(g *Generation, asked *strategy.Group, given *strategy.Assignment) error) error {
 	t := newTracker()
 	var before *Snapshot

@@ -64,7 +64,7 @@ func (c *consumer) add(rec *grouplog.Record, at time.Time, offset int64) *Snapsh
 			c.settle(at)
 		}
 	case grouplog.ConsumerGroup:
-		if v != nil && c.empty() { // an empty group gets no target record
+		if v != nil && c.empty() { // the coordinator writes no target assignment for an empty group
 			return c.snapshot(v.Epoch, at, offset)
 		}
 	case grouplog.ConsumerTarget:
@@ -84,8 +84,8 @@ func (c *consumer) member(id string) *consumerMember {
 	return m
 }
 
-// empty reports whether no member has metadata. In a compacted log, a member's
-// target can precede its metadata.
+// empty reports whether no member has a metadata record. In a compacted log, a
+// member's target assignment can appear before its metadata.
 func (c *consumer) empty() bool {
 	for _, m := range c.members {
 		if m.meta != nil {
@@ -124,8 +124,8 @@ func (c *consumer) snapshot(epoch int32, at time.Time, offset int64) *Snapshot {
 	return s
 }
 
-// settle sets Settled on the last snapshot once all members reach their
-// targets.
+// settle sets the last snapshot's Settled time once all members have reached
+// their target assignments.
 func (c *consumer) settle(at time.Time) {
 	if c.last == nil || !c.last.Settled.IsZero() || len(c.last.Members) == 0 {
 		return
@@ -187,8 +187,8 @@ func (c *consumer) rename(m *Member, names map[grouplog.TopicID]string) {
 }
 
 // subscribeByPattern infers the topics of members that subscribe by pattern,
-// because their records list no matches. A pattern is taken to match every
-// topic assigned to a member that uses it.
+// because their records do not list the matching topics. It assumes that a
+// pattern matches every topic assigned to any member with that pattern.
 func subscribeByPattern(members []*Member) {
 	matched := map[string][]string{}
 	for _, m := range members {

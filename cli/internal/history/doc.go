@@ -1,10 +1,12 @@
-// Package history reconstructs a consumer group's past generations. For each,
-// it finds the members that joined or left, the partitions that moved and
-// whether they had to. It also flags suspicious patterns.
+// Package history reconstructs a consumer group's past generations. For each
+// generation, it finds the members that joined or left, the partitions that
+// moved, and whether the moves were necessary. It also flags suspicious
+// patterns.
 //
 // Its inputs are snapshots of the group, from a coordinator's records or from a
-// trace, and rebalance reasons from broker logs. Package stored reads the
-// topic, grouplog decodes its records and brokerlog parses the logs.
+// trace, and rebalance reasons from broker logs. Package cluster/stored reads
+// __consumer_offsets, package grouplog decodes the records, and package
+// brokerlog parses the logs.
 //
 // # Memory
 //

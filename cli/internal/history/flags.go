@@ -11,7 +11,7 @@ import (
 type Flag struct {
 	Kind     FlagKind
 	Member   string // [Member.Place] for Flapping, the member id for Idle
-	Times    int    // number of returns, generations or moves, depending on Kind
+	Times    int    // number of rejoins, generations or moves, depending on Kind
 	From, To *Generation
 	Rate     float64 // generations per minute, for Storm
 }
@@ -87,8 +87,9 @@ func places(g *Generation) map[string]int {
 	return at
 }
 
-// bursts flags each run of generations in which at least the given number of
-// generations fall within each window. A negative interval counts as zero.
+// bursts flags each burst of generations. A burst lasts as long as the given
+// number of consecutive generations fits within the time window. If timestamps
+// go backwards, the elapsed time counts as zero.
 func bursts(kind FlagKind, list []*Generation, times int, window time.Duration) (flags []Flag) {
 	for i := 0; i+times <= len(list); {
 		if list[i+times-1].Time.Sub(list[i].Time) > window {

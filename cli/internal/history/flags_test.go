@@ -13,7 +13,9 @@ import (
 
 var midnight = time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
 
-// script makes generations 1, 2, ... of texts such as "a1=01 b1!=": member a1 of client a has partitions 0 and 1, and b1 is draining.
+// script builds one snapshot per string, starting at generation 1. In "a1=01
+// b1!=", member a1 has client id "a" and owns partitions 0 and 1. The "!" marks
+// member b1 as draining.
 func script(apart time.Duration, generations ...string) (list []*history.Snapshot) {
 	for i, text := range generations {
 		s := &history.Snapshot{Generation: int32(i + 1), Time: midnight.Add(time.Duration(i) * apart), Protocol: history.Classic}
@@ -65,7 +67,8 @@ func TestFlags(t *testing.T) {
 	}
 }
 
-// Logs contain only member ids, so a return is recognised by the id's prefix.
+// Broker logs contain only member ids, so a rejoining member is recognised by
+// the prefix of its id.
 func TestFlappingByNotes(t *testing.T) {
 	id := func(n int) string { return fmt.Sprintf("app-%08d-0000-4000-8000-000000000000", n) }
 	var notes []*history.Note
@@ -79,8 +82,8 @@ func TestFlappingByNotes(t *testing.T) {
 	}
 }
 
-// A departure in an unstored generation is reported once. So is a generation
-// that both a broker and a member describe.
+// A departure is reported once, even if its generation has no snapshot. A
+// generation is reported once, even if both a broker and a member describe it.
 func TestNotesAreToldOnce(t *testing.T) {
 	list := script(time.Minute, "a1=0 b1=1", "", "a1=01")
 	h := build(t, slices.Delete(list, 1, 2),
@@ -93,8 +96,8 @@ func TestNotesAreToldOnce(t *testing.T) {
 	}
 }
 
-// A slow leader may write its line after its successor. That must not look like
-// a recreated group.
+// A slow leader may write its trace line after the next generation's leader.
+// The reversed order must not be mistaken for a recreated group.
 func TestLinesInAnyOrder(t *testing.T) {
 	var text strings.Builder
 	if _, err := build(t, script(time.Second, "a1=01", "a1=0 b1=1", "a1=0 c1=1")).WriteTrace(&text); err != nil {

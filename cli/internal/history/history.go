@@ -75,8 +75,8 @@ type Arrival struct {
 	// Returned means that the member was in the group earlier. Static members
 	// are recognised by instance id, and others by client id and host.
 	Returned bool
-	// Instead is the previous id of a static member that restarted within its
-	// session timeout.
+	// The Instead field holds the previous id of a static member that restarted
+	// within its session timeout.
 	Instead string
 }
 
@@ -90,7 +90,7 @@ type Departure struct {
 // An Exit describes how and why a member left.
 type Exit struct {
 	How How
-	Why string // in the broker's or the member's words
+	Why string // the reason, as the broker or the member reported it
 }
 
 // How distinguishes a clean departure from a timeout.

@@ -73,9 +73,9 @@ func (r *Records) ofConsumer(rec *grouplog.Record, at time.Time, offset int64) {
 	r.kept.add(r.consumer.add(rec, at, offset))
 }
 
-// alive resolves a pending deletion when a new record arrives. A record of the
-// same protocol means that the group was recreated. A record of the other
-// protocol means that the group was converted.
+// alive decides what a pending tombstone meant, once the group's next record
+// arrives. A record of the same group protocol means that the group was
+// recreated. A record of the other protocol means that the group was converted.
 func (r *Records) alive(kind grouplog.Kind) {
 	if r.gone != nil && r.goneOf == kind {
 		r.kept.add(r.gone)

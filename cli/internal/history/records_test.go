@@ -39,7 +39,7 @@ func recorded(t *testing.T, file, group string) []*history.Snapshot {
 		key, _ := hex.DecodeString(line.Key)
 		value, _ := hex.DecodeString(line.Value)
 		if line.Value == "" {
-			value = nil // deleted
+			value = nil // a tombstone
 		}
 		rec, err := grouplog.Decode(key, value)
 		r.Add(&rec, time.UnixMilli(line.Timestamp), line.Offset, err)
@@ -190,8 +190,8 @@ func TestTraceOfOthers(t *testing.T) {
 	}
 }
 
-// A KIP-848 history shows each epoch's target, and takes topic names from
-// commits.
+// A KIP-848 history shows each epoch's target assignment, and takes topic names
+// from offset commit records.
 func TestRecordedConsumer(t *testing.T) {
 	snapshots := recorded(t, "consumer-group-records.jsonl", "g1795999039022278323")
 	letters := map[string]string{}

@@ -21,10 +21,10 @@ const (
 type Snapshot struct {
 	Generation int32
 	Time       time.Time // by the coordinator's clock
-	Offset     int64     // offset of the record that completed it, or -1
+	Offset     int64     // offset of the record that completed the snapshot, or -1
 	Protocol   Protocol
 	Type       string // protocol type of a classic group, usually "consumer"
-	Assignor   string // wire name; "" if unknown
+	Assignor   string // the assignor's protocol name; "" if unknown
 	Leader     string // member id; "" under KIP-848
 	Members    []*Member
 	// Topics are the topics that the leader saw. Only traces record them. If
@@ -69,7 +69,7 @@ func (m *Member) Place() string {
 	if m.ClientID == "" && m.Host == "" { // logs and traces have ids only
 		return random.ReplaceAllString(m.ID, "")
 	}
-	return m.ClientID + m.Host // hosts begin with a slash
+	return m.ClientID + m.Host // no separator is needed, because hosts begin with a slash
 }
 
 // random matches the UUID that a coordinator appends to a client id.

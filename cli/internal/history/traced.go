@@ -17,10 +17,11 @@ import (
 // ErrNotTraced means that a trace has no line about the group.
 var ErrNotTraced = errors.New("the trace has no line about the group")
 
-// ReadTrace returns a group's snapshots from the leaders' lines of a trace, and
-// notes from all lines. file names the trace in errors, which are
-// [*trace.Error], [*replay.SizeError] or [ErrNotTraced]. If the last line is
-// truncated, it returns the earlier data with [trace.ErrCut].
+// ReadTrace reads a group's history from a trace. Snapshots come from the lines
+// that group leaders wrote, and notes come from all lines. The file name is
+// used only in errors, which are [*trace.Error], [*replay.SizeError] or
+// [ErrNotTraced]. If the last line is truncated, ReadTrace returns the earlier
+// data with [trace.ErrCut].
 func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, error) {
 	var leaders replay.Generations
 	var notes []*Note
@@ -106,9 +107,10 @@ func Join(sources ...[]*Snapshot) []*Snapshot {
 	return all
 }
 
-// WriteTrace writes a leader's line for each selected generation whose members
-// and topics are known, and returns the number of lines. A KIP-848 group has no
-// leader, so its lines name no member.
+// WriteTrace writes the history as a trace, and returns the number of lines.
+// Each selected generation with known members and topics becomes one line, as
+// the group leader would write it. A KIP-848 group has no leader, so the member
+// field of its lines is empty.
 func (h *History) WriteTrace(out io.Writer) (lines int, err error) {
 	w := trace.NewWriter(out)
 	err = h.Groups(func(g *Generation, asked *strategy.Group, given *strategy.Assignment) error {

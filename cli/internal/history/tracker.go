@@ -15,7 +15,7 @@ type tracker struct {
 	number map[string]int32 // member number by [Member.Key]
 	ids    []string         // latest member id by number
 	step   int32
-	room   int // partitions left before maxTracked
+	room   int // how many more partitions can be tracked within maxTracked
 }
 
 // maxTracked limits the partitions over all topics, in case records are
@@ -42,7 +42,7 @@ type change struct {
 }
 
 // follow advances to the next snapshot. An empty group clears all owners, so
-// the next assignment counts as placements rather than moves.
+// partitions in the next assignment count as newly assigned, not as moved.
 func (t *tracker) follow(s *Snapshot) change {
 	var c change
 	t.step++
@@ -90,7 +90,8 @@ func (t *tracker) follow(s *Snapshot) change {
 	return c
 }
 
-// setTopics adopts known partition counts. A recreated topic may shrink.
+// setTopics takes the partition counts from the given topics. A count may fall
+// if the topic was recreated.
 func (t *tracker) setTopics(topics []strategy.Topic) {
 	gone := t.topics
 	t.topics = make(map[string]*trackedTopic, len(topics))
@@ -221,8 +222,8 @@ func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 }
 
 // assignmentOf reconstructs the assignor's output for s. An unassigned
-// partition counts as withheld if a member still owns it, and otherwise as
-// ineligible.
+// partition gets [strategy.ReasonWithheld] if a member still owns it, and
+// [strategy.ReasonIneligible] if no member does.
 func assignmentOf(g *strategy.Group, s *Snapshot) *strategy.Assignment {
 	a := &strategy.Assignment{Members: make(map[string][]strategy.TopicPartitions, len(s.Members))}
 	given := map[strategy.TopicPartition]bool{}

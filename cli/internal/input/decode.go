@@ -17,11 +17,14 @@ import (
 	"github.com/assignkit/assignkit/internal/format/plaintext"
 )
 
-// Read returns the source as UTF-8 text with LF line ends: decompressed,
-// without terminal escapes, and cleaned by a [plaintext.Cleaner]. It never
-// waits for more than the current line, so a pipe can be answered line by line.
+// Read returns the source as UTF-8 text with LF line ends. The text is
+// decompressed, stripped of terminal escapes, and cleaned by a
+// [plaintext.Cleaner]. Read never waits for more than the current line, so a
+// command can respond to each line from a pipe at once.
 func (s *Source) Read(p []byte) (int, error) {
-	if s.text == nil { // decode may block, so it runs here, where the caller can interrupt it, and not in Open
+	// The decode method may block. Call it here rather than in Open, because
+	// the caller can interrupt only Read.
+	if s.text == nil {
 		s.text = s.decode()
 	}
 	return s.text.Read(p)
@@ -63,17 +66,18 @@ func (s *Source) expandsPastLimit() bool {
 	}
 	packed := io.NewSectionReader(file, 0, s.Size)
 	text := gunzip(s.Name, packed)
-	n, _ := io.CopyN(io.Discard, text, sample) // Read reports any damage
+	n, _ := io.CopyN(io.Discard, text, sample) // ignore errors, because Source.Read reports corrupt data later
 	used, _ := packed.Seek(0, io.SeekCurrent)
-	if float64(n)*float64(s.Size) <= float64(s.limit.left)*float64(used) { // the sample's ratio suggests that it fits
+	// At the sample's compression ratio, the whole file fits within the limit.
+	if float64(n)*float64(s.Size) <= float64(s.limit.left)*float64(used) {
 		return false
 	}
 	rest, _ := io.CopyN(io.Discard, text, s.limit.left-n+1)
 	return n+rest > s.limit.left
 }
 
-// sniff returns the first bytes of r, at least two if there are that many, and
-// a reader of all of r.
+// sniff peeks at the first bytes of r, waiting for at least two unless r ends.
+// It also returns a reader that reads r from the beginning.
 func sniff(r io.Reader) ([]byte, io.Reader) {
 	in := bufio.NewReaderSize(r, 64<<10)
 	start, err := in.Peek(2)
@@ -128,7 +132,7 @@ func (e *escapeStripper) Transform(dst, src []byte, _ bool) (nDst, nSrc int, err
 		case b == '\n' || b == '\r' || e.state == parser.GroundState && b != ansi.ESC:
 			dst[nDst], e.state = b, parser.GroundState
 			nDst++
-		case b <= ansi.DEL: // other bytes are the text of a title or link
+		case b <= ansi.DEL: // non-ASCII bytes in an escape sequence belong to a window title or a link
 			e.state, _ = parser.Table.Transition(e.state, b)
 		}
 	}

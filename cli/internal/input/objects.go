@@ -7,14 +7,14 @@ import (
 	"regexp"
 )
 
-// Objects splits a stream into JSON objects: one on each line, spread over
-// several lines, or in an array. It does not check them, so that the caller can
-// report a damaged object and go on with the next.
+// Objects splits a stream into JSON objects. An object may take one line, span
+// several lines, or be an array element. Objects does not validate the JSON, so
+// that the caller can report a malformed object and continue with the next.
 type Objects struct {
 	Number int // number of the line on which the latest object begins
-	// Interactive means that the sender may be waiting for a response. Next
-	// then returns a line with an incomplete object at once, unless the line is
-	// just "{".
+	// Interactive means that the sender may be waiting for a response. If a
+	// line holds an incomplete object, [Objects.Next] then returns it without
+	// waiting for more input. The exception is a line that is just "{".
 	Interactive bool
 
 	lines   *Lines
@@ -88,7 +88,8 @@ func (o *Objects) gather() (_ []byte, err error) {
 		if depth <= 0 || quoted {
 			return o.object, nil
 		}
-		// An unindented brace begins the next object: this one was cut off.
+		// An unindented brace begins a new object, which means that the current
+		// object was truncated.
 		o.rest, err = o.lines.Next()
 		if errors.Is(err, io.EOF) || err == nil && !o.inArray && objectStart.Match(o.lines.line) {
 			return o.object, nil

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// ShowProgress reports to w how much has been read, until stop is called. On a
-// terminal it rewrites one line, which stop clears. Short reads print nothing.
+// ShowProgress reports to w how much has been read, until the returned function
+// is called. On a terminal, it rewrites one line and erases it at the end. It
+// prints nothing if reading finishes quickly.
 func (s *Source) ShowProgress(w io.Writer, terminal bool) (stop func()) {
 	interval, erase, end := 10*time.Second, "", "\n"
 	if terminal {

@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 )
 
-// Stdin is how the command line names standard input.
+// Stdin is the file name that selects standard input on the command line.
 const Stdin = "-"
 
 // A Source is a file, or standard input, open for reading.

@@ -5,9 +5,9 @@ import "io"
 // limit is a Writer's buffer size.
 const limit = 64 << 10
 
-// A Writer buffers output without splitting a Write, so an interrupt leaves no
-// partial result. After an error, all calls return that error and write
-// nothing.
+// A Writer buffers output. It never splits the data of one Write call, so an
+// interrupt cannot leave a result half printed. After an error, all calls
+// return that error and write nothing.
 type Writer struct {
 	out io.Writer
 	buf []byte

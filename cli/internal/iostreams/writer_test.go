@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// pieces keeps what each call of Write was given.
+// pieces records the data of each Write call.
 type pieces struct {
 	calls []string
 	err   error

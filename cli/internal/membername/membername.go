@@ -36,7 +36,8 @@ func Find(name string, members []Member) (ids []string) {
 			return m.Client == name || m.Client == "" && uuid.ReplaceAllString(m.ID, "") == name
 		},
 		func(m Member) bool { return fits(m.ID) },
-		func(m Member) bool { return fits(m.Instance+"-"+m.ID) || fits(m.Client+"-"+m.ID) }, // see Names.Prefixed
+		// Match the short form that output.Names.Prefixed prints.
+		func(m Member) bool { return fits(m.Instance+"-"+m.ID) || fits(m.Client+"-"+m.ID) },
 	} {
 		for _, m := range members {
 			if name != "" && matches(m) {

@@ -1,5 +1,6 @@
 // Package membertable reads member tables. A table gives labels and a capacity
-// to members by instance id or rack, for clients that cannot send their own.
+// to members by instance id or rack. It serves clients that cannot send these
+// attributes themselves.
 package membertable
 
 import (
@@ -51,8 +52,8 @@ func (t *Table) Matches(m strategy.Member) bool {
 	return t != nil && slices.ContainsFunc(t.entries, func(e entry) bool { return e.matches(&m) })
 }
 
-// Unmatched returns a warning that names the entries that apply to none of
-// the members, or "" if there are no such entries or no members.
+// Unmatched returns a warning that lists the entries that match no member. It
+// returns "" if every entry matches, or if there are no members.
 func (t *Table) Unmatched(members []strategy.Member) string {
 	if t == nil || len(members) == 0 {
 		return ""
@@ -83,8 +84,8 @@ func (e *entry) describe() string {
 	return fmt.Sprintf("%s (line %d)", strings.Join(parts, " in "), e.line)
 }
 
-// Apply sets the labels and the capacity of m. It replaces m.Labels and does
-// not modify that map, which members may share.
+// Apply sets the labels and the capacity of m. It stores a new map in m.Labels,
+// because other members may share the old map.
 func (t *Table) Apply(m *strategy.Member) {
 	if t == nil {
 		return

@@ -37,7 +37,7 @@ func TestWriteFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := os.Symlink(file, link); err != nil {
-		t.Skip(err) // Windows wants a privilege for it
+		t.Skip(err) // creating a symlink requires a privilege on Windows
 	}
 	if err := WriteFile(link, text("two")); err != nil {
 		t.Fatal(err)

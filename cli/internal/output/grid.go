@@ -41,8 +41,8 @@ func (g *Grid) Row(cells ...Cell) { g.rows = append(g.rows, row{cells: cells}) }
 // Heading adds a row of text that spans all columns.
 func (g *Grid) Heading(text string) { g.rows = append(g.rows, row{heading: text}) }
 
-// Width returns the grid's preferred width, counting at most 24 for a wrapping
-// column.
+// Width returns the grid's preferred width. A column whose text can wrap counts
+// as at most 24 characters wide.
 func (g *Grid) Width() int {
 	widths := g.widths()
 	for i, c := range g.Columns {

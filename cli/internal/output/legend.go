@@ -9,9 +9,9 @@ import (
 // same explanation share a line.
 type Legend map[string]string
 
-// Append writes an empty line and the explanations of the columns that the
-// grids have, in column order. It writes nothing if there are none. Call it
-// directly to print one legend below several tables.
+// Append writes an empty line, then explains the grids' columns in order. It
+// writes nothing if no column has an explanation. Call it directly to print one
+// legend below several tables.
 func (l Legend) Append(dst []byte, p Terminal, grids ...*Grid) []byte {
 	var texts []string
 	titles := map[string][]string{}

@@ -117,7 +117,8 @@ func TestShortNamesLong(t *testing.T) {
 	}
 }
 
-// TestGrid looks at one table with everything in it, in colour and without, wide and narrow.
+// TestGrid renders a table that uses every feature, at several widths, with and
+// without colour.
 func TestGrid(t *testing.T) {
 	g := Grid{Columns: []Column{{Title: "NAME"}, {Title: "MAX", Right: true, Group: "range"}, {Title: "MIN", Right: true, Group: "range"},
 		{Title: "PARTITIONS", Fold: true}}}

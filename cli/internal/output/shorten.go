@@ -44,9 +44,9 @@ func ShortNames(names []string, columns int) *Names {
 	return FullNames()
 }
 
-// Prefixed returns Names that show each ID in the map as its mapped name
-// followed by the ID's first characters. It keeps the suffix, such as ~2, that
-// a simulated deploy adds to an ID.
+// Prefixed takes a map from member IDs to readable names. The returned Names
+// show each such member as its name followed by the first characters of its ID.
+// They keep the suffix, such as ~2, that a simulated deploy adds to an ID.
 func (n *Names) Prefixed(names map[string]string) *Names {
 	if len(names) == 0 {
 		return n

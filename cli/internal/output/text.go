@@ -95,7 +95,7 @@ func fold(text string, limit int) []string {
 		joined := line + word
 		if line != "" && width(strings.TrimRight(joined, " ")) > limit {
 			lines = append(lines, strings.TrimRight(line, " "))
-			joined = strings.TrimLeft(word, " ") // the previous line may have ended with the comma
+			joined = strings.TrimLeft(word, " ") // drop the leading space that remains after a break at a comma
 		}
 		line = joined
 	}

@@ -25,7 +25,8 @@ func TestWrap(t *testing.T) {
 			t.Errorf("%v in %d columns: %q, not %q", test.pieces, test.columns, got, test.want)
 		}
 	}
-	// Colour takes no room, and none is left behind at the end of a line.
+	// Colour codes do not count towards the width, and the colour is reset at
+	// the end of each line.
 	got := string(Terminal{Width: 7, Color: true}.Wrap(nil, Cell{Text: "a "}, Cell{Text: "good end", Style: Good}))
 	if want := "a \x1b[32mgood\x1b[m\n  \x1b[32mend\x1b[m"; got != want {
 		t.Errorf("in colour: %q, not %q", got, want)

@@ -42,8 +42,8 @@ func (y *yamlWriter) indent(n int) {
 	}
 }
 
-// value writes a value and a newline. first is true at the start of a line or
-// after "- ", and false after "key:".
+// value converts one JSON value and writes it with a newline. The parameter
+// first is true at the start of a line or after "- ", and false after "key:".
 func (y *yamlWriter) value(depth int, first bool) error {
 	switch y.peek() {
 	case '{':

@@ -20,9 +20,9 @@ func (c *classic) processesByID() map[string]*process {
 	return byID
 }
 
-// decide runs the assignor on the scenario's member names and metadata, with
-// the owned partitions from the JoinGroup requests. It then translates the
-// names in the result back to the coordinator's member IDs.
+// decide runs the assignor. Members have their names and metadata from the
+// scenario, and their owned partitions from the JoinGroup requests. In the
+// result, decide translates the names back to the coordinator's member IDs.
 func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 	byID := c.processesByID()
 	asked := *group
@@ -37,7 +37,7 @@ func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 		}
 		name := p.spec.ID
 		if _, taken := wireID[name]; taken {
-			name = m.ID // a leaving and a joining member share a name
+			name = m.ID // a leaving and a joining member share this name, so use the member ID
 		}
 		wireID[name] = m.ID
 		if m.ID == asked.Leader {

@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Change is a set of simultaneous events in a group. The members' Owned
-// fields are used only when they join an empty group.
+// A Change is a set of simultaneous events in a group. A joining member's Owned
+// field is used only if the group is empty.
 type Change struct {
 	Join  []strategy.Member
 	Set   []strategy.Member // new metadata for existing members
@@ -18,8 +18,8 @@ type Change struct {
 	Topics []strategy.Topic
 }
 
-// check rejects unknown and duplicate members. has reports whether an id is in
-// the group.
+// check rejects unknown and duplicate members. The callback reports whether an
+// id is in the group.
 func (c *Change) check(has func(id string) bool) error {
 	gone := slices.Concat(c.Leave, c.Crash)
 	for _, id := range gone {

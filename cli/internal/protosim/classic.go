@@ -36,10 +36,10 @@ type classic struct {
 	requests  int
 	refreshes int             // metadata updates in flight
 	owners    *strategy.Table // initial partition owners; nil except during bootstrap
-	withheld  bool            // the last assignment needs another round
+	withheld  bool            // the last assignment needs a follow-up cooperative rebalance
 	err       error           // stops the simulation
 
-	beforeChange func()        // optional hook
+	beforeChange func()        // if not nil, called before a change starts
 	began        time.Duration // when message recording began
 	messages     []Message     // nil unless recording
 }
@@ -99,7 +99,8 @@ func (c *classic) bootstrap(change *Change) (Cost, error) {
 	})
 }
 
-// simulate calls trigger and advances the clock until the group is stable.
+// simulate calls the trigger function, and advances the clock until the group
+// is stable.
 func (c *classic) simulate(trigger func()) (Cost, error) {
 	ctx := c.ctx
 	if len(c.order) > 0 {
@@ -184,8 +185,9 @@ func (c *classic) trigger(change *Change) {
 	c.subscribed()
 }
 
-// subscribed records in the ledger which topics lost or gained subscribers.
-// Assignments omit topics without subscribers, so markWanted cannot do this.
+// subscribed records in the [ledger] which topics lost or gained subscribers.
+// markWanted cannot do this, because it sees only the assignment, which omits
+// topics without subscribers.
 func (c *classic) subscribed() {
 	unread := make(map[string]bool, len(c.topics))
 	for i := range c.topics {
@@ -215,7 +217,9 @@ func (c *classic) settled() bool {
 			members--
 		}
 	}
-	return members == 0 // any extra member has crashed, and its session has not expired yet
+	// If the coordinator has more members than are running, a crashed member's
+	// session has yet to expire.
+	return members == 0
 }
 
 // forget drops the processes that have exited.

@@ -17,9 +17,10 @@ func members(from, to int) []strategy.Member {
 }
 
 // TestJoinCosts checks the cost of a join against formulas, for 100 members
-// with random heartbeat phases. Under eager, all partitions wait for the last
-// heartbeat. Under cooperative, moving partitions wait for a second heartbeat.
-// A hand-over waits only for its callbacks.
+// with random heartbeat phases. Under [Eager], all partitions pause until the
+// last member's heartbeat. Under [Cooperative], moving partitions pause until a
+// second heartbeat. Under [HandOver], moving partitions pause only for the
+// callbacks.
 func TestJoinCosts(t *testing.T) {
 	const partitions, n, moved = 1000.0, 100.0, 9.0
 	h, r, rho, start := 3.0, 0.1, 0.002, 0.005

@@ -12,12 +12,13 @@ type clock struct {
 	events eventqueue.Queue
 }
 
-// at schedules do for time t, or for now if t has passed.
+// at schedules a function to run at time t, or now if t has passed.
 func (c *clock) at(t time.Duration, do func()) { c.events.Push(max(t, c.now), do) }
 
 func (c *clock) after(d time.Duration, do func()) { c.at(c.now+d, do) }
 
-// next runs the first event. It returns false if none is due by until.
+// next runs the earliest event. It returns false if no event is due by the
+// given time.
 func (c *clock) next(until time.Duration) bool {
 	if !c.events.Due(until) {
 		return false

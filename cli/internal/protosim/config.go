@@ -14,8 +14,8 @@ const (
 	ZooKeeper   Protocol = "zookeeper"   // Kafka 0.8: each member computes and claims its own share
 	Eager       Protocol = "eager"       // members revoke all partitions before they rejoin
 	Cooperative Protocol = "cooperative" // KIP-429: moving partitions are revoked, then assigned in round two
-	HandOver    Protocol = "handover"    // cooperative, but the old owner works until the new one is ready
-	Consumer    Protocol = "consumer"    // KIP-848: the coordinator assigns, and members follow by heartbeats
+	HandOver    Protocol = "handover"    // like Cooperative, but the old owner consumes until the new one is ready
+	Consumer    Protocol = "consumer"    // KIP-848: the coordinator sends assignments in heartbeat responses
 )
 
 // Protocols returns all protocols, oldest first.
@@ -57,7 +57,7 @@ type Config struct {
 
 	Watch   time.Duration // [ZooKeeper]: mean delay of a watch notification (500 ms)
 	Stale   time.Duration // [ZooKeeper]: maximum staleness of a read (0)
-	Backoff time.Duration // [ZooKeeper]: delay after a conflicting claim (2 s)
+	Backoff time.Duration // [ZooKeeper]: retry delay if another member still owns a partition (2 s)
 	Retries int           // [ZooKeeper]: attempts before a member gives up (4)
 }
 

@@ -153,7 +153,8 @@ func (s *server) randomPhase() time.Duration {
 	return time.Duration(s.rng.Int64N(int64(s.cfg.Heartbeat)))
 }
 
-// afterPending schedules do, and keeps the group unstable until it has run.
+// afterPending schedules a function to run after d. The group does not count as
+// stable until the function has run.
 func (s *server) afterPending(d time.Duration, do func()) {
 	s.events++
 	s.after(d, func() {
@@ -183,7 +184,7 @@ func (s *server) trigger(change *Change) {
 		wait := s.cfg.RoundTrip / 2
 		if len(c.work) > 0 {
 			wait += s.cfg.Revoke
-			s.requests++ // the commit
+			s.requests++ // count the leaving member's offset commit
 		}
 		c.end()
 		s.requests++

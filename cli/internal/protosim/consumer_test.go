@@ -36,7 +36,8 @@ func TestServerCosts(t *testing.T) {
 	}
 }
 
-// After any changes, each subscribed partition has one owner. It never has two.
+// After any sequence of changes, each subscribed partition has one owner. No
+// partition ever has two owners.
 func TestServerSettles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed, poll := rapid.Uint64().Draw(t, "seed"), rapid.SampledFrom([]time.Duration{0, 700 * time.Millisecond}).Draw(t, "poll")
@@ -107,8 +108,8 @@ func TestServerSettles(t *testing.T) {
 	})
 }
 
-// partitions returns the initial partition count, which is last unless a change
-// alters the topics.
+// partitions returns the initial partition count. It equals the final count,
+// unless a change alters the topics.
 func (c *Change) partitions(last int32, changes []Change) int32 {
 	for i := range changes {
 		if len(changes[i].Topics) > 0 {

@@ -39,8 +39,9 @@ type crashPlan struct {
 	recovered coordinator.GroupRecord // the record that the new coordinator loads
 }
 
-// dies crashes the coordinator if this step reached the planned phase, and
-// reports whether it did. It runs before the step's responses are sent.
+// dies crashes the coordinator if the rebalance has reached the phase in
+// crashPlan, and returns true if so. It runs before the responses in out are
+// sent.
 func (b *broker) dies(in coordinator.Input, out *coordinator.Output) bool {
 	f := b.crashPlan
 	if f == nil || f.fired {
@@ -71,7 +72,7 @@ func (b *broker) dies(in coordinator.Input, out *coordinator.Output) bool {
 	return f.fired
 }
 
-// diesBefore is like dies, but runs just before response i is sent.
+// diesBefore is like [broker.dies], but runs just before response i is sent.
 func (b *broker) diesBefore(i int, out *coordinator.Output) bool {
 	f := b.crashPlan
 	if f == nil || f.fired {
@@ -81,7 +82,7 @@ func (b *broker) diesBefore(i int, out *coordinator.Output) bool {
 	case wire.HeartbeatReply:
 		if f.phase == Heartbeats && body.Code == wire.RebalanceInProgress {
 			if f.notified++; f.notified == f.half {
-				b.c.after(0, b.dieNow) // after this response is sent
+				b.c.after(0, b.dieNow) // crash right after this response is sent
 			}
 		}
 	case wire.SyncReply:

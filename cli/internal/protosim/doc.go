@@ -1,8 +1,8 @@
 // Package protosim simulates a change of a group under a rebalance protocol. It
-// reports how long partitions have no owner or two, how many rounds and
-// requests the change takes, and which members it disturbs. It runs in virtual
-// time with given timings and no goroutines, so the same seed gives the same
-// result.
+// reports how long partitions have no owner or two owners. It also counts the
+// rounds, the requests, and the members that must stop consuming a partition.
+// It runs in virtual time without goroutines, so the same timings and seed give
+// the same result.
 //
 // A [Group] applies changes one after another. Under [Eager], [Cooperative] and
 // [HandOver], it runs the real member and coordinator state machines, so the

@@ -11,13 +11,13 @@ import (
 // A ledger counts the members that process each partition. It sums the time
 // that partitions spend with no owner, or with more than one.
 //
-// Call advance before changing a count, so that the elapsed time is charged at
-// the old count.
+// Call [ledger.advance] before changing a count, so that the time elapsed so
+// far is added to the sums using the old count.
 type ledger struct {
 	entries   map[strategy.TopicPartition]*entry
-	last      time.Duration // time of the last advance
+	last      time.Duration // time of the last call of the advance method
 	ownerless int
-	surplus   int // surplus owners, summed over partitions
+	surplus   int // owners beyond the first, summed over partitions
 
 	unowned, double time.Duration
 	stopped         map[string]bool // members that had to stop a partition
@@ -98,7 +98,8 @@ func (l *ledger) want(tp strategy.TopicPartition, wanted bool, now time.Duration
 	e.since = now
 }
 
-// count adds an entry to the counts (sign 1) or removes it (sign -1).
+// count adds a partition to l.ownerless or l.surplus if sign is 1, and removes
+// it if sign is -1.
 func (l *ledger) count(e *entry, sign int) {
 	switch {
 	case e.idle:
@@ -116,8 +117,8 @@ func (l *ledger) start(tp strategy.TopicPartition, now time.Duration) {
 	}
 }
 
-// stop notes that a member no longer processes a partition. A member that is
-// gone does not count as disturbed.
+// stop records that a member no longer processes a partition. A member that is
+// leaving the group does not count towards [Cost.Disturbed].
 func (l *ledger) stop(tp strategy.TopicPartition, member string, gone bool, now time.Duration) {
 	if !gone {
 		l.stopped[member] = true

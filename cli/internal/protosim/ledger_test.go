@@ -15,7 +15,7 @@ func TestLedger(t *testing.T) {
 	}
 	l.start(p(0), 1*time.Second)
 	l.start(p(1), 2*time.Second)
-	l.start(p(1), 4*time.Second) // by a second member
+	l.start(p(1), 4*time.Second) // a second member starts the same partition
 	l.stop(p(1), "a", false, 5*time.Second)
 	l.stop(p(0), "b", true, 6*time.Second)
 	l.start(p(0), 9*time.Second)

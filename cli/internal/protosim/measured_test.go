@@ -9,8 +9,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// medianGap returns the median longest gap over many seeds. It uses 12
-// partitions, 3 s heartbeats and negligible callback times.
+// medianGap simulates a change with many seeds, and returns the median of
+// [Cost.LongestGap]. It uses 12 partitions, 3 s heartbeats and negligible
+// callback times.
 func medianGap(t *testing.T, p Protocol, before int, change Change) time.Duration {
 	t.Helper()
 	var all []time.Duration
@@ -37,20 +38,21 @@ func medianGap(t *testing.T, p Protocol, before int, change Change) time.Duratio
 	return all[100]
 }
 
-// TestMeasured compares gaps with the medians of bench/report on a real broker,
-// when a third member joins and when one of three leaves. That run produced a
-// record every 10 ms, with a baseline latency of 35 to 100 ms.
+// TestMeasured compares simulated processing gaps with the medians that
+// bench/report measured on a real broker. It covers a third member joining, and
+// one of three members leaving. The benchmark produced a record every 10 ms,
+// with a baseline latency of 35 to 100 ms.
 func TestMeasured(t *testing.T) {
 	for _, m := range []struct {
 		protocol Protocol
 		client   string
-		join     time.Duration // 0: not comparable
+		join     time.Duration // 0 if the measured gap is not comparable with the simulation
 		leave    time.Duration
 	}{
 		{Eager, "sarama/sticky", 0, 1188 * time.Millisecond}, // a join took 133 ms, nearly all inside Sarama
 		{Cooperative, "sarama/cooperative-sticky", 3141 * time.Millisecond, 1302 * time.Millisecond},
 		{Cooperative, "java/cooperative-sticky", 3206 * time.Millisecond, 1311 * time.Millisecond},
-		{HandOver, "assignkit", 0, 0}, // measured 42 and 47 ms; the baseline was 41 and 47 ms
+		{HandOver, "assignkit", 0, 0}, // the measured gaps were 42 and 47 ms; baseline latency was 41 and 47 ms
 	} {
 		join := medianGap(t, m.protocol, 2, Change{Join: members(2, 3)})
 		leave := medianGap(t, m.protocol, 3, Change{Leave: []string{members(2, 3)[0].ID}})
@@ -68,9 +70,9 @@ func TestMeasured(t *testing.T) {
 	}
 }
 
-// TestMeasuredConsumer compares with Java's client under KIP-848. Each
-// partition waits for its own new owner, so the longest gap must lie between
-// the measured median and maximum.
+// TestMeasuredConsumer compares simulated gaps with measurements of the Java
+// client under KIP-848. Each partition waits for its own new owner, so the
+// longest gap must lie between the measured median and maximum.
 func TestMeasuredConsumer(t *testing.T) {
 	got := medianGap(t, Consumer, 2, Change{Join: members(2, 3)})
 	if got < 3302*time.Millisecond || got > 5467*time.Millisecond {

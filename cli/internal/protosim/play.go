@@ -17,8 +17,8 @@ const MaxMembers = 5_000
 // In step 0, all members join a new group and start with any partitions that
 // they own in the scenario.
 //
-// If crash is set, departing members send no LeaveGroup. If a is nil, each step
-// ends in its recorded assignment.
+// If crash is set, departing members send no LeaveGroup. If the assignor is
+// nil, each step ends with the assignment recorded in r.
 func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assignor, crash bool) ([]Cost, error) {
 	past := &recorded{}
 	if a == nil {
@@ -45,8 +45,8 @@ func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assi
 	return costs, nil
 }
 
-// visible returns the part of g that the protocol can see. Only classic
-// protocols carry capacities, draining, labels, weights and signals.
+// visible returns g without the data that the protocol cannot transmit. Only
+// classic protocols carry capacities, draining, labels, weights and signals.
 func visible(p Protocol, g *strategy.Group) *strategy.Group {
 	if p.Classic() {
 		return g
@@ -62,12 +62,13 @@ func visible(p Protocol, g *strategy.Group) *strategy.Group {
 	return bare
 }
 
-// ChangeOf returns the change that leads to a step, which must be at least 1.
+// ChangeOf returns the change that leads to the given step. The step number
+// must be at least 1.
 func ChangeOf(r *simulation.Result, step int, crash bool) Change {
 	return difference(r.Steps[step-1].Group, r.Steps[step].Group, crash)
 }
 
-// difference returns the change that turns before into after.
+// difference returns the change that turns the first group into the second.
 func difference(before, after *strategy.Group, crash bool) Change {
 	var c Change
 	if before == nil {

@@ -18,7 +18,8 @@ func sameOwners(a, b map[string][]strategy.TopicPartitions) bool {
 	})
 }
 
-// After each step, the state machines hold the simulation's assignment.
+// After each step, members own the partitions that [simulation.Run] assigned to
+// them.
 func TestPlayEndsAsSimulated(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		topics := []strategy.Topic{{Name: "a", Partitions: rapid.Int32Range(1, 12).Draw(t, "a")}, {Name: "b", Partitions: rapid.Int32Range(1, 12).Draw(t, "b")}}
@@ -46,7 +47,9 @@ func TestPlayEndsAsSimulated(t *testing.T) {
 			a = strategy.Cooperative(a)
 		}
 		simulated := a
-		if protocol == HandOver { // it pins the first round's choices, so ties may differ
+		// HandOver keeps the owners chosen in the first round, so it may break
+		// ties differently from two cooperative rounds.
+		if protocol == HandOver {
 			simulated = sticky.Assignor{}
 		}
 		r, err := simulation.Run(t.Context(), s, "sticky", simulated)
@@ -73,7 +76,7 @@ func TestPlayEndsAsSimulated(t *testing.T) {
 			}
 			want := r.Steps[i].Assignment.Members
 			if protocol == HandOver && !slices.ContainsFunc(r.Steps[i].Group.Members, func(m strategy.Member) bool { return !m.Draining }) {
-				return // all members drain, and promises to draining members do not hold
+				return // All members are draining, and HandOver does not keep a first-round choice of a draining owner.
 			}
 			if !sameOwners(got, want) {
 				t.Fatalf("step %d, %s: members own %v, and the simulation says %v", i, r.Steps[i].Event, got, want)

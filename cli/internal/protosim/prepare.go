@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// prepare starts loading state for the partitions in parts that are not loading
-// yet. It cancels the loading of all other partitions.
+// prepare starts loading state for each given partition, unless loading has
+// already begun. It cancels the loading of all other partitions.
 func (p *process) prepare(parts []strategy.TopicPartition) {
 	before := p.warmAt
 	p.warmAt = make(map[strategy.TopicPartition]time.Duration, len(parts))

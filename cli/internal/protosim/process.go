@@ -11,20 +11,21 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A process is a classic client: a membership state machine and a worker.
+// A process simulates a client of the classic protocol. It consists of a
+// membership state machine and a [worker].
 type process struct {
 	worker
 	c         *classic
 	spec      strategy.Member
 	machine   *membership.Machine
-	serials   [3]int // per connection; incremented on close to discard late responses
+	serials   [3]int // a counter per connection; closing increments it, so that late responses are discarded
 	wakeAt    time.Duration
 	pollPhase time.Duration // phase of the poll loop
 
 	prefetched []strategy.TopicPartition
 	inCallback bool // a callback is running
 	gone       bool
-	older      bool // joined before the current change
+	older      bool // the member joined before the current change
 	seen       []Observation
 
 	warmAt map[strategy.TopicPartition]time.Duration // when each partition's state finishes loading

@@ -13,9 +13,10 @@ type recorded struct {
 
 func (*recorded) Name() string { return "recorded" }
 
-// Assign also handles rounds that were not recorded, such as one before all new
-// members have joined. If a partition's recorded owner is absent, the partition
-// stays with its current owner or goes to the first subscriber.
+// Assign returns the recorded assignment. It also handles rounds that were not
+// recorded, such as a round before all new members have joined. If a
+// partition's recorded owner is absent, the partition stays with its current
+// owner or goes to the first subscriber.
 func (r *recorded) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {

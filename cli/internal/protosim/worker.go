@@ -11,9 +11,11 @@ type worker struct {
 	clock   *clock
 	ledger  *ledger
 	member  string
-	leaving bool // the member is leaving, so it does not count as disturbed
+	leaving bool // the member is leaving, so it does not count towards Cost.Disturbed
 
-	work     map[strategy.TopicPartition]int // sequence number of each start call; negated until records arrive
+	// work maps each partition to the sequence number of the call that started
+	// it. The number is negative until the first records arrive.
+	work     map[strategy.TopicPartition]int
 	numbers  int
 	starting int // partitions waiting for their first records
 }

@@ -14,10 +14,11 @@ import (
 // through ZooKeeper, with one node per member and one per owned partition.
 //
 // Each member is notified of a change after a random delay. It reads the member
-// list, releases its partitions, computes its share and claims it node by node.
-// On a conflict, it releases its claims, backs off and retries. After
-// Config.Retries attempts, it owns nothing until the next change. Members never
-// learn whether the others succeeded or read the same list.
+// list, releases its partitions, and computes its new partitions. It claims
+// each partition by creating the partition's node. If a node already exists,
+// the member releases its claims, backs off and retries. After Config.Retries
+// attempts, the member owns nothing until the next change. Members never learn
+// whether the others succeeded or read the same list.
 //
 // The model omits offset storage and rebalances caused by broker changes.
 type registry struct {
@@ -50,7 +51,7 @@ type watcher struct {
 	spec strategy.Member
 
 	since       time.Duration // join time
-	busy, dirty bool          // busy: a rebalance is running; dirty: another must follow
+	busy, dirty bool          // busy: a rebalance is running; dirty: another rebalance must follow
 	attempts    int           // attempts in the current rebalance
 	most        int           // most attempts in any rebalance since the change
 	failed      bool          // ran out of retries
@@ -190,7 +191,9 @@ func (r *registry) changed() {
 		}
 		r.events++
 		wait := r.cfg.RoundTrip
-		if len(w.nodes) > 0 || w.busy || w.most > 0 || w.failed { // a new member does not wait for a watch
+		// Existing members learn of the change through a ZooKeeper watch, which
+		// adds a delay. A new member rebalances at once.
+		if len(w.nodes) > 0 || w.busy || w.most > 0 || w.failed {
 			wait += time.Duration(r.rng.ExpFloat64() * float64(r.cfg.Watch))
 		}
 		r.after(wait, func() {
@@ -266,8 +269,8 @@ func (w *watcher) release() {
 	w.nodes = nil
 }
 
-// claim takes the partitions one at a time. Each costs an offset read and a
-// node write.
+// claim acquires the partitions one at a time. Each partition takes one offset
+// read and one ZooKeeper node write.
 func (w *watcher) claim(share, got []strategy.TopicPartition) {
 	r := w.r
 	if w.gone {
@@ -319,8 +322,8 @@ func (w *watcher) done() {
 	}
 }
 
-// share returns m's partitions. For a topic with P partitions and C
-// subscribers, that is a range of up to ⌈P/C⌉.
+// share returns the partitions that m should own. For a topic with P partitions
+// and C subscribers, m gets up to ⌈P/C⌉ consecutive partitions.
 func (v *version) share(m *strategy.Member) []strategy.TopicPartition {
 	var all []strategy.TopicPartition
 	for i := range v.topics {

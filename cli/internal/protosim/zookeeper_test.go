@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// One join stops all members, and operations grow quadratically with group
-// size.
+// Under ZooKeeper, one join makes all members stop consuming. The number of
+// ZooKeeper operations grows quadratically with the group size.
 func TestHerd(t *testing.T) {
 	for n, operations := range map[int][2]int{100: {12_000, 16_000}, 200: {40_000, 48_000}} {
 		g, err := New(Config{Protocol: ZooKeeper, Seed: 1}, []strategy.Topic{{Name: "t", Partitions: 1000}}, nil)
@@ -27,8 +27,8 @@ func TestHerd(t *testing.T) {
 	}
 }
 
-// With slow watches or stale reads, a member gives up without the others
-// knowing.
+// With slow watches or stale reads, a member can run out of retries. The other
+// members do not notice, so its partitions stay unowned.
 func TestGivingUp(t *testing.T) {
 	for name, cfg := range map[string]Config{
 		"slow watches": {Watch: 6 * time.Second, Backoff: 500 * time.Millisecond},
@@ -56,8 +56,8 @@ func TestGivingUp(t *testing.T) {
 	}
 }
 
-// No partition ever has two owners. If reads are fresh and no member gives up,
-// every partition ends with one.
+// No partition ever has two owners. If no read is stale and no member runs out
+// of retries, every partition ends with exactly one owner.
 func TestRegistry(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		cfg := Config{Protocol: ZooKeeper, Seed: rapid.Uint64().Draw(t, "seed")}

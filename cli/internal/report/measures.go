@@ -62,7 +62,8 @@ var measures = []measure{
 		badCount(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
 }
 
-// MeasureHelp returns help text for the wide-only or the default columns.
+// MeasureHelp returns help text for the default columns. If wide is true, it
+// describes the columns that only -o wide shows instead.
 func MeasureHelp(wide bool) string {
 	var b strings.Builder
 	for _, m := range measures {
@@ -87,8 +88,8 @@ func Legend() output.Legend {
 const BoundNote = `"<=" and "-": the exact optimum is unknown, as with weighted partitions`
 
 // shownMeasures returns the columns named in titles, or the default columns if
-// titles is nil. It adds UNASSIGNED, and in wide output any other column, if
-// the column has a nonzero value.
+// titles is nil. It adds UNASSIGNED if that column has a nonzero value. For
+// wide output, it adds every column that has a nonzero value.
 func shownMeasures(results []*simulation.Result, titles []string, wide bool) []measure {
 	columns := slices.DeleteFunc(slices.Clone(measures), func(m measure) bool {
 		shown := !m.wide

@@ -10,7 +10,9 @@ import (
 
 // Every metric has a column, and every column has a counterpart in JSON.
 func TestMeasuresAreMetrics(t *testing.T) {
-	elsewhere := []string{"Members", "Partitions", "RegretRatio"} // in front of the columns, or in the summary
+	// These metrics appear in a step's description or in the summary, not in a
+	// metric column.
+	elsewhere := []string{"Members", "Partitions", "RegretRatio"}
 	fed := map[string]bool{}
 	changed := func(s simulation.Step) (some bool) {
 		for i := range measures {

@@ -85,8 +85,9 @@ func selectSteps(steps, strategies int, full bool) []int {
 	return append(append(append([]int(nil), all[:ends]...), skipped), all[steps-ends:]...)
 }
 
-// grid builds the table. If above is true, each step's description is a heading
-// above its rows. If it is false, the description fills the first columns.
+// grid builds the table. If the parameter above is true, each step's
+// description is a heading over its rows. If it is false, the description fills
+// the first columns.
 func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
 	g := &output.Grid{}
 	if !above {

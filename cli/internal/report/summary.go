@@ -110,8 +110,8 @@ func ofAll(moves int, s *simulation.Step) string {
 	return fmt.Sprintf("%d of %s %s", moves, output.Count(Partitions(s), "partition"), verb)
 }
 
-// reasons splits the moves into voluntary and forced. It omits the minimum if
-// only a bound is known.
+// reasons formats the numbers of voluntary and forced moves. It adds the
+// minimum number of voluntary moves, if that minimum is known exactly.
 func reasons(t *Totals, bound bool) string {
 	text := fmt.Sprintf(" (%d voluntary", t.Voluntary)
 	if !bound {
@@ -134,7 +134,7 @@ func balance(s *simulation.Step) []output.Cell {
 	switch {
 	case m.Regret == 0 && unassigned(s) > 0:
 		return []output.Cell{{Text: "skew " + output.Number(m.Skew)}}
-	case m.Regret == 0: // reaching a lower bound also proves optimality
+	case m.Regret == 0: // the balance is optimal, even if regret was measured against a lower bound
 		out = append(out, output.Cell{Text: "optimal", Style: output.Good})
 	case m.Bound:
 		out = append(out, output.Cell{Text: fmt.Sprintf("regret %s against a lower bound (%s%% above it)", regret, above), Style: output.Changed})

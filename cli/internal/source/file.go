@@ -51,9 +51,9 @@ type caseHead struct {
 	Name, Events, Assert any
 }
 
-// hasSteps reports whether the object has events or assertions, which reading
-// it as a test case would drop. It ignores values of other types in these
-// fields, because they may be the user's own annotations.
+// hasSteps reports whether the object has events or assertions, which only a
+// scenario supports. It ignores Events and Assert fields of unexpected types,
+// because they may be the user's own annotations.
 func (h caseHead) hasSteps() bool {
 	events, _ := h.Events.([]any)
 	assertions, _ := h.Assert.([]any)
@@ -102,7 +102,7 @@ func (o *Options) readCases(file string, text []byte) ([]Case, error) {
 			return nil, fmt.Errorf("%s: %w", where, err)
 		}
 		var head caseHead
-		_ = json.Unmarshal(object, &head) // Inspect below reports any syntax error
+		_ = json.Unmarshal(object, &head) // groupjson.Inspect reports any syntax error below
 		if head.hasSteps() {
 			return nil, fmt.Errorf("%s: a case cannot have events or assertions; "+
 				"put this scenario in a file of its own", where)

@@ -48,7 +48,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	size, loads := o.take(&group)
 	if subscriptions == kafkacli.AllTopics {
 		for i := range group.Members {
-			group.Members[i].Topics = nil // nil also subscribes to topics that later events create
+			group.Members[i].Topics = nil // nil subscribes to all topics, including those created later
 		}
 	}
 	o.Say(fmt.Sprintf("%s: %s: %s; assumed: %s%s%s", o.IO.Name, name, size, assumed, counts, loads))

@@ -28,8 +28,8 @@ type Case struct {
 	Name     string
 	Scenario simulation.Scenario
 	Recorded *simulation.Result // the recorded result, or nil if unknown
-	// Past is nil unless the case comes from a trace. Its scenario lacks the
-	// events that flags add.
+	// Past is the group's history if the case comes from a trace, or else nil.
+	// Past.Scenario does not include the events that flags add.
 	Past      *replay.Past
 	Anonymous []byte  // the anonymised trace, if Options.Anonymise is set
 	Origin    *Origin // nil unless the group is live or imported
@@ -121,7 +121,7 @@ func (o *Options) source(ctx context.Context) ([]Case, error) {
 }
 
 // read opens a file, and calls f with the file's display name and a reader. The
-// parameter most limits how many bytes the reader returns.
+// reader fails if the file exceeds the given number of bytes.
 func (o *Options) read(name string, most int64, f func(file string, in *bufio.Reader) ([]Case, error)) ([]Case, error) {
 	src, err := input.Open(name, o.IO.In)
 	if err != nil {

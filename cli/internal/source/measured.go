@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Measured returns the table and the load model of a valid group. The model is
-// nil if the group has no measured work.
+// Measured returns the [strategy.Table] and the load model of a valid group.
+// The model is nil if the group has no load measurements.
 func Measured(g *strategy.Group) (*strategy.Table, *workload.Model) {
 	signals := func(t strategy.Topic) bool {
 		return t.Signals[strategy.SignalLoadWork] != nil || t.Signals[strategy.SignalLoadBacklog] != nil
@@ -27,8 +27,8 @@ func Measured(g *strategy.Group) (*strategy.Table, *workload.Model) {
 	return t, workload.ModelOf(t)
 }
 
-// Unmeasured returns a note if an assignor uses load signals and no step has
-// measured work. Otherwise it returns "".
+// Unmeasured returns a warning if an assignor uses load signals but no step has
+// load measurements. In all other cases, it returns "".
 func (s *Case) Unmeasured(spec string, a strategy.Assignor, steps []simulation.Step) string {
 	measured := func(step simulation.Step) bool {
 		_, model := Measured(step.Group)

@@ -26,19 +26,19 @@ import (
 type Options struct {
 	IO *iostreams.Streams
 
-	File          string // a scenario or cases, "-" for standard input, "" for none
-	Import        string // kafka-consumer-groups output or a trace; same form as File
-	Trace         string // a trace to replay; same form as File
+	File          string // path of a scenario or a file of cases; "-" for standard input, "" for none
+	Import        string // path of kafka-consumer-groups output or of a trace; may be "-" or ""
+	Trace         string // path of a trace to replay; may be "-" or ""
 	Connect       connect.Options
 	Group         string // the group in the input or cluster; "" if there is only one
 	Subscriptions string // the assumed subscriptions: all or owned
 	Weights       string // the source of partition weights: lag or none
-	Anonymise     bool   // the names in Trace are replaced
+	Anonymise     bool   // anonymise the names in the trace
 
 	MemberTable string // the path of a member table, or ""
 
 	Topics  []strategy.Topic
-	Members []strategy.Member // nil: not given
+	Members []strategy.Member // nil if --members is not given
 	Static  bool              // Members get instance ids
 	Events  []simulation.Event
 

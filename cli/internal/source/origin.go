@@ -15,13 +15,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Origin says how a live or imported group is assigned today.
+// An Origin describes how a live or imported group is currently assigned.
 type Origin struct {
 	Protocol       string // the strategy's name in Kafka; empty if unknown
 	BrokerAssigned bool   // the group uses the consumer protocol of KIP-848
-	// Clients maps member ids to instance ids or client ids, because KIP-848
-	// member ids are random. It omits members whose id already begins with that
-	// name.
+	// Clients maps member ids to readable names, because KIP-848 member ids are
+	// random. A name is an instance id or a client id. The map omits members
+	// whose id already begins with their name.
 	Clients map[string]string
 	// Hint names information that the input may lack. It is shown if no
 	// strategy reproduces the current assignment.
@@ -106,10 +106,10 @@ func (s *Case) resolve(e simulation.Event) simulation.Event {
 	return e
 }
 
-// Model returns the specification of the strategy that models the group's
-// assignor, and whether it reproduces the current assignment. If the input does
-// not name the assignor, Model returns only a strategy that reproduces the
-// assignment. If no strategy qualifies, spec is "".
+// Model finds the strategy that simulates the group's real assignor. It returns
+// the strategy's specification, and whether the strategy reproduces the current
+// assignment. If the input does not name the assignor, only a strategy that
+// reproduces the assignment qualifies. If no strategy qualifies, spec is "".
 func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
 	specs := s.Origin.modelSpecs()
 	for _, spec := range specs {
@@ -138,7 +138,7 @@ func (origin *Origin) modelSpecs() []string {
 		return []string{"range-even", "roundrobin"}
 	case name == "range" && origin.BrokerAssigned:
 		return []string{"broker-range"}
-	case name == "range": // our range has the same protocol name as Kafka's
+	case name == "range": // assignkit's range strategy and Kafka's RangeAssignor both use this protocol name
 		return []string{"range-even", "range"}
 	case name == "uniform" || name == "cooperative-sticky":
 		return []string{name}

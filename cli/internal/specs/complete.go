@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// CompleteFlag registers shell completion of strategy names. If several is set,
-// the flag takes a comma-separated list.
+// CompleteFlag registers shell completion of strategy names. Pass several=true
+// if the flag takes a comma-separated list.
 func CompleteFlag(cmd *cobra.Command, flag string, several bool) {
 	_ = cmd.RegisterFlagCompletionFunc(flag, func(_ *cobra.Command, _ []string, written string) ([]string, cobra.ShellCompDirective) {
 		if !several {
@@ -22,8 +22,7 @@ func CompleteFlag(cmd *cobra.Command, flag string, several bool) {
 }
 
 // Completions lists the strategies with their summaries, and the plugins in the
-// working directory's lock file. The parameter before is prepended to each
-// entry.
+// working directory's lock file. It prepends the given prefix to each entry.
 func Completions(before string) []string {
 	var out []string
 	for _, name := range strategy.Names() {

@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Kafka's names are not registered with package strategy, because a program
-// that registers one of them itself would panic.
+// The names of Kafka's assignors are not registered with package strategy. If
+// they were, a user's program that registers the same name would panic.
 
 const clientPackage = "org.apache.kafka.clients.consumer."
 
@@ -21,7 +21,8 @@ var clientNames = map[string]string{
 	"cooperative-sticky":        "sticky?cooperative",
 }
 
-// brokerNames has the models of the assignors that a broker runs.
+// brokerNames maps the names of Kafka's broker-side assignors to Go
+// implementations that simulate them.
 var brokerNames = map[string]strategy.Assignor{
 	"uniform":         brokerassign.Uniform{},
 	"UniformAssignor": brokerassign.Uniform{},

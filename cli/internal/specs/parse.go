@@ -1,5 +1,6 @@
 // Package specs turns the strategy specifications of a command line into
-// assignors. It also completes them in a shell, and prints assignors' warnings.
+// assignors. It also provides shell completion for specifications, and prints
+// assignors' warnings.
 package specs
 
 import (

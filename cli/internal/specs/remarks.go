@@ -12,8 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Attend prints the assignors' warnings to standard error, each only once. They
-// would otherwise go to slog.Default(), which belongs to the embedding program.
+// Attend makes the assignors print their warnings to standard error, each only
+// once. Without Attend, warnings go to slog.Default(), which belongs to the
+// program that embeds the CLI.
 func Attend(io *iostreams.Streams, assignors ...strategy.Assignor) {
 	logger := slog.New(&remarks{io: io, told: map[string]bool{}})
 	for _, a := range assignors {

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Patterns match whole names, and no internal topics that the broker did not assign.
+// A pattern must match the whole topic name. It matches an internal topic only
+// if the broker assigned that topic to the member.
 func TestMatchPatterns(t *testing.T) {
 	t.Parallel()
 	g := &Group{Members: []Member{
@@ -35,7 +36,8 @@ func TestMatchPatterns(t *testing.T) {
 	}
 }
 
-// Racks of replicas are those of their brokers, each once, and those of leaders as well.
+// A partition's racks are those of its replicas' brokers, without duplicates.
+// The leader's rack is also recorded separately.
 func TestRacks(t *testing.T) {
 	t.Parallel()
 	meta := &sarama.MetadataResponse{}
@@ -49,7 +51,8 @@ func TestRacks(t *testing.T) {
 	}
 }
 
-// Lags are known also where there are none, and then weigh nothing; topics whose ends are not known have neither.
+// A topic without lag has a lag signal of zeros, and no weights. A topic with
+// unknown log end offsets has no lag signal and no weights.
 func TestSignals(t *testing.T) {
 	t.Parallel()
 	owner := []int32{0, 0}
@@ -80,7 +83,7 @@ func TestChoose(t *testing.T) {
 	}
 }
 
-// What members claim to have been given takes no more memory than a cluster could.
+// Huge partition numbers in members' assignments must not exhaust memory.
 func TestOwnersAreBounded(t *testing.T) {
 	t.Parallel()
 	g := &Group{Members: []Member{{ID: "a"}, {ID: "b"}}, Topics: []Topic{{Name: "known", counted: true, Owner: make([]int32, 2)}, {Name: "u0"}, {Name: "u1"}, {Name: "u2"}}}

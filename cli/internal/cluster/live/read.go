@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
 )
 
-// Options say how to read a group.
+// Options holds the settings for [Read].
 type Options struct {
 	// Wait limits the wait for a rebalance to finish or a coordinator to become
 	// ready, excluding request time. Zero means 30 s; negative means no wait.
@@ -21,8 +21,9 @@ type Options struct {
 	// instead of a [*GroupError]. A classic group then has members, but no
 	// subscriptions or assignments.
 	Moving bool
-	// Meanwhile, if not nil, is called once if Read is still waiting for a
-	// rebalance after a second. It receives the group's current state.
+	// The Meanwhile callback, if not nil, is called once if Read is still
+	// waiting for a rebalance after a second. The callback receives the group's
+	// current state.
 	Meanwhile func(*Group) error
 	// Load makes Read fill in [Group.Load].
 	Load bool
@@ -37,8 +38,9 @@ const (
 )
 
 // Read reads one group. It returns a [*GroupError] if the group does not exist,
-// is not a consumer group, or keeps rebalancing. Denied topics, unreadable
-// offsets and undecodable members only cause remarks.
+// is not a consumer group, or keeps rebalancing. Unauthorized topics,
+// unreadable offsets and undecodable members only add warnings to
+// [Group.Remarks].
 //
 // The client's timeout bounds each request. Cancelling ctx closes the client's
 // connections for good, and Read returns ctx.Err() at once.
@@ -60,7 +62,7 @@ func Read(ctx context.Context, client *connect.Client, name string, o Options) (
 	return g, nil
 }
 
-// complete adds topics and offsets to a group that was described.
+// complete adds topics and offsets to a group built from a describe response.
 func (s *session) complete(g *Group) error {
 	r := &Result{Name: g.Name, Group: g}
 	if s.committed(s.coordinator, []*Result{r}); r.Err != nil {
@@ -126,8 +128,8 @@ func (s *session) atRest(name string, o Options) (*Group, error) {
 	}
 }
 
-// anyTopic stands for the topic ACLs that ConsumerGroupDescribe needs. The
-// broker does not say which topic it denied.
+// anyTopic represents the topic ACLs that ConsumerGroupDescribe needs. It uses
+// a wildcard, because the response does not name the unauthorized topic.
 var anyTopic = connect.Access{Operation: "Describe", Resource: connect.Topic, Name: "*"}
 
 // notReady reports whether err means that the coordinator is unavailable, has
@@ -157,7 +159,7 @@ func (s *session) missing(name string) error {
 		if s.ctx.Err() != nil {
 			return s.ctx.Err()
 		}
-		return noGroup(name, nil) // only the suggestions are lost
+		return noGroup(name, nil) // the list of groups is needed only to suggest similar names
 	}
 	var others []string
 	for _, b := range brokers {

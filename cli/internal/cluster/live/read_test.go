@@ -20,7 +20,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What is read of groups of Sarama's members, eager and cooperative, static.
+// TestReadSample reads groups of Sarama consumers, covering eager, cooperative
+// and static members.
 func TestReadSample(t *testing.T) {
 	t.Parallel()
 	_, client := sample(t)
@@ -126,7 +127,8 @@ func TestNoGroup(t *testing.T) {
 	}
 }
 
-// A group whose members have left has offsets, and partitions that nobody consumes.
+// A group without members still shows its committed offsets, and reports its
+// partitions as unowned.
 func TestEmptyGroup(t *testing.T) {
 	t.Parallel()
 	c, client := start(t, embedded.Topic{Name: "t", Partitions: 2, Records: []int{5, 7}})
@@ -151,7 +153,8 @@ func TestEmptyGroup(t *testing.T) {
 	}
 }
 
-// What members say that no assignor of Kafka's would understand sets aside only them.
+// A member with undecodable metadata is marked SetAside. The other members are
+// read normally.
 func TestOddMetadata(t *testing.T) {
 	t.Parallel()
 	c, client := start(t, embedded.Topic{Name: "t", Partitions: 3}, embedded.Topic{Name: "u", Partitions: 1})
@@ -188,7 +191,7 @@ func TestOddMetadata(t *testing.T) {
 		t.Errorf("%+v: %v", s, err)
 	}
 
-	// A member without metadata, and one whose assignment is cut off.
+	// One member sends no metadata, and the other has a truncated assignment.
 	together(t, c, "odder", "range", [2][]byte{nil, subscription(t, protocol.Subscription{Topics: []string{"u"}})}, [2][]byte{nil, {0, 0, 0, 0, 0, 9}})
 	got = show(read(t, client, "odder"))
 	for _, want := range []string{"set aside, the member sent no metadata",
@@ -199,7 +202,8 @@ func TestOddMetadata(t *testing.T) {
 	}
 }
 
-// A topic that may not be described is remarked, and shown as far as the group tells of it.
+// A topic without the Describe ACL causes a warning. Its partitions are
+// inferred from the group's assignments and offsets.
 func TestDenied(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
@@ -228,7 +232,7 @@ func TestDenied(t *testing.T) {
 	}
 }
 
-// A leader that moves between two requests is found again.
+// Read retries if a partition's leader changes between two requests.
 func TestMovedLeader(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
@@ -239,7 +243,7 @@ func TestMovedLeader(t *testing.T) {
 	}
 }
 
-// A coordinator that is not ready is waited for.
+// Read waits for a coordinator that is not ready yet.
 func TestNotReady(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
@@ -253,7 +257,7 @@ func TestNotReady(t *testing.T) {
 	}
 }
 
-// A group that rebalances is waited for, but not for ever.
+// Read waits a limited time for a rebalance to finish.
 func TestRebalance(t *testing.T) {
 	t.Parallel()
 	c, client := start(t, embedded.Topic{Name: "t", Partitions: 1})
@@ -305,14 +309,15 @@ func TestRebalance(t *testing.T) {
 	}
 }
 
-// A coordinator that does not answer is not waited for longer than the client's timeout, and less when the context ends.
+// If the coordinator does not respond, Read fails after the client's timeout,
+// or earlier if the context ends.
 func TestHangingCoordinator(t *testing.T) {
 	t.Parallel()
 	c, _ := sample(t)
 	other := dial(t, c)
 	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
-		return nil, nil, true // no answer, ever
+		return nil, nil, true // never respond
 	})
 	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
 		err, want := readWithin(t, c, timeout), fmt.Sprint("did not respond within ", timeout)
@@ -332,7 +337,7 @@ func TestHangingCoordinator(t *testing.T) {
 	}
 }
 
-// A broker that asks for a pause of an hour is not waited for either.
+// If a broker throttles the client for an hour, Read fails instead of waiting.
 func TestThrottled(t *testing.T) {
 	embeddedtest.Throttled(t)
 	c := embeddedtest.Start(t, embedded.Options{})
@@ -355,7 +360,7 @@ func TestThrottled(t *testing.T) {
 	})
 }
 
-// readWithin reads the group "billing" with a client that has the timeout.
+// readWithin reads the group "billing" with the given client timeout.
 func readWithin(t *testing.T, c *embedded.Cluster, timeout time.Duration) error {
 	client, err := tryDial(t, c.Addrs(), "--timeout", timeout.String())
 	if err == nil {
@@ -364,7 +369,8 @@ func readWithin(t *testing.T, c *embedded.Cluster, timeout time.Duration) error 
 	return err
 }
 
-// An error about an answer that cannot be read, or does not come, says whose it is.
+// If a response is malformed or the connection closes, the error includes the
+// broker's address.
 func TestUnreadable(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
@@ -385,7 +391,7 @@ func TestUnreadable(t *testing.T) {
 	}
 }
 
-// garbled is an answer that ends too early.
+// garbled is a truncated response.
 type garbled struct{ kmsg.DescribeGroupsResponse }
 
 func (*garbled) AppendTo(dst []byte) []byte { return append(dst, 0, 0, 0, 0, 0) }

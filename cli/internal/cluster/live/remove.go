@@ -28,8 +28,8 @@ var ErrGone = errors.New("the member has left the group or has a new id")
 // rebalances once. A live member rejoins after its next heartbeat. Static
 // members are removed by instance id, and others by member id.
 //
-// The error concerns the whole request. Cancelling ctx makes the client
-// unusable, as in [Read].
+// Remove returns an error only if the whole request fails. Cancelling ctx makes
+// the client unusable, as in [Read].
 func Remove(ctx context.Context, client *connect.Client, group string, members []Member) ([]Removal, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
@@ -44,7 +44,7 @@ func Remove(ctx context.Context, client *connect.Client, group string, members [
 	for i := range members {
 		m := sarama.MemberIdentity{}
 		if id := members[i].InstanceID; id != "" {
-			m.GroupInstanceId = &id // without the member id: it changes when the process restarts
+			m.GroupInstanceId = &id // omit the member id, which changes when the process restarts
 		} else {
 			m.MemberId = members[i].ID
 		}

@@ -14,7 +14,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestRemoveWhoIsGone has a member removed that the group does not have, beside one that it has.
+// TestRemoveWhoIsGone removes an unknown member and a real member in one
+// request. Only the unknown member gets ErrGone.
 func TestRemoveWhoIsGone(t *testing.T) {
 	t.Parallel()
 	_, client := sample(t)
@@ -34,7 +35,8 @@ func TestRemoveWhoIsGone(t *testing.T) {
 	}
 }
 
-// TestRemoveWhoIsWaitedFor has a group wait for a static member that does not come back. It is found and removed, and the others go on.
+// TestRemoveWhoIsWaitedFor stalls a rebalance on a static member that never
+// rejoins. Removing that member lets the rebalance finish.
 func TestRemoveWhoIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	cluster, client := start(t, embedded.Topic{Name: "orders", Partitions: 2})

@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// A session holds the state that the requests of one exported call share.
+// A session holds the state that requests share during one call of an exported
+// function, such as [Read].
 type session struct {
 	ctx    context.Context //nolint:containedctx // it lives no longer than the call that was given it
 	client *connect.Client
@@ -53,7 +54,7 @@ func ask[T any](s *session, find func() (*sarama.Broker, error), send func(*sara
 
 // patiently sends a request with a time limit that covers connecting,
 // authenticating and one response. Without the limit, Sarama would also wait
-// out a broker's throttle time.
+// for as long as the broker throttles the client.
 func patiently[T any](s *session, b *sarama.Broker, send func(*sarama.Broker) (T, error)) (T, error) {
 	most := 3 * s.client.Config().Net.ReadTimeout
 	ctx, cancel := context.WithTimeout(s.ctx, most)
@@ -73,7 +74,8 @@ func patiently[T any](s *session, b *sarama.Broker, send func(*sarama.Broker) (T
 	return answer, err
 }
 
-// hungUp reports whether the peer closed the connection. A new one may work.
+// hungUp reports whether the broker closed the connection. If so, a retry on a
+// new connection may succeed.
 func hungUp(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, sarama.ErrNotConnected) ||
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
@@ -94,8 +96,8 @@ func (s *session) broker(id int32) func() (*sarama.Broker, error) {
 	}
 }
 
-// findCoordinator finds a group's coordinator. Sarama's own lookup sleeps for
-// seconds if there is none yet.
+// findCoordinator finds a group's coordinator. It avoids Sarama's lookup, which
+// sleeps for seconds if the group has no coordinator yet.
 func (s *session) findCoordinator(group string) error {
 	v := choose(s.version(), sarama.V0_8_2_0, sarama.V0_11_0_0, sarama.V2_0_0_0, sarama.V2_4_0_0)
 	req := &sarama.FindCoordinatorRequest{Version: v, CoordinatorKey: group, CoordinatorType: sarama.CoordinatorGroup}
@@ -117,7 +119,7 @@ const maxAsked = 3
 // askAny tries another broker.
 func askAny[T any](s *session, send func(*sarama.Broker) (T, error)) (T, error) {
 	brokers := s.client.Brokers()
-	if b := s.client.LeastLoadedBroker(); b != nil { // usually already connected
+	if b := s.client.LeastLoadedBroker(); b != nil { // try this broker first, as it is usually connected already
 		brokers = append([]*sarama.Broker{b}, slices.DeleteFunc(brokers, func(o *sarama.Broker) bool { return o.ID() == b.ID() })...)
 	}
 	var answer T
@@ -127,7 +129,9 @@ func askAny[T any](s *session, send func(*sarama.Broker) (T, error)) (T, error) 
 			break
 		}
 		answer, err = ask(s, func() (*sarama.Broker, error) {
-			_ = b.Open(s.client.Config()) // may be open already; the request reports a failure
+			// Ignore the error: the connection may be open already, and any
+			// other failure also fails the request.
+			_ = b.Open(s.client.Config())
 			return b, nil
 		}, send)
 		if err == nil {
@@ -137,8 +141,8 @@ func askAny[T any](s *session, send func(*sarama.Broker) (T, error)) (T, error) 
 	return answer, err
 }
 
-// choose returns the newest request version that a Kafka release supports. from
-// lists the release that introduced each version.
+// choose returns the newest request version that a Kafka release supports.
+// from[v] is the release that introduced version v.
 func choose(newest sarama.KafkaVersion, from ...sarama.KafkaVersion) int16 {
 	best := 0
 	for v, need := range from {

@@ -42,8 +42,9 @@ func (s *session) topics(groups []*Group) error {
 	for _, t := range meta.Topics {
 		described[t.Name] = t
 	}
-	// A list of all topics omits topics that the user may not describe. Only a
-	// request by name distinguishes them from deleted topics.
+	// A metadata response for all topics omits those that the user may not
+	// describe. Request the omitted topics by name, to learn whether they are
+	// unauthorized or deleted.
 	if omitted := slices.DeleteFunc(named, func(name string) bool { return described[name] != nil }); all &&
 		len(omitted) > 0 {
 		more, err := s.metadata(omitted)
@@ -72,7 +73,7 @@ func (g *Group) fillTopics(described map[string]*sarama.TopicMetadata, racks map
 		t := Topic{Name: name, Subscribed: subscribed[name]}
 		n := g.describeTopic(&t, described[name], racks)
 		if t.Gone && !t.Subscribed && n == 0 {
-			continue // offsets outlive a topic for a while
+			continue // the topic was deleted, but its committed offsets still exist
 		}
 		t.fill(n, g.committed[name])
 		g.Topics = append(g.Topics, t)
@@ -186,7 +187,10 @@ func (g *Group) describeTopic(t *Topic, meta *sarama.TopicMetadata, racks map[in
 // fill allocates a topic's slices for at least n partitions.
 func (t *Topic) fill(n int, committed map[int32]int64) {
 	for p := range committed {
-		if t.Denied { // for readable topics, commits beyond n are left over from a deleted topic
+		// Infer the partition count from commits only if the topic cannot be
+		// described. For other topics, commits beyond n belong to an earlier
+		// topic of the same name.
+		if t.Denied {
 			n = max(n, int(p)+1)
 		}
 	}
@@ -213,7 +217,7 @@ func (t *Topic) grow(partition int32) {
 const maxUncounted = 1 << 20
 
 // owners records each partition's owner. If a faulty assignor gave a partition
-// to several members, the first one counts.
+// to several members, the first of those members is taken as the owner.
 func (g *Group) owners() {
 	odd, uncounted := oddities{}, 0
 	for i := range g.Members {

@@ -27,7 +27,7 @@ type Activity struct {
 	generation  int32
 	members     int             // member count of the latest classic generation
 	growth      int             // members gained minus members lost
-	cooperative bool            // a join takes two generations
+	cooperative bool            // the group is cooperative, so a join takes two generations
 	seen        map[string]bool // ids of the KIP-848 members seen so far
 	commits     map[strategy.TopicPartition]*commits
 	interval    time.Duration // longest commit interval of any partition; 0 until computed, -1 if unknown
@@ -53,7 +53,8 @@ const (
 	keptCommits   = 20
 )
 
-// interval returns the longest of the last gaps between commits, or 0.
+// interval returns the longest gap between the most recent commits, or 0 if
+// there are too few commits.
 func (c *commits) interval() (longest time.Duration) {
 	for _, times := range [][3]time.Time{c.times, c.writes} {
 		for i, from := range times[:2] {
@@ -124,7 +125,9 @@ func (a *Activity) Add(e *Entry) {
 			}
 			c.offset, c.times = r.Commit.Offset, [3]time.Time{c.times[1], c.times[2], e.Time}
 		}
-	case r.State != nil && r.State.Generation != a.generation: // a static member's restart repeats the generation
+	// A static member's restart rewrites the record with the same generation,
+	// and is not a rebalance.
+	case r.State != nil && r.State.Generation != a.generation:
 		if a.Rebalances++; a.Rebalances > 1 {
 			a.growth += len(r.State.Members) - a.members
 		}
@@ -160,7 +163,9 @@ func (a *Activity) Overdue(p strategy.TopicPartition, offset int64, now time.Tim
 		return now
 	}
 	interval := min(c.times[1].Sub(c.times[0]), c.times[2].Sub(c.times[1]))
-	if c.times[1].IsZero() { // a late first commit suggests a long interval
+	// The offset has changed only once, so estimate the interval from the time
+	// between the last rebalance and that commit.
+	if c.times[1].IsZero() {
 		if interval = c.times[2].Sub(a.Rebalanced); a.Rebalanced.IsZero() || interval < 25*time.Second {
 			return now
 		}
@@ -206,8 +211,8 @@ func (a *Activity) Interval(p strategy.TopicPartition) time.Duration {
 	return max(0, a.interval)
 }
 
-// Standalone reports whether commits went on after the last member of a group
-// had left. A single commit is more likely an offset reset.
+// Standalone reports whether commits continued after the last member of a group
+// had left. It ignores a single commit, which is probably an offset reset.
 func (a *Activity) Standalone() bool {
 	for _, c := range a.commits {
 		if c.writes[1].After(a.Rebalanced) {

@@ -27,8 +27,10 @@ type Digest struct {
 	// These counts cover all groups in the partition.
 	Unknown   map[string]int // records of unknown versions, by description
 	Malformed int            // records of known versions that cannot be decoded
-	Misplaced int            // records that hash elsewhere because the partition count changed
-	Dropped   int            // offsets beyond MaxKeys
+	// Misplaced counts the records whose group now hashes to another partition,
+	// because the topic's partition count changed.
+	Misplaced int
+	Dropped   int // offsets that were discarded because MaxKeys was reached
 }
 
 // A Group holds one group's stored records.
@@ -130,6 +132,6 @@ func (g *Group) Offsets() []*Held {
 	return list
 }
 
-// Empty reports whether the group has no records. It never existed, or was
-// deleted and compacted away.
+// Empty reports whether the group has no records. Such a group never existed,
+// or was deleted and its records were compacted away.
 func (g *Group) Empty() bool { return len(g.Records) == 0 }

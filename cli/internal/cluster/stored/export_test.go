@@ -1,4 +1,4 @@
 package stored
 
-// Limit has the digest keep so much at most.
+// Limit overrides MaxKeys for this digest.
 func (d *Digest) Limit(most int) { d.most = most }

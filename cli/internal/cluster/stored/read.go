@@ -120,8 +120,8 @@ func (r *reading) observe(e consumer.Event) {
 	}
 }
 
-// watch stops a reader that makes no progress. It would otherwise retry
-// forever.
+// watch stops a reader that makes no progress, because the reader itself
+// retries forever.
 func (r *reading) watch(reader *consumer.Reader, patience time.Duration) {
 	tick := time.NewTicker(max(patience/20, time.Millisecond))
 	defer tick.Stop()

@@ -24,7 +24,8 @@ import (
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
-// here is the partition of 50 that billing is in.
+// The group "billing" maps to this partition if __consumer_offsets has 50
+// partitions.
 const here = 9
 
 func start(t *testing.T, flags ...string) (*embedded.Cluster, *connect.Client) {
@@ -44,7 +45,7 @@ func start(t *testing.T, flags ...string) (*embedded.Cluster, *connect.Client) {
 	return c, client
 }
 
-// write appends records to a partition; a nil value deletes.
+// write appends records to a partition. A nil value writes a tombstone.
 func write(t *testing.T, c *embedded.Cluster, partition int32, pairs ...[]byte) {
 	t.Helper()
 	conf := c.Config("writer")
@@ -77,7 +78,8 @@ func generation(group string, n int32) (key, value []byte) {
 	return k.AppendTo(nil), v.AppendTo(nil)
 }
 
-// all are the records of a partition that has everything in it.
+// all returns sample keys and values, including a tombstone and misplaced,
+// unknown and malformed records.
 func all() (pairs [][]byte) {
 	add := func(key, value []byte) { pairs = append(pairs, key, value) }
 	add(commit("billing", "orders", 1, 10))
@@ -106,7 +108,8 @@ func read(t *testing.T, client *connect.Client, d *stored.Digest) stored.Log {
 	return log
 }
 
-// The newest of each key is kept, and what is odd is counted.
+// A digest keeps the newest record of each key. It counts misplaced, unknown
+// and malformed records.
 func TestDigest(t *testing.T) {
 	c, client := start(t)
 	write(t, c, here, all()...)
@@ -143,7 +146,7 @@ func TestDigest(t *testing.T) {
 	}
 }
 
-// What was deleted from the log's beginning is told by where the log begins.
+// After old records are deleted, Log.Start reports the new log start offset.
 func TestBegins(t *testing.T) {
 	c, client := start(t)
 	write(t, c, here, all()...)
@@ -161,7 +164,8 @@ func TestBegins(t *testing.T) {
 	}
 }
 
-// A partition of any size fits into memory.
+// A digest limits its number of keys, so a partition of any size fits in
+// memory.
 func TestBounded(t *testing.T) {
 	d := stored.NewDigest([]string{"g"}, grouplog.Partition("g", 50), 50)
 	d.Limit(2)
@@ -194,7 +198,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// Reading ends with its context, and where nothing comes.
+// Read fails if no records arrive in time, or if its context ends.
 func TestEnds(t *testing.T) {
 	c, client := start(t, "--timeout", "100ms")
 	write(t, c, here, all()...)

@@ -127,7 +127,7 @@ func (w *lineAssigner) file(ctx context.Context, name string) error {
 		return err
 	}
 	defer func() { _ = src.Close() }()                              // the file was only read
-	lines := input.NewObjects(input.Until(ctx, src), input.MaxLine) // an interrupt must not wait for input
+	lines := input.NewObjects(input.Until(ctx, src), input.MaxLine) // an interrupt must end a blocked read
 	lines.Interactive = src.Size < 0
 	for {
 		if lines.Idle() {
@@ -159,7 +159,7 @@ func (w *lineAssigner) answer(ctx context.Context, where string, line []byte, pr
 		answer, problem = w.assign(ctx, where, line)
 	}
 	if ctx.Err() != nil {
-		return ctx.Err() // an interrupt is not reported as the group's error
+		return ctx.Err() // report an interrupt once, not as a failure to assign this group
 	}
 	w.answered++
 	if problem != nil {
@@ -183,7 +183,8 @@ func (w *lineAssigner) answer(ctx context.Context, where string, line []byte, pr
 	return err
 }
 
-// assign decodes, assigns and validates a group. A panic fails only this group.
+// assign decodes a group, runs the assignor and validates the assignment. If
+// the assignor panics, assign returns an error, so later groups still run.
 func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (answer strategy.Assignment, err error) {
 	group, warnings, err := groupjson.Inspect(line)
 	if err != nil {

@@ -25,7 +25,7 @@ type key struct{ workload, strategy string }
 
 func newBaseline() *baseline { return &baseline{runs: map[key]map[uint64]bench.Total{}} }
 
-// add stores a result, and reports whether its seed is new.
+// add stores a result. It returns false if k already had a result for the seed.
 func (b *baseline) add(k key, seed uint64, t bench.Total) bool {
 	if b.runs[k] == nil {
 		b.runs[k] = map[uint64]bench.Total{}

@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// csvFormat is specific to this command.
+// csvFormat is an output format that only this command supports.
 const csvFormat output.Format = "csv"
 
 // options holds the flags and arguments.
@@ -79,7 +79,8 @@ const example = `  assignctl bench --list
   assignctl bench --workload growth -o csv --steps
   assignctl bench --workload rolling/one --html rolling.html`
 
-// NewCommand returns the command. If runF is not nil, it replaces run.
+// NewCommand returns the command. If runF is not nil, the command calls it
+// instead of [run].
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
 	opts := &options{io: io}
 	if runF == nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// comparing collects totals, and finally prints how they differ from a
-// baseline.
+// comparing is a [writer] that collects the totals of each run. At the end, it
+// prints how the totals differ from a baseline.
 type comparing struct {
 	*options
 	suite         *bench.Suite
@@ -25,7 +25,7 @@ func (c *comparing) result(r *bench.Result) error {
 	return nil
 }
 
-// A difference is a changed figure for one workload and strategy.
+// A difference is a metric that changed for one workload and strategy.
 type difference struct {
 	Workload string  `json:"workload"`
 	Strategy string  `json:"strategy"`
@@ -47,7 +47,7 @@ const (
 	better verdict = "better"
 	worse  verdict = "worse"
 	mixed  verdict = "mixed"   // better with some seeds, worse with others
-	other  verdict = "differs" // neither is better
+	other  verdict = "differs" // the metric changed, but has no better or worse direction
 )
 
 // contrast is the comparison of two baselines.
@@ -96,9 +96,9 @@ func (f *figure) value(b *baseline, k key, seed uint64) float64 {
 	return f.of(&t)
 }
 
-// compare returns a figure's difference over the same seeds, or nil. Any change
-// in a deterministic figure counts. A change in time or memory must be
-// statistically significant.
+// compare compares a metric's old and new values for the same seeds, and
+// returns nil if they do not differ. It reports any change in a deterministic
+// metric. A change in time or memory must be statistically significant.
 func (f *figure) compare(was, is []float64) *difference {
 	d := &difference{Figure: f.name, Before: median(was), Now: median(is), Seeds: len(was), Verdict: other, figure: f}
 	ups, downs := 0, 0
@@ -112,7 +112,8 @@ func (f *figure) compare(was, is []float64) *difference {
 	}
 	d.Changed = ups + downs
 	if f.kind == cost {
-		if d.P = mannWhitney(was, is); d.P >= alpha || d.Before == 0 || d.Now == 0 { // 0: not measured
+		// A median of 0 means that the metric was not measured.
+		if d.P = mannWhitney(was, is); d.P >= alpha || d.Before == 0 || d.Now == 0 {
 			return nil
 		}
 		ups, downs = 0, 1
@@ -136,7 +137,8 @@ func (f *figure) compare(was, is []float64) *difference {
 
 func (c *comparing) end() error {
 	result := compare(c.before, c.after)
-	if len(c.after.order) < len(c.suite.Workloads)*len(c.suite.Strategies) { // an interrupted run is incomplete
+	// After an interrupt, do not report the unfinished runs as missing.
+	if len(c.after.order) < len(c.suite.Workloads)*len(c.suite.Strategies) {
 		result.missing = nil
 	}
 	if c.format == output.JSON {

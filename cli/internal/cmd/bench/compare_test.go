@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 )
 
-// results is a baseline with a total for each seed from 1 on.
+// results returns a baseline that has the given totals for seeds 1, 2 and so
+// on.
 func results(k key, totals ...bench.Total) *baseline {
 	b := newBaseline()
 	b.name = "old.json"
@@ -22,7 +23,8 @@ func results(k key, totals ...bench.Total) *baseline {
 	return b
 }
 
-// Changing one figure reports only that figure, with the right verdict.
+// If one metric changes, the comparison reports only that metric, with the
+// correct verdict.
 func TestEveryFigure(t *testing.T) {
 	k := key{"w", "s"}
 	for i := range figures {
@@ -78,7 +80,7 @@ func TestVerdicts(t *testing.T) {
 	tests := []struct {
 		name          string
 		before, after *baseline
-		want          verdict // "" is no difference
+		want          verdict // "" if no difference is expected
 	}{
 		{"one seed of three", results(k, excess(1), excess(2), excess(3)), results(k, excess(1), excess(2), excess(2)), better},
 		{"both ways", results(k, excess(1), excess(2)), results(k, excess(2), excess(1)), mixed},

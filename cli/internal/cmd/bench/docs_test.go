@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/golden"
 )
 
-// docs/bench.md has the workloads and the figures as the code has them.
+// The workloads and metrics in docs/bench.md must match the code.
 func TestDocs(t *testing.T) {
 	file := filepath.Join("..", "..", "..", "..", "docs", "bench.md")
 	text, err := os.ReadFile(file)
@@ -53,7 +53,8 @@ func profilesTable() string {
 	return b.String()
 }
 
-// gridTable counts the shapes of each kind of subscription.
+// gridTable returns a Markdown table that counts the groups in [bench.Grid] by
+// kind of subscription.
 func gridTable() string {
 	type count struct{ all, skewed, racks int }
 	counts := map[bench.Subscriptions]*count{}
@@ -82,8 +83,8 @@ func gridTable() string {
 	return b.String()
 }
 
-// figuresTable lists the field names by which direction is better. The
-// command's help defines them.
+// figuresTable lists the metrics, grouped by whether lower or higher values are
+// better. The metrics themselves are defined in the command's help.
 func figuresTable() string {
 	fields := map[string][]string{}
 	for _, f := range figures {

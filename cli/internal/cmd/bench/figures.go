@@ -16,10 +16,11 @@ type figure struct {
 	title string
 	help  string // one line, for the legend and the help
 	kind  kind
-	// lower and higher say which direction is better. Both may be false.
+	// The fields lower and higher say whether lower or higher values are
+	// better. Both may be false.
 	lower, higher bool
 	of            func(*bench.Total) float64
-	text          func(float64) string // nil: output.Number
+	text          func(float64) string // formats a value; nil selects output.Number
 }
 
 // kind says where a figure is shown.
@@ -86,7 +87,7 @@ var figures = []figure{
 		of: func(t *bench.Total) float64 { return float64(t.Bytes) }, text: scaled},
 }
 
-// explain is the part of the command's help about figures.
+// explain returns the part of the command's help that describes the metrics.
 func explain() string {
 	var b strings.Builder
 	section := func(k kind) {

@@ -122,7 +122,7 @@ func (b *book) facts() string {
 		text, b.suite.First, b.suite.First+uint64(b.suite.Seeds)-1)
 }
 
-// ofAll is the summary of all workloads.
+// ofAll returns the table that summarizes all workloads.
 func (b *book) ofAll() page.Table {
 	t := page.Table{Caption: "All workloads and seeds", Columns: []page.Column{
 		{Title: "Strategy"},

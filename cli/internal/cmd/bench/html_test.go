@@ -43,7 +43,8 @@ func TestPageFigures(t *testing.T) {
 	}
 }
 
-// Steps include assignments if those were kept, and otherwise only metrics.
+// The steps in an HTML report always have metrics. They include assignments
+// only if Options.Keep is set.
 func TestPageCases(t *testing.T) {
 	for _, keep := range []bool{true, false} {
 		o := &options{html: "page.html"}

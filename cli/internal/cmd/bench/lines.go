@@ -36,7 +36,7 @@ type jsonLines struct {
 // line is a result in its JSON form.
 type line struct {
 	bench.Result
-	Failed *[]failure `json:"failed,omitempty"` // nil: nothing was asserted
+	Failed *[]failure `json:"failed,omitempty"` // nil if there are no assertions
 }
 
 type failure struct {
@@ -135,8 +135,8 @@ func (l *csvLines) columns(v reflect.Value) (names, values []string) {
 	return names, values
 }
 
-// csvText keeps a spreadsheet from running text as a formula, and control
-// characters from reaching a terminal.
+// csvText escapes text, so that a spreadsheet does not run it as a formula and
+// no control characters reach a terminal.
 func csvText(text string) string {
 	if text == "" {
 		return ""

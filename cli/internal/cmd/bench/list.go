@@ -23,7 +23,8 @@ func (o *options) printList(list []bench.Workload) error {
 	if o.format == output.Wide {
 		return o.printWide(list)
 	}
-	// Grid workloads have long, descriptive names, so they need no summary.
+	// Workloads named grid/... have long, descriptive names, so their table
+	// needs no summary column.
 	profiles := output.Grid{Columns: []output.Column{{Title: "WORKLOAD"}, {Title: "SUMMARY", Fold: true}}}
 	grid := output.Grid{Columns: []output.Column{{Title: "WORKLOAD"}}}
 	named, sized := 0, 0

@@ -101,7 +101,8 @@ func (o *options) find(known []bench.Workload, name string) ([]bench.Workload, e
 	return found, nil
 }
 
-// slashless replaces slashes, so that * matches them too.
+// slashless replaces slashes with NUL, so that * in a pattern also matches
+// across slashes.
 func slashless(s string) string { return strings.ReplaceAll(s, "/", "\x00") }
 
 // isFile distinguishes a file from a workload name by its extension.
@@ -129,8 +130,8 @@ func unknown(known []bench.Workload, name string) error {
 		name)
 }
 
-// group returns the name's prefix before the first slash, which selects its
-// table.
+// group returns the part of a workload's name before the first slash. Workloads
+// with the same prefix share a table.
 func group(name string) string {
 	if isFile(name) {
 		return "files"

@@ -11,7 +11,7 @@ import (
 
 // A bar is a one-line progress bar, erased when the run ends.
 type bar struct {
-	out   io.Writer // nil: nothing is shown
+	out   io.Writer // nil if the bar is disabled
 	total int
 	next  time.Time // earliest time of the next redraw
 	shown bool

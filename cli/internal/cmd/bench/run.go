@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// defaultStrategies are compared where the command line names none.
+// defaultStrategies lists the strategies to compare if --strategy is not given.
 var defaultStrategies = []string{"sticky", "range", "roundrobin"}
 
 // linger is the time allowed for printing partial results after an interrupt.
@@ -38,7 +38,7 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 	s := &bench.Suite{
 		Workloads: workloads, First: o.first, Seeds: o.seeds,
-		// HTML pages show assignments, but timed runs keep only metrics.
+		// Keep the assignments for the HTML report, unless the runs are timed.
 		Options: bench.Options{Time: o.time, Assertions: o.assertions, Keep: o.html != "" && !o.time},
 	}
 	defer func() { err = errors.Join(err, closeAll(s.Strategies)) }()

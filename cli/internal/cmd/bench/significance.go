@@ -46,7 +46,7 @@ func doubledRanks(a, b []float64) (ranks []int, sum int) {
 			to++
 		}
 		for _, v := range values[from:to] {
-			rank := from + 1 + to // twice the mean of from+1 to to
+			rank := from + 1 + to // twice the mean of the tied ranks, which span [from+1, to]
 			ranks = append(ranks, rank)
 			if v.ofA {
 				sum += rank
@@ -57,8 +57,9 @@ func doubledRanks(a, b []float64) (ranks []int, sum int) {
 	return ranks, sum
 }
 
-// exactTail returns the fraction of n-element subsets of ranks whose sum is at
-// least as far from the mean as sum is.
+// exactTail returns the exact p-value of the observed rank sum. That is the
+// fraction of n-element subsets of ranks whose sum is at least as far from the
+// mean.
 func exactTail(ranks []int, sum, n int) float64 {
 	total := 0
 	for _, r := range ranks {

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report"
 )
 
-// tables collects totals. It finally prints a summary by strategy, and a table
-// for each group of workloads.
+// tables is a [writer] that collects the totals of each run. At the end, it
+// prints a summary by strategy, and a table for each group of workloads.
 type tables struct {
 	*options
 	suite *bench.Suite
@@ -151,8 +151,8 @@ func (t *tables) notes() (list []string) {
 	return list
 }
 
-// groupGrid returns the table of a group of workloads. If it is too wide, the
-// worst seed gets its own row below the medians.
+// groupGrid returns the table for a group of workloads. If the table is too
+// wide, the worst values move to their own row below the medians.
 func (t *tables) groupGrid(workloads []bench.Workload, term output.Terminal) *output.Grid {
 	shown := t.shown(workloads)
 	g := t.grid(workloads, shown, false)
@@ -232,7 +232,8 @@ func (t *tables) grid(workloads []bench.Workload, shown []*figure, below bool) *
 	return g
 }
 
-// cell formats a figure's median, and its worst value if that looks different.
+// cell formats a metric's median. It also returns the worst value, unless both
+// print as the same text.
 func (r *row) cell(f *figure) (c output.Cell, worst string) {
 	middle, x, bound := r.sum(f)
 	c.Text, worst = f.format(middle), f.format(x)
@@ -262,8 +263,8 @@ func (r *row) cell(f *figure) (c output.Cell, worst string) {
 	return c, worst
 }
 
-// sum returns a figure's median and worst value over the seeds. bound is true
-// if any seed's regret and excess are relative to a bound, not the optimum.
+// sum returns a metric's median and worst value over the seeds. The result
+// bound is true if, for any seed, only a bound on the optimum is known.
 func (r *row) sum(f *figure) (middle, worst float64, bound bool) {
 	list := make([]float64, len(r.totals))
 	for i := range r.totals {

@@ -10,7 +10,7 @@ import (
 // A choice selects partitions of one topic.
 type choice struct {
 	topic      string
-	partitions []int32        // nil: all
+	partitions []int32        // nil selects all partitions
 	has        map[int32]bool // partitions as a set
 }
 

@@ -54,8 +54,9 @@ func (q *questions) Type() string { return "text" }
 
 func (q *questions) none() bool { return !q.moved && len(q.of) == 0 }
 
-// explains starts a goroutine that explains rebalances, which can be slow.
-// Calling end finishes the queued explanations and stops it.
+// explains starts a goroutine that explains rebalances, because explaining can
+// be slow. The returned function finishes the queued explanations and stops the
+// goroutine.
 func (s *session) explains(ctx context.Context) (end func()) {
 	if s.asked == nil {
 		return func() {}
@@ -140,8 +141,9 @@ func (s *session) explain(ctx context.Context, e *consumer.RebalanceEnded) {
 }
 
 // changes lists the first few partitions whose owner changed, and counts the
-// rest. It skips the partitions in told, which are already explained. Withheld
-// partitions count as unowned.
+// rest. The parameter told lists partitions to skip, because they are already
+// explained. A partition that awaits the next cooperative round counts as
+// unowned.
 func changes(d *consumer.Decision, told []strategy.TopicPartition) (list []strategy.TopicPartition, more int, err error) {
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil {
@@ -187,7 +189,7 @@ func (p *printer) explanation(e *consumer.RebalanceEnded, x *strategy.Explanatio
 	return p.text("explain %s:%d %s, decided by %s: %s  generation %d", output.Clean(x.Topic), x.Partition, x.Fate, output.Clean(string(x.Decided)), text, e.Generation)
 }
 
-// more prints how many moved, placed or withheld partitions were not explained.
+// more prints how many further partitions changed owner but were not explained.
 func (p *printer) more(e *consumer.RebalanceEnded, n int) error {
 	if p.json {
 		return p.print(&line{Event: "explain", Member: e.MemberID, Generation: &e.Generation, More: n})

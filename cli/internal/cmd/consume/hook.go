@@ -27,8 +27,8 @@ type hook struct {
 	errors        io.Writer // receives the command's output
 }
 
-// shared returns a writer that several hooks can use at once. A file is passed
-// on as it is, so that commands see the terminal.
+// shared returns a writer that several hooks can use at once. It returns an
+// *os.File unwrapped, so that a hook's command can detect a terminal.
 func shared(w io.Writer) io.Writer {
 	if _, ok := w.(*os.File); ok {
 		return w
@@ -75,7 +75,9 @@ func (h *hook) run(
 	cmd := exec.CommandContext(ctx, "sh", "-c", h.command) //nolint:gosec // that is what the flag is for
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(append(in, '\n')), h.errors, h.errors
 	cmd.WaitDelay = time.Second // a child of the shell may hold the output open
-	if what == "prepare" {      // only this hook is routinely cancelled, so only it gets its own process group
+	// Only the prepare hook is routinely cancelled, so no other hook needs its
+	// own process group.
+	if what == "prepare" {
 		killTogether(cmd)
 	}
 	for _, v := range os.Environ() {
@@ -99,8 +101,9 @@ type hookError struct {
 
 func (e *hookError) Unwrap() error { return e.error }
 
-// withoutLateHooks drops the failures of hooks during shutdown from Run's error.
-// They were printed as events, and do not change the exit code.
+// withoutLateHooks filters the error of Consumer.Run, removing hook failures
+// that occurred during shutdown. Those failures were already printed as events,
+// and must not change the exit code.
 func withoutLateHooks(err error) error {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok && err.Error() == errors.Join(joined.Unwrap()...).Error() {
 		var rest []error

@@ -4,5 +4,5 @@ package consume
 
 import "os/exec"
 
-// killTogether does nothing, as there are no process groups here.
+// killTogether does nothing, because this platform has no process groups.
 func killTogether(*exec.Cmd) {}

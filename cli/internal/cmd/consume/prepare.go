@@ -22,7 +22,7 @@ func (o *options) checkPrepare() error {
 }
 
 // callbacks returns the consumer's callbacks. They include OnPrepare only with
-// --on-prepare, because a prepared move costs the group one more rebalance.
+// --on-prepare, because using OnPrepare adds a rebalance when partitions move.
 func (s *session) callbacks() callbacks.Callbacks {
 	o := s.options
 	if o.onPrepare == "" {

@@ -106,7 +106,7 @@ func (p *printer) problem(text string) error {
 	return p.write([]byte(fmt.Sprintf("%s  error  %s\n", p.now().Format("15:04:05.000"), output.CleanText(text))))
 }
 
-// readable is a record's key and value on one line.
+// readable formats a record's key and value on one line.
 func readable(m *consumer.Message) string {
 	var parts []string
 	for _, b := range [][]byte{m.Key, m.Value} {

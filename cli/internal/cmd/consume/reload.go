@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// reloads reloads plugins on SIGHUP until end is called. Without plugins, the
-// signal keeps its default effect.
+// reloads starts reloading plugins on each SIGHUP, until the returned function
+// is called. If no assignor is a plugin, SIGHUP keeps its default effect.
 func (s *session) reloads(assignors []strategy.Assignor) (end func()) {
 	if len(reloadSignals) == 0 || !slices.ContainsFunc(assignors, isPlugin) {
 		return func() {}

@@ -65,8 +65,8 @@ func (o *options) checkReplay(changed func(string) bool) error {
 func (o *options) reader(brokers []string, now time.Time) consumer.ReaderConfig {
 	cfg := consumer.ReaderConfig{
 		Brokers: brokers, CloseTimeout: leaving, Logger: slog.New(slog.DiscardHandler),
-		// A handler fails only when the run is stopping. Retrying keeps its
-		// record unprocessed.
+		// The handler fails only while the command is stopping. Retry forever,
+		// so that the record never counts as processed.
 		Failure: consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Second},
 	}
 	from, _ := start(o.from, now) // already validated

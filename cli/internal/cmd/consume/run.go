@@ -49,7 +49,7 @@ func run(ctx context.Context, o *options) error {
 	o.io.Linger.Store(int64(leaving + time.Second))
 	defer s.reloads(cfg.Assignors)()
 	explained := s.explains(ctx)
-	err = s.consumer.Run(s.consumer.CloseOn(ctx, nil), s.handle) // Main handles the second signal
+	err = s.consumer.Run(s.consumer.CloseOn(ctx, nil), s.handle) // cli.Main handles a second interrupt
 	explained()
 	if errors.Is(err, consumer.ErrNoCommonAssignor) {
 		err = fmt.Errorf("%w; see the group's strategy with 'assignctl group describe', and set this member's with "+
@@ -94,8 +94,8 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 		Conversion:     consumer.Conversion(o.conversion),
 		HandOver:       consumer.HandOver{After: o.handOverAfter},
 		SessionTimeout: o.session, HeartbeatInterval: o.heartbeat, Start: from, CloseTimeout: leaving,
-		// A handler fails only when the run is stopping. Retrying keeps its
-		// record unprocessed.
+		// The handler fails only while the command is stopping. Retry forever,
+		// so that the record never counts as processed.
 		Failure:  consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Second},
 		Observer: consumer.ObserverFunc(s.observe), Logger: slog.New(slog.DiscardHandler),
 	}
@@ -146,8 +146,8 @@ func (o *options) describe(cfg *consumer.Config) error {
 	return nil
 }
 
-// A traceFile stops the run on a write error, which the consumer would
-// tolerate.
+// A traceFile stops the command if writing the trace fails. The consumer alone
+// would keep running after such an error.
 type traceFile struct {
 	*os.File
 	session *session
@@ -162,7 +162,8 @@ func (f traceFile) Write(line []byte) (int, error) {
 	return n, err
 }
 
-// specified adds an assignor's specification, for the trace.
+// specified pairs an assignor with its specification string, so that the trace
+// can record that string.
 type specified struct {
 	strategy.Assignor
 	spec string
@@ -180,7 +181,8 @@ type closer struct{ strategy.Assignor }
 // Close implements [io.Closer].
 func (c closer) Close() error { return strategy.Close(c.Assignor) }
 
-// errEnough leaves records unprocessed once the requested count is reached.
+// errEnough is the handler's error after --count records. Returning it leaves
+// further records unprocessed.
 var errEnough = errors.New("enough records")
 
 // handle prints a record, and commits it if --commit is sync or async.

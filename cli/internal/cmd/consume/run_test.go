@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Wrapping an assignor in specified preserves its rebalance protocol.
+// The [specified] wrapper preserves an assignor's rebalance protocol.
 func TestSpecifiedHidesNothing(t *testing.T) {
 	if a := (specified{strategy.Cooperative(roundrobin.Assignor{}), "roundrobin?cooperative"}); strategy.ProtocolOf(a) != strategy.ProtocolCooperative {
 		t.Error("it is eager")

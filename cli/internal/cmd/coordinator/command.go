@@ -1,6 +1,7 @@
 // Package coordinator implements the coordinator command, which shows a group's
-// coordinator and stored records. Package grouplog computes the partition, and
-// packages live and stored query the cluster. This package formats the output.
+// coordinator and stored records. Package [grouplog] maps a group to its
+// __consumer_offsets partition. The packages cluster/live and cluster/stored
+// query the cluster, and this package formats the output.
 package coordinator
 
 import (
@@ -54,7 +55,8 @@ groups.
 The exit code is 3 if the cluster reports a coordinator that is not the leader
 of the group's partition.`
 
-// NewCommand returns the command. If runF is not nil, it replaces run.
+// NewCommand returns the command. If runF is not nil, the command calls it
+// instead of [run].
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
 	o := &options{io: io}
 	if runF == nil {
@@ -112,7 +114,8 @@ func (o *options) check() error {
 	return nil
 }
 
-// offline reports whether neither a flag nor a variable names a cluster.
+// offline reports whether no cluster is given, either by a flag or by an
+// environment variable.
 func (o *options) offline() bool {
 	return !o.connect.Given() && os.Getenv("ASSIGNKIT_BROKERS")+os.Getenv("ASSIGNKIT_PROFILE") == ""
 }

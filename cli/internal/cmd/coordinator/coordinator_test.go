@@ -27,7 +27,8 @@ import (
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
-// execute runs the command and returns what it prints. Addresses are not the same each time.
+// execute runs the command and returns its output. It replaces broker addresses
+// with ADDR, because the ports vary between runs.
 func execute(args ...string) (string, error) {
 	streams, out, _ := iostreams.Test("")
 	cmd := NewCommand(streams, nil)
@@ -42,7 +43,8 @@ func execute(args ...string) (string, error) {
 	return text, err
 }
 
-// one starts a single-broker cluster with records in the offsets topic.
+// The one function starts a single-broker cluster with records in the offsets
+// topic.
 func one(t *testing.T) *embedded.Cluster {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: grouplog.Topic, Partitions: 50})
@@ -134,8 +136,8 @@ AGREES: whether the coordinator that the cluster reports is that leader
 	}
 }
 
-// FindCoordinator is not sent if the offsets topic is missing, as it would
-// create it.
+// The command sends no FindCoordinator request if the offsets topic is missing,
+// because that request would create the topic.
 func TestNobodyAskedYet(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
 	got, err := execute("-g", "billing", "--brokers", c.Addrs()[0], "-o", "wide")
@@ -158,8 +160,8 @@ func TestNobodyAskedYet(t *testing.T) {
 	}
 }
 
-// If the coordinator does not lead the group's partition, an error follows the
-// output.
+// If the coordinator does not lead the group's partition, the command prints
+// its output and then fails.
 func TestContradiction(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: grouplog.Topic, Partitions: 1})
 	c.Fake().ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {

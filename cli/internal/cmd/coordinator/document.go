@@ -20,11 +20,12 @@ type groupDoc struct {
 	Hash      int32     `json:"hash"`
 	Partition int32     `json:"partition"`
 	Changes   []change  `json:"changes,omitempty"`
-	Cluster   *found    `json:"cluster,omitempty"` // absent offline
+	Cluster   *found    `json:"cluster,omitempty"` // omitted if no cluster is given
 	Stored    *groupLog `json:"stored,omitempty"`
 }
 
-// change is the effect of a different partition count.
+// change describes how a group is affected if __consumer_offsets has a
+// different partition count.
 type change struct {
 	Partitions int32 `json:"partitions"`
 	Partition  int32 `json:"partition"`

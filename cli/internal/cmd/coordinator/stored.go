@@ -26,7 +26,8 @@ func (r *report) stored(dst []byte, name string, c *contents) []byte {
 	}
 	dst = r.say(dst, output.Bold, fmt.Sprintf("%s has %d of the %s: %s", output.Clean(name), total(g.Records), log, kinds(g.Records)))
 	switch h := g.State; {
-	case g.Records[grouplog.ConsumerGroup] > 0 && (h == nil || h.Record.Deleted): // converting a group deletes its classic record
+	// Converting a group to KIP-848 deletes its classic metadata record.
+	case g.Records[grouplog.ConsumerGroup] > 0 && (h == nil || h.Record.Deleted):
 		dst = r.say(dst, output.Plain, "The group uses the consumer protocol; the history command shows its members "+
 			"and their target assignments.")
 	case h != nil:

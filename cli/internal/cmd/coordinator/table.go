@@ -58,7 +58,7 @@ func (r *report) say(dst []byte, style output.Style, text string) []byte {
 	return append(r.term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
 }
 
-// table has a line for each group.
+// table returns a table with a row for each group.
 func (r *report) table() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "GROUP"}, {Title: "HASH", Right: true}}}
 	g.Legend = maps.Clone(legend)
@@ -88,7 +88,8 @@ func (r *report) table() *output.Grid {
 	return g
 }
 
-// place formats a group's partition, highlighted if it would change.
+// place formats a group's __consumer_offsets partition. It highlights the
+// number if it differs from the group's current partition.
 func (r *report) place(i, count int) output.Cell {
 	c := output.Cell{Text: strconv.Itoa(int(r.partition(i, count)))}
 	if r.partition(i, count) != r.partition(i, 0) {

@@ -191,5 +191,5 @@ func (o *options) check(hasDuration bool) error {
 	return nil
 }
 
-// live says whether there is a screen to draw on.
+// live reports whether the demo can draw a full-screen view on a terminal.
 func (o *options) live() bool { return o.io.Size != nil && o.format != output.JSON }

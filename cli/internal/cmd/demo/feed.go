@@ -33,7 +33,8 @@ func interval(partitions int) time.Duration {
 	return max(minInterval, time.Duration(partitions)*intervalPerPartition)
 }
 
-// newFeed starts producing, and reports producer errors to fail.
+// newFeed starts producing records. It passes producer errors to the fail
+// callback.
 func newFeed(c *embedded.Cluster, topics []strategy.Topic, fail func(error)) (*feed, error) {
 	return startFeed(c, fail, func(ctx context.Context, f *feed) { f.run(ctx, c, topics) })
 }

@@ -70,13 +70,14 @@ func (v *view) cells(columns int) bool {
 	return wanted <= columns
 }
 
-// wide returns a topic's width: one column per partition, but enough for up to
-// eight characters of its name.
+// wide returns the screen width of a topic, which is one column per partition.
+// A small topic is widened to fit up to eight characters of its name.
 func (v *view) wide(topic int) int {
 	return max(int(v.topics[topic].Partitions), min(output.Columns(output.Clean(v.topics[topic].Name)), 8))
 }
 
-// counts says whether there is room for a number for each topic.
+// counts reports whether the screen is wide enough to show a partition count
+// for each topic.
 func (v *view) counts(columns int) bool {
 	return nameColumns+9*len(v.topics)+countColumns+stateColumns <= columns
 }
@@ -107,7 +108,8 @@ func padLeft(text string, columns int) string {
 	return strings.Repeat(" ", max(0, columns-output.Columns(text))) + text
 }
 
-// member draws a member's row. Index len(v.members) draws the unowned row.
+// member draws a member's row. For the index len(v.members), it draws the row
+// of unowned partitions.
 func (v *view) member(at, columns int) row {
 	m := memberView{name: "(nobody)"}
 	owner, style := -1, output.Bad
@@ -193,7 +195,7 @@ func (v *view) partitions(r *row, owner int, dead bool) {
 	}
 }
 
-// others summarises the omitted rows, starting at index from.
+// others summarises the rows that do not fit, starting at the given index.
 func (v *view) others(from int) row {
 	members, partitions := len(v.members)-from, 0
 	for _, o := range v.owners {

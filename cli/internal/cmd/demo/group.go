@@ -92,7 +92,8 @@ func (g *group) removed(m *member, list []strategy.TopicPartitions) {
 	}
 }
 
-// change resets the gaps and moves at the start of a change.
+// change resets the processing gaps and saves the current owners. Call it
+// before a member joins, leaves or is killed.
 func (g *group) change() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -142,9 +143,9 @@ func (m *member) over() bool {
 // the group's mutex.
 func (m *member) departing() bool { return m.leaves || m.gone.Load() }
 
-// stable reports whether the change is complete. The members must own the
-// partitions that the leader assigned, and each owned partition must then have
-// delivered a record.
+// stable reports whether the group has finished rebalancing. The members must
+// own the partitions that the leader assigned. After that, each owned partition
+// must also deliver a record.
 func (g *group) stable(now time.Time) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -256,7 +257,7 @@ func (g *group) end() {
 	members := slices.Concat(g.members, g.departed)
 	g.mu.Unlock()
 	for _, m := range members {
-		m.link.restore() // otherwise a killed member would wait for unreachable brokers
+		m.link.restore() // a killed member needs to reach the brokers to exit promptly
 		m.cancel()
 	}
 	for _, m := range members {

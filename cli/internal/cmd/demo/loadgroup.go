@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A loadGroup is one strategy's group in the load scene, with a topic of its own.
+// A loadGroup is one strategy's consumer group under --scene load. Each group
+// reads its own topic.
 type loadGroup struct {
 	name, spec string
 	members    []*consumer.Consumer
@@ -39,7 +40,7 @@ func (g *loadGroup) start(ctx context.Context, c *embedded.Cluster, running *syn
 	if err := c.Create(ctx, embedded.Topic{Name: g.topic(), Partitions: int32(loadPartitions)}); err != nil {
 		return err
 	}
-	a, err := specs.ParseForMember(g.spec) // stateless, so members share it
+	a, err := specs.ParseForMember(g.spec) // the assignor is stateless, so all members can share it
 	if err != nil {
 		return err
 	}

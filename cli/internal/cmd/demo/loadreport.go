@@ -8,14 +8,14 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// A loadReport prints the load scene, line by line.
+// A loadReport prints the output of --scene load, line by line.
 type loadReport struct {
 	report
 	groups []*loadGroup
 	began  time.Time // when the producer started
 }
 
-// A loadRecord is one JSON object of the load scene.
+// A loadRecord is one JSON object in the output of --scene load.
 type loadRecord struct {
 	Event          string    `json:"event"` // load, load_end
 	Time           string    `json:"time"`

@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// The scenes of the demo.
+// The values of --scene.
 const (
 	sceneChanges = "changes"
 	sceneLoad    = "load"
@@ -25,11 +25,12 @@ const (
 	recordCost   = 10 * time.Millisecond // handler time per record
 	loadSample   = 2 * time.Second       // sampling interval
 	loadDuration = 20 * time.Second
-	maxDuration  = 10 * time.Minute // all records stay in memory
+	maxDuration  = 10 * time.Minute // the duration is limited because all records stay in memory
 )
 
 // rates lists, for each member, the records per second of its initial
-// partitions. A member can handle 100 per second, so the first is overloaded.
+// partitions. A member can handle 100 records per second, so the first member
+// is overloaded.
 var rates = [...][4]int{{50, 40, 30, 20}, {12, 10, 8, 6}, {12, 10, 8, 6}}
 
 const loadPartitions = len(rates) * len(rates[0])

@@ -41,7 +41,8 @@ type member struct {
 	leaves     bool
 }
 
-// start launches a member. If the member later fails, it calls fail.
+// start launches a member. Any later error of the member goes to the fail
+// callback.
 func (g *group) start(c *embedded.Cluster, name string, fail func(error)) error {
 	a, err := specs.ParseForMember(g.spec)
 	if err != nil {

@@ -31,17 +31,17 @@ const (
 	pictureLasts   = 16 * time.Second
 )
 
-// A film is what a screen showed over time.
+// A film holds the frames of a screen recording, and the time of each frame.
 type film struct {
 	frames [][]row
 	at     []time.Duration
 }
 
-// colours of styles on the dark background.
+// colours maps each text style to a CSS class in the SVG.
 var colours = map[output.Style]string{output.Good: "g", output.Bad: "r", output.Changed: "y", output.Faint: "f", output.Bold: "b", output.Title: "b"}
 
-// svg stacks all frames and shows one at a time. Viewers who prefer reduced
-// motion see only the last.
+// svg returns an animated SVG that shows one frame at a time. With
+// prefers-reduced-motion, it shows only the last frame.
 func (f *film) svg(lasts time.Duration) string {
 	const across, down, margin = 8.43, 18, 12
 	var b strings.Builder
@@ -110,15 +110,16 @@ func TestPicture(t *testing.T) {
 	}
 }
 
-// TestFilm writes the picture: go test ./cli/internal/cmd/demo -run Film -picture ../../../../docs/demo.svg
-// . Without the flag it films for a moment, to see that
-// it can.
+// TestFilm records the demo as an animated SVG. Without -picture, it records
+// for one second to check that recording works. To update the docs, run:
+//
+//	go test ./cli/internal/cmd/demo -run Film -picture ../../../../docs/demo.svg
 func TestFilm(t *testing.T) {
 	t.Parallel()
 	if *picture == "" {
 		embeddedtest.Virtual(t, testFilm)
 	} else {
-		testFilm(t) // the picture shows real times
+		testFilm(t) // use the real clock, so that the published SVG shows real timings
 	}
 }
 

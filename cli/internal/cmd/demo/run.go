@@ -47,7 +47,7 @@ type show struct {
 	shown    int
 	keys     bool
 
-	onStable func(group int) // optional hook
+	onStable func(group int) // if not nil, called after a group's outcome is recorded
 }
 
 // start is the kind of the first change, which starts the initial members.
@@ -105,7 +105,7 @@ func newShow(ctx context.Context, o *options) (*show, error) {
 	return s, nil
 }
 
-// fail ends the show. It may be called from any goroutine.
+// fail stops the demo with an error. It may be called from any goroutine.
 func (s *show) fail(err error) {
 	select {
 	case s.failure <- err:
@@ -237,7 +237,8 @@ func (c change) apply(members []string) []string {
 	return slices.DeleteFunc(members, func(m string) bool { return m == c.member })
 }
 
-// proceed checks the current change, or starts the next one when it is due.
+// proceed checks whether the current membership change has finished, or starts
+// the next change when it is due.
 func (s *show) proceed(now time.Time) error {
 	if s.current.kind != "" {
 		return s.settle(now)
@@ -341,7 +342,8 @@ func (s *show) recordStable(i int, now time.Time, late bool) error {
 	return s.report.stable(s, i, o)
 }
 
-// keep saves a step for the HTML report, which holds the last maxSteps.
+// keep saves a step for the HTML report. Only the latest maxSteps steps are
+// retained.
 func (s *show) keep(i int, step simulation.Step) {
 	if s.options.html == "" {
 		return

@@ -35,7 +35,7 @@ func command(t *testing.T, streams *iostreams.Streams, args ...string) *options 
 		got = o
 		return nil
 	})
-	cmd.SetArgs(append([]string{}, args...)) // given nil, cobra reads those of the test
+	cmd.SetArgs(append([]string{}, args...)) // with nil args, Cobra would parse the test binary's arguments
 	if err := cmd.Execute(); err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func command(t *testing.T, streams *iostreams.Streams, args ...string) *options 
 	return got
 }
 
-// A fake is a console that the test reads and types on.
+// A fake is a console that lets a test inspect the screen and send key presses.
 type fake struct {
 	typed  chan byte
 	look   func(screen string) error
@@ -61,8 +61,8 @@ func (f *fake) keys() <-chan byte      { return f.typed }
 func (f *fake) show(text []byte) error { return f.look(string(text)) }
 func (f *fake) size() (int, int)       { return size() }
 
-// Each change and each stable group prints a JSON line, whose numbers match the
-// successive assignments.
+// The demo prints a JSON line for each change, and whenever a group becomes
+// stable. The metrics in those lines must match the printed assignments.
 func TestLinesAgree(t *testing.T) {
 	t.Parallel()
 	embeddedtest.Virtual(t, testLinesAgree)
@@ -122,7 +122,8 @@ func testLinesAgree(t *testing.T) {
 	}
 }
 
-// eventful returns a seed with a change of each kind among the first three changes.
+// eventful returns a seed whose first three changes include a join, a leave and
+// a kill.
 func eventful(members int) uint64 {
 	for seed := uint64(1); ; seed++ {
 		s, now, kinds := newScript(seed, members), []string{}, map[string]bool{}
@@ -140,8 +141,9 @@ func eventful(members int) uint64 {
 	}
 }
 
-// watched runs the demo and calls look on the event loop for each outcome. It
-// checks each report against the consumers' own state.
+// watched runs the demo. Whenever a group becomes stable, it checks the
+// reported assignment against the partitions that the consumers own. It then
+// runs the callback on the demo's event loop.
 func watched(t *testing.T, ctx context.Context, o *options, c console, look func(*show)) *show {
 	t.Helper()
 	s, err := newShow(ctx, o)

@@ -14,7 +14,8 @@ type console interface {
 	open() error
 	// close restores the terminal without waiting for a key press.
 	close() error
-	// keys delivers key presses until close. It is nil without a keyboard.
+	// keys returns a channel of key presses, or nil if there is no keyboard.
+	// Delivery stops when the console is closed.
 	keys() <-chan byte
 	// show replaces the contents of the screen.
 	show(text []byte) error

@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// enter switches to the alternate screen, hides the cursor and disables line
-// wrapping. exit undoes all three.
+// The enter sequence switches to the alternate screen, hides the cursor and
+// disables line wrapping. The exit sequence undoes all three.
 const (
 	enter = "\x1b[?1049h\x1b[?25l\x1b[?7l\x1b[2J"
 	exit  = "\x1b[?7h\x1b[?25h\x1b[?1049l"
@@ -96,7 +96,7 @@ func (t *terminal) close() error {
 	}
 	select {
 	case <-t.read:
-	case <-time.After(10 * keyPoll): // a false readiness report can leave the reader blocked
+	case <-time.After(10 * keyPoll): // the reader can stay blocked if input was wrongly reported as ready
 	}
 	return err
 }

@@ -88,7 +88,7 @@ func TestTerminal(t *testing.T) {
 	if during.Lflag&(unix.ECHO|unix.ICANON|unix.ISIG) != 0 {
 		t.Error("what is typed is shown, or waits for the end of a line")
 	}
-	_, _ = io.WriteString(us, "bbbbbb") // these keys are never received
+	_, _ = io.WriteString(us, "bbbbbb") // unread keys must not block closing the terminal
 	if err := c.close(); err != nil {
 		t.Fatal(err)
 	}

@@ -57,7 +57,7 @@ func text(rows []row) string {
 		for _, c := range r {
 			b.WriteString(c.Text)
 		}
-		b.WriteString("|\n") // shows blanks at the end
+		b.WriteString("|\n") // the bar makes trailing spaces visible
 	}
 	return b.String()
 }
@@ -138,7 +138,7 @@ func TestOwners(t *testing.T) {
 	g.removed(a, one)
 	see([]int{-1, -1, -1}, false)
 	g.assigned(a, one)
-	see([]int{-1, -1, 0}, false) // unchanged
+	see([]int{-1, -1, 0}, false) // the same member got the partition back, so it did not move
 	g.assigned(b, one)
 	g.removed(a, one)
 	see([]int{-1, -1, 1}, true)

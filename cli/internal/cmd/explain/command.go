@@ -136,7 +136,8 @@ func run(ctx context.Context, o *options) (err error) {
 		return fmt.Errorf("explain accepts only one case, but the input has %d", len(inputs))
 	}
 	scenario := &inputs[0].Scenario
-	// JSON and YAML output keep the default strategy, as scripts rely on it.
+	// Text output explains a real group with the group's current strategy. JSON
+	// and YAML output use the default strategy, because scripts rely on it.
 	if s := &inputs[0]; s.Origin != nil && s.Origin.Protocol != "" && o.strategy == "" &&
 		o.format != output.JSON && o.format != output.YAML {
 		var reproduces bool
@@ -170,7 +171,7 @@ func run(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	id, ambiguous := membername.One(o.member, inputs[0].Names())
-	if id == "" || account.Ask(id) != nil { // a restart may have changed the id
+	if id == "" || account.Ask(id) != nil { // a simulated restart may have changed the member's id
 		if err := account.Ask(o.member); err != nil {
 			return cmp.Or(ambiguous, err)
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// balanceText describes a balance, or returns "" if there are no members to
-// compare.
+// balanceText describes how evenly a group's partitions are spread. It returns
+// "" if there are no members to compare.
 func balanceText(c *live.Balance) string {
 	if c.Members == 0 {
 		return ""

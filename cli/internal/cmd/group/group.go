@@ -33,8 +33,9 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	return cmd
 }
 
-// withClient connects and calls work. Cancelling ctx aborts the client's
-// requests, and withClient then returns ctx.Err().
+// withClient connects to the cluster and passes the client to the work
+// function. Cancelling ctx aborts the client's requests, and withClient then
+// returns ctx.Err().
 func withClient(
 	ctx context.Context, io *iostreams.Streams, o *connect.Options, work func(*connect.Client) error,
 ) error {

@@ -12,14 +12,14 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// memberColumns defines the member table. A column with a show function appears
-// only if that returns true for some member.
+// memberColumns defines the member table. If a column has a show function, the
+// column appears only if the function returns true for at least one member.
 var memberColumns = []struct {
 	output.Column
 	cell   func(r *report, i int) output.Cell
 	show   func(m *live.Member) bool // if nil, the column is always shown
 	wide   bool                      // only with -o wide
-	repeat func(m *live.Member) bool // the value only repeats the start of the member id
+	repeat func(m *live.Member) bool // reports whether the cell only repeats the start of the member id
 }{
 	{Column: output.Column{Title: "CONSUMER-ID"}, cell: func(r *report, i int) output.Cell { return output.Cell{Text: r.names.Show(r.group.Members[i].ID)} }},
 	{

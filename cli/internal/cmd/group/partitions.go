@@ -98,7 +98,8 @@ func (r *report) topicGrid() *output.Grid {
 	return g
 }
 
-// legend explains the columns of a group's tables, other than Kafka's own.
+// legend explains the columns of a group's tables, except for the columns that
+// kafka-consumer-groups also prints.
 var legend = output.Legend{
 	"CAPACITY":    "the member's share of the load, relative to other members",
 	"UTILISATION": "measured work that arrives, as a share of what the member can do",

@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// uneven is a group with everything that can be wrong with one.
+// uneven returns an unbalanced group with an unowned partition, unknown offsets
+// and an undecodable member.
 func uneven() *live.Group {
 	return &live.Group{
 		Name: "billing", Type: live.Consumer, ProtocolType: "consumer", Protocol: "uniform", State: "Stable", Epoch: 7,
@@ -90,7 +91,7 @@ orders          5               5               4    0  b-2
 	}
 }
 
-// The JSON form is relied on: docs/groups.md has it.
+// Other programs rely on this JSON format, which docs/groups.md documents.
 func TestDocument(t *testing.T) {
 	const want = `{"group":"billing","type":"consumer","protocol_type":"consumer","strategy":"uniform","state":"Stable","epoch":7,` +
 		`"coordinator":{"id":2,"address":"kafka-2:9092"},"lag":7,"balance":{"max":2,"min":0,"best_max":2,"best_min":0,"moves":0},` +
@@ -118,7 +119,8 @@ func TestDocument(t *testing.T) {
 	}
 }
 
-// large has n members with a topic each, of which the last partitions are nobody's.
+// large returns a group of n members, each with its own topic. The last
+// partition of each topic has no owner.
 func large(n int) *live.Group {
 	g := &live.Group{Name: "large", Type: live.Classic, Protocol: "range", State: "Stable", Epoch: strategy.NoGeneration}
 	for i := range n {
@@ -133,7 +135,7 @@ func large(n int) *live.Group {
 	return g
 }
 
-// Large groups are summarised, unless all is asked for.
+// Large groups are summarised, unless --full is given.
 func TestLargeReport(t *testing.T) {
 	got := render(t, large(100), output.Table, false)
 	for _, want := range []string{

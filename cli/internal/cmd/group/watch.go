@@ -19,8 +19,8 @@ const minWatch = 100 * time.Millisecond
 const clearScreen = "\x1b[H\x1b[2J"
 
 // watchGroup refreshes the output until ctx ends. Before the first successful
-// read, any error but a rebalance is fatal. Later errors are only shown, so
-// that the watch survives a broker restart.
+// read, every error except [live.ErrRebalancing] is fatal. Later errors are
+// only printed, so that watching continues through a broker restart.
 func (o *describeOptions) watchGroup(ctx context.Context, client *connect.Client) error {
 	tick := time.NewTicker(o.watch)
 	defer tick.Stop()

@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// looks ends a watch when it has written so often.
+// looks is a writer that cancels the command after a given number of writes.
 type looks struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -37,7 +37,7 @@ func (l *looks) Write(p []byte) (int, error) {
 	return l.text.Write(p)
 }
 
-// watch runs the command until it has shown two looks.
+// watch runs the command until it has printed the group twice.
 func watch(t *testing.T, args string, terminal bool) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -53,7 +53,9 @@ func watch(t *testing.T, args string, terminal bool) string {
 	return out.text.String()
 }
 
-// A watch writes below on a pipe, over on a terminal, and documents one after another, until its context ends.
+// With --watch, each new table is appended to a pipe, but replaces the previous
+// table on a terminal. JSON and YAML documents are always appended. The command
+// runs until its context ends.
 func TestWatch(t *testing.T) {
 	for name, test := range map[string]struct {
 		args     string
@@ -77,7 +79,8 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// What goes wrong is shown in place of the group; documents stay documents.
+// Table output shows an error in place of the group. With JSON, the error goes
+// to standard error, so that the output stays valid.
 func TestWatchShowsProblems(t *testing.T) {
 	streams, out, errs := iostreams.Test("")
 	o := &describeOptions{io: streams, watch: time.Second, format: "table"}

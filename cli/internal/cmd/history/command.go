@@ -1,6 +1,6 @@
 // Package history implements the history command, which shows a group's past
-// generations. Package cli/internal/history builds the history, and packages
-// live and stored query the cluster. This package formats the output.
+// generations. The packages cluster/live and cluster/stored query the cluster,
+// and cli/internal/history builds the history. This package formats the output.
 package history
 
 import (

@@ -1,6 +1,6 @@
 // Package migrate implements the migrate command, which shows a group's
-// assignor at each step of a rolling deploy. It sends requests to the state
-// machine of package coordinator, which counts the votes as a broker does.
+// assignor at each step of a rolling deploy. It sends JoinGroup requests to a
+// simulated coordinator, which selects the assignor as a broker does.
 package migrate
 
 import (
@@ -24,7 +24,8 @@ type options struct {
 	format  output.Format
 }
 
-// maxMembers limits the group size, as each restart involves every member.
+// maxMembers limits the group size, because each simulated restart can make
+// every member rejoin.
 const maxMembers = 200
 
 const long = `Preview a rolling deploy that changes a group's list of strategies. Members

@@ -91,7 +91,7 @@ func (g *group) enter(m *member) wire.Code {
 		m.joining = id
 	case r.Code != wire.None:
 		return r.Code
-	default: // no wait, as when a static member replaces its previous instance
+	default: // the join completed at once, as it can when a static member restarts
 		m.id, m.joined = r.MemberID, r
 	}
 	m.in = true

@@ -43,8 +43,9 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// winner recounts the vote: it returns the most popular of the names in every
-// list.
+// winner independently computes which assignors the coordinator may select.
+// Each member votes for the first assignor in its list that all members
+// support.
 func winner(lists ...[]strategyName) (names []string) {
 	votes, most := map[string]int{}, 0
 	for _, list := range lists {
@@ -66,8 +67,9 @@ func winner(lists ...[]strategyName) (names []string) {
 	return names
 }
 
-// For any migration, each step must match the vote, a rejected member must
-// share no assignor with the group, and the suggested alternative must work.
+// In any migration, each step must select an assignor with the most votes. A
+// member is rejected only if it shares no assignor with the group. After a
+// rejection, the suggested deploys must succeed.
 func TestAnyChange(t *testing.T) {
 	some := rapid.Custom(func(t *rapid.T) []strategyName {
 		var list []strategyName
@@ -90,7 +92,7 @@ func TestAnyChange(t *testing.T) {
 				at := s.member - 1
 				others := slices.Delete(slices.Clone(has), at, at+1)
 				counted := others
-				if static { // its previous process still counts
+				if static { // a stopped static member stays in the group, so its old list still counts
 					counted = has
 				}
 				if away := winner(counted...); s.away == "" != (len(others) == 0) || s.away != "" && !slices.Contains(away, s.away) {

@@ -67,8 +67,8 @@ func parseName(item string) (strategyName, error) {
 }
 
 // allCooperative reports whether a member with this list rebalances
-// cooperatively. That requires every listed assignor to support it, not only
-// the selected one.
+// cooperatively. Every listed assignor must be cooperative, not only the
+// assignor that the group selects.
 func allCooperative(list []strategyName) bool {
 	for _, n := range list {
 		if !n.cooperative {

@@ -22,7 +22,7 @@ type migration struct {
 
 // A step is the restart of one member.
 type step struct {
-	deploy, member int    // counted from 1, 0 before anything is restarted
+	deploy, member int    // both count from 1; they are 0 before the first restart
 	away           string // assignor while the member is down; "" if the group is empty
 	then           string // assignor after the member rejoins
 	cooperative    int    // number of cooperative members
@@ -95,7 +95,8 @@ func (g *group) cooperative() int {
 	return n
 }
 
-// refused returns the step that fails, nil if none does.
+// refused returns the step in which the coordinator rejects a member, or nil if
+// all steps succeed.
 func (m *migration) refused() *step {
 	if last := &m.steps[len(m.steps)-1]; last.refused {
 		return last
@@ -103,8 +104,8 @@ func (m *migration) refused() *step {
 	return nil
 }
 
-// instead suggests two deploys to replace the failing deploy. The first of the
-// two offers both the old and the new assignors.
+// The instead method suggests two deploys to replace the failing deploy. In the
+// first of the two, members offer both the old and the new assignors.
 func (m *migration) instead() [][]strategyName {
 	s := m.refused()
 	if s == nil {
@@ -172,8 +173,8 @@ func (m *migration) remarks() []string {
 	return out
 }
 
-// namesakes returns a warning for each strategy in a deploy that has the same
-// protocol name as a different strategy in the previous list.
+// namesakes warns about protocol name collisions in a deploy. A collision is a
+// new strategy that uses the same protocol name as a different, old strategy.
 func (m *migration) namesakes(deploy int) []string {
 	var out []string
 	for _, n := range m.lists[deploy] {

@@ -169,7 +169,7 @@ func project(language string, v values) (files []file, err error) {
 	return files, err
 }
 
-// withModule adds the Python package that serves plugins.
+// withModule adds the files of the library that Python plugins import.
 func withModule(files []file) ([]file, error) {
 	err := fs.WalkDir(python.Files, ".", func(at string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

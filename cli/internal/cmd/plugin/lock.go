@@ -226,7 +226,7 @@ func (o *lockOptions) addForeign(l *host.Lock, f foreign) error {
 			o.lock, p.Version, name, o.version)
 	}
 	p.SHA256 = map[string]string{f.platform: f.sum}
-	l.Add(p) // keeps the checksums of other platforms
+	l.Add(p) // Add keeps the plugin's checksums for other platforms
 	return nil
 }
 

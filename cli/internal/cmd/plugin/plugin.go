@@ -1,6 +1,7 @@
 // Package plugin implements the plugin commands: init, lock, verify, list and
 // test. It also registers plugins for use in strategy specifications. The
-// public package plugin, imported here as host, runs them.
+// plugins themselves are run by the public package plugin, which is imported
+// here under the name host.
 package plugin
 
 import (

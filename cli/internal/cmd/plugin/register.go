@@ -17,7 +17,7 @@ const specName = "plugin"
 // ending is the time allowed for stopping plugins.
 const ending = 3 * time.Second
 
-// current holds the streams of the most recent run.
+// current holds the standard streams that were last passed to [Register].
 var current atomic.Pointer[iostreams.Streams]
 
 // Register registers the strategy "plugin", unless that name is already taken.

@@ -187,7 +187,7 @@ func (o *testOptions) start(ctx context.Context) (strategy.Assignor, error) {
 		_ = catalog.Close() // nothing was started
 		return nil, err
 	}
-	if err := a.Start(ctx); startTimedOut(err) { // the rules report other failures
+	if err := a.Start(ctx); startTimedOut(err) { // other start failures are reported by the checks that follow
 		return nil, errors.Join(hint(err, "", nil), catalog.Close())
 	}
 	return tested{Assignor: a, ctx: ctx, catalog: catalog}, nil

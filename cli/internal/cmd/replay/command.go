@@ -1,6 +1,7 @@
 // Package replay implements the replay command. It runs a trace under other
-// strategies and compares them with the recorded result. Unlike simulate, it
-// shows the cost of each generation and the totals, not the assignments.
+// strategies and compares them with the recorded result. Unlike the simulate
+// command, it prints no assignments, only each generation's cost and the
+// totals.
 package replay
 
 import (

@@ -17,8 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// replayed holds the recorded result, if known, and then one result per
-// strategy.
+// replayed holds the results to compare. The result recorded in the trace comes
+// first, if known, followed by one result per strategy.
 type replayed struct {
 	loaded   *source.Case
 	results  []*simulation.Result

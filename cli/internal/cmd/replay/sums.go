@@ -19,10 +19,10 @@ type sums struct {
 	Moved int `json:"moved"`
 	report.Totals
 	Excess    int     `json:"excess"`
-	Bound     bool    `json:"bound,omitempty"` // with weights, the minimum number of moves is unknown
+	Bound     bool    `json:"bound,omitempty"` // true if partition weights make the minimum number of moves unknown
 	WorstSkew float64 `json:"worst_skew"`
 	MeanSkew  float64 `json:"mean_skew"`
-	Skew      float64 `json:"skew"` // skew of the last non-empty group
+	Skew      float64 `json:"skew"` // skew in the last step in which the group had members
 }
 
 // sum totals a result. The skew figures include the first step.

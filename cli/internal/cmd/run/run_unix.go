@@ -32,8 +32,8 @@ var forwarded = []os.Signal{
 	unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH,
 }
 
-// run runs the program until it exits. Signals are meant for the program, so
-// run sets an unlimited Linger to stop Main from returning on an interrupt.
+// run runs the program until it exits. The program decides how to react to an
+// interrupt, so run sets an unlimited Linger to keep cli.Main from returning.
 func run(o *options) error {
 	o.io.Linger.Store(math.MaxInt64)
 	signals := make(chan os.Signal, 64)
@@ -104,8 +104,8 @@ func wait(cmd *exec.Cmd, signals <-chan os.Signal, w *witness) int {
 }
 
 // reached reports whether sig was also delivered directly to the program, so
-// that forwarding would duplicate it. If the witness shell is unavailable,
-// reached can tell this only for signals that a terminal sends.
+// that forwarding would duplicate it. Without a working [witness], it detects
+// only the signals that a terminal sends.
 func reached(sig os.Signal, program int, w *witness) bool {
 	time.Sleep(signalSpread)
 	if w.update() {
@@ -151,15 +151,15 @@ type sentinels struct {
 	options *options
 	door    *sentinelproto.Listener
 	running sync.WaitGroup
-	dead    context.Context // cancelled to stop retrying
+	dead    context.Context // cancelled to stop retrying LeaveGroup
 	giveUp  context.CancelFunc
 
 	mu      sync.Mutex
-	streams map[net.Conn]bool // open streams
-	over    time.Time         // deadline for open streams; zero while the program runs
+	streams map[net.Conn]bool // the open connections from members
+	over    time.Time         // read deadline for those connections; zero while the program runs
 }
 
-// take accepts streams until the socket closes.
+// take accepts connections from members until the socket closes.
 func (s *sentinels) take() {
 	for {
 		conn, err := s.door.Next()
@@ -210,7 +210,7 @@ func (s *sentinels) finish(patience time.Duration) {
 	wait := lateness
 	if os.Getpid() == 1 {
 		_ = unix.Kill(-1, unix.SIGKILL)
-		wait = max(wait, patience) // every stream will end, however slowly its process dies
+		wait = max(wait, patience) // all processes were killed, so wait until their connections close
 	}
 	s.mu.Lock()
 	s.over = time.Now().Add(wait)

@@ -30,7 +30,8 @@ func printSignals() {
 }
 
 // A signal reaches the program once, whether it is sent to the command or to
-// its process group. SIGUSR2 follows each, and would find a duplicate before it.
+// its process group. The test sends SIGUSR2 after each signal as a marker. A
+// duplicate would be printed before the marker.
 func TestSignalledOnce(t *testing.T) {
 	t.Parallel()
 	cmd := exec.Command(os.Args[0])
@@ -58,7 +59,7 @@ func TestSignalledOnce(t *testing.T) {
 			t.Fatalf("sent %q, and the program received %q", sig, line)
 		}
 	}
-	for range 2 { // in the command's process group, then in its own
+	for range 2 { // the program shares the command's process group in the first pass, but not in the second
 		for _, sig := range []syscall.Signal{unix.SIGTERM, unix.SIGINT, unix.SIGHUP, unix.SIGQUIT, unix.SIGUSR1} {
 			for _, pid := range []int{-cmd.Process.Pid, cmd.Process.Pid} {
 				send(pid, sig)

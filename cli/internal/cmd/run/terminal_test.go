@@ -20,7 +20,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// roleVariable makes the test binary act as the command or as its program.
+// roleVariable makes the test binary act as assignctl run, or as the program
+// that assignctl run starts.
 const roleVariable = "ASSIGNKIT_TEST_RUN"
 
 func TestMain(m *testing.M) {
@@ -41,7 +42,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// tellSignals prints each interrupt, until it is told to end.
+// tellSignals prints a line for each SIGINT, and returns on SIGTERM.
 func tellSignals() {
 	signals := make(chan os.Signal, 100)
 	signal.Notify(signals, unix.SIGINT, unix.SIGTERM)

@@ -23,10 +23,10 @@ while again=; read -r _ && echo 0 || [ "$again" ]; do :; done`
 const signalSpread = 20 * time.Millisecond
 
 // A witness is a helper shell that detects signals sent to the whole process
-// group. It shares that group with this process and the program, so a signal
-// that reaches the witness has also reached the program. Giving the program its
-// own process group is no alternative: SIGKILL and job control would no longer
-// reach it, and systemd would still signal it directly.
+// group. The shell, this process and the program share one process group. A
+// signal that reaches the shell has therefore also reached the program. A
+// separate process group for the program would not work: SIGKILL and job
+// control would miss the program, and systemd would still signal it directly.
 type witness struct {
 	cmd  *exec.Cmd
 	in   io.Writer
@@ -63,8 +63,8 @@ func (w *witness) update() bool {
 		return false
 	}
 	_ = w.out.SetReadDeadline(time.Now().Add(time.Second))
-	// The shell runs a pending trap between two commands, at the latest before
-	// the second reply.
+	// The shell runs traps only between commands. Request two replies, so that
+	// every pending trap has run before the second reply arrives.
 	_, err := io.WriteString(w.in, "\n\n")
 	for replies := 0; err == nil && replies < 2; {
 		var n int

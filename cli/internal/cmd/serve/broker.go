@@ -45,8 +45,8 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 				s.warn("assignor %s failed (%s), so its fallback %s applies", x.Assignor, x.Cause, x.Next)
 			}
 		}
-		// If every assignor fails, the jar applies its own fallback, as
-		// configured by assignkit.unowned.
+		// If every assignor fails, the Java assignor in the broker applies its
+		// own fallback, as configured by assignkit.unowned.
 		a, err := f.Try(ctx, g)
 		if err != nil {
 			return nil, err
@@ -106,8 +106,8 @@ func (s *server) startChain(ctx context.Context) error {
 	return nil
 }
 
-// warnMissing warns once about each input or hook that the strategy uses and
-// the broker lacks.
+// warnMissing warns once about each input or hook that the strategy uses but
+// that is unavailable to a broker-side assignor.
 func (s *server) warnMissing(g *strategy.Group) {
 	hooks := hostpolicy.Hooks(s.assignor)
 	reads := slices.Concat(hostpolicy.Reads(s.assignor), hooks)

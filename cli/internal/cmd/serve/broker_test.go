@@ -53,7 +53,7 @@ func TestBrokerRacksFollowMetadata(t *testing.T) {
 	for i, rack := range []string{"a", "b"} {
 		q.Members[i].Rack, q.Members[i].Subscribed = rack, []int32{0}
 	}
-	var leader atomic.Int32 // negative: the request fails
+	var leader atomic.Int32 // the leader's broker ID; a negative value makes the request fail
 	c.Fake().ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		topic := kmsg.MetadataResponseTopic{TopicID: q.Topics[0].ID, Topic: kmsg.StringPtr("payments")}

@@ -113,7 +113,9 @@ func (o *options) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, strategy.Close(s.assignor)) }()
 
-	if os.Getenv("GOGC") == "" { // with a small heap, each large request would trigger several collections
+	// Collect garbage less often. The heap is small, so by default each large
+	// request would trigger several collections.
+	if os.Getenv("GOGC") == "" {
 		defer debug.SetGCPercent(debug.SetGCPercent(400))
 	}
 	var background sync.WaitGroup
@@ -136,8 +138,8 @@ func (o *options) run(ctx context.Context) (err error) {
 	return o.exchange(ctx, s, greeting.Encode())
 }
 
-// exchange writes the greeting, and then responds to requests until the input
-// ends.
+// exchange writes the initial [pipe.Greeting] message, and then responds to
+// requests until the input ends.
 func (o *options) exchange(ctx context.Context, s *server, message []byte) error {
 	in := input.Until(ctx, o.io.In)
 	for {

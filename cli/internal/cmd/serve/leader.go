@@ -32,8 +32,8 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	}
 	join := s.host.Decode(members)
 	s.table.ApplyAll(join.Members)
-	// Warn about unused entries only here: on a broker, one member table serves
-	// all groups, so unused entries are normal.
+	// Only a group leader warns about unused member table entries. On a broker,
+	// one table serves all groups, so unused entries are normal.
 	if warning := s.table.Unmatched(join.Members); warning != s.unmatched {
 		if s.unmatched = warning; warning != "" {
 			s.log.Warn("member table has unused entries", "group", q.Group, "entries", warning)
@@ -68,10 +68,11 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	return list, err
 }
 
-// withholdClaimed removes the partitions that one member would gain while
-// another still claims them, and counts them. Strategies ignore stale claims,
-// but Java's leader rejects such an assignment. The claimant revokes the
-// partition and rejoins, which starts the next round.
+// withholdClaimed removes each partition that a member would gain while another
+// member still reports it as owned. It returns the number removed. Strategies
+// ignore ownership from old generations, but the Java client rejects such an
+// assignment. The old owner revokes the partition and rejoins, which starts the
+// next round.
 func withholdClaimed(q *pipe.Request, list []pipe.Assignment) (withheld int) {
 	claimants := map[[2]int32][]int{}
 	for i, m := range q.Members {

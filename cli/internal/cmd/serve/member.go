@@ -72,7 +72,7 @@ func (s *server) respondToMember(body []byte) (response pipe.MemberResponse, err
 }
 
 // userData encodes the member's user data for JoinGroup. It omits the member's
-// last assignment, which the jar adds.
+// last assignment, which the Java assignor adds.
 func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byte, error) {
 	host, err := adapter.New(s.assignor,
 		adapter.Options{Labels: self.Labels, Capacity: self.Capacity, Timeout: q.Timeout * 3 / 4, Logger: s.log})
@@ -110,7 +110,9 @@ func (s *server) notify(q *pipe.MemberRequest) {
 // metadata that the leader used. This can happen because a restarted static
 // member gets its old assignment back without a rebalance.
 func mayHaveChanged(q *pipe.MemberRequest, self *protocol.UserData) bool {
-	dropped := q.UserData != nil && len(q.UserData) == 0 // see protocol.Conversion
+	// Empty user data means that the leader omitted the metadata checksum; see
+	// protocol.Conversion.
+	dropped := q.UserData != nil && len(q.UserData) == 0
 	return dropped || hostpolicy.Unconfirmed(q.UserData, self) ||
 		protocol.Contradicts(q.UserData, q.Topics, q.Rack, self)
 }

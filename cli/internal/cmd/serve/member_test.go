@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// echo sends its last notification as user data.
+// echo is an assignor whose user data repeats the last OnAssignment call.
 type echo struct {
 	odd
 	last string
@@ -122,7 +122,7 @@ func TestEagerMembersOfACooperativeStrategy(t *testing.T) {
 		}
 	}
 	start(t, "-s", "odd:error").expect(q, "[6] [5] [5] [0]", "last resort")
-	q.Members[0].Owned = []pipe.Partitions{{Numbers: had[0]}} // this one has to revoke first
+	q.Members[0].Owned = []pipe.Partitions{{Numbers: had[0]}} // this member must revoke its partitions first
 	p.expect(q, "[4] [4] [4] [2]", "")
 }
 

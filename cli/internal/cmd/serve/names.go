@@ -36,7 +36,8 @@ const (
 type topicID = [16]byte
 
 // topicNames caches the names and racks of topics by ID. A single background
-// goroutine executes the methods run and fetch. Other goroutines call the rest.
+// goroutine executes [topicNames.run] and [topicNames.fetch]. The other methods
+// are called from other goroutines.
 type topicNames struct {
 	addrs   []string
 	timeout time.Duration
@@ -67,12 +68,12 @@ func newTopicNames(addrs []string, conf *sarama.Config, log *slog.Logger) *topic
 	return n
 }
 
-// fill sets the names of topics. It keeps asking until ctx ends, because the
-// broker that responds may not know a new topic yet.
+// fill looks up each topic's name by its ID. It retries until ctx ends, because
+// the responding broker may not have a new topic's metadata yet.
 func (n *topicNames) fill(ctx context.Context, topics []pipe.Topic) error {
 	cause := errors.New("no response from the brokers")
 	for missing := n.fillKnown(topics); len(missing) > 0; missing = n.fillKnown(topics) {
-		id := base64.RawURLEncoding.EncodeToString(missing[0][:]) // as Kafka prints it
+		id := base64.RawURLEncoding.EncodeToString(missing[0][:]) // Kafka prints topic IDs in this encoding
 		err := n.lookUp(ctx, missing)
 		switch {
 		case ctx.Err() != nil:

@@ -64,7 +64,8 @@ func (n *topicNames) addRacks(g *strategy.Group, topics []pipe.Topic) {
 	}
 }
 
-// resize fits a list to the coordinator's partition count. Nil stays nil.
+// resize truncates or pads a per-partition list to the coordinator's partition
+// count. A nil list stays nil.
 func resize[T any](list []T, partitions int32) []T {
 	if list == nil || partitions < 0 {
 		return nil

@@ -9,8 +9,8 @@ import (
 const minReloadPause, maxReloadPause = time.Second, 30 * time.Second
 
 // keepReloading reloads changed plugins until ctx ends. It polls, because the
-// jar sends no reload signal, and starting and testing a plugin would take too
-// long during a request.
+// Java assignor sends no reload signal. Reloading during a request would take
+// too long, as the plugin must be started and tested.
 func keepReloading(ctx context.Context, log *slog.Logger, reload func(context.Context) error) {
 	pause, logged := minReloadPause, ""
 	for {

@@ -31,7 +31,8 @@ import (
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
-// odd behaves as its argument says.
+// odd is an assignor that fails in the way that its value names, such as
+// "panic" or "deadline".
 type odd string
 
 func init() {
@@ -66,7 +67,8 @@ func (o odd) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment
 	return strategy.Cooperative(sticky.Assignor{}).Assign(ctx, g)
 }
 
-// A process is the command as the jar sees it.
+// A process is a running serve command, with the pipes that the Java assignor
+// would use.
 type process struct {
 	t        testing.TB
 	in       io.Writer
@@ -161,7 +163,8 @@ func policy(t testing.TB) (spec, table string) {
 			"members: [{instance: gold-*, labels: {tier: gold}}, {rack: big, capacity: 2}]")
 }
 
-// request has topics and members out of order, as a broker may send them.
+// request returns a request with unsorted topics and members, as a broker may
+// send them.
 func request(c *embedded.Cluster) *pipe.Request {
 	q := &pipe.Request{
 		Kind: pipe.Classic, Timeout: time.Minute,
@@ -283,7 +286,7 @@ func TestFailures(t *testing.T) {
 			p := start(t, "-s", "odd:"+cause, "--brokers", c.Addrs()[0])
 			classic, broker := request(nil), request(c)
 			if cause == "deadline" {
-				broker.Topics = classic.Topics // so that no lookup can time out first
+				broker.Topics = classic.Topics // supply the topic names, so that no name lookup can time out first
 				classic.Timeout, broker.Timeout = 50*time.Millisecond, 50*time.Millisecond
 			}
 			p.expect(classic, "[2 4] [2 4]", "odd failed ("+cause)

@@ -26,7 +26,7 @@ type server struct {
 	table    *membertable.File
 	names    *topicNames // nil without --brokers
 	log      *slog.Logger
-	oldJar   sync.Once // warns once about an old jar
+	oldJar   sync.Once // warns once that the calling Java assignor is outdated
 
 	unmatched string // the last warning about unused member table entries
 
@@ -46,7 +46,9 @@ func (s *server) start(ctx context.Context, labels map[string]string, capacity i
 		return nil, err
 	}
 	if f, ok := strategy.As[*strategy.FallbackAssignor](s.assignor); ok && f.OnFailure == nil {
-		f.OnFailure = func(strategy.Failure) { s.degraded.Store(true) } // a wrapper around f would hide the failure
+		// Record failures through this hook, because they are not visible to
+		// the caller if another assignor wraps f.
+		f.OnFailure = func(strategy.Failure) { s.degraded.Store(true) }
 	}
 	var err error
 	s.host, err = adapter.New(s.assignor, adapter.Options{Labels: labels, Capacity: capacity, Logger: s.log})

@@ -17,8 +17,8 @@ func (o *options) addAssertion(text string) error {
 }
 
 // assert checks the assertions against one case's results. It skips the result
-// recorded in a trace. It also skips the model of a real group's current
-// strategy, unless that strategy is the default.
+// recorded in a trace. It also skips the result of a real group's current
+// strategy, unless that is also the default strategy.
 func (r *runner) assert(ctx context.Context, s *source.Case, out *outcomes) error {
 	if len(s.Scenario.Assertions) == 0 {
 		return nil

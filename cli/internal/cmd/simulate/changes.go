@@ -13,7 +13,7 @@ import (
 // A change holds the partitions that one member gained and lost.
 type change struct {
 	member        string
-	before, after int // partition counts, or absent for a non-member
+	before, after int // partition counts; the constant absent means not in the group
 	gained, lost  []strategy.TopicPartitions
 }
 
@@ -48,9 +48,9 @@ func changes(r *simulation.Result) []change {
 	return list
 }
 
-// before returns the baseline assignment, which is the result of step 0. If
-// there are no later steps, the baseline is the partitions that members own in
-// the input.
+// The before function returns the baseline assignment, which is the result of
+// step 0. If there are no later steps, the baseline is the partitions that
+// members own in the input.
 func before(r *simulation.Result) map[string][]strategy.TopicPartitions {
 	if len(r.Steps) > 1 {
 		return r.Steps[0].Assignment.Members

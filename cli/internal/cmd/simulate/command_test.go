@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 )
 
-// parse runs the command line and describes the options that come out of it, or returns the error.
+// parse parses a command line, and returns a description of the resulting
+// options.
 func parse(args string) (string, error) {
 	streams, _, _ := iostreams.Test("")
 	var got *options
@@ -28,7 +29,7 @@ func parse(args string) (string, error) {
 	return got.describe(), nil
 }
 
-// describe lists what is set.
+// describe lists the options that are set.
 func (o *options) describe() string {
 	var parts []string
 	add := func(set bool, format string, args ...any) {

@@ -29,7 +29,9 @@ func byCounts(r *simulation.Result) (*simulation.Result, error) {
 		if err != nil {
 			return nil, err
 		}
-		m.Forced, m.Placed = s.Metrics.Forced, s.Metrics.Placed // keep these counts, which allow for departed members
+		// Keep these two counts from the simulation, because only it knows
+		// which partitions belonged to members that left.
+		m.Forced, m.Placed = s.Metrics.Forced, s.Metrics.Placed
 		s.Group, s.Metrics = &g, m
 	}
 	return counted, nil

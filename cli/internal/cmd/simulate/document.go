@@ -27,8 +27,8 @@ type written struct {
 	text []byte
 }
 
-// roll begins a step. It starts a new buffer if the current one lacks room for
-// a step as large as the previous one.
+// roll prepares the document for the JSON of the next step. It starts a new
+// buffer if the current buffer has less free space than the previous step used.
 func (d *document) roll() {
 	size := len(d.last) - d.began
 	if len(d.last)+size > cap(d.last) {

@@ -22,7 +22,7 @@ func (q *question) parse(text string) error {
 }
 
 // explain explains the partition's final owner, or returns nil without
-// --explain. a is nil for a recorded result.
+// --explain. The assignor is nil if the result was recorded in a trace.
 func (q *question) explain(
 	ctx context.Context, r *simulation.Result, a strategy.Assignor,
 ) (*explanation.Account, error) {

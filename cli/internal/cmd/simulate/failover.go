@@ -53,7 +53,7 @@ func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Ca
 					protosim.ChangeOf(result, step, o.protocols.Crash),
 					phase, cmp.Or(o.protocols.Takeover, protosim.DefaultTakeover))
 				if errors.Is(err, protosim.ErrNoPhase) {
-					continue // this rebalance skips the phase
+					continue // this rebalance never reaches the phase, so there is no crash to report
 				}
 				if err != nil {
 					return fmt.Errorf("--failover, %s, %s: %w", p, phase, err)

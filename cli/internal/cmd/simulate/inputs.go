@@ -16,7 +16,7 @@ import (
 func (r *runner) noteMissing(s *source.Case, c candidate, steps []simulation.Step) {
 	r.note(s.Unmeasured(c.spec, c.assignor, steps))
 	names := slices.DeleteFunc(policy.Reads(c.assignor), func(name string) bool {
-		return workload.IsSignal(strings.TrimPrefix(name, "signal ")) || // Unmeasured reports load signals
+		return workload.IsSignal(strings.TrimPrefix(name, "signal ")) || // s.Unmeasured above covers load signals
 			slices.ContainsFunc(steps, func(step simulation.Step) bool {
 				return len(step.Group.Members) > 0 && policy.Has(step.Group, name)
 			})

@@ -25,8 +25,8 @@ type placed struct {
 	position int             // how many named members sort before the new members
 }
 
-// placeJoiners wraps c's assignor so that unnamed joiners sort at position. It
-// returns nil if their position does not matter.
+// placeJoiners wraps c's assignor so that members added with --join N sort at
+// the given position. It returns nil if their position does not matter.
 func placeJoiners(c *candidate, s *simulation.Scenario, position int) strategy.Assignor {
 	p := placed{Assignor: c.assignor, named: map[string]bool{}, position: position}
 	if wrapped, ok := c.assignor.(placed); ok {
@@ -52,7 +52,8 @@ func placeJoiners(c *candidate, s *simulation.Scenario, position int) strategy.A
 func (p placed) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	var named, joiners []strategy.Member
 	for _, m := range g.Canonical().Members {
-		if original, _, _ := strings.Cut(m.ID, "~"); p.named[m.ID] || p.named[original] { // a deploy adds ~2
+		// A simulated deploy appends a suffix such as ~2 to member IDs.
+		if original, _, _ := strings.Cut(m.ID, "~"); p.named[m.ID] || p.named[original] {
 			named = append(named, m)
 		} else {
 			joiners = append(joiners, m)

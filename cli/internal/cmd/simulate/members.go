@@ -42,8 +42,9 @@ func (v *view) more(g *output.Grid, shown int) {
 // shownMembers is the number of members listed for a large group.
 const shownMembers = 10
 
-// selectMembers returns the members to show. For a large group, it picks those
-// with the most gains and losses over the strategies ks.
+// selectMembers returns the members to show. For a large group, it picks the
+// members that gain and lose the most partitions. ks holds the indexes of the
+// strategies to consider.
 func (v *view) selectMembers(ks ...int) []int {
 	order := make([]int, len(v.members[0]))
 	for i := range order {
@@ -58,7 +59,7 @@ func (v *view) selectMembers(ks ...int) []int {
 			c := &v.members[k][i]
 			weight[i] += strategy.Count(c.gained) + strategy.Count(c.lost)
 			if c.before == absent || c.after == absent {
-				weight[i] += 1 << 20 // joins and leaves come first, as they cause the other moves
+				weight[i] += 1 << 20 // rank joining and leaving members first, as they cause the other moves
 			}
 		}
 	}

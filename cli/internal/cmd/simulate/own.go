@@ -15,12 +15,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ownStrategy marks the result that models the strategy of a live or imported
-// group.
+// ownStrategy describes the strategy that a live or imported group currently
+// uses. It is attached to the result that simulates that strategy.
 type ownStrategy struct {
 	Protocol    string `json:"protocol"`           // the strategy's name in Kafka
 	Inferred    bool   `json:"inferred,omitempty"` // the strategy was guessed from the assignment
-	Reproduces  bool   `json:"reproduces"`         // the model gives the present assignment
+	Reproduces  bool   `json:"reproduces"`         // the simulation yields the current assignment
 	Approximate bool   `json:"approximate"`
 }
 
@@ -42,8 +42,9 @@ func findOwn(ctx context.Context, s *source.Case) (*candidate, error) {
 	return &candidate{spec: spec, assignor: a, own: own}, nil
 }
 
-// inexact says why the model of a sticky assignor may differ from the real one
-// for this group, or returns "". Clients differ in their heuristics.
+// inexact returns the reason why a simulated sticky assignor may differ from
+// the group's real assignor, or "". Each Kafka client's sticky assignor uses
+// its own heuristics.
 func inexact(spec string, g *strategy.Group) string {
 	sticky := strings.HasSuffix(spec, "sticky")
 	mixed := slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
@@ -59,9 +60,9 @@ func inexact(spec string, g *strategy.Group) string {
 }
 
 // previewOwn adds the group's current strategy to the comparison. Tables show
-// it first, and show the default strategy only if the default does better or
-// there are assertions to check. JSON and YAML keep the default strategy first,
-// because scripts expect it there.
+// the current strategy first. They include the default strategy only if it does
+// better or there are assertions to check. JSON and YAML keep the default
+// strategy first, because scripts expect that order.
 func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) error {
 	own, err := findOwn(ctx, s)
 	if err != nil {
@@ -102,8 +103,8 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 }
 
 // defaultIsBetter reports whether the default strategy (second in r) beats the
-// group's current strategy (first in r). More even partition counts win, and
-// fewer moves break a tie.
+// group's current strategy (first in r). The strategy that spreads partitions
+// more evenly is better. In a tie, the strategy with fewer moves is better.
 func defaultIsBetter(ctx context.Context, r *runner, s *simulation.Scenario) (bool, error) {
 	var regret [2]float64
 	var moves [2]int
@@ -121,7 +122,8 @@ func defaultIsBetter(ctx context.Context, r *runner, s *simulation.Scenario) (bo
 	return cmp.Or(cmp.Compare(regret[1], regret[0]), cmp.Compare(moves[1], moves[0])) < 0, nil
 }
 
-// ownNote says how far the preview of a real group can be trusted.
+// ownNote returns a note on how accurately the simulation models a real group's
+// strategy.
 func ownNote(own *candidate, s *source.Case) string {
 	const name = "Name it with --strategy, or add the output of --describe --state."
 	protocol := output.Clean(s.Origin.Protocol)

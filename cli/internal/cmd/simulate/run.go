@@ -178,7 +178,8 @@ func (r *runner) shown(out *outcomes) (*outcomes, error) {
 	return out, nil
 }
 
-// own describes the group's own strategy if it produced result, or returns nil.
+// own returns the description of a real group's current strategy, if that
+// strategy produced the result. It returns nil for other results.
 func (r *runner) own(result *simulation.Result) *ownStrategy {
 	for _, c := range r.strategies {
 		if c.spec == result.Strategy {

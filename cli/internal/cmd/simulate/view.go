@@ -79,8 +79,8 @@ func (v *view) stacked(dst []byte) []byte {
 	return dst
 }
 
-// showPartitions reports whether to list every partition. That needs a small
-// group or --full, and an earlier assignment to compare with.
+// showPartitions reports whether to list every partition. There must be an
+// earlier assignment to compare with, and a large group also needs --full.
 func (v *view) showPartitions() bool {
 	if !v.full && report.Partitions(report.LastStep(v.results[0])) > report.Many {
 		return false

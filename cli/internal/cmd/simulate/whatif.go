@@ -55,7 +55,7 @@ type outcome struct {
 	Skew       float64 `json:"skew"`
 	Regret     float64 `json:"regret"`
 	Unassigned int     `json:"unassigned"` // includes topics without subscribers
-	Helps      bool    `json:"helps"`      // better than every smaller size tried
+	Helps      bool    `json:"helps"`      // this size does better than every smaller size tried
 }
 
 // better reports whether o has fewer unassigned partitions than other. The
@@ -90,8 +90,8 @@ func (r *runner) whatIf(ctx context.Context, of *simulation.Scenario, c counts) 
 		s := &r.strategies[k]
 		out[k].Strategy, out[k].Own = s.spec, s.own
 		var best *outcome
-		// Start one size early, so that the first size has a baseline for
-		// Helps.
+		// Start one size below the range, because computing the Helps field
+		// needs a smaller size to compare with.
 		for n := max(1, c.from-1); n <= c.to; n++ {
 			scenario := simulation.Scenario{Group: *group, Describe: of.Describe}
 			scenario.Group.Members = all[:n]
@@ -144,8 +144,8 @@ func newOutcome(step *simulation.Step) outcome {
 	return o
 }
 
-// withoutNoBetter drops the default strategy from the comparison if it beats
-// the group's current strategy at no group size.
+// withoutNoBetter drops the default strategy from the comparison, unless it
+// beats the group's current strategy for at least one group size.
 func withoutNoBetter(list []comparison) []comparison {
 	if own := list[0].Own; own == nil || own.Inferred || len(list) == 1 {
 		return list

@@ -8,8 +8,8 @@ import (
 // entry is the JSON description of one strategy.
 type entry struct {
 	Name       string      `json:"name"`
-	Wire       string      `json:"wire,omitempty"`     // omitted if it depends on the argument
-	Protocol   string      `json:"protocol,omitempty"` // also omitted if it depends on the argument
+	Wire       string      `json:"wire,omitempty"`     // protocol name in JoinGroup; omitted if Argument decides it
+	Protocol   string      `json:"protocol,omitempty"` // rebalance protocol; omitted if Argument decides it
 	Summary    string      `json:"summary"`
 	Argument   string      `json:"argument,omitempty"`
 	Parameters []parameter `json:"parameters"`

@@ -40,8 +40,8 @@ func (c *collector) add(e *event) {
 		return
 	}
 	if e.generation > 0 && c.pending.Generation > 0 && e.generation != c.pending.Generation {
-		// The log lacks the end of the pending rebalance. This event's members
-		// belong to the next rebalance.
+		// The log has no line that completes the pending rebalance. The members
+		// named in this event belong to the next rebalance.
 		for _, id := range members {
 			delete(c.pending.Exits, id)
 			c.pending.Joined = slices.DeleteFunc(c.pending.Joined, func(other string) bool { return other == id })
@@ -91,7 +91,8 @@ func (c *collector) amend(e *event) bool {
 	return false
 }
 
-// maxTrail is how long after a rebalance a line may still be part of it.
+// maxTrail is the longest delay between the end of a rebalance and a log line
+// that is still attributed to that rebalance.
 const maxTrail = 5 * time.Second
 
 // amendExit attributes a member's departure to the last generation if the
@@ -104,7 +105,9 @@ func (c *collector) amendExit(e *event) bool {
 	n := c.notes[len(c.notes)-1]
 	_, repeated := n.Exits[e.members]
 	trails := c.pending.Generation == 0 && e.at.Sub(n.Time) <= maxTrail && (e.kind == wasGone || n.Count == 0)
-	if n.Protocol != history.Classic || !repeated && !trails { // KIP-848 members rejoin with the same id
+	// Skip KIP-848 groups: their members rejoin with the same id, so a repeated
+	// departure may be a new one.
+	if n.Protocol != history.Classic || !repeated && !trails {
 		return false
 	}
 	for id := range strings.SplitSeq(e.members, ", ") {
@@ -113,8 +116,9 @@ func (c *collector) amendExit(e *event) bool {
 	return true
 }
 
-// compareTarget completes notes[at] from the members of its target assignment.
-// It adds the changes since the previous target that no other line reported.
+// compareTarget compares the members of e's target assignment with those of the
+// previous target. It adds to notes[at] the joins and departures that no other
+// log line reported.
 func (c *collector) compareTarget(at int, e *event) {
 	if e.target == "" {
 		return
@@ -184,7 +188,9 @@ func (c *collector) close(e *event) {
 // when the log ended.
 func (c *collector) end() []*history.Note {
 	for _, exit := range c.pending.Exits {
-		if n := len(c.notes); n > 0 && c.pending.Generation == 0 && exit != neverJoined { // an exit starts a rebalance
+		// A member's departure starts a rebalance, even if the log ends before
+		// showing it.
+		if n := len(c.notes); n > 0 && c.pending.Generation == 0 && exit != neverJoined {
 			c.pending.Generation, c.pending.Protocol = c.notes[n-1].Generation+1, c.notes[n-1].Protocol
 		}
 	}

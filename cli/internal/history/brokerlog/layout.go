@@ -20,9 +20,9 @@ import (
 // object may hold an entire log export.
 const maxRecord = 64 << 20
 
-// records passes each line to the callback each, joining an indented JSON
-// object into one line. It calls check after every line and stops at the first
-// error. It returns the number of the line at which it stopped.
+// records passes each line of the input to a callback, joining an indented JSON
+// object into one line. It calls the check function after every line and stops
+// at the first error. It returns the number of the last line read.
 func records(in io.Reader, each func(number int, text string), check func() error) (number int, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxRecord)
@@ -82,11 +82,11 @@ var (
 	quoted = lazy.Regexp(`(?:^|[,;\t=])"((?:[^"\\]|""|\\.)*)"`)
 )
 
-// unwrap strips JSON and quoting from text, and calls take for each message
-// that mentions the group. It also passes the surrounding fields, which may
-// hold the message's timestamp.
+// unwrap strips JSON and quoting from text, and passes each message that
+// mentions the group to a callback. It also passes the surrounding fields,
+// which may hold the message's timestamp.
 func unwrap(text string, outer []string, mention *regexp.Regexp, take func(text string, outer []string)) {
-	if !strings.Contains(text, `"`) { // the usual case, and the searches below are slow
+	if !strings.Contains(text, `"`) { // most lines have no quotes, and can skip the slow searches below
 		if mention.MatchString(text) {
 			take(text, outer)
 		}
@@ -117,8 +117,8 @@ func unwrap(text string, outer []string, mention *regexp.Regexp, take func(text 
 	take(text, outer)
 }
 
-// walk passes every string in a JSON value to the callback each, regardless of
-// its key. It also passes the time fields of the enclosing objects.
+// walk passes every string in a JSON value to a callback, regardless of the
+// string's key. It also passes the time fields of the enclosing objects.
 func walk(value any, outer []string, each func(text string, outer []string)) {
 	switch v := value.(type) {
 	case string:

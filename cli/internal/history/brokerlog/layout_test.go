@@ -119,7 +119,7 @@ func TestMessages(t *testing.T) {
 				"[GroupId g] Computed a new target assignment for epoch 5 with 'uniform' assignor in 2ms.",
 			"4 count -1 by range; 5 count -1 by uniform; 6 count -1",
 		},
-		{ // an excerpt without the ends of its rebalances
+		{ // a log excerpt that lacks the lines that complete its rebalances
 			"Preparing to rebalance group g with old generation 2\n" +
 				"Member a in group g has failed, removing it from the group\n" +
 				"Preparing to rebalance group g with old generation 3 " +
@@ -131,7 +131,7 @@ func TestMessages(t *testing.T) {
 			stable + "\nMember a in group g has failed, removing it from the group",
 			"5 count -1; 6 count -1 unfinished -a lost (heartbeat expiration)",
 		},
-		{ // 3.x logs a leave after its effects
+		{ // Kafka 3.x logs a LeaveGroup after the rebalance that it causes
 			"Preparing to rebalance group g with old generation 4 (reason: Removing member a on LeaveGroup)\n" +
 				"Group g with generation 5 is now empty\n" + leave + "; client reason: closed",
 			"5 count 0 because Removing member a on LeaveGroup -a left (closed)",
@@ -151,8 +151,8 @@ func TestMessages(t *testing.T) {
 				"consumer protocol. Created a new member b to replace the existing member a.\n" + target(5, "b"),
 			"4 count 1; 5 count 1",
 		},
-		{target(4, "a") + "\n" + target(1, "b"), "4 count 1; 1 count 1"}, // recreated
-		{strings.TrimSuffix(target(4, "a", "b"), "}."), "4 count -1"},    // cut off
+		{target(4, "a") + "\n" + target(1, "b"), "4 count 1; 1 count 1"}, // the group was recreated
+		{strings.TrimSuffix(target(4, "a", "b"), "}."), "4 count -1"},    // the line is truncated
 		{stable + "\nPending member a in group g has been removed after session timeout expiration.", "5 count -1"},
 	} {
 		l := read(t, "[2026-03-02 10:00:01,000] INFO "+
@@ -253,7 +253,7 @@ func TestZoneAbbreviations(t *testing.T) {
 		{"2026-03-02 10:00:01 CET", "America/Los_Angeles", "18 CET"},
 		{"2026-03-02 10:00:01 GMT", "America/Los_Angeles", "10 "},
 		{"2026-03-02 10:00:01", "America/Los_Angeles", "18 "},
-		{"2026-11-01 01:30:00 PDT", "America/Los_Angeles", "8 "}, // the hour that occurs twice
+		{"2026-11-01 01:30:00 PDT", "America/Los_Angeles", "8 "}, // this hour repeats when summer time ends
 		{"2026-11-01 01:30:00 PST", "America/Los_Angeles", "9 "},
 	} {
 		zone, _ := time.LoadLocation(test.zone)

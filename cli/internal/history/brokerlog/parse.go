@@ -23,7 +23,7 @@ const (
 	synced                        // the coordinator received the leader's assignment
 	joined                        // a member joined
 	gone                          // a member left or was removed
-	wasGone                       // like gone, but logged after the rebalance
+	wasGone                       // a member's departure that is logged after its rebalance
 	returned                      // a static member rejoined with a new id
 	resubscribed                  // a member changed its subscription
 )
@@ -53,7 +53,7 @@ type message struct {
 const (
 	generation = `(?P<generation>1?\d{1,9})\b`
 	member     = `(?P<members>.+?)`
-	memberSet  = `\w*[(\[](?P<members>.*)[)\]]` // as Scala or Java prints it
+	memberSet  = `\w*[(\[](?P<members>.*)[)\]]` // a set of member IDs, as Scala or Java prints it
 	tagged     = `\[Group(?:Id)? GROUP\] (?:(?:Static|Dynamic) )?`
 	instance   = `(?: with instance id .+?)?`
 	leaveGroup = "through explicit `?LeaveGroup`?(?: request)?(?:; client reason: (?:not provided|(?P<why>.*)))?"
@@ -156,7 +156,8 @@ func parse(matchers []matcher, text string) (e *event, start int) {
 			continue
 		}
 		parts := m.compiled().FindStringSubmatch(text)
-		if parts == nil || m.kind == gone && strings.Contains(parts[0], " temporarily left") { // it is still a member
+		// A static member that "temporarily left" is still in the group.
+		if parts == nil || m.kind == gone && strings.Contains(parts[0], " temporarily left") {
 			continue
 		}
 		e = &event{kind: m.kind, exit: m.exit, count: -1}

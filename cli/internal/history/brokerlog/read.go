@@ -57,8 +57,8 @@ type Log struct {
 	Lines       int    // lines with a log level or a message about the group
 	Understood  int    // lines about the group
 	Unclear     int    // lines about the group that could not be parsed
-	First       string // file and line number of the first unclear line
-	Undated     int    // unclear lines that only lack a timestamp
+	First       string // file and line number of the first line counted in Unclear
+	Undated     int    // lines counted in Unclear only because they lack a timestamp
 	Mentions    int    // lines that contain the group's name, from brokers or clients
 	Returns     int    // rejoins of static members; set by Notes
 	ByBroker    bool   // at least one line was clearly written by a broker

@@ -20,8 +20,9 @@ type Account struct {
 	Step     int    `json:"step"`     // 0 is the start
 	Event    string `json:"event"`
 	Rounds   int    `json:"rounds"` // number of rebalances
-	// Since is set if the partition did not move in this step. It is the step
-	// in which the owner got the partition, or -1 if that was before step 0.
+	// The Since field is set if the partition did not move in this step. It
+	// holds the step in which the owner got the partition, or -1 if that was
+	// before step 0.
 	Since *int   `json:"since,omitempty"`
 	Left  string `json:"left,omitempty"`  // the previous owner, if it left in this step
 	Asked string `json:"asked,omitempty"` // the member selected with Ask
@@ -45,7 +46,9 @@ func Of(ctx context.Context, r *simulation.Result, a strategy.Assignor, step int
 			output.Clean(of.Topic), of.Partition)
 	}
 	answer := &s.Assignment
-	if s.WithheldFirst > 0 && a != nil { // only the first round shows the revocations
+	// Run the assignor again, because only the first round of a cooperative
+	// rebalance shows which partitions are revoked.
+	if s.WithheldFirst > 0 && a != nil {
 		first, err := a.Assign(ctx, s.Group)
 		if err != nil {
 			return nil, err

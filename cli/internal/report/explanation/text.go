@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A group with more than largeGroup members shows only shownMembers of them.
+// If a group has more than largeGroup members, the table lists only
+// shownMembers of them.
 const largeGroup, shownMembers = 40, 10
 
 // A View holds the display options for an Account.

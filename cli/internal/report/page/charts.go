@@ -41,9 +41,9 @@ func (s *scale) fit(columns []column) {
 	}
 }
 
-// movesChart draws a stacked bar for each column. From the bottom, it shows
-// forced, necessary voluntary and excess moves. atStart is the number of moves
-// in step 0, which summaries count separately.
+// movesChart draws a stacked bar for each column. From the bottom, a bar shows
+// forced moves, moves needed for balance, and avoidable moves. atStart is the
+// number of moves in step 0, which summaries count separately.
 func movesChart(columns []column, s *scale, atStart int) *chart {
 	c := &chart{Kind: "moves", Title: "Partitions that move", Columns: len(columns), Height: chartHeight, Top: grouped(s.moves)}
 	if last := columns[len(columns)-1].to; last > 0 {

@@ -125,9 +125,9 @@ func Unknown() Cell { return Text(unknown) }
 
 const unknown = "–"
 
-// Add appends a case and discards details that will not fit on the page. Beyond
-// maxMapped series, all heatmaps are dropped. Beyond maxSeries, new cases also
-// lose their charts.
+// Add appends a case and discards details that will not fit on the page. If the
+// page has more than maxMapped series, Add drops all heatmaps. If it has more
+// than maxSeries, Add also drops the charts of new cases.
 func (d *Data) Add(c Case) {
 	n := len(c.Series)
 	for i := range d.Cases {

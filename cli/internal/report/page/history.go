@@ -18,7 +18,7 @@ type column struct {
 	optimum  float64 // optimal skew in the step with the worst skew
 }
 
-// columnsOf groups the steps into columns at the boundaries in at.
+// columnsOf groups the steps into chart columns. Column i begins at step at[i].
 func columnsOf(c *Case, s *Series, at []int) []column {
 	columns := make([]column, len(at)-1)
 	for i := range columns {
@@ -116,8 +116,8 @@ func (h *history) highest() (highest float64) {
 }
 
 // order returns the partitions in display order, which is topic order for a
-// small group. Above fewPartitions, it groups partitions by their sequence of
-// owners.
+// small group. If there are more than fewPartitions, partitions with the same
+// sequence of owners are placed together.
 func (h *history) order(partitions int) []int32 {
 	order := make([]int32, partitions)
 	for i := range order {
@@ -129,7 +129,7 @@ func (h *history) order(partitions int) []int32 {
 	return order
 }
 
-// compareOwners sorts members first, then Nobody, then Gone.
+// compareOwners sorts member indexes first, then [Nobody], then [Gone].
 func compareOwners(a, b int32) int { return cmp.Compare(rank(a), rank(b)) }
 
 func rank(owner int32) int64 {

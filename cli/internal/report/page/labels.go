@@ -17,7 +17,7 @@ type label struct {
 }
 
 func newLabel(full, short string) label {
-	const tail = 8 // as in "3-f6de~2"
+	const tail = 8 // enough characters to keep an ending such as "3-f6de~2"
 	runes := []rune(short)
 	at := max(0, len(runes)-tail)
 	return label{Text: full, Head: string(runes[:at]), Tail: string(runes[at:])}

@@ -11,7 +11,7 @@ import (
 
 // Palette sizes, which must match style.css.
 const (
-	loadColours  = 8 // plus one for zero load
+	loadColours  = 8 // zero load has an additional colour
 	ownerColours = 18
 )
 
@@ -54,7 +54,7 @@ func labelled(rows int) bool { return rows <= fewPartitions }
 
 // ownerClass returns the CSS class for an owner. In a small group, each member
 // has its own colour. In a large group, neighbouring members share a shade, so
-// moved partitions show as specks in even areas.
+// a moved partition stands out against a uniform background.
 func (c *Case) ownerClass(member int32) string {
 	switch n := len(c.Members); {
 	case member < 0:
@@ -204,9 +204,10 @@ func (h *history) partitions(c *Case, rows int) (*heatmap, []band, [][]int64) {
 	return m, bands, runs
 }
 
-// topOwner returns the most frequent owner of list in a column, and its count.
-// Ties favour the owner of the middle partition, so that mixed rows vary in
-// colour. tally is scratch space, all zero on entry and on return.
+// topOwner returns the member that owns most of the listed partitions in a
+// column, and how many it owns. Ties favour the owner of the middle partition,
+// so that rows with several owners vary in colour. tally is scratch space, and
+// is all zero on entry and on return.
 func (h *history) topOwner(list []int32, column int, tally []int64) (owner int32, n int64) {
 	owner = Gone
 	nobody := int64(0)

@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A row shows its most frequent owner. The middle partition breaks ties.
+// A heatmap row shows the most frequent owner of its partitions. A tie favours
+// the owner of the middle partition.
 func TestMost(t *testing.T) {
 	for _, x := range []struct {
 		owners []int32

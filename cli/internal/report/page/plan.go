@@ -7,7 +7,7 @@ const (
 	maxMapped     = 24      // a page with more series has no heatmaps
 	maxColumns    = 240     // columns in one chart
 	maxTableRows  = 2_000   // rows in all summary tables
-	maxTabled     = 2_500   // columns over all series; each also adds a table row
+	maxTabled     = 2_500   // chart columns in all series together; each column also adds a table row
 	maxMeasured   = 6_000   // replaces maxTabled on a page without heatmaps
 	maxMembers    = 500     // rows in a load heatmap
 	maxPartitions = 250
@@ -34,8 +34,8 @@ func newPlan(d *Data) plan {
 	return p
 }
 
-// columns returns the column boundaries. Column i covers steps [at[i],
-// at[i+1]).
+// columns returns the column boundaries. Column i covers the steps in the range
+// [at[i], at[i+1]).
 func (p *plan) columns(steps int) (at []int) {
 	return split(steps, min(maxColumns, max(p.tabled, maxColumns/8)))
 }

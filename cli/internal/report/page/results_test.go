@@ -122,7 +122,8 @@ func TestWeights(t *testing.T) {
 	}
 }
 
-// An assignment with zero regret has the optimal skew.
+// If an assignment is optimally balanced (zero regret), its skew equals the
+// optimum that the page shows.
 func TestOptimum(t *testing.T) {
 	list := results(t, eventful, "sticky")
 	c, err := OfResults("", list)

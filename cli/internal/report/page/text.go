@@ -51,7 +51,8 @@ func count(n int, noun string) string {
 	return grouped(n) + " " + noun + "s"
 }
 
-// exact returns x at full precision, or "" if shown is already exact.
+// exact formats x at full precision. It returns "" if the displayed text
+// already has full precision.
 func exact(x float64, shown string) string {
 	if math.IsNaN(x) {
 		return ""

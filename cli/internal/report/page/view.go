@@ -151,7 +151,7 @@ func (b *builder) add(c *Case) {
 		b.room.series -= len(c.Series)
 		drawn = v.draw(c, &b.room)
 	} else {
-		b.room.series = 0 // draw no later case, even a small one
+		b.room.series = 0 // omit the charts of all later cases, even if they would fit
 		b.undrawn++
 	}
 	b.data.Cases, b.page.Cases = append(b.data.Cases, drawn), append(b.page.Cases, v)

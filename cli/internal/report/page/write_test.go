@@ -129,7 +129,8 @@ func TestHostileNames(t *testing.T) {
 	}
 }
 
-// shuffled is a case in which everything moves in every step.
+// shuffled returns a case in which every step gives every partition a random
+// owner.
 func shuffled(steps, members, partitions, strategies int) Case {
 	r := rand.New(rand.NewPCG(1, 2))
 	c := Case{Name: strconv.Itoa(steps), Topics: []Topic{{"orders", int32(partitions)}}}
@@ -174,7 +175,7 @@ func TestSize(t *testing.T) {
 	}
 }
 
-// A page that omits data says so.
+// A page that omits data includes a notice about the omission.
 func TestTooMuch(t *testing.T) {
 	for _, x := range []struct {
 		data *Data

@@ -17,7 +17,8 @@ type Costs struct {
 }
 
 // Enact simulates the steps of r under each protocol and returns their costs.
-// For a recorded result, a is nil and only classic protocols are simulated.
+// If r was recorded in a trace, the assignor is nil and only classic protocols
+// are simulated.
 func (o *Options) Enact(ctx context.Context, r *simulation.Result, a strategy.Assignor) ([]Costs, error) {
 	var all []Costs
 	for _, p := range o.Protocols {

@@ -34,9 +34,9 @@ type failure struct {
 	text string
 }
 
-// Check evaluates assertions on one strategy's result. subject prefixes
-// messages and the suite name. On success, the returned slice is nil only if
-// there are no assertions.
+// Check evaluates assertions on one strategy's result, and returns the
+// failures. The subject string is prepended to messages and to the JUnit suite
+// name. If the error is nil, the slice is nil only if there are no assertions.
 func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Result,
 	assertions []*simulation.Assertion) ([]simulation.Failure, error) {
 	if len(assertions) == 0 {
@@ -47,7 +47,7 @@ func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Resu
 		return nil, fmt.Errorf("%s%w", subject, err)
 	}
 	if failures == nil {
-		failures = []simulation.Failure{} // nil would mean unchecked
+		failures = []simulation.Failure{} // nil would mean that there were no assertions
 	}
 	v.checks += len(r.Steps) * len(assertions)
 	v.failures += len(failures)

@@ -36,7 +36,8 @@ billing orders 0         5              12             7   c-1         /10.0.0.3
 	twoLooks   = "billing: orders/3[7 -1 -1] | c-1,,/10.0.0.3,c [{orders [0]}]"
 )
 
-// outputs are texts with the groups in them, and a part of the expected notes.
+// outputs lists sample tool outputs, each with the expected groups and a
+// substring of the expected notes.
 var outputs = []struct{ name, text, want, note string }{
 	{"offsets", offsetsText, "billing: " + ordersLag + twoMembers, ""},
 	{"Kafka 0.10.0", `GROUP   TOPIC  PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG     OWNER

@@ -69,10 +69,10 @@ const (
 	ShownTopics                      // every member reads the topics listed for it; see [Group.ShowsSubscriptions]
 )
 
-// Strategy returns the group as an assignor sees it, sharing memory with g. A
+// Strategy converts g to an assignor's input, which shares memory with g. A
 // topic's lags become its weights and its [strategy.SignalLag]; unknown lags
-// count as 0. If no partition lags, there are no weights, because all
-// assignments would look equally balanced.
+// count as 0. If no partition has lag, Strategy sets no weights, because zero
+// weights would make all assignments look equally balanced.
 func (g Group) Strategy(s Subscriptions) strategy.Group {
 	out := strategy.Group{Name: g.Name, Generation: g.Generation + 1}
 	all := make([]string, len(g.Topics))

@@ -75,7 +75,9 @@ func (r *tableReader) read(line string) error {
 		whole := row
 		row = r.table.strip(line)
 		c, ok := r.table.split(row)
-		if !ok && r.first == "" && row != "" && row != whole { // a prompt prefixes only the header
+		// Retry without stripping the header's prefix. The prefix may be a
+		// shell prompt, which the rows do not have.
+		if !ok && r.first == "" && row != "" && row != whole {
 			if c, ok = r.table.split(whole); ok {
 				plain := *r.table
 				plain.prefix = prefixLike("")

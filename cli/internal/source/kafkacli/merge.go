@@ -14,7 +14,9 @@ import (
 
 // finish builds the groups.
 func (p *parser) finish() ([]Group, error) {
-	if unnamed := p.groups[""]; unnamed != nil && len(p.order) == 2 { // only some tables name the group
+	// If the input names only one group, tables without a group name belong to
+	// that group.
+	if unnamed := p.groups[""]; unnamed != nil && len(p.order) == 2 {
 		p.order = slices.DeleteFunc(p.order, func(name string) bool { return name == "" })
 		h := p.groups[p.order[0]]
 		h.sections = append(h.sections, unnamed.sections...)
@@ -106,8 +108,8 @@ func hasClassicID(m Member) bool {
 }
 
 // latest returns the index of the section at which the group's last description
-// begins. It scans backwards until a table repeats a partition or member from a
-// later table of the same kind.
+// begins. It scans backwards, and stops at a table that shares a partition or
+// member with a later table of the same kind.
 func latest(sections []*section) int {
 	type key struct {
 		kind kind
@@ -134,7 +136,7 @@ func latest(sections []*section) int {
 // nameTopics handles tables of members that do not name the members' topics.
 func (m *merger) nameTopics() error {
 	var nameless []*strategy.TopicPartition
-	zeros := 0 // occurrences of partition 0, which equal the number of topics
+	zeros := 0 // each topic has one partition 0, so counting zeros counts the topics
 	for _, r := range m.rows[assignmentRows] {
 		for i, tp := range r.partitions {
 			if tp.Topic == "" {
@@ -295,7 +297,7 @@ func (m *merger) countPartitions(earlier []*section) error {
 			t.Lag = slices.Repeat([]int64{-1}, int(t.Partitions))
 		}
 		if lag, err := strconv.ParseInt(r.cells[lagField], 10, 64); err == nil {
-			t.Lag[r.partitions[0].Partition] = max(0, lag) // negative after the log was truncated
+			t.Lag[r.partitions[0].Partition] = max(0, lag) // the printed lag can be negative after log truncation
 		}
 	}
 	return nil

@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestTexts reads each text in testdata and compares with the file beside it.
+// TestTexts parses each .txt file in testdata, and compares the result with the
+// matching .golden file.
 func TestTexts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -36,7 +37,7 @@ func TestTexts(t *testing.T) {
 	}
 }
 
-// show writes groups for people.
+// show formats groups as readable text.
 func show(groups []Group) string {
 	var b strings.Builder
 	for _, g := range groups {
@@ -77,7 +78,7 @@ func TestOneText(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, groups := range [][]Group{a, b} { // members are in the order of the text
+	for _, groups := range [][]Group{a, b} { // sort the members, because Read returns them in input order
 		slices.SortFunc(groups[0].Members, func(x, y Member) int { return strings.Compare(x.ID, y.ID) })
 	}
 	if show(a) != show(b) {
@@ -117,7 +118,7 @@ g      u      0          1               1               0    -            -    
 	}
 }
 
-// TestNoLag: a group that has caught up is balanced by numbers of partitions.
+// A group without lag gets no weights, so it is balanced by partition count.
 func TestNoLag(t *testing.T) {
 	f, err := os.Open("testdata/billing.offsets.txt")
 	if err != nil {

@@ -18,7 +18,7 @@ const (
 	stateRows           // the group
 	lagRows             // a partition
 	ownerRows           // a partition with its owner, or an idle member
-	clientRows          // a topic of a member that has no id
+	clientRows          // one topic of a member, in a table without member ids
 	countRows           // a member, without its partitions
 	assignmentRows      // a member with its partitions
 	kinds
@@ -53,7 +53,8 @@ func (p *parser) group(name string) *history {
 	return p.groups[name]
 }
 
-// add checks a row of the table that begins in line start, and records it.
+// add validates and records a row. The parameter start is the line number of
+// the table's header.
 func (p *parser) add(start int, k kind, lags bool, c cells) error {
 	h := p.group(cmp.Or(c[groupField], p.current))
 	if n := len(h.sections); n == 0 || h.sections[n-1].line != start || h.sections[n-1].kind != k {
@@ -96,7 +97,7 @@ func (p *parser) parseRow(c cells) (r row, err error) {
 
 var javaID = lazy.Regexp(`[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-// identify gives a row's member an id that no other member in s has.
+// identify sets the member id of a row, making it unique within the section.
 func (p *parser) identify(s *section, r *row) error {
 	id, host := &r.cells[memberField], &r.cells[hostField]
 	if owner := r.cells[ownerField]; owner != "" && owner != "none" {
@@ -116,7 +117,7 @@ func (p *parser) identify(s *section, r *row) error {
 	}
 	origin := strings.TrimPrefix(*host, "/") + "/" + r.cells[clientField]
 	if javaID().MatchString(*id) || base64UUID().MatchString(*id) {
-		origin = strings.TrimPrefix(*host, "/") // other text may be glued to the client id
+		origin = strings.TrimPrefix(*host, "/") // ignore the client id, as pasting may have appended text to it
 	}
 	known, twice := s.ids[*id]
 	switch {
@@ -125,7 +126,7 @@ func (p *parser) identify(s *section, r *row) error {
 	case *id == "" || !twice:
 	case s.kind == clientRows:
 		*id += "#" + strconv.Itoa(len(s.ids)+1)
-	case known != origin: // ids were shortened or masked
+	case known != origin: // different members share this id, so the ids were shortened or masked
 		*id += "@" + origin
 		if _, noted := s.ids[*id]; !noted {
 			p.note("line %d: one member id has several hosts or client ids, so each is taken as a member: %s",
@@ -140,8 +141,9 @@ func (p *parser) identify(s *section, r *row) error {
 
 var topicPartitions = lazy.Regexp(`^[,; ]*([^\s(),;:]*)(?:\(([^()]+)\)|:([^;]+))`)
 
-// assignment reads "orders:0,1;audit:3" of Kafka 4 and "orders(0,1), audit(3)"
-// of earlier versions. Kafka 3.8 leaves out the topics.
+// assignment parses a member's partitions. Kafka 4 prints "orders:0,1;audit:3",
+// and earlier versions print "orders(0,1), audit(3)". Kafka 3.8 omits the topic
+// names.
 func (p *parser) assignment(cell string) (all []strategy.TopicPartition, err error) {
 	for cell != "" {
 		m := topicPartitions().FindStringSubmatch(cell)

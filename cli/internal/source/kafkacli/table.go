@@ -20,7 +20,7 @@ const (
 	partitionField
 	lagField
 	memberField
-	ownerField // client id and host in one, up to Kafka 0.10.1
+	ownerField // client id and host in one column, as printed up to Kafka 0.10.1
 	instanceField
 	hostField
 	clientField
@@ -89,7 +89,8 @@ var columns = map[string]column{
 	"…":                   {ignored, ellipsis, "?"},
 }
 
-// A table is a header, prepared for splitting the rows under it.
+// A table holds a parsed header line, and the patterns for splitting the rows
+// below it.
 type table struct {
 	has     [fields]bool
 	columns []column
@@ -140,7 +141,7 @@ func parseHeader(line string) *table {
 	var row strings.Builder
 	for i, c := range t.columns {
 		if c.field == hostField && t.has[countField] && !t.has[assignmentField] {
-			c = column{hostField, address, ""} // require an address, so that "exit code 1" is no row
+			c = column{hostField, address, ""} // require an address, so that "exit code 1" does not parse as a row
 		}
 		t.columns[i] = c
 		t.values = append(t.values, regexp.MustCompile(`^(?:`+cmp.Or(c.pattern, `\S+(?: \S+)*`)+`)$`))
@@ -170,8 +171,8 @@ func (t *table) kind() kind {
 
 var prefixPart = lazy.Regexp(`([\pL\d]+)|(\s+)|.`)
 
-// prefixLike matches line prefixes of the same shape as sample: other times,
-// line numbers and container names, with the same punctuation.
+// prefixLike returns a pattern for line prefixes that have the same punctuation
+// as sample. Timestamps, line numbers and container names may differ.
 func prefixLike(sample string) *regexp.Regexp {
 	pattern := `^\s*`
 	for _, m := range prefixPart().FindAllStringSubmatch(strings.TrimSpace(clip(sample)), -1) {
@@ -219,7 +220,8 @@ func (t *table) split(line string) (c cells, ok bool) {
 	return c, !cut || c[memberField] == ""
 }
 
-// aligned cuts a row where the columns begin, or returns nil if it cannot.
+// aligned splits a row at the header's column positions. It returns nil if the
+// row does not line up with the header.
 func (t *table) aligned(row []rune) []string {
 	values := make([]string, len(t.columns))
 	for i, start := range slices.Backward(t.starts) {

@@ -17,7 +17,7 @@ func (p *Past) build(lines []*trace.Rebalance) {
 	ids := identities{}
 	complete := true
 	var before *strategy.Group
-	followUp := false // the last round withheld partitions
+	followUp := false // the last round left partitions for a follow-up cooperative round
 	for i, r := range lines {
 		names := ids.of(r.Asked.Members)
 		group := renamed(r.Asked, names)
@@ -49,7 +49,7 @@ func (p *Past) build(lines []*trace.Rebalance) {
 // member keeps its name across restarts.
 type identities map[string]string
 
-// of returns the names of members by their ids.
+// The of method maps each member's id to the name that the scenario uses.
 func (s identities) of(members []strategy.Member) map[string]string {
 	names := make(map[string]string, len(members))
 	taken := make(map[string]bool, len(members))
@@ -73,9 +73,8 @@ func (s identities) of(members []strategy.Member) map[string]string {
 	return names
 }
 
-// renamed returns a copy of g with its members renamed and sorted. A member
-// without topics subscribes to none, although a scenario's default is all
-// topics.
+// renamed returns a copy of g with its members renamed and sorted. It replaces
+// nil Topics with an empty list, because nil means all topics in a scenario.
 func renamed(g *strategy.Group, names map[string]string) *strategy.Group {
 	c := strategy.Group{Name: g.Name, Generation: g.Generation, Leader: cmp.Or(names[g.Leader], g.Leader), Topics: g.Topics}
 	c.Members = slices.Clone(g.Members)
@@ -91,7 +90,7 @@ func renamed(g *strategy.Group, names map[string]string) *strategy.Group {
 }
 
 // renamedAnswer returns a copy of an assignment with its members renamed.
-// Members that it omits get no partitions.
+// Members of g that are missing from the assignment get no partitions.
 func renamedAnswer(a *strategy.Assignment, g *strategy.Group, names map[string]string) strategy.Assignment {
 	c := *a
 	c.Members = make(map[string][]strategy.TopicPartitions, len(g.Members))

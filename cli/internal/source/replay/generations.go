@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// maxMembers is how many members all generations of a trace may have together.
+// maxMembers limits the member count, summed over all generations of a trace.
 const maxMembers = 4_000_000
 
 // Generations holds the trace lines of one group's leaders, sorted by
@@ -19,22 +19,25 @@ const maxMembers = 4_000_000
 // writes only after its callbacks return. Timestamps are unreliable too,
 // because clocks differ.
 type Generations struct {
-	list  []*trace.Rebalance
-	first int // where the group's current incarnation begins in list; a recreated group restarts at generation 1
+	list []*trace.Rebalance
+	// first is the index in list at which the group was last created. A
+	// recreated group restarts at generation 1.
+	first int
 
 	members, partitions int64
 }
 
-// sameLife is the tolerated clock skew. If a line has a lower generation than
-// the last line but is newer by more than sameLife, the group was recreated.
+// sameLife is the tolerated clock skew. A line that is more than sameLife newer
+// than the last line, yet has a lower generation, shows that the group was
+// recreated.
 const sameLife = time.Hour
 
 // List returns the trace lines. Each line has the leader's id, the time, the
 // group and the assignment.
 func (g *Generations) List() []*trace.Rebalance { return g.list }
 
-// Add inserts a leader's line in order. It returns a [*SizeError] for file if
-// the lines exceed a size limit.
+// Add inserts a trace line from a group leader, in generation order. If the
+// lines exceed a size limit, it returns a [*SizeError] that names the file.
 func (g *Generations) Add(file string, r *trace.Rebalance) error {
 	at, known := slices.BinarySearchFunc(g.list[g.first:], r.Generation, func(r *trace.Rebalance, n int32) int { return int(r.Generation) - int(n) })
 	at += g.first

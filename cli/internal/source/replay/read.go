@@ -24,23 +24,24 @@ import (
 // A Past is the history of one group in a trace.
 type Past struct {
 	Group       string
-	Generations int      // generations that have a leader's line
-	Missing     int      // generations in between whose leader wrote no trace
+	Generations int      // number of generations for which the leader wrote a trace line
+	Missing     int      // number of generations between First and Last without such a line
 	Backwards   int      // generations dated before their predecessor, due to clock skew
 	First, Last int32    // the first and last generation
 	Assignors   []string // protocol names, in order of first use
-	Sources     []string // the lines' sources, in order of first use; "" is a consumer
+	Sources     []string // the Source fields of the lines, in order of first use; "" means a consumer
 	From, To    time.Time
-	Cut         error // says where the last line was cut off, nil if it was not
+	Cut         error // the position at which the last line is truncated; nil if it is complete
 
-	// Scenario starts with the group as its first leader found it.
+	// Scenario starts with the group's state in the first traced generation.
 	Scenario simulation.Scenario
 	// Moments has the first generation of each step of Scenario.
 	Moments []Moment
 	// Answers holds the recorded assignments, one or more for each step of
 	// Scenario. It is nil if any is missing.
 	Answers [][]strategy.Assignment
-	// Now is the group after the last generation's assignment has been applied.
+	// The Now field holds the group after the last generation's assignment has
+	// been applied.
 	Now strategy.Group
 }
 

@@ -104,7 +104,7 @@ func story(t *testing.T, assignor strategy.Assignor) *group {
 	g.topics[0].Signals, g.topics[0].LeaderRacks = nil, nil
 	g.members[1].ID = "s-2"
 	g.topics[0].Partitions = 9
-	g.rebalance() // 4: s comes back with another id, and orders grow
+	g.rebalance() // 4: static member s rejoins with a new id, and the topic gains partitions
 	g.leave("b")
 	g.join("c")
 	m := g.member("s-2")
@@ -114,7 +114,7 @@ func story(t *testing.T, assignor strategy.Assignor) *group {
 	g.leave("s-2")
 	g.topics = append(g.topics, strategy.Topic{Name: "pay", Partitions: 2})
 	g.member("a").Topics = []string{"pay", "orders"}
-	g.rebalance() // 7: s leaves, and a reads another topic
+	g.rebalance() // 7: member s leaves, and member a subscribes to a second topic
 	g.rebalance() // 8
 	return g
 }
@@ -174,7 +174,8 @@ func TestSimulated(t *testing.T) {
 	}
 }
 
-// The trace has late lines, duplicates and followers' lines.
+// Out-of-order lines, duplicate lines and lines from followers do not change
+// the result.
 func TestOrder(t *testing.T) {
 	lines := story(t, strategy.Cooperative(&sticky.Assignor{})).lines
 	want := past(t, lines...)
@@ -274,7 +275,8 @@ func TestGaps(t *testing.T) {
 	}
 }
 
-// A replayed member's fields keep the meaning that they had for the leader.
+// Replaying preserves an empty subscription and a member's draining state. It
+// drops the partitions that a joining member claims to own.
 func TestMembers(t *testing.T) {
 	g := newGroup(t, "g", &sticky.Assignor{}, 4)
 	g.join("a", "idle")
@@ -300,7 +302,8 @@ func TestMembers(t *testing.T) {
 	}
 }
 
-// TestGroupBeginsAnew has the coordinator forget the group: generations count from 1 again.
+// TestGroupBeginsAnew reads the trace of a recreated group, whose generations
+// restart at 1.
 func TestGroupBeginsAnew(t *testing.T) {
 	first := story(t, &sticky.Assignor{}).lines[:2]
 	second := newGroup(t, "billing", &sticky.Assignor{}, 6)
@@ -422,8 +425,8 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// Load signals cause rebalances, so a change of them is a step, except in a
-// follow-up round.
+// A change in load signals can trigger a rebalance, so it becomes a step of the
+// scenario. A change during a follow-up cooperative round does not.
 func TestLoadSignalsAreAChange(t *testing.T) {
 	g := newGroup(t, "billing", strategy.Cooperative(&sticky.Assignor{}), 2)
 	measure := func(work float64) {

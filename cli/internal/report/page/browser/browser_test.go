@@ -1,7 +1,7 @@
 // Package browser tests HTML reports in a real browser. It checks that they
-// render, match the JSON output, make no network requests, work with the
-// keyboard, and have no serious axe findings. It is a separate module, because
-// nothing else needs a browser driver.
+// render, match the JSON output, make no network requests and work with the
+// keyboard. It also runs the accessibility checker axe. It is a separate
+// module, because nothing else needs a browser driver.
 //
 // It needs Chromium, and axe-core installed in this directory with npm ci.
 package browser
@@ -117,7 +117,7 @@ func (b *tab) run(steps ...step) {
 	}
 }
 
-// call is a command of the browser's protocol.
+// call returns an action that sends a Chrome DevTools Protocol command.
 func call[P, R any](command cdp.Command[P, R], params P) step {
 	return chromedp.Func(func(ctx context.Context, target *chromedp.Target) error {
 		_, err := cdp.Call(ctx, target, command, params)
@@ -150,7 +150,8 @@ func (b *tab) picture(name string) {
 	}
 }
 
-// dark emulates the dark colour scheme on a medium; "" is the screen.
+// dark emulates the dark colour scheme for a CSS media type, such as "print".
+// An empty string selects the screen.
 func dark(medium string) step {
 	return call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Media: medium, Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}},
@@ -161,7 +162,8 @@ func scripts(off bool) step {
 	return call(emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: off})
 }
 
-// simulate runs the command on a scenario, and returns the page and what is printed.
+// simulate runs the simulate command on a scenario. It returns the path of the
+// HTML report and the command's output.
 func simulate(t *testing.T, scenario string, args ...string) (file, printed string) {
 	t.Helper()
 	in := filepath.Join(t.TempDir(), "scenario.yaml")
@@ -171,7 +173,8 @@ func simulate(t *testing.T, scenario string, args ...string) (file, printed stri
 	return page(t, append([]string{"simulate", in}, args...)...)
 }
 
-// page runs a command, and returns the page that it writes and what it prints.
+// page runs a command with --html. It returns the path of the HTML report and
+// the command's output.
 func page(t *testing.T, args ...string) (file, printed string) {
 	t.Helper()
 	file = filepath.Join(t.TempDir(), "page.html")

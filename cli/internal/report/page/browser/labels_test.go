@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// realIDs has ids as brokers make them, and an uneven start that sticky changes.
+// realIDs is a scenario with realistic, long member IDs. Its initial assignment
+// is unbalanced, so the sticky strategy moves a partition at the start.
 const realIDs = `
 topics: {com.example.billing.invoice-events.v2: 12}
 members:
@@ -22,7 +23,8 @@ events: [{deploy: consumer-*}]
 func TestRealIDs(t *testing.T) {
 	file, _ := simulate(t, realIDs)
 	b := open(t, file)
-	// The end of a label is never cut. It and the colour key must lie within the row.
+	// The end of a label is never truncated. Both the label's end and its
+	// colour swatch must lie within the row.
 	ends := eval[[]string](b, `[...document.querySelectorAll('.names li')].map(li => {
 		const row = li.getBoundingClientRect(), end = li.firstChild.lastChild, range = document.createRange();
 		range.selectNode(end);

@@ -29,7 +29,7 @@ events:
   - grow: {orders: 18}
 `
 
-// weighted has no optimum, and measures with fractions.
+// weighted is a scenario with an unknown optimum and fractional metrics.
 const weighted = `
 topics: {orders: {partitions: 4, weights: [3.5, 1.25, 7.125, 0.333333]}}
 members: 2
@@ -37,10 +37,11 @@ strategy: [range, sticky]
 events: [{join: 1}, {leave: member-1}]
 `
 
-// number reads a cell as it is shown, or the exact number behind it.
+// number is a JavaScript function that returns a cell's exact value, or the
+// displayed text if the cell is not rounded.
 const number = `(td => { const d = td.querySelector('data'); return d ? d.value : td.textContent.replaceAll('\u202f', ''); })`
 
-// Every number in the tables of steps and of strategies is the one in JSON.
+// The numbers in the step tables and the strategy table match the JSON output.
 func TestNumbers(t *testing.T) {
 	for name, scenario := range map[string]string{"deploy": deploy, "weighted": weighted} {
 		t.Run(name, func(t *testing.T) {
@@ -265,7 +266,8 @@ func TestHostileNames(t *testing.T) {
 	}
 }
 
-// axe finds no serious or critical problem in any theme, with all details open.
+// The accessibility checker axe finds no serious or critical problem in any
+// theme, with all details elements expanded.
 func TestAccessible(t *testing.T) {
 	source, err := os.ReadFile("node_modules/axe-core/axe.min.js")
 	if err != nil {
@@ -286,7 +288,9 @@ func TestAccessible(t *testing.T) {
 	}
 	for name, file := range files {
 		for look, action := range map[string]step{"light": chromedp.Steps(), "dark": dark(""), "narrow": chromedp.EmulateViewport(390, 844)} {
-			if !testing.Short() || look == "light" || name == "deploy" { // pages share their styles
+			// All pages share one style sheet, so short mode checks the dark
+			// and narrow variants on one page only.
+			if !testing.Short() || look == "light" || name == "deploy" {
 				t.Run(name+" "+look, func(t *testing.T) { examine(t, open(t, file, action), string(source)) })
 			}
 		}
