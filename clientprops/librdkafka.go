@@ -41,8 +41,8 @@ func keepBackslashes(text []byte) []byte {
 	})
 }
 
-// withJavaNames returns a copy of p in which librdkafka's aliases fill in for
-// Java's settings.
+// withJavaNames returns a copy of p in which each missing Java setting takes
+// the value of its librdkafka equivalent.
 func (p Properties) withJavaNames() Properties {
 	q := Properties{}
 	maps.Copy(q, p)
@@ -110,13 +110,16 @@ func (p Properties) librdkafkaLogin(mechanism string) (module string, options Pr
 		"(a separate JAAS file is not read)")
 }
 
-// openPEM reads librdkafka's PREFIX.location and PREFIX.pem of each prefix into
-// one store. It returns nil if none is set.
+// openPEM reads librdkafka's settings PREFIX.location and PREFIX.pem, for each
+// of the prefixes, into one store. It returns nil if none of these settings has
+// a value.
 func (p Properties) openPEM(prefixes ...string) (*store, error) {
 	var s *store
 	for _, prefix := range prefixes {
 		path, inline := p[prefix+".location"], p[prefix+".pem"]
-		if inline == "" && (path == "" || path == "probe" && prefix == "ssl.ca") { // the system's CAs
+		// Skip unset settings. The path "probe" selects the system's CA
+		// certificates.
+		if inline == "" && (path == "" || path == "probe" && prefix == "ssl.ca") {
 			continue
 		}
 		s = cmp.Or(s, &store{})

@@ -59,8 +59,8 @@ func (p Properties) tokenProvider(options Properties) (sarama.AccessTokenProvide
 	return t, t.configureTransport(options)
 }
 
-// configureTransport applies the endpoint's own ssl.* settings. As in Java,
-// they are among the JAAS options.
+// configureTransport applies the ssl.* settings for the token endpoint. As in
+// Java, these settings come from the JAAS options.
 func (t *tokenProvider) configureTransport(options Properties) error {
 	secured, err := options.tlsConfig()
 	if err != nil {
@@ -115,8 +115,8 @@ func (t *tokenProvider) fetch() error {
 	return nil
 }
 
-// RoundTrip undoes the library's URL encoding of the client id and secret:
-// Java sends them as they are by default, and some servers rely on that.
+// RoundTrip undoes the oauth2 package's URL encoding of the client id and
+// secret. By default Java sends both unencoded, and some servers rely on that.
 func (t *tokenProvider) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !t.urlEncode && t.grant.AuthStyle == oauth2.AuthStyleInHeader {
 		r = r.Clone(r.Context())

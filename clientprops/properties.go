@@ -19,7 +19,8 @@ import (
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
-// maxFile stops a wrong path, such as a device, from filling the memory.
+// maxFile limits the bytes read from a file, so that a wrong path, such as a
+// device, cannot exhaust memory.
 const maxFile = 16 << 20
 
 // Properties holds the settings of a Java client by name, secrets included.
@@ -46,7 +47,9 @@ func Read(path string) (Properties, error) {
 	}
 	// A space after a backslash would break a continued line.
 	text = keepBackslashes(lineEnd().ReplaceAll(text, []byte("\n")))
-	text = surrogates().ReplaceAllFunc(text, func(pair []byte) []byte { // the library decodes each half alone
+	// Decode escaped UTF-16 surrogate pairs here, because the properties parser
+	// would decode each half separately.
+	text = surrogates().ReplaceAllFunc(text, func(pair []byte) []byte {
 		var char string
 		_ = json.Unmarshal(fmt.Appendf(nil, `"%s"`, pair), &char) // the pattern admits only valid JSON
 		return []byte(char)

@@ -29,7 +29,8 @@ func (p Properties) configureSASL(c *sarama.Config) error {
 	}
 	sasl.Mechanism = sarama.SASLMechanism(mechanism)
 	sasl.SCRAMClientGeneratorFunc = scram.For(sasl.Mechanism)
-	// The package of the class does not matter: shaded clients rename it.
+	// Ignore the Java package of the login module, because shaded clients
+	// rename packages.
 	switch class := module[strings.LastIndex(module, ".")+1:]; {
 	case class == "Krb5LoginModule" && mechanism == sarama.SASLTypeGSSAPI:
 		sasl.GSSAPI, err = p.kerberosConfig(options)

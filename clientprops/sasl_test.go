@@ -39,7 +39,7 @@ func TestOAuth(t *testing.T) {
 		"org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler" +
 		key + "token.endpoint.url="
 	newKeys := key + "client.credentials.client.id=new" + key + "client.credentials.client.secret=pw" + key + "scope=z"
-	for rest, want := range map[string]string{ // the second token
+	for rest, want := range map[string]string{ // want is the result of the second Token call
 		server.URL + "/3600":                                 "1 client_credentials app a+b-secret x y",
 		server.URL + "/0":                                    "2 client_credentials app a+b-secret x y",
 		server.URL + "/3600" + newKeys:                       "1 client_credentials new pw z",
@@ -65,7 +65,8 @@ func TestKerberos(t *testing.T) {
 	const module = saslSSL + "sasl.kerberos.service.name=kafka\n" +
 		"sasl.jaas.config=com.sun.security.auth.module.Krb5LoginModule required "
 	t.Setenv("KRB5_CONFIG", write(t, "[libdefaults]\n default_realm = EXAMPLE.COM\n"))
-	// Format 3, with the principal me@REALM and no tickets.
+	// This Kerberos ticket cache has file format version 3, the principal
+	// me@REALM and no tickets.
 	t.Setenv("KRB5CCNAME", "FILE:"+write(t,
 		"\x05\x03\x00\x00\x00\x01\x00\x00\x00\x01\x00\x00\x00\x05REALM\x00\x00\x00\x02me"))
 	keys := keytab.New()

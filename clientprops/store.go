@@ -26,9 +26,10 @@ type store struct {
 // secretSetting matches the start of a line whose value is secret.
 var secretSetting = lazy.Regexp(`(?i)(password|secret|jaas\.config|keystore\.key|user\.info)[=:\s]`)
 
-// openStore reads the inline PEM text or the file of the store with the given
-// prefix. It returns nil if there is neither. The content decides the format,
-// because Java also opens JKS and PKCS12 files whichever type is set.
+// openStore reads a keystore or truststore, from inline PEM text or from the
+// file in PREFIX.location. It returns nil if neither is set. It detects the
+// format from the content, because Java also opens JKS and PKCS12 files
+// regardless of the configured type.
 func (p Properties) openStore(prefix, inline string, withKeys bool) (*store, error) {
 	path, password, keyPassword := p[prefix+".location"], p[prefix+".password"], p["ssl.key.password"]
 	data, name := []byte(inline), prefix

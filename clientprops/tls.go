@@ -48,8 +48,9 @@ func (p Properties) tlsConfig() (*tls.Config, error) {
 	return c, p.restrict(c)
 }
 
-// restrict applies ssl.enabled.protocols and ssl.cipher.suites. Go chooses the
-// suites of TLS 1.3 itself, so the list can only turn that version on or off.
+// restrict applies ssl.enabled.protocols and ssl.cipher.suites. Go's TLS 1.3
+// cipher suites are not configurable, so ssl.cipher.suites can only turn TLS
+// 1.3 on or off.
 func (p Properties) restrict(c *tls.Config) error {
 	protocols, suites := p["ssl.enabled.protocols"], listItem().FindAllString(p["ssl.cipher.suites"], -1)
 	suite13 := false

@@ -8,7 +8,8 @@ import (
 )
 
 // Warnings describes settings that [Properties.Config] accepts, but that are
-// unsafe or probably do not have the intended effect. It shows no values.
+// unsafe or probably do not have the intended effect. The warnings never
+// include a setting's value.
 func (p Properties) Warnings() []string {
 	var warnings []string
 	warn := func(format string, args ...any) { warnings = append(warnings, fmt.Sprintf(format, args...)) }

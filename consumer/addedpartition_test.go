@@ -11,8 +11,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestNewPartitionIsNotDeleted has a member give up a new partition that only the leader has seen in the brokers' metadata. Reported as deleted,
-// it would not be committed, and applications would drop the offset that they have stored for it.
+// A member gives up a new partition that only the leader has seen in the
+// brokers' metadata. The member must not report the partition as deleted. If it
+// did, it would skip the commit, and applications would drop their stored
+// offset.
 func TestNewPartitionIsNotDeleted(t *testing.T) {
 	for _, how := range []string{"topic grows", "topic is created", "eager rebalance"} {
 		embeddedtest.RunVirtual(t, how, func(t *testing.T) {

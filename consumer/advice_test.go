@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// Each case is one way in which Kafka 4.3 arrives at an error code.
+// Each case is one situation in which Kafka 4.3 returns an error code. The
+// advice in the error must fit that situation.
 func TestAdviceFitsItsCause(t *testing.T) {
 	const classic, broker = GroupProtocolClassic, GroupProtocolConsumer
 	notFound := func(message string) error { return &membership.Refusal{Code: wire.GroupIDNotFound, Message: message} }

@@ -59,7 +59,7 @@ func testSlowUserData(t *testing.T) {
 	defer free()
 	var asked atomic.Int32
 	k.userData = func() ([]byte, error) {
-		if asked.Add(1) == 2 { // after the first assignment
+		if asked.Add(1) == 2 { // the second call comes after the first assignment
 			<-release
 		}
 		return nil, nil
@@ -77,8 +77,9 @@ func testSlowUserData(t *testing.T) {
 	a.closes()
 }
 
-// The assignor slowly reports the generation of its last assignment as user
-// data. In every round, the leader must see the previous generation there.
+// The assignor's UserData hook is slow, and returns the generation of the
+// member's last assignment. In every rebalance, the leader must find the
+// previous generation in that user data.
 func TestUserDataIsOfTheLastAssignment(t *testing.T) {
 	embeddedtest.Virtual(t, testUserDataIsOfTheLastAssignment)
 }
@@ -88,7 +89,7 @@ func testUserDataIsOfTheLastAssignment(t *testing.T) {
 	var rounds atomic.Int32
 	member := func(name string) *member {
 		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.HandOver.Off = true // the second round of a move comes at once
+		cfg.HandOver.Off = true // without hand-over, the second rebalance round starts immediately
 		k := newTalker()
 		last := strategy.NoGeneration // not locked: the calls are made one after another
 		k.received = func(r strategy.Received) { last = r.Generation }
@@ -176,7 +177,7 @@ func testAssignorThatDoesNotReturn(t *testing.T) {
 	embeddedtest.Eventually(t, "b has all", func() bool { return len(b.Owned()) == 1 && strategy.Count(b.Owned()) == 2 })
 }
 
-// logged collects log output.
+// The logged type collects log output.
 type logged struct {
 	mu   sync.Mutex
 	text strings.Builder

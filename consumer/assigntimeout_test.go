@@ -31,8 +31,8 @@ func (w waiting) Assign(ctx context.Context, g *strategy.Group) (strategy.Assign
 	return w.Assignor.Assign(ctx, g)
 }
 
-// A member joins while the leader computes an assignment. That stale assignment
-// finishes during the next round.
+// A member joins while the leader computes an assignment. The computation
+// finishes during the next rebalance, and its stale result must not be sent.
 func TestPlanOfARoundThatIsOver(t *testing.T) { embeddedtest.Virtual(t, testPlanOfARoundThatIsOver) }
 
 func testPlanOfARoundThatIsOver(t *testing.T) {
@@ -66,7 +66,7 @@ func testPlanOfARoundThatIsOver(t *testing.T) {
 func TestTimeOfAnAssignor(t *testing.T) {
 	for _, c := range []struct {
 		why               string
-		assign, rebalance time.Duration // configured
+		assign, rebalance time.Duration // AssignTimeout and RebalanceTimeout
 		behind            []strategy.Assignor
 		most              time.Duration
 	}{
@@ -93,7 +93,8 @@ func TestTimeOfAnAssignor(t *testing.T) {
 	}
 }
 
-// A hurried assignor reports the time left until its deadline.
+// The hurried type is an assignor that reports the time left until its
+// deadline.
 type hurried struct {
 	strategy.Assignor
 	left chan<- time.Duration

@@ -39,12 +39,12 @@ func TestPersistentErrorsBackOff(t *testing.T) {
 		key    kmsg.Key
 		err    *kerr.Error // nil closes the connection
 		reader bool
-		most   int // requests of that kind, and as many for metadata
+		most   int // the limit for requests with this key, and also for Metadata requests
 	}{
 		{kmsg.Metadata, nil, false, 400},
 		{kmsg.Metadata, nil, true, 400},
 		{kmsg.ListOffsets, kerr.NotLeaderForPartition, true, 300},
-		{kmsg.Fetch, kerr.NotLeaderForPartition, false, 400}, // 240 are for the other topic
+		{kmsg.Fetch, kerr.NotLeaderForPartition, false, 400}, // 240 of the fetches are for the healthy topic
 		{kmsg.Fetch, kerr.KafkaStorageError, true, 300},
 		{kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress, false, 200},
 		{kmsg.OffsetFetch, kerr.UnstableOffsetCommit, false, 300},

@@ -76,7 +76,8 @@ const saramaFix = "add or remove a member, or use package saramagroup"
 type BalanceOptions struct {
 	// Labels describe this member to the leader's assignor.
 	Labels map[string]string
-	// Capacity is this member's share relative to others; 0 means 1.
+	// Capacity is this member's share of the load, relative to other members.
+	// The default is 1.
 	Capacity int32
 	// Rack is this member's rack. It is sent in the user data, because Sarama
 	// does not send its RackID to the leader.
@@ -132,7 +133,7 @@ func BalanceStrategyFor(a strategy.Assignor, o BalanceOptions) (sarama.BalanceSt
 // and AssignmentData on the leader, and then OnAssignment.
 type saramaStrategy struct {
 	host    *adapter.Host
-	client  sarama.Client // for racks and instance ids; may be nil
+	client  sarama.Client // looks up racks and instance ids; may be nil
 	group   string
 	timeout time.Duration
 
@@ -246,7 +247,7 @@ func listTopics(topics map[string][]int32) (list []strategy.Topic, sparse map[st
 // error would end the leader's session, so data that cannot be sent is logged
 // and omitted.
 func (s *saramaStrategy) AssignmentData(member string, topics map[string][]int32, generation int32) ([]byte, error) {
-	if s.Name() == protocol.StickyName { // some clients send this back when they join again
+	if s.Name() == protocol.StickyName { // Some Kafka clients send this user data back in their next JoinGroup request.
 		data, err := protocol.AppendSticky(nil, adapter.List(topics), generation)
 		s.host.Skipped("assignment", err)
 		return data, nil

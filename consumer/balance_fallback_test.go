@@ -84,7 +84,7 @@ func TestBalanceStrategyFallsBack(t *testing.T) {
 			}
 		})
 	}
-	t.Run("cooperative", func(t *testing.T) { // claims to be cooperative, but moves owned partitions
+	t.Run("cooperative", func(t *testing.T) { // the assignor claims to be cooperative, but moves owned partitions
 		log := balanceLog(t)
 		s := consumer.BalanceStrategy(balanceAssignor{Assignor: strategy.Cooperative(balanceNamed("bad")), assign: rangeassign.Assignor{}.Assign})
 		owned := []*sarama.OwnedPartition{{Topic: "t", Partitions: []int32{0, 1}}}
@@ -116,7 +116,7 @@ func TestBalanceStrategyFallsBack(t *testing.T) {
 			if data, err := s.AssignmentData("a", nil, 4); data != nil || err != nil {
 				t.Errorf("%s: a is sent %d bytes, %v", name, len(data), err)
 			}
-			if n := strings.Count(log(), "level=WARN"); n != 4 { // one for each method that is called
+			if n := strings.Count(log(), "level=WARN"); n != 4 { // one warning for each method called above
 				t.Errorf("%s: %d lines are logged: %s", name, n, log())
 			}
 		}
@@ -137,7 +137,9 @@ func TestBalanceStrategyPanicsInGroup(t *testing.T) {
 			a := r.join(addrs, "a", consumer.BalanceStrategy(bad), "t")
 			r.settle(12)
 			r.join(addrs, "b", consumer.BalanceStrategy(bad), "t")
-			if name == "eager" { // in a cooperative group everything has an owner, and the last resort moves nothing
+			// In a cooperative group b gets nothing yet, because the
+			// last-resort assignor moves no owned partition.
+			if name == "eager" {
 				r.settle(6, 6)
 			}
 			a.leave()

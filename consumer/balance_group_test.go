@@ -42,8 +42,8 @@ type balanceMember struct {
 	room   *balanceRoom
 	name   string
 	leave  func()
-	setups int                             // sessions
-	begun  map[strategy.TopicPartition]int // how often it was given each partition
+	setups int                             // number of sessions begun
+	begun  map[strategy.TopicPartition]int // how often the member claimed each partition
 }
 
 // join starts a member with its own strategy. The member leaves when the test
@@ -204,7 +204,8 @@ func TestBalanceStrategyEagerGroup(t *testing.T) {
 	}
 }
 
-// Sarama's own sticky members read what ours send, and the other way round.
+// Members that use Sarama's sticky strategies and members that use
+// BalanceStrategy can decode each other's user data.
 func TestBalanceStrategyAmongSaramas(t *testing.T) {
 	t.Parallel()
 	for name, makers := range map[string][]func() sarama.BalanceStrategy{

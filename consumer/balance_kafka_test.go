@@ -19,7 +19,7 @@ func kafkaBalanceStrategy(t *testing.T, c *realCluster) {
 		t.Run(assignor.Name(), func(t *testing.T) {
 			a, b, c, _ := balanceJoinAndLeave(t, c.Addrs(), true, func() sarama.BalanceStrategy { return consumer.BalanceStrategy(assignor) })
 			for _, m := range []*balanceMember{a, c, b} {
-				m.leave() // as the next group has the same name
+				m.leave() // the next subtest reuses the group name
 			}
 			if strategy.ProtocolOf(assignor) == strategy.ProtocolCooperative {
 				balanceStaid(t, a, b, c)

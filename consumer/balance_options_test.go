@@ -80,7 +80,9 @@ func (c instanceClient) Config() *sarama.Config {
 	return conf
 }
 
-// A Sarama leader without Client and Group sends no checksums.
+// A static member detects changed settings by a checksum that the leader sends.
+// A Sarama leader without the Client and Group options sends no checksum, so a
+// static follower logs a warning.
 func TestBalanceStrategyForStaticWithoutChecksum(t *testing.T) {
 	assignorData, _ := (&protocol.UserData{Assignor: []byte("x")}).AppendBinary(nil)
 	for name, c := range map[string]struct {

@@ -140,7 +140,8 @@ func TestBalanceStrategyProtocols(t *testing.T) {
 	}
 }
 
-// A balanceCase is a group as Sarama reports it and as the assignor is to see it.
+// A balanceCase holds a group in Sarama's types, and the input that the
+// assignor should get for that group.
 type balanceCase struct {
 	members balanceGroup
 	topics  map[string][]int32
@@ -288,7 +289,8 @@ func TestBalanceStrategyMembers(t *testing.T) {
 	}
 }
 
-// The assignor's own data goes from a member to the leader, and from there to members.
+// The assignor's user data is sent from a member to the leader, and from the
+// leader to the members.
 func TestBalanceStrategyUserData(t *testing.T) {
 	var told []strategy.Received
 	s := consumer.BalanceStrategy(balanceAssignor{

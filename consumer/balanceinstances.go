@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/adapter"
 )
 
-// instanceIDs returns the instance ids by member id, which Sarama does not pass
-// to a strategy. It logs a failure.
+// instanceIDs maps member ids to instance ids, which Sarama does not pass to a
+// strategy. If the lookup fails, instanceIDs logs the error.
 func (s *saramaStrategy) instanceIDs() map[string]string {
 	if s.client == nil || s.group == "" {
 		return nil

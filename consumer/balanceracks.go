@@ -54,7 +54,7 @@ func lookUpRacks(client sarama.Client, topics []strategy.Topic) error {
 		t := &topics[i]
 		// Look up leaders only for writable partitions. For a leaderless
 		// partition, client.Leader would wait for an election.
-		led, _ := client.WritablePartitions(t.Name) // Replicas reports the error
+		led, _ := client.WritablePartitions(t.Name) // client.Replicas below returns the same error
 		for p := range t.Partitions {
 			replicas, err := client.Replicas(t.Name, p)
 			if err != nil && !errors.Is(err, sarama.ErrReplicaNotAvailable) {

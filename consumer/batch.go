@@ -41,8 +41,8 @@ type batchDispatcher struct {
 	fill   func(b *fetch.Batch, records int, maxWait time.Duration)
 }
 
-// batchDelivery is the [delivery] for RunBatches. A Reader uses the embedded
-// handlerDelivery.
+// batchDelivery is the [delivery] for Consumer.RunBatches. Reader.RunBatches
+// uses only the embedded handlerDelivery.
 type batchDelivery struct {
 	handlerDelivery
 	handle BatchHandler
@@ -88,8 +88,8 @@ func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
 	return !d.Stopped()
 }
 
-// begin marks messages as in flight, after any pause. It returns false if the
-// partition was stopped or repositioned.
+// begin waits while the partition is paused, and then marks the messages as in
+// flight. It returns false if the partition was stopped or repositioned.
 func (d batchDispatcher) begin(messages []Message) bool {
 	d.Progress.BeginBatch(messages[0].offset, messages[len(messages)-1].offset)
 	return !d.Stopped() && (!d.Interrupted() || d.resume(d.Reading, messages[0].offset))
@@ -102,7 +102,7 @@ func (d batchDispatcher) advance(messages []Message) {
 // call gives messages to the handler as one batch.
 func (d batchDispatcher) call(messages []Message) error {
 	b, records := newBatch(messages), len(messages)
-	if messages[0].retries > 0 { // a retry adds time, but its records were already counted
+	if messages[0].retries > 0 { // the load meter counts a retry's time, but not its records again
 		records = 0
 	}
 	d.watch.Start()
@@ -127,7 +127,9 @@ func (d batchDispatcher) narrow(original []Message, err error) bool {
 	one := original[i : i+1]
 	named, ok := errors.AsType[*RecordError](err)
 	if ok && len(original) > 1 && isPermanent(err) != isPermanent(named) {
-		return d.try(one) && d.try(original[i+1:]) // the permanent error may be another record's
+		// Retry the named record alone, because the permanent error may belong
+		// to another record.
+		return d.try(one) && d.try(original[i+1:])
 	}
 	if !d.begin(one) {
 		return d.reading()

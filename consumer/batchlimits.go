@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// BatchLimits say when RunBatches delivers a partition's batch: when it has
-// MaxRecords records, or when its first record has waited for MaxWait. With the
-// zero value, a batch has up to 400 records of one fetch response. Run, Poll
-// and [SaramaHandler] refuse other values.
+// BatchLimits controls when RunBatches delivers a partition's batch. A batch is
+// delivered when it has MaxRecords records, or when its first record has waited
+// for MaxWait. With the zero value, a batch has up to 400 records of one fetch
+// response. Run, Poll and [SaramaHandler] fail unless BatchLimits is zero.
 //
 // A batch is delivered early if it fills PartitionBuffer, if Buffer is full, or
 // before a log truncation. Waiting records are not processed yet. If their
@@ -17,10 +17,11 @@ import (
 type BatchLimits struct {
 	// MaxRecords is the largest batch. Choose a size that the handler finishes
 	// well within RevokeTimeout and half of CloseTimeout, because a cancelled
-	// batch is repeated whole. 0: 400.
+	// batch is repeated whole. The default is 400.
 	MaxRecords int
-	// MaxWait is how long a batch's first record waits for more, counted from
-	// when the handler is free. 0: only prefetched records are added.
+	// MaxWait is how long a batch waits for more records after its first
+	// record. The wait begins when the handler is free. If MaxWait is 0, only
+	// prefetched records are added.
 	MaxWait time.Duration
 }
 
@@ -32,7 +33,8 @@ func (l *BatchLimits) check() error {
 	return nil
 }
 
-// checkDelivery refuses limits that d would ignore.
+// checkDelivery returns an error if batch limits are set, but the application
+// does not use RunBatches.
 func (l *BatchLimits) checkDelivery(d delivery) error {
 	if _, batches := d.(batchDelivery); l.set() && !batches {
 		return fmt.Errorf("consumer: Batch is %+v, but applies only to RunBatches; call that, or leave Batch unset", *l)

@@ -24,8 +24,9 @@ type batchRun struct {
 	at      strategy.TopicPartition
 }
 
-// startBatches notes each batch as "first-next". A batch fails if it has an
-// offset from bad. It returns when the existing records have been fetched.
+// startBatches starts a member that records each batch's offset range, such as
+// "0-400". The handler fails for a batch that contains one of the bad offsets.
+// startBatches returns when the existing records have been fetched.
 func startBatches(t *testing.T, records int, change func(*consumer.Config), bad ...int64) *batchRun {
 	t.Helper()
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{records}})
@@ -95,7 +96,7 @@ func TestBatchIsDeliveredWhenFullOrDue(t *testing.T) {
 		began := time.Now()
 		r.produce(4)
 		r.expect("0-10")
-		r.produce(1) // does not restart the wait
+		r.produce(1) // a new record does not restart the MaxWait timer
 		r.expect("0-10", "10-13")
 		if took := time.Since(began); took < 20*time.Second || took > 20*time.Second+time.Second/2 {
 			t.Errorf("the second batch came after %v, want 20s", took)

@@ -28,7 +28,7 @@ type failingBatches struct {
 
 func (f *failingBatches) handle(_ context.Context, b *consumer.Batch) error {
 	f.calls++
-	slices.Reverse(b.Messages) // as a handler does that sorts
+	slices.Reverse(b.Messages) // imitate a handler that reorders its batch
 	for _, m := range slices.Backward(b.Messages) {
 		if f.bad(m.Offset) && f.names {
 			return fmt.Errorf("storing: %w", &consumer.RecordError{Offset: m.Offset, Err: errBadRecord})
@@ -128,7 +128,8 @@ func testABatchThatStopsRunSaysWhere(t *testing.T) {
 	}
 }
 
-// What follows a record that cannot be stored must not be committed.
+// If DeadLetter fails for a record, neither that record nor later ones may be
+// committed.
 func TestNarrowingStopsWhereTheDeadLetterFails(t *testing.T) {
 	embeddedtest.Virtual(t, testNarrowingStopsWhereTheDeadLetterFails)
 }

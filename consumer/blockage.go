@@ -7,9 +7,9 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/pool"
 )
 
-// A blockage is a period during which a partition cannot start records, because
-// a limit of the worker pool is reached. Only the watchdog's goroutine accesses
-// it.
+// A blockage is a period during which a partition cannot pass records to the
+// worker pool, because a limit is reached. Only the watchdog's goroutine
+// accesses it.
 type blockage struct {
 	limit    pool.Limit
 	progress uint64

@@ -56,11 +56,11 @@ func checkDescription(labels map[string]string, capacity int32) error {
 	return nil
 }
 
-// Drain moves all of the member's partitions to other members, and waits until
-// the member owns none or ctx ends. The member stays in the group; call Close
-// next. Only assignkit's assignors support draining, so Drain may wait forever
-// if another client leads the group. With [GroupProtocolConsumer] the member
-// drains by subscribing to nothing, which works with any assignor.
+// Drain moves all of the member's partitions to other members. It waits until
+// the member owns no partitions or ctx ends. The member stays in the group;
+// call Close next. Only assignkit's assignors support draining, so Drain may
+// wait forever if another client leads the group. With [GroupProtocolConsumer]
+// the member drains by subscribing to nothing, which works with any assignor.
 //
 // Drain fails with [ErrSticky] if an assignor's wire format cannot mark a
 // member as draining. It fails with [ErrUndrained] if [Consumer.SetCapacity]

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Close must not wait for the callback that calls it, whatever its goroutine.
+// Close must not wait for the callback that calls it, even if a wrapper runs
+// the callback on another goroutine.
 func TestCloseInComposedCallback(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})

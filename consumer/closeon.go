@@ -28,8 +28,9 @@ func (c *Consumer) CloseOn(ctx context.Context, stop context.CancelFunc) context
 	return shutdown.On(ctx, stop, c.Stop, c.ended)
 }
 
-// isClosing reports whether shutdown was asked for. A handler may see the end of
-// CloseOn's context before Stop is called.
+// isClosing reports whether shutdown was requested. It also checks the context
+// passed to CloseOn, because a handler may see that context end before Stop is
+// called.
 func (c *Consumer) isClosing() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

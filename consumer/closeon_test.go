@@ -21,7 +21,8 @@ func (claimFunc) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (f claimFunc) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	for m := range claim.Messages() {
-		if err := f(context.WithoutCancel(s.Context())); err != nil { // a session ends with its revocation
+		// Ignore the session's cancellation, which every revocation causes.
+		if err := f(context.WithoutCancel(s.Context())); err != nil {
 			return err
 		}
 		s.MarkMessage(m, "")
@@ -90,7 +91,8 @@ func TestCloseOnEndedContextDoesNotConnect(t *testing.T) {
 	})
 }
 
-// Otherwise the process would swallow its next signal.
+// CloseOn must call stop when Run fails. If it did not, the process would
+// ignore its next signal.
 func TestCloseOnCallsStopAfterAFailure(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		m := newMember(t, "a", config([]string{embeddedtest.Nobody(t)}, "g", "orders"))

@@ -51,7 +51,7 @@ func TestCloseOnSignals(t *testing.T) {
 		t.Cleanup(cancel)
 		cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestCloseOnSignals$")
 		cmd.Env = append(os.Environ(), closeOnBroker+"="+cluster.Addrs()[0])
-		in, _ := cmd.StdinPipe() // Start reports a lack of pipes too
+		in, _ := cmd.StdinPipe() // if pipes cannot be created, cmd.Start fails too
 		out, _ := cmd.StdoutPipe()
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)

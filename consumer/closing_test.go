@@ -18,8 +18,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// No commit succeeds. Close reports that, whichever shutdown step notices the
-// timeout first.
+// Every commit fails until CloseTimeout expires. Close must return ErrUnclean,
+// whichever shutdown step notices the timeout first.
 func TestCloseSaysWhatItGaveUp(t *testing.T) { embeddedtest.Virtual(t, testCloseSaysWhatItGaveUp) }
 
 func testCloseSaysWhatItGaveUp(t *testing.T) {

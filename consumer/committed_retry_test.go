@@ -73,8 +73,8 @@ func testCommittedOfOneTopicRefused(t *testing.T) {
 	}
 }
 
-// While OffsetFetch is denied, a Seek still starts a partition, and a waiting
-// member can still leave.
+// While OffsetFetch is denied, a Seek still starts a partition. A member that
+// is waiting for offsets can still leave the group.
 func TestCommittedRefusedNotNeeded(t *testing.T) {
 	embeddedtest.Virtual(t, testCommittedRefusedNotNeeded)
 }

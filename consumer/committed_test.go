@@ -18,7 +18,7 @@ import (
 )
 
 // Fetching committed offsets takes longer than RebalanceTimeout. Run continues,
-// and OnAssign still gets its full time.
+// and the wait does not count against OnAssign's deadline.
 func TestCommittedOffsetsAreWaitedFor(t *testing.T) {
 	embeddedtest.Virtual(t, testCommittedOffsetsAreWaitedFor)
 }

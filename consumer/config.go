@@ -24,7 +24,7 @@ import (
 // required. Every other field has a default, which its zero value selects. [New]
 // copies the struct; do not change its slices, maps or interfaces afterwards.
 //
-// These are the timeouts. The fields' comments have the details.
+// This table summarises the timeouts. Each field's comment has the details.
 //
 //	Field             Default  Limits                      When it expires
 //	SessionTimeout    45 s     time without a heartbeat    the member is removed
@@ -47,29 +47,30 @@ type Config struct {
 
 	// --- Protocol and assignment ---
 
-	// GroupProtocol is Kafka's group.protocol. With [GroupProtocolConsumer], New
-	// refuses Assignors, AssignTimeout, Labels, Capacity, Signals, Nudge and
-	// HandOver.Grace. "": classic
+	// GroupProtocol is Kafka's group.protocol. With [GroupProtocolConsumer],
+	// New refuses Assignors, AssignTimeout, Labels, Capacity, Signals, Nudge
+	// and HandOver.Grace. The default is [GroupProtocolClassic].
 	GroupProtocol GroupProtocol
 	// ServerAssignor is Kafka's group.remote.assignor, such as "uniform" or
-	// "range". It needs [GroupProtocolConsumer]. "": the broker's default
+	// "range". It needs [GroupProtocolConsumer]. If it is empty, the broker's
+	// default applies.
 	ServerAssignor string
 	// Conversion says whether a member of the consumer protocol may join this
 	// classic member's group. The broker then assigns in place of Assignors.
-	// "": [ConversionAuto]
+	// The default is [ConversionAuto].
 	Conversion Conversion
 
 	// Assignors lists the assignors that this member offers, in order of
 	// preference. The group uses an assignor that all members offer. The member
 	// rebalances cooperatively only if all of its assignors are cooperative. If
 	// an assignor fails, panics, times out or returns an invalid assignment, a
-	// fallback is used. Nil: cooperative sticky.
+	// fallback is used. The default is the cooperative sticky assignor.
 	Assignors []strategy.Assignor
 	// AssignTimeout limits how long the leader may take to compute an
 	// assignment. The whole group waits for the assignment, for at most
 	// RebalanceTimeout. A [*strategy.FallbackAssignor] divides AssignTimeout
-	// among its assignors, and uses Logger unless it has its own. 0: 10 s, or a
-	// third of RebalanceTimeout if that is less.
+	// among its assignors, and uses Logger unless it has its own. The default
+	// is 10 s, or a third of RebalanceTimeout if that is less.
 	AssignTimeout time.Duration
 
 	// --- Callbacks ---
@@ -83,8 +84,9 @@ type Config struct {
 	// succeeds, the member no longer owns the partitions, or shutdown begins.
 	// An error that wraps [callbacks.ErrMisconfigured] is not retried.
 	RetryAssign bool
-	// PrepareTimeout is how long a move waits for [callbacks.OnPrepare]. After
-	// that, the callback's context ends and the partition moves. 0: 2 min.
+	// PrepareTimeout is how long a partition's move to this member waits for
+	// [callbacks.OnPrepare]. After that, the callback's context ends and the
+	// partition moves. The default is 2 min.
 	PrepareTimeout time.Duration
 
 	// --- Membership ---
@@ -95,28 +97,29 @@ type Config struct {
 	InstanceID string
 	// LeaveOnClose says whether the member leaves the group on shutdown.
 	LeaveOnClose LeaveOnClose
-	// Rack is the member's rack, for rack-aware assignors and for fetching from a
-	// nearby replica. "": Sarama's RackID
+	// Rack is the member's rack, for rack-aware assignors and for fetching from
+	// a nearby replica. The default is Sarama's RackID.
 	Rack string
 	// Labels describe the member to assignors. See [ErrSticky] and
 	// [Consumer.SetLabels].
 	Labels map[string]string
-	// Capacity is the member's share of the load, relative to other members. See
-	// [ErrSticky] and [Consumer.SetCapacity]. 0: 1
+	// Capacity is the member's share of the load, relative to other members.
+	// See [ErrSticky] and [Consumer.SetCapacity]. The default is 1.
 	Capacity int32
 
 	// SessionTimeout is how long the group waits for a heartbeat before it
 	// removes the member. Brokers allow 6 s to 30 min by default. With
 	// [GroupProtocolConsumer], the broker sets the session timeout. This field
 	// then only limits how long the member keeps its partitions without a
-	// heartbeat response. 0: 45 s
+	// heartbeat response. The default is 45 s.
 	SessionTimeout time.Duration
 	// RebalanceTimeout is how long the group waits for a member to revoke
-	// partitions and rejoin, callbacks included. 0: 60 s
+	// partitions and rejoin, callbacks included. The default is 60 s.
 	RebalanceTimeout time.Duration
-	// HeartbeatInterval is the time between heartbeats. With
-	// [GroupProtocolConsumer] it can only shorten the broker's interval, which is
-	// then the default. 0: 3 s, or 1 s if an assignor uses load signals.
+	// HeartbeatInterval is the time between heartbeats. The default is 3 s, or
+	// 1 s if an assignor uses load signals. With [GroupProtocolConsumer], the
+	// default is the interval that the broker sets, and this field can only
+	// shorten that interval.
 	HeartbeatInterval time.Duration
 
 	// --- Load and hand-over ---
@@ -137,10 +140,10 @@ type Config struct {
 
 	// --- Offsets ---
 
-	// Commits says whether the consumer or the application commits.
-	// 0: CommitAuto
+	// Commits says whether the consumer or the application commits. The default
+	// is CommitAuto.
 	Commits CommitMode
-	// CommitInterval is the time between automatic commits. 0: 1 s
+	// CommitInterval is the time between automatic commits. The default is 1 s.
 	CommitInterval time.Duration
 
 	// Start is where a partition without a committed offset starts. The zero
@@ -148,7 +151,7 @@ type Config struct {
 	// the group already reads always starts at its earliest record.
 	Start callbacks.Start
 	// OutOfRange says where to resume when the offset to read is not in the
-	// log. The consumer always reports such an offset.
+	// log. With any value, the consumer reports an [OffsetOutOfRange] event.
 	OutOfRange OutOfRange
 
 	// --- Handling records ---
@@ -158,8 +161,9 @@ type Config struct {
 
 	// Workers makes Run handle records in parallel, in key order. It bounds the
 	// handler calls that run at once, across all partitions. It works only with
-	// Run and [CommitAuto]. See [Parallel], [Message.Defer] and docs/workers.md.
-	// 0: each partition's records are handled one at a time.
+	// Run and [CommitAuto]. See [Parallel], [Message.Defer] and
+	// docs/workers.md. If Workers is 0, each partition's records are handled
+	// one at a time.
 	Workers int
 	// Parallel sets the order and the number of pending records for Workers.
 	Parallel Parallel
@@ -172,31 +176,32 @@ type Config struct {
 
 	// RevokeTimeout is how long a revoked partition's handler may take to
 	// finish its record. After that, the handler's context is cancelled. If the
-	// handler does not return within another second, the partition is lost.
-	// 0: half of RebalanceTimeout.
+	// handler does not return within another second, the partition is lost. The
+	// default is half of RebalanceTimeout.
 	RevokeTimeout time.Duration
 	// StuckAfter is how long one handler call may take, or how long records may
 	// wait for a Poll. After that, the consumer reports [HandlerStuck] and is
-	// not ready. 0: 5 min.
+	// not ready. The default is 5 min.
 	StuckAfter time.Duration
 	// StalledAfter is how long a partition's fetch may go without a response or
 	// an error. After that, the consumer restarts the fetch and reports
 	// [FetchRestarted]. The consumer is not ready until the fetch recovers.
-	// StalledAfter must be longer than Sarama's Consumer.MaxWaitTime. 0: 30 s.
+	// StalledAfter must be longer than Sarama's Consumer.MaxWaitTime. The
+	// default is 30 s.
 	StalledAfter time.Duration
 	// LeaveWhenStuck ends Run with a [*StuckError] when a handler is stuck, so
 	// that other members get the partitions.
 	LeaveWhenStuck bool
 	// CloseTimeout limits the total time for shutdown, including handlers,
-	// callbacks, the last commits and leaving the group. 0: 30 s.
+	// callbacks, the last commits and leaving the group. The default is 30 s.
 	CloseTimeout time.Duration
 
 	// --- Faster rebalances ---
 
 	// Sentinel is a helper process that sends LeaveGroup if the member's
 	// process dies, so that other members take over at once. Package
-	// consumer/sentinel implements it. Nil: other members take over after
-	// SessionTimeout.
+	// consumer/sentinel implements it. If Sentinel is nil, other members take
+	// over after SessionTimeout.
 	Sentinel Sentinel
 	// Nudge lets members notify each other of a rebalance, instead of waiting for
 	// the next heartbeat.
@@ -206,15 +211,17 @@ type Config struct {
 
 	// TopicInterval is the time between metadata refreshes, which find new
 	// topics and partitions. If the coordinator rejects a request for committed
-	// offsets, the consumer retries it at the same interval. 0: 10 s.
+	// offsets, the consumer retries it at the same interval. The default is 10
+	// s.
 	TopicInterval time.Duration
 
 	// PartitionBuffer bounds the bytes that are prefetched for one partition,
-	// give or take one record batch. 0: 4 MiB.
+	// give or take one record batch. The default is 4 MiB.
 	PartitionBuffer int64
 	// Buffer bounds the bytes that are prefetched for all partitions together,
 	// give or take one record batch per partition. See also [ErrBatchTooLarge].
-	// With Workers, half of it is for their unfinished records. 0: 256 MiB.
+	// With Workers, half of Buffer is reserved for records that the workers
+	// have not finished. The default is 256 MiB.
 	Buffer int64
 
 	// --- Monitoring ---
@@ -231,7 +238,7 @@ type Config struct {
 	// Sarama has the settings for connections (TLS, SASL, proxy, client id,
 	// rack, version, timeouts) and for fetching. The consumer copies it.
 	// [SaramaError] lists which other fields are used and which are rejected.
-	// Nil: Sarama's defaults, with the newest version.
+	// If the field is nil, Sarama's defaults apply, with the newest version.
 	Sarama *sarama.Config
 
 	defaultAssignors bool // Assignors was nil
@@ -239,11 +246,12 @@ type Config struct {
 	usesLoad         bool // an assignor uses a load signal
 }
 
-// HandOver configures how partitions move without a pause. The leader announces
-// a move one round ahead. The new owner prefetches while the old owner keeps
-// processing. Close hands partitions over in the same way before the member
-// leaves. The group may also contain other Kafka clients, and members that have
-// hand-over turned off. See docs/deploys.md.
+// HandOver configures how partitions move between members without a pause in
+// processing. The leader announces a move one rebalance round before making it.
+// The new owner prefetches while the old owner keeps processing. Close hands
+// partitions over in the same way before the member leaves. The group may also
+// contain other Kafka clients, and members that have hand-over turned off. See
+// docs/deploys.md.
 type HandOver struct {
 	// Off disables hand-over. Partitions then move by the plain cooperative
 	// protocol.
@@ -251,8 +259,8 @@ type HandOver struct {
 	// After is the time between the announcement of a move and the rebalance
 	// round that makes the move. The new owner prefetches during this time.
 	// Grace is how much longer the old owner keeps processing while other
-	// members join that round. The group uses the leader's values. 0: 400 ms
-	// and 60 ms.
+	// members join that round. The group uses the leader's values. The defaults
+	// are 400 ms for After and 60 ms for Grace.
 	//
 	// With [GroupProtocolConsumer], After is how long the old owner keeps
 	// processing once the new owner knows of the move. OnPrepare can rely on
@@ -273,9 +281,10 @@ const (
 	// LeaveAlways makes a static member leave too. Use it when the member will not
 	// come back.
 	LeaveAlways
-	// LeaveNever makes a dynamic member stay too. Nobody reads its partitions
-	// until its session times out or the group rebalances for another reason. A
-	// restarted process is a new member, and does not get them sooner.
+	// LeaveNever makes even a dynamic member stay in the group. Nobody reads
+	// its partitions until its session times out or the group rebalances for
+	// another reason. A restarted process joins as a new member, so restarting
+	// does not free the partitions sooner.
 	LeaveNever
 )
 
@@ -332,7 +341,7 @@ func (c *Config) validate() error {
 	if c.checkLoad(); c.usesLoad { // members learn of a rebalance from heartbeats
 		heartbeat = min(time.Second, max(cmp.Or(c.SessionTimeout, defaultSessionTimeout)/3, time.Millisecond))
 	}
-	if c.brokerAssigns() { // an upper bound for the broker's interval
+	if c.brokerAssigns() { // with KIP-848, this value only caps the interval that the broker sets
 		heartbeat = max(cmp.Or(c.SessionTimeout, defaultSessionTimeout)/3, time.Millisecond)
 	}
 	errs = append(errs, c.Signals.validate(c.RebalanceTimeout, c.usesLoad))
@@ -428,7 +437,8 @@ func (c *Config) checkBuffers() error {
 	return nil
 }
 
-// checkDurations defaults and checks the durations of a member or a Reader.
+// checkDurations sets the default of each duration and validates it. The
+// argument member is false for a Reader.
 func (c *Config) checkDurations(member bool) (errs []error) {
 	assign := max(time.Millisecond, min(10*time.Second, c.RebalanceTimeout/3))
 	for _, d := range []struct {

@@ -34,10 +34,10 @@ func New(cfg Config) (*Consumer, error) {
 }
 
 // Run joins the group and passes records to h. It returns when ctx ends,
-// [Consumer.Close] is called, or a permanent error occurs. In the first two cases
-// it returns nil, unless a step of shutdown failed; see Close. After it has
-// returned, no handler or callback is running, except those that [ErrUnclean]
-// reports.
+// [Consumer.Close] is called, or a permanent error occurs. In the first two
+// cases it returns nil, unless a step of shutdown failed; see Close. After Run
+// has returned, no handler or callback is running, unless the error wraps
+// [ErrUnclean].
 //
 // If no broker responds in the first ten seconds, Run returns an error that
 // says why. A connection attempt that is in progress can delay that error by up
@@ -53,7 +53,7 @@ func (c *Consumer) Run(ctx context.Context, h Handler) error {
 	return c.run(ctx, &c.cfg, recordsTo(h))
 }
 
-// RunBatches is Run with a handler that takes batches.
+// RunBatches is like [Consumer.Run], but passes records to h in batches.
 func (c *Consumer) RunBatches(ctx context.Context, h BatchHandler) error {
 	if h == nil {
 		return errors.New("consumer: RunBatches needs a handler")
@@ -81,7 +81,8 @@ func (c *Consumer) run(ctx context.Context, cfg *Config, d delivery) error {
 	return run()
 }
 
-// startLocked marks the consumer as running. The caller must call run.
+// startLocked marks the consumer as running. The caller must call the returned
+// function.
 func (c *Consumer) startLocked(ctx context.Context, cfg *Config, d delivery) (run func() error) {
 	m, err := newMember(ctx, c, cfg, d)
 	c.ran, c.member = true, m

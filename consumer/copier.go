@@ -18,14 +18,15 @@ type copier struct {
 	lists    [][]*sarama.RecordHeader
 }
 
-// copiers is a pool, so that idle partitions hold no memory.
+// copiers pools the copy buffers, so that idle partitions hold no memory.
 var copiers = sync.Pool{New: func() any { return new(copier) }}
 
 func newCopier() *copier { return copiers.Get().(*copier) }
 
 func (c *copier) release() { copiers.Put(c) }
 
-// copy returns copies without a Place. They are valid until the next call.
+// copy returns deep copies of the messages, with a nil Place field. The copies
+// are valid until the next call.
 func (c *copier) copy(messages []Message) []Message {
 	size := 0
 	for i := range messages {
@@ -55,8 +56,8 @@ func (c *copier) save(m *Message) {
 	}
 }
 
-// restore rebuilds a message from the data that save stored. The result has no
-// Place.
+// restore rebuilds a message from the data stored by [copier.save]. The
+// result's Place field is nil.
 func (c *copier) restore(m Message) []Message {
 	key, value := len(m.Key), len(m.Value)
 	if key > 0 {
@@ -103,7 +104,8 @@ func (m *Message) size() int {
 	return size
 }
 
-// lend returns copies of original messages that the application may keep.
+// lend returns new copies of the messages. The application may keep these
+// copies.
 func (s *sink) lend(original []Message) []Message {
 	var c copier
 	messages, place := c.copy(original), new(s.ownPlace())

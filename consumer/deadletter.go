@@ -35,10 +35,11 @@ const (
 
 const maxErrorHeader = 1024
 
-// DeadLetterTo returns a [FailurePolicy.DeadLetter] that produces failed records
-// to a topic. A copy has the record's key, value and headers, further headers such
-// as [HeaderError], and the current time. Give the producer RequiredAcks WaitForAll,
-// and close it after Run has returned.
+// DeadLetterTo returns a [FailurePolicy.DeadLetter] that produces failed
+// records to a topic. The produced record keeps the original key, value and
+// headers. It gets further headers such as [HeaderError], and the current time
+// as its timestamp. Set the producer's RequiredAcks to WaitForAll, and close
+// the producer after Run has returned.
 //
 // The function retries through a broker outage, until the partition is revoked,
 // lost or repositioned. If the broker rejects the record itself, for example as
@@ -60,7 +61,9 @@ func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Conte
 		}
 		for attempt := 1; ; attempt++ {
 			err := send(ctx, producer, deadLetterOf(m, topic, cause), 1)
-			if transport.KindOf(err) == transport.Rejected { // the broker rejects a whole batch for one record
+			// One bad record makes the broker reject the whole batch, so resend
+			// this record in its own batch.
+			if transport.KindOf(err) == transport.Rejected {
 				err = send(ctx, producer, deadLetterOf(m, topic, cause), alone)
 			}
 			if err == nil {
@@ -95,9 +98,9 @@ func isAny(err error, targets []error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
 }
 
-// sending maps each dead-letter topic to a semaphore. A send whose weight is
-// the constant alone takes the whole semaphore, so no other dead letter shares
-// its record batch.
+// sending maps each dead-letter topic to a semaphore. A send that must not
+// share its record batch acquires the semaphore's full weight, which is the
+// constant [alone].
 var sending sync.Map
 
 const alone = math.MaxInt32

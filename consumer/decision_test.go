@@ -32,10 +32,10 @@ func TestDecision(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		assignor strategy.Assignor
-		answered string // [consumer.Decision.Assignor]
-		explains string // [strategy.Explanation.Assignor]
+		answered string // the expected Decision.Assignor
+		explains string // the expected Explanation.Assignor
 		derived  bool
-		notes    int // about failures
+		notes    int // the expected number of notes about failed assignors
 	}{
 		{"the first", strategy.Cooperative(sticky.Assignor{}), "cooperative-sticky", "sticky", false, 0},
 		{"the next", strategy.Fallback(broken, sticky.Assignor{}), "sticky", "sticky", false, 1},

@@ -17,8 +17,8 @@ import (
 // being garbage collected.
 const chunk = 400
 
-// A delivery is one way of giving a member's records to the application: to a
-// handler, to Poll, or to a Sarama handler.
+// A delivery passes a member's records to the application. There are
+// implementations for handlers, for Poll and for Sarama handlers.
 type delivery interface {
 	// dispatcher returns the dispatcher of one partition.
 	dispatcher(s *sink, w *partition.Worker) partition.Dispatcher
@@ -29,8 +29,8 @@ type delivery interface {
 	end(m *member) error
 }
 
-// handlerDelivery calls a handler on each partition's goroutine. Readers use it
-// as well.
+// handlerDelivery calls a handler on each partition's goroutine. Both
+// [Consumer] and [Reader] use it.
 type handlerDelivery func(*sink) partition.Dispatcher
 
 func (d handlerDelivery) dispatcher(s *sink, _ *partition.Worker) partition.Dispatcher { return d(s) }
@@ -45,11 +45,12 @@ func (handlerDelivery) end(*member) error { return nil }
 type sink struct {
 	*partition.Partition
 	*runner
-	// commit commits offsets of messages that were delivered in a seek epoch.
+	// commit commits offsets. epoch is the partition's seek counter at the time
+	// when the messages were delivered.
 	commit func(ctx context.Context, offsets commit.Offsets, epoch uint64) error
 
 	place *Place           // shared by the messages delivered since the last seek
-	watch *meter.Stopwatch // for the partition's goroutine; nil if load is not measured
+	watch *meter.Stopwatch // times handler calls on the partition's goroutine; nil if load is not measured
 }
 
 func (*sink) Idle()                   {}
@@ -72,9 +73,9 @@ func (l *lease) commit(ctx context.Context, next int64) error {
 	return l.sink.commit(ctx, commit.Offsets{l.sink.At: {Offset: next}}, l.epoch)
 }
 
-// messages makes the next chunk of messages, and runs the interceptors. It
-// returns none if the next record is beyond a reader's range, or if an interceptor
-// has stopped the partition.
+// The messages method converts the next records of b into messages, and runs
+// the interceptors. The result is empty if the next record is beyond a reader's
+// range, or if an interceptor has stopped the partition.
 func (s *sink) messages(b *fetch.Batch) []Message {
 	if messages := s.read(b, min(chunk, b.Len())); s.intercept(messages) {
 		return messages
@@ -82,7 +83,8 @@ func (s *sink) messages(b *fetch.Batch) []Message {
 	return nil
 }
 
-// ownPlace returns a new Place for the partition's current seek epoch.
+// ownPlace returns a new [Place] that holds the partition's current seek
+// counter.
 func (s *sink) ownPlace() Place {
 	return Place{Topic: s.At.Topic, Partition: s.At.Partition, lease: lease{sink: s, epoch: s.SeekEpoch.Load()}}
 }
@@ -96,13 +98,14 @@ func (s *sink) sharedPlace() *Place {
 	return s.place
 }
 
-// isPlace reports whether p equals ownPlace. It runs for every record.
+// isPlace reports whether p equals the result of [sink.ownPlace]. It runs for
+// every record.
 func (s *sink) isPlace(p *Place) bool {
 	return p.lease.sink == s && p.lease.epoch == s.SeekEpoch.Load() && p.lease.call == nil &&
 		p.Partition == s.At.Partition && p.Topic == s.At.Topic
 }
 
-// read makes the next n messages.
+// read converts the next n records of b into messages.
 func (s *sink) read(b *fetch.Batch, n int) []Message {
 	place, messages := s.sharedPlace(), make([]Message, n)
 	var r fetch.Record

@@ -46,9 +46,10 @@ func calledBack() bool {
 // errExited is the error of application code that called runtime.Goexit.
 var errExited = guard.ErrExited
 
-// failIfExited ends Run if application code has called runtime.Goexit. Set *err
-// to errExited and defer failIfExited before calling that code; a normal return
-// overwrites *err. failIfExited also applies checkNil to *err.
+// failIfExited ends Run if application code has called runtime.Goexit. Before
+// calling application code, set *err to errExited and defer failIfExited. A
+// normal return then overwrites *err. failIfExited also applies checkNil to
+// *err.
 func (s *sink) failIfExited(offset int64, err *error) {
 	if *err == errExited { //nolint:errorlint // a wrapped one was returned
 		s.Stop()
@@ -89,8 +90,8 @@ func enterInterceptor(i sarama.ConsumerInterceptor, m *sarama.ConsumerMessage) (
 	return nil
 }
 
-// entering wraps callbacks in methods that [calledBack] recognises on the
-// stack.
+// The entering type wraps callbacks in methods that [calledBack] recognises on
+// the stack.
 type entering struct {
 	callbacks.Callbacks
 	unordered bool

@@ -14,7 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// stored returns what a group has committed, with the epoch.
+// stored returns a group's committed offset for a partition, and that offset's
+// leader epoch.
 func stored(t *testing.T, addrs []string, group, topic string, partition int32) (offset int64, epoch int32) {
 	t.Helper()
 	conf := embeddedtest.NewConfig()
@@ -32,13 +33,14 @@ func stored(t *testing.T, addrs []string, group, topic string, partition int32) 
 	return b.Offset, b.LeaderEpoch
 }
 
-// The partition's leader changes between records.
+// The partition's leader changes between records. Each commit must carry the
+// leader epoch of its last record.
 func TestCommitsCarryEpochs(t *testing.T) { embeddedtest.Virtual(t, testCommitsCarryEpochs) }
 
 func testCommitsCarryEpochs(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	leader := int32(0)
-	produceElsewhere := func(n int) { // each move is an epoch of its own
+	produceElsewhere := func(n int) { // each leader change starts a new leader epoch
 		t.Helper()
 		leader = 1 - leader
 		embeddedtest.Move(t, cluster, "orders", 0, leader)
@@ -72,8 +74,8 @@ func testCommitsCarryEpochs(t *testing.T) {
 	a.closes()
 }
 
-// A member that commits the offset that it fetched keeps that offset's leader
-// epoch.
+// If a member commits the offset that OffsetFetch returned, the commit keeps
+// that offset's leader epoch.
 func TestEpochIsKept(t *testing.T) { embeddedtest.Virtual(t, testEpochIsKept) }
 
 func testEpochIsKept(t *testing.T) {

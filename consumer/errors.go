@@ -99,8 +99,8 @@ func (e *HandlerError) Error() string {
 // Unwrap returns the cause.
 func (e *HandlerError) Unwrap() error { return e.Err }
 
-// A StuckError describes a handler that does not return, or a loop that does not
-// poll.
+// A StuckError describes a handler that does not return, or an application that
+// has stopped calling Poll.
 type StuckError struct {
 	Partition strategy.TopicPartition
 	Offset    int64         // the offset of the record, or of a batch's first record

@@ -16,7 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// failingIn runs a test for each method, in which that one panics or exits.
+// failingIn runs two subtests for each named method. The method panics in one
+// subtest, and calls runtime.Goexit in the other.
 func failingIn(t *testing.T, methods []string, test func(*testing.T, consumer.Config, func(method string))) {
 	for how, fail := range map[string]func(){"panic": func() { panic("no") }, "Goexit": runtime.Goexit} {
 		for _, method := range methods {

@@ -26,10 +26,11 @@ import (
 // described above. To avoid this search, return a [*RecordError] that names the
 // record.
 //
-// A handler can say more about its error with [Permanent] and [NotBefore]. An
-// error that wraps [callbacks.ErrMisconfigured] ends Run whatever the policy says,
-// as does runtime.Goexit. Once a revocation or shutdown has begun, only permanent
-// errors lead to DeadLetter or ThenSkip. Other records are left to the next owner.
+// A handler can control retries by returning a [Permanent] or [NotBefore]
+// error. An error that wraps [callbacks.ErrMisconfigured] ends Run regardless
+// of the policy, and so does runtime.Goexit. Once a revocation or shutdown has
+// begun, only permanent errors lead to DeadLetter or ThenSkip. A record that
+// fails with any other error is left for the partition's next owner.
 type FailurePolicy struct {
 	// Retries is how many times a failed record is retried. If it is negative,
 	// retries continue until the record succeeds or the partition is revoked.
@@ -37,16 +38,16 @@ type FailurePolicy struct {
 	// errors.
 	Retries int
 	// Backoff is the wait before the first retry. It doubles each time, with a
-	// jitter of up to a fifth. 0: 100 ms
+	// jitter of up to a fifth. The default is 100 ms.
 	Backoff time.Duration
-	// MaxBackoff is the longest wait between retries. 0: 10 s
+	// MaxBackoff is the longest wait between retries. The default is 10 s.
 	MaxBackoff time.Duration
 
 	// DeadLetter stores a failed record elsewhere. It runs on the partition's
 	// goroutine or on a worker, with the handler's context. See [DeadLetterTo].
 	// May be nil.
 	DeadLetter func(ctx context.Context, m *Message, err error) error
-	Then       Then // what happens to a record that still fails. 0: Run ends
+	Then       Then // the action for a record that still fails; by default Run ends
 }
 
 // Then is the last step of a [FailurePolicy].
@@ -109,7 +110,7 @@ type step uint8
 const (
 	stepRetry    step = iota
 	stepPostpone      // the handler has asked for a later call
-	stepGiveUp        // DeadLetter and Then apply
+	stepGiveUp        // apply FailurePolicy.DeadLetter and FailurePolicy.Then
 	stepStop          // Run ends whatever the policy says
 	stepLeave         // the record stays unprocessed, for the next owner
 	stepObsolete      // a seek has made the record obsolete
@@ -132,7 +133,7 @@ func (f *FailurePolicy) next(err error, attempt, retries int) (step, time.Durati
 	return stepRetry, f.wait(attempt)
 }
 
-// wait returns how long to wait before retry number n, from 1.
+// wait returns the delay before the nth retry. The first retry has n = 1.
 func (f *FailurePolicy) wait(n int) time.Duration { return wait.Backoff(f.Backoff, f.MaxBackoff, n) }
 
 // splits reports whether the policy can skip or dead-letter a record. If so, a

@@ -30,7 +30,8 @@ const (
 )
 
 // A Conversion says whether the broker may convert a running classic group to
-// [GroupProtocolConsumer], which it tries when a member of that protocol joins.
+// [GroupProtocolConsumer]. The broker tries to convert the group when a member
+// joins with that protocol.
 type Conversion string
 
 // Values of [Config.Conversion].
@@ -160,7 +161,8 @@ func brokerAssignsError(what string) error {
 }
 
 // maxHold is how long a member may keep processing a partition that the broker
-// has revoked. The rest of the rebalance timeout is for the handler and OnRevoke.
+// has revoked. The rest of the rebalance timeout is reserved for the handler
+// and OnRevoke to finish.
 func (c *Config) maxHold() time.Duration {
 	rebalance := cmp.Or(c.RebalanceTimeout, defaultRebalanceTimeout)
 	return max((rebalance-cmp.Or(c.RevokeTimeout, rebalance/2))*2/3, time.Millisecond)

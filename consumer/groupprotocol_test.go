@@ -86,7 +86,7 @@ func TestGroupProtocolEndsRun(t *testing.T) {
 		"old broker": {fake: []kfake.Opt{kfake.MaxVersions(kversion.V3_4_0())}, want: consumer.ErrProtocolUnsupported},
 		"classic group": {
 			other: func(c *consumer.Config) { c.GroupProtocol = consumer.GroupProtocolClassic },
-			want:  consumer.ErrConversionRefused, // kfake converts no group
+			want:  consumer.ErrConversionRefused, // kfake cannot convert a classic group
 		},
 		"instance id in use": {
 			other: func(*consumer.Config) {}, set: func(c *consumer.Config) { c.InstanceID = "one" },
@@ -136,7 +136,8 @@ func TestPartitionsMoveWithoutDescribe(t *testing.T) {
 	})
 }
 
-// HandOver.After covers a warm-up: the old owner processes until it is over.
+// If HandOver.After is longer than the new owner's OnPrepare, the old owner
+// keeps processing until OnPrepare has finished.
 func TestHandOverAfterCoversPrepare(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})

@@ -14,7 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// produceAll goes on producing to partitions 0 to n-1 until it is stopped, and returns how many records each got.
+// produceAll keeps producing to partitions 0 to n-1 until stop is called. The
+// stop function returns the number of records per partition.
 func produceAll(t *testing.T, cluster *embedded.Cluster, n int32) (stop func() int) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -41,9 +42,9 @@ func produceAll(t *testing.T, cluster *embedded.Cluster, n int32) (stop func() i
 	return stop
 }
 
-// Partitions move to a joining member and from a closing one while records
-// arrive. Each record is handled once, in order. The old owner keeps processing
-// until the announced round.
+// While records arrive, partitions move to a joining member and away from a
+// closing member. Each record is handled once, in order. The old owner keeps
+// processing until the rebalance round that moves the partition.
 func TestHandOver(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -65,7 +66,7 @@ func TestHandOver(t *testing.T) {
 		embeddedtest.RunVirtual(t, c.name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 			cfg := config(cluster.Addrs(), "g", "orders")
-			cfg.HeartbeatInterval = time.Second // longer than the time between announcement and round
+			cfg.HeartbeatInterval = time.Second // longer than HandOver.After
 			c.set(&cfg)
 			a := start(t, "a", cfg, nil)
 			a.waitOwned(4)
@@ -89,7 +90,8 @@ func TestHandOver(t *testing.T) {
 	}
 }
 
-// A closing member keeps processing until the round in which others take over.
+// A closing member keeps processing until the rebalance in which other members
+// take over its partitions.
 func TestCloseHandsOver(t *testing.T) { embeddedtest.Virtual(t, testCloseHandsOver) }
 
 func testCloseHandsOver(t *testing.T) {
@@ -127,7 +129,7 @@ func testCloseWithoutTime(t *testing.T) {
 	a := start(t, "a", cfg, nil)
 	a.waitOwned(4)
 	slow := cfg
-	slow.HeartbeatInterval = 20 * time.Second // so that it does not notice
+	slow.HeartbeatInterval = 20 * time.Second // so that member b does not notice the rebalance
 	b := start(t, "b", slow, nil)
 	b.waitOwned(2)
 	a.waitOwned(2)
@@ -155,7 +157,7 @@ func testHandOverSlowRevoke(t *testing.T) {
 	b := start(t, "b", held, nil)
 	b.waitOwned(3)
 	c := start(t, "c", cfg, nil)
-	c.waitOwned(1) // a partition from a
+	c.waitOwned(1) // member c gets a partition from member a
 	if n := len(c.noted()); n != 1 {
 		t.Errorf("the callbacks of c: %q", c.noted())
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// What checks basic consumer behaviour on a real broker.
+// kafkaAccept checks basic consumer behaviour on a real broker.
 func kafkaAccept(t *testing.T, c *realCluster) {
 	t.Run("unicast and broadcast", func(t *testing.T) { unicastBroadcast(t, c) })
 	t.Run("range, eager", func(t *testing.T) {
@@ -45,7 +45,7 @@ func kafkaAccept(t *testing.T, c *realCluster) {
 	t.Run("record larger than a fetch", func(t *testing.T) { largeRecord(t, c) })
 }
 
-// seen notes what a handler was given.
+// The seen type collects the messages that a handler receives.
 type seen struct {
 	mu   sync.Mutex
 	list []consumer.Message
@@ -69,7 +69,8 @@ func (s *seen) text() []string {
 	return out
 }
 
-// unicastBroadcast has three keyed records: each group gets all of them, each member of a group its share.
+// unicastBroadcast produces three keyed records. Each group must get all three,
+// and each record must reach only one member of a group.
 func unicastBroadcast(t *testing.T, c *realCluster) {
 	c.Create(t, "accept", 3)
 	var alone seen
@@ -107,7 +108,8 @@ func unicastBroadcast(t *testing.T, c *realCluster) {
 	c.waitCommitted(t, "accept-group2", "accept", 3)
 }
 
-// rangeSteps has 1, 2, 3, 4, 3, 2, 1 members share three partitions in chunks of ⌈P/C⌉.
+// rangeSteps grows a group from one member to four, and shrinks it back to one.
+// At each size, it checks how the range assignor divides three partitions.
 func rangeSteps(t *testing.T, c *realCluster, topic string, assignor strategy.Assignor, callbacks map[string][]string) {
 	c.Create(t, topic, 3)
 	owners := [][]string{{"0 1 2"}, {"0 1", "2"}, {"0", "1", "2"}, {"0", "1", "2", ""}}
@@ -152,7 +154,7 @@ func rangeSteps(t *testing.T, c *realCluster, topic string, assignor strategy.As
 	closing()
 }
 
-// compacted reads a topic that was compacted, from 0.
+// compacted reads a compacted topic from offset 0.
 func compacted(t *testing.T, c *realCluster) {
 	const topic, keys, rounds = "compacted", 50, 20
 	c.Create(t, topic, 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01", "max.compaction.lag.ms=100")
@@ -170,7 +172,7 @@ func compacted(t *testing.T, c *realCluster) {
 			put(key, value)
 		}
 	}
-	for n := 0; ; n++ { // each rolls a segment, so that what came before can be compacted
+	for n := 0; ; n++ { // each write rolls the log segment, so that earlier records can be compacted
 		put("tick", strconv.Itoa(n))
 		want["tick"] = strconv.Itoa(n)
 		if left := count(t, c, topic); left < keys*2 {
@@ -223,7 +225,9 @@ func count(t *testing.T, c *realCluster, topic string) (n int) {
 	return n
 }
 
-// transactions leaves aborted records out, and reaches the end of the log although only control records are there.
+// transactions checks that a read-committed consumer skips aborted records. Its
+// committed offset must reach the log's end, although the log ends in a
+// transaction marker.
 func transactions(t *testing.T, c *realCluster) {
 	const topic = "transactions"
 	c.Create(t, topic, 1)
@@ -264,7 +268,7 @@ func transactions(t *testing.T, c *realCluster) {
 	c.waitCommitted(t, "transactions-committed", topic, 1)
 	c.waitCommitted(t, "transactions-all", topic, 1)
 	var want []string
-	for _, first := range []int{0, 12} { // 5 records and a marker, twice
+	for _, first := range []int{0, 12} { // the first two transactions each take 5 records and a marker
 		for i := range 5 {
 			want = append(want, fmt.Sprintf("%s-0@%d", topic, first+i))
 		}

@@ -29,7 +29,8 @@ func kafkaApplication(t *testing.T, c *realCluster) {
 	})
 }
 
-// Every fifth record pauses its partition once, and seeks to itself.
+// The first time that the handler sees every fifth record, it pauses the
+// partition and seeks back to that record.
 func kafkaPauseAndSeek(t *testing.T, c *realCluster, topic string) {
 	c.Create(t, topic, 2)
 	c.fill(t, topic, 2, 120)
@@ -101,7 +102,8 @@ func kafkaDeadLetters(t *testing.T, c *realCluster) {
 	}
 }
 
-// The dead-letter topic takes one record at a time, but not a batch of them.
+// The dead-letter topic's max.message.bytes allows a single record, but not a
+// batch of several.
 func kafkaRejectedBatch(t *testing.T, c *realCluster) {
 	const topic, records = "batched", 60
 	c.Create(t, topic, 1)

@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The metadata of all partitions is four times the broker's message.max.bytes.
+// The commit metadata of all partitions adds up to four times the broker's
+// message.max.bytes, so the commit must be split.
 func TestKafkaSplitsLargeCommits(t *testing.T) {
 	t.Parallel()
 	const partitions = 20

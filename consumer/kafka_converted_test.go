@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// kafkaConverted has a KIP-848 member join the group, and leave it.
+// In kafkaConverted, a KIP-848 member joins a classic group and then leaves it.
 func kafkaConverted(t *testing.T, c *realCluster) {
 	c.Create(t, "converted", 4)
 	m := start(t, "a", named(c, "a", "converted", "converted"), nil)

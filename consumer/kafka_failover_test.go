@@ -26,7 +26,7 @@ func TestKafkaFailover(t *testing.T) {
 	c := startKafka(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"broker.session.timeout.ms": "12000"}})
 	c.try(t, []trial{
 		{"coordinator", coordinatorKilled}, {"partition leader", leaderKilled},
-		{"coordinator in a rebalance", killedInRebalance}, // the last: two brokers are left
+		{"coordinator in a rebalance", killedInRebalance}, // must run last, because it leaves one broker down
 	})
 }
 
@@ -40,7 +40,7 @@ func (m *member) perPartition() map[string]int {
 	return counts
 }
 
-// losses counts how often the member has lost its coordinator, and how often it has found it again.
+// losses counts the member's CoordinatorLost and CoordinatorFound events.
 func (m *member) losses() (lost, found int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -55,7 +55,8 @@ func (m *member) losses() (lost, found int) {
 	return lost, found
 }
 
-// waitCoordinator waits until the member has no coordinator, or has one.
+// waitCoordinator waits until the member has lost its coordinator. If away is
+// false, it waits until the member has a coordinator instead.
 func (m *member) waitCoordinator(t *testing.T, away bool) {
 	t.Helper()
 	eventually(t, fmt.Sprintf("%s: the coordinator is away: %t", m.name, away), func() (string, bool) {
@@ -64,7 +65,8 @@ func (m *member) waitCoordinator(t *testing.T, away bool) {
 	})
 }
 
-// flows waits for more records of partitions.
+// flows waits until the member has handled five more records from each of the
+// partitions.
 func (m *member) flows(t *testing.T, partitions []string) {
 	t.Helper()
 	before := m.perPartition()
@@ -79,7 +81,8 @@ func (m *member) flows(t *testing.T, partitions []string) {
 	})
 }
 
-// A committing group has two members and uses one way of committing.
+// The committing type is a group of two members that commit automatically,
+// synchronously or asynchronously.
 type committing struct {
 	cluster *realCluster
 	name    string
@@ -109,7 +112,8 @@ func startCommitting(t *testing.T, c *realCluster, kind, topic string, broker in
 	return g
 }
 
-// handler commits each record of groups that commit themselves.
+// handler returns a handler that commits each record, unless the group commits
+// automatically.
 func (g *committing) handler(m *member) consumer.Handler {
 	return func(ctx context.Context, r *consumer.Message) error {
 		switch {
@@ -145,7 +149,7 @@ func (g *committing) perPartition() map[string]int {
 	return counts
 }
 
-// lives describes the members' callbacks and generations so far.
+// The lives method describes the members' callbacks and generations so far.
 func (g *committing) lives() string {
 	var text strings.Builder
 	for _, m := range g.members {
@@ -158,7 +162,8 @@ func (g *committing) lives() string {
 	return text.String()
 }
 
-// check waits for the commits of all records, ends the members, and checks that each record was handled once and each commit has succeeded.
+// check waits until all records are committed, and closes the members. Each
+// record must have been handled once, and each commit must have succeeded.
 func (g *committing) check(t *testing.T, c *realCluster, topic string, partitions int32) {
 	t.Helper()
 	c.waitCommitted(t, g.group, topic, partitions)
@@ -179,9 +184,9 @@ func (g *committing) check(t *testing.T, c *realCluster, topic string, partition
 }
 
 // coordinatorKilled kills a coordinator that leads none of the groups'
-// partitions. Five groups, each with another way of committing, must be
-// undisturbed. In a sixth, the session expires before a new coordinator is
-// elected, so its member loses its partitions and rejoins.
+// partitions. Five groups, which differ in protocol and in how they commit,
+// must be undisturbed. In a sixth group, the session expires before a new
+// coordinator is elected, so the member loses its partitions and rejoins.
 func coordinatorKilled(t *testing.T, c *realCluster) {
 	const topic, n = "coordinator", 4
 	victim := c.coordinator(t, "any")
@@ -200,7 +205,7 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 		groups = append(groups, startCommitting(t, c.consumerProtocol(), kind, topic, victim))
 	}
 	cfg := config(c.Addrs(), c.groupAt(t, topic+"-short", victim), topic)
-	cfg.SessionTimeout = 6 * time.Second // the minimum, and half of the broker's own session
+	cfg.SessionTimeout = 6 * time.Second // the minimum, and half of broker.session.timeout.ms
 	short := start(t, "short", cfg, nil)
 	for _, g := range groups {
 		g.cluster.waitShared(t, g.group, 2, n)
@@ -220,8 +225,8 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 		m.waitCoordinator(t, true)
 	}
 	found := foundIn(members)
-	// On a busy machine, the writer alone is too slow for the time until there
-	// is another coordinator.
+	// Produce extra records. On a busy machine, the background writer produces
+	// too few before a new coordinator is elected.
 	burst := func() { c.fill(t, topic, n, 20) }
 	flow(t, groups, partitions, 20, burst)
 	sync := groups[2]
@@ -284,8 +289,9 @@ func foundIn(members []*member) (counts []int) {
 	return counts
 }
 
-// flow calls produce, if any, and waits until every group has handled n more
-// records of every partition, but for those that wait.
+// flow calls produce, unless it is nil. It then waits until every group has
+// handled n more records of every partition. It skips a partition whose handler
+// waits for a synchronous commit.
 func flow(t *testing.T, groups []*committing, partitions []string, n int, produce func()) {
 	t.Helper()
 	var before []map[string]int
@@ -355,10 +361,10 @@ func leaderKilled(t *testing.T, c *realCluster) {
 	}
 }
 
-// killedInRebalance kills the coordinator of three groups during a slow
-// revocation. The eager group is waiting for that member to rejoin. The
-// cooperative group already has its new generation. The third uses the consumer
-// protocol.
+// killedInRebalance kills the coordinator of three groups while one member of
+// each is in a slow OnRevoke. The eager group is waiting for that member to
+// rejoin. The cooperative group already has its new generation. The third group
+// uses the consumer protocol.
 func killedInRebalance(t *testing.T, c *realCluster) {
 	const n = 4
 	victim := c.coordinator(t, "any")

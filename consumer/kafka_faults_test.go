@@ -27,7 +27,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Each fault is reported, and loses no records.
+// The consumer reports each fault, and loses no records.
 func TestKafkaFaults(t *testing.T) {
 	c := startKafka(t, kafkatest.Config{
 		Users: map[string]string{"alice": "right-pw", "bob": "bobs-pw"},
@@ -69,13 +69,14 @@ func (s *scramLogin) Begin(user, password, authzID string) error {
 	return err
 }
 
-// runs returns the error of a Run that must end soon.
+// The runs function starts a member that is expected to fail soon, and returns
+// Run's error.
 func runs(t *testing.T, cfg consumer.Config) error {
 	t.Helper()
 	return start(t, "failing", cfg, nil).ended()
 }
 
-// logins connects with correct and incorrect TLS and SASL settings.
+// The logins test connects with correct and incorrect TLS and SASL settings.
 func logins(t *testing.T, c *realCluster) {
 	const topic = "logins"
 	c.Create(t, topic, 2)
@@ -102,7 +103,7 @@ func logins(t *testing.T, c *realCluster) {
 			conn.Close()
 		}
 	}()
-	var checks []func() // all run at the same time, as several try for ten seconds
+	var checks []func() // the cases run concurrently, because several retry for ten seconds
 	for _, test := range []struct {
 		name   string
 		addrs  []string
@@ -135,7 +136,7 @@ func logins(t *testing.T, c *realCluster) {
 	}
 }
 
-// allowBob lets the user bob read resources of a kind.
+// allowBob grants the user bob the Read ACL on the named resources.
 func (c *realCluster) allowBob(t *testing.T, kind sarama.AclResourceType, names ...string) {
 	t.Helper()
 	for _, name := range names {
@@ -154,8 +155,8 @@ func (c *realCluster) allowBob(t *testing.T, kind sarama.AclResourceType, names 
 	}
 }
 
-// rights tests a user who lacks the group's ACL, and one who lacks a topic's
-// ACL.
+// The rights test runs as a user who first lacks the group's ACL, and then
+// lacks a topic's ACL.
 func rights(t *testing.T, c *realCluster) {
 	c.Create(t, "rights", 1)
 	c.Create(t, "secret", 1)
@@ -203,7 +204,8 @@ func refusals(t *testing.T, c *realCluster) {
 	}
 }
 
-// fenced has a second process take over an instance id.
+// In the fenced test, a second member takes over the first member's instance
+// id.
 func fenced(t *testing.T, c *realCluster) {
 	const topic = "fenced"
 	c.Create(t, topic, 3)
@@ -229,8 +231,8 @@ func fenced(t *testing.T, c *realCluster) {
 	}
 }
 
-// staticRestart restarts one of two static members, without any callback on the
-// other. Restarting the follower does not even cause a rebalance.
+// staticRestart restarts one of two static members. No callback may run on the
+// other member. Restarting the follower must not even cause a rebalance.
 func staticRestart(t *testing.T, c *realCluster) {
 	const topic = "static"
 	c.Create(t, topic, 4)
@@ -272,7 +274,8 @@ func staticRestart(t *testing.T, c *realCluster) {
 	restart(a, b, "one")
 }
 
-// createdLate waits for a topic, and reads it from its beginning although it starts at the end elsewhere.
+// createdLate subscribes to a topic that does not exist yet. Once created, the
+// topic must be read from its beginning, although Start is FromLatest.
 func createdLate(t *testing.T, c *realCluster) {
 	c.Create(t, "early", 1)
 	cfg := c.config("late", "early", "late")
@@ -288,9 +291,9 @@ func createdLate(t *testing.T, c *realCluster) {
 	c.waitCommitted(t, "late", "late", 2)
 }
 
-// deleted deletes and recreates one of two topics. Every owner is notified,
-// even one that learns of it only through a rebalance. The new topic is read
-// from its beginning, although Start is latest.
+// The deleted test deletes and recreates one of two topics. OnLost must run on
+// both members, although one learns of the deletion only through a rebalance.
+// The new topic is read from its beginning, although Start is FromLatest.
 func deleted(t *testing.T, c *realCluster) {
 	c.Create(t, "kept", 2)
 	c.Create(t, "gone", 4)
@@ -342,7 +345,8 @@ func deleted(t *testing.T, c *realCluster) {
 	}
 }
 
-// of returns the records of a topic that a member has handled, in order.
+// The of function returns a topic's records that the member has handled, in
+// order.
 func of(topic string, m *member) (list []string) {
 	for _, r := range m.handled() {
 		if strings.HasPrefix(r, topic+"-") {
@@ -352,8 +356,8 @@ func of(topic string, m *member) (list []string) {
 	return list
 }
 
-// grown adds partitions while Start is latest. No record of the new partitions
-// may be skipped.
+// The grown test adds partitions while Start is FromLatest. No record of the
+// new partitions may be skipped.
 func grown(t *testing.T, c *realCluster) {
 	topic := "grown" + string(c.protocol)
 	c.Create(t, topic, 2)
@@ -383,7 +387,8 @@ func grown(t *testing.T, c *realCluster) {
 	}
 }
 
-// badAssignors has a leader whose assignor fails in every way: the group goes on.
+// badAssignors makes the leader's assignor panic, fail, hang or return an
+// invalid assignment. The group must keep working.
 func badAssignors(t *testing.T, c *realCluster) {
 	forever := make(chan struct{})
 	defer close(forever)

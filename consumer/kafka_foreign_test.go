@@ -19,14 +19,15 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// beat is the heartbeat interval of foreign members: they notice rebalances by it.
+// beat is the heartbeat interval of members that use other Kafka clients. It
+// determines how soon they notice a rebalance.
 const beat = 200 * time.Millisecond
 
-// These members use other clients. They read a topic from the beginning, and
-// commit the counted records before each revocation. Calling leave closes a
-// member, or kills it if it is Java's.
+// The following functions start members that use other Kafka clients. These
+// members read a topic from the beginning, and commit before each revocation.
+// The returned leave function closes a Go member, or kills a Java member.
 
-// franz starts a member of franz-go's.
+// franz starts a member that uses franz-go.
 func (c *realCluster) franz(t *testing.T, id, group, topic string, records *tally, balancers ...kgo.GroupBalancer) (leave func()) {
 	t.Helper()
 	opts := []kgo.Opt{
@@ -67,7 +68,7 @@ func (c *realCluster) franz(t *testing.T, id, group, topic string, records *tall
 	return leave
 }
 
-// sarama starts a member of Sarama's.
+// sarama starts a member that uses Sarama's own ConsumerGroup.
 func (c *realCluster) sarama(t *testing.T, id, group, topic string, records *tally, strategies ...sarama.BalanceStrategy) (leave func()) {
 	t.Helper()
 	conf := sarama.NewConfig()
@@ -162,7 +163,7 @@ func (c *realCluster) write(t *testing.T, topic string, partitions int32, pause 
 	return w
 }
 
-// allOf returns the client ids that own something.
+// allOf returns the client ids that own at least one partition.
 func allOf(owners map[string][]string) []string {
 	var ids []string
 	for _, who := range owners {

@@ -44,7 +44,8 @@ func newcomerReadsWhatIsNew(t *testing.T, c *realCluster) {
 	b := start(t, "b", cfg, nil)
 	b.waitOwned(4)
 	a.closes()
-	eventually(t, "the new records", func() (string, bool) { // nothing is committed, so b gets them all
+	// Nothing was committed, so member b gets all of the new records.
+	eventually(t, "the new records", func() (string, bool) {
 		got := slices.Compact(slices.Sorted(slices.Values(b.handled())))
 		return fmt.Sprint(got), len(got) == 60 && len(b.has()) == 8
 	})
@@ -79,13 +80,16 @@ func (m *member) seesTrouble(text string) {
 
 func newTopicMovesNothing(t *testing.T, c *realCluster) {
 	const name = "regex"
-	c.ConfigureGroup(t, name, "consumer.assignment.interval.ms=0") // or one target could cover all members
+	// Make the broker compute a new target assignment for each member's change,
+	// instead of one for all changes.
+	c.ConfigureGroup(t, name, "consumer.assignment.interval.ms=0")
 	c.Create(t, name+"-a", 8)
 	cfg := c.config(name)
 	cfg.Pattern.Match = []string{name + "-.*"}
 	members := make([]*member, 4)
 	for i := range members {
-		cfg.TopicInterval = time.Duration(i+1) * 700 * time.Millisecond // they find the topic at different times
+		// Each member discovers the new topic at a different time.
+		cfg.TopicInterval = time.Duration(i+1) * 700 * time.Millisecond
 		members[i] = start(t, fmt.Sprint("m", i), cfg, nil)
 	}
 	c.waitShared(t, name, 4, 8)

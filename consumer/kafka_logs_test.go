@@ -28,11 +28,12 @@ func TestKafkaLogs(t *testing.T) {
 	// With three quota windows instead of eleven, throttling begins sooner.
 	startKafka(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"quota.window.num": "3"}}).try(t, []trial{
 		{"commit after the end", committedAfterEnd}, {"added partitions", addedForAnother}, {"quota", throttledByQuota},
-		{"unclean election", uncleanElection}, // the last: two brokers are left
+		{"unclean election", uncleanElection}, // must run last, because it leaves one broker down
 	})
 }
 
-// labelled returns the values label-from to label-(to-1).
+// labelled returns values such as "label-7", for the numbers in the range
+// [from, to).
 func labelled(label string, from, to int) []string {
 	var values []string
 	for i := from; i < to; i++ {
@@ -41,8 +42,8 @@ func labelled(label string, from, to int) []string {
 	return values
 }
 
-// A valueLog holds the values that were handled. Offsets would not do: after a
-// truncation two records have had the same one.
+// A valueLog holds the values of the handled records. Offsets cannot identify
+// records, because a truncated log reuses offsets.
 type valueLog struct {
 	mu     sync.Mutex
 	values []string
@@ -69,7 +70,8 @@ func (l *valueLog) waitFor(t *testing.T, value string) {
 	})
 }
 
-// expect waits for the last of the values and compares all that were handled.
+// expect waits until the last of the values is handled. It then checks that
+// exactly these values were handled, in order.
 func (l *valueLog) expect(t *testing.T, values ...[]string) {
 	t.Helper()
 	want := slices.Concat(values...)
@@ -92,8 +94,9 @@ func eventsOfType[E consumer.Event](m *member) []E {
 	return list
 }
 
-// The group has committed 100, but the log ends at 20. Commits must follow the
-// reset, or the next member skips records once the log has grown past 100.
+// The group has committed offset 100, but the log ends at 20. After the offset
+// reset, the member must commit its lower offsets. If it did not, the next
+// member would skip records once the log has grown past 100.
 func committedAfterEnd(t *testing.T, c *realCluster) {
 	const name = "after-the-end"
 	c.Create(t, name, 1)
@@ -126,8 +129,9 @@ func committedAfterEnd(t *testing.T, c *realCluster) {
 	c.waitCommitted(t, name, name, 1)
 }
 
-// A group starts at the latest offset. Partitions are added and written to, and
-// go to a member that joins later and has never seen the topic without them.
+// A group starts at the latest offset. The test adds partitions and writes to
+// them. They are assigned to a member that joins later, and so has not seen
+// them being added. That member must still read them from the beginning.
 func addedForAnother(t *testing.T, c *realCluster) {
 	const name = "added-for-another"
 	c.Create(t, name, 2)
@@ -153,10 +157,10 @@ func addedForAnother(t *testing.T, c *realCluster) {
 	c.waitKnown(t, name, 4)
 	c.Produce(t, name, 2, labelled("two", 0, 10)...)
 	c.Produce(t, name, 3, labelled("three", 0, 10)...)
-	time.Sleep(1100 * time.Millisecond) // a leader assigns by metadata that is up to a second old
+	time.Sleep(1100 * time.Millisecond) // the group leader may use metadata that is up to a second old
 	b := join("b")
 	b.wait("an assignment", func() bool { return b.count() > 0 })
-	if err := a.RefreshTopics(t.Context()); err != nil { // in case the leader's metadata was stale all the same
+	if err := a.RefreshTopics(t.Context()); err != nil { // in case the leader still used stale metadata
 		t.Fatal(err)
 	}
 	b.polls("the added partitions", func() bool { return slices.Equal(b.has(), []string{name + "-2", name + "-3"}) })
@@ -175,8 +179,9 @@ func addedForAnother(t *testing.T, c *realCluster) {
 	})
 }
 
-// waitKnown waits until the metadata of every broker has all partitions, and
-// their leaders serve them. A producer that retries may reorder records.
+// waitKnown waits until every broker's metadata lists all partitions, and the
+// partition leaders accept requests. Producing earlier would cause retries,
+// which may reorder records.
 func (c *realCluster) waitKnown(t *testing.T, topic string, partitions int32) {
 	t.Helper()
 	for _, addr := range c.Addrs() {
@@ -199,11 +204,12 @@ func (c *realCluster) waitKnown(t *testing.T, topic string, partitions int32) {
 	}
 }
 
-// A broker responds to a fetch above the quota without any partitions. The
+// When a client exceeds its quota, the broker sends empty fetch responses. The
 // member reads more slowly and stays ready.
 func throttledByQuota(t *testing.T, c *realCluster) {
 	const name, records = "throttled", 400
-	// Brokers apply metadata in order: one that has the topic has the quota.
+	// Set the quota before creating the topic. Brokers apply metadata changes
+	// in order, so a broker that knows the topic also knows the quota.
 	entity := []sarama.QuotaEntityComponent{
 		{EntityType: sarama.QuotaEntityClientID, MatchType: sarama.QuotaMatchExact, Name: name},
 	}
@@ -219,7 +225,7 @@ func throttledByQuota(t *testing.T, c *realCluster) {
 	c.Produce(t, name, 0, "first")
 	m.waitRecords(1)
 	m.polls("readiness", func() bool { return m.Ready() == nil })
-	troubles := len(eventsOfType[consumer.ReadTrouble](m)) // of a leader that was still starting
+	troubles := len(eventsOfType[consumer.ReadTrouble](m)) // ignore errors from the partition leader's startup
 
 	// A slow machine may not exceed the quota at the first attempt.
 	total := 1
@@ -277,8 +283,8 @@ func (topic *truncatedTopic) checkReported(t *testing.T, name string, next int64
 	})
 }
 
-// One unclean election cuts several logs from 100 records to 60. All but one
-// grow to 130 before their members can fetch again.
+// An unclean leader election truncates several logs from 100 records to 60. All
+// logs but one grow to 130 records before the members can fetch again.
 func uncleanElection(t *testing.T, c *realCluster) {
 	const leader, follower = 0, 1
 	dialer := &blockingDialer{addr: c.Addrs()[follower]}
@@ -356,9 +362,9 @@ func uncleanElection(t *testing.T, c *realCluster) {
 	})
 }
 
-// commitsFollowReset continues with a member that has committed 100 in a log
-// that now ends at 60. Its lower commits must count, or its successor skips
-// records once the log has grown past 100.
+// commitsFollowReset tests a member that has committed offset 100 in a log that
+// now ends at 60. The member's lower commits must be stored. If they were not,
+// the next owner would skip records once the log has grown past 100.
 func commitsFollowReset(t *testing.T, c *realCluster, name string, topic *truncatedTopic) {
 	c.Produce(t, name, 0, labelled("new", 60, 70)...)
 	topic.waitFor(t, "new-69")

@@ -35,10 +35,11 @@ func TestKafkaMigration(t *testing.T) {
 	for name := range cases {
 		c.Create(t, name, migrationPartitions)
 	}
-	c.Create(t, "idle", 1) // listed without partitions for all static members but one
-	// A broker serves a new topic before its coordinator knows it, and a conversion
-	// forgets who owns an unknown topic. It applies changes in order, so a later
-	// topic shows that the coordinator has heard of the earlier ones.
+	c.Create(t, "idle", 1) // all static members but one get an empty assignment for this topic
+	// A broker serves a new topic before its group coordinator knows the topic.
+	// Converting a group at that moment drops the topic's assignments. The
+	// broker applies changes in order, so once it serves this extra topic, the
+	// coordinator knows the earlier topics.
 	c.Create(t, "barrier", 1)
 	for name, run := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -92,8 +93,9 @@ func (g *migration) settle(members ...*member) {
 	}
 }
 
-// awaitAssigner waits until a classic member's last assignment is the broker's,
-// or a leader's.
+// awaitAssigner waits until a classic member's latest assignment comes from the
+// broker. If the broker argument is false, it waits for an assignment from the
+// group leader instead.
 func (g *migration) awaitAssigner(m *member, broker bool) {
 	g.t.Helper()
 	eventually(g.t, fmt.Sprint("ByBroker = ", broker), func() (string, bool) {
@@ -114,14 +116,15 @@ func (g *migration) checkRecords() {
 	read.once(g.t, g.name, g.ends(g.t, g.name, migrationPartitions))
 }
 
-// rollsBothWays replaces every member twice. With surge, a successor starts
-// before its predecessor stops.
+// rollsBothWays migrates the group to the consumer protocol and back, one
+// member at a time. If surge is true, each new member starts before the old
+// member stops.
 func (g *migration) rollsBothWays(static, surge bool) {
 	begin := func(i int, protocol consumer.GroupProtocol) *member {
 		return g.start(protocol, func(cfg *consumer.Config) {
 			if static {
 				cfg.InstanceID, cfg.Topics = fmt.Sprint("i", i), append(cfg.Topics, "idle")
-			} else if surge { // baselines block conversion unless it is allowed
+			} else if surge { // this Start blocks conversion, unless ConversionAllow is set
 				cfg.Start = callbacks.Start{From: callbacks.FromTimestamp, Time: time.Unix(1, 0)}
 				cfg.Conversion = consumer.ConversionAllow
 			}
@@ -149,7 +152,8 @@ func (g *migration) rollsBothWays(static, surge bool) {
 	}
 }
 
-// refuses has one follower refuse, under a leader that allows conversion.
+// The refuses test checks that one follower with ConversionRefuse blocks
+// conversion, although the leader allows it.
 func (g *migration) refuses() {
 	leader := g.start(consumer.GroupProtocolClassic, nil)
 	g.settle(leader)
@@ -168,8 +172,9 @@ func (g *migration) refuses() {
 	g.settle(leader, g.start(consumer.GroupProtocolConsumer, nil))
 }
 
-// lagsAtDowngrade has the group downgraded before its classic member has heard of
-// the last epoch. With closes, that member shuts down at once.
+// lagsAtDowngrade makes the broker convert the group back to the classic
+// protocol before the classic member has received the latest epoch. If closes
+// is true, that member then shuts down immediately.
 func (g *migration) lagsAtDowngrade(assignors []strategy.Assignor, closes bool) {
 	classic := g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) {
 		cfg.Assignors, cfg.Conversion, cfg.HandOver.Off = assignors, consumer.ConversionAllow, closes
@@ -189,8 +194,8 @@ func (g *migration) lagsAtDowngrade(assignors []strategy.Assignor, closes bool) 
 	g.awaitAssigner(classic, false)
 }
 
-// restarts restarts a static follower, which causes a rebalance only if the member
-// has changed.
+// The restarts test restarts a static follower with different settings, and
+// checks which restarts cause a rebalance.
 func (g *migration) restarts() {
 	leader := g.start(consumer.GroupProtocolClassic, nil)
 	g.settle(leader)
@@ -231,11 +236,13 @@ func (g *migration) restarts() {
 		}
 		before = after
 	}
-	// A running member has to read the static member's partitions to their ends.
+	// Start the static member again, so that its partitions are read to their
+	// ends.
 	g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) { cfg.InstanceID = "i" })
 }
 
-// drains drains a classic member of a converted group.
+// The drains test drains a classic member of a group that was converted to the
+// consumer protocol.
 func (g *migration) drains() {
 	classic := g.start(consumer.GroupProtocolClassic, nil)
 	g.settle(classic)

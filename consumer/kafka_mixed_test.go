@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A common is an assignor that every client offers under the same name.
+// The common type holds each client's implementation of one assignor that all
+// clients offer.
 type common struct {
 	name   string
 	ours   strategy.Assignor
@@ -41,7 +42,7 @@ func kafkaMixed(t *testing.T, c *realCluster) {
 		for _, leader := range []string{"ours", "java", "franz", "sarama"} {
 			t.Run(a.name+", "+leader+" leads", func(t *testing.T) {
 				t.Parallel()
-				mixed(t, c, commons()[i], leader) // Sarama's strategies have state
+				mixed(t, c, commons()[i], leader) // make new strategies, because Sarama's are stateful
 			})
 		}
 	}
@@ -103,17 +104,17 @@ func mixed(t *testing.T, c *realCluster, a common, leader string) {
 		leave()
 	}
 	ours.closes()
-	killJava() // last, or a later rebalance could wait for its session to expire
+	killJava() // kill Java last, so that no rebalance waits for its session to expire
 	records.add("ours", ours.handled()...)
 	records.add("second", second.handled()...)
 	var repeats []string
 	if a.name == "cooperative-sticky" {
-		repeats = []string{"java"} // it keeps reading after its last commit before a revocation
+		repeats = []string{"java"} // the Java member keeps reading after its last commit before a revocation
 	}
 	records.once(t, topic, c.ends(t, topic, partitions), repeats...)
 }
 
-// shareOf returns what the broker says that a member has.
+// shareOf returns the member's partitions, as reported by the broker.
 func (m *member) shareOf(c *realCluster, group string) (list []string) {
 	_, owners, _ := c.members(group)
 	for p, who := range owners {
@@ -124,7 +125,8 @@ func (m *member) shareOf(c *realCluster, group string) (list []string) {
 	return list
 }
 
-// upgrade restarts the members of a group one by one, from an eager assignor to a cooperative one in two bounces, and back.
+// upgrade switches a group from an eager assignor to a cooperative assignor in
+// two rolling restarts. It then switches the group back.
 func upgrade(t *testing.T, c *realCluster) {
 	const topic, partitions = "upgrade", 6
 	c.Create(t, topic, partitions)
@@ -176,7 +178,8 @@ func upgrade(t *testing.T, c *realCluster) {
 	for _, id := range ids {
 		leave(id)
 	}
-	records.once(t, topic, c.ends(t, topic, partitions), "franz") // it may handle a record after its last commit
+	// The franz-go member may handle a record after its last commit.
+	records.once(t, topic, c.ends(t, topic, partitions), "franz")
 }
 
 // upgraded checks which assignor the last member of a rolling restart saw.

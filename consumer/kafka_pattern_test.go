@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// Topics come and go under a pattern, and members change what they read, on real brokers.
+// kafkaPattern creates and deletes topics that match a pattern, and changes
+// members' subscriptions, on a real broker.
 func kafkaPattern(t *testing.T, c *realCluster) {
 	c.try(t, []trial{
 		{"topics come, grow and go", patternFollows}, {"asked to look", patternRefreshed}, {"subscribe", subscribesAmongOthers},
@@ -69,7 +70,7 @@ func patternFollows(t *testing.T, c *realCluster) {
 	for _, m := range []*member{a, b, third} {
 		for _, l := range m.noted() {
 			if strings.HasPrefix(l, "revoke "+group+"-a") && !strings.Contains(l, group+"-c") {
-				t.Logf("%s: %s", m.name, l) // moved before
+				t.Logf("%s: %s", m.name, l) // the partition was revoked before its topic was deleted
 			}
 			if strings.Contains(l, "dead") {
 				t.Errorf("%s: %s", m.name, l)
@@ -138,8 +139,9 @@ func patternRefreshed(t *testing.T, c *realCluster) {
 	}
 }
 
-// subscribesAmongOthers has members change what they read while others join and leave. Nobody leaves the group for it, and each record is read
-// once.
+// In subscribesAmongOthers, members change their subscriptions while other
+// members join and leave. A subscription change must not make a member leave
+// the group, and each record must be read once.
 func subscribesAmongOthers(t *testing.T, c *realCluster) {
 	const group = "changing"
 	topics := []string{"changing-x", "changing-y", "changing-z"}
@@ -194,7 +196,8 @@ func subscribesAmongOthers(t *testing.T, c *realCluster) {
 	}
 }
 
-// capacityChanges has a member take more, drain, and come back.
+// capacityChanges raises a member's capacity, drains the member, and restores
+// its capacity.
 func capacityChanges(t *testing.T, c *realCluster) {
 	const topic = "capacity"
 	c.Create(t, topic, 6)
@@ -217,13 +220,14 @@ func capacityChanges(t *testing.T, c *realCluster) {
 	b.closes()
 }
 
-// staticChanged restarts a static member with another capacity and other
-// topics. The broker does not notify the leader of that.
+// staticChanged restarts a static member with a different capacity and
+// subscription. The broker does not notify the leader, so the member must
+// trigger the rebalance.
 func staticChanged(t *testing.T, c *realCluster) {
 	const topic = "changed"
 	c.Create(t, topic, 6)
 	c.Create(t, topic+"-more", 2)
-	a := start(t, "a", named(c, "a", topic, topic, topic+"-more"), nil) // it leads
+	a := start(t, "a", named(c, "a", topic, topic, topic+"-more"), nil) // the first member becomes the leader
 	a.waitOwned(8)
 	cfg := named(c, "b", topic, topic)
 	cfg.InstanceID = "b"
@@ -290,7 +294,7 @@ func patternRights(t *testing.T, c *realCluster) {
 	allow(sarama.AclResourceTopic, hidden, sarama.AclOperationRead)
 	allow(sarama.AclResourceTopic, seen, sarama.AclOperationRead)
 	c.produce(t, open, 0, 2)
-	m.waitRecords(10) // those that may be read now are read from their beginning
+	m.waitRecords(10) // the newly authorized topics are read from their beginning
 	m.becomesReady()
 	m.closes()
 }

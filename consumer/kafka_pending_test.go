@@ -15,7 +15,9 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// An open transaction holds offset 2 of held-0, and is then committed.
+// An open transaction has a pending commit of offset 2 for partition 0 of the
+// topic "held". The member must not read that partition until the transaction
+// commits.
 func TestKafkaPendingOffset(t *testing.T) {
 	cluster := startKafka(t, kafkatest.Config{})
 	for topic, partitions := range map[string]int{"held": 2, "other": 1} {
@@ -42,8 +44,9 @@ func TestKafkaPendingOffset(t *testing.T) {
 	}
 }
 
-// holdInTransaction sends the requests itself, as Sarama's producer sends offsets
-// only when it commits.
+// holdInTransaction leaves an offset commit pending in an open transaction. It
+// sends raw requests, because Sarama's producer sends offsets only when it
+// commits the transaction.
 func holdInTransaction(t *testing.T, c *realCluster, group string) (commit func()) {
 	b := c.Brokers()[0]
 	_ = b.Open(c.Config()) // it may be open already

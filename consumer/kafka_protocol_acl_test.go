@@ -15,8 +15,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// kafkaConsumerACLs has members of the consumer protocol use TLS and SCRAM, as a
-// user with few permissions.
+// kafkaConsumerACLs tests the consumer protocol over TLS and SCRAM, as a user
+// with few permissions.
 func kafkaConsumerACLs(t *testing.T, c *realCluster) {
 	c.consumerProtocol().tryAtOnce(t, []trial{
 		{"group denied", groupDenied}, {"describe denied", describeDenied},
@@ -32,8 +32,9 @@ func (g *liveGroup) asBob(more ...string) func(*consumer.Config) {
 	}
 }
 
-// admitBob lets bob read the group and its topic, and creates a second topic with
-// one partition. Once the broker has that, it has the ACLs too.
+// admitBob lets the user bob read the group and its topic, and then creates a
+// second topic with one partition. Brokers apply changes in order, so the ACLs
+// are in effect once the second topic exists.
 func (g *liveGroup) admitBob() (second string) {
 	g.allowBob(g.t, sarama.AclResourceTopic, g.name)
 	g.allowBob(g.t, sarama.AclResourceGroup, g.name)
@@ -42,7 +43,7 @@ func (g *liveGroup) admitBob() (second string) {
 	return second
 }
 
-// shareOwn is share for members that may also own the second topic.
+// shareOwn is like [liveGroup.share], but ignores partitions of other topics.
 func (g *liveGroup) shareOwn(members ...*member) {
 	g.t.Helper()
 	for _, m := range members {
@@ -104,7 +105,8 @@ func topicDeniedLater(t *testing.T, c *realCluster) {
 	second := g.admitBob()
 	g.allowBob(t, sarama.AclResourceTopic, second)
 	w := c.write(t, second, 1, 40*time.Millisecond)
-	// Only the broker's refusals can make this member refresh its metadata.
+	// Periodic refreshes are off, so only the broker's authorization errors
+	// make this member refresh its metadata.
 	a := g.join("a", g.asBob(second), func(cfg *consumer.Config) { cfg.TopicInterval = time.Hour })
 	a.flows(t, []string{second + "-0"})
 	_, err := c.Admin.DeleteACL(sarama.AclFilter{
@@ -122,7 +124,7 @@ func topicDeniedLater(t *testing.T, c *realCluster) {
 	w.stop()
 	c.waitCommitted(t, g.name, second, 1)
 	g.check()
-	g.records.once(t, second, c.ends(t, second, 1), "a") // whose last commit was denied
+	g.records.once(t, second, c.ends(t, second, 1), "a") // member a may repeat records, as its last commit was denied
 }
 
 func (m *member) seesDenied(topic string) {

@@ -43,7 +43,8 @@ func removedMember(t *testing.T, c *realCluster) {
 	g.check("a")
 }
 
-// The broker removes a member whose OnRevoke blocks. It joins again afterwards.
+// The broker removes a member whose OnRevoke blocks. The member rejoins
+// afterwards.
 func rebalanceTimeoutExceeded(t *testing.T, c *realCluster) {
 	g := c.live(t)
 	blocked, unblock := context.WithCancel(t.Context())
@@ -65,7 +66,8 @@ func rebalanceTimeoutExceeded(t *testing.T, c *realCluster) {
 	g.check("a")
 }
 
-// A holdingDialer's connections send nothing while it is locked.
+// A holdingDialer makes connections whose writes block while the dialer's mutex
+// is locked.
 type holdingDialer struct{ sync.RWMutex }
 
 func (d *holdingDialer) Dial(network, addr string) (net.Conn, error) {
@@ -99,7 +101,7 @@ func staleEpoch(t *testing.T, c *realCluster) {
 		dialer.Lock()
 		defer dialer.Unlock()
 		d := g.described(a)
-		for i := range 2 { // each new subscription makes an epoch
+		for i := range 2 { // each subscription change raises the member epoch
 			eventually(t, "a new epoch", func() (string, bool) {
 				resp := g.heartbeat(d.MemberID, d.MemberEpoch, func(r *kmsg.ConsumerGroupHeartbeatRequest) {
 					r.SubscribedTopicNames = []string{g.name, fmt.Sprint("absent-", i)}
@@ -115,7 +117,8 @@ func staleEpoch(t *testing.T, c *realCluster) {
 	g.check("a")
 }
 
-// The member refuses a commit that the broker would accept.
+// The member refuses to commit for a partition that has moved away, although
+// the broker would accept the commit.
 func commitAfterMove(t *testing.T, c *realCluster) {
 	g := c.live(t)
 	a := g.join("a")
@@ -149,8 +152,8 @@ func withInstance(id string) func(*consumer.Config) {
 	return func(cfg *consumer.Config) { cfg.InstanceID = id }
 }
 
-// undisturbed returns a check that the group's epoch and a member's callbacks
-// are still the present ones.
+// undisturbed returns a function that checks that the group's epoch has not
+// changed, and that m has run no further callback.
 func (g *liveGroup) undisturbed(m *member) (check func()) {
 	epoch, calls := g.describe().Epoch, m.noted()
 	return func() {
@@ -197,7 +200,8 @@ func staticDuplicate(t *testing.T, c *realCluster) {
 	g.check()
 }
 
-// The successor of a crashed static member waits until its session has expired.
+// A process that replaces a crashed static member waits until the crashed
+// member's session has expired.
 func staticCrash(t *testing.T, c *realCluster) {
 	g := c.live(t, "consumer.session.timeout.ms=3000")
 	hold := func(epoch int32) *kmsg.ConsumerGroupHeartbeatResponse {
@@ -218,5 +222,5 @@ func staticCrash(t *testing.T, c *realCluster) {
 		return fmt.Sprint(a.noted()), len(eventsOfType[consumer.GroupTrouble](a)) > 0
 	})
 	g.share(a)
-	g.check("a") // a stall can outlast the short session
+	g.check("a") // on a stalled machine, member a's short session may expire too
 }

@@ -72,7 +72,8 @@ func (g *liveGroup) join(name string, changes ...func(*consumer.Config)) *member
 	return m
 }
 
-// share waits until the members own equal shares of the topic, and process them.
+// share waits until the members own equal numbers of partitions, and have
+// handled new records from each partition.
 func (g *liveGroup) share(members ...*member) {
 	g.t.Helper()
 	for _, m := range members {
@@ -90,8 +91,8 @@ func (g *liveGroup) drain() {
 	g.waitCommitted(g.t, g.name, g.name, livePartitions)
 }
 
-// check verifies that each record was processed once. Only the named members may
-// have lost partitions, or have processed a record that was processed again.
+// check verifies that each record was processed once, and that no partition was
+// lost. The members named in repeats are exempt from both checks.
 func (g *liveGroup) check(repeats ...string) {
 	g.t.Helper()
 	g.drain()
@@ -147,8 +148,9 @@ func (g *liveGroup) heartbeat(
 	return resp
 }
 
-// Other clients do not hand over. A member that waited for them would hold its
-// partitions for HandOver.After, which is longer than this test waits.
+// Other Kafka clients do not take part in hand-over, so our member must not
+// wait for them. If it waited, it would keep its partitions for HandOver.After,
+// and the test would time out.
 func besideOtherClients(t *testing.T, c *realCluster) {
 	g := c.live(t)
 	patient := func(cfg *consumer.Config) {
@@ -174,7 +176,7 @@ func besideOtherClients(t *testing.T, c *realCluster) {
 	settled(b, 2)
 	g.drain()
 	killJava()
-	g.check("java") // whose console consumer may print records after its last commit
+	g.check("java") // Java's console consumer may print records after its last commit
 }
 
 func serverAssignors(t *testing.T, c *realCluster) {
@@ -199,15 +201,16 @@ func serverAssignors(t *testing.T, c *realCluster) {
 	g.check()
 }
 
-// Two members get their first partitions in the same assignment. The slower one
-// must not take the other's commits for a sign that its own partitions are new.
+// Two members get their first partitions in the same assignment. The slower
+// member then sees the faster member's commits, but none for its own
+// partitions. It must not conclude that its partitions were newly added.
 func firstStartTogether(t *testing.T, c *realCluster) {
 	const name = "together"
 	c.ConfigureGroup(t, name, "consumer.assignment.interval.ms=2000")
 	c.Create(t, name+"-other", 1)
 	c.Create(t, name, 2)
 	c.fill(t, name, 2, 5)
-	start(t, "other", c.config(name, name+"-other"), nil).waitOwned(1) // begins the interval
+	start(t, "other", c.config(name, name+"-other"), nil).waitOwned(1) // starts the broker's assignment interval
 	cfg := c.config(name, name)
 	cfg.Start.From, cfg.HandOver.Off = callbacks.FromLatest, true
 	fast := start(t, "fast", cfg, nil)
@@ -219,7 +222,7 @@ func firstStartTogether(t *testing.T, c *realCluster) {
 	}
 }
 
-// A request quota slows the hand-over down, but costs no member its partitions.
+// A request quota slows the hand-over down, but no member loses its partitions.
 func requestQuota(t *testing.T, c *realCluster) {
 	entity := []sarama.QuotaEntityComponent{{EntityType: sarama.QuotaEntityClientID, Name: "limited"}}
 	quota := sarama.ClientQuotasOp{Key: "request_percentage", Value: 0.01}

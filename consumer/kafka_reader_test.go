@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// kafkaReader reads ranges from a real broker: transactions, compaction, times, commits.
+// kafkaReader tests a Reader on a real broker, with transactions, compaction,
+// timestamps and commits.
 func kafkaReader(t *testing.T, c *realCluster) {
 	ends := func(t *testing.T, cfg consumer.ReaderConfig, want []int64, next int64) {
 		t.Helper()
@@ -63,7 +64,7 @@ func kafkaReader(t *testing.T, c *realCluster) {
 		}
 		var left []int64
 		embeddedtest.Eventually(t, "most records are gone", func() bool {
-			write(nil) // which makes a new segment
+			write(nil) // roll the log segment, so that earlier records can be compacted
 			r := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "cleaned", To: now}), nil)
 			r.completes()
 			left = r.of("cleaned-0")
@@ -122,7 +123,9 @@ func kafkaReader(t *testing.T, c *realCluster) {
 	})
 }
 
-// kafkaTransact writes records to the topic txn in a transaction, and ends it; a nil end leaves it open.
+// kafkaTransact writes records to the topic "txn" in a transaction. It then
+// calls the end function to commit or abort. If that function is nil, the
+// transaction stays open.
 func kafkaTransact(t *testing.T, c *kafkatest.Client, id string, records int, end func(sarama.SyncProducer) error) {
 	t.Helper()
 	p := c.Transactional(t, id)
@@ -151,8 +154,9 @@ func kafkaTransact(t *testing.T, c *kafkatest.Client, id string, records int, en
 	})
 }
 
-// kafkaReaderBrokers reads a range while the brokers are killed one after another. Each record is handled once, in order, and the reader
-// ends by itself.
+// kafkaReaderBrokers reads a range while the brokers are killed one after
+// another. Each record must be handled once, in order, and Run must return at
+// the end of the range.
 func kafkaReaderBrokers(t *testing.T, c *realCluster) {
 	const partitions = 4
 	n := 200 * int64(kafkatest.Turns())
@@ -170,7 +174,7 @@ func kafkaReaderBrokers(t *testing.T, c *realCluster) {
 				list = append(list, &sarama.ProducerMessage{Topic: "orders", Partition: p, Value: sarama.StringEncoder("value")})
 			}
 			err = errors.Join(err, c.Producer.SendMessages(list))
-			time.Sleep(5 * time.Millisecond) // so that brokers die meanwhile
+			time.Sleep(5 * time.Millisecond) // produce slowly, so that brokers are killed during production
 		}
 		produced <- err
 	}()
@@ -182,7 +186,7 @@ func kafkaReaderBrokers(t *testing.T, c *realCluster) {
 		c.Restart(id)
 	}
 	if err := <-produced; err != nil {
-		t.Fatal(err) // records may be there twice
+		t.Fatal(err) // after a failed send, the log may hold duplicates
 	}
 	r.completes()
 	for p := range partitions {

@@ -16,8 +16,9 @@ func kafkaRecreated(t *testing.T, c *realCluster) {
 	c.consumerProtocol().tryAtOnce(t, []trial{{"consumer", lateCommit}})
 }
 
-// lateCommit has a member commit after its topic was recreated, and close before it
-// notices. That needs Kafka 4.2.
+// In lateCommit, a member commits and closes before it notices that its topic
+// was recreated. The commit must not apply to the new topic. The test needs
+// Kafka 4.2.
 func lateCommit(t *testing.T, c *realCluster) {
 	name := "late-commit-" + string(c.protocol)
 	c.Create(t, name, 1)
@@ -45,7 +46,7 @@ func lateCommit(t *testing.T, c *realCluster) {
 	c.fill(t, name, 1, 30)
 	a.Stop()
 	close(recreated)
-	_ = a.Close() // it reports the refused commit, unless it has noticed the new topic
+	_ = a.Close() // Close reports the rejected commit, unless the member has noticed the new topic
 	b := start(t, "b", cfg, nil)
 	eventually(t, "all records of the new topic", func() (string, bool) {
 		return fmt.Sprint(b.handled()), len(b.handled()) == 30

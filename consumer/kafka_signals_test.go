@@ -15,7 +15,7 @@ import (
 )
 
 // kafkaSignals assigns by lag and by a capacity label, which only two of the
-// three members send. One partition lags until that triggers a rebalance.
+// three members send. One partition's lag grows until it triggers a rebalance.
 func kafkaSignals(t *testing.T, c *realCluster) {
 	const topic, n = "signals", 12
 	c.Create(t, topic, n)
@@ -34,7 +34,7 @@ func kafkaSignals(t *testing.T, c *realCluster) {
 		cfg.Signals = consumer.Signals{Interval: 200 * time.Millisecond, MaxAge: 30 * time.Second, HoldDown: time.Hour}
 		members = append(members, start(t, name, cfg, func(_ context.Context, m *consumer.Message) error {
 			if m.Partition == 0 {
-				time.Sleep(20 * time.Millisecond) // and falls behind
+				time.Sleep(20 * time.Millisecond) // make partition 0 lag
 			}
 			return nil
 		}))

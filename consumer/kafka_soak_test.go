@@ -29,7 +29,8 @@ var (
 	soakSeed = flag.Uint64("soak-seed", 0, "what they do; 0 for something new")
 )
 
-// A soak is a group on three brokers whose members come, go and lose their network, while brokers are killed one at a time.
+// A soak tests a group on three brokers. Members join, leave and lose their
+// network, while brokers are killed one at a time.
 type soak struct {
 	t     *testing.T
 	c     *realCluster
@@ -42,7 +43,7 @@ type soak struct {
 	spans []*span
 }
 
-// A span is the generations in which a member owned a partition.
+// A span is the range of generations in which a member owned a partition.
 type span struct {
 	member      string
 	partition   strategy.TopicPartition
@@ -50,7 +51,7 @@ type span struct {
 	open        bool
 }
 
-// A soaked member can be cut off.
+// The soaked type is a member whose network connections the test can cut.
 type soaked struct {
 	*member
 	line *line
@@ -199,7 +200,8 @@ func (s *soak) checkCommits() {
 		}
 		next = record.Offset + 1
 		var key kmsg.OffsetCommitKey
-		if key.ReadFrom(record.Key) != nil || key.Version > 1 || key.Group != soakTopic { // later versions are keys of other things
+		// Keys with a version above 1 are not offset commits.
+		if key.ReadFrom(record.Key) != nil || key.Version > 1 || key.Group != soakTopic {
 			continue
 		}
 		var value kmsg.OffsetCommitValue
@@ -221,7 +223,7 @@ func (s *soak) checkCommits() {
 // check closes all members and verifies the run.
 func (s *soak) check() {
 	var closing sync.WaitGroup
-	for _, m := range s.all { // those that were cut off have not ended
+	for _, m := range s.all { // members whose network was cut are still running
 		closing.Go(func() { _ = m.Close() })
 	}
 	closing.Wait()
@@ -284,7 +286,7 @@ func (l *line) Dial(network, addr string) (net.Conn, error) {
 	return conn, nil
 }
 
-// cut breaks all connections, and makes no more.
+// cut closes all connections, and makes later dials fail.
 func (l *line) cut() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -24,10 +24,10 @@ import (
 type realCluster struct {
 	*kafkatest.Cluster
 	*kafkatest.Client
-	protocol consumer.GroupProtocol // of the members that config makes
+	protocol consumer.GroupProtocol // the group protocol that the config method sets
 }
 
-// consumerProtocol returns the cluster for members of the consumer protocol.
+// consumerProtocol returns a copy of c whose members use the consumer protocol.
 func (c *realCluster) consumerProtocol() *realCluster {
 	return &realCluster{c.Cluster, c.Client, consumer.GroupProtocolConsumer}
 }
@@ -78,7 +78,7 @@ func (c *realCluster) coordinator(t *testing.T, group string) (id int32) {
 	return id
 }
 
-// groupAt returns a group's name whose coordinator is a certain broker.
+// groupAt returns the name of a group that the given broker coordinates.
 func (c *realCluster) groupAt(t *testing.T, prefix string, broker int32) string {
 	t.Helper()
 	for i := 0; ; i++ {
@@ -120,7 +120,8 @@ func (c *realCluster) ends(t *testing.T, topic string, partitions int32) map[int
 	return ends
 }
 
-// committed returns what a group has committed, -1 where it has not.
+// committed returns a group's committed offsets, with -1 for a partition that
+// has none.
 func (c *realCluster) committed(group, topic string, partitions int32) (map[int32]int64, error) {
 	var list []int32
 	for p := range partitions {
@@ -128,7 +129,7 @@ func (c *realCluster) committed(group, topic string, partitions int32) (map[int3
 	}
 	resp, err := c.Admin.ListConsumerGroupOffsets(group, map[string][]int32{topic: list})
 	if err != nil {
-		_ = c.RefreshCoordinator(group) // for the next time
+		_ = c.RefreshCoordinator(group) // so that the next call finds the current coordinator
 		return nil, err
 	}
 	offsets := map[int32]int64{}
@@ -160,7 +161,7 @@ func (c *realCluster) members(group string) (n int, owners map[string][]string, 
 	}
 	groups, err := c.Admin.DescribeConsumerGroups([]string{group})
 	if err != nil {
-		_ = c.RefreshCoordinator(group) // for the next time
+		_ = c.RefreshCoordinator(group) // so that the next call finds the current coordinator
 		return 0, nil, err
 	}
 	g := groups[0]
@@ -187,7 +188,8 @@ func (c *realCluster) members(group string) (n int, owners map[string][]string, 
 	return len(g.Members), owners, nil
 }
 
-// consumerMembers is members for a group of the consumer protocol.
+// consumerMembers implements [realCluster.members] for a group that uses the
+// consumer protocol.
 func (c *realCluster) consumerMembers(group string) (n int, owners map[string][]string, err error) {
 	g, err := c.DescribeGroup(context.Background(), group)
 	if err != nil {
@@ -224,7 +226,8 @@ func (c *realCluster) waitShared(t *testing.T, group string, n, partitions int) 
 	return owners
 }
 
-// eventually waits until f is true. f says what it has seen.
+// eventually waits until f returns true. f also returns a description of the
+// current state, for the timeout message.
 func eventually(t *testing.T, what string, f func() (string, bool)) {
 	t.Helper()
 	deadline := time.Now().Add(2 * embeddedtest.Patience)
@@ -240,7 +243,8 @@ func eventually(t *testing.T, what string, f func() (string, bool)) {
 	}
 }
 
-// named is config with a client id, by which members are known and sorted.
+// named returns a member's configuration with the given client id. Tests
+// identify and sort members by their client ids.
 func named(c *realCluster, id, group string, topics ...string) consumer.Config {
 	cfg := c.config(group, topics...)
 	cfg.Sarama = sarama.NewConfig()
@@ -248,7 +252,7 @@ func named(c *realCluster, id, group string, topics ...string) consumer.Config {
 	return cfg
 }
 
-// has returns what the member owns, sorted.
+// The has method returns the member's partitions, sorted.
 func (m *member) has() []string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -274,7 +278,8 @@ func (m *member) rounds() []consumer.RebalanceEnded {
 	return list
 }
 
-// A tally notes who has read which records, as topic-partition@offset.
+// A tally tracks which members have read each record. Records are named
+// topic-partition@offset.
 type tally struct {
 	mu   sync.Mutex
 	read map[string][]string // record -> members
@@ -290,8 +295,8 @@ func (y *tally) add(who string, records ...string) {
 	}
 }
 
-// once checks that each record of a topic was read exactly once. Records read
-// by the members in repeats may have been read again.
+// The once method checks that each record of a topic was read exactly once. A
+// record may have been read again if a member named in repeats read it.
 func (y *tally) once(t *testing.T, topic string, ends map[int32]int64, repeats ...string) {
 	t.Helper()
 	y.mu.Lock()

@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// A trial is a test on a shared cluster. Starting a broker costs more than most
-// tests do.
+// A trial is a test on a shared cluster. Tests share clusters because starting
+// a broker takes longer than most tests.
 type trial struct {
 	name string
 	run  func(*testing.T, *realCluster)

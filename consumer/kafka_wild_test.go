@@ -72,7 +72,8 @@ func commitsRaceRebalances(t *testing.T, c *realCluster) {
 	}
 }
 
-// staticLeaves has a static member leave for good.
+// staticLeaves checks that a static member with LeaveAlways leaves the group
+// when it closes.
 func staticLeaves(t *testing.T, c *realCluster) {
 	const topic, n = "static-leaves", 4
 	c.Create(t, topic, n)
@@ -87,11 +88,12 @@ func staticLeaves(t *testing.T, c *realCluster) {
 	b.waitOwned(n / 2)
 	c.waitShared(t, topic, 2, n)
 	a.closes()
-	b.waitOwned(n) // long before a session has expired
+	b.waitOwned(n) // member b takes over long before a's session would expire
 	c.waitShared(t, topic, 1, n)
 }
 
-// quickSuccession has members come and go without waiting for anything.
+// quickSuccession starts and closes members without waiting for the rebalances
+// to finish.
 func quickSuccession(t *testing.T, c *realCluster) {
 	const topic, n = "succession", 12
 	c.Create(t, topic, n)
@@ -111,7 +113,7 @@ func quickSuccession(t *testing.T, c *realCluster) {
 		t.Errorf("somebody has nothing: %v", owners)
 	}
 	w.stop()
-	c.waitCommitted(t, topic, topic, n) // so every partition is read
+	c.waitCommitted(t, topic, topic, n) // proves that every partition is being read
 	records := newTally()
 	for _, m := range all {
 		records.add(m.name, m.handled()...)

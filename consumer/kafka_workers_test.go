@@ -12,8 +12,10 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// A real broker stores finished offsets, within its own limit, and reports the
-// leader epochs by which the next owner recognises the records.
+// With Workers, a commit's metadata lists the records that finished out of
+// order. A real broker stores that list, up to offset.metadata.max.bytes. It
+// also reports the leader epochs that the next owner uses to identify those
+// records.
 func TestKafkaWorkers(t *testing.T) {
 	t.Parallel()
 	c := startKafka(t, kafkatest.Config{Properties: map[string]string{

@@ -14,9 +14,10 @@ type LoadStats struct {
 	// Utilisation is the incoming work as a fraction of the member's capacity.
 	// Above 1, the member's lag grows.
 	Utilisation float64
-	// Slots is how many handler calls the member was seen to serve at once.
+	// Slots is the measured number of handler calls that the member can serve
+	// concurrently.
 	Slots int
-	// Slowdown is how many times slower the member's handler is than it was.
+	// Slowdown is how many times slower than usual the member's handler is now.
 	Slowdown float64
 	// MembersNeeded is how many members the group needs for a utilisation of
 	// 0.8. Only the owner of the first topic's partition 0 computes it. On
@@ -36,8 +37,8 @@ type PartitionLoad struct {
 	TooHot bool
 }
 
-// loadTrouble is the signal name in a [SignalTrouble] about load reports that
-// the member cannot share.
+// loadTrouble is the value of [SignalTrouble.Signal] when the member fails to
+// share its load reports.
 const loadTrouble = "load"
 
 // measuresLoad reports whether the member is to measure its load.
@@ -68,7 +69,8 @@ type loadWiring struct {
 	reporter *loadreport.Reporter
 }
 
-// wireMeter runs before the parts that use the meter or the store.
+// wireMeter creates the load meter and the store for load reports. Call it
+// before creating the components that use them.
 func (m *member) wireMeter() {
 	if !m.cfg.measuresLoad() {
 		return
@@ -96,7 +98,7 @@ func (m *member) wireReporter() {
 	}
 }
 
-// stats returns nil if the member does not measure.
+// stats returns the measured load, or nil if the member does not measure load.
 func (l *loadWiring) stats() *LoadStats {
 	if l.reporter == nil {
 		return nil

@@ -39,7 +39,8 @@ func (l logLine) withError(err error) logLine {
 	return l
 }
 
-// troubleLine is for an event whose nil error means recovery.
+// troubleLine returns the log entry for a failure, or for the recovery if err
+// is nil.
 func troubleLine(err error, failed, recovered string, args ...any) logLine {
 	if err == nil {
 		return line(slog.LevelInfo, recovered, args...)

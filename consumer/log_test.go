@@ -61,7 +61,8 @@ func TestLogFollowsAMember(t *testing.T) {
 	})
 }
 
-// The warning comes long before Run gives up, and names the likely cause.
+// If the first connection fails, a warning names the likely cause long before
+// Run gives up.
 func TestFirstConnectionIsLogged(t *testing.T) {
 	sasl, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "user", "secret"))
 	if err != nil {

@@ -32,7 +32,8 @@ const (
 	joinRefreshTime = time.Second / 2
 )
 
-// A member wires the parts of a [Consumer] together, for one Run.
+// A member holds and connects the components of a [Consumer] for one call of
+// Run.
 type member struct {
 	runner
 	consumer *Consumer
@@ -97,7 +98,7 @@ func (m *member) wireLoop() {
 }
 
 func (m *member) wireTopics() {
-	subscription, _ := m.cfg.Pattern.subscription(m.cfg.Topics) // New has checked it
+	subscription, _ := m.cfg.Pattern.subscription(m.cfg.Topics) // New has already validated the topics and pattern
 	m.topics = topics.NewWatcher(m.metadata, topics.Options{
 		Subscription: subscription, Interval: m.cfg.TopicInterval, Start: m.cfg.Start, Group: m.client, Log: m.log,
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
@@ -130,7 +131,10 @@ func (m *member) wirePlanner() {
 func (m *member) wirePartitions() {
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
-		NoFloor: m.usesMarks(), // a Sarama session has no stale marks, and ResetOffset may lower the offset
+		// With a Sarama handler, allow commits below the start offset, because
+		// ResetOffset may request them. Offsets marked in earlier sessions are
+		// never committed.
+		NoFloor: m.usesMarks(),
 		Fetcher: m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
 		Meter: m.load.meter, Shutdown: m.shutdown, Log: m.log,
 		NewDispatcher: func(w *partition.Worker) partition.Dispatcher { return m.delivery.dispatcher(m.newSink(w), w) },
@@ -220,7 +224,7 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 }
 
 // preparer returns the application's OnPrepare, or nil. It uses the original
-// callbacks, because a delivery may have wrapped the callbacks in m.cfg.
+// callbacks, because a [delivery] may have wrapped the callbacks in m.cfg.
 func (m *member) preparer() callbacks.OnPrepare {
 	if p := callbacks.PreparerOf(m.consumer.cfg.Callbacks); p != nil {
 		return enteringPreparer{p}
@@ -228,7 +232,7 @@ func (m *member) preparer() callbacks.OnPrepare {
 	return nil
 }
 
-// run is [Consumer.Run]. The order of its shutdown steps matters.
+// run implements [Consumer.Run]. The order of its shutdown steps matters.
 func (m *member) run(ctx context.Context) error {
 	defer m.close()
 	if m.load.store != nil {
@@ -259,7 +263,7 @@ func (m *member) run(ctx context.Context) error {
 		watchers.Go(func() { m.load.reporter.Run(watching) })
 	}
 	result := m.runLoop(ctx, nudger)
-	m.closeLoop() // before the connections, whose goroutines may be posting to it
+	m.closeLoop() // close the event loop before the connections, whose goroutines may be posting to the loop
 	m.shutdown.CancelHandlers()
 	ended := errors.Join(m.delivery.end(m), m.assignments.AwaitPreparations())
 	unwatch()
@@ -291,7 +295,8 @@ func (m *member) closeLoop() {
 	m.committer.Close()
 }
 
-// fetchReported ignores the errors that come from our own disconnect.
+// fetchReported turns a report from the fetcher into an event. It ignores
+// errors caused by the member closing its own connections.
 func (m *member) fetchReported(report fetch.Report) {
 	trouble, _ := report.(fetch.Trouble)
 	if _, final := errors.AsType[*fetch.PartitionError](trouble.Err); final || m.gate.Cause() == nil {

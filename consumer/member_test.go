@@ -24,8 +24,8 @@ func startCluster(t *testing.T, topics ...embedded.Topic) *embedded.Cluster {
 	return embeddedtest.Start(t, embedded.Options{}, topics...)
 }
 
-// A member is a consumer under test. It records its callbacks, records and
-// events.
+// A member is a consumer under test. It keeps a list of its callbacks, handled
+// records and events.
 type member struct {
 	*consumer.Consumer
 	t      *testing.T
@@ -37,7 +37,7 @@ type member struct {
 	changed *sync.Cond
 	records []string       // topic-partition@offset, in the order of handling
 	log     []string       // callbacks and other notes
-	marks   map[string]int // the number of handled records at each note
+	marks   map[string]int // for each entry of log, the number of records handled before it
 	owned   map[string]int // assignments minus revocations and losses, by partition
 	events  []consumer.Event
 }
@@ -180,7 +180,8 @@ func (m *member) wait(what string, condition func() bool) {
 	}
 }
 
-// polls waits for a condition that no event announces.
+// The polls method checks condition repeatedly until it is true. Use it for
+// changes that cause no event.
 func (m *member) polls(what string, condition func() bool) {
 	m.t.Helper()
 	for deadline := time.Now().Add(embeddedtest.Patience); !condition(); time.Sleep(5 * time.Millisecond) {
@@ -216,7 +217,7 @@ func (m *member) count() int {
 	return n
 }
 
-// sees waits for an event for which f returns true.
+// The sees method waits for an event for which f returns true.
 func (m *member) sees(what string, f func(consumer.Event) bool) {
 	m.t.Helper()
 	m.wait(what, func() bool { return slices.ContainsFunc(m.events, f) })
@@ -245,7 +246,7 @@ func (m *member) close() error {
 	return err
 }
 
-// closes closes the member and expects no error.
+// The closes method closes the member, and fails the test on an error.
 func (m *member) closes() {
 	m.t.Helper()
 	if err := m.close(); err != nil {

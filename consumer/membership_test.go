@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Brokers accept a commit for another member's partition, so it must not be sent.
+// Brokers accept a commit for another member's partition, so the consumer must
+// not send such a commit.
 func TestForeignCommitIsNotSent(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
@@ -68,8 +69,8 @@ func TestStaticRestart(t *testing.T) {
 	})
 }
 
-// Each RebalanceBegan has its RebalanceEnded and its trace line, and together
-// they account for every partition that came or went.
+// Each RebalanceBegan event has a matching RebalanceEnded event and a trace
+// line. Together they account for every added and removed partition.
 func TestRebalanceEventsPairUp(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6})
@@ -78,7 +79,7 @@ func TestRebalanceEventsPairUp(t *testing.T) {
 		var lines bytes.Buffer
 		traced.Trace = &lines
 		traced.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
-			time.Sleep(time.Second) // rebalances overtake each other
+			time.Sleep(time.Second) // so that the next rebalance begins while OnAssign still runs
 			return nil
 		}}
 		a := start(t, "a", traced, nil)

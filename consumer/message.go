@@ -44,7 +44,8 @@ type Message struct {
 	headers   *[]*sarama.RecordHeader // nil if the record has no headers
 }
 
-// A Place is the topic and partition of a message. Messages may share one.
+// A Place is the topic and partition of a message. Several messages may point
+// to the same Place.
 type Place struct {
 	Topic     string
 	Partition int32
@@ -97,8 +98,9 @@ func (m *Message) Attempt() int { return m.retries + 1 }
 func (m *Message) leased() bool { return m.Place != nil && m.lease.sink != nil }
 
 // Offsets returns the message's offset and the offset after it. If you store
-// offsets yourself, store next once the message is processed. With
-// [Config.Workers] both are -1, as storing next would skip unfinished records.
+// offsets yourself, store the second result once the message is processed. With
+// [Config.Workers] both results are -1, because storing the offset would skip
+// earlier unfinished records.
 func (m *Message) Offsets() (first, next int64) {
 	if m.hasWorkers() {
 		return none, none
@@ -156,8 +158,9 @@ func (b *Batch) At() strategy.TopicPartition {
 	return strategy.TopicPartition{Topic: b.Topic, Partition: b.Partition}
 }
 
-// Offsets returns the lowest offset and the offset after the highest. If you
-// store offsets yourself, store next once the batch is processed.
+// Offsets returns the batch's lowest offset, and its highest offset plus one.
+// If you store offsets yourself, store the second result once the batch is
+// processed.
 func (b *Batch) Offsets() (first, next int64) {
 	if b.delivered == b {
 		return b.first, b.next

@@ -21,9 +21,9 @@ import (
 // the key. A nudge can only trigger an early heartbeat, at most five times a
 // second.
 type Nudge struct {
-	// Listen is the host:port to listen on, such as 127.0.0.1:0 for members on one
-	// machine. "": no nudges. A static member needs a fixed port, or each restart
-	// triggers a rebalance.
+	// Listen is the host:port to listen on, such as 127.0.0.1:0 for members on
+	// one machine. If Listen is empty, nudges are turned off. A static member
+	// needs a fixed port, or each restart triggers a rebalance.
 	Listen string
 	// Advertise is the IP address and port at which others reach this member,
 	// if they differ from Listen. Port 0 means the listening port.

@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// seldom configures a member whose heartbeat interval is longer than the test.
+// The seldom function configures a member whose heartbeat interval is longer
+// than the test.
 func seldom(brokers []string) consumer.Config {
 	cfg := config(brokers, "g", "orders")
 	cfg.HeartbeatInterval, cfg.SessionTimeout = 4*time.Minute, 5*time.Minute
@@ -36,8 +37,8 @@ func countHeartbeats(c *kfake.Cluster) *atomic.Int64 {
 	return n
 }
 
-// Members notice a departure, with or without hand-over, although heartbeats
-// are minutes apart.
+// A leaving member notifies the others by UDP, with or without hand-over. They
+// rebalance at once, although their heartbeats are minutes apart.
 func TestNudgedByWhoLeaves(t *testing.T) {
 	t.Parallel()
 	for _, prompt := range []bool{true, false} {
@@ -45,7 +46,7 @@ func TestNudgedByWhoLeaves(t *testing.T) {
 		a := start(t, "a", seldom(cluster.Addrs()), nil)
 		a.waitOwned(4)
 		quick := seldom(cluster.Addrs())
-		quick.CloseTimeout = 5 * time.Minute // a hand-over may take a third of it
+		quick.CloseTimeout = 5 * time.Minute // a hand-over may take a third of CloseTimeout
 		b := newMember(t, "b", quick)
 		joinBeside(t, a, b)
 		if prompt {
@@ -60,7 +61,8 @@ func TestNudgedByWhoLeaves(t *testing.T) {
 	}
 }
 
-// joinBeside adds b to the group, and makes a take part in the rebalance.
+// joinBeside starts member b, and makes member a rejoin so that the rebalance
+// completes.
 func joinBeside(t *testing.T, a, b *member) {
 	t.Helper()
 	b.run(nil)
@@ -89,7 +91,7 @@ func TestNudgesOfStrangers(t *testing.T) {
 	if n := beats.Load(); n != before {
 		t.Errorf("%d heartbeats", n-before)
 	}
-	b.cancel() // once a gets this nudge, it has received all earlier datagrams
+	b.cancel() // when member a gets b's leave notification, it has received all earlier datagrams
 	a.waitOwned(4)
 }
 
@@ -103,7 +105,7 @@ func freeUDP(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// A member that cannot listen for nudges still consumes.
+// A member still consumes if the UDP port in Nudge.Listen is already in use.
 func TestNudgesUnheard(t *testing.T) { embeddedtest.Virtual(t, testNudgesUnheard) }
 
 func testNudgesUnheard(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 // An Observer receives a consumer's events. Observe is called for one event at
 // a time, on a goroutine of the consumer, and must not block. The observer may
 // keep an event, but must not change it. Events are also logged to
-// [Config.Logger]; those that repeat fast are logged only now and then. A panic in
-// Observe is logged, and later events still arrive.
+// [Config.Logger], with a rate limit for frequent events. A panic in Observe is
+// logged, and later events still arrive.
 type Observer interface {
 	Observe(e Event)
 }
@@ -41,7 +41,7 @@ type Event interface{ event() }
 // RebalanceBegan says that the member is about to join a new generation of its group.
 type RebalanceBegan struct {
 	Generation int32  // the generation that is ending; -1 before the first join
-	Cause      string // the kind of reason; docs/monitoring.md lists them
+	Cause      string // the category of the reason; docs/monitoring.md lists the values
 	Reason     string // the reason as free text
 }
 
@@ -93,7 +93,8 @@ type CallbackBlocked struct {
 	Left time.Duration
 }
 
-// CommitReturned reports the result of a commit, automatic or not, and how long it took. Offsets that are committed in a transaction are not reported.
+// CommitReturned reports the result and duration of an automatic or manual
+// commit. Offsets that are committed in a transaction are not reported.
 type CommitReturned struct {
 	// Context is the context that the application passed to the commit. Use it
 	// only for its values, such as a trace, because it may already be done. It
@@ -150,9 +151,9 @@ type PollerSlow struct {
 	Held      time.Duration // the time since Poll returned the records
 }
 
-// PartitionBlocked says that a limit has kept a partition from starting records
-// for 10 s, or for StuckAfter if that is shorter. It occurs only with
-// [Config.Workers].
+// PartitionBlocked says that a partition cannot pass more records to the
+// workers, because a limit is reached. It is reported after 10 s, or after
+// StuckAfter if that is shorter. It occurs only with [Config.Workers].
 type PartitionBlocked struct {
 	Partition strategy.TopicPartition
 	// Limit is the setting that was reached: "MaxPending", "PartitionBuffer",
@@ -293,13 +294,14 @@ type SignalMissing struct {
 	Generation int32
 	Signal     string
 	Topics     []string // topics that have no values
-	Partly     []string // topics whose missing partitions got the average value
+	Partly     []string // topics in which unmeasured partitions were given the average value
 	Members    []string // members that have no value
 	Err        error    // the cause, if there was an error
 }
 
-// SentinelTrouble says that no sentinel is guarding the member. A nil Err means
-// that the member is guarded again. See [Config.Sentinel].
+// SentinelTrouble says that no [Sentinel] process is ready to send LeaveGroup
+// if the member crashes. A nil Err means that the sentinel works again. See
+// [Config.Sentinel].
 type SentinelTrouble struct{ Err error }
 
 // GroupTrouble is a problem with the membership that does not end Run, such as a

@@ -18,14 +18,15 @@ import (
 type Parallel struct {
 	// Key returns the ordering key of a record, or nil if it needs no order. It
 	// runs on the partition's goroutine, and must return the same key on every
-	// member. A panic ends Run. Nil: the record's key.
+	// member. A panic ends Run. The default is the record's key.
 	Key func(m *Message) []byte
 	// Unordered lets any records be handled at the same time.
 	Unordered bool
 	// MaxPending bounds each partition's unfinished records: waiting, in a
-	// handler, or deferred. [Config.PartitionBuffer] bounds their bytes. With
-	// more than 1,000, the finished offsets may not fit in a commit's metadata,
-	// and a move may repeat records. 0: 1,000, or Workers if that is more.
+	// handler, or deferred. [Config.PartitionBuffer] bounds their bytes. If
+	// MaxPending exceeds 1,000, the list of finished offsets may not fit in a
+	// commit's metadata. The partition's next owner may then repeat records.
+	// The default is 1,000, or Workers if that is more.
 	MaxPending int
 }
 
@@ -88,8 +89,9 @@ func (c *Config) checkWorkers() error {
 	return errors.Join(errs...)
 }
 
-// keyOf returns the ordering key of m. original is an unmodified copy of m.
-// keyOf clones the result of Key, which may reuse a buffer.
+// keyOf returns the ordering key of m. The argument original is an unmodified
+// copy of m. keyOf clones the result of p.Key, because that function may reuse
+// a buffer.
 func (p *Parallel) keyOf(s *sink, m, original *Message) (key []byte, err error) {
 	switch {
 	case p.Unordered:

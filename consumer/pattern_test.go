@@ -26,7 +26,8 @@ func create(t *testing.T, cluster *embedded.Cluster, topic embedded.Topic) {
 	}
 }
 
-// patternConfig subscribes to all tenant topics except the dead ones.
+// patternConfig subscribes to the topics that start with "tenant-" and do not
+// end in "-dead".
 func patternConfig(cluster *embedded.Cluster) consumer.Config {
 	cfg := config(cluster.Addrs(), "g")
 	cfg.Pattern = consumer.Pattern{Match: []string{"tenant-.*"}, Exclude: []string{".*-dead"}}
@@ -144,7 +145,8 @@ func testPatternMatchesNothing(t *testing.T) {
 	b.closes()
 }
 
-// Beside the pattern, Topics lists excluded, internal and missing topics.
+// Config.Topics can add topics that the pattern does not select: excluded,
+// internal and missing topics.
 func TestPatternBesideTopics(t *testing.T) { embeddedtest.Virtual(t, testPatternBesideTopics) }
 
 func testPatternBesideTopics(t *testing.T) {
@@ -200,7 +202,7 @@ func testRefreshTopics(t *testing.T) {
 	}
 }
 
-// TestRefreshTopicsEndsWithRun has brokers that do not answer.
+// RefreshTopics returns when Run ends, even if the brokers do not respond.
 func TestRefreshTopicsEndsWithRun(t *testing.T) {
 	embeddedtest.Virtual(t, testRefreshTopicsEndsWithRun)
 }

@@ -21,7 +21,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// eager is a configuration with which every rebalance takes all partitions away.
+// eager returns a configuration for the eager protocol, in which every
+// rebalance revokes all partitions.
 func eager(cluster *embedded.Cluster) consumer.Config {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
@@ -95,7 +96,7 @@ func testSeekIsOverWhenItComesBack(t *testing.T) {
 		t.Errorf("the position is %d (%v)", p, err)
 	}
 	commit(11)
-	commit(5) // which changes nothing
+	commit(5) // a lower commit has no effect
 	a.closes()
 	if got := a.handled(); len(got) != 10 {
 		t.Errorf("handled %q", got)
@@ -104,7 +105,8 @@ func testSeekIsOverWhenItComesBack(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@11")
 }
 
-// TestSeekInOnAssignThatFails has OnAssign seek and fail, and succeed without a seek the next time.
+// OnAssign seeks and then fails. Its retry succeeds without a seek, so the
+// first seek must have no effect.
 func TestSeekInOnAssignThatFails(t *testing.T) { embeddedtest.Virtual(t, testSeekInOnAssignThatFails) }
 
 func testSeekInOnAssignThatFails(t *testing.T) {
@@ -176,7 +178,8 @@ func testSeekBackToWhatIsNotKnown(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@0")
 }
 
-// The commit of the new position fails once.
+// After a backward seek, the commit of the new position fails once and must be
+// retried.
 func TestSeekBackIsCommittedAgain(t *testing.T) {
 	embeddedtest.Virtual(t, testSeekBackIsCommittedAgain)
 }
@@ -257,7 +260,8 @@ func testSeekIsHeededAtOnce(t *testing.T) {
 	m.closePolled()
 }
 
-// Records that were held during a Seek are not redelivered after GiveBack.
+// The application calls Seek while it holds polled records. GiveBack must not
+// redeliver those records.
 func TestGiveBackAfterSeek(t *testing.T) { embeddedtest.Virtual(t, testGiveBackAfterSeek) }
 
 func testGiveBackAfterSeek(t *testing.T) {

@@ -38,7 +38,7 @@ func testPause(t *testing.T) {
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.waitRecords(20)
 	refused(t, "a pause", a.Pause(at(0), at(7)))
-	embeddedtest.Produce(t, cluster, "orders", 0, 10) // as nothing was paused
+	embeddedtest.Produce(t, cluster, "orders", 0, 10) // these records arrive, because the failed call paused nothing
 	a.waitRecords(30)
 	for range 2 {
 		if err := a.Pause(at(0)); err != nil {
@@ -150,7 +150,7 @@ func testPauseEndsWithThePartition(t *testing.T) {
 	c.waitRecords(1)
 }
 
-// TestPauseInOnAssign has a partition begin paused.
+// A partition that OnAssign pauses delivers no record until Resume.
 func TestPauseInOnAssign(t *testing.T) { embeddedtest.Virtual(t, testPauseInOnAssign) }
 
 func testPauseInOnAssign(t *testing.T) {
@@ -357,8 +357,8 @@ func (m *member) waitRecordsAndClose(n int) {
 	m.closes()
 }
 
-// The member seeks back and delivers nothing more. The next owner resumes
-// there, although a higher offset had been committed.
+// The member seeks back and delivers nothing more. The next owner resumes at
+// the seek's target, although a higher offset had been committed.
 func TestSeekBackIsCommitted(t *testing.T) {
 	for _, s := range seekers() {
 		embeddedtest.RunVirtual(t, s.way, func(t *testing.T) {
@@ -401,7 +401,8 @@ func testSeekOvertakesCommits(t *testing.T) {
 		t.Fatal(err)
 	}
 	close(release)
-	// The commit is stored before the new position, or not at all.
+	// The commit of offset 9 is either stored before the seek's position is
+	// committed, or rejected.
 	if err := <-asked; err != nil && !strings.Contains(err.Error(), consumer.ErrSought.Error()) {
 		t.Error(err)
 	}
@@ -440,7 +441,9 @@ func testSeekAndManualCommits(t *testing.T) {
 	if s := m.Stats().Partitions[0]; s.Committed != 5 {
 		t.Errorf("%d is committed", s.Committed)
 	}
-	if err := after.Messages[0].Commit(t.Context()); err != nil { // no effect: only the first commit may go back
+	// This commit has no effect. Only the first commit after a seek may lower
+	// the offset.
+	if err := after.Messages[0].Commit(t.Context()); err != nil {
 		t.Error(err)
 	}
 	m.GiveBack()
@@ -535,7 +538,7 @@ func TestPausedAtTheEnd(t *testing.T) {
 				t.Fatal(err)
 			}
 			<-loop.stopped
-			time.Sleep(20 * time.Millisecond) // until it waits for Resume
+			time.Sleep(20 * time.Millisecond) // let the partition's goroutine start waiting for Resume
 			cancel()
 			time.Sleep(20 * time.Millisecond) // time for the partition to continue by mistake
 			close(loop.goesOn)

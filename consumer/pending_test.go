@@ -26,8 +26,8 @@ import (
 
 var heldPartition = strategy.TopicPartition{Topic: "held"}
 
-// holdOffset makes the committed offset of held-0 pending, as an open
-// transaction does.
+// holdOffset makes OffsetFetch report a pending commit for partition 0 of the
+// topic "held", as an open transaction does.
 func holdOffset(c *embedded.Cluster) *kfake.FaultHandle {
 	return c.Fake().Fault(kfake.Fault{
 		Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Partitions: []int32{0},
@@ -36,8 +36,8 @@ func holdOffset(c *embedded.Cluster) *kfake.FaultHandle {
 	})
 }
 
-// heldGroup returns a group that has committed offset 3 of held-0, held-1 and
-// other-0. Each has one more record.
+// heldGroup sets up a group that has committed offset 3 for the partitions
+// "held-0", "held-1" and "other-0". Each partition has one unread record.
 func heldGroup(t *testing.T) (*embedded.Cluster, consumer.Config) {
 	cluster := startCluster(t, embedded.Topic{Name: "held", Partitions: 2, Records: []int{3}},
 		embedded.Topic{Name: "other", Partitions: 1, Records: []int{3}})
@@ -96,7 +96,8 @@ func (h heldHandler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.Consum
 	return nil
 }
 
-// startVia is start for any way of receiving records.
+// startVia is like [start], but receives records through the named API, such as
+// "Poll".
 func startVia(t *testing.T, via string, cfg consumer.Config) (m *member, setups chan int) {
 	if via == "Workers" {
 		cfg.Workers = 2
@@ -275,7 +276,8 @@ func TestLossCancelsDeferredOnAssign(t *testing.T) {
 	})
 }
 
-// While an assignment cannot be completed, another topic is revoked as usual.
+// While the assignment of one topic keeps failing, another topic's partition is
+// still revoked as usual.
 func TestRevocationOvertakesFailingAssignment(t *testing.T) {
 	for _, fault := range []string{"OnAssign", "OffsetFetch"} {
 		t.Run(fault, func(t *testing.T) {
@@ -317,7 +319,9 @@ func TestRevocationOvertakesFailingAssignment(t *testing.T) {
 	}
 }
 
-// An offset that is pending must not hold up one that was refused with it.
+// OffsetFetch is denied for two partitions. When access is restored, one
+// partition's offset is pending in a transaction. That must not delay the other
+// partition.
 func TestPendingOffsetAmongRefusedOnes(t *testing.T) {
 	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
 		var refused atomic.Int32
@@ -348,7 +352,7 @@ func startHeldReader(t *testing.T, cfg consumer.Config, ranges ...consumer.Range
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := newMember(t, "reader", cfg) // only holds the records
+	m := newMember(t, "reader", cfg) // this member never runs; it only collects the reader's records
 	go func() {
 		m.result <- reader.Run(context.WithoutCancel(t.Context()), func(_ context.Context, r *consumer.Message) error {
 			m.noteRecord(r.Topic, r.Partition, r.Offset)
@@ -391,7 +395,8 @@ func TestReaderStartsOtherRangesWithoutCoordinator(t *testing.T) {
 	})
 }
 
-// A prepared partition keeps its preparation while it waits for its offset.
+// After OnPrepare, a partition waits for a pending offset. OnDiscard must not
+// run during that wait.
 func TestPendingOffsetOfPreparedPartition(t *testing.T) {
 	for outcome, ending := range map[string]func(*kfake.FaultHandle, *member){
 		"assign":  func(transaction *kfake.FaultHandle, _ *member) { transaction.Remove() },

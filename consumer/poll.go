@@ -6,7 +6,7 @@ import (
 )
 
 // Poll returns the next records, for an application with its own loop. The
-// argument most limits the number of records. Poll returns as soon as any
+// second argument is the maximum number of records. Poll returns as soon as any
 // record is available, or when ctx ends.
 //
 // The result has one batch per partition, with its records in offset order. The

@@ -144,7 +144,8 @@ func fillLoad(b *testing.B, cluster *embedded.Cluster, partitions, records int) 
 			}
 			request := &sarama.ProduceRequest{Version: 7, RequiredAcks: sarama.WaitForAll, Timeout: 10_000}
 			request.AddBatch("load", p, batch)
-			embeddedtest.Eventually(b, "records are produced", func() bool { // the topic is a new one
+			// retry, because the topic was just created
+			embeddedtest.Eventually(b, "records are produced", func() bool {
 				resp, err := leader.Produce(request)
 				return err == nil && resp.GetBlock("load", p).Err == sarama.ErrNoError
 			})

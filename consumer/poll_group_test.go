@@ -17,9 +17,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A pollGroup has members that poll, pause, seek and give back at random. It
-// checks that each partition continues at the expected offset across owners,
-// and that only one member holds its records at a time.
+// A pollGroup has members that call Poll, Pause, Seek and GiveBack at random.
+// It checks that each partition continues at the expected offset when its owner
+// changes. It also checks that only one member holds a partition's records at a
+// time.
 type pollGroup struct {
 	t       *testing.T
 	cluster *embedded.Cluster
@@ -27,7 +28,7 @@ type pollGroup struct {
 	mu     sync.Mutex
 	next   map[strategy.TopicPartition]int64
 	hand   map[strategy.TopicPartition]string // the member that holds the partition's records
-	calm   bool                               // no more seeks
+	calm   bool                               // if true, members stop pausing and seeking
 	counts map[string]int                     // how often each action happened
 }
 
@@ -182,7 +183,7 @@ func (m *pollMember) giveOut(processed bool) {
 	}
 }
 
-// meddle pauses, resumes and seeks.
+// meddle randomly pauses, resumes or seeks a partition.
 func (m *pollMember) meddle() {
 	g := m.group
 	g.mu.Lock()
@@ -235,7 +236,7 @@ func (g *pollGroup) finished(partitions int32, records int64) bool {
 	return true
 }
 
-// Members join and leave while they poll, pause, seek and give back.
+// Members join and leave while they call Poll, Pause, Seek and GiveBack.
 func TestPollingMembers(t *testing.T) {
 	const partitions, records = 6, 240
 	for seed := range uint64(3) {

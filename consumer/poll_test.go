@@ -264,7 +264,8 @@ func testGiveBack(t *testing.T) {
 		want []int64
 		back bool
 	}{
-		{4, []int64{0, 1, 2, 3}, true}, {2, []int64{0, 1}, true}, {3, []int64{0, 1, 2}, false}, {9, []int64{3}, false}, // what came back is a batch of its own
+		// Poll returns the records from GiveBack in a separate batch.
+		{4, []int64{0, 1, 2, 3}, true}, {2, []int64{0, 1}, true}, {3, []int64{0, 1, 2}, false}, {9, []int64{3}, false},
 		{9, []int64{4, 5, 6, 7, 8, 9}, true}, {5, []int64{4, 5, 6, 7, 8}, false}, {1, []int64{9}, true},
 	} {
 		if got := offsets(step.max); !slices.Equal(got, step.want) {
@@ -311,8 +312,8 @@ func testRevokeWaitsForPoll(t *testing.T) {
 	m.closePolled()
 }
 
-// A member that does not poll during a revocation reports that and loses the
-// partition. It can get the partition back once it polls.
+// A member that does not poll during a revocation reports PollerSlow and loses
+// the partition. It becomes ready again once it polls.
 func TestSlowPoll(t *testing.T) { embeddedtest.Virtual(t, testSlowPoll) }
 
 func testSlowPoll(t *testing.T) {
@@ -323,7 +324,7 @@ func testSlowPoll(t *testing.T) {
 	batch := m.pollOnce(4)[0]
 	go func() { _ = m.Drain(context.WithoutCancel(t.Context())) }()
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitRecords(10) // all of it again
+	b.waitRecords(10) // the new owner gets all records, including the four already polled
 	m.sees("that the poll is slow", func(e consumer.Event) bool {
 		s, ok := e.(consumer.PollerSlow)
 		return ok && s.Partition == at(0) && s.Offset == 0 && s.After >= cfg.RevokeTimeout && s.Held >= s.After
@@ -343,8 +344,8 @@ func testSlowPoll(t *testing.T) {
 	m.closePolled()
 }
 
-// The application stops polling, first with waiting records and then with held
-// ones.
+// The application stops polling twice: first while records wait to be polled,
+// and then while it holds polled records.
 func TestNobodyPolls(t *testing.T) { embeddedtest.Virtual(t, testNobodyPolls) }
 
 func testNobodyPolls(t *testing.T) {
@@ -373,7 +374,7 @@ func testNobodyPolls(t *testing.T) {
 	stuck(2, 1) // records are held
 	m.pollOnce(100)
 	m.Processed()
-	m.becomesReady() // nothing waits, so nobody needs to poll
+	m.becomesReady() // no records are waiting, so the member is ready without a Poll
 	m.closePolled()
 }
 
@@ -404,7 +405,7 @@ func testTwoPolls(t *testing.T) {
 	if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrPolling) {
 		t.Errorf("a second poll returned %v", err)
 	}
-	m.Processed() // changes nothing
+	m.Processed() // has no effect while a Poll is running
 	embeddedtest.Produce(t, cluster, "orders", 0, 3)
 	m.waitRecords(3)
 	m.Stop()
@@ -432,14 +433,14 @@ func TestCloseWithRecordsInHand(t *testing.T) { embeddedtest.Virtual(t, testClos
 func testCloseWithRecordsInHand(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.CloseTimeout = 4 * time.Second // the application gets half of it
+	cfg.CloseTimeout = 4 * time.Second // the application gets half of this time to release its records
 	m := readAhead(t, cluster, cfg, 10)
 	m.pollOnce(4)
 	if err := m.Close(); !errors.Is(err, consumer.ErrUnclean) || !strings.Contains(err.Error(), "GiveBack") {
 		t.Errorf("Close returned %v", err)
 	}
 	m.sees("that the poll is slow", func(e consumer.Event) bool { _, ok := e.(consumer.PollerSlow); return ok })
-	m.Processed() // too late, and no harm
+	m.Processed() // has no effect after Close
 	if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) {
 		t.Errorf("a poll returned %v", err)
 	}

@@ -13,35 +13,37 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// A poller is the [delivery] for Poll. Each worker offers a batch, and waits
-// until the application has polled and processed it. Draining, seeking and
-// losing a partition therefore work as they do with handlers.
+// A poller is the [delivery] for Poll. Each partition's worker goroutine makes
+// a batch available, and waits until the application has polled and processed
+// it. Draining, seeking and losing a partition therefore work as they do with
+// handlers.
 type poller struct {
 	consumer *Consumer
 	wake     wait.Signal   // records may be available
 	ended    chan struct{} // closed when workers are to stop waiting for held records
 
 	mu       sync.Mutex
-	polls    uint64       // calls begun plus calls returned: odd during a Poll
+	polls    uint64       // incremented when Poll begins and returns, so it is odd during a Poll
 	returned time.Time    // when the last Poll returned
-	ready    []*offer     // offers with records to take, oldest first
-	held     []*offer     // offers whose records the application holds
-	refills  int          // how many offers are refilling
+	ready    []*offer     // partitions with records for the next Poll, longest waiting first
+	held     []*offer     // partitions whose records the application holds
+	refills  int          // number of workers that are looking for their next buffered batch
 	meter    *meter.Meter // nil if load is not measured
-	holding  meter.Span   // the time for which the application has the held records
+	holding  meter.Span   // measures how long the application holds the polled records
 }
 
-// An offer is the dispatcher of one partition. The poller's lock guards it.
+// An offer makes one partition's records available to Poll. It is guarded by
+// poller.mu.
 type offer struct {
 	*sink
 	poller *poller
 	worker *partition.Worker
 
 	givenBack []Message
-	batch     *fetch.Batch // taken after givenBack; nil outside Dispatch
+	batch     *fetch.Batch // Poll reads it once givenBack is empty; nil outside Dispatch
 	held      []Message    // records of the last Poll, copied so that the application cannot change them
-	spare     *copier      // owns the memory of the copy in held
-	withdrawn bool         // the worker waits for the held records, and offers no more
+	spare     *copier      // owns the memory of the held field's messages
+	withdrawn bool         // Poll gets no more records; the worker waits for held ones to be released
 	refilling bool         // the worker is looking for its next buffered batch
 	listed    bool         // the offer is in poller.ready
 	done      chan struct{}
@@ -74,7 +76,7 @@ func (p *poller) end(*member) error {
 	return nil
 }
 
-// poll is [Consumer.Poll].
+// poll implements [Consumer.Poll].
 func (p *poller) poll(ctx context.Context, limit int) ([]*Batch, error) {
 	p.mu.Lock()
 	if p.polls%2 == 1 {
@@ -122,9 +124,9 @@ func (p *poller) await(ctx context.Context, limit int) ([]*Batch, error) {
 	}
 }
 
-// deliver makes batches of the held records. It calls interceptors without
-// holding the lock. If an interceptor stops a partition, deliver gives all
-// records back.
+// deliver builds the batches that Poll returns. It calls interceptors without
+// holding the lock. If an interceptor stops a partition, deliver marks all of
+// the records as not processed.
 func (p *poller) deliver(taken []*offer) (batches []*Batch) {
 	ok, copies := true, make([][]Message, len(taken))
 	for i, o := range taken {
@@ -153,7 +155,8 @@ func (p *poller) deliver(taken []*offer) (batches []*Batch) {
 	return batches
 }
 
-// takeLocked takes records for the application, and returns their offers.
+// takeLocked reserves up to limit records for the application. It returns the
+// [offer] of each partition that supplied records.
 func (p *poller) takeLocked(limit int) []*offer {
 	from := p.pickLocked(limit)
 	counts := shareOut(limit, from)
@@ -180,15 +183,16 @@ func (p *poller) pickLocked(limit int) (from []*offer) {
 		o := p.ready[0]
 		p.ready[0] = nil
 		p.ready = p.ready[1:]
-		if o.listed = false; !o.Stopped() { // a stopped partition's offer is about to be withdrawn
+		if o.listed = false; !o.Stopped() { // skip a stopped partition; its worker is about to call withdraw
 			from = append(from, o)
 		}
 	}
 	return from
 }
 
-// shareOut divides limit evenly among the offers, but gives no offer more than
-// its available records. len(from) must not exceed limit.
+// shareOut divides the record limit evenly among the partitions, but gives no
+// partition more records than it has available. len(from) must not exceed
+// limit.
 func shareOut(limit int, from []*offer) []int {
 	counts := make([]int, len(from))
 	for open := len(from); open > 0 && limit > 0; {
@@ -243,9 +247,9 @@ func (p *poller) releaseLocked(processed bool) {
 	p.held = p.held[:0]
 }
 
-// Dispatch offers a batch, and returns when all its records are processed. If
-// the worker is stopped or repositioned, Dispatch returns as soon as the
-// application holds none of the records.
+// Dispatch makes a batch available to Poll, and returns when all its records
+// are processed. If the worker is stopped or repositioned, Dispatch returns as
+// soon as the application holds none of the records.
 func (o *offer) Dispatch(b *fetch.Batch) bool {
 	o.poller.mu.Lock()
 	o.batch = b
@@ -268,7 +272,8 @@ func (o *offer) Dispatch(b *fetch.Batch) bool {
 	}
 }
 
-// withdraw ends the offer, and waits for its held records.
+// withdraw stops Poll from returning more of the batch's records. It then waits
+// until the application releases the records that it holds.
 func (o *offer) withdraw() {
 	p := o.poller
 	p.mu.Lock()
@@ -310,8 +315,9 @@ func (o *offer) Changed() {
 
 func (*offer) QueuesWhilePaused() bool { return true }
 
-// Oldest counts records as in flight between two Polls, if they are held or
-// ready to be polled. Each Poll counts as a new attempt.
+// Oldest returns the partition's oldest record in flight. Between two calls of
+// Poll, a record counts as in flight if it is held or ready to be polled. Each
+// Poll counts as a new attempt.
 func (o *offer) Oldest() partition.Call {
 	p := o.poller
 	p.mu.Lock()
@@ -334,7 +340,8 @@ func (o *offer) available() int {
 	return o.batch.Len()
 }
 
-// listLocked lets Poll take from the offer, if it has records that may be taken.
+// listLocked adds o to the poller's ready list, if o has records that Poll may
+// return.
 func (o *offer) listLocked() {
 	if !o.listed && !o.withdrawn && o.available() > 0 && !o.Paused() && !o.Repositioned() {
 		o.listed = true

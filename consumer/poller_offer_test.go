@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// newOffer returns an offer with held and given-back records, and no goroutine.
-// It is not its partition's dispatcher, so the test says when it learns of a change.
+// newOffer returns an [offer] with two records that the application holds, and
+// two that it has given back. The offer has no goroutine and is not registered
+// as the partition's dispatcher, so only the test calls its Changed method.
 func newOffer(t *testing.T, p *poller) *offer {
 	t.Helper()
 	s := &sink{Partition: &partition.Partition{}}
@@ -20,7 +21,7 @@ func newOffer(t *testing.T, p *poller) *offer {
 	return o
 }
 
-// Held records are given back at each moment of a pause, a seek or a stop.
+// The application calls GiveBack at each stage of a pause, a seek or a stop.
 func TestGiveBackDuringChanges(t *testing.T) {
 	seek := func(o *offer) { o.Seek(partition.AtOffset(70), 1) }
 	for _, test := range []struct {
@@ -29,7 +30,7 @@ func TestGiveBackDuringChanges(t *testing.T) {
 		available int
 		listed    bool
 		picked    int
-		released  bool // the worker goes on
+		released  bool // the partition's worker stops waiting
 	}{
 		{"nothing", func(*offer) {}, 4, true, 1, false},
 		{"paused", func(o *offer) { o.Pause(true) }, 4, false, 0, false},
@@ -43,7 +44,7 @@ func TestGiveBackDuringChanges(t *testing.T) {
 		test.change(o)
 		p.release(false)
 		if !o.Repositioned() {
-			o.Changed() // changes nothing
+			o.Changed() // must have no effect without a seek
 		}
 		released := len(o.done) > 0
 		if o.available() != test.available || o.listed != test.listed ||

@@ -56,14 +56,15 @@ func testReadAheadOutOfRange(t *testing.T) {
 	}
 	b := start(t, "b", cfg, nil)
 	b.sees("an offset that is out of range", func(e consumer.Event) bool { _, ok := e.(consumer.OffsetOutOfRange); return ok })
-	a.polls("the round", func() bool { return a.Stats().State != "stable" }) // so that a stops after this record
+	// Wait for the rebalance, so that member a stops after its current record.
+	a.polls("the round", func() bool { return a.Stats().State != "stable" })
 	close(gate)
 	b.waitOwned(1)
 	onceEach(t, 100, a, b)
 }
 
-// A member prefetches an announced partition and then drains, which cancels the
-// move.
+// A member prefetches a partition that is about to move to it. The member then
+// drains, which cancels the move and must stop the prefetching.
 func TestReadAheadEnds(t *testing.T) { embeddedtest.Virtual(t, testReadAheadEnds) }
 
 func testReadAheadEnds(t *testing.T) {

@@ -16,7 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A warmUp records each partition's preparations and what ended them.
+// A warmUp records each partition's OnPrepare, OnDiscard and OnAssign calls,
+// and why each OnPrepare ended.
 type warmUp struct {
 	mu    sync.Mutex
 	calls map[strategy.TopicPartition][]string
@@ -102,7 +103,7 @@ func prepareGroup(t *testing.T) (*embedded.Cluster, consumer.Config, *member) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.HeartbeatInterval, cfg.CommitInterval, cfg.TopicInterval = 0, 0, 0
 	if brokerAssigns(t) {
-		cfg.HandOver.After = 5 * time.Second // moves do not wait for OnPrepare
+		cfg.HandOver.After = 5 * time.Second // under the consumer protocol, moves do not wait for OnPrepare
 	}
 	a := start(t, "a", cfg, nil)
 	a.waitOwned(4)
@@ -110,7 +111,7 @@ func prepareGroup(t *testing.T) (*embedded.Cluster, consumer.Config, *member) {
 }
 
 func TestPrepareWhileOldOwnerProcesses(t *testing.T) {
-	for _, warm := range []time.Duration{0, 2 * time.Second, 90 * time.Second} { // the last exceeds RebalanceTimeout
+	for _, warm := range []time.Duration{0, 2 * time.Second, 90 * time.Second} { // 90 s exceeds RebalanceTimeout
 		embeddedtest.RunVirtual(t, warm.String(), func(t *testing.T) {
 			cluster, cfg, a := prepareGroup(t)
 			began := make(chan time.Time, 4)

@@ -20,8 +20,9 @@ var prepareWrappers = map[string]func(callbacks.Callbacks) callbacks.Callbacks{
 	},
 }
 
-// moveFour moves four partitions to a member that prepares one at a time, within
-// five seconds. It returns how many values were used.
+// moveFour moves four partitions to a member that prepares one partition at a
+// time, with a PrepareTimeout of five seconds. It returns the number of
+// partitions whose prepared state was used.
 func moveFour(t *testing.T, wrapper string, prepare func(context.Context) error) int32 {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 8})
 	cfg := config(cluster.Addrs(), "g", "orders")

@@ -41,7 +41,8 @@ func (o *obstacle) refuse(key kmsg.Key, err *kerr.Error) {
 	o.remove = o.cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: -1}).Remove
 }
 
-// overcome checks that ready names the obstacle, and is nil once that is removed.
+// overcome waits until the ready function's error contains each of the words.
+// It then removes the obstacle, and waits until the function returns nil.
 func (o *obstacle) overcome(t *testing.T, ready func() error, words ...string) {
 	t.Helper()
 	defer func() {
@@ -118,7 +119,7 @@ func TestNotReadyWithoutProgress(t *testing.T) {
 			if err != nil || !errors.Is(r.Ready(), consumer.ErrNotRunning) {
 				t.Fatal(err, r.Ready())
 			}
-			go func() { _ = r.Run(t.Context(), o.handle) }() // Close returns the same
+			go func() { _ = r.Run(t.Context(), o.handle) }() // Close returns the same error
 			o.overcome(t, r.Ready, c.words...)
 			if err := r.Close(); err != nil || !errors.Is(r.Ready(), consumer.ErrNotRunning) {
 				t.Error(err, r.Ready())
@@ -174,7 +175,7 @@ func testReaderIsNotReadyBeforeItReads(t *testing.T) {
 		t.Fatal(err)
 	}
 	o.refuse(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress)
-	go func() { _ = r.Run(t.Context(), o.handle) }() // Close returns the same
+	go func() { _ = r.Run(t.Context(), o.handle) }() // Close returns the same error
 	defer r.Close()
 	embeddedtest.Eventually(t, "a reason",
 		func() bool { return strings.Contains(fmt.Sprint(r.Ready()), "start offset of orders-0") })

@@ -11,13 +11,13 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 )
 
-// A Range says which partitions of a topic a [Reader] reads, from where and to
-// where.
+// A Range selects partitions of a topic for a [Reader], and sets where reading
+// starts and ends.
 type Range struct {
 	Topic string // required
-	// Partitions lists the partitions to read. Nil means all partitions. With
-	// nil and a range that has no end, the reader also reads partitions that
-	// are added later, from their beginning.
+	// Partitions lists the partitions to read. Nil means all partitions. If
+	// Partitions is nil and the range has no end, partitions that are added
+	// later are read too, from their beginning.
 	Partitions []int32
 	// From is where to begin. The zero value is the committed offset of
 	// [ReaderConfig.Group], or else the earliest record. An offset beyond the end
@@ -36,7 +36,7 @@ type End struct {
 	Time time.Time
 }
 
-// To is a kind of [End].
+// The To type says how an [End] is specified, such as by offset or by time.
 type To int
 
 // Kinds of [End].
@@ -81,7 +81,7 @@ func (e End) Check() error {
 	return nil
 }
 
-// check rejects a range that is invalid for any topic.
+// check does the validation that needs no topic metadata.
 func (r *Range) check() error {
 	wrong := func(partition int32, err error) error {
 		return &RangeError{Topic: r.Topic, Partition: partition, Err: fmt.Errorf("%w: %w", ErrRange, err)}

@@ -58,8 +58,8 @@ func NewReader(cfg ReaderConfig) (*Reader, error) {
 // error occurs. If you cancel ctx or call Close before a range is read to its
 // end, the error is [ErrIncomplete], together with the context's cause.
 //
-// The error may also come from the last commit, or be [ErrUnclean]. After Run has
-// returned, no handler is running, except those that ErrUnclean reports.
+// The error may also come from the last commit, or be [ErrUnclean]. After Run
+// has returned, no handler is running, unless the error wraps ErrUnclean.
 //
 // If no broker responds in the first ten seconds, Run returns an error that
 // says why. Once a broker has responded, Run keeps retrying through any outage.

@@ -157,7 +157,7 @@ func testReaderOutOfRange(t *testing.T) {
 }
 
 // The log's last records are deleted while earlier ones are handled. A range
-// that ends there still completes.
+// that ends among the deleted records still completes.
 func TestReaderEndsBehindWhatIsGone(t *testing.T) {
 	for name, to := range map[string]consumer.End{"now": now, "offset": toOffset(8)} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
@@ -253,7 +253,7 @@ func TestReaderIncomplete(t *testing.T) {
 	}
 }
 
-// A reader that is stopped before it starts is incomplete too.
+// Run also returns ErrIncomplete if the reader is stopped before it starts.
 func TestReaderStoppedBefore(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
 	for _, test := range []struct {

@@ -44,7 +44,8 @@ func readerConfig(brokers []string, ranges ...consumer.Range) consumer.ReaderCon
 	}
 }
 
-// A reading is a reader under test. It records its hooks, records and events.
+// The reading type is a Reader under test. It keeps a list of its hook calls,
+// handled records and events.
 type reading struct {
 	*consumer.Reader
 	t      *testing.T
@@ -113,7 +114,7 @@ func read(t *testing.T, cfg consumer.ReaderConfig, h consumer.Handler) *reading 
 	return r
 }
 
-// ends waits until Run has returned.
+// The ends method waits until Run has returned.
 func (r *reading) ends() error {
 	r.t.Helper()
 	select {
@@ -125,7 +126,8 @@ func (r *reading) ends() error {
 	}
 }
 
-// completes waits for Run, which must have read all ranges to their ends.
+// The completes method waits for Run to return, and checks that all ranges were
+// read to their ends.
 func (r *reading) completes() {
 	r.t.Helper()
 	if err := r.ends(); err != nil {
@@ -150,7 +152,7 @@ func (r *reading) noted() []string {
 	return slices.Clone(r.log)
 }
 
-// wants checks that a partition's handled offsets are [first, last).
+// The wants method checks that a partition's handled offsets are [first, last).
 func (r *reading) wants(partition string, first, last int64) {
 	r.t.Helper()
 	want := []int64{}
@@ -170,7 +172,8 @@ func (r *reading) awaits(what string, is func() bool) {
 	embeddedtest.Eventually(r.t, what, is)
 }
 
-// told says whether an event was observed.
+// told reports whether the reader has emitted an event of type E that matches
+// the predicate.
 func told[E consumer.Event](r *reading, is func(E) bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -180,7 +183,7 @@ func told[E consumer.Event](r *reading, is func(E) bool) bool {
 	})
 }
 
-// timed appends records with the times given to a partition.
+// timed appends one record to a partition for each of the timestamps.
 func timed(t *testing.T, c *embedded.Cluster, topic string, partition int32, times ...time.Time) {
 	t.Helper()
 	for _, at := range times {
@@ -254,8 +257,8 @@ func testReaderEndsInTheFuture(t *testing.T) {
 	}
 }
 
-// Without an end, a reader follows new records and reports when it has caught
-// up.
+// If a range has no end, the reader keeps reading new records, and reports when
+// it has caught up.
 func TestReaderFollows(t *testing.T) { embeddedtest.Virtual(t, testReaderFollows) }
 
 func testReaderFollows(t *testing.T) {
@@ -301,8 +304,9 @@ func testReaderBatches(t *testing.T) {
 	}
 }
 
-// The test queries readers and commits while they start, run and stop. Nothing
-// may race, and each commit must return even without a deadline.
+// The test calls Progress, CaughtUp and Commit while a reader starts, runs and
+// stops. There must be no data race, and each commit must return even without a
+// deadline.
 func TestReaderAskedMeanwhile(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{200}})
 	offsets := map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: 3}, at(9): {Offset: 1}}

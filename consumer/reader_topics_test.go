@@ -183,8 +183,8 @@ func testReaderFollowsLeaders(t *testing.T) {
 	r.wants("orders-1", 0, 1000)
 }
 
-// If the leader returns no records below its reported log end, they were
-// compacted away.
+// A fetch below the log's end returns no records. The reader must treat the
+// missing offsets as compacted away.
 func TestReaderPassesOverWhatIsGone(t *testing.T) {
 	embeddedtest.Virtual(t, testReaderPassesOverWhatIsGone)
 }
@@ -248,7 +248,9 @@ func testReaderStalls(t *testing.T) {
 	}
 }
 
-// transact writes records to partition 0 in a transaction, and ends it; a nil end leaves it open.
+// transact writes records to partition 0 in a transaction. It then calls the
+// end function to commit or abort. If that function is nil, the transaction
+// stays open.
 func transact(t *testing.T, c *embedded.Cluster, id, topic string, records int, end func(sarama.SyncProducer) error) {
 	t.Helper()
 	conf := c.Config("shop")
@@ -339,7 +341,8 @@ func TestReaderLatestCommitted(t *testing.T) {
 	}
 }
 
-// Offsets are committed, found again, and refused while the group has members.
+// A reader commits offsets, and the next reader resumes from them. Commits fail
+// while the group has members.
 func TestReaderCommits(t *testing.T) { embeddedtest.Virtual(t, testReaderCommits) }
 
 func testReaderCommits(t *testing.T) {

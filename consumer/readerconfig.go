@@ -29,17 +29,18 @@ type ReaderConfig struct {
 
 	// Group is a group id under which the reader commits and fetches offsets,
 	// without joining the group. Kafka allows such commits only while the group
-	// has no members; see [ErrGroupHasMembers]. "": no commits.
+	// has no members; see [ErrGroupHasMembers]. If Group is empty, the reader
+	// does not commit.
 	Group string
 	// Commits says whether the reader or the application commits. It applies
 	// only if Group is set.
 	Commits CommitMode
-	// CommitInterval is the time between automatic commits. 0: 1 s
+	// CommitInterval is the time between automatic commits. The default is 1 s.
 	CommitInterval time.Duration
 
 	// OutOfRange says where to resume when the offset to read is not in the
-	// log. The reader always reports such an offset. If a log is truncated
-	// before the end of a range, Run ends instead.
+	// log. With any value, the reader reports an [OffsetOutOfRange] event. If a
+	// log is truncated before the end of a range, Run ends instead.
 	OutOfRange OutOfRange
 
 	// Batch says when RunBatches delivers a batch. A range that has reached its
@@ -59,18 +60,19 @@ type ReaderConfig struct {
 	OnDeleted func(at strategy.TopicPartition)
 
 	// StuckAfter is how long a handler call may take before it is reported as
-	// stuck. 0: 5 min
+	// stuck. The default is 5 min.
 	StuckAfter time.Duration
-	// StalledAfter works like [Config.StalledAfter]. 0: 30 s
+	// StalledAfter works like [Config.StalledAfter]. The default is 30 s.
 	StalledAfter time.Duration
 	// CloseTimeout limits the total time for shutdown, including handlers and
-	// the last commit. 0: 30 s
+	// the last commit. The default is 30 s.
 	CloseTimeout time.Duration
-	// TopicInterval is the time between metadata refreshes. 0: 10 s
+	// TopicInterval is the time between metadata refreshes. The default is 10
+	// s.
 	TopicInterval time.Duration
 
-	PartitionBuffer int64 // bytes prefetched for one partition. 0: 4 MiB
-	Buffer          int64 // bytes prefetched for all partitions together. 0: 256 MiB
+	PartitionBuffer int64 // bytes prefetched for one partition; the default is 4 MiB
+	Buffer          int64 // bytes prefetched for all partitions together; the default is 256 MiB
 
 	Observer Observer     // receives events; may be nil
 	Logger   *slog.Logger // nil: slog.Default()
@@ -79,7 +81,8 @@ type ReaderConfig struct {
 	// Consumer.Fetch.Default is how many bytes of a partition one fetch asks
 	// for. The reader copies the settings. [SaramaError] lists which fields are
 	// used and which are rejected. In Consumer.Group, only ResetInvalidOffsets
-	// applies. Nil: Sarama's defaults, with the newest version.
+	// applies. If the field is nil, Sarama's defaults apply, with the newest
+	// version.
 	Sarama *sarama.Config
 }
 

@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A readerRun wires the parts of a [Reader] together, for one Run.
+// A readerRun holds and connects the components of a [Reader] for one call of
+// Run.
 type readerRun struct {
 	runner
 	topics  *topics.Static
@@ -34,8 +35,8 @@ type readerRun struct {
 	failure error // why Run ends
 }
 
-// newReaderRun builds a run without connecting to a broker. If it succeeds, the
-// caller must call run.
+// newReaderRun builds a [readerRun] without connecting to a broker. If it
+// succeeds, the caller must call the run method.
 func newReaderRun(ctx context.Context, reader *Reader, deliver handlerDelivery) (*readerRun, error) {
 	r := &readerRun{}
 	if err := r.init(reader.base, r.fetchReported); err != nil {
@@ -126,14 +127,15 @@ func (r *readerRun) callback(f func(strategy.TopicPartition)) func(*partition.Pa
 	}
 }
 
-// fetchReported ignores the errors that come from our own disconnect.
+// fetchReported handles a report from the fetcher. It ignores errors caused by
+// the reader closing its own connections.
 func (r *readerRun) fetchReported(report fetch.Report) {
 	if r.gate.Cause() == nil && r.ranges.Report(report) {
 		r.observeFetch(report)
 	}
 }
 
-// run is [Reader.Run].
+// run implements [Reader.Run].
 func (r *readerRun) run(ctx context.Context) error {
 	defer r.close()
 	defer r.cancelHandlers(nil)
@@ -207,8 +209,9 @@ func (r *readerRun) firstFailure() error {
 	return r.failure
 }
 
-// awaitHandlers cancels the handlers that exceed their share of CloseTimeout.
-// With a group, half is kept for the last commit.
+// awaitHandlers waits for the handlers, and cancels them if they exceed their
+// share of CloseTimeout. If the reader has a Group, half of CloseTimeout is
+// reserved for the last commit.
 func (r *readerRun) awaitHandlers() error {
 	done, grace := r.ranges.Done(), min(shutdown.Grace, r.cfg.CloseTimeout/4)
 	share := r.cfg.CloseTimeout - grace

@@ -16,7 +16,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// blocking returns a handler that waits.
+// blocking returns a handler that blocks until release is closed or its context
+// ends.
 func blocking(release <-chan struct{}) consumer.Handler {
 	return func(ctx context.Context, _ *consumer.Message) error {
 		select {
@@ -143,7 +144,7 @@ func testReadyAfterADeletion(t *testing.T) {
 	m := start(t, "a", config(cluster.Addrs(), "g", "orders", "gone"), nil)
 	m.waitOwned(2)
 	deleteTopic(t, cluster, "gone")
-	m.sees("the trouble", func(e consumer.Event) bool { // from the fetcher or the watcher, whichever is first
+	m.sees("the trouble", func(e consumer.Event) bool { // A fetch or a metadata refresh may notice the deletion first.
 		r, ok := e.(consumer.ReadTrouble)
 		_, missing := e.(consumer.TopicMissing)
 		return missing || ok && r.Partition.Topic == "gone" && r.Err != nil

@@ -18,15 +18,15 @@ import (
 // A rebalanceReporter turns the loop's rebalances into events and trace lines.
 type rebalanceReporter struct {
 	member   *member
-	trace    *trace.Writer // nil for none
+	trace    *trace.Writer // nil if Config.Trace is not set
 	byBroker bool          // the broker assigned in the last rebalance; used only by the event loop
 
 	mu        sync.Mutex
 	callbacks []trace.Callback // callbacks that returned since the last rebalance ended
 }
 
-// A rebalanceFollower is a [delivery] that follows the member's rebalances. Its
-// methods run on the event loop, and must not block.
+// A rebalanceFollower is a [delivery] that is notified of the member's
+// rebalances. Its methods run on the event loop, and must not block.
 type rebalanceFollower interface {
 	rebalanceBegan()
 	rebalanceEnded(*loop.Rebalance)

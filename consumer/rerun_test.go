@@ -15,11 +15,12 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// Each test that starts a member is in one of these tables. The function init
-// fills them, because the tests refer back to them.
+// Each test that starts a member must be in one of these tables. The tests
+// refer to the tables, so the init function fills them to avoid an
+// initialization cycle.
 var (
 	bothProtocols []func(*testing.T)
-	oneProtocol   map[string][]func(*testing.T) // by the reason
+	oneProtocol   map[string][]func(*testing.T) // keyed by the reason why the tests run under only one protocol
 )
 
 // TestConsumerProtocol runs tests again with only Config.GroupProtocol changed.
@@ -57,7 +58,7 @@ func init() {
 		// Hand-over.
 		TestHandOver, TestCloseHandsOver, TestHandOverSlowRevoke, TestReadAhead, TestPrepareInterrupted,
 		TestPrepareThatFails, TestPrepareThatIgnoresItsContext, TestCloseInPrepare,
-		// All others, by name.
+		// All other tests, in alphabetical order.
 		TestAskedWhileItBegins, TestBatchIsDeliveredWhenFullOrDue, TestBatchLimitsNeedRunBatches,
 		TestBatchOfSeveralFetchesIsSplit, TestBatchSizes, TestBatchesFitPartitionBuffer,
 		TestBrieflyPendingOffsetKeepsAssignmentWhole, TestBrokerThatIsBehind, TestBrokerTroubleIsTold,
@@ -158,7 +159,8 @@ func brokerAssigns(t *testing.T) bool {
 	return embeddedtest.Protocol(t) != ""
 }
 
-// runnable drops the case "eager" under the consumer protocol, which has none.
+// runnable drops the case "eager" under the consumer protocol, which has no
+// eager rebalancing.
 func runnable[T any](t *testing.T, cases map[string]T) map[string]T {
 	if brokerAssigns(t) {
 		delete(cases, "eager")
@@ -166,10 +168,11 @@ func runnable[T any](t *testing.T, cases map[string]T) map[string]T {
 	return cases
 }
 
-// heartbeats are those of both group protocols.
+// heartbeats lists the heartbeat request keys of both group protocols.
 var heartbeats = []kmsg.Key{kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat}
 
-// keyFor returns the request that does the work of JoinGroup or Heartbeat in a test.
+// keyFor returns ConsumerGroupHeartbeat if the test uses the consumer protocol.
+// Under the classic protocol, it returns the given key.
 func keyFor(t *testing.T, classic kmsg.Key) kmsg.Key {
 	if brokerAssigns(t) {
 		return kmsg.ConsumerGroupHeartbeat

@@ -12,15 +12,17 @@ import (
 )
 
 const (
-	// failingTime is how long a record may fail before that counts against
-	// readiness, unless StuckAfter is shorter.
+	// failingTime is how long a record may keep failing before Ready returns an
+	// error. StuckAfter applies instead if it is shorter.
 	failingTime = 10 * time.Second
 	// cancelSpread is how long to wait for Run's context to be cancelled, after
 	// a handler has seen the cancellation of a related context.
 	cancelSpread = 10 * time.Millisecond
 )
 
-// next is [FailurePolicy.next], except for errors that are not the record's fault.
+// next returns the action for a handler's error. It follows
+// [FailurePolicy.next], unless the error is due to a seek, a revocation or
+// shutdown.
 func (s *sink) next(err error, attempt, retries int) (step, time.Duration) {
 	f := &s.cfg.Failure
 	switch next, delay := f.next(err, attempt, retries); {
@@ -119,7 +121,7 @@ func (s *sink) retry(
 }
 
 // giveUp dead-letters the record, skips it or ends Run, after the last attempt
-// has failed. With several messages, it ends Run.
+// has failed. If original holds more than one message, giveUp always ends Run.
 func (s *sink) giveUp(err error, attempt int, original []Message) bool {
 	f := &s.cfg.Failure
 	stop := f.Then == ThenStop
@@ -143,8 +145,9 @@ func (s *sink) giveUp(err error, attempt int, original []Message) bool {
 	return !stop
 }
 
-// callReset calls the functions of [callbacks.Assignment.OnReset]. It retries
-// them as often as a handler, and then ends Run.
+// callReset calls the functions registered with [callbacks.Assignment.OnReset].
+// A failed call gets as many retries as a failed handler. If the last retry
+// fails, Run ends.
 func (s *sink) callReset(f callbacks.ResetFunc, r callbacks.Reset) bool {
 	s.Progress.Begin(r.Next)
 	defer s.Progress.Idle()
@@ -183,8 +186,8 @@ func (r *runner) retryOrStop(key any, err *HandlerError, attempt *int) (delay ti
 	return delay, true
 }
 
-// backOff waits before a retry, with nothing in flight. A seek ends the wait. It
-// returns false if the partition is stopped.
+// backOff waits before a retry. During the wait, no record counts as in flight.
+// A seek ends the wait. backOff returns false if the partition is stopped.
 func (s *sink) backOff(delay time.Duration) bool {
 	defer s.Progress.Begin(s.Progress.InFlight())
 	s.Progress.Idle()
@@ -210,8 +213,9 @@ func (s *sink) handlerError(err error, original []Message) *HandlerError {
 	return &HandlerError{Partition: s.At, Offset: original[0].offset, Records: len(original), Err: err}
 }
 
-// retrying reports a failure that will be retried, and records a readiness
-// problem under key. The caller must clear that problem.
+// The retrying method reports a failure that will be retried. It also stores
+// the failure in r.problems under key, so that Ready can report it. The caller
+// must clear that entry.
 func (r *runner) retrying(key any, err *HandlerError, attempt int) {
 	r.problems.Set(key, min(r.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: retrying without success: %w", err))
 	r.failed(err, attempt, "retry")

@@ -66,9 +66,9 @@ func testRoundsSeeTheSame(t *testing.T) {
 	})
 }
 
-// A member joins during a measurement of the old group. The leader cancels that
-// measurement and measures for the new assignment. No trial run may delay the
-// assignment.
+// A member joins while the leader measures signals for the old membership. The
+// leader cancels that measurement, and measures again for the new assignment.
+// No trial run of the assignor may delay the assignment.
 func TestNoTryBeforeAPlan(t *testing.T) { embeddedtest.Virtual(t, testNoTryBeforeAPlan) }
 
 func testNoTryBeforeAPlan(t *testing.T) {
@@ -101,7 +101,8 @@ func testNoTryBeforeAPlan(t *testing.T) {
 	}
 }
 
-// A watched assignor counts its calls for a group with one member.
+// The watched type is an assignor that counts its calls for a group with one
+// member.
 type watched struct {
 	*spy
 	tries atomic.Int64
@@ -114,8 +115,9 @@ func (w *watched) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	return w.spy.Assign(ctx, g)
 }
 
-// The first assignor always hangs, so a fallback assigns. The chain gets only
-// one trial run.
+// The first assignor always hangs, so its fallback computes the assignment. The
+// leader must stop its periodic trial runs of the assignors after the first
+// trial.
 func TestTriesOfAChainThatHangs(t *testing.T) { embeddedtest.Virtual(t, testTriesOfAChainThatHangs) }
 
 func testTriesOfAChainThatHangs(t *testing.T) {
@@ -151,7 +153,8 @@ func (s *stuck) Assign(context.Context, *strategy.Group) (strategy.Assignment, e
 	return strategy.Assignment{}, nil
 }
 
-// Generations that go by while OnAssign runs are each reported, in order, with their own reason and partitions.
+// Several rebalances finish while OnAssign runs. Each is reported in order,
+// with its own reason and partitions.
 func TestGenerationsDuringCallback(t *testing.T) {
 	embeddedtest.Virtual(t, testGenerationsDuringCallback)
 }

@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// inOrder checks that the records of each partition were handled in order, without a gap, each once.
+// inOrder checks that each partition's records were handled in order, without
+// gaps or repeats.
 func inOrder(t *testing.T, records []string) {
 	t.Helper()
 	next := map[string]int64{}
@@ -87,7 +88,8 @@ func testRun(t *testing.T) {
 	}
 }
 
-// TestMembersComeAndGo has partitions that stay with their member while others move, no record lost and none handled twice.
+// As members join and leave, only the partitions that move are revoked. No
+// record is lost or handled twice.
 func TestMembersComeAndGo(t *testing.T) { embeddedtest.Virtual(t, testMembersComeAndGo) }
 
 func testMembersComeAndGo(t *testing.T) {
@@ -117,7 +119,7 @@ func testMembersComeAndGo(t *testing.T) {
 	if unique := slices.Compact(slices.Clone(got)); len(got) != 120 || len(unique) != 120 {
 		t.Errorf("%d records were handled, %d of them different; want 120", len(got), len(unique))
 	}
-	if log := a.noted(); len(log) != 4 { // all; minus three; minus one; minus two
+	if log := a.noted(); len(log) != 4 { // one assignment of six partitions; revocations of three, one and two
 		t.Errorf("the callbacks of a: %q", log)
 	}
 }
@@ -171,12 +173,14 @@ func testHandlerOutlivesTheDrain(t *testing.T) {
 	})
 	stuck := <-entered
 	a.waitRecords(5 + 2)
-	if err := a.Rejoin("to see it"); err != nil && !brokerAssigns(t) { // nothing moves, nothing happens
+	// This rebalance moves no partition, so the stuck handler does not matter
+	// yet.
+	if err := a.Rejoin("to see it"); err != nil && !brokerAssigns(t) {
 		t.Error(err)
 	}
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 	b.waitOwned(1)
-	if b.Owned()[0].Partitions[0] == 1 { // then the hanging one stayed: have everything move
+	if b.Owned()[0].Partitions[0] == 1 { // member a kept the stuck partition, so drain a to move it
 		if err := a.Drain(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -344,7 +348,8 @@ func TestHandlerFails(t *testing.T) {
 	})
 }
 
-// TestNothingIsCommittedPastAnUnprocessedRecord has a handler that hangs until the member is closed.
+// A handler hangs until Run's context is cancelled. Its record must not be
+// committed.
 func TestNothingIsCommittedPastAnUnprocessedRecord(t *testing.T) {
 	embeddedtest.Virtual(t, testNothingIsCommittedPastAnUnprocessedRecord)
 }

@@ -24,7 +24,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// none is an offset that is not known.
+// The constant none stands for an unknown offset.
 const none = partition.NoOffset
 
 // A runner holds the parts that a [member] and a [readerRun] have in common, for
@@ -35,10 +35,10 @@ type runner struct {
 	events *queue      // calls the observer
 	fail   func(error) // ends Run
 
-	runContext context.Context // the context passed to Run; it ends before its children do
+	runContext context.Context // the context passed to Run; it ends before the contexts derived from it
 	closing    func() bool     // reports whether shutdown was asked for
 
-	conf     *sarama.Config // dials through gate, and records metrics in registry
+	conf     *sarama.Config // dials through the gate field, and records metrics in the registry field
 	gate     *conn.Gate
 	registry *conn.Registry
 	brokers  *conn.Directory
@@ -149,7 +149,8 @@ func (r *runner) connect(ctx context.Context, fetchMetadata func(context.Context
 	return nil
 }
 
-// slowConnect is how long the first connection may be silent before that is logged.
+// slowConnect is how long the first connection may go without a response before
+// a warning is logged.
 const slowConnect = 2 * time.Second
 
 // connectFailed logs the first failure to reach a broker. Run keeps trying.
@@ -160,14 +161,15 @@ func (r *runner) connectFailed(err error) {
 	})
 }
 
-// disconnect breaks all connections. It closes the fetcher first, which would
-// otherwise report unreachable brokers.
+// disconnect closes all connections. It closes the fetcher first, so that the
+// fetcher does not report the brokers as unreachable.
 func (r *runner) disconnect() {
 	r.fetcher.Close()
 	r.gate.Shut(ErrNotRunning)
 }
 
-// close releases everything, and gives the observer a moment to catch up.
+// close releases all resources, and waits briefly for the observer to receive
+// the queued events.
 func (r *runner) close() {
 	r.disconnect()
 	r.metadata.Close()
@@ -204,7 +206,7 @@ func (r *runner) observeRepeated(key string, e Event) {
 	r.notify(e)
 }
 
-// logRepeated logs a message that may come very often.
+// logRepeated logs a message with a rate limit.
 func (r *runner) logRepeated(level slog.Level, message string, args ...any) {
 	if omitted, ok := r.logLimit(message).Allow(); ok {
 		r.log.Log(context.Background(), level, message, append(args, omitted...)...)

@@ -27,8 +27,8 @@ type (
 	claim   = sarama.ConsumerGroupClaim
 )
 
-// A scripted handler records what it is called for. Without a consume function
-// it waits for the claim's end.
+// The scripted type is a Sarama handler that records its calls. If its consume
+// field is nil, ConsumeClaim only waits for the claim to end.
 type scripted struct {
 	setup, cleanup func(session)
 	consume        func(session, claim)
@@ -52,7 +52,8 @@ func (h *scripted) transcript() string {
 }
 
 func (h *scripted) call(name string, f func(session), s session) error {
-	// Check first: a test may stop the member as soon as it sees the call.
+	// Check the session before recording the call, because a test may stop the
+	// member as soon as it sees the call.
 	if s.MemberID() == "" || s.GenerationID() < 1 || (s.Context().Err() != nil) != (name == "cleanup") {
 		h.note("member %q, generation %d, context %v", s.MemberID(), s.GenerationID(), s.Context().Err())
 	}
@@ -72,7 +73,7 @@ func (h *scripted) ConsumeClaim(s session, c claim) error {
 		h.consume(s, c)
 	}
 	h.note("claim %s-%d from %d", c.Topic(), c.Partition(), from)
-	for range c.Messages() { // until it is closed
+	for range c.Messages() { // discard records until the channel is closed
 	}
 	if h.claimEnded != nil {
 		h.claimEnded()
@@ -80,7 +81,8 @@ func (h *scripted) ConsumeClaim(s session, c claim) error {
 	return nil
 }
 
-// A bench is a group of one of the two implementations.
+// A bench runs a test group, with either Sarama's ConsumerGroup or this
+// package's Consumer.
 type bench struct {
 	t                         *testing.T
 	cluster                   *embedded.Cluster
@@ -95,7 +97,7 @@ func (b *bench) config(id string) *sarama.Config {
 	return conf
 }
 
-// join starts a member. Range orders the members by name.
+// join starts a member. The range assignor orders the members by the given id.
 func (b *bench) join(id string, h *scripted) (leave func()) {
 	conf := b.config(id)
 	var run func() error
@@ -137,7 +139,7 @@ func (b *bench) join(id string, h *scripted) (leave func()) {
 	result := make(chan error, 1)
 	go func() { result <- run() }()
 	leave = sync.OnceFunc(func() {
-		_ = stop() // run returns the same
+		_ = stop() // run returns the same error
 		if err := <-result; err != nil {
 			b.t.Error(err)
 		}
@@ -153,7 +155,8 @@ func (b *bench) assignor() strategy.Assignor {
 	return rangeassign.Assignor{}
 }
 
-// await waits until a handler's transcript has a text so many times.
+// await waits until the handler's transcript contains text at least the given
+// number of times.
 func (b *bench) await(h *scripted, text string, times int) {
 	b.t.Helper()
 	defer func() {
@@ -280,7 +283,7 @@ func TestSaramaMarksAgree(t *testing.T) {
 	}
 }
 
-// Member b has the partition, loses it to a, and gets it back.
+// Member "b" owns the partition, gives it up to member "a", and gets it back.
 func TestSaramaSessionsAgree(t *testing.T) {
 	t.Parallel()
 	onBoth(t, func(t *testing.T, b *bench) {
@@ -298,8 +301,9 @@ func TestSaramaSessionsAgree(t *testing.T) {
 		}
 		other := &scripted{}
 		if b.cooperative && !b.ours {
-			// Keep b from starting the second round before a has finished the
-			// first. Otherwise a would miss its empty assignment.
+			// Keep member "b" from starting the second rebalance round before
+			// member "a" has finished the first. Without this wait, "a" would
+			// miss its empty assignment.
 			joined, done := context.WithCancel(t.Context())
 			other.setup, h.claimEnded = func(session) { done() }, func() { <-joined.Done() }
 		}
@@ -307,7 +311,8 @@ func TestSaramaSessionsAgree(t *testing.T) {
 		b.await(h, "claim", 1)
 		otherLeaves := b.join("a", other)
 		b.await(other, "claim", 1)
-		// Sarama's cooperative Setup runs before the partition comes. Ours waits for it.
+		// In a cooperative group, Sarama calls Setup before the partition is
+		// assigned. SaramaHandler delays Setup until the partition arrives.
 		if got := other.transcript(); strings.HasPrefix(got, "setup []") != (b.cooperative && !b.ours) {
 			t.Errorf("the member that joins: %s", got)
 		}

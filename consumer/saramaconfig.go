@@ -17,7 +17,8 @@ import (
 // clientID is the default client id, which brokers use in logs and quotas.
 const clientID = "assignkit"
 
-// A SaramaError names fields of [Config.Sarama] that differ from Sarama's default and cannot be honoured.
+// A SaramaError lists unsupported fields of [Config.Sarama] that were changed
+// from Sarama's defaults.
 //
 // These fields are honoured:
 //
@@ -123,8 +124,8 @@ func refused(s, zero *sarama.Config) error {
 	return nil
 }
 
-// checkVersion defaults to the newest Kafka version, and rejects one that is
-// too old for this consumer.
+// checkVersion sets s.Version to the newest Kafka version if it is unset. It
+// rejects a version that is too old for this consumer.
 func checkVersion(s, zero *sarama.Config) error {
 	if s.Version == zero.Version {
 		s.Version = sarama.MaxVersion

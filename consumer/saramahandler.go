@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A SaramaGroup runs a handler that was written for a sarama.ConsumerGroup. It is made by [SaramaHandler].
+// A SaramaGroup runs a handler that was written for a sarama.ConsumerGroup.
+// Create one with [SaramaHandler].
 type SaramaGroup struct {
 	handler    sarama.ConsumerGroupHandler
 	between    *func() // a pointer keeps the type comparable
@@ -49,10 +50,11 @@ type SaramaGroup struct {
 // revoked and the last marks are committed. Config.Callbacks are called as well,
 // before Setup and after Cleanup.
 //
-// Setup does not run for partitions that a cooperative session gains later. State
-// that it loaded is then missing, or stale for a partition that has come back. Load
-// such state in OnAssign. Without an OnAssign, the first such partition causes a
-// warning; see [SaramaGroup.AllowLateClaims].
+// Setup does not run for partitions that a cooperative session gains later. Any
+// state that Setup loads is therefore missing for a new partition, and stale
+// for a partition that has come back. Load such state in OnAssign. Without an
+// OnAssign, the first such partition causes a warning; see
+// [SaramaGroup.AllowLateClaims].
 //
 // Each partition's ConsumeClaim runs on its own goroutine, until the partition
 // is revoked or lost or Run ends. The Messages channel is then closed, and the
@@ -73,9 +75,10 @@ type SaramaGroup struct {
 // [CommitManual], or if Sarama's AutoCommit is turned off, only Commit commits
 // them.
 //
-// ResetOffset moves a mark back, even below the committed offset. So does a
-// truncation of the log. Marks of unclaimed partitions and of ended sessions are
-// ignored. Revocation.Positions is empty, as only marks say what was processed.
+// ResetOffset lowers the marked offset, even below the committed offset. A log
+// truncation lowers it too. Offsets that are marked for an unclaimed partition,
+// or in a session that has ended, are ignored. Revocation.Positions is empty,
+// because only the marked offsets show which records were processed.
 //
 // # Failures
 //
@@ -107,8 +110,8 @@ func (g *SaramaGroup) BetweenSessions(f func()) *SaramaGroup {
 	return &own
 }
 
-// AllowLateClaims returns a group whose handler is known to cope with partitions
-// that arrive after Setup. They then cause no warning.
+// AllowLateClaims returns a group that logs no warning when a partition is
+// assigned after Setup. Use it if the handler can process such partitions.
 func (g *SaramaGroup) AllowLateClaims() *SaramaGroup {
 	own := *g
 	own.lateClaims = true
@@ -131,7 +134,9 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 	cfg := c.cfg
 	provided, ok := g.handler.(session.Provided)
 	if !ok {
-		if cfg.Sarama != nil && cfg.defaultAssignors { // an explicit range strategy looks like the default
+		// If the application chose Sarama's range strategy, that choice cannot
+		// be distinguished from Sarama's default.
+		if cfg.Sarama != nil && cfg.defaultAssignors {
 			cfg.Logger.Warn("the strategy range of Config.Sarama is not used; the member offers cooperative-sticky",
 				"fix", "set Config.Assignors, or use package saramagroup")
 		}
@@ -155,7 +160,8 @@ func hasOnAssign(cb callbacks.Callbacks) bool {
 	return true
 }
 
-// A saramaDelivery connects sessions to a member.
+// A saramaDelivery passes a member's records to the sessions of a Sarama
+// handler.
 type saramaDelivery struct {
 	*session.Run
 	autoCommit bool // marked offsets are committed automatically
@@ -177,11 +183,13 @@ func (d saramaDelivery) bind(m *member) {
 	})
 }
 
-// retryClaim applies the failure policy to a ConsumeClaim, and waits for its retry.
-// It returns false if Run ends or ctx does.
+// retryClaim applies the failure policy to a failed ConsumeClaim call, and
+// waits until the retry is due. It returns false if Run or ctx ends first.
 func (m *member) retryClaim(ctx context.Context, key any, f session.Failure, tries *int) bool {
 	if errors.Is(f.Err, context.Canceled) || errors.Is(f.Err, sarama.ErrSessionConsumeClaimExited) {
-		// ConsumeClaim may watch a context that ends before the claim's.
+		// ConsumeClaim may have seen another context end just before the
+		// claim's context does. Wait briefly before treating the error as a
+		// failure.
 		if !wait.Sleep(ctx, cancelSpread) || m.closing() {
 			return false
 		}

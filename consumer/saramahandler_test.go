@@ -25,7 +25,8 @@ import (
 // saramaHandlerMember runs a Sarama handler in a member, and records its calls.
 type saramaHandlerMember struct {
 	*member
-	accept  func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim, *sarama.ConsumerMessage) error // nil: marks
+	// accept handles each message. If it is nil, every message is marked.
+	accept  func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim, *sarama.ConsumerMessage) error
 	setup   func(sarama.ConsumerGroupSession) error
 	cleanup func(sarama.ConsumerGroupSession) error
 	claims  atomic.Int32 // running ConsumeClaim calls
@@ -163,7 +164,8 @@ func testSaramaHandlerConsumesAll(t *testing.T) {
 	}
 }
 
-// TestSaramaHandlerRebalances has partitions move between two members of a cooperative group: claims that stay go on, in the same session.
+// Partitions move between two members of a cooperative group. The claims of
+// partitions that do not move keep running, in the same session.
 func TestSaramaHandlerRebalances(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerRebalances) }
 
 func testSaramaHandlerRebalances(t *testing.T) {
@@ -207,7 +209,7 @@ func testSaramaHandlerRebalances(t *testing.T) {
 	}
 }
 
-// TestSaramaHandlerEager has a session for each generation.
+// In an eager group, each generation has its own session.
 func TestSaramaHandlerEager(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerEager) }
 
 func testSaramaHandlerEager(t *testing.T) {
@@ -244,7 +246,7 @@ func testSaramaHandlerMarks(t *testing.T) {
 		case 3:
 			s.MarkOffset("orders", 0, 4, "")
 		case 5:
-			s.MarkOffset("orders", 0, 2, "lower") // is ignored
+			s.MarkOffset("orders", 0, 2, "lower") // a lower offset is ignored
 			s.MarkOffset("orders", 7, 2, "not claimed")
 			s.MarkOffset("other", 0, 2, "")
 		}
@@ -256,7 +258,7 @@ func testSaramaHandlerMarks(t *testing.T) {
 		t.Errorf("of ten records the fourth was marked, and %d committed", got)
 	}
 
-	// A mark can be taken back, also below what is committed.
+	// ResetOffset can lower the marked offset, even below the committed offset.
 	slow := config(cluster.Addrs(), "g", "orders")
 	slow.CommitInterval = time.Hour
 	b := saramaHandlerNew(t, "b", slow)
@@ -281,7 +283,8 @@ func testSaramaHandlerMarks(t *testing.T) {
 	}
 }
 
-// TestSaramaHandlerCommitsByItself turns automatic commits off, as Sarama's configuration does.
+// With Sarama's AutoCommit turned off, only the session's Commit method commits
+// offsets.
 func TestSaramaHandlerCommitsByItself(t *testing.T) {
 	embeddedtest.Virtual(t, testSaramaHandlerCommitsByItself)
 }
@@ -458,7 +461,7 @@ func testSaramaHandlerSetup(t *testing.T) {
 		return nil
 	}
 	b.cleanup = func(s sarama.ConsumerGroupSession) error {
-		s.MarkOffset("orders", 0, 1, "") // counts still
+		s.MarkOffset("orders", 0, 1, "") // an offset marked in Cleanup is still committed
 		return nil
 	}
 	b.accept = func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim, *sarama.ConsumerMessage) error {
@@ -472,8 +475,8 @@ func testSaramaHandlerSetup(t *testing.T) {
 	}
 }
 
-// ConsumeClaim does not return on revocation, either with a record in flight or
-// without any.
+// ConsumeClaim does not return when its partition is revoked. The test runs
+// with and without a record in flight.
 func TestSaramaHandlerOutlivesTheDrain(t *testing.T) {
 	for _, records := range []int{0, 5} {
 		embeddedtest.RunVirtual(t, fmt.Sprintf("%d records", records), func(t *testing.T) {
@@ -501,7 +504,8 @@ func TestSaramaHandlerOutlivesTheDrain(t *testing.T) {
 				t.Errorf("Cleanup did not wait: %q", log)
 			}
 			close(h.release) // the handler's late mark is ignored
-			// A loss ends the session. After a cooperative revocation it goes on.
+			// Losing a partition ends the session, but a cooperative revocation
+			// does not.
 			m.wait("Cleanup", func() bool { return slices.Contains(m.log, "cleanup 1") == (records > 0) })
 			m.sees("its return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
 			if err := errors.Join(b.close(), m.Close(), <-result); err != nil {
@@ -531,8 +535,9 @@ func (h saramaHandlerStuck) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama
 	return nil
 }
 
-// A partition returns while its old ConsumeClaim still runs. The new claim
-// waits for the old one, whose marks are ignored.
+// A partition is assigned again while its old ConsumeClaim call still runs. The
+// new call waits for the old call to return. Offsets that the old call marks
+// are ignored.
 func TestSaramaHandlerComesBack(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerComesBack) }
 
 func testSaramaHandlerComesBack(t *testing.T) {
@@ -569,7 +574,8 @@ func testSaramaHandlerComesBack(t *testing.T) {
 	}
 }
 
-// saramaHandlerLate does not return from the first claim of a partition until it is released, and marks offset 9 then.
+// saramaHandlerLate blocks in each partition's first ConsumeClaim until the
+// release channel is closed. It then marks offset 9.
 type saramaHandlerLate struct {
 	*saramaHandlerMember
 	release chan struct{}
@@ -586,12 +592,13 @@ func (h *saramaHandlerLate) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama
 		<-h.release
 		s.MarkOffset("orders", c.Partition(), 9, "")
 	}
-	for range c.Messages() { // none comes
+	for range c.Messages() { // the topic is empty, so this only waits for the claim to end
 	}
 	return nil
 }
 
-// TestSaramaHandlerCancelled ends the context of Run: claims end, marks are committed, and Close can be called in a ConsumeClaim.
+// Cancelling Run's context ends the claims and commits the marked offsets. The
+// test also checks that ConsumeClaim can call Close.
 func TestSaramaHandlerCancelled(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerCancelled) }
 
 func testSaramaHandlerCancelled(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// setStarts has each partition start in another way.
+// setStarts gives each partition a different kind of start position.
 func setStarts(_ context.Context, a *callbacks.Assignment) error {
 	for p, s := range map[int32]callbacks.Start{
 		0: {From: callbacks.FromOffset, Offset: 3}, 1: {From: callbacks.FromEarliest}, 2: {From: callbacks.FromLatest},
@@ -27,7 +27,7 @@ func setStarts(_ context.Context, a *callbacks.Assignment) error {
 	return nil
 }
 
-// TestSaramaHandlerInitialOffset tells handlers where their partitions start, as OnAssign has decided.
+// A claim's InitialOffset reflects the start position that OnAssign has set.
 func TestSaramaHandlerInitialOffset(t *testing.T) {
 	embeddedtest.Virtual(t, testSaramaHandlerInitialOffset)
 }

@@ -53,9 +53,10 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 // or Close follows at once. With [CommitManual], Seek commits nothing.
 // Committing a message from before the seek fails with [ErrSought].
 //
-// With [Config.Workers], a handler's Seek never skips earlier unfinished records,
-// and may wait for them. A Seek to just after an unfinished record does not repeat
-// the finished ones. docs/workers.md has the rules.
+// With [Config.Workers], a Seek from a handler never skips earlier unfinished
+// records, and may wait for them. If the target is the offset after an
+// unfinished record, records that are already finished are not delivered again.
+// See docs/workers.md for details.
 //
 // Seek works in OnAssign, where it overrides SetStart. If the partition is not
 // owned or is being revoked, the error is a [*callbacks.PartitionError] with

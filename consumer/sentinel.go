@@ -40,8 +40,9 @@ type Guarded struct {
 	Report func(err error)
 }
 
-// A Guard is a sentinel's handle for one member. The consumer calls one method at
-// a time. It reports a panic or runtime.Goexit as [SentinelTrouble], and goes on.
+// A Guard is a sentinel's handle for one member. The consumer calls one method
+// at a time. If a method panics or calls runtime.Goexit, the consumer reports
+// [SentinelTrouble] and keeps running.
 type Guard interface {
 	// Tell sends the sentinel a [Will], which names the member to remove if the
 	// process dies. Tell blocks until delivery of the Will is guaranteed, but
@@ -57,13 +58,15 @@ type Will struct {
 	MemberID    string   // the member to remove; "" for none
 	Coordinator string   // the coordinator's last known host:port; "" if unknown
 	Brokers     []string // where to look for the coordinator, host:port
-	// Peers are the members to nudge, and PeerKey is the key that they accept. See
+	// Peers are the UDP addresses of the members to notify of the rebalance.
+	// PeerKey is the key that those members expect in the notification. See
 	// [Config.Nudge].
 	Peers   []netip.AddrPort
 	PeerKey [8]byte
 }
 
-// A guardian keeps a sentinel up to date. The zero value has no sentinel.
+// A guardian sends the member's current identity to its [Sentinel]. The zero
+// value has no sentinel.
 type guardian struct {
 	runner *runner
 	guard  Guard
@@ -95,7 +98,8 @@ func (g *guardian) call(method string, f func()) {
 	g.failed = err != nil
 }
 
-// update tells the sentinel of a changed identity. It runs on the event loop.
+// update sends the member's new identity to the sentinel. It runs on the event
+// loop.
 func (g *guardian) update(id loop.Identity) {
 	if g.guard == nil {
 		return

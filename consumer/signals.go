@@ -40,15 +40,15 @@ type Signals struct {
 	// Measure lists the application's own signals. A signal named "lag" or
 	// "rate" replaces the built-in signal of that name.
 	Measure []Signal
-	// Interval is the time between two measurements. 0: 30 s, or 1 s if an
-	// assignor uses load signals.
+	// Interval is the time between two measurements. The default is 30 s, or 1
+	// s if an assignor uses load signals.
 	Interval time.Duration
-	// Timeout is how long an assignment waits for a measurement, if earlier values
-	// are missing or too old. 0: 1 s, or a sixth of RebalanceTimeout if that is
-	// less.
+	// Timeout is how long an assignment waits for a measurement, if earlier
+	// values are missing or too old. The default is 1 s, or a sixth of
+	// RebalanceTimeout if that is less.
 	Timeout time.Duration
-	// MaxAge is how long a measured value stays usable. 0: twice Interval, or
-	// 10 s with the default Interval for load signals.
+	// MaxAge is how long a measured value stays usable. The default is twice
+	// Interval, or 10 s with the default Interval for load signals.
 	MaxAge time.Duration
 	// HoldDown is the minimum time between two rebalances that signals trigger.
 	// The time doubles after each such rebalance that does not settle the
@@ -56,8 +56,8 @@ type Signals struct {
 	// worst member's lag has grown by half. If a member's measured utilisation
 	// is 1.3 or more, the wait is only 2 s, up to four times in a row. If
 	// HoldDown is negative, signals never trigger a rebalance, but other
-	// rebalances still use them. 0: 5 min, or 3 s if an assignor uses load
-	// signals.
+	// rebalances still use them. The default is 5 min, or 3 s if an assignor
+	// uses load signals.
 	HoldDown time.Duration
 }
 
@@ -82,8 +82,9 @@ type Signal struct {
 	Members func(ctx context.Context, members []strategy.Member) (map[string]float64, error)
 }
 
-// These defaults apply with load signals. They are shorter, because measured
-// load tells an assignor whether a move is really needed.
+// These defaults apply if an assignor uses load signals. They are shorter than
+// the usual defaults, because measured load shows whether a partition really
+// needs to move.
 const loadInterval, loadMaxAge, loadHoldDown = time.Second, 10 * time.Second, 3 * time.Second
 
 // validate fills in the defaults, which depend on the rebalance timeout and on

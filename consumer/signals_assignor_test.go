@@ -14,8 +14,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A spy is an assignor that records its input. It gives each partition, heaviest
-// first by one signal, to the least loaded member. Without the signal it is sticky.
+// A spy is an assignor that records its input. It uses one signal as the
+// partitions' weights. Starting with the heaviest, it gives each partition to
+// the least loaded member. If the signal is missing, it uses the sticky
+// assignor.
 type spy struct {
 	weighs string
 
@@ -51,7 +53,7 @@ func (s *spy) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	return strategy.Cooperative(sharing{s.weighs}).Assign(ctx, g)
 }
 
-// last is the group that was seen last.
+// last returns the input of the latest Assign call.
 func (s *spy) last() *strategy.Group {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +107,7 @@ func (s sharing) Assign(ctx context.Context, g *strategy.Group) (strategy.Assign
 	return answer, nil
 }
 
-// signalConfig makes the leader measure often, with a generous timeout.
+// signalConfig makes the leader measure signals often, with a generous timeout.
 func signalConfig(cluster *embedded.Cluster, s strategy.Assignor, measure ...consumer.Signal) consumer.Config {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Assignors = []strategy.Assignor{s}
@@ -120,7 +122,8 @@ func calm(cfg consumer.Config) consumer.Config {
 	return cfg
 }
 
-// asked counts the rebalances that members have begun because of signals.
+// The asked method counts the rebalances that the member has triggered because
+// of signals.
 func (m *member) asked() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -133,7 +136,8 @@ func (m *member) asked() int {
 	return n
 }
 
-// ends lists the rebalances that have ended. It is called with m.mu held.
+// The ends method returns the member's RebalanceEnded events. The caller must
+// hold m.mu.
 func (m *member) ends() (list []consumer.RebalanceEnded) {
 	for _, e := range m.events {
 		if r, ok := e.(consumer.RebalanceEnded); ok {
@@ -143,7 +147,7 @@ func (m *member) ends() (list []consumer.RebalanceEnded) {
 	return list
 }
 
-// missing waits for a plan that was made without a signal.
+// The missing method waits for a SignalMissing event about the named signal.
 func (m *member) missing(signal string) (found consumer.SignalMissing) {
 	m.t.Helper()
 	m.sees("a plan without "+signal, func(e consumer.Event) bool {

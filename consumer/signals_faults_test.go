@@ -23,7 +23,7 @@ import (
 // Signal functions fail in various ways. The leader reports the cause, and
 // assigns without the signal.
 func TestBadSignals(t *testing.T) {
-	var forever chan struct{} // made by each subtest, as a channel belongs to one bubble
+	var forever chan struct{} // each subtest makes its own, as synctest bubbles cannot share a channel
 	for why, c := range map[string]struct {
 		measure func(ctx context.Context) (map[string][]float64, error)
 		says    string
@@ -140,8 +140,8 @@ func testUnmeasuredSignal(t *testing.T) {
 	a.waitOwned(2)
 }
 
-// One of three brokers does not report its offsets. Its partitions get the
-// average value.
+// One of three brokers does not respond to ListOffsets. Its partitions are
+// given the average lag of the other partitions.
 func TestSilentBroker(t *testing.T) { embeddedtest.Virtual(t, testSilentBroker) }
 
 func testSilentBroker(t *testing.T) {
@@ -277,7 +277,8 @@ func testCommittedOffsetsAreSilent(t *testing.T) {
 	}
 }
 
-// An assignor that hangs in a trial run gets no second trial.
+// If the assignor hangs in one of the leader's periodic trial runs, the leader
+// does not start another trial.
 func TestTriesThatHang(t *testing.T) { embeddedtest.Virtual(t, testTriesThatHang) }
 
 func testTriesThatHang(t *testing.T) {

@@ -34,7 +34,7 @@ func TestLag(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{9, 7, 0}})
 			s := newSpy(strategy.SignalLag)
 			cfg := calm(signalConfig(cluster, s))
-			cfg.Signals.MaxAge = time.Millisecond // so that each plan measures
+			cfg.Signals.MaxAge = time.Millisecond // so that each rebalance measures the lag again
 			cfg.Start = c.start
 			a := start(t, "a", cfg, nil)
 			a.waitOwned(3)
@@ -113,15 +113,15 @@ func testSignalsHaveTheGroupRebalance(t *testing.T) {
 			return false
 		})
 	}
-	settled(2)                                          // 40 and 10, 30 and 20
-	embeddedtest.Produce(t, cluster, "orders", 0, 1000) // 1040, and 30, 20 and 10
+	settled(2)                                          // the members' partitions have lags 40+10 and 30+20
+	embeddedtest.Produce(t, cluster, "orders", 0, 1000) // the best split is now 1040 and 30+20+10
 	a.sees("a rebalance", func(e consumer.Event) bool {
 		r, ok := e.(consumer.RebalanceEnded)
 		return ok && r.Cause == "signals" && r.Leader && strings.HasPrefix(r.Reason, "by count, lag, 1 partitions")
 	})
 	settled(1)
 	embeddedtest.Produce(t, cluster, "orders", 1, 5000)
-	for range 10 { // measurements
+	for range 10 { // wait for ten more measurements
 		<-measured
 	}
 	if n := a.asked() + b.asked(); n != 1 {
@@ -129,7 +129,8 @@ func testSignalsHaveTheGroupRebalance(t *testing.T) {
 	}
 }
 
-// A change of the active partitions triggers a rebalance after one trial run.
+// A change of SignalActive triggers a rebalance after a single trial run of the
+// assignor.
 func TestActive(t *testing.T) { embeddedtest.Virtual(t, testActive) }
 
 func testActive(t *testing.T) {
@@ -194,7 +195,7 @@ func testNothingIsMeasuredInVain(t *testing.T) {
 	if n := calls[1].Load(); n > 0 {
 		t.Errorf("one that does not lead has measured %d times", n)
 	}
-	a.closes() // and b leads
+	a.closes() // member b becomes the leader
 	b.waitOwned(2)
 	embeddedtest.Eventually(t, "the next leader measures", func() bool { return calls[1].Load() > 3 })
 	b.closes()
@@ -257,7 +258,7 @@ func testPlanTakesWhatIsKnown(t *testing.T) {
 	}
 	for round := range 2 {
 		ended(round + 1)
-		synctest.Wait() // a rebalance starts no measurement while the first is still finishing
+		synctest.Wait() // let the previous measurement finish, so that the rebalance can start a new one
 		_ = a.Rejoin("to have a plan")
 	}
 	ended(3)

@@ -11,8 +11,9 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// Finding a time that no record has yet takes two requests. A record that is
-// written between them must not be skipped.
+// If no record is at or after the start time, finding the start offset takes
+// two ListOffsets requests. A record that is written between the requests must
+// not be skipped.
 func TestStartTimeKeepsARecordWrittenMeanwhile(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})

@@ -14,9 +14,10 @@ type Stats struct {
 	Topics     []string // subscribed or matched topics, sorted; do not change the slice
 	Member     string   // the member id; "" while there is none
 	Generation int32    // the generation of the last applied assignment; -1 if none
-	// State is down, discovering, revoking, joining, assigning, syncing, stable,
-	// rediscovering, leaving or ended. It is down before Run and ended after it. A
-	// [Reader] is down, reading or ended.
+	// State is "down", "discovering", "revoking", "joining", "assigning",
+	// "syncing", "stable", "rediscovering", "leaving" or "ended". It is "down"
+	// before Run, and "ended" after Run. The state of a [Reader] is "down",
+	// "reading" or "ended".
 	State string
 
 	Owned      []strategy.TopicPartitions // as [Consumer.Owned] returns it

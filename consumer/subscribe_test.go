@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// modes are the ways in which groups rebalance.
+// modes returns a configuration change for each kind of rebalance.
 func modes() map[string]func(*consumer.Config) {
 	return map[string]func(*consumer.Config){
 		"hand-over":   func(*consumer.Config) {},
@@ -118,7 +118,8 @@ func testSubscribeRefused(t *testing.T) {
 	}
 }
 
-// TestSubscribeInCallback has the subscription change while a callback runs, by that callback and by another goroutine.
+// A callback and another goroutine both call Subscribe while that callback
+// runs.
 func TestSubscribeInCallback(t *testing.T) {
 	for name, mode := range runnable(t, modes()) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
@@ -182,15 +183,16 @@ func testSubscribeConcurrently(t *testing.T) {
 	took := time.Since(began)
 	a.waitPartitions("payments-0")
 	a.waitRecords(2)
-	// Changes are gathered for 100 ms, and a revocation takes a second round.
+	// The consumer combines the changes made within 100 ms. Each revocation
+	// needs a second rebalance round.
 	if n, most := a.Stats().Generation-before, 2*int32(2+took/(100*time.Millisecond)); n > most {
 		t.Errorf("%d rebalances for 33 changes within %v", n, took)
 	}
 	a.closes()
 }
 
-// Members keep changing their subscriptions. Every record of the final topics
-// is read, and only a lost partition may repeat any.
+// Members keep changing their subscriptions while other members join and leave.
+// Every record must be read once, and no partition may be lost.
 func TestSubscribeWhileOthersComeAndGo(t *testing.T) {
 	for name, mode := range runnable(t, modes()) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {

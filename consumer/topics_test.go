@@ -170,8 +170,8 @@ func TestRecreatedTopic(t *testing.T) {
 	}
 }
 
-// The coordinator takes a deleted topic's partitions back before the member's
-// metadata shows why. They are lost all the same, and not revoked.
+// The coordinator unassigns a deleted topic's partitions before the member's
+// metadata shows the deletion. The member must still call OnLost, not OnRevoke.
 func TestDeletionSeenFirstByTheCoordinator(t *testing.T) {
 	for _, off := range []bool{false, true} {
 		embeddedtest.RunVirtual(t, fmt.Sprint("hand-over off=", off), func(t *testing.T) {
@@ -196,8 +196,8 @@ func TestDeletionSeenFirstByTheCoordinator(t *testing.T) {
 	}
 }
 
-// Commits name the topic, so one for a deleted topic can be stored for its
-// successor. The member must not resume there.
+// A commit that identifies a deleted topic by name can be stored for the
+// recreated topic. The member must not resume at that stale offset.
 func TestCommitReachesRecreatedTopic(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})

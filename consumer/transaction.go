@@ -56,8 +56,8 @@ type txnOffsets struct {
 	offsets map[string][]*sarama.PartitionOffsetMetadata
 }
 
-// fill runs on the event loop, so that it sees a consistent member id,
-// generation and ownership.
+// fill sets the fields of t. It runs on the event loop, so that it sees a
+// consistent member id, generation and ownership.
 func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 	failed := commit.Failures{}
 	t.offsets = map[string][]*sarama.PartitionOffsetMetadata{}

@@ -140,7 +140,7 @@ func testWild04and05ContextEndsInARevocation(t *testing.T) {
 	for p := range int32(2) {
 		embeddedtest.Produce(t, cluster, "orders", p, 1)
 	}
-	onceEach(t, 12, a, b) // so all was committed
+	onceEach(t, 12, a, b) // no repeats, so member a committed all its records
 }
 
 // Another client mixed both protocols when it offered eager and cooperative
@@ -252,7 +252,8 @@ func TestWild11CommitSaysThatTheMemberIsOut(t *testing.T) {
 	}
 }
 
-// In another client, a late commit of a lower offset moved the group back.
+// In another client, a late commit of a lower offset rewound the group's
+// committed offset.
 func TestWild13CommitsOvertakeEachOther(t *testing.T) {
 	embeddedtest.Virtual(t, testWild13CommitsOvertakeEachOther)
 }
@@ -329,7 +330,7 @@ func TestWild17CloseAtAnyTime(t *testing.T) {
 	start(t, "stays", config(cluster.Addrs(), "g", "orders"), nil).waitOwned(256)
 	for i := range 12 {
 		m := start(t, fmt.Sprint("goes", i), config(cluster.Addrs(), "g", "orders"), nil)
-		time.Sleep(time.Duration(i*7) * time.Millisecond) // to be in another state each time
+		time.Sleep(time.Duration(i*7) * time.Millisecond) // close each member at a different stage of its join
 		m.closes()
 	}
 }
@@ -383,7 +384,7 @@ func testWild27RebalancesEnd(t *testing.T) {
 	a.waitOwned(32)
 	b.waitOwned(32)
 	before := len(a.noted()) + len(b.noted())
-	for range 20 { // many heartbeats
+	for range 20 { // wait for several heartbeats
 		embeddedtest.Produce(t, cluster, "orders", 0, 1)
 		time.Sleep(10 * time.Millisecond)
 	}

@@ -54,7 +54,7 @@ func testStopIsAfterTheRecordInWork(t *testing.T) {
 	nextBegins(t, cluster, "orders-0@3")
 }
 
-// TestRetryIsCutShort closes a member that waits before it tries a record again.
+// TestRetryIsCutShort closes a member during the backoff before a retry.
 func TestRetryIsCutShort(t *testing.T) { embeddedtest.Virtual(t, testRetryIsCutShort) }
 
 func testRetryIsCutShort(t *testing.T) {
@@ -136,7 +136,7 @@ func testComesBackWhileItsHandlerWorks(t *testing.T) {
 	})
 	<-entered
 	<-entered
-	manual := config(cluster.Addrs(), "g", "orders") // commits nothing, so that the record comes once more
+	manual := config(cluster.Addrs(), "g", "orders") // member b commits nothing, so the record is redelivered
 	manual.Commits = consumer.CommitManual
 	b := start(t, "b", manual, nil)
 	b.waitOwned(1)

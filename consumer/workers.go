@@ -53,7 +53,7 @@ type workerDispatcher struct {
 	blockage blockage
 
 	mu      sync.Mutex
-	failing map[*job]bool // jobs that have a readiness problem
+	failing map[*job]bool // jobs whose failure is recorded for Ready to report
 }
 
 func (d *workerDispatcher) Ledger() *finished.Ledger { return d.ledger }
@@ -71,7 +71,8 @@ func (d *workerDispatcher) Dispatch(b *fetch.Batch) bool {
 	if !d.intercept(messages) {
 		return false
 	}
-	// A copy also keeps the record from holding a whole fetch response in memory.
+	// Copying the record also lets the fetch response be garbage collected
+	// while the record waits.
 	j := &job{workerDispatcher: d, original: new(copier).copy(messages), ticket: ticket, attempt: 1}
 	original := &j.original[0]
 	key, err := d.cfg.Parallel.keyOf(d.sink, m, original)
@@ -83,8 +84,8 @@ func (d *workerDispatcher) Dispatch(b *fetch.Batch) bool {
 	return true
 }
 
-// await waits for a state of the queue. It returns false if the partition is
-// repositioned or stopped first.
+// await blocks until the function reached returns true. It returns false if the
+// partition is repositioned or stopped first.
 func (d *workerDispatcher) await(reached func() bool) bool {
 	for d.reading() && !d.Repositioned() {
 		if reached() {
@@ -116,7 +117,8 @@ func (d *workerDispatcher) Absorb(to callbacks.Start, later func()) bool {
 	return !result.Reposition
 }
 
-// offsetOf returns the offset of a seek, or none.
+// offsetOf returns a seek's target offset. It returns [none] if seek is nil or
+// does not specify an offset.
 func offsetOf(seek *callbacks.Start) int64 {
 	if seek == nil || seek.From != callbacks.FromOffset {
 		return none
@@ -126,7 +128,7 @@ func offsetOf(seek *callbacks.Start) int64 {
 
 func (d *workerDispatcher) Drain() {
 	ctx := d.Handlers
-	if seek := d.Target(); seek != nil { // limit the wait, as an acknowledgement may never come
+	if seek := d.Target(); seek != nil { // limit the wait, as a deferred record may never be acknowledged
 		timeout := d.cfg.RevokeTimeout
 		if seek.From == callbacks.FromLatest || offsetOf(seek) >= max(0, d.Progress.Delivered()) {
 			timeout = min(timeout, shutdown.Grace) // the seek redelivers none of these records
@@ -175,11 +177,12 @@ type job struct {
 	finished bool // guarded by the dispatcher's lock
 }
 
-// Handle gives each call a message of its own, so that a late acknowledgement
-// cannot settle a later call.
+// Handle calls the handler with a new copy of the message. A late
+// acknowledgement from an earlier attempt therefore cannot complete the current
+// attempt.
 func (j *job) Handle(c *pool.Call) error {
 	records := 1
-	if j.called { // a repeat adds to the record's cost
+	if j.called { // the load meter counts a retry's time, but not the record again
 		j.original[0].retries, records = j.original[0].retries+1, 0
 	}
 	m := &j.lend(j.original)[0]
@@ -231,8 +234,8 @@ func (j *job) Finished() {
 	}
 }
 
-// setProblem records a readiness problem for the job, or clears it if err is
-// nil. The message omits the offset, so that Ready lists a common cause only
+// setProblem records the job's failure for Ready to report, or clears it if err
+// is nil. The message omits the offset, so that Ready lists a common cause only
 // once.
 func (j *job) setProblem(err error) {
 	j.mu.Lock()

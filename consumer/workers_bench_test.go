@@ -17,9 +17,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// BenchmarkIdlePartitions measures the CPU time for a record of one busy partition
-// with Workers, alone and beside 999 idle partitions. The records are prefetched.
-// The time includes the broker in this process.
+// BenchmarkIdlePartitions measures the CPU time per record with Workers. It
+// compares one busy partition alone with one busy partition among 999 idle
+// partitions. The records are prefetched. The time includes the in-process
+// broker.
 func BenchmarkIdlePartitions(b *testing.B) {
 	const records = 400_000
 	cluster := embeddedtest.Start(b, embedded.Options{},

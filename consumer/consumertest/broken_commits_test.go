@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 )
 
-// TestCommitsWrongly has wrong offsets, and wrong partitions.
+// TestCommitsWrongly covers callbacks that commit wrong offsets or use wrong
+// partitions.
 func TestCommitsWrongly(t *testing.T) {
 	t.Parallel()
 	revoking := func(commit func(ctx context.Context, c *counter, r *revocation) error) func(*host) subject {
@@ -72,7 +73,7 @@ func TestCommitsWrongly(t *testing.T) {
 	})
 }
 
-// TestCommitsWhatIsLost has an OnLost that commits.
+// TestCommitsWhatIsLost covers an OnLost callback that commits offsets.
 func TestCommitsWhatIsLost(t *testing.T) {
 	t.Parallel()
 	losing := func(lost func(ctx context.Context, c *counter, l *loss) error) func(*host) subject {

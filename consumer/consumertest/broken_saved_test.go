@@ -93,7 +93,7 @@ func TestSavesWrongly(t *testing.T) {
 				}
 			})},
 	})
-	// This is correct with manual commits.
+	// With manual commits, it is correct to save and commit only in OnRevoke.
 	err := manual.Check(spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 		startsAtCommitted(c, f)
 		f.OnRevoke = saveAndCommit(c, true)

@@ -21,13 +21,14 @@ type (
 	options    = consumertest.CallbackOptions
 )
 
-// brief has a short timeout, for callbacks that hang.
+// The brief options have a short timeout, for callbacks that hang.
 var brief = options{Patience: 400 * time.Millisecond}
 
-// manual is for subjects that commit manually.
+// The manual options are for applications that commit their own offsets.
 var manual = options{Commits: consumer.CommitManual}
 
-// A broken is a faulty subject, with the expected rule and part of its message.
+// The broken type is a test case: a faulty application, the rule that it
+// violates, and part of the expected message.
 type broken struct {
 	name, rule, says string
 	options          options
@@ -40,7 +41,8 @@ func check(t *testing.T, list []broken) {
 	}
 }
 
-// checkVirtual is check on virtual time, for subjects with brief patience.
+// checkVirtual is like [check], but runs on virtual time. Use it for cases with
+// a short timeout.
 func checkVirtual(t *testing.T, list []broken) {
 	for _, test := range list {
 		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {

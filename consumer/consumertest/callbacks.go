@@ -30,8 +30,8 @@ type Subject struct {
 	// committed offset, or at the start set by OnAssign, so offsets may repeat.
 	// If Handle is nil, all records count as handled.
 	Handle func(p strategy.TopicPartition, offset int64) error
-	// Close, if set, is called at the end of each sequence. An error is
-	// reported as a fault.
+	// Close, if set, is called at the end of each sequence of callbacks. An
+	// error from Close is reported as a [Fault].
 	Close func() error
 }
 
@@ -49,18 +49,19 @@ type CallbackOptions struct {
 	// Topics lists the topic names to use. The default is orders and payments.
 	Topics []string
 	// Patience is the timeout of each call's context. It is also how long a
-	// call may take to return after its context ends; OnPrepare gets a
-	// fifth of it. The default is five seconds.
+	// call may take to return after its context ends. OnPrepare must return
+	// within a fifth of Patience after its context ends. The default is five
+	// seconds.
 	Patience time.Duration
-	// Seed selects the longer, random sequences. The same seed, including 0,
-	// always gives the same sequences.
+	// Seed seeds the generator of random callback sequences. The same seed,
+	// including 0, always gives the same sequences.
 	Seed uint64
 }
 
 // TestCallbacks checks callbacks with the default [CallbackOptions] and runs
-// one subtest per rule. It calls newSubject for each sequence, and the subjects
-// must not share state. Applications that commit manually should use
-// [Host.Commit].
+// one subtest per rule. It runs many sequences of callbacks, and calls
+// newSubject once for each sequence. The subjects must not share state.
+// Applications that commit manually should use [Host.Commit].
 func TestCallbacks(t *testing.T, newSubject func(h *Host) Subject) {
 	t.Helper()
 	CallbackOptions{}.Test(t, newSubject)

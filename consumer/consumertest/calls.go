@@ -62,7 +62,9 @@ const moment = 50 * time.Microsecond
 // handles records of the other partitions. It returns f's error, a
 // [*panicError], errHung, or errReported if the handler failed.
 func (h *history) callback(s *step, f func(context.Context) error) error {
-	began := time.Now() // before WithTimeout, so that the deadline is never before began + timeout
+	// Read the clock before WithTimeout, so that the deadline is never earlier
+	// than began + timeout.
+	began := time.Now()
 	ctx, interrupt := context.WithCancelCause(context.Background())
 	defer interrupt(nil)
 	timeout := h.patience
@@ -98,7 +100,7 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 	if s.ends != lives {
 		limit = h.patience
 		if s.kind == prepare {
-			limit /= 5 // 1 s by default, which is how long the consumer waits
+			limit /= 5 // 1 s by default, which is how long a real consumer waits for OnPrepare
 		}
 	}
 	timer := time.NewTimer(limit)
@@ -136,9 +138,9 @@ func (h *history) handle(parts []strategy.TopicPartition) error {
 // errReported means that the failure is already recorded as a fault.
 var errReported = errors.New("reported")
 
-// bounded calls one of the Subject's hooks with a timeout. The parameter what
-// names the hook in fault reports. After an error, f may still be running, so
-// do not read its results.
+// bounded calls one of the Subject's hooks with a timeout. The first argument
+// is the hook's name, for fault reports. After an error, f may still be
+// running, so do not read its results.
 func (h *history) bounded(what string, f func() error) error {
 	timer := time.NewTimer(h.patience)
 	defer timer.Stop()

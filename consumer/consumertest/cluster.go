@@ -22,7 +22,7 @@ import (
 // topics.
 type Config struct {
 	Topics  map[string]int32 // topics to create, with their partition counts
-	Brokers int              // default 1; with more, KillCoordinator moves the coordinator
+	Brokers int              // the default is 1; with several, KillCoordinator moves the coordinator
 
 	// Group is the group under test. The default is the group of the first
 	// configuration passed to [Cluster.Prepare].

@@ -24,7 +24,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An application notes what its callbacks are called with, and what it handles.
+// An application is a consumer that records its callbacks and the messages that
+// it handles.
 type application struct {
 	*consumer.Consumer
 
@@ -40,7 +41,7 @@ func (a *application) note(what string, list []topicPartitions) {
 	a.log = append(a.log, strings.Join(slices.Concat([]string{what}, numbers(list)), " "))
 }
 
-// noted returns the calls of callbacks, after the first n.
+// noted returns the recorded callback calls, without the first n.
 func (a *application) noted(n int) []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -296,7 +297,7 @@ func coordinator(t *testing.T, c *consumertest.Cluster) int32 {
 	return broker.ID()
 }
 
-// TestSlow holds commits back until the test lets them go.
+// TestSlow delays commit requests until the test releases them.
 func TestSlow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
@@ -378,7 +379,8 @@ func TestLeftToNobody(t *testing.T) {
 	}
 }
 
-// evenOnly assigns partitions with even numbers and finds nobody eligible for the others.
+// evenOnly assigns the even-numbered partitions. It leaves the odd ones
+// unassigned, with ReasonIneligible.
 type evenOnly struct{}
 
 func (evenOnly) Name() string { return "even-only" }
@@ -404,7 +406,7 @@ func (evenOnly) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 	return a, err
 }
 
-// syncBuffer is text that may be written concurrently.
+// syncBuffer is a text buffer that is safe for concurrent use.
 type syncBuffer struct {
 	mu   sync.Mutex
 	text strings.Builder

@@ -47,7 +47,8 @@ func (c *Cluster) KillCoordinator(t testing.TB) {
 	c.settle(t, what, someone)
 }
 
-// notAmong describes a group member that is missing from members.
+// notAmong returns a message about the first member of g whose id is not in the
+// members map. It returns "" if the map has all ids.
 func notAmong(g *kfake.GroupInfo, members map[string]bool, what string) (missing string) {
 	for _, m := range g.Members {
 		if !members[m.MemberID] {
@@ -107,9 +108,9 @@ func (o *outage) end() {
 	})
 }
 
-// whose returns a request's group and, for membership requests, its member.
-// Commits use separate connections, so a failed commit does not show that the
-// member has noticed the outage.
+// whose returns a request's group id. For membership requests, it also returns
+// the member id. Commits use separate connections, so a failed commit does not
+// show that the member has noticed the outage.
 func whose(r kmsg.Request) (group, member string) {
 	switch r := r.(type) {
 	case *kmsg.JoinGroupRequest:
@@ -133,7 +134,7 @@ func whose(r kmsg.Request) (group, member string) {
 	return "", ""
 }
 
-// A roll is a set of names that may be used concurrently.
+// A roll is a set of names. It is safe for concurrent use.
 type roll struct {
 	mu  sync.Mutex
 	set map[string]bool

@@ -15,18 +15,19 @@ type (
 	topicPartitions = strategy.TopicPartitions
 )
 
-// A tally is what is kept for a partition: how many records were counted, and where the next one is.
+// A tally is one partition's state: the number of records counted, and the next
+// offset.
 type tally struct {
 	n    int
 	next int64
 }
 
-// A counter is an application that counts the records of each partition, and does it right: it saves the offset together with the count and
-// starts there.
+// A counter is a correct application that counts the records of each partition.
+// It saves the offset together with the count, and resumes at the saved offset.
 type counter struct {
 	mu    sync.Mutex
 	kept  map[partition]tally
-	table map[partition]tally // saved
+	table map[partition]tally // the saved state
 	cache map[partition]tally // used only by faulty variants
 	host  *consumertest.Host
 }
@@ -35,7 +36,7 @@ func newCounter(h *consumertest.Host) *counter {
 	return &counter{kept: map[partition]tally{}, table: map[partition]tally{}, cache: map[partition]tally{}, host: h}
 }
 
-// locked calls f while nobody else uses the counter.
+// locked calls f with c.mu held.
 func (c *counter) locked(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -99,7 +100,7 @@ func spoiled(spoil func(c *counter, f *callbacks.Funcs, s *consumertest.Subject)
 	}
 }
 
-// offset makes the argument of a commit.
+// offset returns the map that Commit takes, for one partition.
 func offset(p partition, at int64) map[partition]callbacks.Offset {
 	return map[partition]callbacks.Offset{p: {Offset: at}}
 }

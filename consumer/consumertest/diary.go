@@ -17,7 +17,7 @@ type diary struct {
 	entries []*trace.Rebalance
 }
 
-// A page is an io.Writer that adds one member's trace to a diary.
+// A page is an io.Writer that adds one member's trace lines to a [diary].
 type page struct {
 	diary *diary
 	also  io.Writer // the application's trace writer; may be nil
@@ -26,7 +26,7 @@ type page struct {
 // Write parses and stores one trace line.
 func (p *page) Write(line []byte) (n int, err error) {
 	n = len(line)
-	if p.also != nil { // first, so that the application has the line when Settle returns
+	if p.also != nil { // write here first, so that the application has the line when Settle returns
 		n, err = p.also.Write(line)
 	}
 	for r, err := range trace.Read("trace", bytes.NewReader(line)) {
@@ -40,7 +40,8 @@ func (p *page) Write(line []byte) (n int, err error) {
 	return n, err
 }
 
-// of returns the entries for one generation of a group, in arrival order.
+// The of method returns the trace entries for one generation of a group, in
+// arrival order.
 func (d *diary) of(group string, generation int32) []*trace.Rebalance {
 	d.mu.Lock()
 	defer d.mu.Unlock()

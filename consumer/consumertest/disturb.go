@@ -135,8 +135,8 @@ func (c *Cluster) remove(t testing.TB, group string, members []kfake.GroupMember
 	}
 }
 
-// notLost describes the partitions for which no loss has been traced since
-// mark.
+// notLost returns a message that lists the members' partitions for which OnLost
+// has not run. It checks only the trace entries from index mark on.
 func (c *Cluster) notLost(group string, members []kfake.GroupMember, mark int) (missing string) {
 	c.mu.Lock()
 	prepared := c.prepared

@@ -12,8 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// These callbacks open something for each partition, and forget that partitions can be lost. In a test one calls TestCallbacks, which makes
-// a subtest of each rule.
+// These callbacks open a resource for each partition, but do not close it when
+// the partition is lost. In a test, call TestCallbacks instead, which runs one
+// subtest per rule.
 func ExampleCheckCallbacks() {
 	err := consumertest.CheckCallbacks(func(*consumertest.Host) consumertest.Subject {
 		open := map[strategy.TopicPartition]bool{}
@@ -35,7 +36,7 @@ func ExampleCheckCallbacks() {
 			State: func(p strategy.TopicPartition) (string, bool) { return "", open[p] },
 		}
 	})
-	if fault, ok := errors.AsType[*consumertest.Fault](err); ok { // the first one
+	if fault, ok := errors.AsType[*consumertest.Fault](err); ok { // finds the first fault
 		fmt.Println(fault)
 	}
 	// Output:
@@ -59,8 +60,8 @@ func ExampleCluster() {
 		other := c.Join(t) // half of the partitions are revoked
 		c.Produce(t, consumertest.Record{Topic: "orders", Partition: 3, Key: "alice", Value: "12.50"})
 		c.KillCoordinator(t) // no partition is lost
-		other.Leave(t)       // they come back
-		c.Expire(t)          // all are lost, and come back
+		other.Leave(t)       // the application gets the partitions back
+		c.Expire(t)          // the application loses all partitions, and gets them back
 
 		at := partition{Topic: "orders", Partition: 3}
 		c.Wait(t, "the order is committed", func() bool { return c.Committed(t, "billing")[at].Offset == 1 })

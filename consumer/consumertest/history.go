@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A checker runs many sequences, each on a new subject.
+// A checker runs many sequences of callbacks, each on a new [Subject].
 type checker struct {
 	CallbackOptions
 	newSubject func(h *Host) Subject
@@ -25,8 +25,8 @@ type checker struct {
 }
 
 const (
-	maxFaults = 3 // reported per rule, as one bug fails most sequences
-	maxHangs  = 2 // hung calls after which checking stops
+	maxFaults = 3 // faults reported per rule; one bug usually fails most sequences
+	maxHangs  = 2 // checking stops after this many calls have hung
 )
 
 func newChecker(o CallbackOptions, newSubject func(h *Host) Subject) *checker {
@@ -51,7 +51,8 @@ func (c *checker) all() map[string][]*Fault {
 	return c.found
 }
 
-// playAll plays each sequence with a new subject, until too many calls hang.
+// playAll runs each sequence of callbacks on a new [Subject]. It stops early if
+// too many calls hang.
 func (c *checker) playAll(all iter.Seq[[]step]) {
 	for steps := range all {
 		h := &history{
@@ -92,7 +93,8 @@ func (c *checker) add(f *Fault) {
 	c.found[f.Rule] = append(c.found[f.Rule], f)
 }
 
-// A history is one subject's run through one sequence, with the faults found.
+// A history runs one sequence of callbacks on one [Subject], and collects the
+// rule violations.
 type history struct {
 	checker  *checker
 	host     *Host
@@ -114,7 +116,7 @@ type history struct {
 	mu     sync.Mutex
 	faults []*Fault
 	hung   bool // a call has not returned, so no further calls are made
-	over   bool // finished; later faults come from abandoned calls
+	over   bool // the sequence has ended; any later fault comes from an abandoned call
 }
 
 // play runs the steps on a new subject, and stops at the first fault.
@@ -146,7 +148,7 @@ func (h *history) play(newSubject func(h *Host) Subject, steps []step) {
 		}
 	}
 	if h.subject.Close != nil && !h.hangs() {
-		_ = h.bounded("closing the subject", h.subject.Close) // bounded has reported any error
+		_ = h.bounded("closing the subject", h.subject.Close) // h.bounded has already recorded any error
 	}
 }
 
@@ -179,7 +181,7 @@ func (h *history) hangs() bool {
 	return h.hung
 }
 
-// taken ends the history and returns its faults.
+// taken marks the sequence as ended, and returns the faults that were found.
 func (h *history) taken() []*Fault {
 	h.mu.Lock()
 	defer h.mu.Unlock()

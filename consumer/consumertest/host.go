@@ -27,7 +27,7 @@ type Host struct {
 	committed map[strategy.TopicPartition]int64
 	losing    []strategy.TopicPartition // partitions of the running OnLost
 	refusing  bool
-	denied    map[strategy.TopicPartition]bool // possibly saved but uncommitted, so records may repeat
+	denied    map[strategy.TopicPartition]bool // a commit failed after state may have been saved; records may repeat
 	notes     []note                           // invalid commits
 }
 
@@ -36,7 +36,7 @@ type share struct {
 	floor    int64 // a lower commit would rewind the group
 	start    int64 // the offset at which the member started
 	next     int64 // offset of the next record to handle
-	ceiling  int64 // a higher commit would lose records; includes the record in flight
+	ceiling  int64 // highest commit that loses no record; counts the record in flight as handled
 	delivers bool  // OnAssign has succeeded
 }
 
@@ -72,7 +72,7 @@ func (h *Host) Commit(ctx context.Context, offsets map[strategy.TopicPartition]c
 	return &callbacks.CommitError{Failed: failed}
 }
 
-// commit is called with h.mu held.
+// commit checks and stores one partition's offset. The caller must hold h.mu.
 func (h *Host) commit(p strategy.TopicPartition, offset int64) error {
 	s := h.shares[p]
 	switch {
@@ -99,12 +99,12 @@ func (h *Host) commit(p strategy.TopicPartition, offset int64) error {
 	return nil
 }
 
-// note is called with h.mu held.
+// note records a rule violation. The caller must hold h.mu.
 func (h *Host) note(rule, format string, args ...any) {
 	h.notes = append(h.notes, note{rule, fmt.Sprintf(format, args...)})
 }
 
-// taken returns and clears the notes.
+// taken returns the recorded rule violations, and clears them.
 func (h *Host) taken() []note {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -160,7 +160,7 @@ func (h *Host) deliver(parts []strategy.TopicPartition, starts map[strategy.Topi
 			s.start = start.Offset
 		case callbacks.FromEarliest:
 			s.start = 0
-		case callbacks.FromLatest, callbacks.FromTimestamp: // all records are old
+		case callbacks.FromLatest, callbacks.FromTimestamp: // every record counts as older than the start time
 			s.start = ends[p]
 		case callbacks.FromCommitted:
 		}
@@ -179,8 +179,8 @@ func (h *Host) drop(parts []strategy.TopicPartition) {
 	}
 }
 
-// during makes commits fail as step s requires. Calling it with nil restores
-// normal commits.
+// The during method makes commits fail as step s requires. Calling it with nil
+// restores normal commits.
 func (h *Host) during(s *step) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -246,7 +246,8 @@ func (h *Host) deny(parts []strategy.TopicPartition) {
 	}
 }
 
-// wasDenied returns and clears the mark set by deny.
+// wasDenied reports whether a failed commit was recorded for p, and clears that
+// record.
 func (h *Host) wasDenied(p strategy.TopicPartition) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -77,8 +77,9 @@ func (h *history) state(p strategy.TopicPartition) (text string, ok bool) {
 	return *said, true
 }
 
-// judgeKept checks which partitions have state after a step. If the context has
-// ended, it waits for any callback that a wrapper may have abandoned.
+// judgeKept checks which partitions have state after a step. If the callback's
+// context has ended, a wrapper may have left the callback running, so judgeKept
+// waits for the state to become correct.
 func (h *history) judgeKept(s *step, before map[strategy.TopicPartition]bool, succeeded bool) {
 	if h.subject.State == nil {
 		return
@@ -102,8 +103,8 @@ func (h *history) judgeKept(s *step, before map[strategy.TopicPartition]bool, su
 	}
 }
 
-// wrongly returns the rule that the state violates, a message format and the
-// partition.
+// The wrongly method looks for a partition whose state violates a rule. It
+// returns the rule, a message format and the partition.
 func (h *history) wrongly(s *step, before, after map[strategy.TopicPartition]bool, succeeded bool) (rule, format string, p strategy.TopicPartition) {
 	has := h.host.current()
 	for _, p := range h.all {
@@ -134,8 +135,9 @@ type past struct {
 	text string
 }
 
-// resume replays reassigned partitions up to their earlier offsets, and checks
-// that their state is the same as it was then.
+// resume replays each reassigned partition up to the offset that it had reached
+// before. The application's state must then equal its earlier state at that
+// offset.
 func (h *history) resume(parts []strategy.TopicPartition) {
 	if h.subject.State == nil || h.subject.Handle == nil {
 		return
@@ -166,8 +168,8 @@ func (h *history) resume(parts []strategy.TopicPartition) {
 	}
 }
 
-// work runs between callbacks. It usually handles one record per partition, and
-// then remembers the state.
+// The work method runs between callbacks. It usually handles one record per
+// partition, and then saves the application's state for later comparison.
 func (h *history) work() {
 	parts := h.host.delivering()
 	h.host.tick(parts) // commits all but the last record

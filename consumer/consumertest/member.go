@@ -98,7 +98,8 @@ func (m *Member) handle(_ context.Context, r *consumer.Message) error {
 	return nil
 }
 
-// lives fails the test if the member has ended by itself.
+// The lives method fails the test if the member's Run has returned
+// unexpectedly.
 func (m *Member) lives(t testing.TB) {
 	t.Helper()
 	select {

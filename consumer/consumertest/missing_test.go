@@ -111,7 +111,8 @@ func TestMemberThatCannotJoin(t *testing.T) {
 	}
 }
 
-// TestCallbackThatHangs has the application's callback keep the group from settling.
+// A hanging OnAssign makes Settle time out, and the failure message names the
+// cause.
 func TestCallbackThatHangs(t *testing.T) {
 	t.Parallel()
 	c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Patience: 300 * time.Millisecond})

@@ -12,10 +12,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// preparedSequences yields sequences that include OnPrepare. The short
-// sequences insert each result of [preludes] before each assignment. The random
-// sequences also run other callbacks between a partition's OnPrepare and its
-// OnAssign or OnDiscard.
+// preparedSequences yields sequences of callbacks that include OnPrepare. In
+// the short sequences, each combination of calls from [preludes] directly
+// precedes each assignment. The random sequences also run other callbacks
+// between a partition's OnPrepare and its OnAssign or OnDiscard.
 func preparedSequences(topics []string, seed uint64) iter.Seq[[]step] {
 	return func(yield func([]step) bool) {
 		two := universe(topics[:1], 2)

@@ -19,8 +19,8 @@ import (
 
 type preparation = callbacks.Preparation
 
-// warming is a correct counter whose OnPrepare loads state, until spoil changes
-// it.
+// warming returns a [counter] application whose OnPrepare loads state. The
+// spoil function can add a bug to it.
 func warming(spoil func(c *counter, f *callbacks.Funcs)) func(*host) subject {
 	return spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 		f.OnPrepare = func(_ context.Context, p *preparation) error {
@@ -35,7 +35,8 @@ func warming(spoil func(c *counter, f *callbacks.Funcs)) func(*host) subject {
 	})
 }
 
-// preparedStates gives the PartitionState of states a Prepare that takes time.
+// preparedStates is like [states], but adds a slow Prepare function to the
+// PartitionState.
 func preparedStates(wrap func(callbacks.Callbacks) callbacks.Callbacks) func(*host) subject {
 	return states(0, func(cb callbacks.Callbacks) callbacks.Callbacks {
 		s := cb.(*callbacks.PartitionState[*tally])
@@ -111,13 +112,13 @@ func TestPrepareMistakes(t *testing.T) {
 			})},
 	}
 	for i := range mistakes {
-		mistakes[i].options.Topics = []string{"orders"} // which is faster
+		mistakes[i].options.Topics = []string{"orders"} // a single topic makes the check faster
 	}
 	checkVirtual(t, mistakes)
 }
 
-// TestPrepareSequences checks each partition's calls against the contract, also
-// where failed assignments end a sequence early.
+// TestPrepareSequences checks that each partition's callbacks come in a valid
+// order. This includes sequences that end early because OnAssign fails.
 func TestPrepareSequences(t *testing.T) {
 	legal := regexp.MustCompile(`^((prepare\([^)]*\) discard )|(prepare\([^)]*\) )?assign (revoke|lost) )*$`)
 	embeddedtest.Virtual(t, func(t *testing.T) {

@@ -24,7 +24,8 @@ func (c *Cluster) brokerAssigns() bool {
 	return c.cfg.GroupProtocol == consumer.GroupProtocolConsumer
 }
 
-// noteProtocol learns the protocol of an application that does not use Prepare.
+// noteProtocol detects the group protocol from a request, for an application
+// that does not use [Cluster.Prepare].
 func (c *Cluster) noteProtocol(r kmsg.Request) (kmsg.Response, error, bool) { //nolint:revive // kfake's signature
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -34,8 +35,9 @@ func (c *Cluster) noteProtocol(r kmsg.Request) (kmsg.Response, error, bool) { //
 	return nil, nil, false
 }
 
-// reports checks whether a trace line has the member's current assignment.
-// Under the consumer protocol, the assignment can change within an epoch.
+// The reports function checks whether a trace line has the member's current
+// assignment. Under the consumer protocol, the assignment can change within an
+// epoch.
 func reports(r *trace.Rebalance, m *kfake.GroupMember) bool {
 	return r.Protocol != trace.ProtocolConsumer ||
 		slices.Equal(slices.SortedFunc(callbacks.Each(r.Assigned), strategy.TopicPartition.Compare), assigned(m))

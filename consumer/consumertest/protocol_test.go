@@ -56,12 +56,12 @@ func TestSlowLeave(t *testing.T) {
 	c := cluster(t, 1)
 	end := c.Slow(t, time.Hour, consumertest.LeaveGroup)
 	cfg := billing(t)
-	cfg.HandOver.Off = true // so the group stays settled
+	cfg.HandOver.Off = true // a hand-over would start a rebalance
 	app := run(t, c.Prepare(cfg))
 	c.Settle(t, 1)
 	app.Stop()
 	c.Wait(t, "the partitions are revoked", func() bool { return len(app.noted(0)) == 2 })
-	c.Produce(t, consumertest.Record{Topic: "orders"}) // takes longer than leaving
+	c.Produce(t, consumertest.Record{Topic: "orders"}) // An undelayed request to leave would finish during this call.
 	c.Settle(t, 1)
 	end()
 	c.Settle(t, 0)

@@ -16,7 +16,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/consumertest"
 )
 
-// A shelf stores the tallies of unowned partitions. It can fail every nth call.
+// A shelf is a fake store for each partition's saved state. It can fail every
+// nth call.
 type shelf struct {
 	mu     sync.Mutex
 	saved  map[partition]tally
@@ -34,8 +35,8 @@ func (s *shelf) use(f func()) error {
 	return nil
 }
 
-// states returns a subject that uses a PartitionState and stores its own
-// offsets.
+// The states function returns an application that uses a PartitionState and
+// stores its own offsets.
 func states(faulty int, wrap func(callbacks.Callbacks) callbacks.Callbacks) func(*host) subject {
 	return func(*host) subject {
 		s := &shelf{saved: map[partition]tally{}, faulty: faulty}
@@ -72,7 +73,8 @@ func states(faulty int, wrap func(callbacks.Callbacks) callbacks.Callbacks) func
 	}
 }
 
-// committing is a PartitionState that starts where the group has committed, and commits what it saves.
+// The committing function returns an application that resumes at the group's
+// committed offsets. It commits whenever it saves its state.
 func committing(*host) subject {
 	s := &shelf{saved: map[partition]tally{}}
 	state := &callbacks.PartitionState[*tally]{
@@ -105,7 +107,7 @@ func committing(*host) subject {
 	}
 }
 
-// Correct subjects must produce no faults.
+// Correct applications must violate no rule.
 func TestRight(t *testing.T) {
 	t.Parallel()
 	itself := func(cb callbacks.Callbacks) callbacks.Callbacks { return cb }
@@ -137,7 +139,8 @@ func TestRight(t *testing.T) {
 	}
 }
 
-// Each sequence gets a new subject, and closes it.
+// CheckCallbacks creates and closes a new Subject for each sequence of
+// callbacks.
 func TestMakesEach(t *testing.T) {
 	made, closed := 0, 0
 	err := consumertest.CheckCallbacks(func(*host) subject {
@@ -149,7 +152,8 @@ func TestMakesEach(t *testing.T) {
 	}
 }
 
-// The simulated host must keep the guarantees of a real one.
+// The simulated consumer must give callbacks the same guarantees as a real
+// consumer.
 func TestLegal(t *testing.T) {
 	kinds := map[string]int{}
 	err := consumertest.CheckCallbacks(func(*host) subject {
@@ -212,7 +216,8 @@ func set(list []topicPartitions) map[partition]bool {
 	return m
 }
 
-// A bug that fails every sequence is reported only a few times, shortest first.
+// A bug that fails every sequence of callbacks is reported only a few times.
+// The shortest sequence is reported first.
 func TestFaultsAreFew(t *testing.T) {
 	err := consumertest.CheckCallbacks(spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) { f.OnLost = nil }))
 	list := faults(err)
