@@ -37,7 +37,8 @@ func described(r *pluginproto.DescribeResponse) description {
 	if r.GetRebalanceProtocol() == pluginproto.RebalanceProtocol_REBALANCE_PROTOCOL_COOPERATIVE {
 		d.protocol = strategy.ProtocolCooperative
 	}
-	// keep one extra, so that check sees the excess
+	// Keep one signal more than the limit, so that the check method can detect
+	// a list that is too long.
 	for _, name := range r.GetSignals()[:min(len(r.GetSignals()), maxSignals+1)] {
 		d.signals = append(d.signals, printable(name, nameSize))
 	}
@@ -254,8 +255,8 @@ func (a *Assignor) OnAssignment(r strategy.Received) {
 	}
 }
 
-// A call times out shortly before the caller's deadline. The margin is at most
-// lead, and at most 1/leadShare of the remaining time.
+// A call times out shortly before the caller's deadline. These constants limit
+// that margin to a fixed duration and to a fraction of the remaining time.
 const (
 	lead      = 100 * time.Millisecond
 	leadShare = 10

@@ -2,8 +2,8 @@ package plugin
 
 import "time"
 
-// Bounds of the restart delay, which applies from the second consecutive
-// failure on.
+// The minimum and maximum restart delays. A restart is delayed only after two
+// or more consecutive failures.
 const (
 	backoffFirst = 100 * time.Millisecond
 	backoffMost  = 30 * time.Second
@@ -12,8 +12,9 @@ const (
 // backoff decides when a failed plugin may restart. The caller supplies the
 // time.
 //
-// The first failure after a response causes no delay, so a killed plugin is
-// back for the next call. Later delays double up to backoffMost.
+// The first failure after a response causes no delay, so a killed plugin can
+// serve the next call. After further failures, the delay doubles up to
+// backoffMost.
 type backoff struct {
 	failures int
 	until    time.Time

@@ -12,8 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// BenchmarkAssign runs sticky alternately in process and as a plugin. It
-// reports the medians and the plugin's overhead; ns/op covers both calls.
+// BenchmarkAssign runs the sticky assignor alternately in process and as a
+// plugin. It reports the median times and the plugin's overhead. The ns/op
+// figure covers both calls.
 func BenchmarkAssign(b *testing.B) {
 	a, err := Unlocked(context.Background(), Config{Private: b.TempDir(), CallTimeout: time.Minute}, executable(b, folder(b), "sticky"))
 	if err != nil {

@@ -35,8 +35,8 @@ type hosted struct {
 
 	// Guarded by the catalog's mutex.
 	users int
-	entry *Locked // the current or most recent version
-	path  string  // path of its executable
+	entry *Locked // the lock file entry of the current or most recent version
+	path  string  // the path of the plugin's executable
 	gone  error   // why the plugin may no longer run
 }
 

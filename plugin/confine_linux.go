@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// confine gives the process its own process group. The kernel kills the process
-// when the host dies, even if it is suspended.
+// confine gives the plugin process its own process group. When the host dies,
+// the kernel kills the plugin, even if the plugin is suspended.
 func confine(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
@@ -50,7 +50,8 @@ func killGroup(pid int) {
 	_ = unix.Kill(pid, unix.SIGKILL)
 }
 
-// killRounds limits the scans for processes that were forked during a kill.
+// killRounds limits how often /proc is scanned. Several scans are needed
+// because a process may fork while others are being killed.
 const killRounds = 100
 
 // killMarked kills descendants that left the plugin's process group. It finds
@@ -65,7 +66,8 @@ func killMarked(id string) {
 	}
 }
 
-// killMarkedOnce scans once, and reports whether it found a live process.
+// killMarkedOnce kills the processes that have the marker in their environment,
+// and reports whether it found any.
 func killMarkedOnce(mark []byte) (found bool) {
 	entries, err := os.ReadDir("/proc")
 	if err != nil {

@@ -13,12 +13,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// This is all of a plugin's main.
+// A plugin's main function needs only this call.
 func ExampleServe() {
 	plugin.Serve(sticky.Assignor{})
 }
 
-// A host locks a plugin, loads it and asks it. To need no second program, this one is its own plugin.
+// A host adds a plugin to a lock file, loads the plugin and calls it. The
+// example runs its own executable as the plugin, so that it needs no second
+// program.
 func Example() {
 	if filepath.Base(os.Args[0]) == "assignor-sticky" {
 		plugin.Serve(sticky.Assignor{})
@@ -39,7 +41,7 @@ func Example() {
 		panic(err)
 	}
 	defer catalog.Close()
-	a, err := catalog.Load("sticky") // a strategy.Assignor, as consumer.Config takes them
+	a, err := catalog.Load("sticky") // returns a strategy.Assignor, which can be used in consumer.Config
 	if err != nil {
 		panic(err)
 	}
@@ -54,7 +56,8 @@ func Example() {
 	// Output: 2 2
 }
 
-// installSelf copies this executable to path, and does what "assignctl plugin lock" does.
+// installSelf copies this executable to path and adds it to the lock file, like
+// "assignctl plugin lock".
 func installSelf(cfg plugin.Config, path string) error {
 	self, err := os.Executable()
 	if err != nil {

@@ -39,13 +39,14 @@ func newStage(t testing.TB) *stage {
 	return &stage{log: &logBook{}, dir: dir, before: goleak.IgnoreCurrent()}
 }
 
-// plugin returns an unstarted plugin that has sticky's description.
+// plugin returns the named test plugin without starting it. The plugin must
+// describe itself as the sticky assignor.
 func (s *stage) plugin(t testing.TB, cfg Config, name string) *Assignor {
 	t.Helper()
 	cfg.Logger = slog.New(slog.NewTextHandler(s.log, nil))
 	cfg = cfg.withDefaults()
 	if raceEnabled {
-		cfg.Memory = 0 // the race detector maps more than any limit
+		cfg.Memory = 0 // the race detector needs more memory than a limit would allow
 	}
 	path, sum := starter(t, name)
 	expected := description{name: "sticky", version: "0.0.0", onAssignment: name == "remembering", userData: name == "remembering" || name == "datapanics"}
@@ -57,8 +58,9 @@ func (s *stage) plugin(t testing.TB, cfg Config, name string) *Assignor {
 	return a
 }
 
-// starter returns a plugin's executable and its sha256. Each start hashes it,
-// so it is a one-line script with the test binary as its interpreter.
+// starter returns a plugin's executable and its SHA-256. The host hashes the
+// executable at every start. To keep that fast, the executable is a one-line
+// script with the test binary as its interpreter.
 func starter(t testing.TB, name string) (path string, sum []byte) {
 	t.Helper()
 	path = filepath.Join(filepath.Dir(executable(t, folder(t), name)), "start")
@@ -68,7 +70,8 @@ func starter(t testing.TB, name string) (path string, sum []byte) {
 	return path, hash[:]
 }
 
-// gone fails if there is anything left of plugins.
+// The gone method fails the test if plugins have leaked processes, sockets or
+// goroutines.
 func (s *stage) gone(t testing.TB) {
 	t.Helper()
 	eventually(t, "processes are left", func() []string { return marked(s.dir) })
@@ -80,7 +83,7 @@ func (s *stage) gone(t testing.TB) {
 	goleak.VerifyNone(t, s.before)
 }
 
-// eventually waits until nothing is left.
+// eventually waits until the given function returns an empty list.
 func eventually(t testing.TB, what string, left func() []string) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(5 * time.Millisecond) {
@@ -94,9 +97,9 @@ func eventually(t testing.TB, what string, left func() []string) {
 	}
 }
 
-// marked lists the processes whose environment has a text in it.
+// marked lists the processes whose environment contains the given text.
 func marked(text string) (pids []string) {
-	all, _ := filepath.Glob("/proc/[0-9]*") // a longer pattern would list each folder
+	all, _ := filepath.Glob("/proc/[0-9]*") // a pattern ending in /environ would read every folder
 	for _, path := range all {
 		if data, _ := os.ReadFile(path + "/environ"); bytes.Contains(data, []byte(text)) {
 			pids = append(pids, filepath.Base(path))
@@ -131,7 +134,8 @@ func pid(t testing.TB, a *Assignor) int {
 	return n
 }
 
-// second is the fallback in tests. Its assignment differs from sticky's.
+// The type "second" is the fallback assignor in tests. Its assignment differs
+// from the sticky assignor's.
 type second struct{ roundrobin.Assignor }
 
 func (second) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
@@ -143,7 +147,8 @@ func (second) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment,
 	return t.Assignment(owners), nil
 }
 
-// smallGroup returns a group that sticky and second assign differently.
+// smallGroup returns a group for which the plugin and the fallback return
+// different assignments.
 func smallGroup() *strategy.Group {
 	return &strategy.Group{
 		Name: "g", Generation: 1, Leader: "a",

@@ -80,7 +80,8 @@ func inSocketDir(name string) string { return os.Getenv("PLUGIN_UNIX_SOCKET_DIR"
 
 func stop() { _ = syscall.Kill(os.Getpid(), syscall.SIGSTOP) }
 
-// deep panics with a stack that is longer than any tail.
+// deep panics with a stack trace that is longer than the output that the host
+// keeps.
 func deep(n int) int {
 	if n == 0 {
 		panic("the cause")
@@ -98,14 +99,16 @@ func flood() {
 
 var allocated [][]byte
 
-// allocate does not touch its pages, as the limit counts what is mapped.
+// allocate allocates memory without end. It need not write to the pages,
+// because the limit counts mapped memory.
 func allocate() {
 	for {
 		allocated = append(allocated, make([]byte, 16<<20))
 	}
 }
 
-// child starts a process that lives long and has this one's standard output.
+// child starts a long-running process that inherits the plugin's standard
+// output.
 func child(session bool) {
 	self, err := os.Executable()
 	if err != nil {
@@ -120,7 +123,7 @@ func child(session bool) {
 	}
 }
 
-// between answers, and exits a while later.
+// between runs a plugin that responds to a call, and exits shortly afterwards.
 func between() {
 	Serve(hooked{before: func(context.Context) {
 		go func() {
@@ -136,7 +139,7 @@ func logs() {
 	slog.Warn("high", "n", int64(9007199254740993), "f", 1.5, "b", true, "none", nil, "list", []int{1, 2})
 }
 
-// hooked runs a function before it assigns like sticky.
+// hooked is a sticky assignor that runs a function before each assignment.
 type hooked struct {
 	sticky.Assignor
 	before func(context.Context)
@@ -167,7 +170,8 @@ type dataPanics struct{ sticky.Assignor }
 
 func (dataPanics) UserData([]string) ([]byte, error) { panic("the cause") }
 
-// busy takes as long as the group's name says, whatever its context does.
+// busy is a slow assignor. It parses the group's name as a duration and sleeps
+// that long, ignoring its context.
 type busy struct{ sticky.Assignor }
 
 func (b busy) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
@@ -176,7 +180,8 @@ func (b busy) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	return b.Assignor.Assign(context.WithoutCancel(ctx), g)
 }
 
-// remembering returns its notifications as user data, after a delay.
+// remembering is an assignor that records the generation of each OnAssignment
+// call, after a delay. It returns the recorded generations as its user data.
 type remembering struct {
 	sticky.Assignor
 	told []string

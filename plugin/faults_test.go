@@ -22,21 +22,22 @@ import (
 // excess is how far a call may overrun its deadline on a busy machine.
 const excess = 5 * time.Second
 
-// A fault is a test case: a plugin, a disturbance and the expected result.
+// A fault is a test case: a plugin, an optional injected failure and the
+// expected result.
 type fault struct {
 	plugin string
-	// between disturbs the plugin after a first call. If nil, that call is
-	// omitted.
+	// between injects a failure after a first, successful call. If the field is
+	// nil, the test makes no such first call.
 	between func(t *testing.T, a *Assignor)
 
-	deadline time.Duration // 0: patience
-	start    time.Duration // how long a start may take; 0: patience
+	deadline time.Duration // the call's timeout; 0 selects a long default
+	start    time.Duration // the start timeout; 0 selects a long default
 	memory   int64
 
 	answers bool   // the plugin's assignment is used, possibly after a retry
-	want    error  // found with errors.Is in the failure; nil for the assignor's own errors
-	cause   string // in the log line
-	tail    string // also in the log line; defaults to "the cause"
+	want    error  // the error that the failure must wrap; nil for the assignor's own errors
+	cause   string // text that the log line must contain
+	tail    string // plugin output that the log line must contain; defaults to "the cause"
 	quiet   bool   // nothing is logged
 }
 
@@ -105,8 +106,8 @@ var faultTable = map[string]fault{
 	"no bound on memory": {plugin: "allocates", memory: 512 << 20, want: ErrCrashed, cause: "it exited: exit status 2",
 		tail: "runtime"},
 
-	// These must start and write their cause before the time is up, even on a
-	// busy machine.
+	// These timeouts are longer, because the plugins must have time to start
+	// and print their message, even on a busy machine.
 	"stopped before the handshake": {
 		plugin: "stops", deadline: 4 * time.Second, want: ErrUnresponsive, cause: "it was not ready yet",
 	},
@@ -129,7 +130,7 @@ func stopped(t *testing.T, a *Assignor) {
 	waitStopped(t, strconv.Itoa(pid(t, a)))
 }
 
-// ended waits until the plugin's end has been noticed.
+// ended waits until the host has detected the plugin's exit.
 func ended(t *testing.T, a *Assignor) { awaitFailure(t, a, Stats{}) }
 
 func awaitFailure(t *testing.T, a *Assignor, before Stats) {
@@ -144,7 +145,8 @@ func awaitFailure(t *testing.T, a *Assignor, before Stats) {
 func TestFaults(t *testing.T) {
 	linuxOnly(t)
 	t.Parallel()
-	// Faults that wait for a deadline come first, so that the others run meanwhile.
+	// Start the cases that wait for a timeout first, so that the other cases
+	// run during the wait.
 	waits := func(name string) time.Duration { return faultTable[name].deadline + faultTable[name].start }
 	longestFirst := func(a, b string) int { return cmp.Compare(waits(b), waits(a)) }
 	for _, name := range slices.SortedFunc(maps.Keys(faultTable), longestFirst) {
@@ -212,7 +214,9 @@ func checkFault(t *testing.T, f fault) {
 	if want, _ := by.Assign(context.Background(), g); !reflect.DeepEqual(got, want) {
 		t.Errorf("the answer is %v, and that of the right assignor %v", got, want)
 	}
-	late := len(failures) == 1 && errors.Is(failures[0].Err, strategy.ErrUnanswered) // the machine is so busy that the plugin's error came too late
+	// On a busy machine, the fallback's timeout can expire before the plugin's
+	// error arrives.
+	late := len(failures) == 1 && errors.Is(failures[0].Err, strategy.ErrUnanswered)
 	if f.want != nil && !late && (len(failures) != 1 || !errors.Is(failures[0].Err, f.want)) {
 		t.Errorf("failures %v, want one that is %v", failures, f.want)
 	}
@@ -237,7 +241,7 @@ func checkAlarms(t *testing.T, f fault, log *logBook) {
 	t.Helper()
 	alarms := slices.DeleteFunc(log.alarms(), func(l string) bool { return strings.Contains(l, strategy.ErrUnanswered.Error()) })
 	if f.plugin == "floods" && len(alarms) > 1 {
-		alarms = alarms[:1] // it took more than a second
+		alarms = alarms[:1] // the warning repeats if the output lasts more than a second
 	}
 	want := 1
 	if f.quiet {

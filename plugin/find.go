@@ -17,15 +17,16 @@ const FilePrefix = "assignor-"
 // maxExecutable is the size of the largest executable that is read, in bytes.
 const maxExecutable = 1 << 30
 
-// findExecutable finds a plugin's executable. It must be in exactly one folder,
-// and only its owner and group may be able to replace it.
+// findExecutable finds a plugin's executable. The file must be in exactly one
+// of the folders. It is rejected if users outside its owner and group could
+// replace it.
 func findExecutable(folders []string, name string) (string, error) {
 	var found []string
 	var looked []os.FileInfo
 	for _, folder := range folders {
 		if info, err := os.Stat(folder); err == nil {
 			if slices.ContainsFunc(looked, func(i os.FileInfo) bool { return os.SameFile(i, info) }) {
-				continue // it is listed twice
+				continue // the folder is listed twice
 			}
 			looked = append(looked, info)
 		}

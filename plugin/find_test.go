@@ -16,7 +16,7 @@ import (
 // must report each one too, and the error must suggest a fix.
 func TestBadInput(t *testing.T) {
 	type place struct {
-		dir  string // with assignor-sticky, locked
+		dir  string // a folder that contains the locked plugin assignor-sticky
 		path string
 		cfg  *Config
 		lock *Lock
@@ -37,7 +37,7 @@ func TestBadInput(t *testing.T) {
 		name  string
 		spoil func(*testing.T, place)
 		want  error
-		words string // with DIR for the folder
+		words string // the expected error text, in which DIR stands for the folder
 	}{
 		{"not in the lock", func(t *testing.T, p place) { change(t, p, func(e *Locked) { e.Name = "other" }) }, ErrNotLocked,
 			"DIR/assignors.lock does not list it; review the plugin, then lock it with \"assignctl plugin lock " +
@@ -114,7 +114,7 @@ func TestBadInput(t *testing.T) {
 			}
 			said("the first call", use(cfg))
 			found, err := Find(cfg)
-			if err != nil { // the lock file is in the same folder
+			if err != nil { // Find fails if the lock file's own folder is unsafe
 				said("Find", err)
 				return
 			}
@@ -127,7 +127,7 @@ func TestBadInput(t *testing.T) {
 	}
 }
 
-// use opens a catalog and asks the plugin "sticky" once.
+// use opens a catalog and calls the plugin "sticky" once.
 func use(cfg Config) (err error) {
 	c, err := Open(cfg)
 	if err != nil {
@@ -204,7 +204,8 @@ func TestLockFileForEverybody(t *testing.T) {
 	if _, err := Open(cfg); !errors.Is(err, ErrUnsafe) || !strings.Contains(err.Error(), "chmod o-w "+cfg.Lock) {
 		t.Error(err)
 	}
-	// Like a ConfigMap file, the lock file is a link within its folder.
+	// The lock file may be a symbolic link within its folder, as files in a
+	// Kubernetes ConfigMap are.
 	if err := errors.Join(os.Chmod(cfg.Lock, 0o644), os.Rename(cfg.Lock, cfg.Lock+"-1"), os.Symlink(DefaultLock+"-1", cfg.Lock)); err != nil {
 		t.Fatal(err)
 	}
@@ -213,7 +214,8 @@ func TestLockFileForEverybody(t *testing.T) {
 	}
 }
 
-// A folder that is listed twice, once by a link, has each plugin once.
+// A plugin is not reported as a duplicate if its folder is listed twice, even
+// through a symbolic link.
 func TestFolderTwice(t *testing.T) {
 	dir := folder(t)
 	path := executable(t, dir, "sticky")

@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openNow opens a file for reading, and does not wait for a writer if it is a pipe.
+// openNow opens a file for reading. If the file is a named pipe, openNow does
+// not wait for a writer.
 func openNow(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 }

@@ -8,14 +8,15 @@ import (
 	"runtime/metrics"
 )
 
-// Go collects a small heap every 4 MiB. A plugin has a small heap, so it would
-// collect every few calls and spend a third of its time on that.
+// With a small heap, Go runs the garbage collector after every 4 MiB of
+// allocation. A plugin has a small heap, so it would spend a third of its time
+// collecting garbage.
 const (
 	garbage      = 32 << 20 // bytes of garbage allowed before a collection
 	smallestHeap = 4 << 20  // Go's minimum heap size, which GOGC scales
 )
 
-// collectLate makes collections less frequent, unless GOGC is set.
+// collectLate makes garbage collections less frequent, unless GOGC is set.
 func collectLate() {
 	if os.Getenv("GOGC") != "" {
 		return
@@ -24,7 +25,7 @@ func collectLate() {
 	debug.SetGCPercent(percent)
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	var next func(int)
-	next = func(int) { // after each collection
+	next = func(int) { // runs after each garbage collection
 		metrics.Read(live)
 		if now := latePercent(live[0].Value.Uint64()); now != percent {
 			percent = now

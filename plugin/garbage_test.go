@@ -15,7 +15,8 @@ import (
 
 func init() { faulty["collected"] = func() { Serve(collected{}) } }
 
-// collected reports its GC settings in Stopped, with a small and a large heap.
+// collected is an assignor that reports its GC settings in Assignment.Stopped.
+// It reads them first with a small heap and then with a large heap.
 type collected struct{ sticky.Assignor }
 
 func (c collected) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
@@ -39,7 +40,8 @@ func collectedAt() int {
 	return percent
 }
 
-// A plugin collects a small heap rarely, and a large heap at Go's default rate.
+// A plugin runs the garbage collector rarely while its heap is small, and at
+// Go's default rate once its heap is large.
 func TestGarbageWaits(t *testing.T) {
 	if ranInSubprocess(t) {
 		return

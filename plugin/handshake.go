@@ -14,7 +14,8 @@ import (
 // implements.
 const ProtocolVersion = 1
 
-// handshake lets a plugin detect that a host started it. It is not a secret.
+// handshake lets a plugin detect that a host started it. The cookie value is
+// not a secret.
 var handshake = goplugin.HandshakeConfig{
 	ProtocolVersion:  ProtocolVersion,
 	MagicCookieKey:   "ASSIGNKIT_PLUGIN",

@@ -13,21 +13,22 @@ import (
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
-// An image is one version of a plugin's executable, copied at its first start.
-// An upgrade creates a new image. It is safe for concurrent use.
+// An image is one version of a plugin's executable. The file is copied to a
+// private folder when that version first starts. An upgrade creates a new
+// image. An image is safe for concurrent use.
 type image struct {
 	cfg         Config
 	private     *private
 	path        string   // path of the original executable
-	entry       *Locked  // the executable must match it; nil if unlocked
-	environment []string // names of host variables to pass on
+	entry       *Locked  // the lock file entry to verify against; nil if there is none
+	environment []string // the host's environment variables that the plugin receives
 
 	mu     sync.Mutex
 	copied string // path of the private copy; "" before the first start
 	sum    []byte // SHA-256 of the copy when it was made
 
-	saying sync.Mutex   // separate from mu, which is held during file I/O
-	says   *description // nil until known
+	saying sync.Mutex   // guards the description; mu is unsuitable because it is held during file I/O
+	says   *description // nil until the plugin's description is known
 }
 
 // lockedImage returns an image whose executable must match entry.
@@ -36,8 +37,8 @@ func lockedImage(cfg Config, private *private, path string, entry *Locked) *imag
 	return &image{cfg: cfg, private: private, path: path, entry: entry, environment: entry.Environment, says: &says}
 }
 
-// launch prepares a start from a verified private copy of the executable. It
-// stops copying when ctx ends.
+// launch returns the parameters for starting a verified private copy of the
+// executable. It stops copying the file when ctx ends.
 func (i *image) launch(ctx context.Context) (*launch, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -109,7 +110,7 @@ func (i *image) intact() bool {
 	if err != nil {
 		return false
 	}
-	defer f.Close() //nolint:errcheck // only read
+	defer f.Close() //nolint:errcheck // the file is only read
 	hash := sha256.New()
 	_, err = io.Copy(hash, io.LimitReader(f, maxExecutable))
 	return err == nil && bytes.Equal(hash.Sum(nil), i.sum)

@@ -23,7 +23,8 @@ var (
 	killSeed       = flag.Uint64("kills.seed", 1, "when TestKills kills the plugin")
 )
 
-// TestKills has a plugin killed at random moments: between calls, in the middle of them and while it starts.
+// TestKills kills a plugin at random moments: between calls, during calls and
+// during startup.
 func TestKills(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {
@@ -69,7 +70,7 @@ func TestKills(t *testing.T) {
 				t.Fatalf("rebalance %d: the plugin answered %v, and sticky %v", i, got, want)
 			}
 		} else if errors.Is(failure, ErrBackoff) {
-			time.Sleep(time.Until(a.Stats().Retry)) // or one backoff could outlast most of the rebalances
+			time.Sleep(time.Until(a.Stats().Retry)) // wait, so that one backoff does not span most of the rebalances
 		}
 	}
 	killing.Wait()

@@ -51,7 +51,7 @@ func Find(cfg Config) ([]Found, error) {
 		}
 		f.Path, f.Err = verify(cfg, lock, name)
 		if f.Locked == nil && f.Path != "" && isFolder(f.Path) {
-			continue // it may hold the plugin's source code
+			continue // a folder with this name may hold the plugin's source code
 		}
 		out = append(out, f)
 	}
@@ -92,7 +92,7 @@ func verify(cfg Config, lock *Lock, name string) (path string, err error) {
 	if err != nil {
 		return path, err
 	}
-	defer f.Close() //nolint:errcheck // only read
+	defer f.Close() //nolint:errcheck // the file is only read
 	hash := sha256.New()
 	if _, err := io.Copy(hash, f); err != nil {
 		return path, err
@@ -141,7 +141,7 @@ func Sum(path string) (platform, sum string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	defer f.Close() //nolint:errcheck // only read
+	defer f.Close() //nolint:errcheck // the file is only read
 	if platform, err = platformOf(f); err != nil {
 		return "", "", fmt.Errorf("%s: %w", path, err)
 	}

@@ -38,7 +38,8 @@ var sumOfSelf = sync.OnceValues(func() (string, error) {
 	return sum, err
 })
 
-// selfEntry locks the test binary under a name, as an eager assignor called "sticky".
+// selfEntry returns a lock file entry for the test binary under the given name.
+// The entry describes an eager assignor called "sticky".
 func selfEntry(t testing.TB, name string) Locked {
 	t.Helper()
 	sum, err := sumOfSelf()
@@ -50,7 +51,8 @@ func selfEntry(t testing.TB, name string) Locked {
 	return p
 }
 
-// lockSelf locks the test binary under these names.
+// lockSelf writes a lock file that lists the test binary under each of the
+// given names.
 func lockSelf(t testing.TB, cfg Config, names ...string) *Lock {
 	t.Helper()
 	lock := &Lock{}
@@ -188,7 +190,8 @@ func TestSumKnowsPlatforms(t *testing.T) {
 	}
 }
 
-// write makes a file with this mode, whatever the umask. One that was there is replaced, as it may be a link to the test binary.
+// write creates a file with the given mode, ignoring the umask. It first
+// removes any existing file, which may be a hard link to the test binary.
 func write(t testing.TB, path, content string, mode os.FileMode) {
 	t.Helper()
 	_ = os.Remove(path)

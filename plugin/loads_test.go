@@ -19,8 +19,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// lockedPlugins locks plugins with wrong checksums, which loading must not
-// check.
+// lockedPlugins creates plugins and a lock file with wrong checksums. Loading
+// the plugins must still succeed, because Load does not verify checksums.
 func lockedPlugins(t testing.TB, plugins int) (cfg Config, names []string) {
 	t.Helper()
 	dir, private := folder(t), t.TempDir()
@@ -44,7 +44,8 @@ func lockedPlugins(t testing.TB, plugins int) (cfg Config, names []string) {
 	return cfg, names
 }
 
-// loadAll is what a host does at its start.
+// loadAll opens a catalog and loads the named plugins, as a host does at
+// startup.
 func loadAll(t testing.TB, cfg Config, names []string) *Catalog {
 	c, err := Open(cfg)
 	if err != nil {
@@ -84,8 +85,8 @@ func TestSpoiled(t *testing.T) {
 	linuxOnly(t)
 	foreign := "\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 9) + "\x02\x00\xf3\x00" + strings.Repeat("\x00", 60)
 	for name, c := range map[string]struct {
-		locked string // file content when locked
-		text   string // file content when called; "" removes the file
+		locked string // the file's content when the lock file is written
+		text   string // the file's content when the plugin is called; "" removes the file
 		mode   os.FileMode
 		want   error
 		cause  string

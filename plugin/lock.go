@@ -36,8 +36,8 @@ type Locked struct {
 	Protocol     int    `yaml:"protocol"`                // the plugin protocol version
 	Assignor     string `yaml:"assignor"`                // the Kafka protocol name
 	Rebalance    string `yaml:"rebalance"`               // "eager" or "cooperative"
-	UserData     bool   `yaml:"user-data,omitempty"`     // it implements UserData
-	OnAssignment bool   `yaml:"on-assignment,omitempty"` // it implements OnAssignment
+	UserData     bool   `yaml:"user-data,omitempty"`     // the plugin implements UserData
+	OnAssignment bool   `yaml:"on-assignment,omitempty"` // the plugin implements OnAssignment
 
 	// Signals lists the signals that the plugin uses, sorted. See
 	// [strategy.SignalUser].
@@ -123,8 +123,8 @@ func (l *Lock) Find(name string) (Locked, bool) {
 	return Locked{}, false
 }
 
-// entry returns the named plugin's entry, if it may run here. path is the lock
-// file's path.
+// entry returns the named plugin's entry, or an error if this host may not run
+// the plugin. path is the lock file's path.
 func (l *Lock) entry(name, path string) (*Locked, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
@@ -198,7 +198,8 @@ func (l *Lock) Add(p Locked) {
 	l.Plugins[at] = p
 }
 
-// says formats the entry's description for comparison.
+// The says method formats the entry's description as a string, so that two
+// entries can be compared.
 func (p *Locked) says() string {
 	return fmt.Sprintf("%q %d %q %q %t %t %q", p.Version, p.Protocol, p.Assignor, p.Rebalance, p.UserData, p.OnAssignment, p.Signals)
 }

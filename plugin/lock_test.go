@@ -22,7 +22,7 @@ func anEntry(name string) Locked {
 	return Locked{Name: name, Version: "1.4.0", Protocol: ProtocolVersion, Assignor: "team-" + name, Rebalance: "eager", SHA256: map[string]string{Platform(): sumOf("a")}}
 }
 
-// lockText is a lock file with one entry, in which a line is replaced.
+// lockText returns a lock file with one entry, after replacing the given text.
 func lockText(line, by string) string {
 	text := `version: 1
 plugins:
@@ -41,7 +41,7 @@ plugins:
 	return strings.Replace(text, line, by, 1)
 }
 
-// bomb returns YAML whose aliases double in size on every line.
+// bomb returns YAML whose nested aliases expand exponentially.
 func bomb() string {
 	var text strings.Builder
 	text.WriteString("version: 1\na0: &a0 [x, x, x, x, x, x, x, x, x]\n")
@@ -148,7 +148,7 @@ func TestLockIsWrittenTheSame(t *testing.T) {
 	script.SHA256 = map[string]string{AnyPlatform: sumOf("3")}
 	script.Rebalance, script.OnAssignment, script.UserData, script.Environment, script.Signals = "cooperative", true, true, []string{"TZ", "LANG"}, []string{"heat", "lag"}
 	number.SHA256 = map[string]string{"linux/arm64": sumOf("4")}
-	number.Version = "1.10" // must stay a string
+	number.Version = "1.10" // YAML must not turn this version into a number
 	all := []Locked{onLinux, onMac, script, number}
 	for i := range all {
 		for _, backwards := range []bool{false, true} {

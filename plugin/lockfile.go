@@ -19,7 +19,7 @@ import (
 const (
 	maxLock     = 1 << 20 // the size of the largest lock file that is read, in bytes
 	maxLockDeep = 8       // maximum nesting depth
-	maxFields   = 64      // fields per mapping; the YAML library takes quadratic time
+	maxFields   = 64      // maximum fields per mapping, because the YAML library takes quadratic time
 	maxPlugins  = 1000    // maximum length of a list
 )
 
@@ -34,7 +34,7 @@ func ReadLock(path string) (*Lock, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() //nolint:errcheck // only read
+	defer f.Close() //nolint:errcheck // the file is only read
 	if err := checkLockFile(path, f); err != nil {
 		return nil, err
 	}
@@ -105,7 +105,8 @@ func parseLock(data []byte) (*Lock, error) {
 	return l, l.check()
 }
 
-// checkDocument requires a single YAML mapping that [plain] accepts.
+// checkDocument checks that the data is a single YAML mapping without
+// unsupported features; see [plain].
 func checkDocument(data []byte) error {
 	root, err := lockReader.Load(data)
 	switch {
@@ -173,7 +174,7 @@ func (l *Lock) Write(path string) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name()) //nolint:errcheck // has been renamed, if all went well
+	defer os.Remove(f.Name()) //nolint:errcheck // after a successful rename, the file no longer exists
 	_, err = f.Write(data)
 	if err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close()); err != nil {
 		return err

@@ -5,7 +5,8 @@ import (
 	"sync"
 )
 
-// A logBook keeps lines of slog's text handler. It is safe for concurrent use.
+// A logBook records the lines that slog's text handler writes. It is safe for
+// concurrent use.
 type logBook struct {
 	mu    sync.Mutex
 	lines []string
@@ -18,7 +19,7 @@ func (b *logBook) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// all returns the lines with a text in them.
+// all returns the lines that contain the given text.
 func (b *logBook) all(text string) (out []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

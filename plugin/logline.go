@@ -182,8 +182,8 @@ func decodeList(d *json.Decoder) (slog.Value, error) {
 	return slog.AnyValue(list), err
 }
 
-// plainValue converts v to a JSON value, because slog has no groups inside
-// lists.
+// plainValue converts v to an ordinary Go value. This is needed because slog
+// does not support attribute groups inside lists.
 func plainValue(v slog.Value) any {
 	if v.Kind() != slog.KindGroup {
 		return v.Any()

@@ -49,7 +49,7 @@ func TestLogLines(t *testing.T) {
 				l := parseLogLine(strings.TrimSpace(line))
 				l.log(context.Background(), host)
 			}
-			want := strings.ReplaceAll(direct.String(), `\xff`, "\uFFFD") // JSON has only UTF-8
+			want := strings.ReplaceAll(direct.String(), `\xff`, "\uFFFD") // JSON can hold only valid UTF-8
 			if arrived.String() != want {
 				t.Errorf("arrived\n%swant\n%son the way\n%s", arrived.String(), want, wire.String())
 			}
@@ -57,7 +57,8 @@ func TestLogLines(t *testing.T) {
 	}
 }
 
-// levelled lets all levels through, so that what handlers make of them can be compared.
+// levelled enables every log level, so that the test can compare how handlers
+// format each level.
 type levelled struct{ slog.Handler }
 
 func (levelled) Enabled(context.Context, slog.Level) bool { return true }

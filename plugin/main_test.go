@@ -62,7 +62,8 @@ func ranInSubprocess(t *testing.T) bool {
 	return true
 }
 
-// executable puts this test binary into a folder as a plugin of a name, and returns its path.
+// executable installs this test binary in a folder as the named plugin, and
+// returns the file's path.
 func executable(t testing.TB, folder, name string) string {
 	t.Helper()
 	self, err := os.Executable()

@@ -8,16 +8,17 @@ import (
 // noticesMost is the maximum number of queued OnAssignment calls.
 const noticesMost = 64
 
-// notices runs OnAssignment calls in order, in the background. It is safe for
-// concurrent use.
+// The notices type is a queue that runs OnAssignment calls in order, in the
+// background. It is safe for concurrent use.
 type notices struct {
 	mu    sync.Mutex
 	queue []func()
 	idle  chan struct{} // closed when the queue drains; nil while idle
 }
 
-// add queues a call, and drops the oldest call if the queue is full. It starts
-// the worker through the background function, and queues nothing if that fails.
+// add queues a call, and drops the oldest call if the queue is full. The first
+// argument starts the worker goroutine. If the worker cannot be started,
+// nothing is queued.
 func (n *notices) add(background func(func()) bool, call func()) (dropped, queued bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

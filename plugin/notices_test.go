@@ -25,7 +25,7 @@ func TestNoticesInOrder(t *testing.T) {
 	partitions := []int32{1, 2}
 	for i := range 30 {
 		a.OnAssignment(strategy.Received{Group: "1ms", Generation: int32(i), Partitions: []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}})
-		partitions[0] = -1 // OnAssignment must have copied it
+		partitions[0] = -1 // OnAssignment must have copied the slice
 		want = append(want, strconv.Itoa(i))
 	}
 	data, err := a.UserData([]string{"t"})

@@ -29,7 +29,7 @@ type output struct {
 
 	mu    sync.Mutex
 	tail  []byte
-	cause string // crash message, which a long stack would push out of the tail
+	cause string // the crash message, stored separately so that a long stack trace cannot displace it
 }
 
 func newOutput(log *slog.Logger, s *spell) *output { return &output{log: log, spell: s} }
@@ -51,7 +51,7 @@ func (o *output) line(now time.Time, text string) {
 }
 
 // keep adds a line to the recent output. It reports whether the process has
-// printed a crash message, which long stack traces will follow.
+// printed a crash message. Long stack traces usually follow such a message.
 func (o *output) keep(text string) (crashing bool) {
 	text = printable(text, lineSize)
 	o.mu.Lock()
@@ -85,7 +85,8 @@ func (o *output) last() string {
 	return head + strings.ToValidUTF8(tail[max(0, len(tail)-tailSize+len(head)):], "")
 }
 
-// end reports any remaining dropped lines after the process has exited.
+// The end method logs the number of dropped lines that have not been reported
+// yet. It is called after the process has exited.
 func (o *output) end() {
 	if dropped := o.spell.end(); dropped > 0 {
 		o.reportDropped(dropped)
@@ -96,9 +97,9 @@ func (o *output) reportDropped(lines int) {
 	o.log.Warn("plugin output exceeds the rate limit; dropped lines", "lines", lines)
 }
 
-// read handles lines until r ends. The optional callback gets each line first,
-// and returns true to keep it out of the log. If a line is too long, the
-// callback gets its end and the log gets its start.
+// read logs the lines from r until r ends. The optional callback gets each line
+// first, and returns true to keep the line out of the log. If a line is too
+// long, the callback gets the end of the line and the log gets the beginning.
 func (o *output) read(r io.Reader, see func(line string) bool) {
 	lines := bufio.NewReaderSize(r, lineSize)
 	for {
@@ -130,8 +131,8 @@ func (o *output) Write(p []byte) (int, error) {
 
 var _ io.Writer = (*output)(nil)
 
-// A spell limits a plugin's log to linesASpell lines per second. It is safe for
-// concurrent use.
+// A spell is a rate limiter for a plugin's log lines. It is safe for concurrent
+// use.
 type spell struct {
 	mu      sync.Mutex
 	began   time.Time
@@ -139,9 +140,9 @@ type spell struct {
 	dropped int
 }
 
-// line counts a line. It returns whether to log it, and the number of drops to
-// report. Stack lines are dropped silently, as the failed call reports the
-// crash.
+// The line method counts one line of output. It returns whether to log the
+// line, and how many dropped lines to report. Stack trace lines above the limit
+// are not counted as dropped, because the failed call reports the crash.
 func (s *spell) line(now time.Time, stack bool) (logged bool, dropped int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

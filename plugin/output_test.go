@@ -46,7 +46,8 @@ func TestOutputDrops(t *testing.T) {
 	}
 }
 
-// Two processes of one plugin share the rate limit, but keep separate tails.
+// Two processes of one plugin share the log's rate limit, but each keeps its
+// own recent output.
 func TestOutputShares(t *testing.T) {
 	a, book := newTestOutput()
 	b := newOutput(a.log, a.spell)

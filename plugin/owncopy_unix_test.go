@@ -21,7 +21,7 @@ func init() {
 	}
 }
 
-// A plugin that modifies its private copy must not get that copy locked.
+// Describe must fail if the plugin modifies the private copy of its executable.
 func TestDescribePluginThatChangesItsCopy(t *testing.T) {
 	dir := folder(t)
 	p, err := Describe(t.Context(), quiet(t, dir), executable(t, dir, "rewrites"))
@@ -30,7 +30,8 @@ func TestDescribePluginThatChangesItsCopy(t *testing.T) {
 	}
 }
 
-// A copy that somebody has written to is not run again.
+// If the private copy of an executable has been modified, the host does not run
+// it again.
 func TestChangedCopyIsMadeAnew(t *testing.T) {
 	dir := folder(t)
 	cfg := quiet(t, dir)

@@ -2,5 +2,6 @@ package plugin
 
 import "time"
 
-// patience limits waits that must not time out, even on a busy machine.
+// patience is a timeout that is long enough not to expire, even on a busy
+// machine.
 const patience = 30 * time.Second

@@ -57,7 +57,8 @@ var elfSystems = map[elf.OSABI]string{
 	elf.ELFOSABI_OPENBSD: "openbsd", elf.ELFOSABI_SOLARIS: "solaris",
 }
 
-// elfArch maps a machine and {64-bit, little-endian} to a GOARCH.
+// elfArch maps an ELF machine type to a GOARCH. The two flags in the inner key
+// mean 64-bit and little-endian.
 var elfArch = map[elf.Machine]map[[2]bool]string{
 	elf.EM_386:       {{false, true}: "386"},
 	elf.EM_X86_64:    {{true, true}: "amd64"},
@@ -107,7 +108,7 @@ func fileKind(path string) string {
 	if err != nil {
 		return "not readable"
 	}
-	defer f.Close() //nolint:errcheck // only read
+	defer f.Close() //nolint:errcheck // the file is only read
 	switch platform, err := platformOf(f); {
 	case err != nil:
 		return fmt.Sprintf("not runnable (%s)", err)

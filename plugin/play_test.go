@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategies/sticky"
 )
 
-// faulty are plugins with one fault each, by name, which other files add.
+// faulty maps the name of each misbehaving test plugin to its main function.
+// Other test files add the entries.
 var faulty = map[string]func(){}
 
 // play runs the named test plugin.

@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// A plugin answers as its assignor does in this process, also if it prints before it serves.
+// A plugin returns the same assignments as its assignor does in process, even
+// if the plugin prints output before the handshake.
 func TestAnswers(t *testing.T) {
 	for _, name := range []string{"sticky", "prints"} {
 		t.Run(name, func(t *testing.T) {

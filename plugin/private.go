@@ -13,8 +13,9 @@ import (
 	"sync"
 )
 
-// privatePrefix starts the names of private folders. It is short because a
-// socket path has about 100 bytes, and macOS's temp folder takes half of them.
+// privatePrefix is the name prefix of private folders. It is short because a
+// socket path is limited to about 100 bytes, and macOS's temp folder uses half
+// of that.
 const privatePrefix = "ak-"
 
 // markName is the name of an empty marker file. It distinguishes private
@@ -73,9 +74,9 @@ func (p *private) socketDir() (string, error) {
 		filepath.Dir(p.path), len(p.path)-maxFolder, shortBases))
 }
 
-// copy copies an executable into a new subfolder, and verifies it against entry
-// unless that is nil. The copy keeps its name, which the plugin may print.
-// Copying stops when ctx ends.
+// copy copies an executable into a new subfolder. If a lock file entry is
+// given, the checksum must match it. The file keeps its name, because the
+// plugin may print that name. Copying stops when ctx ends.
 func (p *private) copy(ctx context.Context, path string, entry *Locked) (copied string, sum []byte, err error) {
 	if err := checkExecutable(path); err != nil {
 		return "", nil, err
@@ -84,7 +85,7 @@ func (p *private) copy(ctx context.Context, path string, entry *Locked) (copied 
 	if err != nil {
 		return "", nil, err
 	}
-	defer from.Close() //nolint:errcheck // only read
+	defer from.Close() //nolint:errcheck // the file is only read
 	dir, err := p.make()
 	if err != nil {
 		return "", nil, err
@@ -188,8 +189,8 @@ func (p *private) remove() error {
 	return err
 }
 
-// removeMarked removes a private folder. The marker goes last, so that the next
-// host can finish an interrupted removal.
+// removeMarked removes a private folder. It deletes the marker file last, so
+// that the next host can finish an interrupted removal.
 func removeMarked(path string) error {
 	root, err := os.OpenRoot(path)
 	if errors.Is(err, fs.ErrNotExist) {

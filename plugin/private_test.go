@@ -58,8 +58,7 @@ func TestNoPrivateFolder(t *testing.T) {
 	}
 }
 
-// A failed copy blames the private folder for write errors, but not read
-// errors.
+// A failed copy returns ErrPrivate for a write error, but not for a read error.
 func TestNotCopied(t *testing.T) {
 	full := &os.PathError{Op: "write", Path: "/tmp/ak-1/run-1/assignor-x", Err: syscall.ENOSPC}
 	if err := notCopied(full.Path, errors.Join(full, full)); !errors.Is(err, ErrPrivate) || !errors.Is(err, syscall.ENOSPC) {
@@ -70,7 +69,8 @@ func TestNotCopied(t *testing.T) {
 	}
 }
 
-// Copying a large executable ends with the context, and leaves nothing of it.
+// Cancelling the context stops the copying of an executable, and leaves no
+// partial file.
 func TestCopyIsCancelled(t *testing.T) {
 	dir := folder(t)
 	cfg := quiet(t, dir)
@@ -105,7 +105,8 @@ func TestSwappedBeforeTheFirstCall(t *testing.T) {
 	}
 }
 
-// What runs is the copy that was checked, whatever happens to the file after the check.
+// The host runs the verified copy, even if the original file changes after the
+// check.
 func TestSwappedBetweenCheckAndStart(t *testing.T) {
 	dir := folder(t)
 	cfg := quiet(t, dir).withDefaults()
@@ -157,7 +158,8 @@ func TestSwappedBeforeARestart(t *testing.T) {
 	if got := strings.Join(lines(log), ", "); got != "started 1, asked 1, started 1, asked 1" {
 		t.Error(got)
 	}
-	// A deleted copy is recreated from the locked file.
+	// If the private copy is deleted, the host copies and verifies the original
+	// file again.
 	if err := os.RemoveAll(c.private.dir()); err != nil {
 		t.Fatal(err)
 	}
@@ -169,7 +171,7 @@ func TestSwappedBeforeARestart(t *testing.T) {
 	until(t, "it answers", func() bool { return ask(a) == nil })
 }
 
-// kill kills the process of a plugin that runs.
+// kill kills a running plugin's process, and waits until the host notices.
 func kill(t testing.TB, a *Assignor) {
 	t.Helper()
 	a.supervisor.mu.Lock()
@@ -184,7 +186,7 @@ func TestPrivateFoldersOfHosts(t *testing.T) {
 	dir := folder(t)
 	cfg := quiet(t, dir)
 	lockScript(t, cfg, "sticky", script{})
-	for _, other := range []string{"ak-notes", "ak-123"} { // somebody else's, and one that is just being made
+	for _, other := range []string{"ak-notes", "ak-123"} { // an unrelated folder, and a folder still being created
 		if err := os.Mkdir(filepath.Join(cfg.Private, other), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -196,7 +198,7 @@ func TestPrivateFoldersOfHosts(t *testing.T) {
 	if len(ofKilled) != 3 || len(both) != 4 {
 		t.Fatalf("%v, %v", ofKilled, both)
 	}
-	if err := use(cfg); err != nil { // a catalog in this process, beside the others
+	if err := use(cfg); err != nil { // this process acts as a third host
 		t.Fatal(err)
 	}
 	if got := inFolder(t, cfg.Private); len(got) != 4 {
@@ -218,7 +220,7 @@ func TestPrivateFoldersOfHosts(t *testing.T) {
 	}
 }
 
-// Hosts that start and end at the same time leave each other's folders alone.
+// Hosts that start and stop concurrently do not remove each other's folders.
 func TestPrivateFoldersAreNotSweptWhileMade(t *testing.T) {
 	cfg := quiet(t, folder(t))
 	var all sync.WaitGroup
@@ -283,9 +285,9 @@ func TestEnvironment(t *testing.T) {
 	for line := range strings.SplitSeq(string(text), "\x00") {
 		name, value, _ := strings.Cut(line, "=")
 		switch {
-		// set by the script or shell
+		// The script or the shell sets these variables.
 		case strings.HasPrefix(name, "PLAY_"), name == "PWD", name == "_", name == "OLDPWD", name == "SHLVL":
-		case strings.HasPrefix(name, "PLUGIN_"), strings.HasPrefix(name, "ASSIGNKIT_PLUGIN"): // the handshake's
+		case strings.HasPrefix(name, "PLUGIN_"), strings.HasPrefix(name, "ASSIGNKIT_PLUGIN"): // handshake variables
 		default:
 			got = append(got, name+"="+value)
 		}

@@ -60,7 +60,9 @@ func sweep(base string) {
 		if err != nil {
 			continue
 		}
-		if info, err := f.Stat(); locked && err == nil && ours(info) { // another owner could swap the folder
+		// Skip other users' folders, which could be replaced during the
+		// removal.
+		if info, err := f.Stat(); locked && err == nil && ours(info) {
 			_ = removeMarked(folder)
 		}
 		_ = f.Close()

@@ -39,7 +39,7 @@ type launch struct {
 	memory  int64    // in bytes, 0 for no limit
 	timeout time.Duration
 
-	// Set by the supervisor.
+	// The supervisor sets the following fields.
 	out      *output
 	clearing *sync.WaitGroup // tracks cleanup goroutines
 }
@@ -60,8 +60,8 @@ type process struct {
 	// Guarded by the supervisor's mutex.
 	image      *image
 	adopted    time.Time
-	calls      int   // in flight
-	retired    bool  // stop the process once calls reaches zero
+	calls      int   // the number of calls in flight
+	retired    bool  // stop the process once no call is in flight
 	unreported error // exit cause that has not been reported yet
 }
 
@@ -82,7 +82,7 @@ func (l *launch) start(ctx context.Context) (*process, error) {
 		AllowedProtocols: []goplugin.Protocol{goplugin.ProtocolGRPC},
 		TLSConfig:        tlsConfig,
 		SkipHostEnv:      true,
-		StartTimeout:     2 * l.timeout, // ctx ends first
+		StartTimeout:     2 * l.timeout, // never reached, because ctx times out first
 		Logger:           hclog.NewNullLogger(),
 		SyncStdout:       l.out,
 		SyncStderr:       l.out,
@@ -143,7 +143,7 @@ func (p *process) stream(ctx context.Context, desc *grpc.StreamDesc, c *grpc.Cli
 }
 
 // connect waits for the handshake, connects and calls Describe. go-plugin sets
-// no deadline, so only the process's exit interrupts it.
+// no deadline, so the only way to interrupt connect is to end the process.
 func (p *process) connect(ctx context.Context) error {
 	protocol, err := p.host.Client()
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// The broker stream is blocked, and connections that go-plugin leaks are
-// closed.
+// The host blocks go-plugin's connection broker stream, and closes the
+// connections that go-plugin leaks.
 func TestStreams(t *testing.T) {
 	conn, err := grpc.NewClient("unix:///none", grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {

@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// lasting returns a group that makes the busy plugin work for d.
+// lasting returns a group for which the test plugin "busy" takes the given
+// time.
 func lasting(d time.Duration) *strategy.Group {
 	g := smallGroup()
 	g.Name = d.String()
@@ -47,7 +48,8 @@ func TestManyGroups(t *testing.T) {
 	s.gone(t)
 }
 
-// If a hanging call gets the process killed, its other calls are retried.
+// If the host kills the process because one call hangs, the other calls in
+// flight are retried.
 func TestHangAmongOthers(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {
@@ -76,8 +78,8 @@ func TestHangAmongOthers(t *testing.T) {
 	s.gone(t)
 }
 
-// Cancelling a call is no plugin failure, and the process finishes its other
-// calls.
+// Cancelling a call does not count as a plugin failure, and the process
+// finishes its other calls.
 func TestCancelled(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {
@@ -115,7 +117,8 @@ func TestCancelled(t *testing.T) {
 	s.gone(t)
 }
 
-// Two callers wait for one start. One times out, and the other still succeeds.
+// Several callers wait for the same process to start. If one caller times out
+// or cancels, the remaining caller still succeeds.
 func TestOneStart(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {
@@ -151,7 +154,7 @@ func TestOneStart(t *testing.T) {
 	s.gone(t)
 }
 
-// TestClose closes in every state, while callers ask.
+// TestClose closes a plugin in each of its states, while calls are in flight.
 func TestClose(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {

@@ -83,7 +83,7 @@ func playSocket(say func(net.Conn), encrypted bool) {
 	}
 }
 
-// rawListen prints the handshake.
+// rawListen listens on a socket and prints the plugin handshake.
 func rawListen() (net.Listener, *tls.Config) {
 	fmt.Fprintln(os.Stderr, "the cause")
 	config, _, err := newCertificate(time.Now())
@@ -100,7 +100,8 @@ func rawListen() (net.Listener, *tls.Config) {
 	return l, config
 }
 
-// rawAnswer answers Assign with bytes.
+// rawAnswer returns a plugin that responds to Assign with the raw bytes that
+// the given function writes.
 func rawAnswer(write func(io.Writer)) func() {
 	return func() {
 		playHTTP(func(w http.ResponseWriter) {
@@ -111,8 +112,8 @@ func rawAnswer(write func(io.Writer)) func() {
 	}
 }
 
-// playHTTP serves sticky's description, and lets assign write the Assign
-// response.
+// playHTTP runs a plugin on a plain HTTP/2 server. The plugin describes itself
+// as the sticky assignor, and the given function writes the Assign response.
 func playHTTP(assign func(http.ResponseWriter)) {
 	l, config := rawListen()
 	server := &http.Server{TLSConfig: config, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A partly removed folder keeps its marker, so that the next host can sweep it.
+// A partly removed folder keeps its marker file, so that the next host can
+// finish removing it.
 func TestFolderThatCannotBeRemovedKeepsItsMark(t *testing.T) {
 	base := quiet(t, folder(t)).Private
 	var was unix.Rlimit
@@ -56,7 +57,8 @@ func TestFolderThatCannotBeRemovedKeepsItsMark(t *testing.T) {
 	}
 }
 
-// exhaust opens files until only free descriptors remain.
+// exhaust opens files until only the given number of file descriptors is
+// available.
 func exhaust(free int) (release func()) {
 	var open []*os.File
 	for {

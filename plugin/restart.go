@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// restartLater starts a process in the background once the backoff allows it.
-// Starting it during the next call could exceed that call's deadline, and a
-// broker does not retry the call. The caller holds s.mu.
+// restartLater starts a process in the background after the backoff delay.
+// Starting the process during the next call could exceed that call's deadline,
+// and a broker does not retry a failed call. The caller holds s.mu.
 func (s *supervisor) restartLater() {
 	if !s.keepRunning || s.restarting || s.closed.Err() != nil {
 		return

@@ -24,7 +24,7 @@ func TestRestartsWithoutACall(t *testing.T) {
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: patience}, "sticky")
 	warm(t, a)
-	for starts := 2; starts <= 3; starts++ { // the second one waits for the backoff
+	for starts := 2; starts <= 3; starts++ { // the second restart waits for the backoff
 		killed(t, a)
 		awaitStarts(t, a, starts)
 	}

@@ -21,13 +21,13 @@ import (
 type script struct {
 	version string // default "1"
 	name    string // protocol name; default "sticky"
-	fault   string // see playScripted
-	gate    string // a file: Assign waits until it is there
-	log     string // a file that gets a line "started VERSION" and "asked VERSION"
-	out     string // a file that gets its environment
+	fault   string // the failure to simulate; see playScripted
+	gate    string // Assign waits until this file exists
+	log     string // the plugin appends "started VERSION" and "asked VERSION" to this file
+	out     string // the plugin writes its environment to this file
 }
 
-// put makes the script the executable of a plugin, and returns its entry.
+// put installs the script as the named plugin, and returns its lock file entry.
 func (s script) put(t testing.TB, dir, name string) Locked {
 	t.Helper()
 	bins := filepath.Join(filepath.Dir(dir), "bin")
@@ -58,13 +58,13 @@ func (s script) put(t testing.TB, dir, name string) Locked {
 	return p
 }
 
-// lockScript locks a script that is put into the folder.
+// lockScript installs a script as a plugin, and writes a lock file for it.
 func lockScript(t testing.TB, cfg Config, name string, s script) {
 	t.Helper()
 	relock(t, cfg, &Lock{Plugins: []Locked{s.put(t, cfg.Folders[0], name)}})
 }
 
-// playScripted is what a script runs.
+// playScripted is the main function of the plugin that a [script] starts.
 func playScripted() {
 	note("started")
 	if out := os.Getenv("PLAY_OUT"); out != "" {
@@ -130,7 +130,7 @@ func playHost() {
 }
 
 // hostProcess starts a host process and waits for its plugin's first response.
-// Calling end shuts it down cleanly.
+// The returned function shuts the host down cleanly.
 func hostProcess(t testing.TB, cfg Config) (cmd *exec.Cmd, end func()) {
 	t.Helper()
 	cmd = exec.Command(executable(t, folder(t), "host"))
@@ -160,7 +160,7 @@ func hostProcess(t testing.TB, cfg Config) (cmd *exec.Cmd, end func()) {
 	}
 }
 
-// open opens a catalog, which is closed at the end of the test. Nothing may be left in the private folder then.
+// open opens a catalog, and closes it at the end of the test.
 func open(t testing.TB, cfg Config) *Catalog {
 	t.Helper()
 	c, err := Open(cfg)
@@ -215,7 +215,7 @@ func count(log, line string) int {
 	return n
 }
 
-// inFolder has the names of what is in a folder.
+// inFolder returns the sorted names of a folder's entries.
 func inFolder(t testing.TB, dir string) []string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)

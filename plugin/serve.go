@@ -55,8 +55,8 @@ func Serve(a strategy.Assignor) {
 	goplugin.Serve(&goplugin.ServeConfig{
 		HandshakeConfig: handshake,
 		VersionedPlugins: pluginSets(&grpcPlugin{served: a, began: func() {
-			// Restore the streams: go-plugin's pipes lose the last output
-			// before a crash.
+			// Restore the original stdout and stderr, because go-plugin's pipes
+			// lose the last output before a crash.
 			os.Stdout, os.Stderr = stdout, stderr
 		}}),
 		GRPCServer: func(o []grpc.ServerOption) *grpc.Server { return grpc.NewServer(serverOptions(o)...) },

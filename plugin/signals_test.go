@@ -16,7 +16,8 @@ import (
 
 func init() { faulty["measuring"] = func() { Serve(measuring{}) } }
 
-// measuring reports the signals that it receives in Stopped.
+// measuring is an assignor that returns the signals it received in
+// Assignment.Stopped.
 type measuring struct{ sticky.Assignor }
 
 func (measuring) Signals() []string {
@@ -29,8 +30,8 @@ func (m measuring) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	return a, err
 }
 
-// A plugin's signals are known from the lock file before it starts, and their
-// values reach it.
+// The host reads a plugin's signal names from the lock file, without starting
+// the plugin. The plugin receives the signals' values.
 func TestSignals(t *testing.T) {
 	dir := folder(t)
 	cfg := quiet(t, dir)

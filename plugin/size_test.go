@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// echo assigns like sticky, and returns each member's user data, repeated.
+// echo is a sticky assignor that sends each member's user data back. The
+// member's capacity sets how often the data is repeated.
 type echo struct{ sticky.Assignor }
 
 func (e echo) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
@@ -30,8 +31,8 @@ func (e echo) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	return a, err
 }
 
-// sending returns a one-member group with incompressible user data, for echo to
-// repeat the given number of times.
+// sending returns a one-member group with incompressible user data. The [echo]
+// assignor repeats that data the given number of times.
 func sending(size int, times int32) *strategy.Group {
 	data := make([]byte, size)
 	r := rand.NewChaCha8([32]byte{1})
@@ -42,8 +43,9 @@ func sending(size int, times int32) *strategy.Group {
 	}
 }
 
-// Messages up to the limit are delivered, compressed or not. Either side
-// rejects a larger one and reports its size, and the fallback then assigns.
+// Messages up to the size limit are delivered, whether compressed or not. Both
+// the host and the plugin reject a larger message and report its size. The
+// fallback assignor is then used.
 func TestSizes(t *testing.T) {
 	if ranInSubprocess(t) {
 		return
@@ -76,7 +78,8 @@ func TestSizes(t *testing.T) {
 	} {
 		g := sending(c.size, c.times)
 		answer, err := a.Assign(t.Context(), g)
-		for began := time.Now(); errors.Is(err, ErrBackoff) && time.Since(began) < time.Minute; { // after the last failure
+		// Retry until any backoff from the previous case has ended.
+		for began := time.Now(); errors.Is(err, ErrBackoff) && time.Since(began) < time.Minute; {
 			time.Sleep(10 * time.Millisecond)
 			answer, err = a.Assign(t.Context(), g)
 		}

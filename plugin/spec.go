@@ -46,7 +46,8 @@ func Definition(cfg Config) strategy.Definition {
 	}
 }
 
-// sharing creates the assignors of one [Definition], which share catalogs.
+// The sharing type creates the assignors of one [Definition]. Assignors with
+// the same lock file and folder share a catalog.
 type sharing struct{ cfg Config }
 
 // parsed creates the assignor for a specification.
@@ -102,7 +103,7 @@ func (s *sharing) load(spec strategy.Spec) (*Assignor, error) {
 // A sharedCatalog is a catalog with a count of the assignors that use it.
 type sharedCatalog struct {
 	by      *sharing
-	lock    string // lock and folders are absolute paths
+	lock    string // the paths of the lock file and the folders are absolute
 	folders []string
 	catalog *Catalog
 	users   int
@@ -116,7 +117,8 @@ type openCatalogs struct {
 	list []*sharedCatalog // in the order in which they were opened
 }
 
-// open returns the shared catalog for cfg. The caller must call leave.
+// open returns the shared catalog for cfg. The caller must release it with
+// [openCatalogs.leave].
 func (o *openCatalogs) open(by *sharing, cfg Config) (*sharedCatalog, error) {
 	lock, err := filepath.Abs(cfg.withDefaults().Lock)
 	if err != nil {

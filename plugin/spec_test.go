@@ -23,7 +23,8 @@ var registerPlugin = sync.OnceFunc(func() {
 	}))
 })
 
-// lockedFolder makes a folder with a plugin "sticky", and a lock file that names it, and returns the path of the lock file.
+// lockedFolder creates a folder with the plugin "sticky" and a lock file that
+// lists it. It returns the path of the lock file.
 func lockedFolder(t *testing.T) string {
 	t.Helper()
 	registerPlugin()
@@ -172,7 +173,7 @@ func TestReloadAll(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Remove(path); err != nil { // it is a link
+	if err := os.Remove(path); err != nil { // the file is a hard link to the test binary
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(path, append(data, "another build"...), 0o755); err != nil {

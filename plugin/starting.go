@@ -83,7 +83,7 @@ func (s *supervisor) attempt(a *attempt) {
 	switch {
 	case s.closed.Err() != nil:
 		a.err = s.fail("start", ErrClosed)
-	case s.image != a.image: // upgraded meanwhile, so waiting callers retry
+	case s.image != a.image: // the plugin was upgraded during the start, so waiting callers retry
 	case err != nil:
 		a.err = err
 		s.failed(err)
@@ -98,7 +98,8 @@ func (s *supervisor) attempt(a *attempt) {
 	close(a.done)
 }
 
-// start starts and verifies a process. ctx must end no later than s.closed.
+// start starts and verifies a process. ctx must be cancelled when the
+// supervisor closes.
 func (s *supervisor) start(ctx context.Context, op string, i *image, out *output) (*process, error) {
 	l, err := i.launch(ctx)
 	if err != nil && !isAny(err, refusals...) && !isAny(err, ErrStart, ErrClosed) { // an OS error while copying

@@ -12,7 +12,8 @@ import (
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
-// clearTime limits how long close waits for a process that cannot be reaped.
+// clearTime limits how long [supervisor.close] waits for a process that cannot
+// be reaped.
 const clearTime = 2 * time.Second
 
 // A supervisor starts a plugin's process on first use and restarts it after a
@@ -23,28 +24,29 @@ type supervisor struct {
 	log   *slog.Logger
 	spell spell
 
-	// relock, if set, upgrades the plugin to a changed entry of the lock file.
+	// relock, if set, rereads the lock file and upgrades the plugin if its
+	// entry has changed.
 	relock func(context.Context) error
 	// longestCall is the longest call timeout that any specification sets for
 	// this plugin, in nanoseconds. The start timeout is at least this long.
 	longestCall atomic.Int64
 
-	closed   context.Context // cancelled by close, which aborts starts in progress
+	closed   context.Context // cancelled when the supervisor closes, to abort starts in progress
 	end      context.CancelFunc
-	clearing sync.WaitGroup // tracks the goroutines that close waits for
+	clearing sync.WaitGroup // tracks the goroutines that the close method waits for
 
 	mu       sync.Mutex
-	image    *image // the executable to start; nil after dismiss
-	gone     error  // why image is nil
+	image    *image // the executable to start; nil if the plugin may no longer run
+	gone     error  // why the plugin may no longer run
 	backoff  backoff
 	cause    error             // the most recent failure
 	current  *process          // the process that gets new calls, or nil
-	running  map[*process]bool // includes processes retired by an upgrade
+	running  map[*process]bool // all live processes, including those that an upgrade replaced
 	starting *attempt          // the start in progress, or nil
 	stats    Stats
 
 	keepRunning bool // the plugin has run, or Start was called
-	restarting  bool // restartLater's goroutine runs
+	restarting  bool // a background restart is pending
 }
 
 func newSupervisor(name string, log *slog.Logger, i *image) *supervisor {
@@ -79,7 +81,7 @@ func (s *supervisor) call(ctx context.Context, op string, f func(context.Context
 	}
 }
 
-// ask runs f against p, and releases p.
+// ask runs the call f on process p, and then releases the process.
 func (s *supervisor) ask(ctx context.Context, p *process, op string, f func(context.Context, pluginproto.AssignorServiceClient) error) error {
 	err := f(ctx, p.client)
 	if err == nil {
@@ -104,8 +106,9 @@ func (s *supervisor) ask(ctx context.Context, p *process, op string, f func(cont
 	return e
 }
 
-// dropUnused removes an image's copy if no current or future process needs it.
-// The caller holds s.mu and is counted in s.clearing.
+// dropUnused removes the private copy of an executable if no current or future
+// process needs it. The caller must hold s.mu, and the s.clearing wait group
+// must include the caller.
 func (s *supervisor) dropUnused(i *image) {
 	if i == nil || i == s.image || s.starting != nil && s.starting.image == i {
 		return
@@ -168,7 +171,8 @@ func (s *supervisor) reportEnd(p *process) {
 	s.log.Warn("plugin exited; restarting it", "cause", cause, "wrote", p.out.last())
 }
 
-// answered releases p after a response.
+// The answered method records that process p has responded, and releases the
+// process.
 func (s *supervisor) answered(p *process) {
 	s.release(p)
 	s.mu.Lock()
@@ -177,8 +181,9 @@ func (s *supervisor) answered(p *process) {
 	s.stats.Answers++
 }
 
-// lost marks p as unusable. cause is the error of the call that noticed it. A
-// nil cause means that p exited, which is logged unless a call reports it.
+// The lost method marks process p as unusable. cause is the error of the call
+// that detected the failure, or nil if the process exited. An exit is logged
+// unless a call reports it.
 func (s *supervisor) lost(p *process, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -204,7 +209,7 @@ func (s *supervisor) failed(err error) {
 	now := time.Now()
 	s.backoff.failed(now)
 	s.cause = err
-	if e, ok := err.(*Error); ok { //nolint:errorlint // as in fail
+	if e, ok := err.(*Error); ok { //nolint:errorlint // a wrapped Error is from another operation
 		s.cause = e.Err
 	}
 	s.stats.Failures++
@@ -213,7 +218,7 @@ func (s *supervisor) failed(err error) {
 	s.restartLater()
 }
 
-// says returns the plugin's description, if known.
+// The says method returns the plugin's description, if it is known.
 func (s *supervisor) says() description {
 	s.mu.Lock()
 	i := s.image
@@ -224,18 +229,20 @@ func (s *supervisor) says() description {
 	return i.description()
 }
 
-// putAside replaces p without counting a failure. p finishes its other calls.
+// putAside replaces process p with a new process, without counting a failure.
+// The old process finishes its other calls.
 func (s *supervisor) putAside(p *process) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.current == p {
 		s.current = nil
-		p.retired = true // the caller has yet to release it
+		p.retired = true // the process stops later, because the caller has not released it yet
 		s.restartLater()
 	}
 }
 
-// background runs f on a goroutine that close waits for. It reports false if the supervisor is closed.
+// background runs f on a goroutine that [supervisor.close] waits for. It
+// reports false if the supervisor is closed.
 func (s *supervisor) background(f func()) bool {
 	if !s.enterClearing() {
 		return false
@@ -247,8 +254,8 @@ func (s *supervisor) background(f func()) bool {
 	return true
 }
 
-// enterClearing makes close wait until the caller calls clearing.Done. It
-// reports false if the supervisor is closed.
+// enterClearing makes [supervisor.close] wait until the caller calls
+// s.clearing.Done. It reports false if the supervisor is closed.
 func (s *supervisor) enterClearing() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,8 +8,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Stopping a plugin must not end a thread, which would kill any other children
-// that were started from it with Pdeathsig.
+// Stopping a plugin must not terminate an OS thread of the host. If it did, the
+// kernel would kill other child processes that the thread had started with
+// Pdeathsig.
 func TestThreadsStay(t *testing.T) {
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: patience}, "sticky")

@@ -18,7 +18,8 @@ func Unlocked(ctx context.Context, cfg Config, path string, environment ...strin
 	return a, err
 }
 
-// startUnlocked is like [Unlocked], but also returns the running image.
+// startUnlocked is like [Unlocked], but also returns the [image] that describes
+// the running executable.
 func startUnlocked(ctx context.Context, cfg Config, path string, environment []string) (*Assignor, *image, error) {
 	cfg = cfg.withDefaults()
 	name := strings.TrimPrefix(filepath.Base(path), FilePrefix)

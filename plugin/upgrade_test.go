@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// upgrading is a catalog with version 1 of a plugin, loaded.
+// upgrading opens a catalog and loads version 1 of a plugin.
 func upgrading(t *testing.T, first script) (Config, *Catalog, *Assignor) {
 	t.Helper()
 	cfg := quiet(t, folder(t))
@@ -67,7 +67,8 @@ func TestUpgradeOfOneThatDoesNotRun(t *testing.T) {
 	}
 }
 
-// A call that is in flight is answered by the old process while the new one answers others.
+// During an upgrade, the old process finishes its call in flight while the new
+// process handles new calls.
 func TestUpgradeWhileACallIsInFlight(t *testing.T) {
 	log, gate := filepath.Join(t.TempDir(), "log"), filepath.Join(t.TempDir(), "gate")
 	cfg := quiet(t, folder(t))
@@ -232,7 +233,8 @@ func TestReloadOfABrokenLock(t *testing.T) {
 	}
 }
 
-// Concurrent calls and reloads must not fail a call before the catalog closes.
+// While the catalog is open, concurrent reloads must not cause any call to
+// fail.
 func TestCatalogConcurrently(t *testing.T) {
 	cfg, c, first := upgrading(t, script{})
 	if err := ask(first); err != nil {
@@ -262,9 +264,9 @@ func TestCatalogConcurrently(t *testing.T) {
 				default:
 				}
 				if n == 0 {
-					lockScript(t, cfg, "p", script{out: strings.Repeat("/", i%3)}) // another file
+					lockScript(t, cfg, "p", script{out: strings.Repeat("/", i%3)}) // changes the file's checksum
 				}
-				_ = c.Reload(t.Context()) // the file and the lock are of different versions at times
+				_ = c.Reload(t.Context()) // may fail, because the executable and the lock file briefly disagree
 				_ = c.Stats()
 			}
 		})
@@ -312,7 +314,8 @@ func BenchmarkOpen(b *testing.B) {
 	}
 }
 
-// The executable and the lock file are replaced, and nobody has reloaded yet.
+// If the executable and the lock file are both replaced, a first call uses the
+// new version even before Reload.
 func TestAskedBeforeReload(t *testing.T) {
 	cfg, c, a := upgrading(t, script{})
 	lockScript(t, cfg, "p", script{version: "2"})
@@ -331,7 +334,7 @@ func TestAskedBeforeReload(t *testing.T) {
 	}
 }
 
-// The timeout of a specification also covers the start.
+// A specification's timeout parameter also extends the plugin's start timeout.
 func TestSpecTimeoutCoversStart(t *testing.T) {
 	cfg := quiet(t, folder(t))
 	cfg.StartTimeout = time.Nanosecond

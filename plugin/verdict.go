@@ -33,7 +33,8 @@ func judge(ctx context.Context, p *process, err error) (verdict, error) {
 			return verdictUseless, fmt.Errorf("%w: %s", ErrCrashed, how)
 		}
 		return verdictUseless, fmt.Errorf("%w: the connection broke: %w", ErrCrashed, text)
-	// The plugin timed out first, and its assignor may still be running.
+	// The call timed out in the plugin before it did in the host. The plugin's
+	// assignor may still be running.
 	case code == codes.DeadlineExceeded, code == codes.Canceled:
 		return verdictUseless, fmt.Errorf("%w: %w", ErrUnresponsive, text)
 	case code == codes.ResourceExhausted:

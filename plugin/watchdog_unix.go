@@ -19,9 +19,10 @@ for _ in 1 2 3 4 5 6 7 8 9 10; do
 done
 kill -9 0`
 
-// startWatchdog starts a shell in a plugin's process group, which kills the
-// plugin's children if the host dies. The plugin cannot do that itself, as it
-// is killed with the host. The caller calls stop after the plugin has ended.
+// startWatchdog starts a shell in a plugin's process group. If the host dies,
+// the shell kills the plugin's children. The plugin cannot do that itself,
+// because it is killed with the host. The caller must call the returned
+// function after the plugin has exited.
 func startWatchdog(pid int, id string) (stop func(), err error) {
 	cmd := exec.Command("/bin/sh", "-c", watchdogScript, "plugin-watchdog", instanceVariable+"="+id)
 	cmd.Dir, cmd.Env = "/", []string{"PATH=/usr/bin:/bin"}

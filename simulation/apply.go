@@ -168,7 +168,8 @@ func (t *state) complete(m strategy.Member) (strategy.Member, error) {
 	return m, nil
 }
 
-// follow updates the members that subscribe to all topics after a topic change.
+// follow updates subscriptions after the set of topics has changed. It affects
+// only the members that subscribe to all topics.
 func (t *state) follow() {
 	members := slices.Clone(t.members)
 	for i := range members {
@@ -277,7 +278,7 @@ func (t *state) grow(to map[string]int32) error {
 }
 
 // replacement returns a restarted dynamic member, which has a new id and no
-// partitions. It picks an id that is not in the taken set, and adds it there.
+// partitions. It picks an unused id, and adds that id to the given set.
 func (t *state) replacement(m *strategy.Member, taken map[string]bool) strategy.Member {
 	base, n := incarnation(m.ID)
 	for {

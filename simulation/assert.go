@@ -14,7 +14,7 @@ import (
 // Limits on assertions.
 const (
 	MaxAssertions = 1000
-	MaxChecks     = 1_000_000 // steps times assertions
+	MaxChecks     = 1_000_000 // the number of steps multiplied by the number of assertions
 
 	maxDetailed = 1000 // only this many failures include the variables' values
 	maxSource   = 200  // characters of an expression shown in a failure
@@ -82,7 +82,7 @@ func (a *Assertion) String() string { return a.text }
 
 // A Failure is an assertion that does not hold after a step.
 type Failure struct {
-	Step      int    // 0 is the start
+	Step      int    // step 0 is the initial assignment
 	Event     string // the step's event; see [Step]
 	Assertion int    // the index of the assertion
 	Source    string // the expression, in one line
@@ -181,8 +181,9 @@ func (f *Failure) check(
 	return !holds, nil
 }
 
-// budget returns the limit on evaluation steps. It lets each assertion loop
-// several times over the members and partitions of every simulation step.
+// budget returns the limit on the work of evaluating assertions. The limit lets
+// each assertion loop several times over the members and partitions of every
+// simulation step.
 func budget(r *Result, assertions int) int64 {
 	size := int64(0)
 	for i := range r.Steps {

@@ -9,8 +9,9 @@ import (
 )
 
 // ownerFunction returns a partition's owner after the step, or "" if the
-// partition is unassigned or does not exist. A topic that exists in no step is
-// an error, because a typo would otherwise make a != comparison always pass.
+// partition is unassigned or does not exist. It fails for a topic that never
+// exists in the scenario. Without that check, a misspelled topic would make a
+// != comparison always pass.
 var ownerFunction = expression.Function{
 	Name: "owner", Usage: `owner("topic", number)`,
 	Call: func(env any, a ...any) (any, error) {

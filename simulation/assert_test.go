@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// asserted has three steps, in which a drains, c joins and a topic is deleted.
+// asserted is a scenario with three steps: the group starts, member a-9 drains,
+// and a topic is deleted.
 const asserted = `
 group: billing
 topics: {orders: 4, payments: {partitions: 2, weights: [10, 1]}, unread: 3}
@@ -26,7 +27,8 @@ events:
   - delete: payments
 `
 
-// runAsserted uses fixed assignments that leave orders:0 unassigned.
+// runAsserted runs the test scenario with fixed assignments, which leave
+// partition 0 of orders unassigned.
 func runAsserted(t *testing.T) *Result {
 	t.Helper()
 	s, err := Read("x", strings.NewReader(asserted))
@@ -75,7 +77,7 @@ func parseAll(t *testing.T, sources ...string) (list []*Assertion) {
 	return list
 }
 
-// The variables of assertions match the steps.
+// The variables in an assertion have the correct values at each step.
 func TestAssertionsHold(t *testing.T) {
 	r := runAsserted(t)
 	always := []string{
@@ -138,7 +140,8 @@ func TestAssertionsFail(t *testing.T) {
 	}
 }
 
-// Every metric is available, and maps to the right field.
+// Assertions can read every metric, and each metric's name refers to the
+// correct field.
 func TestAssertionMeasures(t *testing.T) {
 	m := strategy.Metrics{}
 	all := reflect.ValueOf(&m).Elem()
@@ -173,7 +176,8 @@ func TestAssertionMeasures(t *testing.T) {
 	}
 }
 
-// A topic that exists in one step may be named in all steps.
+// An assertion may refer to a topic at every step, as long as the topic exists
+// in at least one step.
 func TestAssertTopicsOfOtherSteps(t *testing.T) {
 	with := func(name string) Step {
 		return Step{Group: &strategy.Group{Topics: []strategy.Topic{{Name: name, Partitions: 1}}}}
@@ -193,7 +197,7 @@ func TestAssertOfNothing(t *testing.T) {
 	}
 }
 
-// A failure truncates a long expression.
+// A failure message truncates a long expression.
 func TestAssertLongExpression(t *testing.T) {
 	failures, err := Assert(t.Context(), runAsserted(t), parseAll(t, `strategy == "`+strings.Repeat("ä", 1000)+`"`))
 	if err != nil || len(failures) != 3 || len(failures[0].Source) != 2014 {
@@ -234,7 +238,8 @@ func TestAssertLimits(t *testing.T) {
 	}
 }
 
-// The budget stops nested loops.
+// An assertion with nested loops fails when it exceeds the limit on evaluation
+// work.
 func TestAssertTakesTooLong(t *testing.T) {
 	r, loops := runAsserted(t), parseAll(t, "all(partitions, any(partitions, .number < 0) || all(partitions, .number >= 0))")
 	_, err := assert(t.Context(), r, loops, 20)

@@ -42,7 +42,7 @@ type variables struct {
 	table  *strategy.Table
 	owners []int32                // member index for each of the table's partitions
 	topics func() map[string]bool // topics that exist in at least one step
-	asked  []string               // results of owner calls, for failure messages
+	asked  []string               // results of the assertion's owner() calls, for failure messages
 }
 
 type movedVariable struct {

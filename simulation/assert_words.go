@@ -10,10 +10,10 @@ import (
 	"github.com/assignkit/assignkit/internal/expression"
 )
 
-// maxShown limits the members and owner calls listed in a failure.
+// maxShown limits how many members and owner() results a failure message lists.
 const maxShown = 5
 
-// words lists the values of the variables that p uses.
+// The words method formats the values of the variables that expression p uses.
 func (v *variables) words(p *expression.Program) string {
 	var parts []string
 	add := func(name string, value any) {

@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// spread deals partitions to their subscribers in turn, whoever owns them.
+// spread assigns partitions to their subscribers round-robin, ignoring current
+// owners.
 type spread struct{}
 
 func (spread) Name() string { return "spread" }
@@ -79,7 +80,8 @@ func deal(g *strategy.Group, sticky bool) (strategy.Assignment, error) {
 	return a, nil
 }
 
-// unsharing is like keep, but its result shares no memory with the group.
+// unsharing assigns like the [keep] assignor, but its result shares no memory
+// with the group.
 type unsharing struct{ keep }
 
 func (unsharing) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {

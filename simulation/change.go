@@ -116,8 +116,9 @@ func (t *state) replaceTopics(list []strategy.Topic) error {
 	return nil
 }
 
-// compareTopics describes how list differs from the current topics. A missing
-// topic is not called deleted, since it may only have lost its subscribers.
+// compareTopics describes how the given topics differ from the current topics.
+// It does not describe a missing topic as deleted, because the topic may only
+// have lost its subscribers.
 func compareTopics(s *state, list []strategy.Topic) string {
 	after := make(map[string]bool, len(list))
 	var created, grown, shrunk, facts, gone []string

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// changed combines every kind of change in one event.
+// changed returns a scenario that combines every kind of change in one event.
 func changed() *Scenario {
 	static := strategy.Member{ID: "s", InstanceID: "s", Topics: []string{"t"}, Generation: strategy.NoGeneration}
 	set := static
@@ -81,7 +81,7 @@ func TestPlayBack(t *testing.T) {
 	withheld.Unassigned = []strategy.Unassigned{{Topic: "t", Partition: 1, Reason: strategy.ReasonWithheld}}
 	answers := [][]strategy.Assignment{
 		{owns([]int32{0, 1}, []int32{2, 3}, []int32{4, 5})},
-		{withheld, owns(nil, []int32{0, 1, 2, 3}, []int32{4})}, // 0 moves without being withheld; 5 is missing
+		{withheld, owns(nil, []int32{0, 1, 2, 3}, []int32{4})}, // t-0 moves without being withheld; t-5 is missing
 	}
 	r, err := PlayBack(context.Background(), s, "recorded", answers)
 	if err != nil {

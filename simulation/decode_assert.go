@@ -48,8 +48,9 @@ func (d *decoder) assertions(n *node) ([]*Assertion, error) {
 	return out, nil
 }
 
-// textAt returns the position and indentation of a scalar's text. exact is
-// false if escapes or folding make the text differ from the file.
+// textAt returns the position and indentation of a scalar's text. The last
+// result is false if escapes or line folding make the text differ from the
+// file.
 func (d *decoder) textAt(n *node) (at expression.Position, indent int, exact bool) {
 	lines := strings.SplitN(d.text, "\n", n.line+2)
 	if n.line > len(lines) {

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// members decodes a list of members. The initial group may be a count instead,
-// and an event may give a single member.
+// members decodes a list of members. For the initial group, it also accepts a
+// member count. In an event, it also accepts a single member.
 func (d *decoder) members(n *node, start bool) ([]strategy.Member, error) {
 	if start && isCount(n) {
 		x, err := d.number(n, "a number of members", 0, MaxMembers)

@@ -44,7 +44,7 @@ func (e *EventError) Error() string {
 // an [*UnsettledError].
 type RunError struct {
 	Strategy string
-	Step     int    // 0 is the start
+	Step     int    // step 0 is the initial assignment
 	Event    string // the step's event; see [Step]
 	Err      error
 }

@@ -22,7 +22,8 @@ type Event interface {
 	// String describes the event in one line, such as "join billing-3".
 	String() string
 
-	// changes lists the steps that the event is made of, given the state before it.
+	// The changes method returns the event's steps, given the group's state
+	// before the event.
 	changes(s *state) ([]change, error)
 }
 

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A rolling deploy, in which replacements join before the old members leave.
+// This example simulates a rolling deploy, in which replacements join before
+// the old members leave.
 func Example() {
 	s, err := simulation.Read("deploy.yaml", strings.NewReader(`
 topics: {orders: 6}

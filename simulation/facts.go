@@ -72,8 +72,9 @@ func extend(t *strategy.Topic, n int32) {
 	t.Partitions = n
 }
 
-// repeat extends a list to n entries by repeating its shortest period. A
-// pattern from a scenario file therefore continues when the topic grows.
+// repeat extends a list to n entries by continuing its shortest repeating
+// pattern. A pattern from a scenario file therefore continues when the topic
+// grows.
 func repeat[T any](list []T, n int, equal func(a, b T) bool) []T {
 	if len(list) == 0 {
 		return nil

@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestScenarios runs each scenario in testdata with the strategies it names, and compares with the file beside it.
+// TestScenarios runs each scenario in testdata with its listed strategies, and
+// compares the output with the scenario's golden file.
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.yaml")
 	if err != nil || len(files) == 0 {
@@ -44,7 +45,7 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// printResult writes a result for people.
+// printResult writes a result in human-readable form.
 func printResult(out *bytes.Buffer, r *Result) {
 	fmt.Fprintf(out, "== %s\n", r.Strategy)
 	for i := range r.Steps {

@@ -106,8 +106,8 @@ func moves(t *strategy.Table, gone []strategy.Member, a *strategy.Assignment, bu
 	return moved, placed
 }
 
-// owners maps each partition number to 1 + the index of the member that claims
-// it, or to 0 if none does.
+// owners returns one entry per partition. The entry is the claiming member's
+// index plus 1, or 0 if no member claims the partition.
 func owners(t *strategy.Table, members []strategy.Member) []int32 {
 	if len(members) == 0 {
 		return nil
@@ -130,7 +130,8 @@ func owners(t *strategy.Table, members []strategy.Member) []int32 {
 	return owner
 }
 
-// retain copies moves out of a buffer that will be reused.
+// retain returns a copy of the list of moves, because the list's buffer will be
+// reused.
 func retain(moved []Move) []Move {
 	if len(moved) == 0 {
 		return nil

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// NewMembers returns n new members that subscribe to all topics. A scenario
-// uses it when members or join is given as a count.
+// NewMembers returns n new members that subscribe to all topics. It is used
+// when a scenario's "members" or "join" field holds a count.
 //
 // The new ids continue the numbering of existing ones: billing-1 and billing-2
 // are followed by billing-3. If there are several numbered series, the longest

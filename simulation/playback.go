@@ -30,7 +30,7 @@ func (r *runner) playBack(step *Step) error {
 		return errors.New("no assignment is recorded")
 	}
 	for i := range r.recorded[at] {
-		a := r.recorded[at][i] // copied, because round may replace a.Members
+		a := r.recorded[at][i] // copy the assignment, because the round method may replace a.Members
 		r.state.generation++
 		table, err := strategy.Tabulate(r.state.group())
 		if err != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// drawScenario makes up a scenario. Many of its events cannot happen, such as leaving before anybody has joined.
+// drawScenario generates a random scenario. It discards impossible events, such
+// as a member leaving before it has joined.
 func drawScenario(t *rapid.T) *Scenario {
 	topic := rapid.SampledFrom([]string{"a", "b", "c", "d"})
 	name := rapid.SampledFrom([]string{"m-1", "m-2", "m-3", "m-4", "x", "m-1~2"})
@@ -62,7 +63,8 @@ func drawScenario(t *rapid.T) *Scenario {
 		Topics:  rapid.SliceOfNDistinct(topics, 1, 3, func(t strategy.Topic) string { return t.Name }).Draw(t, "topics"),
 		Members: rapid.SliceOfNDistinct(member, 0, 4, func(m strategy.Member) string { return m.ID }).Draw(t, "members"),
 	}}
-	// Events that cannot happen are left out one by one, so that the others still do.
+	// Check the events one at a time, so that only the impossible events are
+	// dropped.
 	for _, e := range rapid.SliceOfN(event, 0, 8).Draw(t, "events") {
 		s.Events = append(s.Events, e)
 		if s.Check() != nil {
@@ -72,7 +74,8 @@ func drawScenario(t *rapid.T) *Scenario {
 	return s
 }
 
-// TestProperties: whatever happens, each step follows from the one before it, and its moves are just the difference.
+// In any scenario, each step starts from the previous step's assignment. The
+// step's moves are exactly the difference between the two assignments.
 func TestProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawScenario(t)
@@ -118,7 +121,7 @@ func holders(a *strategy.Assignment) holding {
 	return out
 }
 
-// follows checks a step against the one before it.
+// follows checks that a step is consistent with the previous step.
 func follows(before, step *Step) error {
 	after := holders(&step.Assignment)
 	reads := map[string]map[string]bool{}
@@ -198,7 +201,7 @@ func follows(before, step *Step) error {
 	case step.Rounds < 2 && step.WithheldFirst > 0:
 		return fmt.Errorf("%d withheld and %d rounds", step.WithheldFirst, step.Rounds)
 	}
-	if before != nil { // members own just what they were given
+	if before != nil { // members must own exactly their previous assignment
 		for _, m := range step.Group.Members {
 			if given, ok := before.Assignment.Members[m.ID]; ok && !equalLists(given, m.Owned) {
 				return fmt.Errorf("%s owns %v, and was given %v", m.ID, m.Owned, given)

@@ -39,14 +39,14 @@ func Read(file string, r io.Reader) (*Scenario, error) {
 // A decoder turns nodes into a scenario.
 type decoder struct {
 	*source
-	facts  int             // per-partition values so far, limited by maxFacts
+	facts  int             // the number of per-partition values read so far; see maxFacts
 	topics map[string]bool // topics that exist in at least one step
-	named  []*node         // topics that members name
+	named  []*node         // the topic names that appear in members' fields
 	places []place         // positions of the initial state and of each event
 }
 
-// A place holds an event's position in the file. subjects holds the last
-// mention of each member, pattern and topic in the event.
+// A place holds an event's position in the file. It also records where the
+// event last mentions each member, pattern and topic.
 type place struct {
 	node     *node
 	subjects map[string]*node
@@ -76,7 +76,8 @@ func (d *decoder) locate(err error) error {
 	return d.at(at, "%s", e.Problem)
 }
 
-// references checks that each topic named by a member exists in some step.
+// The references method checks that every topic in a member's fields exists in
+// at least one step.
 func (d *decoder) references() error {
 	for _, n := range d.named {
 		if !d.topics[n.text] {
@@ -125,7 +126,7 @@ func (d *decoder) scenario(root *node) (*Scenario, error) {
 	if len(s.Group.Topics) == 0 {
 		return nil, d.at(topics, "there are no topics")
 	}
-	if events != nil { // decoded last, whatever the order in the file
+	if events != nil { // decode the events last, whatever their position in the file
 		s.Events, err = d.events(events)
 	}
 	return s, err

@@ -48,7 +48,8 @@ func (e Relocate) apply(t *state) error {
 	return t.setTopics(topics)
 }
 
-// relocate changes copies of the rack lists, since earlier steps share them.
+// relocate sets the racks of a topic's partitions. It copies the rack lists
+// first, because earlier steps share them.
 func relocate(t *strategy.Topic, to map[int32][]string) error {
 	if len(to) == 0 {
 		return fail(t.Name, "topic %q: no partitions to relocate", t.Name)

@@ -207,8 +207,8 @@ func assign(ctx context.Context, a strategy.Assignor, t *strategy.Table) (strate
 	}
 }
 
-// share replaces each unchanged list with the member's Owned slice, so that
-// consecutive steps share memory.
+// share saves memory between consecutive steps. If a member's assignment has
+// not changed, the assignment reuses the member's Owned slice.
 func share(g *strategy.Group, a *strategy.Assignment) {
 	var members map[string][]strategy.TopicPartitions // copied on write, since the assignor may reuse its map
 	for i := range g.Members {

@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// small is a scenario of three members and one that joins.
+// small returns a scenario with three members. A fourth member joins, and then
+// the first leaves.
 func small() *Scenario {
 	return &Scenario{
 		Group: strategy.Group{
@@ -67,7 +68,8 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// TestUnsettled asks an assignor that always withholds half of what member-1 owns.
+// TestUnsettled runs an assignor that withholds half of the partitions in every
+// round.
 func TestUnsettled(t *testing.T) {
 	s := small()
 	a := broken{coop: true, assign: func(g *strategy.Group) (strategy.Assignment, error) {
@@ -82,7 +84,7 @@ func TestUnsettled(t *testing.T) {
 		a.Members["member-1"] = []strategy.TopicPartitions{{Topic: "t", Partitions: half}}
 		for _, p := range other {
 			u := strategy.Unassigned{Topic: "t", Partition: p, Reason: strategy.ReasonWithheld}
-			if g.Generation > 2 { // nobody owns it by then, so it can only wait for the other half
+			if g.Generation > 2 { // the partition has no owner by now, so withholding it requires Unassigned.With
 				u.With = &strategy.TopicPartition{Topic: "t", Partition: p}
 			}
 			a.Unassigned = append(a.Unassigned, u)
@@ -141,7 +143,7 @@ func TestHang(t *testing.T) {
 	}
 }
 
-// TestEventErrors: scenarios that are built in code are checked as files are.
+// Scenarios built in code get the same validation as scenario files.
 func TestEventErrors(t *testing.T) {
 	for _, c := range []struct {
 		change func(s *Scenario)
@@ -193,7 +195,8 @@ func TestEventErrors(t *testing.T) {
 	}
 }
 
-// TestRunLeavesTheScenarioAlone runs one scenario several times at once; the race detector watches.
+// TestRunLeavesTheScenarioAlone runs one scenario several times concurrently,
+// so that the race detector reports any write to the scenario.
 func TestRunLeavesTheScenarioAlone(t *testing.T) {
 	text := "topics: {t: {partitions: 7, racks: [[a], [b]], weights: [1, 2], signals: {lag: [4]}}}\nmembers: [{id: m-2, labels: {a: b}}, m-1, {id: m-3, instance: i, topics: [u, t]}]\n" +
 		"events: [{create: {u: 2}}, {grow: {t: 9}}, {set: {member: m-2, capacity: 3, labels: {c: d}, signals: {cpu: 1}}}, {measure: {t: {weights: {0: 9}, signals: {lag: {1: 2}}}}}, {deploy: '*'}, {join: 2}, {delete: u}]\n"

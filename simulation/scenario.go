@@ -6,18 +6,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Limits on a scenario. They keep a wrong number from using excessive memory or
-// time.
+// Limits on a scenario. They prevent a mistyped number from using excessive
+// memory or time.
 const (
 	MaxMembers = 100_000  // members in the group at any time
-	MaxSteps   = 100_000  // counting each leave and join of a deploy
+	MaxSteps   = 100_000  // each leave and join in a deploy counts as a step
 	MaxFile    = 16 << 20 // bytes
 	MaxName    = 1024     // bytes in a member id, topic name or pattern in a file
 	// MaxSize limits the partitions summed over all steps, because a [Result]
 	// keeps each step's assignment and moves.
 	MaxSize = 40_000_000
 
-	maxEffort     = 1 << 24   // items that all events may process; see state.spend
+	maxEffort     = 1 << 24   // total work for applying all events; see state.spend
 	maxFacts      = 1 << 22   // partitions whose racks, weights or signals a file lists
 	maxNesting    = 32        // nesting depth of a file's lists and mappings
 	maxDelimiters = 2_000_000 // line ends, commas, colons, quotes and brackets of a file

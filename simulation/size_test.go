@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// large has 1,000 members, some leaving or joining, and 1,000 partitions per
-// topic.
+// large returns a scenario with 1,000 members and 1,000 partitions per topic.
+// Its events alternate between joins and leaves.
 func large(topics, events int) *Scenario {
 	s := &Scenario{Group: strategy.Group{Members: NewMembers(nil, 1000)}}
 	for i := range topics {
@@ -28,8 +28,8 @@ func large(topics, events int) *Scenario {
 	return s
 }
 
-// TestSize limits a result's memory. It only logs the simulation's overhead,
-// which BenchmarkRun measures.
+// TestSize checks that a result stays within a memory limit. It logs the
+// simulation's run time but does not check it; see BenchmarkRun.
 func TestSize(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
@@ -68,7 +68,8 @@ func TestSize(t *testing.T) {
 	runtime.KeepAlive(r)
 }
 
-// TestShared: an assignor that shares nothing does not make the result larger.
+// Consecutive steps share unchanged partition lists, even if the assignor
+// returns copies.
 func TestShared(t *testing.T) {
 	s := small()
 	r, err := Run(context.Background(), s, "spec", unsharing{})

@@ -38,7 +38,8 @@ type member struct {
 	instance string
 }
 
-// A problem is an error that inEvent has not yet attributed to an event.
+// A problem is an error that does not name its event yet. [inEvent] adds the
+// event.
 type problem struct{ subject, text string }
 
 func (p *problem) Error() string { return p.text }
@@ -114,8 +115,9 @@ func (t *state) settle(a *strategy.Assignment) {
 	t.members = members
 }
 
-// spend charges n items against maxEffort. The limit is needed because a short
-// scenario can request thousands of steps with 100,000 members each.
+// spend adds n items to the work done so far, and fails if the total exceeds
+// maxEffort. The limit is needed because a short scenario can request thousands
+// of steps with 100,000 members each.
 func (t *state) spend(n int) error {
 	if t.effort += int64(n) + 1; t.effort > maxEffort {
 		return tooManyMembers()
@@ -123,7 +125,8 @@ func (t *state) spend(n int) error {
 	return nil
 }
 
-// afford checks that n more items fit into maxEffort, without charging them.
+// afford checks that processing n more items would not exceed maxEffort. It
+// does not add them to the total.
 func (t *state) afford(n int64) error {
 	if t.effort+n > maxEffort {
 		return tooManyMembers()
@@ -136,7 +139,8 @@ func tooManyMembers() error {
 		"deploy batches", maxEffort)
 }
 
-// countStep charges one step's partitions against MaxSize.
+// countStep adds one step's partitions to the scenario's size, and fails if the
+// size exceeds MaxSize.
 func (t *state) countStep() error {
 	if t.size += t.partitions; t.size > MaxSize {
 		return fail("",
@@ -176,7 +180,7 @@ func (t *state) match(patterns []string) ([]*strategy.Member, error) {
 			return nil, t.unknownMember(p)
 		}
 	}
-	if err := t.spend(4 * len(found)); err != nil { // each member is compared, copied and named
+	if err := t.spend(4 * len(found)); err != nil { // each member costs several operations
 		return nil, err
 	}
 	slices.SortFunc(found, func(a, b *strategy.Member) int { return compareIDs(a.ID, b.ID) })

@@ -44,7 +44,7 @@ type Assignor interface {
 
 // Wrapper is implemented by assignors that wrap another assignor. A wrapper
 // need not forward the optional interfaces of the inner assignor, because [As]
-// finds them through Unwrap. As follows at most 100 links.
+// finds them through Unwrap. [As] searches at most 100 nested assignors.
 type Wrapper interface {
 	Unwrap() Assignor
 }

@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-// able implements every optional interface and records the calls.
+// The type "able" is a test assignor that implements every optional interface
+// and records the calls.
 type able struct {
 	answers
 	calls *[]string
@@ -39,7 +40,8 @@ func (w plainWrapper) Assign(ctx context.Context, g *Group) (Assignment, error) 
 	return w.inner.Assign(ctx, g)
 }
 
-// Every optional interface is found behind every wrapper.
+// An assignor's optional interfaces are still found after it is wrapped,
+// whichever wrapper is used.
 func TestOptionalInterfacesBehindWrappers(t *testing.T) {
 	for name, wrap := range map[string]func(Assignor) Assignor{
 		"none":        func(a Assignor) Assignor { return a },
@@ -78,8 +80,8 @@ func TestOptionalInterfacesBehindWrappers(t *testing.T) {
 	}
 }
 
-// Every optional interface must be documented on Assignor, looked up with As,
-// and implemented by able.
+// Every optional interface must be documented on [Assignor], looked up with
+// [As], and implemented by the test assignor [able].
 func TestOptionalInterfacesListed(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
@@ -139,7 +141,8 @@ func TestOptionalInterfacesAbsent(t *testing.T) {
 	}
 }
 
-// own wraps itself.
+// The type "own" is an assignor whose Unwrap method returns the assignor
+// itself.
 type own struct{ answers }
 
 func (o own) Unwrap() Assignor { return o }

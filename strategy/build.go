@@ -32,22 +32,23 @@ func (t *Table) Assignment(owner []int32) Assignment {
 }
 
 // A draft tracks one member's partition list while Table.Assignment builds it.
-// An unchanged list is reused, a slightly changed one goes to the patcher, and
-// any other is rebuilt by the listWriter.
+// An unchanged list is reused. A [patcher] updates a list with few changes, and
+// a [listWriter] rebuilds any other list.
 type draft struct {
 	gains, losses int32
 	rebuild       bool // write the list from scratch instead of patching Owned
 
 	change        int32 // next free index in patcher.changes
-	entry, number int32 // next free indexes in listWriter.entries and numbers
+	entry, number int32 // next free indexes in listWriter.entries and listWriter.numbers
 	topic         int32 // topic of the last entry written, or NoOwner
-	from          int32 // start of that entry in listWriter.numbers
+	from          int32 // the index in listWriter.numbers at which the last entry starts
 }
 
 // draft compares the new owners with the current owners, and decides how to
 // build each member's list. If at most a quarter of the partitions change
-// owner, it also returns their numbers. A list is patched only in that case,
-// and only if [Table.Tidy] is true for its member.
+// owner, it also returns those partitions' numbers. If more partitions change,
+// every changed list is rebuilt instead of patched. A list is always rebuilt if
+// its member's claims are invalid or unsorted; see [Table.Tidy].
 func (t *Table) draft(owner []int32) (drafts []draft, changed []int32) {
 	drafts = make([]draft, len(t.tidy))
 	most := len(owner) / 4
@@ -68,7 +69,7 @@ func (t *Table) draft(owner []int32) (drafts []draft, changed []int32) {
 // countChanges counts each member's gains and losses. It returns the numbers of
 // the partitions that change owner, up to the given limit.
 func countChanges(drafts []draft, was, now []int32, most int) (changed []int32) {
-	const block = 32 // arrays compare as raw memory, which is faster than slices
+	const block = 32 // comparing fixed-size arrays is faster than comparing slices
 	for from := 0; from < len(now); from += block {
 		to := min(from+block, len(now))
 		if to-from == block && *(*[block]int32)(now[from:]) == *(*[block]int32)(was[from:]) {
@@ -85,7 +86,7 @@ func countChanges(drafts []draft, was, now []int32, most int) (changed []int32) 
 			if len(changed) == most {
 				continue
 			}
-			if len(changed) == cap(changed) { // extrapolate from the changes so far
+			if len(changed) == cap(changed) { // estimate the final length from the changes so far
 				changed = slices.Grow(changed, min(most-len(changed), block+len(changed)*(len(now)/to)))
 			}
 			changed = append(changed, int32(i))

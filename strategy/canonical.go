@@ -9,7 +9,7 @@ import (
 )
 
 // Limits on the size of a group. They are far above what Kafka supports, and
-// keep a wrong number from exhausting memory.
+// prevent a mistyped number from exhausting memory.
 const (
 	MaxPartitions = 1 << 25 // across all topics
 	MaxCapacity   = 1<<20 - 1
@@ -188,8 +188,8 @@ func (g *Group) sortedTopics() bool {
 	return true
 }
 
-// strictly adjusts a comparison so that [slices.IsSortedFunc] rejects
-// duplicates.
+// The strictly function adjusts a comparison's result so that
+// [slices.IsSortedFunc] rejects duplicates.
 func strictly(c int) int {
 	if c == 0 {
 		return -1

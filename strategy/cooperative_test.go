@@ -67,17 +67,20 @@ func TestCooperativeWithholds(t *testing.T) {
 	}
 }
 
-// A new owner gets a whole unit or none of it, since a join needs all its
-// inputs.
+// A new owner gets either all or none of the partitions that move together,
+// because a stream join needs all its inputs.
 func TestCooperativeWithholdsUnits(t *testing.T) {
 	g := &Group{
 		Topics: []Topic{{Name: "t", Partitions: 3}, {Name: "u", Partitions: 2}},
 		Members: []Member{
-			{ID: "a", Topics: []string{"t", "u"}, Generation: 1, Owned: []TopicPartitions{list("t", 0, 1), list("u", 0)}}, // gave up u-1 before
+			// Member a has already revoked u-1.
+			{ID: "a", Topics: []string{"t", "u"}, Generation: 1,
+				Owned: []TopicPartitions{list("t", 0, 1), list("u", 0)}},
 			{ID: "b", Topics: []string{"t", "u"}},
 		},
 	}
-	plan := map[string][]TopicPartitions{"a": {list("t", 0), list("u", 0)}, "b": {list("t", 1, 2), list("u", 1)}} // nobody has t-2
+	// No member owns t-2.
+	plan := map[string][]TopicPartitions{"a": {list("t", 0), list("u", 0)}, "b": {list("t", 1, 2), list("u", 1)}}
 	got, err := Cooperative(byNumber{answers{Assignment{Members: plan}}}).Assign(t.Context(), g)
 	if err != nil {
 		t.Fatal(err)
@@ -143,7 +146,8 @@ func withoutClaims(members []Member) []Member {
 	return out
 }
 
-// Withheld partitions are sorted, and the assignor's mistakes are preserved.
+// Cooperative sorts the withheld partitions, and leaves the wrapped assignor's
+// invalid entries unchanged.
 func TestCooperativeLeavesTheRest(t *testing.T) {
 	reads := []string{"t", "u"}
 	g := &Group{

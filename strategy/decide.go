@@ -54,9 +54,10 @@ func (d *derivation) decideOnlyCandidate(e *Explanation) Objective {
 	return ObjectiveSubscription
 }
 
-// best considers the members to which a move would have the given effect, and
-// sets d.alternative to the member with the lowest RatioThen. It reports
-// whether there is such a member.
+// best finds another member for the explanation to compare with, and stores it
+// in d.alternative. It considers only members for which moving the partition
+// has the given effect on balance. Among them, it picks the lowest load per
+// capacity after the move. It reports whether it found a member.
 func (d *derivation) best(e *Explanation, effect Effect) bool {
 	found := NoOwner
 	for m := range e.Members {
@@ -119,7 +120,7 @@ func (d *derivation) decideTie(e *Explanation) Objective {
 		for _, c := range rivals {
 			switch x := score(o, holder, -1) - score(o, c, 0); {
 			case x < 0:
-				return ObjectiveUnknown // a rival scores higher, so something else decided
+				return ObjectiveUnknown // another member scores higher, so this objective did not decide
 			case x == 0:
 				equal = append(equal, c)
 			}

@@ -76,13 +76,14 @@ type derivation struct {
 	answer      *Assignment
 	number      int     // number of the partition being explained
 	topic       int     // index of its topic
-	owner       []int32 // result of Table.intended
-	holder      int     // owner[number]: a member index or NoOwner
+	owner       []int32 // each partition's new owner, including future owners of withheld partitions
+	holder      int     // the member index of this partition's new owner, or NoOwner
 	unit        []int32 // partition numbers that move together, ascending
 	alternative int     // member that the explanation compares the new owner with, or NoOwner
 }
 
-// setFate fills in the partition's fate and its previous and new owners.
+// setFate records whether the partition stays, moves or is unassigned, and its
+// previous and new owners.
 func (d *derivation) setFate(e *Explanation) {
 	t := d.table
 	e.Before, e.Owner, e.For, e.With, e.Reason = "", "", "", nil, ""
@@ -134,8 +135,8 @@ func (d *derivation) weight(i int32) float64 {
 	return 1
 }
 
-// together records which partitions move with this partition, and their total
-// weight.
+// The together method records which partitions move with this partition, and
+// their total weight.
 func (d *derivation) together(e *Explanation) {
 	d.unit = d.Together
 	if _, in := slices.BinarySearch(d.unit, int32(d.number)); !in {

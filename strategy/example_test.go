@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// first gives everything to the first member that may read it.
+// first is an assignor that gives all partitions of a topic to the first
+// eligible member.
 type first struct{}
 
 func (first) Name() string { return "first" }
@@ -42,7 +43,8 @@ func billing() *strategy.Group {
 	}
 }
 
-// An assignor works with a Table's indexes, and lets it build the assignment.
+// An assignor computes owners by using a Table's indexes. The Table then builds
+// the assignment.
 func ExampleTabulate() {
 	answer, err := first{}.Assign(context.Background(), billing())
 	fmt.Println(answer.Members, err)

@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// reads makes a member that subscribes to topics and owns some partitions of the first.
+// reads returns a member that subscribes to the given topics, and owns the
+// given partitions of the first topic.
 func reads(id string, topics string, owned ...int32) Member {
 	m := Member{ID: id, Topics: strings.Fields(topics), Generation: 1}
 	if len(owned) > 0 {
@@ -17,7 +18,8 @@ func reads(id string, topics string, owned ...int32) Member {
 	return m
 }
 
-// gives builds an assignment of topic t with the given unassigned partitions.
+// The gives function builds an assignment of topic t from each member's
+// partitions and the unassigned partitions.
 func gives(lists map[string][]int32, unassigned ...Unassigned) *Assignment {
 	a := &Assignment{Members: map[string][]TopicPartitions{}, Unassigned: unassigned}
 	for id, list := range lists {
@@ -26,7 +28,7 @@ func gives(lists map[string][]int32, unassigned ...Unassigned) *Assignment {
 	return a
 }
 
-// TestDerive covers each fate and each objective that Derive can infer.
+// TestDerive covers each [Fate] and each [Objective] that Derive can infer.
 func TestDerive(t *testing.T) {
 	six := []Topic{{Name: "t", Partitions: 6}}
 	drains := func(m Member) Member { m.Draining = true; return m }
@@ -116,7 +118,8 @@ func TestDerive(t *testing.T) {
 	}
 }
 
-// TestDeriveLoads covers weights, capacities and a unit split over two members.
+// TestDeriveLoads covers weights, capacities, and partitions that must move
+// together but have different owners.
 func TestDeriveLoads(t *testing.T) {
 	g := &Group{Topics: []Topic{{Name: "t", Partitions: 3, Weights: []float64{4, 2, 1}}}, Members: []Member{reads("a", "t", 0, 1), reads("b", "t", 2)}}
 	g.Members[1].Capacity = 2
@@ -160,7 +163,8 @@ func (panicking) Explain(context.Context, *Group, *Assignment, TopicPartition) (
 	panic("no reason")
 }
 
-// TestExplainCooperative covers a withheld and a promised partition.
+// TestExplainCooperative explains a moving partition in both rounds: first
+// while it is withheld, and then when its new owner gets it.
 func TestExplainCooperative(t *testing.T) {
 	g := &Group{Topics: []Topic{{Name: "t", Partitions: 2}}, Members: []Member{reads("a", "t", 0, 1), reads("b", "t")}}
 	c := Cooperative(answering(func(*Group) (Assignment, error) { return *gives(map[string][]int32{"a": {0}, "b": {1}}), nil }))

@@ -214,9 +214,9 @@ func formatNumber(x float64) string {
 	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(x, 'f', 2, 64), "0"), ".")
 }
 
-// promise rewrites the explanation if the partition goes to the member that an
-// earlier round promised it to. The argument is the member that the wrapped
-// assignor saw as the owner.
+// promise rewrites the explanation if an earlier round already chose the
+// partition's new owner. The argument is the member that the wrapped assignor
+// saw as the owner.
 func (e *Explanation) promise(kept string) {
 	if holder := e.Holder(); holder != nil && holder.Member == kept && kept != e.Before {
 		e.Decided = ObjectivePromise

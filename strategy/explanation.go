@@ -109,12 +109,12 @@ type Fate string
 // The possible fates. [Metrics] counts FateMoved as Voluntary, FateForced as
 // Forced and FatePlaced as Placed.
 const (
-	FateKept       Fate = "kept"       // its owner keeps it
-	FatePlaced     Fate = "placed"     // it had no owner, or was disputed, and is now assigned
-	FateMoved      Fate = "moved"      // it moves, although its owner still subscribes
-	FateForced     Fate = "forced"     // it moves because its owner no longer subscribes
-	FateWithheld   Fate = "withheld"   // it waits for the next cooperative round
-	FateUnassigned Fate = "unassigned" // no member gets it
+	FateKept       Fate = "kept"       // the partition stays with its owner
+	FatePlaced     Fate = "placed"     // an unowned or disputed partition is assigned
+	FateMoved      Fate = "moved"      // the partition moves, although its owner still subscribes
+	FateForced     Fate = "forced"     // the partition moves because its owner no longer subscribes
+	FateWithheld   Fate = "withheld"   // the partition waits for the next cooperative round
+	FateUnassigned Fate = "unassigned" // no member gets the partition
 )
 
 // An Objective is a criterion that decides a partition's placement or makes a

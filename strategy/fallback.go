@@ -16,8 +16,8 @@ type Cause string
 const (
 	CausePanic    Cause = "panic"
 	CauseError    Cause = "error"
-	CauseDeadline Cause = "deadline" // it timed out, and may still be running
-	CauseInvalid  Cause = "invalid"  // Validate rejected its assignment
+	CauseDeadline Cause = "deadline" // the assignor timed out, and may still be running
+	CauseInvalid  Cause = "invalid"  // Validate rejected the assignment
 )
 
 // ErrUnanswered is the error of a [Failure] whose assignor timed out.
@@ -29,7 +29,7 @@ type Failure struct {
 	Group      string
 	Generation int32
 	Assignor   string // the name of the assignor that failed
-	Position   int    // its index in the chain; 0 is First
+	Position   int    // 0 for FallbackAssignor.First, 1 for the first fallback, and so on
 	// Next names the assignor that is tried next. After the last assignor, it
 	// is "last resort", or "none" if the caller used Try.
 	Next  string
@@ -116,8 +116,8 @@ func (f *FallbackAssignor) Try(ctx context.Context, g *Group) (Assignment, error
 	return f.try(ctx, g, "none")
 }
 
-// try runs the assignors until one succeeds. afterLast becomes Failure.Next of
-// the last assignor.
+// try runs the assignors until one succeeds. If the last assignor fails, its
+// [Failure.Next] is set to afterLast.
 func (f *FallbackAssignor) try(ctx context.Context, g *Group, afterLast string) (Assignment, error) {
 	protocol := f.Protocol()
 	assignors := f.assignors(protocol)

@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// does is an assignor that runs a function.
+// The type "does" is an assignor that runs a function.
 type does struct {
 	name string
 	f    func(ctx context.Context, g *Group) (Assignment, error)
@@ -184,8 +184,8 @@ func TestFallbackSharesTheTime(t *testing.T) {
 	}
 }
 
-// The last resort prefers the lowest load per capacity, and avoids draining
-// members.
+// The built-in last-resort assignor prefers the member with the lowest load per
+// capacity, and avoids draining members.
 func TestLastResort(t *testing.T) {
 	reads := []string{"t"}
 	g := &Group{

@@ -32,7 +32,7 @@ func lastResort(g *Group, p Protocol) (Assignment, error) {
 			if owner[i] >= 0 {
 				continue
 			}
-			if p == ProtocolCooperative && t.Owner(i) != NoOwner { // its owner must revoke it first
+			if p == ProtocolCooperative && t.Owner(i) != NoOwner { // the owner must revoke the partition first
 				name := t.Name(i)
 				unassigned = append(unassigned, Unassigned{Topic: name.Topic, Partition: name.Partition, Reason: ReasonWithheld})
 				continue
@@ -47,8 +47,8 @@ func lastResort(g *Group, p Protocol) (Assignment, error) {
 	return a, nil
 }
 
-// loadHeap orders members by their load per capacity after one more partition.
-// Draining members come last.
+// loadHeap orders members by the load per capacity that they would have with
+// one more partition. Draining members come last.
 type loadHeap struct {
 	members []Member
 	load    []int64

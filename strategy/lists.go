@@ -10,8 +10,8 @@ type listWriter struct {
 	taken   int32   // number of entries already returned
 }
 
-// newListWriter builds the partition lists of the members whose draft is marked
-// for a rebuild.
+// newListWriter builds the partition lists that must be rebuilt from scratch;
+// see [draft].
 func (t *Table) newListWriter(owner []int32, drafts []draft) (w listWriter) {
 	if !slices.ContainsFunc(drafts, func(d draft) bool { return d.rebuild }) {
 		return w
@@ -66,8 +66,9 @@ func (w *listWriter) write(drafts []draft, topic int32, name *string, owner []in
 	}
 }
 
-// more appends partitions to existing entries, starting at p. It returns the
-// first partition that needs a new entry, or len(owner).
+// The more method appends a topic's partitions to their owners' existing list
+// entries, starting at partition p. It returns the first partition that needs a
+// new entry, or len(owner).
 func (w *listWriter) more(drafts []draft, topic int32, owner []int32, p int) int {
 	for numbers := w.numbers; p < len(owner); p++ {
 		if owner[p] < 0 {
@@ -91,7 +92,8 @@ func (w *listWriter) finish(d *draft) {
 	}
 }
 
-// next returns d's list. Call it once per rebuilt draft, in member order.
+// next returns the next member's finished list. Call it in member order, once
+// for each member whose list is rebuilt.
 func (w *listWriter) next(d *draft) []TopicPartitions {
 	w.finish(d)
 	list := w.entries[w.taken:d.entry:d.entry]

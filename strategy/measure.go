@@ -248,8 +248,9 @@ func (m *measurement) squares(sum *big.Rat, units []int64) {
 }
 
 // misplacement returns a penalty for partitions left on draining members. The
-// penalty is the highest cost of adding them all to one other member. Without a
-// penalty, leaving partitions on draining members would improve the score.
+// penalty is the largest increase in Σ load²/capacity if one other member took
+// all those partitions. Without a penalty, leaving partitions on draining
+// members would improve the score.
 func (m *measurement) misplacement() float64 {
 	if m.Misplaced == 0 {
 		return 0

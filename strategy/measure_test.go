@@ -26,7 +26,7 @@ func TestMeasure(t *testing.T) {
 	want := Metrics{
 		Members: 3, Partitions: 6, Max: 3, Min: 1, Mean: 2, Skew: 2, CV: math.Sqrt(2.0/3) / 2, Jain: 1 / (1 + 2.0/12),
 		Regret: 2, RegretRatio: 2.0 / 12, TopicSkew: 2, Voluntary: 1, VoluntaryMinimum: 2, Placed: 1,
-		RackMisses: 3, // t-1 with a, t-0 and t-4 with b; c has no rack
+		RackMisses: 3, // t-1 is outside its rack on a, as are t-0 and t-4 on b; c has no rack
 	}
 	if math.Abs(m.CV-want.CV) > 1e-12 || math.Abs(m.Jain-want.Jain) > 1e-12 {
 		t.Errorf("cv %v jain %v, want %v %v", m.CV, m.Jain, want.CV, want.Jain)
@@ -41,9 +41,15 @@ func TestMeasureMovement(t *testing.T) {
 	g := &Group{
 		Topics: []Topic{{Name: "t", Partitions: 6}, {Name: "u", Partitions: 2}, {Name: "unread", Partitions: 5}, {Name: "w", Partitions: 2}},
 		Members: []Member{
-			{ID: "a", Topics: []string{"t", "w"}, Generation: 2, Owned: []TopicPartitions{list("t", 0, 1), list("u", 0), list("w", 1)}}, // no longer reads u
-			{ID: "b", Topics: []string{"t", "u"}, Generation: 2, Owned: []TopicPartitions{list("t", 2, 3), list("w", 1)}},               // w-1 as a former subscriber
-			{ID: "c", Topics: []string{"t", "u"}, Generation: 1, Owned: []TopicPartitions{list("t", 3), list("w", 0)}},                  // stale, and reads w no longer
+			// Member a claims u-0, but no longer subscribes to u.
+			{ID: "a", Topics: []string{"t", "w"}, Generation: 2,
+				Owned: []TopicPartitions{list("t", 0, 1), list("u", 0), list("w", 1)}},
+			// Member b claims w-1, but no longer subscribes to w.
+			{ID: "b", Topics: []string{"t", "u"}, Generation: 2,
+				Owned: []TopicPartitions{list("t", 2, 3), list("w", 1)}},
+			// Member c's claim on t-3 is stale, and c no longer subscribes to
+			// w.
+			{ID: "c", Topics: []string{"t", "u"}, Generation: 1, Owned: []TopicPartitions{list("t", 3), list("w", 0)}},
 		},
 	}
 	a := Assignment{
@@ -72,7 +78,7 @@ func TestEveryMetricIsMeasured(t *testing.T) {
 	}
 	some := Assignment{Members: map[string][]TopicPartitions{"a": {list("t", 1)}, "b": {list("t", 0, 2, 3), list("u", 0)}, "c": {list("t", 4)}}}
 	all := Assignment{Members: map[string][]TopicPartitions{"a": {list("t", 0, 1, 2)}, "b": {list("t", 3, 4, 5), list("u", 0)}}}
-	var sum []bool // which fields were not 0
+	var sum []bool // for each field, whether it was non-zero in any case
 	for _, test := range []struct {
 		topics []Topic
 		answer *Assignment
@@ -108,12 +114,16 @@ func TestMeasureCapacities(t *testing.T) {
 		t.Errorf("%+v", m)
 	}
 	worse := Assignment{Members: map[string][]TopicPartitions{"a": {list("t", 0, 1, 2, 3, 4)}, "b": {list("t", 6, 7)}, "c": {list("t", 5)}}}
-	if m, _ := Measure(g, &worse); m.Misplaced != 1 || math.Abs(m.Regret-4.0/3) > 1e-9 { // 5²/3 + 2² - 6²/3 - 2², and 3² - 2² as if b had it
+	// The regret is 5²/3 + 2² - 6²/3 - 2², plus a penalty for the draining
+	// member's partition. The penalty is 3² - 2², the cost of giving that
+	// partition to b.
+	if m, _ := Measure(g, &worse); m.Misplaced != 1 || math.Abs(m.Regret-4.0/3) > 1e-9 {
 		t.Errorf("a partition on a draining member makes an answer better: %+v", m)
 	}
 }
 
-// Metrics stay finite at the group's limits, because JSON has no infinity.
+// Metrics must stay finite with the largest allowed weights, because JSON
+// cannot represent infinity.
 func TestMeasureLargestWeights(t *testing.T) {
 	weights := make([]float64, 1000)
 	for i := range weights {
@@ -149,7 +159,7 @@ func TestMeasureWeights(t *testing.T) {
 		Unassigned: []Unassigned{{Topic: "v", Reason: ReasonIneligible}},
 	}
 	const cv = 1.5 / 5.5
-	want := Metrics{ // t-1 fills one member: the minimum is 6² + 5², the result 7² + 4²
+	want := Metrics{ // t-1 needs a member of its own, so the minimum cost is 6² + 5²; the actual cost is 7² + 4²
 		Members: 3, Partitions: 7, Unassigned: 1, Max: 7, Min: 4, Mean: 5.5, Skew: 3, CV: cv, Jain: 1 / (1 + cv*cv),
 		Regret: 4, RegretRatio: 4.0 / 61, Bound: true, TopicSkew: 1, Placed: 6, Misplaced: 1,
 	}
@@ -163,7 +173,7 @@ func TestMeasureWeights(t *testing.T) {
 	if m != want {
 		t.Errorf("got  %+v\nwant %+v", m, want)
 	}
-	g.Members[0].Capacity = 2 // divisible weights would give 121/3
+	g.Members[0].Capacity = 2 // if weights could be split, the minimum cost would be 121/3
 	m, err = Measure(g, &a)
 	if want := 49.0/2 + 16 - 121.0/3; err != nil || math.Abs(m.Regret-want) > 1e-9 || math.Abs(m.RegretRatio-want*3/121) > 1e-9 {
 		t.Errorf("with capacities: %+v, want %v, %v", m, want, err)
@@ -192,7 +202,8 @@ func TestMeasureSwap(t *testing.T) {
 	}
 }
 
-// TopicSkew is checked for topics that no, some and all members have a part of.
+// TestMeasureTopicSkew covers topics whose partitions are assigned to no
+// members, some members and all members.
 func TestMeasureTopicSkew(t *testing.T) {
 	both := []string{"t"}
 	for _, c := range []struct {
@@ -267,8 +278,8 @@ func TestMeasureWeightsAgainstBruteForce(t *testing.T) {
 	})
 }
 
-// Regret is 0 only for optimal assignments. VoluntaryMinimum is the fewest
-// moves among those.
+// Regret is 0 only for optimally balanced assignments. VoluntaryMinimum is the
+// fewest moves that any such assignment needs.
 func TestMeasureAgainstBruteForce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := &Group{Topics: []Topic{{Name: "t", Partitions: rapid.Int32Range(0, 3).Draw(t, "t")}, {Name: "u", Partitions: rapid.Int32Range(0, 3).Draw(t, "u")}}}
@@ -283,7 +294,7 @@ func TestMeasureAgainstBruteForce(t *testing.T) {
 			t.Fatal(err)
 		}
 		owner := make([]int32, table.Len())
-		squares := func() float64 { // times 6, to get an integer
+		squares := func() float64 { // returns Σ load²/capacity, multiplied by 6 to get an integer
 			loads := make([]int32, len(g.Members))
 			for _, o := range owner {
 				if o >= 0 {

@@ -34,11 +34,11 @@ type Metrics struct {
 
 	// Voluntary and the next four fields count moves relative to the previous
 	// owners.
-	Voluntary        int `json:"voluntary"`         // taken from an owner that still subscribes
-	VoluntaryMinimum int `json:"voluntary_minimum"` // the fewest such moves that minimize Regret
+	Voluntary        int `json:"voluntary"`         // partitions taken from an owner that still subscribes
+	VoluntaryMinimum int `json:"voluntary_minimum"` // the fewest voluntary moves needed for optimal balance
 	Excess           int `json:"excess"`            // Voluntary - VoluntaryMinimum, at least 0
-	Forced           int `json:"forced"`            // moved because the owner unsubscribed
-	Placed           int `json:"placed"`            // assigned, with no previous owner
+	Forced           int `json:"forced"`            // partitions moved because their owner unsubscribed
+	Placed           int `json:"placed"`            // assigned partitions that had no previous owner
 
 	// RackMisses counts the partitions that have no replica in their owner's
 	// rack. It counts only cases where the racks are known.

@@ -7,9 +7,10 @@ import (
 
 type promisesKey struct{}
 
-// HasPromises reports whether an Assign call is a follow-up round in which
-// [Cooperative] shows moving partitions as already owned by their next owner.
-// The group then looks stable, although a rebalance is in progress.
+// HasPromises reports whether an Assign call is a follow-up round in which some
+// partitions are already promised to new owners. [Cooperative] presents those
+// partitions as owned by their new owners. The group then looks stable,
+// although a rebalance is in progress.
 func HasPromises(ctx context.Context) bool { return ctx.Value(promisesKey{}) != nil }
 
 func notePromises(ctx context.Context, some bool) context.Context {
@@ -20,7 +21,8 @@ func notePromises(ctx context.Context, some bool) context.Context {
 }
 
 // promised returns a copy of the group in which members already own the
-// partitions that they were promised. Without promises, it returns t.Group.
+// partitions that an earlier round chose for them. If there are no such
+// partitions, it returns t.Group.
 func (t *Table) promised() *Group {
 	expects := t.expectations()
 	if len(expects) == 0 {
@@ -41,10 +43,10 @@ func (t *Table) promised() *Group {
 	return &g
 }
 
-// expectations maps promised partition numbers to members. A promise counts
-// only if a single non-draining member expects the partition, and that member
-// subscribes to the topic. The partition must be unowned, or its owner must be
-// releasing it.
+// expectations maps partition numbers to the members that list them in
+// [Member.Expecting]. It includes a partition only if a single non-draining
+// member expects it, and that member subscribes to the topic. The partition
+// must be unowned, or its owner must be releasing it.
 func (t *Table) expectations() map[int32]int32 {
 	var expects map[int32]int32
 	for m := range t.Group.Members {

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// sees is an assignor that records its input and moves no partitions.
+// The type "sees" is an assignor that records its input and moves no
+// partitions.
 type sees struct{ group *Group }
 
 func (*sees) Name() string { return "sees" }
@@ -37,7 +38,7 @@ func TestCooperativeKeepsPromises(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		members []Member
-		sees    []string // by partition: who the assignor thinks owns it
+		sees    []string // each partition's owner in the wrapped assignor's input
 	}{
 		{"free", []Member{claim("a", 4, reads, 0), expecting(claim("b", 4, reads), 1)}, []string{"a", "b", ""}},
 		{"being released", []Member{releasing(claim("a", 4, reads, 0, 1), 1), expecting(claim("b", 4, reads), 1)}, []string{"a", "b", ""}},

@@ -25,7 +25,8 @@ const (
 	// SignalLoadPartitionSpeed is the work that a member can do per second for
 	// one partition.
 	SignalLoadPartitionSpeed = "load_partition_speed"
-	// SignalLoadSlowdown is how many times slower a member is than it was.
+	// SignalLoadSlowdown is the factor by which a member has slowed down,
+	// compared with its earlier speed.
 	SignalLoadSlowdown = "load_slowdown"
 )
 

@@ -39,7 +39,7 @@ type SpecError struct {
 
 func (e *SpecError) Error() string {
 	if errors.Is(e.Err, ErrUnknownStrategy) {
-		return e.Problem // already names the strategy
+		return e.Problem // the message already names the strategy
 	}
 	return fmt.Sprintf("strategy %q: %s", e.Spec, e.Problem)
 }
@@ -186,8 +186,9 @@ func (s Spec) Int(parameter string, otherwise int) int {
 // Bool returns the value of a [KindBool] parameter, or false if it is not set.
 func (s Spec) Bool(parameter string) bool { return s.values[parameter] == "true" }
 
-// strategyHint is like hint, but also recognizes protocol names such as
-// "cooperative-sticky", which Kafka's tools show.
+// strategyHint suggests a registered name for an unknown strategy. Unlike
+// [hint], it also recognizes protocol names such as "cooperative-sticky", which
+// Kafka's tools show.
 func strategyHint(name string) string {
 	if eager := strings.TrimPrefix(name, "cooperative-"); slices.Contains(Names(), eager) {
 		return fmt.Sprintf("; did you mean %q?", eager+"?cooperative")

@@ -7,9 +7,10 @@ import (
 
 // subscriptions indexes the group's subscriptions by member and by topic.
 //
-// If all members subscribe to all topics, only the fields everybody and ready
-// are allocated. They hold the results of Subscribers and Readers. In any other
-// group, the subscribers of topic t are subscribers[start[t]:start[t+1]].
+// If all members subscribe to all topics, only the fields "everybody" and
+// "ready" are allocated. They hold the results of [Table.Subscribers] and
+// [Table.Readers]. In any other group, the subscribers of topic t are
+// subscribers[start[t]:start[t+1]].
 type subscriptions struct {
 	// topics holds each member's topic indexes, in ascending order.
 	topics             [][]int32
@@ -67,14 +68,15 @@ func (t *Table) notDraining(list []int32) []int32 {
 	return live
 }
 
-// subscribe builds t.reads. If a subscription is unsorted or has duplicates, it
-// changes nothing and returns false. Members usually have equal subscriptions,
-// so it reuses the results of earlier members.
+// subscribe builds the table's index of subscriptions. If a subscription is
+// unsorted or has duplicates, it changes nothing and returns false. Members
+// usually have equal subscriptions, so it reuses the results of earlier
+// members.
 func (t *Table) subscribe() (sorted bool) {
 	members := t.Group.Members
 	numbers := make([][]int32, len(members))
 	search := nameSearch{names: &t.names}
-	distinct := make([]int, 0, 8) // first members with distinct lists, for reuse
+	distinct := make([]int, 0, 8) // members whose topic indexes can be reused for later members
 	uniform, draining := true, false
 	for i := range members {
 		draining = draining || members[i].Draining
@@ -160,7 +162,7 @@ func (t *Table) invert() {
 // A topicCursor tests whether one member subscribes to a topic. It is fastest
 // if the member's topic indexes are consecutive, or if queries are ascending.
 type topicCursor struct {
-	first, row int32   // first topic; number of topics if consecutive, else 0
+	first, row int32   // the first topic's index, and the topic count (0 unless the indexes are consecutive)
 	topics     []int32 // set only if the topics are not consecutive
 	at         int     // index in topics after the last query
 }
@@ -179,8 +181,8 @@ func (t *Table) topicCursor(member int32) topicCursor {
 	return topicCursor{first: topics[0], topics: topics}
 }
 
-// next predicts which topic is looked up next, from the last topic and the
-// distance between the last two.
+// next predicts the index of the topic that will be looked up next. Its
+// arguments are the last index and the distance between the last two indexes.
 func (r *topicCursor) next(topic, step int32) int32 {
 	if r.at < len(r.topics) {
 		return r.topics[r.at]

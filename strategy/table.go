@@ -7,7 +7,7 @@ import (
 // Special values for the owner of a partition.
 const (
 	NoOwner  = -1
-	Disputed = -2 // two members of the same generation claim it, so neither may keep it
+	Disputed = -2 // two members of the same generation claim the partition, so neither may keep it
 )
 
 // A Table is an indexed form of a group, with conflicting ownership claims
@@ -27,17 +27,18 @@ type Table struct {
 
 	own   Group   // storage for Group
 	base  []int32 // first partition number of each topic, then the total
-	owner []int32 // per partition: a member, NoOwner, Disputed or unsubscribed(member)
+	owner []int32 // per partition: a member index, NoOwner, Disputed or a result of [unsubscribed]
 
 	names topicNames
 	reads subscriptions
 
-	tidy    []bool // per member; see Tidy
+	tidy    []bool // for each member, whether its claims are all valid and sorted; see Table.Tidy
 	claimed bool   // at least one member has an ownership claim
 }
 
-// unsubscribed encodes an owner that no longer subscribes to the topic as a
-// value below Disputed. Applying it again decodes the value.
+// The unsubscribed function encodes the index of an owner that no longer
+// subscribes to the topic. The result is less than [Disputed]. Calling the
+// function on the result returns the original index.
 func unsubscribed(member int32) int32 { return -3 - member }
 
 // Tabulate indexes g and determines the owner of each partition. If g is
@@ -141,9 +142,9 @@ func (t *Table) Owner(i int) int {
 // subscribes to the topic, and [NoOwner] otherwise.
 func (t *Table) Keeper(i int) int { return max(NoOwner, int(t.owner[i])) }
 
-// Keepers returns the result of [Table.Keeper] for every partition. A partition
-// without a keeper may have any negative value, not only NoOwner. The caller
-// must not modify the slice.
+// Keepers returns the result of [Table.Keeper] for every partition. If a
+// partition has no subscribed owner, its entry may be any negative value, not
+// only NoOwner. The caller must not modify the slice.
 func (t *Table) Keepers() []int32 { return t.owner }
 
 // Tidy reports whether [Table.Keepers] reflects a member's claims exactly. That
@@ -166,7 +167,8 @@ func (t *Table) Unowned() []int32 {
 	return owner
 }
 
-// resolve computes t.owner and t.tidy from the members' claims.
+// resolve computes each partition's owner, and the results of [Table.Tidy],
+// from the members' ownership claims.
 func (t *Table) resolve() {
 	g := t.Group
 	t.owner = t.Unowned()
@@ -227,8 +229,9 @@ func (t *Table) contest(topic int32, claims []int32, mine int32, disputes *dispu
 	}
 }
 
-// claimFree is the fast path for claims on one topic. It records claims while
-// they are ascending, in range and on unowned partitions, and returns the rest.
+// claimFree is the fast path for recording a member's claims on one topic. It
+// stops at the first partition that is out of order, out of range or already
+// owned. It returns the remaining claims.
 func claimFree(owner, claims []int32, member int32) []int32 {
 	last := int32(-1)
 	for k, p := range claims {
@@ -240,8 +243,9 @@ func claimFree(owner, claims []int32, member int32) []int32 {
 	return nil
 }
 
-// A dispute holds the generation and subscription status of the members that
-// tie for a partition. Another member must outrank them to own it.
+// A dispute holds the generation and subscription status of the members whose
+// claims on a partition are tied. Another member needs a stronger claim to own
+// the partition.
 type dispute struct {
 	generation int32
 	subscribed bool
@@ -267,7 +271,7 @@ func (t *Table) compare(holder, claimant, i int32, disputes *disputes) int32 {
 		return holder
 	}
 	if holder >= 0 {
-		t.tidy[holder] = false // Table.claim clears the claimant's flag
+		t.tidy[holder] = false // Table.claim does the same for the new claimant
 	}
 	if now.generation > was.generation || now.subscribed && !was.subscribed {
 		return claimant

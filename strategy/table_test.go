@@ -9,14 +9,16 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Groups are small, so the tests try many. A flag can override the number.
+// The random groups are small, so the property tests can try many of them. The
+// flag -rapid.checks overrides the number.
 func init() {
 	if err := flag.Set("rapid.checks", "500"); err != nil {
 		panic(err)
 	}
 }
 
-// claim makes a member that subscribes to topics and claims partitions of t.
+// claim returns a member that subscribes to the given topics and claims the
+// given partitions of topic "t".
 func claim(id string, generation int32, topics []string, partitions ...int32) Member {
 	m := Member{ID: id, Topics: topics, Generation: generation}
 	if partitions != nil {
@@ -30,7 +32,7 @@ func TestTabulateComparesClaims(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		members []Member
-		owner   int // of t-0
+		owner   int // the expected owner of t-0
 		keeper  int
 	}{
 		{"nobody claims", []Member{claim("a", 1, reads)}, NoOwner, NoOwner},
@@ -68,7 +70,8 @@ func TestTabulateComparesClaims(t *testing.T) {
 	}
 }
 
-// drawGroup makes a small odd group: unsorted, with duplicates, stale, shared and impossible claims.
+// drawGroup generates a small, unsorted group with duplicate entries. Its
+// ownership claims may be stale, conflict, or name nonexistent partitions.
 func drawGroup(t *rapid.T) *Group {
 	g := &Group{Name: "g", Generation: 9}
 	for i := range rapid.IntRange(0, 4).Draw(t, "topics") {
@@ -144,7 +147,8 @@ func TestTabulateAgainstNaive(t *testing.T) {
 	})
 }
 
-// Owners inverts Assignment, and every list is sorted, whether reused or not.
+// Table.Owners is the inverse of Table.Assignment. Every member's list is
+// sorted, whether it was reused or rebuilt.
 func TestAssignmentReadsBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		table, err := Tabulate(drawGroup(t))
@@ -276,7 +280,8 @@ func TestReaders(t *testing.T) {
 	}
 }
 
-// Assignment reuses a sorted Owned list and rebuilds any other.
+// Table.Assignment reuses a member's Owned list if that list is valid and
+// sorted. It rebuilds any other list.
 func TestAssignmentOfOddClaims(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -338,14 +343,14 @@ func TestTopicNames(t *testing.T) {
 	}
 }
 
-// A member is tidy only if all its claims are valid and sorted.
+// Table.Tidy is true only if all of a member's claims are valid and sorted.
 func TestTidy(t *testing.T) {
 	list := func(topic string, partitions ...int32) TopicPartitions {
 		return TopicPartitions{Topic: topic, Partitions: partitions}
 	}
 	for _, c := range []struct {
 		name string
-		a, b []TopicPartitions // of the generations 2 and 1; b does not subscribe to "u"
+		a, b []TopicPartitions // the claims of a (generation 2) and b (generation 1); b does not subscribe to "u"
 		tidy [2]bool
 	}{
 		{"nothing", nil, nil, [2]bool{true, true}},

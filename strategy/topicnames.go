@@ -6,9 +6,9 @@ import "slices"
 // Tabulate in a large group, and a Go map takes three times as long.
 type topicNames struct {
 	names      []string // sorted
-	hashes     []uint64 // parallel to names
+	hashes     []uint64 // the hash of each name, in the same order
 	unusedHash uint64   // differs from every name's hash
-	slots      []int32  // open addressing: index+1, or 0 if free; at most half full
+	slots      []int32  // open-addressing table, at most half full; each slot is a topic index+1, or 0 if free
 	shift      uint
 }
 
@@ -70,7 +70,8 @@ func (n *topicNames) find(name string) int32 {
 	return -1
 }
 
-// guess is like find, but tries the given index first.
+// guess looks up a name like [topicNames.find], but tries the given index
+// first.
 func (n *topicNames) guess(guess int32, name string) int32 {
 	if n.is(guess, name) {
 		return guess
@@ -78,9 +79,9 @@ func (n *topicNames) guess(guess int32, name string) int32 {
 	return n.find(name)
 }
 
-// is reports whether the topic at an index has this name. Hot loops use it
-// together with [topicNames.find], because [topicNames.guess] is too large to
-// be inlined.
+// The method "is" reports whether the topic at an index has this name. Hot
+// loops use it together with [topicNames.find], because [topicNames.guess] is
+// too large to be inlined.
 func (n *topicNames) is(number int32, name string) bool {
 	return uint(number) < uint(len(n.names)) && n.names[number] == name
 }
@@ -90,7 +91,7 @@ type nameSearch struct {
 	names  *topicNames
 	hashes []uint64 // scratch buffer
 	lists  int32Arena
-	every  []int32 // 0, 1, 2 and so on
+	every  []int32 // all topic indexes, in ascending order
 }
 
 // run returns the indexes of the named topics if those indexes are consecutive.
@@ -121,11 +122,12 @@ func upTo(n int) []int32 {
 	return list
 }
 
-// all returns the indexes of sorted, known names. If ok is false, the caller
-// must look up each name.
+// The method "all" returns the topic indexes for a sorted list of existing
+// topics. If it returns false, the caller must look up each name separately.
 //
-// One branch-free pass matches the hashes, and a second verifies the names. For
-// a list of most topics, that is three times as fast as separate lookups.
+// One branch-free pass matches the hashes, and a second pass verifies the
+// names. If the list contains most of the group's topics, this is three times
+// as fast as separate lookups.
 func (s *nameSearch) all(names []string) (numbers []int32, ok bool) {
 	if numbers, ok = s.run(names); ok {
 		return numbers, true

@@ -13,16 +13,17 @@ type Rule string
 
 // The rules that [Validate] checks.
 const (
-	RuleMember       Rule = "member"       // every member has an entry, and nobody else
+	RuleMember       Rule = "member"       // there is an entry for every member, and no other entry
 	RuleTopic        Rule = "topic"        // every topic is in the group
 	RulePartition    Rule = "partition"    // every partition exists in its topic
 	RuleSubscription Rule = "subscription" // members get only topics that they subscribe to
 	RuleOnce         Rule = "once"         // no partition is listed twice
 	RuleComplete     Rule = "complete"     // each subscribed partition is assigned or in Unassigned
-	// RuleReason: Unassigned lists only unassigned partitions, with true reasons.
+	// RuleReason requires that Unassigned lists only unassigned partitions,
+	// each with a correct reason.
 	RuleReason Rule = "reason"
 	RuleOrder  Rule = "order" // lists are sorted and have no empty topics
-	RuleOwned  Rule = "owned" // cooperative: no member gets a partition another owns
+	RuleOwned  Rule = "owned" // no member gets a partition that another owns (cooperative only)
 )
 
 // A Violation describes one place where an assignment breaks a rule.
@@ -186,7 +187,7 @@ func (v *validator) member(id string) (m int, ok bool) {
 	return m, ok
 }
 
-// list checks one member's list.
+// The list method checks the partitions assigned to one member.
 func (v *validator) list(m int32, list []TopicPartitions) {
 	t := v.table
 	id := t.Group.Members[m].ID
@@ -296,9 +297,9 @@ func (v *validator) checkReason(u *Unassigned, topic, i int32) string {
 	return fmt.Sprintf("unknown reason; choose from %v", Reasons())
 }
 
-// subscriberCounts counts one topic's subscribers. The live field excludes
-// draining members, and the empty field counts live subscribers without
-// partitions.
+// subscriberCounts counts one topic's subscribers. The field "live" counts the
+// subscribers that are not draining. The field "empty" counts how many of those
+// have no partitions.
 type subscriberCounts struct{ subscribers, live, empty int }
 
 func (v *validator) subscriberCounts(topic int32) subscriberCounts {
@@ -348,7 +349,8 @@ func (v *validator) checkWithheld(u *Unassigned, topic, i int32) string {
 	return ""
 }
 
-// complete reports subscribed partitions that the assignment omits.
+// The complete method reports the subscribed partitions that the assignment
+// omits.
 func (v *validator) complete() {
 	t := v.table
 	for n := range t.Group.Topics {

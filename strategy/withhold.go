@@ -8,15 +8,15 @@ import (
 // A withholder collects the partitions that must wait for the next round.
 type withholder struct {
 	table    *Table
-	provider UnitProvider      // nil if no unit is withheld
-	units    map[unitKey]int32 // for each withheld unit, a partition that another member owns
+	provider UnitProvider      // nil unless some partitions must be withheld together
+	units    map[unitKey]int32 // for each set that is withheld together, a partition that another member owns
 	held     []withheldPartition
 	lists    int32Arena
 }
 
 type withheldPartition struct {
 	number, member int32
-	with           int32 // partition of the same unit that blocks this one, or NoOwner
+	with           int32 // a still-owned partition that must move together with this partition, or NoOwner
 }
 
 // A unitKey identifies partitions that move together to one member; see
@@ -73,15 +73,16 @@ func (w *withholder) waitsForUnit(member, i int32) (wait bool, with int32) {
 	return true, cause
 }
 
-// filter returns list without its withheld partitions, or false if there are
-// none. Unaffected topics share their partition slices with list.
+// filter returns the list without its withheld partitions. It returns false if
+// no partition is withheld. Unaffected topics share their partition slices with
+// the original list.
 func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicPartitions, some bool) {
 	t := w.table
 	mine := t.Group.Members[member].Owned
 	if !t.tidy[member] {
 		mine = nil
 	}
-	taken, at, step := 0, int32(NoOwner), int32(1) // list[:taken] is already filtered into left
+	taken, at, step := 0, int32(NoOwner), int32(1) // the entries in list[:taken] have already been filtered
 	for k := range list {
 		tp := &list[k]
 		if n := keptAt(mine, tp); n >= 0 {
@@ -145,8 +146,8 @@ func allFree(owner, list []int32, member int32) bool {
 	return true
 }
 
-// partitions moves one topic's withheld partitions to w.held, and returns the
-// others.
+// The partitions method adds one topic's withheld partitions to w.held, and
+// returns the remaining partitions.
 func (w *withholder) partitions(member, topic int32, list []int32) []int32 {
 	base, count := w.table.base[topic], w.table.base[topic+1]-w.table.base[topic]
 	left := w.lists.empty(len(list))

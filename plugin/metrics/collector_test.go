@@ -67,7 +67,7 @@ func TestShow(t *testing.T) {
 	}
 }
 
-// read reads the page of a collector as Prometheus does.
+// read scrapes a collector's metrics as Prometheus does.
 func read(t *testing.T, c prometheus.Collector) string {
 	t.Helper()
 	registry := prometheus.NewPedanticRegistry()

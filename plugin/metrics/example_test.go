@@ -22,13 +22,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A plugin is asked once, and then Prometheus reads the metrics.
+// This example calls a plugin once, and then scrapes the metrics.
 func Example() {
-	if filepath.Base(os.Args[0]) == "assignor-sticky" { // this program is its own plugin
+	if filepath.Base(os.Args[0]) == "assignor-sticky" { // the example's executable also serves as the plugin
 		plugin.Serve(sticky.Assignor{})
 		return
 	}
-	catalog, remove, err := openCatalog() // plugin.Open, with a plugin that is made for the example
+	catalog, remove, err := openCatalog() // calls plugin.Open on a temporary folder with one plugin
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -76,7 +76,8 @@ func Example() {
 	// assignkit_plugin_starts_total{plugin="sticky"} 1
 }
 
-// openCatalog makes a catalog with a plugin called sticky in a folder of its own, which remove removes.
+// openCatalog creates a temporary folder with a plugin named sticky, and opens
+// a catalog for it. The returned function deletes the folder.
 func openCatalog() (c *plugin.Catalog, remove func(), err error) {
 	dir, err := os.MkdirTemp("", "plugins-")
 	if err != nil {

@@ -30,7 +30,8 @@ import (
 	"github.com/assignkit/assignkit/plugin"
 )
 
-// TestKilled kills the plugin between calls, and has it kill itself in one.
+// TestKilled kills the plugin between calls, and then makes the plugin kill
+// itself during a call.
 func TestKilled(t *testing.T) {
 	a, log := open(t, plugin.Config{}, toFirst)
 	first := log.pid(t)
@@ -66,7 +67,7 @@ func TestHangs(t *testing.T) {
 		if err := syscall.Kill(log.pid(t), syscall.SIGSTOP); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the stop", func() bool { return state(log.pid(t)) == "T" }) // a thread may run for a moment
+		eventually(t, "the stop", func() bool { return state(log.pid(t)) == "T" }) // SIGSTOP is not immediate
 	}
 	for _, c := range []struct {
 		todo   string
@@ -95,7 +96,7 @@ func state(pid int) string {
 	return rest[:min(1, len(rest))]
 }
 
-// TestHostKilled kills a host, and waits for the end of its plugin.
+// TestHostKilled kills a host, and waits for its plugin to exit.
 func TestHostKilled(t *testing.T) {
 	pythontest.Use(t)
 	self, err := os.Executable()
@@ -146,7 +147,7 @@ func TestTLS(t *testing.T) {
 	ours, others := certificate(t), certificate(t)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	quiet := strings.Replace(toFirst, `print("printed before")`, "", 1) // this could precede the handshake
+	quiet := strings.Replace(toFirst, `print("printed before")`, "", 1) // this output could precede the handshake
 	cmd := exec.CommandContext(ctx, pythontest.Write(t, "test", quiet))
 	cmd.Env = append(os.Environ(), "ASSIGNKIT_PLUGIN=b0a1d1c5f8714e0e9d2d5c3f6f0e4a77", "PLUGIN_UNIX_SOCKET_DIR="+dir,
 		"PLUGIN_CLIENT_CERT="+string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ours.Certificate[0]})))
@@ -187,7 +188,8 @@ func TestTLS(t *testing.T) {
 		}
 		_ = conn.SetDeadline(time.Now().Add(patience))
 		client := tls.Client(conn, &tls.Config{Certificates: c.key, RootCAs: roots, ServerName: "localhost", NextProtos: []string{"h2"}})
-		_, err = io.WriteString(client, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00") // and no settings
+		// Send the HTTP/2 preface and an empty SETTINGS frame.
+		_, err = io.WriteString(client, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00")
 		if err == nil {
 			_, err = client.Read(make([]byte, 9)) // an accepted client receives the server's settings
 		}

@@ -24,7 +24,8 @@ import (
 // patience is a generous timeout for busy machines.
 const patience = time.Minute
 
-// hostVariable names a plugin for the test binary to host.
+// hostVariable is an environment variable that holds a plugin's path. If it is
+// set, the test binary runs as that plugin's host.
 const hostVariable = "PYTHON_TEST_HOST_OF"
 
 func TestMain(m *testing.M) {
@@ -48,7 +49,7 @@ func host(path string) {
 	time.Sleep(10 * patience)
 }
 
-// A logBuffer is where a test's plugins log to.
+// A logBuffer collects the log output of a test's plugins.
 type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -118,7 +119,8 @@ func eventually(t *testing.T, what string, f func() bool) {
 	}
 }
 
-// groupOf has members m000, m001, ... that read all topics, each with so many partitions.
+// groupOf returns a group whose members m000, m001, ... subscribe to all
+// topics. Each topic has the given number of partitions.
 func groupOf(members, topics int, partitions int32) *strategy.Group {
 	g := &strategy.Group{Name: "group", Generation: 2, Leader: "m000"}
 	var names []string
@@ -133,7 +135,8 @@ func groupOf(members, topics int, partitions int32) *strategy.Group {
 	return g
 }
 
-// toFirst is an assignor that gives everything to the first member, and does what its group's name says.
+// toFirst is a Python assignor that gives all partitions to the first member.
+// It first runs any Python code in the group's name.
 const toFirst = `
 import logging, os, signal, sys, time
 print("printed before")
@@ -150,7 +153,8 @@ def assign(group):
 serve(assign, name="first", version="1.2.3")
 `
 
-// doing has the assignor run a line of Python before it answers.
+// doing returns a group that makes the [toFirst] assignor run the given line of
+// Python.
 func doing(what string) *strategy.Group {
 	g := groupOf(2, 1, 3)
 	g.Name = "group " + what

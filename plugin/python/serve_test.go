@@ -184,7 +184,7 @@ serve(Remembers())
 	if err != nil || string(data) != want {
 		t.Errorf("user data %q, %v", data, err)
 	}
-	large := bytes.Repeat([]byte("0123456789abcdef"), 5<<16) // 5 MiB: compressed both ways
+	large := bytes.Repeat([]byte("0123456789abcdef"), 5<<16) // 5 MiB, so the request and response are compressed
 	g := groupOf(1, 1, 1)
 	g.Members[0].Owned, g.Members[0].Generation = []strategy.TopicPartitions{{Topic: "tenant000.topic", Partitions: []int32{0}}}, 1
 	g.Members[0].UserData = large

@@ -8,8 +8,9 @@ import (
 	"testing/fstest"
 )
 
-// repository creates a repository whose assignctl imports package sub of a
-// module with the given files.
+// repository creates a test repository with one dependency, which contains the
+// given files. The repository's assignctl imports the dependency's package
+// "sub".
 func repository(t *testing.T, files map[string]string) string {
 	tree := fstest.MapFS{
 		"go.mod":                  {Data: []byte("module " + project + "\ngo 1.26\nrequire example.com/dep v1.2.3\nreplace example.com/dep => ./testdata/dep\n")},

@@ -19,15 +19,15 @@ type module struct{ Path, Version, Dir string }
 // A dependency is a third-party module.
 type dependency struct {
 	module
-	user string          // the first importer found
+	user string          // the first part of this repository found to use the module
 	dirs map[string]bool // folders whose licence files apply, across packages and versions
 }
 
 // dependencies maps module paths to dependencies.
 type dependencies map[string]*dependency
 
-// add records that a folder of module m is used. Licence files in that folder
-// and its parents within the module apply.
+// add records that a folder of module m is used. The licence files that apply
+// are those in this folder and in its parents, up to the module root.
 func (deps dependencies) add(m module, dir, user string) {
 	if m.Path == "" || strings.HasPrefix(m.Path+"/", project+"/") {
 		return

@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Member a has 130% of the work that it can do, and is behind. In a running
-// group, the members measure these signals.
+// Member a receives 30% more work than it can process, and has a backlog. In a
+// running group, the members measure these signals.
 func Example() {
 	owns := func(id string, partitions ...int32) strategy.Member {
 		owned := []strategy.TopicPartitions{{Topic: "orders", Partitions: partitions}}

@@ -9,8 +9,8 @@ import (
 // perfectly even load.
 const underfilled = 0.75
 
-// underused returns the members that should get more work even if no member is
-// behind.
+// underused returns the members that should get more work, even if no member is
+// lagging.
 func (p *plan) underused() (list []int32) {
 	for _, m := range p.active {
 		if len(p.owned[m]) == 0 || p.weight != nil && p.isUnderfilled(m) {
@@ -22,9 +22,10 @@ func (p *plan) underused() (list []int32) {
 
 func (p *plan) isUnderfilled(m int32) bool { return p.level(m, p.load[m]) < underfilled*p.evenLevel() }
 
-// fill moves partitions from the most loaded members to the underused ones,
-// while that improves balance. If placed is true, unowned partitions were just
-// assigned, so it first rechecks which members are still underused.
+// fill moves partitions from the most loaded members to the underused members,
+// as long as that improves balance. The flag means that unowned partitions were
+// just assigned. In that case, fill first rechecks which members are still
+// underused.
 func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
 	if placed {
 		underused = slices.DeleteFunc(underused, func(m int32) bool { return !p.isUnderfilled(m) })
@@ -58,7 +59,8 @@ func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
 func (p *plan) probeFor(to int32) int32 {
 	best := int32(-1)
 	for i, from := range p.owner {
-		// An idle partition would not measure the member's speed.
+		// Skip idle partitions, because they cannot show how fast the member
+		// is.
 		if from >= 0 && len(p.owned[from]) > 1 && p.Work[i] > 0 && (best < 0 || p.demand[i] < p.demand[best]) &&
 			p.table.Subscribed(int(to), int(p.topic[i])) {
 			best = int32(i)
@@ -71,7 +73,7 @@ func (p *plan) probeFor(to int32) int32 {
 }
 
 // bestFor returns the partition that should move to an underused member, or -1.
-// It picks from the most loaded member that can spare one.
+// The partition comes from the most loaded member that can give up a partition.
 func (p *plan) bestFor(to int32) int32 {
 	best, highest := int32(-1), p.level(to, p.load[to])
 	for _, from := range p.active {
@@ -91,9 +93,9 @@ func (p *plan) bestFor(to int32) int32 {
 	return best
 }
 
-// fits reports whether an underused member may take partition i, given the
-// member's resulting [plan.level]. Going far past an even load would only cause
-// more moves.
+// fits reports whether an underused member may take partition i. The last
+// argument is the member's [plan.level] after the move. Loading the member far
+// above the average would only cause more moves.
 func (p *plan) fits(i, to int32, level float64) bool {
 	return (level <= goal*p.evenLevel() || len(p.owned[to]) == 0) &&
 		!p.tooSlow(i, to, p.Members[p.owner[i]].PartitionSpeed) && p.table.Subscribed(int(to), int(p.topic[i]))

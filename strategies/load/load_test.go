@@ -21,7 +21,7 @@ import (
 type member struct {
 	work                     []float64
 	backlog                  float64
-	speed, perPart, slowdown float64 // 0: 1, speed and 1
+	speed, perPart, slowdown float64 // speed and slowdown default to 1; perPart defaults to speed
 	capacity                 int32
 	draining                 bool
 }
@@ -55,8 +55,8 @@ func TestWorkedCases(t *testing.T) {
 	light := member{work: times(4, 0.1)}
 	for name, c := range map[string]struct {
 		members []member
-		counts  []int  // of partitions afterwards
-		why     string // of the first partition that moves
+		counts  []int  // each member's expected partition count
+		why     string // text expected in the explanation of the first move
 	}{
 		"all keep up": {
 			[]member{{work: times(4, 0.23)}, {work: times(4, 0.01)}},
@@ -262,7 +262,8 @@ func TestAnySignals(t *testing.T) {
 	})
 }
 
-// BenchmarkLarge has 200 members and 10,000 partitions, beside sticky.
+// BenchmarkLarge compares the load and sticky assignors on 200 members and
+// 10,000 partitions.
 func BenchmarkLarge(b *testing.B) {
 	for name, change := range map[string]func(i int, m *member){
 		"calm":            func(int, *member) {},

@@ -16,7 +16,8 @@ const (
 	// partitions are balanced by count. In total, the extra work is this
 	// fraction of the group's speed.
 	reserve = 0.01
-	// comfortable is the highest load at which a member still has spare room.
+	// comfortable is the highest load at which a member still has spare
+	// capacity.
 	comfortable = workload.TargetUtilisation
 	// leastGain is the smallest improvement that justifies a move, as a
 	// fraction of a perfectly even load.
@@ -28,15 +29,16 @@ type cause uint8
 
 const (
 	causeNone     cause = iota
-	causeUnowned        // it had no owner, or its owner is draining
-	causeFill           // its new owner had less than its share
-	causeOverload       // its owner was behind
-	causeTooSlow        // its owner was too slow for this one partition
-	causeMakeRoom       // its owner needs room for a larger partition
+	causeUnowned        // the partition had no owner, or its owner is draining
+	causeFill           // the new owner had less than its share of the work
+	causeOverload       // the old owner could not keep up
+	causeTooSlow        // the old owner was too slow for this partition alone
+	causeMakeRoom       // the old owner needs capacity for a larger partition
 )
 
 // A plan is an assignment under construction. A member's load is its
-// utilisation plus the work needed to clear its backlog within catchUp.
+// utilisation plus the work needed to clear its backlog within [catchUp]
+// seconds.
 type plan struct {
 	*workload.Model
 	table *strategy.Table
@@ -50,7 +52,7 @@ type plan struct {
 	load    []float64
 	active  []int32   // the members that are not draining
 	weight  []float64 // scales each member's load by its Capacity; nil if capacities are equal
-	steep   float64   // added to the level of members whose load exceeds comfortable
+	steep   float64   // an offset that ranks busy members above all others; see plan.level
 	even    float64   // the load of each member if work could be divided freely
 	reserve float64   // extra work added to each partition
 }
@@ -112,7 +114,8 @@ func (p *plan) level(m int32, load float64) float64 {
 	return load * p.weight[m]
 }
 
-// evenLevel returns the level of each member if work could be divided freely.
+// evenLevel returns the [plan.level] that each member would have if work could
+// be divided perfectly evenly.
 func (p *plan) evenLevel() float64 {
 	if p.weight != nil && p.even > comfortable {
 		return p.steep + p.even
@@ -129,8 +132,9 @@ func (p *plan) move(i, to int32, why cause) {
 	p.owned[to], p.load[to] = append(p.owned[to], i), p.load[to]+p.share(i, to)
 }
 
-// tooSlow reports whether partition i alone would strain member m, while
-// another member with the given speed would be clearly faster.
+// tooSlow reports whether member m is too slow for partition i. Two conditions
+// must hold: the partition alone would use up the member's spare capacity, and
+// the other speed is clearly higher.
 func (p *plan) tooSlow(i, m int32, other float64) bool {
 	speed := p.Members[m].PartitionSpeed
 	return p.Work[i] > comfortable*speed && other > clearlyFaster*speed

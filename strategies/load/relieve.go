@@ -8,13 +8,15 @@ import (
 )
 
 const (
-	// A member gives up partitions only if it passes all four thresholds. The
-	// thresholds on its backlog rule out random bursts.
-	overloaded = 0.9 // load
+	// A member gives up partitions only if it exceeds all four thresholds. The
+	// two backlog thresholds prevent moves after short bursts.
+	overloaded = 0.9 // the member's load
 	uneven     = 1.1 // load, relative to a perfectly even load
 	behind     = 0.4 // backlog in seconds
 	queue      = 8   // backlog in records
-	// Shedding stops at a load of max(goal * even load, relaxed).
+	// An overloaded member gives up partitions until its load reaches the
+	// higher of two limits. The first limit is a multiple of a perfectly even
+	// load, and the second is absolute.
 	goal    = 1.05
 	relaxed = 0.7
 	// clearlyFaster is the speed ratio above which a difference is not just
@@ -63,8 +65,9 @@ func (p *plan) goal() float64 { return max(relaxed, goal*p.even) }
 func (p *plan) isOverloaded(m int32) bool {
 	var backlog, records float64
 	for _, i := range p.owned[m] {
-		// Skip partitions that are capped by the per-partition speed. Their
-		// backlog does not show that the member is overloaded.
+		// Skip a partition whose work exceeds the member's maximum speed for
+		// one partition. Its backlog does not show that the member is
+		// overloaded.
 		if member := p.Members[m]; p.Work[i] < member.PartitionSpeed || member.PartitionSpeed == member.Speed {
 			backlog, records = backlog+p.Backlog[i], records+p.waiting(i)
 		}
@@ -112,8 +115,9 @@ func (p *plan) isSaturated(i int32) bool {
 }
 
 // separate spreads a member's saturated partitions (see [plan.isSaturated])
-// over other members. They may be slowing each other down, which their owner
-// cannot measure because none of them ever runs alone.
+// over other members. These partitions may be slowing each other down. Their
+// owner cannot measure that effect, because it never processes one of them
+// alone.
 func (p *plan) separate(from int32) {
 	saturated := func(m int32) []int32 {
 		return slices.DeleteFunc(slices.Clone(p.owned[m]), func(i int32) bool { return !p.isSaturated(i) })
@@ -135,9 +139,9 @@ func (p *plan) separate(from int32) {
 	}
 }
 
-// lightest returns the member, other than the owner, whose load would be lowest
-// after taking partition i, and that load. It returns -1 if no member would
-// stay below the limit.
+// lightest finds the member whose load would be lowest after taking partition
+// i, excluding the current owner. It returns that member and its new load. The
+// member is -1 if no member would stay below the limit.
 func (p *plan) lightest(i int32, limit float64) (best int32, load float64) {
 	best, from := -1, p.owner[i]
 	for _, m := range p.table.Readers(int(p.topic[i])) {
@@ -178,13 +182,14 @@ func (p *plan) largerFirst(a, b int32) int {
 }
 
 // exchange helps a member whose partitions are too large for any single move.
-// It gives the second largest to another member, which sheds partitions to make
-// room. It reverts these moves unless the peak load clearly falls.
+// It moves the second largest partition to another member, which gives up other
+// partitions to make room. It reverts these moves unless the peak load clearly
+// falls.
 func (p *plan) exchange(from int32) bool {
 	if len(p.owned[from]) < 2 || p.load[from] <= max(overloaded, uneven*p.even) {
 		return false
 	}
-	i, to, room := p.owned[from][1], int32(-1), 0.0 // shed has sorted the partitions, largest first
+	i, to, room := p.owned[from][1], int32(-1), 0.0 // plan.shed has sorted the partitions, largest first
 	for _, m := range p.table.Readers(int(p.topic[i])) {
 		if m == from || len(p.owned[m]) == 0 || p.tooSlow(i, m, p.Members[from].PartitionSpeed) {
 			continue

@@ -8,8 +8,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Three partitions while consumers come and go: nobody gets more than ⌈3/C⌉,
-// and the fourth consumer gets nothing.
+// This example assigns three partitions as consumers join and leave. With C
+// consumers, none gets more than ⌈3/C⌉ partitions, and the fourth consumer gets
+// nothing.
 func ExampleAssignor() {
 	for _, consumers := range []int{1, 2, 3, 4, 3, 2, 1} {
 		g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 3}}}

@@ -10,8 +10,9 @@ import (
 
 var _ strategy.Explainer = Assignor{}
 
-// Explain explains a partition's placement by the member's range of the topic.
-// It also reports loads, although they do not affect the assignment.
+// Explain explains a partition's placement in terms of the range of partitions
+// that its owner gets. It also reports loads, although they do not affect the
+// assignment.
 func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
 	e, err := strategy.Derive(g, answer, of, strategy.Terms{Assignor: a.Name(), Count: true})
 	holder := e.Holder()
@@ -48,7 +49,8 @@ func (a Assignor) Explain(_ context.Context, g *strategy.Group, answer *strategy
 	return e, nil
 }
 
-// cut divides a topic without regard to racks, and describes the method.
+// cut divides a topic's partitions among its subscribers, ignoring racks. It
+// returns a description of how it divided them.
 func (a Assignor) cut(part, readers []int32) string {
 	if a.Even {
 		cutEven(part, readers)

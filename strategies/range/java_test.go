@@ -39,7 +39,7 @@ func TestJava(t *testing.T) {
 		if len(a.Unassigned) > 0 {
 			t.Errorf("line %d: unassigned %v", i+1, a.Unassigned)
 		}
-		wanted, _ := json.Marshal(want.Range) // sorts its keys
+		wanted, _ := json.Marshal(want.Range) // Marshal sorts the map keys
 		if got := groupjson.AppendAssignment(nil, &a); !bytes.Equal(got, wanted) {
 			t.Errorf("line %d: %s\ngot  %s\nwant %s", i+1, line, got, wanted)
 		}

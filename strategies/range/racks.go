@@ -8,11 +8,11 @@ import (
 )
 
 // alignRacks divides all topics evenly, preferring members in a replica's rack.
-// If racks matter for no topic, it does nothing and done is false.
+// If racks cannot affect any topic, it does nothing and returns false.
 //
 // It matches Kafka's assignor in detail, so that the result does not depend on
-// which client leads the group. If racks matter for one topic, all
-// co-partitioned topics follow racks. A member without a rack matches any rack.
+// which client leads the group. If racks affect one topic, all co-partitioned
+// topics are assigned by rack. A member without a rack matches any rack.
 func (d *division) alignRacks(ctx context.Context) (done bool, err error) {
 	if !slices.ContainsFunc(d.table.Group.Members, func(m strategy.Member) bool { return m.Rack != "" }) {
 		return false, nil
@@ -47,7 +47,7 @@ type cohort struct {
 	topics  []int
 	readers []int32
 	racks   map[string]bool // the subscribers' racks
-	matters bool            // racksMatter is true for at least one topic
+	matters bool            // racks can affect the assignment of at least one topic
 }
 
 // cohorts groups the topics into sets of co-partitioned topics. It skips topics
@@ -126,9 +126,10 @@ func (d *division) divideCohort(c *cohort) {
 	}
 }
 
-// shares keeps the split even while partitions are assigned out of order. With
-// P partitions and C subscribers, each subscriber gets ⌊P/C⌋ partitions. The
-// first P mod C subscribers to exceed that number get one more.
+// The shares type tracks each subscriber's quota, so that partitions can be
+// assigned evenly in any order. With P partitions and C subscribers, each
+// subscriber gets ⌊P/C⌋ partitions. P mod C subscribers get one more, on a
+// first-come basis.
 type shares struct {
 	*cohort
 	topicRacks  [][][]string // replica racks, by topic and partition
@@ -181,7 +182,7 @@ func (s *shares) give(p int, reader int) {
 // alignTogether assigns partition n of all co-partitioned topics to the first
 // subscriber that has room and is rack-local to all of those partitions.
 func (s *shares) alignTogether() {
-	waiting := map[string][]int{} // subscribers by rack, in order; the first few may be full
+	waiting := map[string][]int{} // subscribers by rack, in order; the first few may have reached their quota
 	for i, rack := range s.readerRacks {
 		waiting[rack] = append(waiting[rack], i)
 	}
@@ -224,9 +225,9 @@ func (s *shares) common(p int) []string {
 	return common
 }
 
-// alignAlone handles a topic that is not co-partitioned with any other. It
-// fills each subscriber in turn with the lowest unassigned partitions in its
-// rack.
+// alignAlone handles a topic that is not co-partitioned with any other. Each
+// subscriber in turn gets the lowest unassigned partitions in its rack, up to
+// its quota.
 func (s *shares) alignAlone() {
 	within := map[string][]int{} // partitions by rack, ascending; some may be assigned already
 	for p, racks := range s.topicRacks[0] {
@@ -261,8 +262,8 @@ func (s *shares) fill() {
 	}
 }
 
-// take fills a subscriber with unassigned partitions, starting at the given
-// partition. It returns the partition at which it stopped.
+// take gives a subscriber unassigned partitions up to its quota, starting at
+// the given partition. It returns the partition at which it stopped.
 func (s *shares) take(reader, next int) int {
 	for room := s.room(reader); room > 0 && next < len(s.place); next++ {
 		if s.place[next] == strategy.NoOwner {

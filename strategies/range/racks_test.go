@@ -11,9 +11,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestRacksByHand compares small assignments with a naive implementation. That
-// assigns rack-local partitions first, keeping topics co-partitioned, and then
-// the rest.
+// TestRacksByHand compares small assignments with a naive implementation. The
+// naive implementation assigns rack-local partitions first, keeping topics
+// co-partitioned. It then assigns the remaining partitions.
 func TestRacksByHand(t *testing.T) {
 	random := rand.New(rand.NewPCG(881, 0))
 	moved := 0
@@ -68,7 +68,7 @@ func rackGroup(random *rand.Rand) *strategy.Group {
 	return g
 }
 
-// quota counts what a member may still get of one topic.
+// quota tracks how many more partitions of one topic each member may get.
 type quota struct {
 	has         map[string]int
 	size, extra int
@@ -156,7 +156,8 @@ func byHand(g *strategy.Group) map[string][]strategy.TopicPartitions {
 	return answer
 }
 
-// deal gives each member in turn the first free partitions that it may have.
+// deal gives each member in turn the lowest unassigned partitions for which it
+// is eligible, up to its quota.
 func deal(place []string, q *quota, members []*strategy.Member, may func(p int, m *strategy.Member) bool) {
 	for _, m := range members {
 		room := q.room(m.ID)
@@ -170,8 +171,8 @@ func deal(place []string, q *quota, members []*strategy.Member, may func(p int, 
 	}
 }
 
-// differ says whether a topic has partitions in different racks, and
-// subscribers in some of these.
+// differ reports whether a topic's partitions have different sets of racks, and
+// some subscriber is in one of those racks.
 func differ(topic *strategy.Topic, members []*strategy.Member) bool {
 	var all []string
 	for _, racks := range topic.Racks {

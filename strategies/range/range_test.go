@@ -12,8 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// table has the worked examples of both variants: partitions of one topic, its
-// subscribers, and how many each of them gets.
+// table holds examples for both variants of the assignor. Each row has a
+// partition count, a member count, and the number of partitions that each
+// member gets.
 var table = []struct {
 	partitions, members int
 	even, chunks        []int
@@ -56,8 +57,8 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestFormula checks chunks against the formula that defines them, member by
-// member.
+// TestFormula checks each member's range against the formula in the
+// documentation of the default variant.
 func TestFormula(t *testing.T) {
 	for P := range 20 {
 		for C := 1; C < 10; C++ {
@@ -81,8 +82,8 @@ func TestFormula(t *testing.T) {
 	}
 }
 
-// TestManySmallTopics shows what ranges cost: the first members get the surplus
-// of every topic.
+// TestManySmallTopics shows the drawback of range assignment: the first members
+// get the extra partitions of every topic.
 func TestManySmallTopics(t *testing.T) {
 	g := &strategy.Group{}
 	var all []string

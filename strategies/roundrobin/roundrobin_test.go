@@ -37,7 +37,7 @@ func TestJava(t *testing.T) {
 		if err != nil {
 			t.Fatalf("line %d: %v", i+1, err)
 		}
-		wanted, _ := json.Marshal(want.RoundRobin) // sorts its keys
+		wanted, _ := json.Marshal(want.RoundRobin) // Marshal sorts the map keys
 		if got := groupjson.AppendAssignment(nil, &a); !bytes.Equal(got, wanted) {
 			t.Errorf("line %d: %s\ngot  %s\nwant %s", i+1, line, got, wanted)
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// benchGroup is 20 topics of 500 partitions and 500 members, with labels, racks
-// and weights.
+// benchGroup returns a group with 500 members and 20 topics of 500 partitions
+// each. It includes labels, racks and weights.
 func benchGroup(b *testing.B) *strategy.Table {
 	b.Helper()
 	const topics, partitions, members = 20, 500, 500

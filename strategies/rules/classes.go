@@ -12,9 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// each calls f once for every set of a topic's partitions that rule p cannot
-// tell apart; see [classes]. Before each call, it sets the partition variables
-// from the set's first partition.
+// The each method groups a topic's partitions by the values that rule p reads,
+// and calls f once per set; see [classes]. Before each call, it sets the
+// partition variables from the set's first partition.
 func (r *run) each(p *expression.Program, topic int, f func(class []int32) error) error {
 	t := &r.t.Group.Topics[topic]
 	base := int32(r.t.Base(topic))
@@ -31,9 +31,9 @@ func (r *run) each(p *expression.Program, topic int, f func(class []int32) error
 	return nil
 }
 
-// classes groups the partitions of a topic that agree in every value that p
-// reads, so p needs one evaluation per class. Classes are ordered by their
-// first partition.
+// classes divides a topic's partitions into sets, called classes. Within a
+// class, all values that rule p reads are equal, so the rule is evaluated only
+// once. Classes are ordered by their first partition.
 func classes(p *expression.Program, t *strategy.Topic) [][]int32 {
 	all := make([]int32, t.Partitions)
 	for i := range all {
@@ -98,7 +98,7 @@ func measured(p *expression.Program, t *strategy.Topic) (numbers [][]float64) {
 	if p.LooksAt("partition.rate") {
 		add(t.Signals[strategy.SignalRate])
 	}
-	if p.LooksAt("partition.active") { // only zero or non-zero matters
+	if p.LooksAt("partition.active") { // the rule sees only whether the signal is zero
 		list := slices.Clone(t.Signals[strategy.SignalActive])
 		for i, x := range list {
 			if x != 0 {
@@ -115,8 +115,8 @@ func measured(p *expression.Program, t *strategy.Topic) (numbers [][]float64) {
 	return numbers
 }
 
-// kinds gives the same number to members that agree in every value that p
-// reads.
+// kinds returns a number for each member. Two members get the same number if
+// rule p reads the same values from both.
 func (r *run) kinds(p *expression.Program) (of []int32, count int) {
 	members := r.t.Group.Members
 	of = make([]int32, len(members))

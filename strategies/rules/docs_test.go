@@ -98,7 +98,7 @@ func errorsShown(t *testing.T) string {
 	return "```text\n" + err.Error() + "\n```\n"
 }
 
-// Every variable is explained.
+// Every rule variable has a name and documentation in its struct tags.
 func TestVariablesAreExplained(t *testing.T) {
 	for _, of := range []reflect.Type{reflect.TypeFor[memberVariables](), reflect.TypeFor[partitionVariables](), reflect.TypeFor[groupVariables]()} {
 		for i := range of.NumField() {

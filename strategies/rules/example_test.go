@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Only members in one zone may read payments; the rest evens the load out.
+// Only members in the zone "pci" may consume the payments topic. The other
+// topic's partitions are assigned so that the load is even.
 func Example() {
 	a, err := rules.New(rules.Config{Name: "pci", Eligible: `partition.topic != "payments" || member.labels.zone == "pci"`})
 	if err != nil {

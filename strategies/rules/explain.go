@@ -82,14 +82,15 @@ type explainer struct {
 	got    weighted.Result
 	e      *strategy.Explanation
 
-	weightUnit, capacityUnit float64 // convert the solver's integers back to rule values
+	weightUnit, capacityUnit float64 // factors that convert the solver's integers back to rule values
 }
 
 func (x *explainer) member(id string) int32 {
 	return int32(slices.IndexFunc(x.t.Group.Members, func(m strategy.Member) bool { return m.ID == id }))
 }
 
-// evaluate builds the solver input and recovers its scale factors.
+// evaluate builds the solver input, and computes the factors by which weights
+// and capacities were scaled.
 func (x *explainer) evaluate(ctx context.Context) (err error) {
 	if x.p, err = x.problem(ctx, x.t); err != nil {
 		return err
@@ -192,8 +193,8 @@ func (x *explainer) allows(m int, i int32) bool {
 	return x.t.Subscribed(m, topic) && (x.p.Eligible == nil || x.p.Eligible[int(i)*x.p.Words()+m>>6]>>(m&63)&1 == 1)
 }
 
-// barred returns, per member, the constraint that denies it the partition, if
-// any.
+// barred returns one entry per member: the constraint that prevents the member
+// from owning the partition, or "".
 func (x *explainer) barred() []strategy.Objective {
 	list, unit := make([]strategy.Objective, x.p.Members), x.companions()
 	if unit == nil {
@@ -244,7 +245,8 @@ func brief(n float64) string {
 	return fmt.Sprintf("%.2g", n)
 }
 
-// eligibleSays quotes the eligible rule for each member that it excludes.
+// eligibleSays adds the text of the "eligible" rule to the explanation of each
+// member that the rule excludes.
 func (x *explainer) eligibleSays() {
 	for m := range x.e.Members {
 		if c := &x.e.Members[m]; c.Barred == strategy.ObjectiveEligibility {

@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestExplain has a group for each step of the solver and each option that can
-// be the reason.
+// TestExplain has a case for each solver step and each option that can decide a
+// partition's placement.
 func TestExplain(t *testing.T) {
 	weights := func(list ...float64) []strategy.Topic {
 		return []strategy.Topic{{Name: "t", Partitions: int32(len(list)), Weights: list}}

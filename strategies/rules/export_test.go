@@ -6,7 +6,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Evaluate evaluates all rules on a group, and solves nothing.
+// Evaluate evaluates all rules on a group, without running the solver.
 func Evaluate(ctx context.Context, a *Assignor, t *strategy.Table) error {
 	_, err := a.problem(ctx, t)
 	return err

@@ -29,7 +29,7 @@ type File struct {
 	mu     sync.Mutex
 	rules  *Assignor
 	used   *Assignor   // the rules that the last Assign used
-	seen   os.FileInfo // the version read last, even if it was invalid
+	seen   os.FileInfo // the file's metadata when it was last read, even if its rules were invalid
 	unread string      // last read error, so that it is logged only once
 }
 
@@ -52,8 +52,8 @@ func Open(path string, logger *slog.Logger) (*File, error) {
 	return f, nil
 }
 
-// stat is like os.Stat, but accepts only regular files. Reading others may
-// block.
+// stat is like os.Stat, but accepts only regular files. Reading another kind of
+// file, such as a pipe, may block.
 func stat(path string) (os.FileInfo, error) {
 	info, err := os.Stat(path)
 	if err == nil && !info.Mode().IsRegular() {

@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategies/rules"
 )
 
-// A pipe is read when it is opened, and not looked at again.
+// If the rules file is a pipe, Open reads it once and it is never reloaded.
 func TestFileIsPipe(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pipe")
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
@@ -76,7 +76,7 @@ func TestFileCannotBeRead(t *testing.T) {
 		{"secret as before", func() {}, justA, ""},
 		{"no secret any more", func() { must(os.Chmod(path, 0o600)) }, justB, "rules reloaded"},
 	}
-	if os.Geteuid() == 0 { // nothing is secret to it
+	if os.Geteuid() == 0 { // root ignores file permissions, so omit those steps
 		steps = steps[:5]
 	}
 	for _, step := range steps {

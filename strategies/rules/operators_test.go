@@ -10,8 +10,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// operatorGroup has one member and one partition, so the assignment shows
-// whether an eligible rule was true. A bare member has no labels or signals.
+// operatorGroup returns a group with one member and one partition. The
+// partition is assigned only if the "eligible" rule is true. If the flag is
+// set, the member has no labels or signals.
 func operatorGroup(bare bool) *strategy.Group {
 	m := strategy.Member{ID: "m", Topics: []string{"eu.orders"}, Generation: strategy.NoGeneration}
 	if !bare {
@@ -22,7 +23,8 @@ func operatorGroup(bare bool) *strategy.Group {
 	return &strategy.Group{Name: "g", Leader: "m", Members: []strategy.Member{m}, Topics: []strategy.Topic{topic}}
 }
 
-// trueWhenMissing holds whether or not the member has other labels and signals.
+// trueWhenMissing lists expressions about missing values. They must be true
+// whether or not the member has other labels and signals.
 var trueWhenMissing = []string{
 	`member.labels.x == ""`, `member.labels.x != "gold"`, `member.signals.x == 0`, `member.signals.x + 1 == 1`,
 	`member.labels.x == nil`, `nil == member.labels.x`, `!(member.labels.x != nil)`, `member.signals.x == nil`,
@@ -55,7 +57,8 @@ var trueWhenMissing = []string{
 }
 
 var trueWhenPresent = []string{
-	// Labels and signals that are present, also with an empty or zero value.
+	// These expressions read labels and signals that exist, including those
+	// with an empty or zero value.
 	`member.labels.tier != nil`, `(member.labels.empty ?? "d") == ""`, `(member.signals.idle ?? 3) == 0`,
 	`"empty" in member.labels`, `member.labels?.tier == "gold"`, `group.members_with["tier=gold"] == [member.id]`,
 	`(member.labels.tier ?? 0) == "gold"`,
@@ -88,7 +91,7 @@ var trueWhenPresent = []string{
 	`all(partition.racks, false) && !any(partition.racks, true)`, `first(filter([1, 2], # > 1)) == 2`,
 }
 
-// failing maps expressions to the error that ends the assignment.
+// failing maps expressions to the error that they cause in Assign.
 var failing = map[string]string{
 	`partition.lag / 0 < 100`:                      "division by zero",
 	`0 / partition.number != 1`:                    "division by zero",
@@ -189,14 +192,14 @@ func TestOperators(t *testing.T) {
 	}
 }
 
-// says looks only at the first line of an error, as the others quote the
-// source.
+// The says function reports whether the first line of an error contains the
+// given text. It ignores the other lines, because they quote the expression.
 func says(err error, want string) bool {
 	return err != nil && strings.Contains(strings.SplitN(err.Error(), "\n", 2)[0], want)
 }
 
-// A weight that handles a missing signal itself is used, and the signal is
-// measured.
+// A weight rule that has a default for a missing signal applies even if a topic
+// lacks the signal. The assignor still requests that signal.
 func TestWeightWithDefault(t *testing.T) {
 	for source, signal := range map[string]string{
 		`partition.signals.depth ?? 1`:                                 "depth",

@@ -106,8 +106,8 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 }
 
 // unassigned converts the solver's reasons for unassigned partitions. It
-// reports ReasonLimit only if every non-draining subscriber has a partition,
-// because Validate rejects that reason if a subscriber has none.
+// reports ReasonLimit only if every non-draining subscriber has a partition.
+// Validate would reject that reason in any other case.
 func unassigned(t *strategy.Table, r *weighted.Result) (list []strategy.Unassigned) {
 	last, full := -1, false
 	for _, u := range r.Unassigned {
@@ -128,8 +128,8 @@ func unassigned(t *strategy.Table, r *weighted.Result) (list []strategy.Unassign
 	return list
 }
 
-// Unit returns the value of the together rule for a partition. In a cooperative
-// group, partitions with equal values move at the same time.
+// Unit returns the value of the "together" rule for a partition. In a
+// cooperative group, partitions with equal values move at the same time.
 func (a *Assignor) Unit(g *strategy.Group, t *strategy.Topic, partition int32) string {
 	if a.together == nil {
 		return ""

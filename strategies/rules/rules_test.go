@@ -53,11 +53,15 @@ func TestContract(t *testing.T) {
 			strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return strategy.Cooperative(mustNew(t, c)) })
 		})
 	}
-	for name, c := range map[string]rules.Config{ // which take their time to settle in cooperative groups, as their documentation says
+	// These configurations are tested only with the eager protocol. As Config
+	// documents, a cooperative group may need several rounds with them.
+	for name, c := range map[string]rules.Config{
 		"strict": {Weight: `partition.number`, Tolerance: -1, Hysteresis: -1},
 		"few":    {Weight: `partition.weight`, MaxMoves: 2},
 	} {
-		t.Run(name, func(t *testing.T) { // the solver's budget is about a second's worth, and more under the race detector
+		// The timeout is long because the solver may take about a second, and
+		// longer under the race detector.
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return mustNew(t, c) })
 		})
@@ -66,7 +70,7 @@ func TestContract(t *testing.T) {
 	strategytest.Options{Ineligible: true, Limit: true, Patience: time.Minute}.Run(t, func() strategy.Assignor { return strategy.Cooperative(mustNew(t, odd)) })
 }
 
-// drawGroup makes a group of any shape.
+// drawGroup generates a random group.
 func drawGroup(t *rapid.T) *strategy.Group {
 	g := &strategy.Group{Name: "g", Generation: 8}
 	for _, name := range []string{"t", "u", "v"}[:rapid.IntRange(1, 3).Draw(t, "topics")] {
@@ -121,8 +125,8 @@ func TestEqualsSticky(t *testing.T) {
 	}
 }
 
-// group has members with a label each, and topics with as many partitions as
-// weights.
+// group returns a group with one topic, which has one partition per weight. The
+// map gives each member's value for the label "x".
 func group(labels map[string]string, weights ...float64) *strategy.Group {
 	g := &strategy.Group{Name: "g", Topics: []strategy.Topic{{Name: "t", Partitions: int32(len(weights)), Weights: weights}}}
 	for _, id := range []string{"a", "b", "c", "d"} {
@@ -197,8 +201,8 @@ func render(g *strategy.Group, a *strategy.Assignment) string {
 	return strings.Join(parts, " ")
 }
 
-// The options control how much moves. Two members own everything, unevenly, and
-// the weights differ slightly.
+// The options control how many partitions move. In the test group, two members
+// own unequal shares of the partitions, and the weights differ slightly.
 func TestOptions(t *testing.T) {
 	for _, c := range []struct {
 		config rules.Config
@@ -226,7 +230,8 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// An invalid rule result fails the assignment, and the error locates it.
+// If a rule returns an invalid value, Assign fails. The error names the rule
+// and the member or partition.
 func TestBadResults(t *testing.T) {
 	for _, c := range []struct {
 		config rules.Config
@@ -296,7 +301,8 @@ level=WARN msg="no member may own all partitions of a together group; assigning 
 	}
 }
 
-// A cooperative group withholds partitions with the same together key at once.
+// In a cooperative group, partitions with the same value of the "together" rule
+// are withheld in the same round.
 func TestUnits(t *testing.T) {
 	a := strategy.Cooperative(mustNew(t, rules.Config{Together: `partition.number`}))
 	list := func(topic string, partitions ...int32) strategy.TopicPartitions {
@@ -347,8 +353,8 @@ func drawSignals[T any](t *rapid.T, value func() T) map[string]T {
 	return signals
 }
 
-// Evaluating a rule once per class gives the same result as evaluating it for
-// every member and partition.
+// A rule is evaluated only once for members or partitions with equal inputs.
+// The result must be the same as evaluating it for every member and partition.
 func TestEvaluatedSeldom(t *testing.T) {
 	each := ` && member.id != "" && partition.number >= 0`
 	for _, rule := range []string{

@@ -41,7 +41,8 @@ func newRun(a *Assignor, t *strategy.Table, e *expression.Evaluator) *run {
 	return r
 }
 
-// about adds the current member, partition or both to an error.
+// The about method adds the name of the current member, the current partition
+// or both to an error.
 func (r *run) about(err error, member, partition bool) error {
 	var of []string
 	if member {
@@ -146,8 +147,8 @@ func (r *run) units(p *weighted.Problem) error {
 	return nil
 }
 
-// eligibility evaluates the eligible rule. It leaves p.Eligible nil if the rule
-// excludes nothing.
+// eligibility evaluates the "eligible" rule. It leaves p.Eligible nil if the
+// rule excludes nothing.
 func (r *run) eligibility(p *weighted.Problem) error {
 	if r.eligible == nil {
 		return nil
@@ -156,7 +157,7 @@ func (r *run) eligibility(p *weighted.Problem) error {
 	rows := make([]uint64, r.t.Len()*words)
 	kinds, count := r.kinds(r.eligible)
 	const yes, no = 1, 2
-	results := make([]uint8, count) // shared by members that the rule cannot tell apart; 0 if not evaluated
+	results := make([]uint8, count) // one cached result per set of equivalent members; 0 if not evaluated
 	row := make([]uint64, words)
 	everything := true
 	for topic := range r.t.Group.Topics {
@@ -197,8 +198,9 @@ func (r *run) eligibility(p *weighted.Problem) error {
 	return nil
 }
 
-// preferences evaluates the prefer rule. Partitions with equal scores share a
-// row. It leaves p.Prefer nil if all scores are 0.
+// preferences evaluates the "prefer" rule into a table with one score per
+// member in each row. Partitions with equal scores share a row. p.Prefer stays
+// nil if all scores are 0.
 func (r *run) preferences(p *weighted.Problem) error {
 	if r.prefer == nil {
 		return nil

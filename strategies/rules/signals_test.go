@@ -59,8 +59,8 @@ func TestSignalsOfFile(t *testing.T) {
 	}
 }
 
-// measured has topics of two partitions each, and members a, b and c that read
-// them all.
+// measured returns a group in which members a and b subscribe to all the given
+// topics. Each topic has two partitions.
 func measured(topics ...strategy.Topic) *strategy.Group {
 	g := &strategy.Group{Name: "g", Topics: topics}
 	var names []string
@@ -82,15 +82,15 @@ func signals(of ...any) map[string][]float64 {
 	return m
 }
 
-// Weights use a signal only if all topics have it. Otherwise partitions count
-// equally, and a warning is logged.
+// The weight rule uses a signal only if all topics have it. If a topic lacks
+// the signal, all partitions count equally and a warning is logged.
 func TestWeightsBySignals(t *testing.T) {
 	lag := func(x, y float64) map[string][]float64 { return signals("lag", []float64{x, y}) }
 	for _, c := range []struct {
 		name, weight string
 		group        *strategy.Group
-		even         bool   // all partitions weigh alike, so each member has two of four
-		told         string // of what
+		even         bool   // whether both members must get the same number of partitions
+		told         string // words expected in the warning; "" if there must be no warning
 	}{
 		{"lag", `partition.lag + 1`, measured(strategy.Topic{Name: "t", Signals: lag(100, 1)}, strategy.Topic{Name: "u", Signals: lag(1, 1)}), false, ""},
 		{"lag goes before weights", `partition.lag`, measured(strategy.Topic{Name: "t", Signals: lag(100, 1), Weights: []float64{1, 1}}, strategy.Topic{Name: "u", Signals: lag(1, 1)}), false, ""},
@@ -123,7 +123,7 @@ func TestWeightsBySignals(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			var told strings.Builder
 			a := mustNew(t, rules.Config{Weight: c.weight, Tolerance: -1, Hysteresis: -1, Logger: slog.New(slog.NewTextHandler(&told, nil))})
-			for range 2 { // told once
+			for range 2 { // the second call must not repeat the warning
 				answer, err := a.Assign(t.Context(), c.group)
 				if err != nil {
 					t.Fatal(err)
@@ -188,8 +188,8 @@ func TestMeasuredOfMembers(t *testing.T) {
 	}
 }
 
-// Different members must not share a cache key, even if their numbers
-// concatenate to the same digits.
+// Different members must not share a cache key, even if their capacity and
+// uptime concatenate to the same digits.
 func TestMembersAreToldApart(t *testing.T) {
 	a := mustNew(t, rules.Config{Eligible: `member.capacity < 10 && member.uptime > 10`})
 	g := &strategy.Group{Name: "g", Topics: []strategy.Topic{{Name: "t", Partitions: 1}}, Members: []strategy.Member{

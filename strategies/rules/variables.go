@@ -51,7 +51,8 @@ type groupVariables struct {
 	MembersWith map[string][]string `expr:"members_with" doc:"IDs of the non-draining members with each label, keyed by \"name=value\"."`
 }
 
-// base holds the state that all environments share.
+// base holds the state that is common to the expression environments of all
+// rules.
 type base struct {
 	expression.Env
 	reports *reports
@@ -80,7 +81,7 @@ type (
 	}
 )
 
-// hostLabel is the label that member.host shows.
+// hostLabel is the label from which the variable member.host gets its value.
 const hostLabel = "host"
 
 func (v *memberVariables) set(m *strategy.Member) {
@@ -91,7 +92,7 @@ func (v *memberVariables) set(m *strategy.Member) {
 }
 
 func (v *partitionVariables) set(t *strategy.Topic, number int32, signals bool) {
-	known := v.Signals // safe to reuse, because no rule returns a map
+	known := v.Signals // the map can be reused, because no rule returns a map
 	*v = partitionVariables{
 		Topic: t.Name, Number: int(number), Racks: of(t.Racks, number, nil), Weight: of(t.Weights, number, 1), LeaderRack: of(t.LeaderRacks, number, ""),
 		Rate: of(t.Signals[strategy.SignalRate], number, 0), Active: of(t.Signals[strategy.SignalActive], number, 1) != 0,
@@ -109,8 +110,8 @@ func (v *partitionVariables) set(t *strategy.Topic, number int32, signals bool) 
 	}
 }
 
-// of returns a partition's entry in list, or the given default if the list is
-// empty.
+// The function "of" returns a partition's entry in the list, or the given
+// default if the list is empty.
 func of[T any](list []T, number int32, otherwise T) T {
 	if int(number) < len(list) {
 		return list[number]
@@ -143,7 +144,7 @@ func (v *groupVariables) set(g *strategy.Group, rules ...*expression.Program) {
 	}
 }
 
-// reports logs each kind of warning once.
+// The reports type logs each kind of warning once.
 type reports struct {
 	rules  string
 	mu     sync.Mutex

@@ -67,8 +67,9 @@ func (r *run) unmeasured() (missing bool) {
 	return missing
 }
 
-// needed returns the signals that the weight rule needs, and whether it needs
-// supplied weights. If no topic has lag, supplied weights stand in for it.
+// needed returns the signals that the weight rule needs, and whether the rule
+// needs [strategy.Topic.Weights]. If no topic has a lag signal, those weights
+// are used as the lag.
 func (r *run) needed() (signals []string, weights bool) {
 	weights = r.weight.LooksAt("partition.weight") && !r.weight.Optional("partition.weight")
 	if r.weight.LooksAt("partition.lag") && !r.weight.Optional("partition.lag") {

@@ -7,7 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// With the import, a strategy can come from a flag or a configuration file.
+// After importing this package, a program can select a strategy by name, for
+// example from a flag or a configuration file.
 func Example() {
 	for _, spec := range []string{"range-even", "sticky?cooperative"} {
 		a, err := strategy.Parse(spec)

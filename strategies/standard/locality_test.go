@@ -48,8 +48,9 @@ func topicT(partitions ...int32) []strategy.TopicPartitions {
 	return []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}
 }
 
-// crossed is a balanced group of members a, b, ..., each in a rack of its name.
-// They own the partitions in turn, and racks has a letter for each partition.
+// crossed returns a balanced group of members a, b, ..., each in a rack with
+// the same name. The members own the partitions round-robin. Each letter of the
+// string is the rack of one partition.
 func crossed(members int, racks string) *strategy.Group {
 	g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: int32(len(racks))}}}
 	for m := range members {
@@ -82,7 +83,8 @@ func TestLocalityOptions(t *testing.T) {
 		"capacity":       {parseRules(t, local+`capacity: 'member.id == "a" ? 3 : 1'`), []int32{1, 2, 3}},
 	} {
 		got := validAssignment(t, c.assignor, crossed(2, "baba")).Members["a"]
-		// Partitions 0 and 2 are alike, and so are 1 and 3.
+		// Partitions 0 and 2 are in the same rack, so they are interchangeable.
+		// The same is true of 1 and 3.
 		parity := func(list []int32) (count [2]int) {
 			for _, p := range list {
 				count[p%2]++
@@ -149,7 +151,8 @@ func TestLocalityIsExplained(t *testing.T) {
 	}
 }
 
-// With a replica in every rack, only racks=leader follows the leaders.
+// If every rack has a replica, partitions move to their leader's rack only with
+// the option racks=leader.
 func TestLocalityByLeader(t *testing.T) {
 	g := crossed(2, "ba")
 	g.Topics[0].Racks = [][]string{{"a", "b"}, {"a", "b"}}
@@ -176,8 +179,9 @@ func TestLocalityContract(t *testing.T) {
 	strategytest.Run(t, func() strategy.Assignor { return sticky.Assignor{Locality: true} })
 }
 
-// An eligible rule gives what the same restriction gives as subscriptions, and
-// the second cooperative round confirms the first, with or without promises.
+// Restricting members with an "eligible" rule gives the same assignment as
+// restricting their subscriptions. A cooperative rebalance finishes in two
+// rounds, whether or not members set Member.Expecting.
 func TestLocalityWithEligibility(t *testing.T) {
 	eager := parseRules(t, `options: {locality: true}
 eligible: member.labels.tier == "gold" || partition.topic != "payments"`)
@@ -217,7 +221,8 @@ eligible: member.labels.tier == "gold" || partition.topic != "payments"`)
 	}
 }
 
-// Each cooperative rebalance takes two rounds and keeps the limit.
+// Each cooperative rebalance takes two rounds, and moves no more partitions
+// than locality_moves allows.
 func TestLocalityLimitHoldsPerRebalance(t *testing.T) {
 	for _, promises := range []bool{false, true} {
 		for _, a := range []strategy.Assignor{
@@ -239,7 +244,7 @@ func TestLocalityLimitHoldsPerRebalance(t *testing.T) {
 	}
 }
 
-// adopt makes an assignment the members' claims.
+// adopt updates the group so that each member owns its assigned partitions.
 func adopt(g *strategy.Group, a strategy.Assignment, promises bool) {
 	for i := range g.Members {
 		m := &g.Members[i]

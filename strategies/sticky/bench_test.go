@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// BenchmarkAssign measures a whole Assign call, including the conversion of
-// names.
+// BenchmarkAssign measures a whole Assign call, including the conversion
+// between names and the solver's indexes.
 func BenchmarkAssign(b *testing.B) {
 	for _, s := range []bench.Shape{
 		{Topics: 1000, Partitions: 1000, Members: 5000, Subscriptions: bench.Equal},
@@ -60,7 +60,8 @@ func BenchmarkCooperative(b *testing.B) {
 	}
 }
 
-// BenchmarkGrid runs every phase of the comparison grid, eager and cooperative.
+// BenchmarkGrid measures the groups of [bench.Grid] at different kinds of
+// rebalance, with both the eager and the cooperative protocol.
 func BenchmarkGrid(b *testing.B) {
 	for _, s := range bench.Grid() {
 		for _, phase := range bench.Phases[:len(bench.Phases)-1] {

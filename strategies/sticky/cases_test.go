@@ -94,7 +94,8 @@ func (want *expectation) forbidden(t *testing.T, a *strategy.Assignment) {
 	}
 }
 
-// cooperative runs the case in rounds.
+// cooperative checks the case under the cooperative protocol, which may take
+// several rounds.
 func (want *expectation) cooperative(t *testing.T, g *strategy.Group) {
 	first, rounds, last := settle(t, strategy.Cooperative(sticky.Assignor{}), g)
 	for _, id := range want.Expect.FirstRoundNothing {
@@ -126,7 +127,7 @@ func (want *expectation) cooperative(t *testing.T, g *strategy.Group) {
 	}
 }
 
-// tester is what testing.T and rapid.T have in common.
+// tester is implemented by both *testing.T and *rapid.T.
 type tester interface {
 	Helper()
 	Fatal(...any)
@@ -144,8 +145,9 @@ func assign(t tester, a strategy.Assignor, g *strategy.Group) strategy.Assignmen
 	return answer
 }
 
-// settle runs cooperative rounds until one changes nothing. It returns the
-// first assignment, the number of rounds and the last assignment.
+// settle runs cooperative rounds until every partition is assigned, for at most
+// 10 rounds. It returns the first assignment, the number of rounds and the last
+// assignment.
 func settle(t tester, a strategy.Assignor, g *strategy.Group) (first strategy.Assignment, rounds int, last strategy.Assignment) {
 	t.Helper()
 	for rounds = 1; ; rounds++ {

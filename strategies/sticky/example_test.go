@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A third member joins two that own half of the topic each: it gets its share,
-// and nothing moves between the two.
+// Two members each own half of a topic, and a third member joins. The new
+// member gets its share, and no partition moves between the first two members.
 func Example() {
 	orders := []string{"orders"}
 	group := &strategy.Group{

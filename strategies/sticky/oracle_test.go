@@ -87,15 +87,16 @@ func drawRacks(t *rapid.T, g *strategy.Group) {
 
 // A cost ranks assignments by these values, in order:
 //
-//   - avoidable partitions on draining members
+//   - partitions on draining members that another member could take
 //   - Σ load²/capacity, times 12
-//   - the same among draining members
+//   - Σ load² of the draining members
 //   - Σ of the hosts' squared loads
 //   - voluntary moves
 //   - partitions outside their racks
 type cost [6]int64
 
-// costOf leaves hosts out if they play no role.
+// costOf returns the cost of an assignment. It includes the balance across
+// hosts only if the flag is set.
 func costOf(table *strategy.Table, owner []int32, hosts bool) cost {
 	g := table.Group
 	var c cost
@@ -139,7 +140,7 @@ func costOf(table *strategy.Table, owner []int32, hosts bool) cost {
 	return c
 }
 
-// bestCost tries all assignments.
+// bestCost returns the lowest possible cost, by trying all assignments.
 func bestCost(table *strategy.Table, hosts bool) cost {
 	owner := make([]int32, table.Len())
 	best := cost{math.MaxInt64}
@@ -192,8 +193,8 @@ func TestAgainstBruteForce(t *testing.T) {
 	})
 }
 
-// A tolerance keeps loads within that distance of the optimum, and never adds
-// moves.
+// Each load stays within the tolerance of its optimum. Setting a tolerance
+// never causes more moves.
 func TestTolerance(t *testing.T) {
 	property(t, 2_000, func(t *rapid.T) {
 		g := drawSmall(t)
@@ -211,7 +212,7 @@ func TestTolerance(t *testing.T) {
 		if l.Voluntary > s.Voluntary {
 			t.Fatalf("tolerance %d moves %d, without it %d", tolerance, l.Voluntary, s.Voluntary)
 		}
-		for _, m := range g.Members { // loads of optimal assignments differ by one from each other at most
+		for _, m := range g.Members { // allow one extra, because a member's optimal load can vary by one
 			if d := loose.Count(m.ID) - strict.Count(m.ID); !m.Draining && (d > int(tolerance)+1 || d < -int(tolerance)-1) {
 				t.Fatalf("load of %s is %d, strict %d, tolerance %d", m.ID, loose.Count(m.ID), strict.Count(m.ID), tolerance)
 			}

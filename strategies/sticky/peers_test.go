@@ -12,9 +12,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// With Locality, no equally balanced assignment of another client has fewer
-// partitions off their rack. ASSIGNKIT_PEER_CASES may name a further file of
-// groups, each with such an assignment in the field "peer".
+// With Locality, sticky places at least as many partitions in their rack as any
+// equally balanced assignment from another client. ASSIGNKIT_PEER_CASES may
+// name an additional file of groups, each with another client's assignment in
+// the field "peer".
 func TestLocalityAgainstPeers(t *testing.T) {
 	files := []string{"../../testdata/cases/java-assign.jsonl"}
 	if file := os.Getenv("ASSIGNKIT_PEER_CASES"); file != "" {

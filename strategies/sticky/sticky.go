@@ -51,10 +51,11 @@ type Assignor struct {
 	// empty, hosts are not balanced. A member without the label counts as a
 	// host of its own.
 	Host string
-	// Locality ranks racks (objective 5) above moves (objective 4). Both are
-	// then exact in groups of any size unless the budget runs out, but the
-	// spread of topics is not. With Tolerance, locality may use the whole
-	// tolerance. Locality cannot be combined with Host.
+	// Locality ranks racks (objective 5) above moves (objective 4). Both
+	// objectives are then solved exactly in groups of any size, unless the
+	// budget runs out. The spread of topics (objective 6) is not solved
+	// exactly. If Tolerance is set, loads may become that uneven to improve
+	// locality. Locality cannot be combined with Host.
 	Locality bool
 	// LocalityMoves limits how many extra partitions each rebalance moves for
 	// Locality, beyond the moves needed for balance. 0 means no limit. Members
@@ -175,7 +176,8 @@ func (a Assignor) hosts(g *strategy.Group) []int32 {
 	return hosts
 }
 
-// Inputs returns the inputs that the options need; see [strategy.InputUser].
+// Inputs returns the names of the group data, such as racks, that the
+// assignor's options need; see [strategy.InputUser].
 func (a Assignor) Inputs() []string {
 	names := solverinput.RackInputs(a.Locality, a.LeaderRacks)
 	if a.Host != "" {

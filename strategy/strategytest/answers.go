@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkName checks that the name and protocol are the same after Assign and for
-// a second instance.
+// checkName checks that the assignor's name and protocol do not change after
+// Assign, and that a second instance reports the same values.
 func checkName(c *checker) {
 	name, protocol := c.name(c.shared), c.protocol(c.shared)
 	if name == "" {
@@ -43,7 +43,8 @@ func checkAnswers(c *checker) {
 	}
 }
 
-// describe formats an error, panic or hang of Assign for a fault.
+// describe formats an error, panic or hang of Assign as the message of a
+// [Fault].
 func describe(err error) string {
 	var panicked *panicError
 	if errors.As(err, &panicked) || errors.Is(err, errHang) {
@@ -69,7 +70,8 @@ func checkValid(c *checker) {
 }
 
 // checkReasons checks that partitions are unassigned only for reasons that
-// Options allows. Validate checks the reasons that need no option.
+// Options allows. [strategy.Validate] checks the reasons that do not depend on
+// Options.
 func checkReasons(c *checker) {
 	for _, g := range c.groups {
 		a, ok := c.answer(g)

@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// good spreads every topic over its subscribers. The broken assignors build on
-// it.
+// good is a correct assignor that spreads every topic over its subscribers. The
+// broken assignors are based on it.
 func good(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if err := ctx.Err(); err != nil {
 		return strategy.Assignment{}, err
@@ -59,9 +59,9 @@ type closing struct {
 
 func (c closing) Close() error { c.closed.Add(1); return nil }
 
-// turning alternates between giving all partitions to the first and to the last
-// member. It imitates map iteration order, but consecutive results always
-// differ.
+// turning is an assignor that gives all partitions alternately to the first and
+// to the last member. It imitates an assignor that depends on map iteration
+// order, except that consecutive results always differ.
 type turning struct{ calls atomic.Int32 }
 
 func (*turning) Name() string { return "turning" }
@@ -95,7 +95,7 @@ func memberOrder(_ context.Context, g *strategy.Group) (strategy.Assignment, err
 	return a, nil
 }
 
-// everybody ignores subscriptions.
+// The everybody function assigns as if every member subscribed to every topic.
 func everybody(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	all := g.Clone()
 	for i := range all.Members {
@@ -121,7 +121,7 @@ func unassigning(reason strategy.Reason) func() strategy.Assignor {
 	})
 }
 
-// limiting gives every member one partition at most.
+// limiting returns an assignor that gives every member at most one partition.
 func limiting() strategy.Assignor {
 	return spoiled(func(g *strategy.Group, a *strategy.Assignment) {
 		for id, list := range a.Members {
@@ -136,7 +136,7 @@ func limiting() strategy.Assignor {
 				a.Members[id] = []strategy.TopicPartitions{{Topic: list[0].Topic, Partitions: list[0].Partitions[:1]}}
 			}
 		}
-		for i := range a.Unassigned { // with some of the members idle, another reason would be untrue
+		for i := range a.Unassigned { // ReasonLimit is valid only if every member has a partition
 			if !slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return len(a.Members[m.ID]) == 0 }) {
 				a.Unassigned[i].Reason = strategy.ReasonLimit
 			}
@@ -144,7 +144,8 @@ func limiting() strategy.Assignor {
 	})()
 }
 
-// capped gives every member two partitions at most, to the first reader that has room.
+// capped gives each partition to the first eligible member that has fewer than
+// two partitions.
 func capped(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
@@ -170,7 +171,7 @@ func capped(ctx context.Context, g *strategy.Group) (strategy.Assignment, error)
 	return a, ctx.Err()
 }
 
-// rotating starts with a different member on each call.
+// rotating is an assignor that starts with a different member on each call.
 type rotating struct{ calls atomic.Int32 }
 
 func (r *rotating) Name() string { return "rotating" }
@@ -184,7 +185,8 @@ func (r *rotating) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	return good(ctx, c)
 }
 
-// recycling reuses one map for all assignments.
+// recycling is an assignor that overwrites its previous assignment on each
+// call.
 type recycling struct {
 	lock    sync.Mutex
 	members map[string][]strategy.TopicPartitions
@@ -208,8 +210,9 @@ func (r *recycling) Assign(ctx context.Context, g *strategy.Group) (strategy.Ass
 	return a, nil
 }
 
-// scratch shares working memory between calls. It uses atomics, so that the
-// rule finds the bug and the race detector does not.
+// scratch is an assignor that wrongly shares working memory between calls. It
+// uses atomics, so that this package's concurrency check finds the bug and the
+// race detector does not.
 type scratch struct {
 	group atomic.Pointer[strategy.Group]
 }
@@ -224,7 +227,7 @@ func (s *scratch) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	return good(ctx, s.group.Load())
 }
 
-// waits hangs once its context is done.
+// The waits function hangs if it is called with a context that is already done.
 func waits(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if ctx.Err() != nil {
 		select {}
@@ -232,7 +235,8 @@ func waits(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) 
 	return good(context.WithoutCancel(ctx), g)
 }
 
-// restless moves everything on by one member in each generation.
+// restless shifts all partitions to the next member every second generation, so
+// the group never becomes stable.
 func restless(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	c := g.Canonical().Clone()
 	for i := range c.Members {
@@ -256,12 +260,14 @@ func stubborn(ctx context.Context, g *strategy.Group) (strategy.Assignment, erro
 	return a, nil
 }
 
-// claiming says that it is cooperative.
+// claiming is an assignor that declares the cooperative protocol without
+// following it.
 type claiming struct{ strategy.Assignor }
 
 func (claiming) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
 
-// trusting reads user data that it did not write.
+// trusting is an assignor that reads user data without validating it, and
+// panics if the data is truncated.
 type trusting struct{ strategy.Assignor }
 
 func (t trusting) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {

@@ -21,7 +21,8 @@ func always(a strategy.Assignor) func() strategy.Assignor {
 	return func() strategy.Assignor { return a }
 }
 
-// spoiled applies spoil to the assignment from good.
+// spoiled returns a constructor for an assignor that computes a correct
+// assignment, and then corrupts it with the given function.
 func spoiled(spoil func(g *strategy.Group, a *strategy.Assignment)) func() strategy.Assignor {
 	return always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 		a, err := good(ctx, g)
@@ -136,7 +137,7 @@ func TestBroken(t *testing.T) {
 		{name: "ignores the context and hangs", rule: "context", says: "does not return", options: Options{Patience: 200 * time.Millisecond}, make: always(assignorFunc(waits))},
 		{name: "answers with nothing when the context ends", rule: "context", says: "without an error", make: always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 			if ctx.Err() != nil {
-				return strategy.Assignment{}, nil //nolint:nilerr // that is what is wrong with it
+				return strategy.Assignment{}, nil //nolint:nilerr // this is the bug under test
 			}
 			return good(ctx, g)
 		}))},
@@ -180,8 +181,8 @@ func TestBroken(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			// Apply only this rule. Under the others, some of these assignors
-			// would trigger the race detector.
+			// Check only this rule. Checking the other rules would make some of
+			// these assignors trigger the race detector.
 			c := newChecker(test.options, test.make)
 			faults := c.apply(rules[slices.IndexFunc(rules, func(r rule) bool { return r.name == test.rule })])
 			for _, f := range faults {
@@ -220,13 +221,14 @@ func TestCheck(t *testing.T) {
 		broken[f.Rule]++
 	}
 	for _, rule := range []string{"valid", "deterministic", "state", "concurrent"} {
-		if broken[rule] != maxFaults+1 { // and one that counts the rest
+		if broken[rule] != maxFaults+1 { // one extra fault reports how many were omitted
 			t.Errorf("rule %q reports %d faults: %v", rule, broken[rule], broken)
 		}
 	}
 }
 
-// Each reports every rule once, with its description, whether it passes or not.
+// Options.Each reports every rule once, with its description, whether the rule
+// passes or not.
 func TestEach(t *testing.T) {
 	var kept, broken []string
 	err := Options{}.Each(spoiled(func(_ *strategy.Group, a *strategy.Assignment) { a.Members["stranger"] = nil }), func(rule, demand string, faults []*Fault) {
@@ -317,7 +319,7 @@ func TestGroups(t *testing.T) {
 	}
 }
 
-// lying claims in its explanations that no partition moved.
+// lying is an assignor whose explanations do not match its assignments.
 type lying struct{ assignorFunc }
 
 func (lying) Explain(_ context.Context, g *strategy.Group, _ *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {

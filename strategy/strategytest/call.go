@@ -14,17 +14,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A checker applies rules to one assignor. Every call to the assignor goes
-// through it, so that a panic or hang becomes a fault.
+// A checker tests one assignor against the contract's rules. It makes every
+// call to the assignor, so that it can report a panic or hang as a [Fault].
 type checker struct {
 	Options
 	newAssignor func() strategy.Assignor
 	groups      []testGroup
-	made        []strategy.Assignor // closed at the end
-	shared      strategy.Assignor   // for rules that need no fresh instance
+	made        []strategy.Assignor // every assignor created so far, to be closed at the end
+	shared      strategy.Assignor   // the assignor used by rules that need no fresh instance
 	baselines   map[string]result   // first result for each group name
-	faults      []*Fault            // the current rule's first maxFaults faults
-	fix         string              // the current rule's default fix
+	faults      []*Fault            // violations of the current rule, at most maxFaults
+	fix         string              // the default advice for fixing a violation of the current rule
 	more        int                 // number of faults beyond maxFaults
 
 	lock sync.Mutex
@@ -63,7 +63,7 @@ func newChecker(o Options, newAssignor func() strategy.Assignor) *checker {
 	}
 }
 
-// apply returns the faults that a rule finds.
+// apply checks one rule, and returns the violations.
 func (c *checker) apply(r rule) []*Fault {
 	c.faults, c.more, c.fix = nil, 0, r.fix
 	if c.shared == nil {
@@ -170,9 +170,9 @@ func trimStack(stack string) string {
 	return strings.Join(lines[:min(len(lines), 12)], "\n")
 }
 
-// callWithTimeout runs f as the named call, and waits for at most Patience.
-// After a timeout f keeps running, so the caller must not access the variables
-// that f writes.
+// callWithTimeout runs f, and waits for at most [Options.Patience]. The first
+// argument identifies the call. After a timeout f keeps running, so the caller
+// must not access the variables that f writes.
 func (c *checker) callWithTimeout(what string, f func()) error {
 	c.lock.Lock()
 	hung := c.hung[what] || len(c.hung) >= maxHangs

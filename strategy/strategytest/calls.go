@@ -86,8 +86,8 @@ func checkConcurrent(c *checker) {
 		wait.Go(func() {
 			<-start
 			for k := range all {
-				// Goroutines start in pairs, so that calls for the same group
-				// overlap too.
+				// Each pair of goroutines starts with the same group, so that
+				// calls for the same group also overlap.
 				at := (k + n/2*len(all)/goroutines) % len(all)
 				problem := ""
 				a, err := c.assignDirect(context.Background(), c.shared, all[at].testGroup)

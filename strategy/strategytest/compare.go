@@ -36,7 +36,7 @@ type reason struct {
 
 func equalReasons(a, b *strategy.Assignment) bool {
 	x, y := reasons(a), reasons(b)
-	// the order usually matches without sorting
+	// The lists usually have the same order, so compare them before sorting.
 	return slices.Equal(x, y) || slices.Equal(sortReasons(x), sortReasons(y))
 }
 

@@ -57,14 +57,16 @@ func ExampleCheck() {
 	// Output: broken rules: map[deterministic:true]
 }
 
-// An assignor that leaves partitions unassigned needs an option to pass.
+// An assignor that leaves partitions unassigned passes the checks only if an
+// option allows that.
 func ExampleOptions() {
 	err := strategytest.Options{Ineligible: true}.Check(func() strategy.Assignor { return strategy.Cooperative(nobody{}) })
 	fmt.Println(err)
 	// Output: <nil>
 }
 
-// nobody finds no member eligible for anything.
+// The type "nobody" is an assignor that leaves every partition unassigned, with
+// ReasonIneligible.
 type nobody struct{}
 
 func (nobody) Name() string { return "nobody" }

@@ -18,7 +18,7 @@ func checkExplained(c *checker) {
 	for _, g := range c.groups {
 		a, ok := c.answer(g)
 		if !ok || strategy.Validate(g.Group, &a, c.protocol(c.shared)) != nil {
-			continue // other rules report this
+			continue // other rules report this failure
 		}
 		table, err := strategy.Tabulate(g.Group)
 		if err != nil {

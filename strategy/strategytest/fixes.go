@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// These fixes name an option, and the matching flag of "assignctl plugin test".
+// Each of these hints names an option, and the matching flag of "assignctl
+// plugin test".
 const (
 	fixPatience   = "if it is only slow, raise Options.Patience (plugin test: --timeout)"
 	fixIneligible = "if that is intended, set Options.Ineligible (plugin test: --ineligible)"
@@ -32,8 +33,9 @@ var violationFixes = map[strategy.Rule]string{
 		"with ReasonWithheld until its owner has revoked it",
 }
 
-// fixFor returns the fixes for the errors among a fault's arguments, or else
-// the fix of the rule that is being applied.
+// fixFor returns advice on how to fix a violation. It looks for known errors
+// among the message's format arguments. If there are none, it returns the
+// current rule's default advice.
 func (c *checker) fixFor(args []any) string {
 	var fixes []string
 	for _, arg := range args {

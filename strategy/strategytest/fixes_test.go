@@ -15,7 +15,7 @@ func TestFaultsNameTheFix(t *testing.T) {
 	t.Parallel()
 	hangs := always(assignorFunc(func(context.Context, *strategy.Group) (strategy.Assignment, error) { select {} }))
 	drops := spoiled(func(g *strategy.Group, a *strategy.Assignment) {
-		if id, _ := some(g, a); id != "" { // an entry for "" is another fault, which would crowd this one out
+		if id, _ := some(g, a); id != "" { // an entry for the id "" would cause faults that hide the expected fault
 			a.Members[id] = nil
 		}
 	})
@@ -48,7 +48,7 @@ func TestFaultsNameTheFix(t *testing.T) {
 		}
 	}
 	for _, r := range rules {
-		if r.fix == "" && r.name != "reasons" { // that one depends on the reason
+		if r.fix == "" && r.name != "reasons" { // the "reasons" rule has different advice for each reason
 			t.Errorf("the rule %s has no fix", r.name)
 		}
 	}

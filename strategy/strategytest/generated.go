@@ -31,7 +31,7 @@ func generated() []testGroup {
 
 // A shape holds the parameters of a generated group.
 type shape struct {
-	topics, partitions, members int  // partitions is the maximum per topic
+	topics, partitions, members int  // the partition count is a maximum per topic
 	mixed                       bool // not all members subscribe to all topics
 	odd                         bool // add invalid claims and optional fields
 }
@@ -42,7 +42,7 @@ func (s shape) make(r *rand.Rand) *strategy.Group {
 		t := strategy.Topic{Name: fmt.Sprintf("topic-%d", n), Partitions: int32(s.partitions)}
 		if s.topics > 1 {
 			t.Partitions = int32(r.IntN(s.partitions + 1))
-			if s.partitions > 20 { // keep large groups large
+			if s.partitions > 20 { // in a large group, keep each topic close to the maximum size
 				t.Partitions = int32(s.partitions - r.IntN(5))
 			}
 		}

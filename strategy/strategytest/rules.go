@@ -6,7 +6,7 @@ package strategytest
 type rule struct {
 	name        string
 	explanation string
-	fix         string // for faults that have no fix of their own
+	fix         string // the default advice for fixing a violation
 	check       func(c *checker)
 }
 

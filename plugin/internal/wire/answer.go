@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// reasons maps reasons to their protocol values.
+// reasons maps each reason for leaving a partition unassigned to its protobuf
+// value.
 var reasons = map[strategy.Reason]pluginproto.Reason{
 	strategy.ReasonWithheld:   pluginproto.Reason_REASON_WITHHELD,
 	strategy.ReasonIneligible: pluginproto.Reason_REASON_INELIGIBLE,
@@ -20,7 +21,7 @@ var reasons = map[strategy.Reason]pluginproto.Reason{
 	strategy.ReasonDraining:   pluginproto.Reason_REASON_DRAINING,
 }
 
-// meanings is the inverse of reasons.
+// meanings maps each protobuf value back to its [strategy.Reason].
 var meanings = func() map[pluginproto.Reason]strategy.Reason {
 	m := make(map[pluginproto.Reason]strategy.Reason, len(reasons))
 	for meaning, reason := range reasons {
@@ -184,7 +185,7 @@ func Assignment(t *strategy.Table, r *pluginproto.AssignResponse) (strategy.Assi
 			return strategy.Assignment{}, fmt.Errorf("partition %d of topic %q is given to invalid member index "+
 				"%d (count %d)", p.Partition, p.Topic, int64(o)-1, len(members))
 		}
-		r.Owners[i] = o - 1 // safe to modify in place
+		r.Owners[i] = o - 1 // the response may be modified in place
 	}
 	a := t.Assignment(r.Owners)
 	a.Stopped = shortened(r.Stopped)

@@ -16,7 +16,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// joined places even partitions together, and odd ones, so that some are withheld with others.
+// joined is an assignor whose even partitions move together, as do its odd
+// partitions. Some partitions are therefore withheld because of other
+// partitions.
 type joined struct{ strategy.Assignor }
 
 func (j joined) Unwrap() strategy.Assignor { return j.Assignor }
@@ -32,7 +34,8 @@ func assignors() []strategy.Assignor {
 	}
 }
 
-// Built-in assignors give the same assignments as plugins and in process.
+// A built-in assignor returns the same assignment whether it runs as a plugin
+// or in process.
 func TestAnswersOfAssignorsGoOver(t *testing.T) {
 	withheld, together, promised := 0, 0, 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -92,7 +95,8 @@ func TestAnswersGoOver(t *testing.T) {
 	})
 }
 
-// small is a group of two members and five partitions, 0 to 2 of topic "t" and 3 and 4 of topic "u".
+// small returns a group with two members and five partitions. Topic "t" has the
+// group-wide indexes 0 to 2, and topic "u" has 3 and 4.
 func small() *strategy.Group {
 	both := []string{"t", "u"}
 	return &strategy.Group{
@@ -222,7 +226,7 @@ func TestResponsesThatMakeNoSense(t *testing.T) {
 	}
 }
 
-// Stopped is shown to users, so it must be truncated and valid text.
+// Assignment.Stopped is shown to users, so it must be short and valid UTF-8.
 func TestStoppedIsShortText(t *testing.T) {
 	table, err := strategy.Tabulate(small())
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// BenchmarkSteps measures each step of a call between the assignors of host and plugin.
+// BenchmarkSteps measures each encoding and decoding step of a call from a host
+// to a plugin.
 func BenchmarkSteps(b *testing.B) {
 	for _, s := range []bench.Shape{
 		{Topics: 100, Partitions: 100, Members: 100, Subscriptions: bench.Equal},

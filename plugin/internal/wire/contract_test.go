@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// over asks an assignor through messages, as a host asks a plugin, without a process.
+// The type "over" wraps an assignor, and encodes and decodes each request and
+// response. It imitates a plugin call without starting a process.
 type over struct{ strategy.Assignor }
 
 func (o over) Unwrap() strategy.Assignor { return o.Assignor }

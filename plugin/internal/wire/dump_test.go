@@ -72,7 +72,7 @@ func answered(a *strategy.Assignment) string {
 	return b.String()
 }
 
-// fataler is what tests and property tests have in common.
+// fataler is implemented by both *testing.T and *rapid.T.
 type fataler interface {
 	Helper()
 	Fatalf(format string, args ...any)
@@ -106,7 +106,7 @@ func sent(t fataler, g *strategy.Group) *strategy.Group {
 	return got
 }
 
-// returned returns an assignment after encoding and decoding.
+// The function "returned" encodes an assignment and decodes it again.
 func returned(t fataler, table *strategy.Table, g *strategy.Group, a *strategy.Assignment) strategy.Assignment {
 	t.Helper()
 	response, err := AssignResponse(g, a)

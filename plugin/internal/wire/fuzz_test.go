@@ -95,8 +95,8 @@ func checkStructure(t *testing.T, table *strategy.Table, a *strategy.Assignment)
 	}
 }
 
-// FuzzGroup decodes arbitrary requests. A result must be assignable and
-// round-trip.
+// FuzzGroup decodes arbitrary requests. Each decoded group must be valid, and
+// must not change when it is encoded and decoded again.
 func FuzzGroup(f *testing.F) {
 	g := small()
 	g.Topics[0].Weights, g.Topics[1].Racks = []float64{1, 2, 0.5}, [][]string{{"r", "s"}, {}}

@@ -61,7 +61,7 @@ func group(t *rapid.T) *strategy.Group {
 	for range rapid.IntRange(0, 5).Draw(t, "topics") {
 		next := topic(t)
 		if i := slices.IndexFunc(g.Topics, func(t strategy.Topic) bool { return t.Name == next.Name }); i >= 0 {
-			next = g.Topics[i] // twice, which is allowed if the facts are the same
+			next = g.Topics[i] // a topic may be listed twice if both entries are equal
 		}
 		g.Topics = append(g.Topics, next)
 	}
@@ -97,7 +97,7 @@ func group(t *rapid.T) *strategy.Group {
 	return g
 }
 
-// settled gives most members undisputed claims.
+// settled gives most members ownership claims that do not conflict.
 func settled(t *rapid.T, g *strategy.Group) *strategy.Group {
 	bare := g.Clone()
 	for i := range bare.Members {

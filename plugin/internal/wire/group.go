@@ -19,7 +19,8 @@ import (
 // MaxMessage is the largest message, in bytes, in either direction.
 const MaxMessage = 64 << 20
 
-// AssignRequest encodes a group as columns, which share memory with the group.
+// AssignRequest encodes a group as a request of parallel arrays, called
+// columns. The request shares memory with the group.
 func AssignRequest(t *strategy.Table) *pluginproto.AssignRequest {
 	g := t.Group
 	topics, racks := newNames(len(g.Topics)), newNames(0)
@@ -38,7 +39,7 @@ func AssignRequest(t *strategy.Table) *pluginproto.AssignRequest {
 		}
 	}
 	subscriptions := subscriptions{topics: topics, known: map[string]int32{}}
-	messages := make([]pluginproto.Member, len(g.Members)) // in one allocation
+	messages := make([]pluginproto.Member, len(g.Members)) // allocate all members at once
 	for i := range g.Members {
 		m, to := &g.Members[i], &messages[i]
 		to.Id, to.InstanceId, to.Rack = text(m.ID), text(m.InstanceID), text(m.Rack)
@@ -115,7 +116,7 @@ type subscriptions struct {
 	topics     *names
 	known      map[string]int32 // index in list, keyed by the encoded topic indexes
 	list       []*pluginproto.Subscription
-	last       []string // the previous member's list, which usually matches
+	last       []string // the previous member's topics; the next member's are usually equal
 	lastNumber int32
 	key        []byte
 }
@@ -288,8 +289,8 @@ func pick(numbers []int32, list []string) ([]string, error) {
 	return out, nil
 }
 
-// bases returns the index of each topic's first partition, followed by the
-// total.
+// bases returns the group-wide index of each topic's first partition. A final
+// element holds the total number of partitions.
 func bases(g *strategy.Group) ([]int32, error) {
 	base := make([]int32, len(g.Topics)+1)
 	total := int64(0)

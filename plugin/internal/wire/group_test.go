@@ -16,8 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Two tests check that their random inputs cover every case, which must not
-// depend on chance. The flags of a run override these.
+// TestMain fixes the random seed, because two tests check that their random
+// inputs cover every case. Command-line flags override these settings.
 func TestMain(m *testing.M) {
 	if err := errors.Join(flag.Set("rapid.seed", "1"), flag.Set("rapid.checks", "500")); err != nil {
 		panic(err)
@@ -101,7 +101,7 @@ func TestClaimsThatHoldAreAColumn(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name   string
-		a, b   []strategy.TopicPartitions // of the generations 2 and 1
+		a, b   []strategy.TopicPartitions // the claims of member a (generation 2) and member b (generation 1)
 		owners []int32
 		listed string // members whose claims are encoded as lists
 	}{

@@ -30,8 +30,9 @@ func (n *names) number(name string) int32 {
 	return i
 }
 
-// find returns a name's index, or -1. Topic lists are sorted and similar, so
-// repeating the last stride usually avoids a map lookup.
+// find returns a name's index, or -1. It first guesses the index from the
+// distance between the last two lookups. Topic lists are sorted and similar, so
+// the guess usually saves a map lookup.
 func (n *names) find(name string) int32 {
 	for _, guess := range [2]int32{n.last + n.step, n.last + 1} {
 		if guess >= 0 && int(guess) < len(n.list) && n.list[guess] == name {

@@ -6,9 +6,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// owners encodes undisputed ownership as one member index per partition, plus
-// 1. It returns nil if there is no such owner. This column is half the size of
-// per-member lists, and avoids their lookups and allocations.
+// owners encodes undisputed ownership as an array with one entry per partition.
+// Each entry is the owner's member index plus 1. The result is nil if no
+// partition has an undisputed owner. The array is half the size of per-member
+// lists, and avoids their lookups and allocations.
 func owners(t *strategy.Table) []int32 {
 	var column []int32
 	for i, m := range t.Keepers() {
@@ -69,7 +70,8 @@ type writer struct {
 	begin, end    int32 // the last topic's range in the shared partition array
 }
 
-// newWriters sizes all members' lists, which share two allocations.
+// newWriters allocates every member's list of owned partitions. All the lists
+// share two backing arrays.
 func newWriters(g *strategy.Group, base, column []int32) (writers []writer, numbers []int32, err error) {
 	writers = make([]writer, len(g.Members))
 	total := 0

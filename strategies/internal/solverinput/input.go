@@ -38,10 +38,10 @@ func claimed(members []strategy.Member) bool {
 	return false
 }
 
-// racks numbers the racks of members and partitions. It returns nil if no
-// member or no partition has a rack. Racks matter even if members and
-// partitions share none, because a member without a rack is local to every
-// partition.
+// The racks function converts the racks of members and partitions to integers.
+// It returns nil if no member or no partition has a rack. Racks matter even if
+// no member is in any partition's rack, because a member without a rack is
+// local to every partition.
 func racks(g *strategy.Group, total int) (members, start, partitions []int32) {
 	if !rackAware(g.Topics) {
 		return nil, nil, nil
@@ -78,8 +78,8 @@ func racks(g *strategy.Group, total int) (members, start, partitions []int32) {
 	return members, start, partitions
 }
 
-// rackNames numbers racks. While there are few, it uses a linear search, which
-// is faster than a map.
+// rackNames maps rack names to integers. While there are few racks, it uses a
+// linear search, which is faster than a map.
 type rackNames struct {
 	list   []string
 	number map[string]int32 // nil while the list is short

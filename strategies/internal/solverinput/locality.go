@@ -66,7 +66,8 @@ func ExplainLocality(e *strategy.Explanation, localized bool) bool {
 	return true
 }
 
-// RackInputs returns the inputs that the rack options need.
+// RackInputs returns the names of the group data that an assignor's rack
+// options need; see [strategy.InputUser].
 func RackInputs(locality, leaders bool) []string {
 	switch {
 	case leaders:

@@ -21,9 +21,9 @@ import org.apache.kafka.common.requests.RequestUtils;
 import org.apache.kafka.common.requests.ResponseHeader;
 import org.apache.kafka.common.utils.Utils;
 
-/** Tells the real assignctl the names of topics, and does nothing else. */
+/** A minimal broker from which the real assignctl can fetch topic names. */
 final class FakeBroker implements AutoCloseable {
-    /** Only gold members get payments. */
+    /** Only members labelled tier=gold may consume the payments topic. */
     static final String RULES = """
             name: gold
             eligible: member.labels.tier == "gold" || partition.topic != "payments"
@@ -44,7 +44,7 @@ final class FakeBroker implements AutoCloseable {
         Child.daemon("fake-broker", this::accept).start();
     }
 
-    /** Returns an assignor with the gold rules. It writes its files to dir. */
+    /** Writes RULES and MEMBERS to dir, and returns an assignor for them. */
     BrokerAssignor assignor(Path dir) throws IOException {
         BrokerAssignor assignor = new BrokerAssignor();
         assignor.configure(Map.of("assignkit.command", System.getProperty("assignctl"),

@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 
-/** A shell script that stands in for assignctl. It has files for settings. */
+/** A shell script that stands in for assignctl. Files control its behaviour. */
 final class FakeProcess {
     private static final String SCRIPT = """
             #!/bin/sh
@@ -27,7 +27,7 @@ final class FakeProcess {
             done
             """;
 
-    /** Waits in a child process, whose id goes into the file "children". */
+    /** Hangs in a child process, and appends its PID to the file "children". */
     static final String HANG = "sleep 60 & echo $! >>children; wait";
     static final String RESPOND = "cat response";
 
@@ -77,7 +77,7 @@ final class FakeProcess {
         return Files.exists(dir.resolve(file)) ? Files.readAllLines(dir.resolve(file)) : List.of();
     }
 
-    /** Reports whether a process runs. Init may be slow to reap an orphan. */
+    /** Reports whether a process is running. Unreaped zombies do not count. */
     static boolean running(String pid) {
         return ProcessHandle.of(Long.parseLong(pid)).flatMap(process -> process.info().command()).isPresent();
     }

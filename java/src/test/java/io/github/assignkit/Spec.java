@@ -34,7 +34,7 @@ final class Spec implements GroupSpec, SubscribedTopicDescriber {
         this.racks = List.of(racks);
     }
 
-    /** Adds a member whose instance id is its id. */
+    /** Adds a member whose instance id equals its member id. */
     Spec member(String id, Set<Uuid> subscribed, Map<Uuid, Set<Integer>> target) {
         if (!members.isEmpty() && !members.values().iterator().next().subscribedTopicIds().equals(subscribed)) {
             type = SubscriptionType.HETEROGENEOUS;
