@@ -1,5 +1,6 @@
-// Package guard calls an application's code. It turns a panic or a
-// runtime.Goexit into an error, and has a time limit that can be paused.
+// Package guard calls an application's code, and turns a panic or a
+// runtime.Goexit into an error. It also provides context timeouts that can be
+// paused.
 package guard
 
 import (
@@ -38,7 +39,7 @@ func WithLimit(parent context.Context, d time.Duration, cause error) (context.Co
 	return l, func() { cancel(nil) }
 }
 
-// Pause stops the clocks of all of ctx's limits until resume is first called.
+// Pause suspends all [WithLimit] timeouts of ctx until resume is first called.
 func Pause(ctx context.Context) (resume func()) {
 	l, _ := ctx.Value(limitKey{}).(*limit)
 	l.pause(1)
@@ -50,8 +51,8 @@ type limitKey struct{}
 type limit struct {
 	context.Context
 	outer *limit // may be nil
-	// done is not the inner context's channel, so that derived contexts get their
-	// error from Err.
+	// done is separate from the inner context's Done channel. That makes
+	// derived contexts call this type's Err method.
 	done  chan struct{}
 	ended sync.Once
 

@@ -34,7 +34,7 @@ func Read(in io.Reader) ([]byte, error) {
 type reader struct {
 	data   []byte
 	offset int
-	topics int               // number of topics; every topic index must be lower
+	topics int               // number of topics, the upper bound for topic indexes
 	racks  map[string]string // interned rack names, which repeat for every partition
 	err    error
 
@@ -63,7 +63,8 @@ func (r *reader) fixed(n int) []byte {
 
 func (r *reader) int32() int32 { return int32(binary.BigEndian.Uint32(r.fixed(4))) }
 
-// count checks that n elements of at least size bytes can follow.
+// count checks that the remaining data can hold n elements of at least size
+// bytes each.
 func (r *reader) count(n int32, size int) int {
 	if n < 0 || int(n) > (len(r.data)-r.offset)/size {
 		r.fail("length %d does not fit the remaining %d bytes", n, len(r.data)-r.offset)
@@ -82,7 +83,7 @@ func (r *reader) bytes() []byte {
 
 func (r *reader) string() string { return string(r.bytes()) }
 
-// flag reads an optional last field.
+// flag reads an optional boolean at the end of a message.
 func (r *reader) flag() bool { return r.offset < len(r.data) && r.fixed(1)[0] != 0 }
 
 func (r *reader) rack() string {
@@ -121,7 +122,8 @@ func (r *reader) partitions() Partitions {
 	return Partitions{Topic: r.topic(), Numbers: readList(r, 4, r.int32)}
 }
 
-// readList reads elements of at least size bytes. An empty list is nil.
+// readList reads a list whose elements take at least size bytes each. It
+// returns nil for an empty list.
 func readList[T any](r *reader, size int, element func() T) []T {
 	n := r.count(r.int32(), size)
 	if n == 0 {
@@ -147,7 +149,7 @@ func (w *writer) message() []byte {
 func (w *writer) int8(n int8)   { w.data = append(w.data, byte(n)) }
 func (w *writer) int32(n int32) { w.data = binary.BigEndian.AppendUint32(w.data, uint32(n)) }
 
-// flag writes an optional last field.
+// flag writes an optional boolean at the end of a message.
 func (w *writer) flag(set bool) {
 	if set {
 		w.int8(1)

@@ -15,8 +15,8 @@ const (
 )
 
 // A MemberRequest comes from any member of a classic group. Each request
-// describes the member in full, so members can share a process and survive its
-// restart.
+// describes the member in full. Members can therefore share one assignctl
+// process, and lose no state if it restarts.
 type MemberRequest struct {
 	Kind       Kind
 	Timeout    time.Duration
@@ -47,7 +47,7 @@ func IsMemberRequest(body []byte) bool {
 	return len(body) > 0 && Kind(body[0]) >= Describe && Kind(body[0]) <= Assigned
 }
 
-// Encode returns the message with its size.
+// Encode returns the encoded message, prefixed with its size.
 func (q *MemberRequest) Encode() []byte {
 	w := newWriter()
 	w.int8(int8(q.Kind))
@@ -91,7 +91,7 @@ func DecodeMemberRequest(body []byte) (*MemberRequest, error) {
 	return q, nil
 }
 
-// Encode returns the message with its size.
+// Encode returns the encoded message, prefixed with its size.
 func (p *MemberResponse) Encode() []byte {
 	w := newWriter()
 	if w.nullable(p.Error); p.Error == "" {

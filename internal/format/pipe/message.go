@@ -33,17 +33,17 @@ type Kind int8
 
 // The kinds of request.
 const (
-	Classic Kind = 1 // the leader of a classic group
-	Broker  Kind = 2 // the coordinator of a KIP-848 group
+	Classic Kind = 1 // sent by the leader of a classic group
+	Broker  Kind = 2 // sent by the coordinator of a KIP-848 group
 )
 
-// A Request asks for the assignment of one group. Null strings are empty.
+// A Request asks for the assignment of one group. Null strings decode as "".
 type Request struct {
 	Kind    Kind
 	Timeout time.Duration
 	Topics  []Topic
 	Members []Member
-	Group   string // empty from a broker, and from a jar that sends no member requests
+	Group   string // empty if the sender is a broker, or a jar that does not support [MemberRequest]
 }
 
 // A Topic has a name in a [Classic] request, and an id in a [Broker] request.
@@ -58,7 +58,7 @@ type Topic struct {
 type Member struct {
 	ID, InstanceID, Rack string
 	Generation           int32
-	Subscribed           []int32 // indexes into Request.Topics; members may share it
+	Subscribed           []int32 // indexes into Request.Topics; members may share the slice
 	Owned                []Partitions
 	UserData             []byte
 }
@@ -73,7 +73,7 @@ type Partitions struct {
 type Response struct {
 	Error, Warning string
 	Members        []Assignment
-	Degraded       bool // the strategy failed, so a fallback or the last resort assigned
+	Degraded       bool // the strategy failed, so the assignment comes from a fallback
 }
 
 // An Assignment holds the partitions and user data for one member.
@@ -82,7 +82,7 @@ type Assignment struct {
 	UserData   []byte
 }
 
-// Encode returns the message with its size.
+// Encode returns the encoded message, prefixed with its size.
 func (g *Greeting) Encode() []byte {
 	w := newWriter()
 	w.string(magic)
@@ -100,7 +100,7 @@ func (g *Greeting) Encode() []byte {
 	return w.message()
 }
 
-// Encode returns the message with its size.
+// Encode returns the encoded message, prefixed with its size.
 func (q *Request) Encode() []byte {
 	w := newWriter()
 	w.int8(int8(q.Kind))
@@ -126,7 +126,7 @@ func (q *Request) Encode() []byte {
 	return w.message()
 }
 
-// Encode returns the message with its size.
+// Encode returns the encoded message, prefixed with its size.
 func (p *Response) Encode() []byte {
 	w := newWriter()
 	if w.nullable(p.Error); p.Error != "" {

@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The values of the samples in testdata.
+// The sample files in testdata are the encodings of these values.
 var (
 	greeting = &Greeting{Protocol: "cooperative-sticky", Cooperative: true, UserData: []byte{1, 2, 3}}
 	classic  = &Request{

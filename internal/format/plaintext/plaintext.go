@@ -51,7 +51,7 @@ func Unfence(text []byte) []byte {
 // is not UTF-16. Without a byte order mark, the text must be mostly ASCII.
 func UTF16(start []byte) binary.ByteOrder {
 	start = start[:min(len(start), 512)]
-	var zeros [2]int // at even and at odd offsets
+	var zeros [2]int // counts of zero bytes at even and at odd offsets
 	for i, b := range start {
 		if b == 0 {
 			zeros[i%2]++
@@ -75,8 +75,9 @@ type Cleaner struct {
 	escaped  bool // the previous character began a backslash escape
 }
 
-// Append appends the cleaned src to dst; the text never grows. It also returns
-// how much of src it used, which is all but an incomplete last character.
+// Append cleans src and appends the result, which is never longer, to dst. It
+// also returns the number of bytes consumed. Only an incomplete last character
+// is left unconsumed.
 func (c *Cleaner) Append(dst, src []byte, atEOF bool) (out []byte, used int) {
 	if c.skipPlain(src) {
 		return append(dst, src...), len(src)
@@ -99,7 +100,7 @@ func (c *Cleaner) Append(dst, src []byte, atEOF bool) (out []byte, used int) {
 		case c.quote == 0 && unicode.IsSpace(r):
 			dst, r = append(dst, ' '), ' '
 		case c.quote == 0 && unicode.Is(unicode.Cf, r) && c.previous < utf8.RuneSelf:
-			r = c.previous // dropped only after ASCII; elsewhere it may join letters or emoji
+			r = c.previous // Drop an invisible character only after ASCII. Elsewhere it may join letters or emoji.
 		default:
 			dst, c.escaped = append(dst, src[used:used+size]...), false
 		}

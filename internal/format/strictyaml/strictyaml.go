@@ -20,7 +20,8 @@ import (
 
 // A Reader parses YAML with the settings of one file format.
 type Reader struct {
-	// Fail builds the format's error. The line is 0 if it is unknown.
+	// Fail builds an error of the caller's own type. The line is 0 if it is
+	// unknown.
 	Fail func(line, column int, format string, args ...any) error
 	// Depth limits nesting. 0 keeps the library's limit.
 	Depth int
@@ -98,7 +99,8 @@ func (r Reader) noAliases() string {
 	return "anchors and aliases are not supported; " + cmp.Or(r.Quoting, "quote a string that begins with * or &")
 }
 
-// Plain refuses an alias, an anchor or a tag on n itself.
+// Plain returns an error if n is an alias, or has an anchor or a tag. It does
+// not check n's children.
 func (r Reader) Plain(n *yaml.Node) error {
 	switch {
 	case n.Kind == yaml.AliasNode, n.Anchor != "":
@@ -138,7 +140,7 @@ func Suggest(key string, known []string) string {
 	return "choose from " + strings.Join(known, ", ")
 }
 
-// Kind describes a value without showing it.
+// Kind names the type of a YAML value without revealing its content.
 func Kind(n *yaml.Node) string {
 	switch n.Kind {
 	case yaml.MappingNode:

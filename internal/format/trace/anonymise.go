@@ -18,8 +18,8 @@ import (
 // that depend only on the order give the same result.
 //
 // It keeps times, counts and measurements. It drops free text (reasons, errors,
-// specifications), unknown fields and a truncated last line. Errors come from
-// out or from [Read], to which file is passed.
+// specifications), unknown fields and a truncated last line. It returns errors
+// from writing to out and from [Read]. The file name is used only in errors.
 func Anonymise(out io.Writer, file string, text []byte, group string) error {
 	p := pseudonyms{}
 	// The first pass only collects the names.
@@ -30,8 +30,8 @@ func Anonymise(out io.Writer, file string, text []byte, group string) error {
 	return p.rewrite(file, text, group, NewWriter(out).Write)
 }
 
-// pseudonyms maps a kind, such as "topic", and a name to its replacement. Each
-// name maps to itself until number is called.
+// pseudonyms holds the replacement for each name, by kind of name, such as
+// "topic". Each name maps to itself until the number method is called.
 type pseudonyms map[string]map[string]string
 
 // public lists the built-in names, which reveal nothing private and are kept.
@@ -116,7 +116,8 @@ func (p pseudonyms) line(r *Rebalance) *Rebalance {
 	return c
 }
 
-// assignor keeps the prefix "cooperative-", which identifies the protocol.
+// assignor returns the pseudonym of an assignor name. It keeps the prefix
+// "cooperative-", which identifies the rebalance protocol.
 func (p pseudonyms) assignor(name string) string {
 	if rest, ok := strings.CutPrefix(name, "cooperative-"); ok {
 		return "cooperative-" + p.of("assignor", rest)

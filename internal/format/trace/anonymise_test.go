@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/golden"
 )
 
-// Every name and every free text of this line has an X in it.
+// secret is a trace line in which every name and free-text field contains an X.
 const secret = `{"v":1,"kind":"rebalance","source":"records","time":"2026-01-02T03:00:01Z","group":"X","generation":2,"assignor":"cooperative-X","mode":"cooperative",` +
 	`"protocol":"consumer",` +
 	`"reason":"X","member":"Xb","instance":"X","leader":true,"leader_id":"Xb","joined_ms":1,"took_ms":2,"assign_ms":3,"strategy":"rules:X","X":"X",` +

@@ -138,8 +138,8 @@ func (d *decoder) failure() (f Failure, err error) {
 	return f, err
 }
 
-// asked reads the assignor's input. Errors point to the start of the group and
-// give a path within it.
+// asked decodes the "asked" field, which holds the assignor's input. An error
+// has the position where the value starts, and a JSON path within it.
 func (d *decoder) asked() (*strategy.Group, error) {
 	at := d.Start()
 	if d.Null() {
@@ -153,7 +153,7 @@ func (d *decoder) asked() (*strategy.Group, error) {
 	return g, nil
 }
 
-// answer reads the assignor's result.
+// answer decodes the "answer" field, which holds the assignor's result.
 func (d *decoder) answer() (*strategy.Assignment, error) {
 	if d.Null() {
 		return nil, nil
@@ -185,7 +185,8 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 	return a, err
 }
 
-// partitions reads an object from topic to partition numbers, and sorts it.
+// partitions decodes a JSON object that maps topics to partition numbers, and
+// sorts the result.
 func (d *decoder) partitions() (Partitions, error) {
 	var out Partitions
 	err := d.Object(pathStep, func(topic string) error {

@@ -43,9 +43,10 @@ var (
 	ErrCut = errors.New("the last line is incomplete")
 )
 
-// Read iterates over the lines of a trace; file names it in errors. It skips
-// empty lines and lines of other kinds, and stops at the first error, which is
-// an [*Error]. The caller must limit the total size of the input.
+// Read iterates over the lines of a trace. The file name is used only in
+// errors. Read skips empty lines and lines whose kind is not "rebalance". It
+// stops at the first error, which is an [*Error]. The caller must limit the
+// total size of the input.
 func Read(file string, in io.Reader) iter.Seq2[*Rebalance, error] {
 	return func(yield func(*Rebalance, error) bool) {
 		lines := bufio.NewScanner(in)
@@ -156,7 +157,7 @@ func readHeader(text []byte, names map[string]string) (version int32, is string,
 	case err != nil && !errors.Is(err, errFound):
 		failed = withColumn(err)
 		failed.Err = fmt.Errorf("invalid trace line: %w", failed.Err)
-	case !found.Has("v") && is == kind: // written by hand or by another program
+	case !found.Has("v") && is == kind: // a line written by hand or by another program may omit the version
 		version = Version
 	case !found.Has("v"):
 		failed = &Error{Err: errors.New(`invalid trace line: it has neither "v" nor "kind":"rebalance"`)}

@@ -50,7 +50,7 @@ type Rebalance struct {
 	Mode       string    `json:"mode,omitempty"`     // eager or cooperative, "" if it is not known
 	Protocol   string    `json:"protocol,omitempty"` // [ProtocolConsumer], or "" for classic or unknown
 	Reason     string    `json:"reason"`             // the cause, as far as the member knew
-	Member     string    `json:"member"`             // the line's writer, or "" for other sources
+	Member     string    `json:"member"`             // id of the member that wrote the line; "" if Source is set
 	Instance   string    `json:"instance,omitempty"`
 	Leader     bool      `json:"leader"`              // this member ran the assignor
 	LeaderID   string    `json:"leader_id,omitempty"` // "" if unknown
@@ -65,7 +65,8 @@ type Rebalance struct {
 	Lost      Partitions `json:"lost"`    // set by Writer from the "lost" callbacks
 	Callbacks []Callback `json:"callbacks,omitempty"`
 
-	// The remaining fields are set only by the leader and by broker sources.
+	// The remaining fields are set only in the leader's line, and in lines
+	// built from a broker's data.
 	Spec     string    `json:"strategy,omitempty"` // the assignor's specification or name; "" if same as Assignor
 	AssignMS float64   `json:"assign_ms,omitempty"`
 	Failures []Failure `json:"failures,omitempty"`
@@ -101,7 +102,8 @@ func (r *Rebalance) SetPlan(g *strategy.Group, a *strategy.Assignment, took time
 	r.Asked, r.Answer, r.AssignMS = g, a, Milliseconds(took)
 }
 
-// ErrNotLeader means that a line has no group, because a follower wrote it.
+// ErrNotLeader means that a line lacks the assignor's input, because a follower
+// wrote it.
 var ErrNotLeader = errors.New("only the leader's trace line contains the group")
 
 // Strategy returns the assignor's input, or [ErrNotLeader].

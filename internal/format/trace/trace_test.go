@@ -22,8 +22,8 @@ import (
 
 const recorded = "testdata/rebalances.jsonl"
 
-// history returns a trace of three generations: a is alone, b joins, and b gets
-// its partitions in the follow-up round.
+// history returns a trace of three generations. Member a is alone in the first.
+// Member b joins in the second, and gets its partitions in the third.
 func history(t *testing.T) []*trace.Rebalance {
 	assignor := strategy.Cooperative(sticky.Assignor{})
 	began := time.Date(2026, 1, 2, 3, 4, 5, 600, time.UTC)
@@ -131,7 +131,7 @@ func TestRoundTrip(t *testing.T) {
 				t.Errorf("line %d: the group is\n%+v, and was\n%+v", i+1, r.Asked, withoutUserData)
 			}
 			for j := range want.Answer.Unassigned {
-				want.Answer.Unassigned[j].For = "" // the next line tells who got it
+				want.Answer.Unassigned[j].For = "" // traces do not record a withheld partition's next owner
 			}
 			if !reflect.DeepEqual(r.Answer.Unassigned, want.Answer.Unassigned) || !reflect.DeepEqual(r.Answer.Members["a"], want.Answer.Members["a"]) {
 				t.Errorf("line %d: the answer is\n%+v, and was\n%+v", i+1, r.Answer, want.Answer)
@@ -266,7 +266,8 @@ func (spaces) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// calls counts calls of Write, and fails if one is not a line.
+// calls is a writer that counts Write calls. It fails the test unless each call
+// writes exactly one line.
 type calls struct {
 	mu    sync.Mutex
 	t     *testing.T

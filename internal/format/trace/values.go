@@ -23,7 +23,8 @@ func newDecoder(line []byte, names map[string]string) *decoder {
 	return &decoder{jsonscan.Reader{Scanner: jsonscan.Scanner{Text: line}, Names: names}}
 }
 
-// withColumn converts a decoding error. The caller adds the file and the line.
+// withColumn converts a JSON decoding error to an [Error] with a column. The
+// caller adds the file and the line.
 func withColumn(err error) *Error {
 	if e, ok := errors.AsType[*jsonscan.Error](err); ok {
 		return &Error{Column: e.Offset + 1, Err: e}
@@ -87,7 +88,7 @@ func (d *decoder) time() (time.Time, error) {
 	if d.Text[at] != '"' {
 		return time.Time{}, d.Expected("a time")
 	}
-	s := strings.Trim(string(d.Token()), `"`) // a time needs no escapes
+	s := strings.Trim(string(d.Token()), `"`) // a timestamp contains no JSON escapes
 	t, err := time.Parse(time.RFC3339Nano, s)
 	if err != nil {
 		return t, jsonscan.Errorf(at, "%.40q is not a time such as 2026-01-02T15:04:05.6Z", s)

@@ -59,5 +59,6 @@ func encode(r *Rebalance) ([]byte, error) {
 // Partitions lists partition numbers by topic.
 type Partitions []strategy.TopicPartitions
 
-// MarshalJSON writes an object of topics, sorted.
+// MarshalJSON writes a JSON object that maps topics to partition numbers, in
+// sorted order.
 func (p Partitions) MarshalJSON() ([]byte, error) { return groupjson.AppendPartitions(nil, p), nil }

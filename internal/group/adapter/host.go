@@ -1,10 +1,13 @@
-// Package adapter runs an assignor inside another client of the classic group
-// protocol. A [Host] writes the same member data as a consumer.Consumer, so
-// that all can share a group with any of them as leader.
+// Package adapter runs an assignor inside another Kafka client, under the
+// classic group protocol. A [Host] writes the same user data as a
+// consumer.Consumer. The different clients can therefore share a group, and any
+// of them can lead it.
 //
-// As leader, a Host honours members' labels, capacities, draining, hand-over
-// claims and refusal of conversion, and sends static members their checksum. It
-// measures no signals, and neither announces nor postpones moves.
+// As leader, a Host respects members' labels, capacities, draining flags and
+// hand-overs in progress. It blocks conversion to the consumer protocol if a
+// member asks for that. It sends each static member a checksum of that member's
+// metadata. It does not measure signals such as lag, and does not announce or
+// postpone partition moves.
 package adapter
 
 import (
@@ -26,7 +29,8 @@ import (
 // timeout is configured.
 const DefaultTimeout = 5 * time.Second
 
-// ErrSticky rejects options that need user data under the name "sticky".
+// ErrSticky means that labels or a capacity are set under the protocol name
+// "sticky", whose user data cannot carry them.
 var ErrSticky = errors.New(`the protocol name "sticky" has no room for labels or a capacity; ` +
 	"use another assignor, such as sticky?cooperative")
 
@@ -42,10 +46,11 @@ type Options struct {
 	Timeout time.Duration
 	// Logger defaults to the FallbackAssignor's, and then to slog.Default().
 	Logger *slog.Logger
-	// Minimal sends no user data unless the assignor has some, and logs only
-	// warnings.
+	// If Minimal is set, the host sends user data only when the assignor
+	// provides some, and logs only warnings.
 	Minimal bool
-	// Conversion is "auto" (or ""), "allow" or "refuse".
+	// Conversion controls whether the broker may convert the group to the
+	// consumer protocol. It is "auto" (or ""), "allow" or "refuse".
 	Conversion string
 	// Fix is advice, shown in warnings, on how the user can start a rebalance
 	// when the host cannot. It is empty if the caller starts such rebalances
@@ -116,7 +121,8 @@ func (h *Host) Logger() *slog.Logger {
 	return cmp.Or(h.opts.Logger, h.assignor.Logger, slog.Default())
 }
 
-// Skipped logs that a part of the user data is left out, unless err is nil.
+// Skipped logs that err caused a part of the user data to be left out. It does
+// nothing if err is nil.
 func (h *Host) Skipped(part string, err error) {
 	if err != nil {
 		h.Logger().Warn("skipping invalid user data", "assignor", h.name, "part", part, "error", err)

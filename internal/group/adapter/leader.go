@@ -42,7 +42,7 @@ type Round struct {
 // SetRacks sets the racks of one partition of t, given each broker's rack.
 func SetRacks(t *strategy.Topic, partition, leader int32, replicas []int32, racks map[int32]string) {
 	if partition < 0 || partition >= t.Partitions {
-		return // the metadata is newer than the count
+		return // the partition was added after t's partition count was read
 	}
 	var list []string
 	for _, replica := range replicas {
@@ -76,9 +76,9 @@ type Result struct {
 	join    *protocol.Join
 }
 
-// Assign assigns the group and logs the outcome. It falls back when ctx ends,
-// and fails only if the group is invalid, or the assignor's Name or Protocol
-// panics.
+// Assign computes the group's assignment and logs the outcome. It uses a
+// fallback assignment if ctx ends. It fails only if the group is invalid, or if
+// the assignor's Name or Protocol method panics.
 func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*Result, error) {
 	if h.opts.Timeout > 0 {
 		var cancel context.CancelFunc

@@ -46,7 +46,7 @@ func (h *Host) UserData(topics []string) []byte {
 	data, err := u.AppendBinary(nil)
 	if h.Skipped("assignor", err); err != nil {
 		u.Assignor = nil
-		data, _ = u.AppendBinary(nil) // New has checked the rest
+		data, _ = u.AppendBinary(nil) // cannot fail, as adapter.New validated the other fields
 	}
 	switch {
 	case h.opts.Minimal && u.Assignor == nil && h.name == protocol.CooperativeStickyName:
@@ -56,7 +56,8 @@ func (h *Host) UserData(topics []string) []byte {
 	case h.opts.Minimal || h.Cooperative() && (!h.opts.MayBeEager || !protocol.NamedCooperative(h.name)):
 		return data
 	}
-	// An eager member owns nothing when it joins.
+	// An eager member owns nothing when it joins, so report its last assignment
+	// in the user data.
 	if last.Partitions = protocol.Fit(last.Partitions, protocol.MaxUserData-len(data)-4); len(last.Partitions) > 0 {
 		u.Previous = &last
 		data, err = u.AppendBinary(data[:0])
@@ -77,7 +78,8 @@ func (h *Host) OnAssignment(generation int32, topics map[string][]int32, userDat
 	h.Skipped("leader", err)
 	h.mu.Lock()
 	subscribed := h.topics
-	h.previous = protocol.Previous{Generation: generation, Partitions: List(topics)} // not the assignor's copy
+	// Store a separate copy, because the assignor may modify r.Partitions.
+	h.previous = protocol.Previous{Generation: generation, Partitions: List(topics)}
 	h.mu.Unlock()
 	h.runHook("OnAssignment", func() { strategy.Notify(h.assignor, r) })
 	h.restart.Do(func() { h.checkRestart(subscribed, userData) })

@@ -40,7 +40,8 @@ func (h *Host) checkRestart(topics []string, userData []byte) {
 	}
 }
 
-// retry arranges a rebalance for when a failed assignor works again.
+// retry retries a failed assignor in the background, and starts a rebalance
+// once the assignor works again.
 func (h *Host) retry(r *Result) {
 	switch c := h.client.Load(); {
 	case len(r.Failures) == 0:

@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// assign has the first host lead members that claim nothing.
+// assign runs one rebalance with the first host as leader. No subscription
+// lists owned partitions.
 func assign(t *testing.T, hosts ...*adapter.Host) *adapter.Result {
 	var members []protocol.JoinMember
 	for i, h := range hosts {
@@ -69,7 +70,7 @@ func TestRetriesBackOffAndEnd(t *testing.T) {
 		h.Attach(&adapter.Client{Context: context.Background(), Rebalance: func() { t.Error("rebalanced") }})
 		assign(t, h)
 		time.Sleep(time.Minute)
-		h.UserData(nil) // the next join
+		h.UserData(nil) // simulates the next join, which stops the retries
 		if time.Sleep(time.Hour); calls.Load() != 5 {
 			t.Errorf("%d calls, want those after 0, 2, 6, 14 and 30 s", calls.Load())
 		}

@@ -23,7 +23,8 @@ func (r *Result) log() {
 	}
 }
 
-// Warning returns the warnings that [Host.Assign] logged as one line, or "".
+// Warning joins the warnings that [Host.Assign] logged into one line. It
+// returns "" if there were none.
 func (r *Result) Warning() string {
 	var list []string
 	for _, f := range r.Failures {

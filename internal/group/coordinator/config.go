@@ -7,11 +7,11 @@ type Config struct {
 	// Node is part of each member id, which keeps ids unique across brokers. A
 	// single broker may leave it empty.
 	Node string
-	// SessionMin and SessionMax bound the session timeouts that members may ask
-	// for; 6 s and 30 min if 0.
+	// SessionMin and SessionMax bound the session timeouts that members may
+	// request. They default to 6 s and 30 min.
 	SessionMin, SessionMax time.Duration
-	// InitialDelay is how long the first round of an empty group waits for more
-	// members (group.initial.rebalance.delay.ms); 0 is none.
+	// InitialDelay is how long the first rebalance of an empty group waits for
+	// more members (group.initial.rebalance.delay.ms). 0 means no delay.
 	InitialDelay time.Duration
 	// MaxSize is the maximum number of members in a group; 0 means no limit.
 	MaxSize int

@@ -143,7 +143,7 @@ func TestVote(t *testing.T) {
 func TestSuccessor(t *testing.T) {
 	b, a, c := stable(t)
 	b.commit(c, 2, 7)
-	b.join(a, "again") // not in the log, as this rebalance never completes
+	b.join(a, "again") // starts a rebalance that never completes, and so is not written to the log
 	next := &bench{t: t, m: New(Config{}), now: b.now + time.Hour, answers: map[uint64]wire.Reply{}}
 	next.want("before its election", next.heartbeat(a, 2), wire.NotCoordinator)
 	next.step(Elected{Epoch: 2})

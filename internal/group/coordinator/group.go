@@ -36,7 +36,7 @@ type member struct {
 	expires              Time   // end of the session; ignored while a join or sync is pending
 	joining              uint64 // request ID of the pending join, or 0
 	syncing              uint64 // request ID of the pending sync, or 0
-	synced               bool   // has asked for the assignment of this generation
+	synced               bool   // the member has sent SyncGroup in this generation
 }
 
 // A pendingMember got MEMBER_ID_REQUIRED and has not rejoined with its id yet.
@@ -54,7 +54,8 @@ func (x *member) metadata(protocol string) []byte {
 	return nil
 }
 
-// sameOffers reports whether offers equal the member's, byte for byte.
+// sameOffers reports whether offers has the same assignor names and metadata as
+// the member's last JoinGroup.
 func (x *member) sameOffers(offers []wire.Offer) bool {
 	return slices.EqualFunc(x.offers, offers, func(a, b wire.Offer) bool { return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata) })
 }

@@ -20,8 +20,8 @@ type Received struct {
 }
 
 // Elected makes the machine the coordinator. Epoch must exceed that of all
-// earlier coordinators. Requests get [wire.CoordinatorLoading] until
-// [Replayed].
+// earlier coordinators. Requests get [wire.CoordinatorLoading] until the
+// [Replayed] input arrives.
 type Elected struct{ Epoch int }
 
 // Replayed delivers all records of the group log, oldest first.
@@ -31,9 +31,9 @@ type Replayed struct{ Records []Record }
 // [wire.NotCoordinator].
 type Resigned struct{}
 
-// Metadata sets each topic's partition count. Offsets of other partitions are
-// deleted, and their commits rejected. Before the first Metadata, every
-// partition is accepted.
+// Metadata sets each topic's partition count. The machine deletes the offsets
+// of partitions that do not exist, and rejects their commits. Before the first
+// Metadata, it accepts every partition.
 type Metadata struct{ Partitions map[string]int32 }
 
 // Delete removes a group and its offsets, unless it has members.

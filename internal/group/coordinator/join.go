@@ -146,7 +146,7 @@ func (m *Machine) replaceStatic(id uint64, r *wire.Join, g *group, x *member) {
 		m.persist(g)
 		reply := m.joinReply(g, x)
 		if leads {
-			reply.Leader, reply.Members = former, nil // so that it does not compute a new assignment
+			reply.Leader, reply.Members = former, nil // keep the restarted leader from computing a new assignment
 		}
 		m.answerJoin(x, reply)
 	case Preparing:

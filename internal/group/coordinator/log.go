@@ -12,8 +12,8 @@ import (
 // the partition for an OffsetRecord.
 type Record interface{ record() }
 
-// GroupRecord is a group as it was when a generation got its assignment, or
-// when the last member had gone.
+// A GroupRecord is a snapshot of a group. It is written when a generation gets
+// its assignment, and when the last member leaves.
 type GroupRecord struct {
 	Group      string
 	Generation int32

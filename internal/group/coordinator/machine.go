@@ -78,7 +78,7 @@ func (m *Machine) becomeCatchingUp(epoch int) {
 
 func (m *Machine) becomeReady(records []Record) {
 	if m.phase != CatchingUp {
-		return // resigned while reading the log
+		return // the broker lost the coordinator role while it read the log
 	}
 	m.phase = Ready
 	m.replay(records)
@@ -142,7 +142,8 @@ func (m *Machine) lookup(name string) *group {
 	return &group{name: name, state: Empty}
 }
 
-// delete forgets a group without members, and the ids that it has handed out.
+// delete removes a group that has no members, along with its pending member
+// ids.
 func (m *Machine) delete(name string) {
 	g := m.groups[name]
 	if m.phase != Ready || g == nil || g.state != Empty {

@@ -37,7 +37,7 @@ func (m *Machine) commit(r *wire.Commit, code wire.Code) wire.CommitReply {
 	reply := wire.CommitReply{Codes: make([]wire.Code, len(r.Offsets))}
 	for i, o := range r.Offsets {
 		switch {
-		case !m.exists(o.TopicPartition): // Kafka checks this before the group
+		case !m.exists(o.TopicPartition): // Kafka checks the partition before it checks the group
 			reply.Codes[i] = wire.UnknownTopicOrPartition
 		case code != wire.None:
 			reply.Codes[i] = code

@@ -110,7 +110,7 @@ func (m *Machine) afterRemoval(g *group) {
 	}
 }
 
-// sync answers with the assignment, once the leader has sent it.
+// sync handles SyncGroup. It responds once the leader has sent the assignment.
 func (m *Machine) sync(id uint64, r *wire.Sync) {
 	g := m.lookup(r.Group)
 	x, code := g.find(r.MemberID, r.InstanceID)

@@ -20,9 +20,9 @@ type State uint8
 // The states of a group. Kafka's Dead state is not needed, because a deleted
 // group is forgotten at once.
 const (
-	Empty      State = iota // no members; offsets may be left
-	Preparing               // waiting for members to join, until all have or the time is up
-	Completing              // joins have their responses; waiting for the leader's assignment
+	Empty      State = iota // the group has no members, but may have committed offsets
+	Preparing               // waiting until all members have joined or the rebalance times out
+	Completing              // JoinGroup responses were sent; waiting for the leader's assignment
 	Stable                  // every member has its assignment or can fetch it
 )
 

@@ -18,9 +18,9 @@
 // usual.
 //
 // A new owner may want to prepare first. The leader then postpones the move: it
-// leaves the partition with its old owner, and tells the new one. That member
-// rejoins when it is prepared, and the move is announced as above. The leader
-// keeps no state, as members report their preparations in every join.
+// leaves the partition with its old owner, and notifies the new owner. That
+// member rejoins when it is prepared, and the move is announced as above. The
+// leader keeps no state, because members report their progress in every join.
 package handover
 
 import (
@@ -39,16 +39,17 @@ const (
 
 // Timing schedules the second rebalance. Zero values select the defaults.
 type Timing struct {
-	After time.Duration // time to prefetch before members that lose nothing rejoin; default [After]
+	After time.Duration // time for prefetching, after which members that lose no partition rejoin; default [After]
 	Grace time.Duration // extra delay for members that lose partitions, so that they rejoin last; default [Grace]
 	// Heartbeat is the assumed heartbeat interval of members that ignore hints.
-	// If the group has any, the grace is at least this long, or revoked
-	// partitions would sit idle until they rejoin. The default is 3.2 s.
+	// If the group has such a member, Grace is raised to at least Heartbeat.
+	// This keeps revoked partitions from sitting idle until that member
+	// rejoins. The default is 3.2 s.
 	Heartbeat time.Duration
 }
 
-// longest caps the delays. It exceeds any member's wait, and still fits the
-// encoding.
+// longest caps the delays in a [Timing]. It is longer than any member would
+// wait, and small enough to encode.
 const longest = 24 * time.Hour
 
 func (t *Timing) fill() {
@@ -63,8 +64,9 @@ func (t *Timing) fill() {
 	}
 }
 
-// Announce returns the hints for each member that supports them, or nil if no
-// partition is withheld. The arguments must describe the same rebalance.
+// Announce returns the hints for each member that supports them. It returns nil
+// if no partition waits for a second rebalance. The arguments must describe the
+// same rebalance.
 //
 // The second rebalance is left unscheduled in two cases. A member that ignores
 // hints may lose a partition, which it revokes immediately. Or all withheld
@@ -76,7 +78,7 @@ func Announce(j *protocol.Join, g *strategy.Group, a *strategy.Assignment, timin
 	}
 	t, err := strategy.Tabulate(g)
 	if err != nil {
-		return nil // an invalid group would not have been assigned
+		return nil // unreachable, as the assignor has already accepted the group
 	}
 	timing.fill()
 	s := withheldPartitions{join: j, table: t, timing: timing, coming: map[string][]strategy.TopicPartition{}}
@@ -101,8 +103,8 @@ type withheldPartitions struct {
 	releasing map[strategy.TopicPartition]bool     // partitions already being revoked
 	coming    map[string][]strategy.TopicPartition // incoming partitions, by member
 
-	fresh  bool // an owner first learns of a revocation from this assignment
-	atOnce bool // a newly revoking owner ignores hints, and so revokes immediately
+	fresh  bool // this assignment starts at least one new revocation
+	atOnce bool // the owner in a new revocation ignores hints, so it revokes immediately
 }
 
 // members records which members support hints, and which partitions they are
@@ -121,7 +123,7 @@ func (s *withheldPartitions) members() {
 	}
 }
 
-// look records one withheld partition.
+// look records one partition that stays unassigned until the second rebalance.
 func (s *withheldPartitions) look(u *strategy.Unassigned) {
 	p := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
 	if u.For != "" && s.follows[u.For] {
@@ -135,7 +137,7 @@ func (s *withheldPartitions) look(u *strategy.Unassigned) {
 	case owner >= 0:
 		s.fresh = true
 		s.atOnce = s.atOnce || !s.follows[s.table.Group.Members[owner].ID]
-	case owner == strategy.Disputed: // assume the worst instead of finding the claimants
+	case owner == strategy.Disputed: // several members claim the partition; assume that any member may revoke it
 		s.fresh = true
 		s.atOnce = s.atOnce || s.foreign
 	}

@@ -42,8 +42,9 @@ func newPostponer(j *protocol.Join, t *strategy.Table, units strategy.UnitProvid
 	return p
 }
 
-// postpone selects the withheld partitions whose move must wait. It maps each
-// to its current owner, which keeps the partition for now.
+// postpone selects the partitions whose move must wait for the new owner to
+// prepare. It maps each to its current owner, which keeps the partition for
+// now.
 func (p *postponer) postpone(a *strategy.Assignment) map[strategy.TopicPartition]string {
 	t := p.table
 	moves, unprepared, begun := map[move][]strategy.TopicPartition{}, map[move]bool{}, map[move]bool{}
@@ -61,7 +62,8 @@ func (p *postponer) postpone(a *strategy.Assignment) map[strategy.TopicPartition
 		owner := ownerOf(t, at)
 		moves[m] = append(moves[m], at)
 		unprepared[m] = unprepared[m] || !p.done[single]
-		// Waiting would leave a partition idle, or with a member that does not read it.
+		// Do not postpone a move if the partition would sit idle, or stay with
+		// a member that does not subscribe to its topic.
 		begun[m] = begun[m] || owner < 0 || p.releasing[at] || !t.Subscribed(owner, topic)
 	}
 	waiting := map[string][]strategy.TopicPartition{}
@@ -77,9 +79,9 @@ func (p *postponer) postpone(a *strategy.Assignment) map[strategy.TopicPartition
 	return postponed
 }
 
-// detours maps partitions to a temporary owner. That member has already
-// prepared the partition, but the assignor has now chosen a member that has
-// not. Partitions that belong to a unit never get a temporary owner.
+// detours chooses temporary owners for partitions whose new owner has not
+// prepared yet. The temporary owner is another member that has already prepared
+// the partition. Partitions that move as a unit never get a temporary owner.
 func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]string {
 	t, prepared := p.table, map[strategy.TopicPartition]string{}
 	for i, prep := range p.join.Preparations {
@@ -103,7 +105,7 @@ func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]
 	}
 	for to, list := range a.Members {
 		for _, at := range flatten(list) {
-			if ownerOf(t, at) == strategy.NoOwner { // an owned partition returns to the member releasing it
+			if ownerOf(t, at) == strategy.NoOwner { // skip a partition that stays with its current owner
 				consider(to, at)
 			}
 		}

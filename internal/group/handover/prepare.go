@@ -45,8 +45,8 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 // new owner has yet to prepare is postponed: the old owner keeps the partition.
 // Other moves are announced.
 //
-// g and a are the assignor's input and result. Partitions of a unit are
-// postponed together; units may be nil.
+// The arguments g and a are the assignor's input and result. If units is not
+// nil, the partitions of each unit are postponed together.
 func Arrange(
 	j *protocol.Join, g *strategy.Group, a *strategy.Assignment, units strategy.UnitProvider, timing Timing,
 ) (*strategy.Assignment, map[string]protocol.UserData) {
@@ -55,7 +55,7 @@ func Arrange(
 	}
 	t, err := strategy.Tabulate(g)
 	if err != nil {
-		return a, nil // an invalid group would not have been assigned
+		return a, nil // unreachable, as the assignor has already accepted the group
 	}
 	p := newPostponer(j, t, units)
 	postponed, detours := p.postpone(a), p.detours(a)

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// pairs keeps partitions 0 and 1 together, 2 and 3, and so on.
+// pairs groups partitions into units of two: 0 and 1, 2 and 3, and so on.
 type pairs struct{}
 
 func (pairs) Unit(_ *strategy.Group, _ *strategy.Topic, p int32) string {
@@ -73,9 +73,9 @@ func TestArrange(t *testing.T) {
 	}
 }
 
-// Member c joins while a hands partitions 2 and 3 over to b, which has prepared
-// them. The assignor now chooses c for one of them. It goes to b first, so that
-// it is not idle while c prepares.
+// Member a is handing partitions 2 and 3 over to member b, which has prepared
+// them. Member c joins, and the assignor chooses c for one of the partitions.
+// That partition goes to b first, so that it is not idle while c prepares.
 func TestArrangeUsesFinishedPreparations(t *testing.T) {
 	for name, c := range map[string]struct {
 		a    member

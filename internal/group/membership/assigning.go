@@ -23,7 +23,7 @@ func (m *Machine) compute(r *wire.JoinReply) {
 // computed sends the leader's assignment in a SyncGroup.
 func (m *Machine) computed(in Computed) {
 	if !m.completing || m.awaitsRound() || in.Generation != m.round {
-		return // the result belongs to an earlier round
+		return // the result belongs to an earlier rebalance
 	}
 	if in.Err != nil {
 		// The group accepts no commits until it has an assignment, which this
@@ -34,7 +34,7 @@ func (m *Machine) computed(in Computed) {
 		}
 		return
 	}
-	m.plan = []assignedTopic{} // non-nil marks this member as the leader
+	m.plan = []assignedTopic{} // a non-nil m.plan marks this member as the leader
 	for _, t := range sortedCounts(in.Topics) {
 		m.plan = append(m.plan, assignedTopic{TopicCount: t})
 	}
@@ -42,7 +42,7 @@ func (m *Machine) computed(in Computed) {
 	if in.Withheld {
 		m.overdue = m.now + m.cfg.Rebalance
 	}
-	if f := m.inFlight[slotGroup]; f != nil { // a heartbeat, which the sync makes redundant
+	if f := m.inFlight[slotGroup]; f != nil { // abandon the in-flight heartbeat, which SyncGroup makes redundant
 		m.inFlight[slotGroup] = nil
 	}
 	m.sendSync(wire.Sync{Assignments: in.Assignments})

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Frequent steps must take constant time, and others time linear in the number
-// of partitions.
+// Frequent steps, such as heartbeats, must take constant time. Other steps must
+// be linear in the number of partitions.
 func BenchmarkStep(b *testing.B) {
 	for _, size := range []struct {
 		name string

@@ -6,14 +6,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// assign records the group's assignment. reconcile runs the callbacks later.
+// assign records the group's assignment. The reconcile method runs the
+// callbacks later.
 func (m *member) assign(s set) {
 	m.assigned, m.unsettled, m.prefetchStale = s, true, true
 }
 
-// loseSome marks the partitions s, whose Assign has begun, as lost. The
-// parameter in is the last generation in which the member owned them.
-// Partitions in a running Revoke get no Lost callback.
+// loseSome marks the partitions in s as lost. Their Assign callback must have
+// begun. The second argument is the last generation in which the member owned
+// them. Partitions in a running Revoke callback get no Lost callback.
 func (m *member) loseSome(s set, in int32) {
 	if len(s) == 0 {
 		return
@@ -28,7 +29,8 @@ func (m *member) loseSome(s set, in int32) {
 	if m.running != nil {
 		touched := s.and(m.running.Partitions)
 		whole := len(touched) == len(m.running.Partitions) && m.running.Kind != Lost
-		others := m.running.Kind == Revoke && len(touched.minus(m.replaced)) > 0 // other members may own them by now
+		// Other members may already own partitions of the running Revoke.
+		others := m.running.Kind == Revoke && len(touched.minus(m.replaced)) > 0
 		if whole || others {
 			m.cancel()
 		}
@@ -149,8 +151,9 @@ func (m *member) callbackDone(in CallbackDone) {
 	}
 }
 
-// retainable returns the partitions of s that the member may keep processing:
-// those with no Revoke or Lost running or due. Call it before assign.
+// retainable returns the partitions of s that the member may keep processing,
+// because no Revoke or Lost callback is running or due for them. Call it before
+// m.assign.
 func (m *member) retainable(s set) set {
 	s = s.and(m.announced).minus(m.lost).and(m.keeps())
 	if m.running != nil && m.running.Kind == Revoke {
@@ -192,7 +195,7 @@ func (m *member) mayCome(p strategy.TopicPartition) bool {
 }
 
 // released reports whether every partition that left the assignment is revoked
-// and has no open commit. It does not wait for Lost callbacks.
+// and has no pending commit. It does not wait for Lost callbacks.
 func (m *member) released() bool {
 	if len(m.announced.minus(m.lost).minus(m.assigned)) > 0 {
 		return false

@@ -8,8 +8,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// follows runs until the member ends, completes a commit or sends a request.
-// Heartbeats count only if beats is set.
+// follows runs the member until it shuts down, completes a commit or sends a
+// request, and describes that action. It skips heartbeats unless its argument
+// is true.
 func (r *rig) follows(beats bool) string {
 	r.t.Helper()
 	for range 50 {

@@ -17,7 +17,7 @@ type commit struct {
 	offsets []wire.Offset
 	codes   []wire.Code
 	open    []bool
-	left    int // number of open offsets
+	left    int // number of offsets that have no result yet
 }
 
 func (c *commit) settle(i int, code wire.Code) {
@@ -50,7 +50,7 @@ func (m *member) owns(p strategy.TopicPartition) bool {
 	return m.announced.has(p) && !m.lost.has(p) && !m.refused.has(p)
 }
 
-// settleWhere sets the result of the selected open offsets.
+// settleWhere completes the selected pending offsets with the given code.
 func (m *member) settleWhere(code wire.Code, which func(o *wire.Offset) bool) {
 	for _, c := range m.commits {
 		for i := range c.offsets {
@@ -66,7 +66,7 @@ func (m *member) settleAll(code wire.Code) {
 	m.settleWhere(code, func(*wire.Offset) bool { return true })
 }
 
-// settleCommits rejects the open offsets of lost partitions.
+// settleCommits fails the pending commits of lost partitions.
 func (m *member) settleCommits(s set) {
 	m.settleWhere(wire.UnknownMemberID, func(o *wire.Offset) bool { return s.has(o.TopicPartition) })
 }
@@ -132,11 +132,12 @@ func (m *member) pumpCommits() {
 type dueOffset struct {
 	wire.Offset
 	rewind bool   // the offset may be lower than the stored one
-	since  uint64 // the number of the partition's first open commit
+	since  uint64 // sequence number of the partition's oldest pending commit
 }
 
-// due returns each partition's highest pending offset since its last rewind. An
-// offset that is not above the stored offset succeeds at once.
+// due returns each partition's highest pending offset since the last
+// [Commit.Rewind]. An offset that is not above the stored offset succeeds at
+// once.
 func (m *member) due() map[strategy.TopicPartition]dueOffset {
 	most := 0
 	for _, c := range m.commits {
@@ -168,9 +169,9 @@ func (m *member) due() map[strategy.TopicPartition]dueOffset {
 	return due
 }
 
-// committed applies an OffsetCommit response. A partition's result also settles
-// the queued offsets that the request superseded. Offsets with a retriable
-// error stay open, and that error is returned.
+// committed applies an OffsetCommit response. A partition's result also
+// completes the queued offsets that the request superseded. Offsets with a
+// retriable error stay pending, and that error is returned.
 func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 	if f.void {
 		return wire.None
@@ -229,8 +230,8 @@ func (m *member) recordResult(f *inFlightRequest, o wire.Offset, code wire.Code)
 	}
 }
 
-// committing returns the partitions with open commits. Their Revoke may have
-// returned already.
+// committing returns the partitions with pending commits. Their Revoke callback
+// may have returned already.
 func (m *member) committing() (s set) {
 	for _, c := range m.commits {
 		var open set

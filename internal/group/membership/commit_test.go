@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// A commit that outlasts its Revoke gets a result when the membership ends.
+// A commit that is still pending after its Revoke callback gets a result when
+// the membership ends.
 func TestCommitOutlivesRevoke(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -54,7 +55,8 @@ func TestCommitsAnsweredApart(t *testing.T) {
 		offset    int64
 		sent      bool
 	}{
-		{0, 1, false}, {0, 2, true}, {1, 2, false}, {1, 1, false}, {1, 3, true}, // 2 was refused for partition 0, and stored for 1
+		// Offset 2 was rejected for partition 0, and stored for partition 1.
+		{0, 1, false}, {0, 2, true}, {1, 2, false}, {1, 1, false}, {1, 3, true},
 		{0, 1, false}, {1, 2, false}, {1, 3, false},
 	} {
 		if r.commit(9, c.partition, c.offset); len(r.out.Requests) > 0 != c.sent || len(r.out.Answers) > 0 == c.sent {
@@ -135,7 +137,8 @@ func TestDoubt(t *testing.T) {
 	}
 }
 
-// A late commit of the same offset would replace the stored metadata.
+// A commit without a response is repeated even if only its metadata differs
+// from the stored commit.
 func TestDoubtOfMetadata(t *testing.T) {
 	for _, c := range []struct{ lost, stored string }{{"old", ""}, {"old", "new"}, {"", "new"}} {
 		r := newRig(t, Config{Heartbeat: 90 * time.Second, Session: 100 * time.Second})
@@ -144,7 +147,7 @@ func TestDoubtOfMetadata(t *testing.T) {
 		r.step(Disconnected{Lane: Offsets})
 		stored := []wire.Offset{{TopicPartition: at(0), Offset: 5, Metadata: c.stored}}
 		r.step(Commit{ID: 2, Offsets: stored, Rewind: true})
-		for range 2 { // the commit and its repair
+		for range 2 { // the commit is sent once, and again after the request timeout
 			r.beat()
 			if commit, ok := r.out.Requests[0].Body.(wire.Commit); !ok || !slices.Equal(commit.Offsets, stored) {
 				t.Fatalf("%+v: sends %s", c, wire.Describe(r.out.Requests[0].Body))
@@ -154,7 +157,7 @@ func TestDoubtOfMetadata(t *testing.T) {
 	}
 }
 
-// Commits in doubt are tracked per partition.
+// Commits that got no response are tracked per partition.
 func TestDoubtOfSeveral(t *testing.T) {
 	r := newRig(t, Config{Heartbeat: 90 * time.Second, Session: 100 * time.Second})
 	r.stable()
@@ -164,7 +167,7 @@ func TestDoubtOfSeveral(t *testing.T) {
 	r.beat()
 	r.step(Disconnected{Lane: Offsets})
 	r.step(Commit{ID: 3, Offsets: []wire.Offset{{TopicPartition: at(1), Offset: 3}}, Rewind: true})
-	for range 2 { // the commit and its repair
+	for range 2 { // the commit is sent once, and again after the request timeout
 		r.beat()
 		c, ok := r.out.Requests[0].Body.(wire.Commit)
 		if !ok || len(c.Offsets) != 2 || c.Offsets[0].Offset != 6 || c.Offsets[1].Offset != 3 {
@@ -214,8 +217,9 @@ func TestCommitsOfOthersBeside(t *testing.T) {
 	}
 }
 
-// A join does not wait for commits of kept partitions. It does not claim
-// revoked partitions that have no open commit.
+// A join does not wait for commits of partitions that the member keeps. It does
+// not list a revoked partition as owned once that partition's commits have
+// finished.
 func TestJoinBesideOpenCommit(t *testing.T) {
 	for open, waits := range map[int32]bool{0: false, 1: true} {
 		r := newRig(t, Config{})
@@ -239,12 +243,13 @@ func TestJoinBesideOpenCommit(t *testing.T) {
 	}
 }
 
-// The broker rejects commits of a lost membership, so they need no repair.
+// After the member is removed from the group, the broker rejects its late
+// commits. The member therefore does not track them.
 func TestNoDoubtOfAPreviousInstance(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
 	r.commit(1, 0, 5)
-	r.step(Tick{}) // after the commit
+	r.step(Tick{}) // clears the commit request from r.out
 	r.beat()
 	r.reply(wire.HeartbeatReply{Code: wire.UnknownMemberID})
 	if r.step(Disconnected{Lane: Offsets}); len(r.m.doubtful) > 0 {

@@ -6,18 +6,21 @@ import (
 )
 
 // A commit is in doubt if its connection broke before the response. The broker
-// may still apply it, even after a newer commit on a new connection, which it
-// then overwrites. The protocol prevents this only across generations.
+// may still apply it late, and so overwrite a newer commit from a new
+// connection. The broker rejects the late commit only if the generation has
+// changed.
 //
-// To repair that, the member commits its latest offset again. It does so after
-// Config.Request, or at once in a new classic generation. This also covers a
-// commit for a deleted topic that is stored for the recreated one.
+// To repair the offset, the member commits its latest offset again. It does so
+// once the request timeout has passed, or at once in a new classic generation.
+// The repair also helps if a commit for a deleted topic has overwritten the
+// recreated topic's offset.
 //
 // Revocation does not wait for the repair. At worst, the next owner processes
 // some records again.
 
-// several replaces an offset in member.doubtful to force a repair. It is used
-// if different offsets are in doubt, or if the commit had metadata.
+// several is a marker value in member.doubtful that forces the member to commit
+// again. It is used if commits of different offsets got no response, or if such
+// a commit had metadata.
 const several = -1
 
 // markInDoubt records the offsets of a commit that will get no response.
@@ -35,15 +38,17 @@ func (m *member) markInDoubt(f *inFlightRequest) {
 	m.repairAt = m.now + m.cfg.Request
 }
 
-// repairDue reports whether it is time to repair the commits in doubt.
+// repairDue reports whether it is time to commit again after a commit got no
+// response.
 func (m *member) repairDue() bool { return len(m.doubtful) > 0 && m.now >= m.repairAt }
 
-// addRepairs adds the offsets that a commit in doubt may have overwritten.
+// addRepairs adds to due the offsets that a late commit from a broken
+// connection may have overwritten.
 func (m *member) addRepairs(due map[strategy.TopicPartition]dueOffset) {
 	for p, abandoned := range m.doubtful {
 		high, stored := m.high[p]
 		if !stored || high.Offset == abandoned && high.Metadata == "" || !m.owns(p) {
-			delete(m.doubtful, p) // nothing to repair, or no longer owned
+			delete(m.doubtful, p) // the stored offset is safe, or the member no longer owns the partition
 			continue
 		}
 		if _, ok := due[p]; !ok {

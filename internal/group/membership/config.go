@@ -36,8 +36,9 @@ type Config struct {
 	// moment, prefetch incoming ones, and move its partitions away before it
 	// leaves. It applies only if all assignors are cooperative.
 	HandOver bool
-	// Prepares asks the leader to postpone moves to this member until they are
-	// prepared. It needs HandOver. See [Output.Prepare].
+	// Prepares asks the leader to postpone moves to this member until the
+	// member has prepared for the partitions. It needs HandOver. See
+	// [Output.Prepare].
 	Prepares bool
 
 	// Conversion tells the leader whether this classic member allows the
@@ -58,7 +59,7 @@ type Config struct {
 	Rebalance time.Duration // rebalance timeout; 60 s
 	Heartbeat time.Duration // heartbeat interval; 3 s
 	Request   time.Duration // timeout of requests other than join and sync; 30 s
-	Dial      time.Duration // added to Request where a connection may be needed first
+	Dial      time.Duration // extra timeout for requests that may have to connect first
 	Leave     time.Duration // limit for shutdown: callbacks, last commits and LeaveGroup; 30 s
 
 	// Steady sends the first heartbeat a full interval after an assignment, as
@@ -70,14 +71,15 @@ type Config struct {
 	// rebalance, or zero. The event loop reports each notification as [Nudged].
 	Nudge netip.AddrPort
 
-	// UserData limits how long a join waits for the assignors' user data before
-	// going without it. If it is not 0, the event loop must send [UserData]
-	// after [Start] and after each [Output.Assigned].
+	// UserData limits how long a join waits for the assignors' user data. After
+	// that time, the member joins without the data. If the limit is not 0, the
+	// event loop must send a [UserData] input after [Start] and after each
+	// [Output.Assigned].
 	UserData time.Duration
 
-	// Gather delays a rebalance, so that several changes of topics,
-	// subscription, labels or capacity share it. It counts from the first
-	// change.
+	// Gather delays a rebalance, so that one rebalance covers several changes
+	// of topics, subscription, labels or capacity. The delay starts at the
+	// first change.
 	Gather time.Duration
 	// Look limits how long the member waits for a metadata refresh before it
 	// joins another member's rebalance. Topic changes then need no second
@@ -161,8 +163,8 @@ func (c *Config) setDefaults() error {
 	return errors.Join(errs...)
 }
 
-// sticky reports whether any offer has its own user data format, as Java's
-// sticky does. Such an offer cannot carry [protocol.UserData].
+// sticky reports whether any offered assignor has its own user data format, as
+// Java's sticky assignor does. Such a format cannot carry [protocol.UserData].
 func (c *Config) sticky() bool {
 	return slices.ContainsFunc(c.Offers, func(o Offer) bool { return o.Name == protocol.StickyName || o.Raw })
 }
@@ -180,7 +182,7 @@ func (c *Config) cooperative() bool { return c.protocol() == strategy.ProtocolCo
 // handsOver reports whether the member takes part in hand-overs.
 func (c *Config) handsOver() bool { return c.HandOver && c.cooperative() && !c.sticky() }
 
-// backoff is how long to wait before retry number attempt, from 1.
+// backoff returns the delay before a retry. Attempts are numbered from 1.
 func (c *Config) backoff(attempt int, salt uint64) time.Duration {
 	d := c.RetryMin
 	for i := 1; i < attempt && d < c.RetryMax; i++ {

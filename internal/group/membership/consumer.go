@@ -30,14 +30,14 @@ type ConsumerMachine struct {
 	matched    []string          // subscribed topics that only a pattern selects
 	acked      *wire.MemberState // the state sent in the last successful heartbeat
 	unacked    bool              // a heartbeat may have been applied without a response
-	askedAt    Time              // earliest time at which such a heartbeat started the rebalance timeout
+	askedAt    Time              // earliest time at which a heartbeat may have started the rebalance timeout
 	repeated   bool              // unacked was already set when the last heartbeat was sent
 	beatAt     Time              // time of the last successful heartbeat response
 	urgent     bool              // the next heartbeat does not wait for its interval
 	interval   Time              // the broker's heartbeat interval
 	inGroup    bool              // the broker may know the member id
 	evict      int32             // if not 0, the member must leave with this epoch before it joins
-	fullUntil  Time              // an abandoned heartbeat may be applied until then
+	fullUntil  Time              // until this time, the broker may still apply an abandoned heartbeat
 	mutedUntil Time              // the broker throttles the member until then
 	refusedAt  Time              // when the broker began to refuse joins, or 0
 	refreshAt  Time              // no metadata refresh is requested before then
@@ -48,8 +48,8 @@ type ConsumerMachine struct {
 	deferred deferral
 	regex    regexSubscription
 
-	unreadAt     Time  // when granted first had a partition of an unknown topic, or 0
-	unread       error // set once that topic has been unknown for too long
+	unreadAt     Time  // when the broker first assigned a partition of an unknown topic, or 0
+	unread       error // set once an assigned topic has been unknown for too long
 	rackReported bool
 }
 
@@ -79,7 +79,7 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 	if m.state != Ended {
 		if m.describing() && m.now >= m.inFlight[slotGroup].deadline {
 			m.abandonDescribe(wire.RequestTimedOut)
-			if d, ok := in.(Disconnected); ok && d.Lane == Group { // the same timeout, seen by the connection
+			if d, ok := in.(Disconnected); ok && d.Lane == Group { // the disconnect reports the timeout handled above
 				in = Tick{}
 			}
 		}
@@ -252,7 +252,8 @@ func (m *ConsumerMachine) setDraining(to bool, why Reason) {
 	}
 }
 
-// resolve assigns the granted partitions whose topics are known.
+// resolve applies the broker's assignment, except for partitions whose topic id
+// is not in the member's metadata.
 func (m *ConsumerMachine) resolve() {
 	if m.state == Leaving || m.metadataBy > 0 {
 		return
@@ -279,7 +280,9 @@ func (m *ConsumerMachine) checkUnread() {
 					"not read: it has not subscribed to that topic, or gets no metadata for it",
 					base64.RawURLEncoding.EncodeToString(t.ID[:]))
 				m.out.Trouble = append(m.out.Trouble, m.unread)
-				m.regex.dropped = m.regex.text // the broker may have resolved it with another member's ACLs
+				// Stop using the regex. The broker may have resolved it with
+				// another member's ACLs.
+				m.regex.dropped = m.regex.text
 				break
 			}
 		}
@@ -316,7 +319,7 @@ func (m *ConsumerMachine) handleCommit(f *inFlightRequest, codes []wire.Code) {
 		m.loseCoordinator()
 	case code.Kind() == wire.Final:
 		m.fail(code)
-	case f.generation != m.generation: // a heartbeat has overtaken the commit
+	case f.generation != m.generation: // a heartbeat response changed the epoch after the commit was sent
 		m.commitAt = m.now
 	default: // the next heartbeat response has the new epoch
 		m.urgent = true

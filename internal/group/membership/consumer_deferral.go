@@ -17,7 +17,7 @@ const maxDeferral = regexPatience
 type deferral struct {
 	topics     []string // sorted
 	describing bool     // a describe request is checking for running members
-	until      Time     // 0 until the group is described
+	until      Time     // when the delay ends; 0 until the group is described
 	wakeAt     Time
 }
 
@@ -44,7 +44,7 @@ func (m *ConsumerMachine) describeBeforeJoin() bool {
 	case len(d.topics) == 0 && !d.describing || d.until > 0:
 		return false
 	case !m.laneFree():
-	case d.describing: // there was no response
+	case d.describing: // the describe request got no response
 		d.describing, d.until, d.wakeAt = false, m.now+maxDeferral, m.now+refreshPause
 		m.out.Deferred = slices.Clone(d.topics)
 		return false
@@ -55,10 +55,10 @@ func (m *ConsumerMachine) describeBeforeJoin() bool {
 	return true
 }
 
-// describedBeforeJoin ends the deferral of topics that no running member can
-// know. The response does not show members' patterns, so any member may know a
-// topic that this member's pattern selects. A member that is handing over
-// before it leaves shows no subscription, so it may know any topic.
+// describedBeforeJoin keeps a topic deferred only if a running member may be
+// subscribed to it. The response does not show members' patterns, so they are
+// assumed to equal this member's pattern. A member that is shutting down shows
+// no subscription, so it counts as subscribed to every topic.
 func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 	d := &m.deferred
@@ -84,8 +84,8 @@ func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
 	d.until, m.out.Deferred = m.now+maxDeferral, slices.Clone(d.topics)
 }
 
-// followDeferral requests refreshes of the group's offsets until the deferral
-// ends.
+// followDeferral requests refreshes of the group's committed offsets while the
+// subscription to some topics is delayed.
 func (m *ConsumerMachine) followDeferral() {
 	switch d := &m.deferred; {
 	case d.until == 0:

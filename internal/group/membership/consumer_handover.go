@@ -32,11 +32,13 @@ const (
 	peerPrefix = "assignkit-"
 	peerIDSize = 22
 
-	// A member waiting for partitions sends a heartbeat every fastPulse, or less
-	// often if all such members together would exceed one per groupPulse.
+	// A member that waits for partitions sends a heartbeat every fastPulse. The
+	// interval grows if many members wait, so that together they send at most
+	// one heartbeat per groupPulse.
 	fastPulse  = 50 * time.Millisecond
 	groupPulse = 2 * time.Millisecond
-	// earlyPulse is the longest heartbeat delay before the partitions are due.
+	// earlyPulse is the longest heartbeat interval while incoming partitions
+	// are not yet expected to arrive.
 	earlyPulse = time.Second
 	// outdatedPulse is the shortest heartbeat interval while a member waits for
 	// the broker to compute a new target assignment. The broker does that only
@@ -59,8 +61,8 @@ const (
 	describeRetry    = 10 * time.Minute
 	maxDescribeRetry = 4 * time.Hour
 
-	// noticeSlack is how much later than a heartbeat interval a peer may learn of
-	// a move.
+	// noticeSlack is the extra time, beyond one heartbeat interval, that
+	// another member may need to learn of a move.
 	noticeSlack = 2 * time.Second
 )
 
@@ -71,9 +73,9 @@ type move struct {
 	hasTurn     bool // the last request was a heartbeat
 	failed      bool // the last describe request failed
 	pausedUntil Time // no describe request is sent before then
-	outdatedAt  Time // when the member began to wait for a target, or 0
+	outdatedAt  Time // when the member began to wait for a new target assignment, or 0
 
-	holdUntil Time  // when retained partitions are released
+	holdUntil Time  // when the member revokes its outgoing partitions
 	readyIn   int32 // the epoch in which all next owners know of the move, or 0
 
 	incoming       set  // partitions expected from other members, by topic id
@@ -183,7 +185,7 @@ func (m *ConsumerMachine) usePlain(pause Time, why Plain) {
 func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.DescribedMember) {
 	v := &m.move
 	missing := byID(self.Target).minus(m.granted).minus(m.unreleased)
-	var owned, ownedByPeers set // subsets of missing
+	var owned, ownedByPeers set // incoming partitions that another member still owns
 	var peers, receivers, behind, next, unaware int
 	for i := range r.Members {
 		d := &r.Members[i]
@@ -226,7 +228,9 @@ func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.Descr
 	switch {
 	case len(m.retained) == 0:
 		return
-	case free, peers == 0, next == 0 && !outdated: // the broker grants nothing until the member has revoked
+	// waiting would not help, and the broker assigns nothing until the member
+	// has revoked
+	case free, peers == 0, next == 0 && !outdated:
 		v.holdUntil = m.now
 	case unaware == 0 && !outdated:
 		if v.readyIn != r.AssignmentEpoch {

@@ -35,7 +35,7 @@ func TestConsumerHoldsRevokedPartitions(t *testing.T) {
 		name   string
 		cfg    membership.Config
 		to     string
-		learns time.Duration // the next owner, after the revocation
+		learns time.Duration // how long after the revocation the next owner learns of the move
 		want   time.Duration
 	}{
 		{"the next owner knows", handingOver, peerID, 0, holdAfter},
@@ -72,7 +72,8 @@ func TestConsumerHoldsRevokedPartitions(t *testing.T) {
 	}
 }
 
-// In a rolling deploy, the next owner may change during the hold.
+// In a rolling deploy, the next owner may change while the old owner delays its
+// revocation.
 func TestConsumerHoldsAgainForAnotherNextOwner(t *testing.T) {
 	const holdAfter = 5 * time.Second
 	r := joinedRig(t, membership.Config{HandOver: true, HoldAfter: holdAfter})
@@ -97,7 +98,7 @@ func TestConsumerFallsBackToThePlainProtocol(t *testing.T) {
 		if !r.called(membership.Revoke) || r.plain == nil {
 			t.Fatalf("%v: revoked %t, plain %+v", code, r.called(membership.Revoke), r.plain)
 		}
-		for _, want := range []int{1, 2} { // in a new epoch, before and after ten minutes
+		for _, want := range []int{1, 2} { // a new epoch causes another describe request only after ten minutes
 			r.epoch++
 			r.run(10 * time.Minute)
 			if len(r.describeAt) != want || r.plain.Code != code {

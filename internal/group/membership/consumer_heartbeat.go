@@ -155,7 +155,8 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 		m.state = Stable
 	}
 	if r.Epoch != m.generation {
-		// Another member may have found a new topic.
+		// Refresh the metadata in a new epoch, because another member may have
+		// found a new topic.
 		m.out.Look = m.generation != strategy.NoGeneration && m.cfg.Look > 0 && !m.draining && m.state != Leaving
 		m.generation, m.commitAt, m.commitTries = r.Epoch, m.now, 0
 		m.move.wanted, m.move.outdatedAt = true, 0
@@ -214,8 +215,9 @@ func (m *ConsumerMachine) heartbeatRefused(r *wire.ConsumerHeartbeatReply, joini
 	m.retry()
 	switch code := r.Code; {
 	case joining && m.inGroup && (code == wire.FencedMemberEpoch || code == wire.UnreleasedInstanceID):
-		// The broker still has this member id. Static members cannot replace
-		// themselves, nor can any member on Kafka 4.0.
+		// The broker still has this member id, so leave before joining again.
+		// It rejects a repeated join from a static member, and on Kafka 4.0
+		// from any member.
 		m.evict = m.leaveEpoch(false)
 	case code == wire.UnreleasedInstanceID: // the previous member with this instance id may have died
 		m.retryJoin(err, max(m.cfg.Session, defaultSession)*5/4)
@@ -281,8 +283,9 @@ func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
 	if code == wire.UnknownMemberID {
 		m.inGroup, m.unacked = false, false
 	} else if m.generation != strategy.NoGeneration {
-		// The broker might let the member back into the epoch in which it lost its
-		// partitions. Applications fence by that epoch, and so do commits.
+		// Leave first, or the broker might readmit the member in the epoch in
+		// which it lost its partitions. Applications and commits need a new
+		// epoch for fencing.
 		m.evict = wire.LeaveEpoch
 	}
 	m.lose()
@@ -297,7 +300,7 @@ func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
 
 func (m *ConsumerMachine) lose() {
 	if m.inFlight[slotGroup] != nil {
-		m.closeLane(Group) // its response would be about the old membership
+		m.closeLane(Group) // the in-flight request belongs to the old membership
 	}
 	m.granted, m.unreleased, m.acked, m.reported = nil, nil, nil, nil
 	m.move, m.metadataBy = move{pausedUntil: m.move.pausedUntil}, 0

@@ -95,7 +95,8 @@ func TestConsumerRetriesRefusedJoinsForAWhile(t *testing.T) {
 	}
 }
 
-// A join whose response was lost blocks the next one.
+// If a join's response is lost, the broker rejects the next join until the
+// member has left.
 func TestConsumerLeavesBeforeItJoinsAgain(t *testing.T) {
 	for _, c := range []struct {
 		instance string
@@ -112,7 +113,8 @@ func TestConsumerLeavesBeforeItJoinsAgain(t *testing.T) {
 	}
 }
 
-// The broker may still know the member, and would give it the same epoch.
+// After its session expires, a member leaves before it rejoins. The broker may
+// still know the member, and would give it the same epoch.
 func TestConsumerLeavesAfterItsSessionExpires(t *testing.T) {
 	r := joinedRig(t, membership.Config{InstanceID: "i"})
 	r.now += time.Minute

@@ -7,14 +7,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// beginParting subscribes to nothing. The broker then chooses the next owners,
-// while this member is still there to hand over to them.
+// beginParting starts the hand-over before shutdown by subscribing to no
+// topics. The broker then chooses the next owners while this member is still in
+// the group.
 func (m *ConsumerMachine) beginParting() {
 	m.draining = true
 	m.setReason(Reason{Parting, "leaving"})
 }
 
-// advanceParting leaves when the hand-over has ended, or cannot take place.
+// advanceParting starts leaving the group once the hand-over has ended or is
+// impossible.
 func (m *ConsumerMachine) advanceParting() {
 	if m.parting == nil {
 		return
@@ -67,7 +69,8 @@ func (m *ConsumerMachine) advanceLeaving() {
 	}
 }
 
-// leaveEpoch lets a static member keep its partitions, unless it leaves for good.
+// leaveEpoch returns the member epoch that requests leaving the group. A static
+// member keeps its partitions unless forGood is set.
 func (m *ConsumerMachine) leaveEpoch(forGood bool) int32 {
 	if forGood || m.cfg.InstanceID == "" {
 		return wire.LeaveEpoch
@@ -81,7 +84,8 @@ func (m *ConsumerMachine) sendLeave(epoch int32) {
 	})
 }
 
-// left notes that the member id is not in the group, whatever the response said.
+// left records that the member has left the group, whatever the response's
+// error code.
 func (m *ConsumerMachine) left() {
 	m.inGroup, m.unacked, m.evict = false, false, 0
 	m.generation, m.unreleased = strategy.NoGeneration, nil

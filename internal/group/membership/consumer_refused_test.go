@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// revokeAfter refuses heartbeats for over 11 s. The next one revokes partition 1.
+// revokeAfter rejects heartbeats for over 11 s. The next heartbeat response
+// then revokes partition 1.
 func revokeAfter(t *testing.T, first, others wire.Code) *consumerRig {
 	r := joinedRig(t, membership.Config{Rebalance: 10 * time.Second})
 	r.refusals = append([]wire.Code{first}, slices.Repeat([]wire.Code{others}, 100)...)

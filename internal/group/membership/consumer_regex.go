@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// regexPatience is how long a broker may take to assign a new topic of a regex.
-// It resolves regexes at most every 10 s, and each further step takes a heartbeat.
+// regexPatience is how long a broker may take to assign a new topic that
+// matches a regex. The broker resolves regexes at most every 10 s, and then
+// needs a few heartbeats to assign the partitions.
 const regexPatience = 30 * time.Second
 
 // A regexSubscription lets the broker add a new topic for all members at once.
@@ -17,7 +18,7 @@ const regexPatience = 30 * time.Second
 // matches nothing until the broker has resolved it.
 type regexSubscription struct {
 	text    string
-	dropped string          // a regex that has failed
+	dropped string          // a regex that the member has stopped using after an error
 	implied map[string]Time // topics subscribed only through the regex, each with a deadline
 }
 

@@ -32,16 +32,16 @@ type consumerRig struct {
 
 	epoch       int32
 	granted     []int32
-	refusals    []wire.Code // of the next heartbeats
-	commitCodes []wire.Code // of the next commits
+	refusals    []wire.Code // error codes for the next heartbeats
+	commitCodes []wire.Code // error codes for the next commits
 	throttle    time.Duration
-	group       wire.ConsumerDescribeReply // without the member itself
+	group       wire.ConsumerDescribeReply // the describe response, without the member under test
 	target      []int32
 
 	rigLog
 }
 
-// A rigLog is what the machine did since the last reset.
+// A rigLog records the machine's actions since the last reset.
 type rigLog struct {
 	heartbeats          []wire.ConsumerHeartbeat
 	beatsAt, describeAt []time.Duration
@@ -150,8 +150,8 @@ func (r *consumerRig) respond(request wire.Request) wire.Reply {
 	return wire.FindCoordinatorReply{}
 }
 
-// revoke has the next heartbeat take partition 1 away for another member, and
-// returns when that heartbeat has been sent.
+// revoke moves partition 1 to another member. It returns after the heartbeat
+// that reports the change.
 func (r *consumerRig) revoke(to string, itsEpoch int32) {
 	r.granted, r.target = []int32{0}, []int32{0}
 	r.group.Epoch, r.group.AssignmentEpoch = 2, 2
@@ -159,7 +159,8 @@ func (r *consumerRig) revoke(to string, itsEpoch int32) {
 	r.run(brokerInterval)
 }
 
-// await is like revoke, but adds the other member's partition 2 to the target.
+// await adds partition 2, which another member owns, to this member's target
+// assignment. It returns after the next heartbeat.
 func (r *consumerRig) await(from string) {
 	r.epoch, r.target = 2, []int32{0, 1, 2}
 	r.group.Epoch, r.group.AssignmentEpoch = 2, 2

@@ -9,7 +9,8 @@ import "github.com/assignkit/assignkit/strategy"
 // downgrades the group to the classic protocol. The group's epoch then becomes
 // its generation.
 
-// converted reports whether the last join response came from a converted group.
+// converted reports whether the last JoinGroup response showed that the group
+// now uses the consumer protocol.
 func (m *Machine) converted() bool { return m.round != strategy.NoGeneration && m.leader == "" }
 
 // keepsThroughDowngrade reports whether the member still owns its partitions
@@ -20,7 +21,8 @@ func (m *Machine) keepsThroughDowngrade() bool {
 	return m.converted() && m.now-m.rebalanceFrom < m.cfg.Rebalance
 }
 
-// maxEpochLag bounds the search for a downgraded group's generation.
+// maxEpochLag limits how many generation numbers a member tries after its group
+// has returned to the classic protocol.
 const maxEpochLag = 64
 
 // followDowngrade handles ILLEGAL_GENERATION after the group has returned to

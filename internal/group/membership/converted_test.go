@@ -9,14 +9,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// completeRound responds to a join and its sync. A converted group has no leader.
+// completeRound responds to a JoinGroup and its SyncGroup. An empty leader
+// means that the group was converted to the consumer protocol.
 func (r *rig) completeRound(generation int32, leader string, data []byte) {
 	r.t.Helper()
 	r.reply(wire.JoinReply{MemberID: "me", Generation: generation, Protocol: "c", Leader: leader})
 	r.reply(wire.SyncReply{Assignment: data})
 }
 
-// convertedRig has t-0 and t-1 in epoch 5 of a converted group.
+// convertedRig returns a classic member whose group was converted to the
+// consumer protocol. The member owns t-0 and t-1 in epoch 5.
 func convertedRig(t *testing.T, cfg Config) *rig {
 	r := newRig(t, cfg)
 	r.stable()
@@ -30,7 +32,7 @@ func TestSkippedEpochsLoseNothing(t *testing.T) {
 	for name, test := range map[string]struct {
 		code   wire.Code
 		leader string
-		wait   time.Duration // for the join response
+		wait   time.Duration // delay of the JoinGroup response
 		want   Kind
 	}{
 		"converted":      {wire.RebalanceInProgress, "", 0, Revoke},
@@ -53,8 +55,8 @@ func TestSkippedEpochsLoseNothing(t *testing.T) {
 	}
 }
 
-// A member that has to commit before it joins tries a limited number of
-// generations.
+// After its group returns to the classic protocol, an eager member must guess
+// the generation in order to commit. It tries a limited number of generations.
 func TestEagerMemberSearchesGeneration(t *testing.T) {
 	r := newRig(t, Config{Offers: []Offer{{Name: "c"}}})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
@@ -121,7 +123,8 @@ func TestStaticRestartAndConversion(t *testing.T) {
 }
 
 func TestStaticRestartWithoutChecksum(t *testing.T) {
-	// Version 3, and the topic "t" without partitions.
+	// This is a version 3 assignment that lists the topic "t" without
+	// partitions.
 	const listed, null = "\x00\x03\x00\x00\x00\x01\x00\x01t\x00\x00\x00\x00", "\xff\xff\xff\xff"
 	plain := Config{Conversion: protocol.ConversionIfPlain}
 	for name, test := range map[string]struct {
@@ -138,7 +141,8 @@ func TestStaticRestartWithoutChecksum(t *testing.T) {
 		"own assignors":  {Config{Conversion: protocol.ConversionAllowed, OwnAssignors: true}, listed + null, true},
 		"refuses now":    {Config{Conversion: protocol.ConversionRefused}, listed + null, true},
 
-		// Sarama runs the policy, but may know no instance ids.
+		// A Sarama leader uses capacities, but sends no checksum if it cannot
+		// look up instance ids.
 		"Sarama leads": {Config{OwnAssignors: true, Capacity: 2}, "\x00\x00\x00\x00\x00\x00" + null, true},
 	} {
 		test.cfg.InstanceID = "i"

@@ -11,7 +11,8 @@ import (
 // Describe renders the member on one line, for logs, scripts and failures.
 func (m *Machine) Describe() string { return m.describe(m.next.at) }
 
-// describe renders the member. until is when it releases retained partitions.
+// describe formats the member's state. Its argument is the time at which the
+// member revokes its outgoing partitions.
 func (m *member) describe(until Time) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v", m.state)

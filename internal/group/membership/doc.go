@@ -42,26 +42,28 @@
 //
 // # Structure
 //
-// Both machines embed member, which sequences callbacks and commits. The
-// protocol decides only which partitions are assigned, and in which generation.
-// A step expires overdue requests, applies the input, and calls settle. Input
-// handlers mostly record facts. settle derives the callbacks and requests that
-// are due, so a retry needs no code of its own.
+// Both machines embed the member struct, which sequences callbacks and commits.
+// The protocol decides only which partitions are assigned, and in which
+// generation. A step expires overdue requests, applies the input, and calls the
+// settle method. Input handlers mostly just update fields. The settle method
+// derives the due callbacks and requests from those fields, so a retry needs no
+// code of its own.
 //
 // # Partitions
 //
-// The assignment can change while a callback runs, so member keeps several
-// sets. A partition enters them in this order:
+// The assignment can change while a callback runs, so the member struct keeps
+// several sets of partitions. A partition enters them in this order:
 //
 //	coming     a hand-over is expected; records are prefetched
 //	assigned   the group has given it to this member
 //	announced  Assign has begun; commits are accepted
 //	started    Assign has returned; records are delivered
 //
-// A partition that leaves assigned may stay in retained during a hand-over. It
-// leaves started before Revoke or Lost begins, and announced when that callback
-// returns. So started and lost are disjoint subsets of announced. Only
-// reconcile starts callbacks; set unsettled after changing a set that it reads.
+// During a hand-over, a partition that leaves m.assigned may stay in
+// m.retained. It leaves m.started before its Revoke or Lost callback begins,
+// and leaves m.announced when that callback returns. So m.started and m.lost
+// are disjoint subsets of m.announced. Only the reconcile method starts
+// callbacks. Set m.unsettled after changing any set that the method reads.
 //
 // # Classic protocol
 //
@@ -71,10 +73,10 @@
 //	Discovering -> Revoking -> Joining -> [Assigning] -> Syncing -> Stable
 //	                  ^-----------------------------------------------'
 //
-// The join response sets round, and the assignment copies it to generation.
-// Commits wait in between, because the coordinator would reject them. A member
-// that loses its coordinator keeps its partitions while Rediscovering. See
-// handover.go for moves and leaving.go for shutdown.
+// The JoinGroup response sets m.round, which is copied to m.generation when the
+// assignment arrives. Commits wait in between, because the coordinator would
+// reject them. A member that loses its coordinator keeps its partitions in
+// state [Rediscovering]. See handover.go for moves and leaving.go for shutdown.
 //
 // # Consumer protocol
 //

@@ -56,7 +56,7 @@ func (m *Machine) follow(given set, userData []byte) {
 		m.next.at += max(m.next.grace, m.roundCost())
 	case len(m.retained) > 0 && m.next.since > 0:
 		m.becomeRevoking(Reason{FollowUp, "partitions were given up"}, m.now+m.revokeWait())
-	default: // no round is scheduled, so finish revoking first
+	default: // the leader has scheduled no second rebalance, so finish revoking before the join
 		m.becomeRevoking(Reason{FollowUp, "partitions were given up"}, Never)
 	}
 }
@@ -71,8 +71,8 @@ func (m *Machine) announcement(userData []byte) protocol.UserData {
 	return u
 }
 
-// schedule records the announced round. It caps the delays, so that a faulty
-// leader cannot stall the group.
+// schedule records when the leader's follow-up rebalance is due. It caps the
+// delays, so that a faulty leader cannot stall the group.
 func (m *Machine) schedule(f *protocol.FollowUp) {
 	m.next = announcedRound{since: max(m.now, 1), grace: min(f.Grace, m.cfg.Rebalance/4)}
 	if f.After > 0 {
@@ -96,10 +96,10 @@ func (m *Machine) followUp() {
 }
 
 const (
-	// While other members wait in a round, a member delays its join for a
-	// Revoke. It allows the expected duration, at most longRevoke, plus
-	// shortRevoke. It does not wait for a Revoke that it expects to take
-	// longer.
+	// A member briefly delays its join so that a Revoke callback can finish,
+	// even though other members are waiting. The delay is the callback's
+	// expected duration plus shortRevoke. The member does not wait for a
+	// callback that is expected to take more than longRevoke.
 	shortRevoke = 10 * time.Millisecond
 	longRevoke  = 100 * time.Millisecond
 
@@ -137,16 +137,18 @@ func (m *Machine) roundCost() time.Duration {
 	return min(4*m.syncTook, maxRoundCost, m.cfg.Rebalance/8)
 }
 
-// foreign reports whether some member seems to ignore announcements. Either the
-// leader announced nothing, or it chose a long grace period for such a member.
+// foreign reports whether some member seems to ignore hand-over hints. That is
+// assumed if the leader announced no follow-up rebalance, or chose a long grace
+// period.
 func (m *Machine) foreign() bool { return m.next.since == 0 || m.next.grace >= foreignRevoke }
 
 // minHeartbeatDelay is the shortest time between heartbeats.
 const minHeartbeatDelay = 30 * time.Millisecond
 
 // heartbeatDelay returns the time until the next heartbeat. While the member
-// expects an unscheduled round, the delay is 1% of the time waited so far. A
-// postponed move leaves no partition idle, so 10% is enough there.
+// expects a rebalance at an unknown time, the delay is 1% of the time waited so
+// far. While it waits for a postponed move, the delay is 10%, because no
+// partition is idle.
 func (m *Machine) heartbeatDelay() time.Duration {
 	switch {
 	case m.next.since > 0 && m.next.at == 0:

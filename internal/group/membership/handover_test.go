@@ -42,8 +42,9 @@ func TestNothingBeginsThatIsRevoked(t *testing.T) {
 	}
 }
 
-// Another member's longer rebalance timeout keeps this member's join waiting.
-// If it shuts down then, its Revoke still has time.
+// A join may wait past this member's rebalance timeout, if another member's
+// timeout is longer. If the member shuts down then, its Revoke callback still
+// gets a deadline in the future.
 func TestRevokeWhileOthersAreWaitedFor(t *testing.T) {
 	r := newRig(t, Config{Rebalance: 10 * time.Second})
 	r.stable()
@@ -83,14 +84,14 @@ func TestInvalidComingHint(t *testing.T) {
 	}
 }
 
-// A member shuts down while it rejoins after an interrupted round. It commits
-// in the interrupted round's generation, without waiting for the join.
+// A member shuts down while it rejoins after an interrupted rebalance. It
+// commits in that rebalance's generation, without waiting for the join.
 func TestLeavingAfterAnInterruptedRound(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
 	r.step(Rejoin{Reason: "test"})
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-	r.reply(wire.SyncReply{Code: wire.RebalanceInProgress}) // and joins again
+	r.reply(wire.SyncReply{Code: wire.RebalanceInProgress}) // the member joins again
 	r.step(Leave{Prompt: true})
 	r.step(Commit{ID: 1, Offsets: []wire.Offset{{TopicPartition: strategy.TopicPartition{Topic: "t"}, Offset: 1}}})
 	r.reply(wire.CommitReply{Codes: []wire.Code{wire.IllegalGeneration}})
@@ -102,8 +103,8 @@ func TestLeavingAfterAnInterruptedRound(t *testing.T) {
 	}
 }
 
-// In a slow group, the old owner processes longer before it revokes, and then
-// waits for the revocation instead of causing a third round.
+// If SyncGroup is slow, the old owner processes for longer before it revokes.
+// It also delays its join until Revoke returns, to avoid a third rebalance.
 func TestSlowGroupMovesInTwoRounds(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct{ sync, grace, patience time.Duration }{

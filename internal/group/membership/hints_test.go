@@ -18,7 +18,8 @@ func numbers(from, n int32) []int32 {
 	return list
 }
 
-// Hints use all the free space in the user data, and two hints share it.
+// A hand-over hint may use all the free space in the user data. Two hints share
+// that space.
 func TestHintsFillTheRoom(t *testing.T) {
 	const many = 30_000
 	for length := range 4 {
@@ -46,7 +47,7 @@ func TestHintsFillTheRoom(t *testing.T) {
 		r.beat()
 		r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress})
 		if len(r.out.Requests) == 0 {
-			r.beat() // after revokeWait
+			r.beat() // the join is sent once the member stops waiting for Revoke
 		}
 		u, ok, err := protocol.DecodeUserData(r.said().UserData)
 		if !ok || err != nil {
@@ -71,7 +72,8 @@ func TestHintsFillTheRoom(t *testing.T) {
 	}
 }
 
-// A partition is not retained if its Revoke has begun or its Assign has not.
+// A member does not delay giving up a partition if its Revoke callback has
+// begun, or if its Assign callback has not.
 func TestNothingToRetain(t *testing.T) {
 	followUp := &protocol.UserData{FollowUp: &protocol.FollowUp{After: time.Second, Grace: time.Second}}
 	r := newRig(t, Config{HandOver: true})
@@ -80,7 +82,7 @@ func TestNothingToRetain(t *testing.T) {
 	r.again(2, 0)
 	r.beat()
 	r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress})
-	r.beat() // joins, and Revoke runs
+	r.beat() // the member joins while Revoke is still running
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 3, Protocol: "c", Leader: "other"})
 	if r.reply(wire.SyncReply{Assignment: hinted(t, followUp, 0)}); r.m.State() != Revoking {
 		t.Errorf("in a Revoke: %s", r.m.Describe())
@@ -89,7 +91,7 @@ func TestNothingToRetain(t *testing.T) {
 	r.stable()
 	for generation := int32(2); generation <= 3; generation++ {
 		r.step(Rejoin{Reason: "test"})
-		r.again(generation, numbers(0, generation+1)...) // and an Assign runs on
+		r.again(generation, numbers(0, generation+1)...) // the first Assign callback keeps running
 	}
 	r.step(Rejoin{Reason: "test"})
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 4, Protocol: "c", Leader: "other"})
@@ -98,11 +100,12 @@ func TestNothingToRetain(t *testing.T) {
 	}
 }
 
-// A retained partition that is lost does not delay the round.
+// If an outgoing partition is lost during a hand-over, the member no longer
+// delays its join.
 func TestLosesWhatItWasToGiveUp(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
-	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{1}}}}) // starts a round
+	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{1}}}}) // starts a rebalance
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
 	r.reply(wire.SyncReply{Assignment: hinted(t, &protocol.UserData{FollowUp: &protocol.FollowUp{After: time.Minute, Grace: time.Minute}}, 0)})
 	if got := r.m.Describe(); !strings.HasSuffix(got, "on t[1]") {

@@ -14,13 +14,14 @@ type Time = time.Duration
 // An Input is an event for Step. This file defines all of them.
 type Input interface{ input() }
 
-// Start begins membership. Subscribe and Metadata may come before it.
+// Start makes the member join the group. Subscribe and Metadata inputs may
+// precede it.
 type Start struct{}
 
 // Subscribe sets the topics to read. With no topics, the member stays in the
-// group without partitions. UserData, unless nil, replaces the user data by
-// assignor name. After a change, the event loop must send [UserData], as after
-// [Output.Assigned].
+// group without partitions. The UserData field, unless nil, replaces each
+// assignor's user data. After a changed subscription, the event loop must send
+// a [UserData] input.
 type Subscribe struct {
 	Topics   []string
 	UserData map[string][]byte
@@ -40,12 +41,13 @@ type Subscribe struct {
 	// Only members that were already running can know whether they were. A new
 	// [ConsumerMachine] defers subscribing to these topics.
 	Unmarked []string
-	// Known, unless nil, is applied like [Metadata] in the same rebalance.
+	// Known, unless nil, updates the topic metadata like a [Metadata] input.
+	// One rebalance covers both changes.
 	Known []TopicCount
 }
 
-// Looked reports that the refresh for [Output.Look] has finished or failed.
-// Send the new metadata first.
+// Looked reports that the metadata refresh requested by [Output.Look] has
+// finished or failed. Send the new metadata before this input.
 type Looked struct{}
 
 // Capacity sets [Config.Capacity]. 0 starts a [Drain], and any other value ends
@@ -66,10 +68,11 @@ type UserData struct {
 
 // Metadata lists the subscribed topics and, on the leader, all topics of the
 // group's assignment. A changed partition count starts a rebalance. If a topic
-// was recreated, its partitions get Lost and then Assign without a rebalance.
+// was recreated, its partitions get a Lost and then an Assign callback, without
+// a rebalance.
 type Metadata struct{ Topics []TopicCount }
 
-// A TopicCount is a topic that exists and how many partitions it has.
+// A TopicCount holds the name and partition count of an existing topic.
 type TopicCount struct {
 	Topic      string
 	Partitions int32
@@ -83,7 +86,7 @@ type Replied struct {
 	Body wire.Reply
 }
 
-// Disconnected says that a lane's connection broke, or could not be made.
+// Disconnected reports that a connection broke or could not be opened.
 type Disconnected struct{ Lane Lane }
 
 // CallbackDone reports that a callback has returned.
@@ -99,7 +102,7 @@ type Computed struct {
 	Generation  int32
 	Assignments []protocol.MemberAssignment
 	Topics      []TopicCount
-	Withheld    bool // some partitions still have an owner, so another round must follow
+	Withheld    bool // some partitions must be revoked before they move, so another rebalance must follow
 	Err         error
 }
 
@@ -115,7 +118,7 @@ type Commit struct {
 // Rejoin asks for a rebalance.
 type Rejoin struct {
 	Reason string
-	Cause  Cause // "": [Asked]
+	Cause  Cause // defaults to [Asked]
 }
 
 // Drain moves the member's partitions to other members. [Output.Drained]
@@ -126,15 +129,15 @@ type Drain struct{}
 // Leave revokes all partitions and shuts the machine down.
 //
 // A dynamic or draining member sends LeaveGroup. A static member does so only
-// with Farewell; otherwise it keeps its assignment for a restart. Stay
-// suppresses LeaveGroup for any member. Before LeaveGroup, the member tries to
+// if Farewell is set, and otherwise keeps its assignment for a restart. If Stay
+// is set, no member sends LeaveGroup. Before LeaveGroup, the member tries to
 // hand its partitions over, unless Prompt is set.
 type Leave struct {
 	Reason   string
 	Farewell bool
 	Stay     bool
 	Prompt   bool
-	Linger   bool // stay in the group until EndLinger, if there is time
+	Linger   bool // stay in the group until an [EndLinger] input or the shutdown deadline
 }
 
 // Reserve asks for the right to commit these partitions during a shutdown with
@@ -149,7 +152,8 @@ type EndLinger struct{}
 // be false, so the member checks with a rate-limited heartbeat.
 type Nudged struct{}
 
-// Prepared says that a partition of [Output.Prepare] may move now.
+// Prepared reports that the application is ready for a partition listed in
+// [Output.Prepare].
 type Prepared struct{ Partition strategy.TopicPartition }
 
 // Tick says that time has passed.

@@ -122,15 +122,16 @@ func (m *Machine) handleError(code wire.Code, what string) {
 }
 
 // handleCommitError handles an error that applies to a whole commit. During a
-// round, ILLEGAL_GENERATION is expected: the commit is retried in the new
-// generation.
+// rebalance, ILLEGAL_GENERATION is expected, and the commit is retried in the
+// new generation.
 func (m *Machine) handleCommitError(f *inFlightRequest, code wire.Code) {
 	switch {
 	case code == wire.IllegalGeneration:
 		switch {
 		case f.generation != m.generation:
 		case m.state == Leaving && !m.completing && m.roundOver(f):
-			// The previous round was interrupted. A join may be in flight.
+			// The previous rebalance was interrupted. A JoinGroup may be in
+			// flight.
 		case m.inRound():
 		default:
 			m.handleError(code, "commit refused")

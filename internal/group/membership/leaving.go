@@ -5,18 +5,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member that shuts down during a round still owns its partitions, so it
+// A member that shuts down during a rebalance still owns its partitions, so it
 // revokes and commits them. The coordinator accepts commits of the old
 // generation until it responds to the joins. It then accepts none until the
 // leader has sent the assignment.
 //
-// So the member stays in the round while it has anything to revoke or commit. A
-// follower syncs, and a leader computes the assignment. The member ignores its
-// new partitions and commits in the new generation. Once nothing is left, it
-// closes the connection and sends LeaveGroup.
+// The member therefore takes part in the rebalance while it has anything to
+// revoke or commit. A follower syncs, and a leader computes the assignment. The
+// member ignores its new partitions and commits in the new generation. When it
+// has finished, it closes the connection and sends LeaveGroup.
 //
-// After an interrupted round, the group may be in either generation. Commits
-// try the old one, then the new one.
+// After an interrupted rebalance, the group may be in either generation. The
+// member tries to commit in the old generation, then in the new one.
 
 // advanceLeaving waits for revocation and commits, sends LeaveGroup and ends.
 // After the deadline it waits only for callbacks.
@@ -76,16 +76,17 @@ func (m *Machine) handleLeavingSync(f *inFlightRequest, code wire.Code) bool {
 // roundOver handles ILLEGAL_GENERATION during shutdown, and reports whether
 // there is another generation to try.
 func (m *Machine) roundOver(f *inFlightRequest) bool {
-	if m.completing { // the round is over; perhaps the group is back in the generation before
+	if m.completing { // the rebalance was aborted; the group may be back in the previous generation
 		m.completing = false
 		return m.generation != strategy.NoGeneration
 	}
 	return f.generation < m.round && m.adopt(m.round)
 }
 
-// adopt enters a generation without its assignment, and reports whether it
-// could. This is safe if the member missed no round, because the leader gives
-// claimed partitions to nobody else.
+// adopt switches to a generation whose assignment the member has not received,
+// and reports whether it did. This is safe if the member missed no rebalance,
+// because the leader never gives a member's owned partitions directly to
+// another member.
 func (m *Machine) adopt(round int32) bool {
 	if m.missed || m.generation == strategy.NoGeneration {
 		return false

@@ -26,8 +26,9 @@ func leavesInRound(t *testing.T, generation int32) *rig {
 	return r
 }
 
-// A round was interrupted, and the group has gone on: a heartbeat of the old
-// generation is refused, and the next has the new one.
+// A leaving member's SyncGroup is interrupted, but the group advances. After a
+// heartbeat in the old generation is rejected, the member tries the new
+// generation.
 func TestLeavingHeartbeatRefused(t *testing.T) {
 	r := leavesInRound(t, 2)
 	r.step(Disconnected{Lane: Group})
@@ -45,8 +46,8 @@ func TestLeavingHeartbeatRefused(t *testing.T) {
 	}
 }
 
-// After a missed round, the partitions may have other owners. A leaving member
-// must not adopt the new generation.
+// After a missed rebalance, the partitions may have other owners. A leaving
+// member must not commit in the new generation.
 func TestLeavingAfterMissedRound(t *testing.T) {
 	for generation, may := range map[int32]bool{2: true, 3: false} {
 		r := leavesInRound(t, generation)
@@ -71,9 +72,9 @@ func leads(t *testing.T, generation int32) *rig {
 	return r
 }
 
-// A leaving leader commits in its interrupted round's generation, unless it
-// missed a round. If the coordinator has lost the round, it tries the previous
-// generation.
+// A leaving leader whose rebalance is interrupted commits in the new
+// generation, unless it missed an earlier rebalance. After ILLEGAL_GENERATION,
+// it tries the previous generation.
 func TestLeavingLeaderIsInterrupted(t *testing.T) {
 	for _, c := range []struct {
 		round int32
@@ -113,7 +114,7 @@ func TestLateHeartbeatWhileLeaving(t *testing.T) {
 	}
 }
 
-// A commit that is rejected during a round waits for the round to end.
+// A commit that is rejected during a rebalance waits for the rebalance to end.
 func TestCommitRefusedWhileLeaving(t *testing.T) {
 	for _, leader := range []string{"", "me", "other"} {
 		r := newRig(t, Config{})
@@ -133,7 +134,7 @@ func TestCommitRefusedWhileLeaving(t *testing.T) {
 	}
 }
 
-// A leader without partitions quits its round at shutdown and sends no
+// A leader without partitions abandons the rebalance at shutdown and sends no
 // assignment.
 func TestDepartedLeaderSendsNoAssignment(t *testing.T) {
 	r := newRig(t, Config{})

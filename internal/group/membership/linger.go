@@ -18,7 +18,7 @@ const reservePatience = 7 * time.Second
 // generation.
 type linger struct {
 	on         bool
-	until      Time     // 0 before the first reservation
+	until      Time     // when to stop waiting for partitions; 0 before the first [Reserve] input
 	topics     []string // topics to subscribe to while lingering
 	reserved   set
 	generation int32 // generation in which the partitions were reserved
@@ -29,8 +29,9 @@ func (m *member) lingering() bool {
 	return m.linger.on && m.generation != strategy.NoGeneration && m.now < m.leaveBy()
 }
 
-// mayReserve reports whether a lingering member has revoked and committed
-// everything. Until then, it tells the event loop to ask again.
+// mayReserve reports whether a leaving member has revoked and committed all its
+// partitions. Until it has, mayReserve asks the event loop to repeat the
+// [Reserve] input.
 func (m *member) mayReserve() bool {
 	if m.state != Leaving {
 		m.out.ReserveAgain = true
@@ -82,9 +83,9 @@ type appliedRound struct {
 	plan       []assignedTopic // topic metadata used by the assignor; nil on a follower
 }
 
-// reserve reserves the wanted partitions that were in the member's last
-// assignment. A leader also reserves partitions that it did not know when it
-// assigned, as they have no owner.
+// reserve lets a leaving member commit the wanted partitions that were in its
+// last assignment. A leader may also commit partitions that were missing from
+// its metadata when it assigned, because they have no owner.
 func (m *Machine) reserve(wanted set) {
 	if !m.mayReserve() || m.applied.generation != m.generation {
 		return

@@ -25,7 +25,7 @@ func TestLingeringMemberCommitsOnlyWhatNobodyElseCan(t *testing.T) {
 	r.epoch, r.granted = 2, nil
 	r.commitCodes = []wire.Code{wire.StaleMemberEpoch}
 	r.step(membership.Commit{ID: 2, Offsets: []wire.Offset{{TopicPartition: granted, Offset: 0}}})
-	r.run(time.Second) // it must not be sent again in the new epoch
+	r.run(time.Second) // the commit must not be retried in the new epoch
 	if want := []wire.Code{wire.UnknownMemberID, wire.None, wire.UnknownMemberID}; !slices.Equal(r.answers, want) {
 		t.Errorf("the commits ended with %v, want %v", r.answers, want)
 	}

@@ -4,8 +4,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// rediscoveryDoublings limits the backoff while the coordinator is found but
-// accepts no heartbeat.
+// rediscoveryDoublings limits how often the backoff doubles while
+// FindCoordinator succeeds but heartbeats fail.
 const rediscoveryDoublings = 1
 
 // locate sends FindCoordinator, unless one is in flight or backing off.
@@ -40,8 +40,9 @@ func (m *Machine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 			m.becomeRevoking(m.reason, m.joinAt)
 			return
 		}
-		// Brokers may still name a dead coordinator, so only a heartbeat ends the
-		// backoff. It stays short, because the session is running out.
+		// FindCoordinator may still return a dead broker, so only a successful
+		// heartbeat resets the backoff. The backoff stays short, because the
+		// session timeout is running.
 		attempt := min(m.attempt, rediscoveryDoublings)
 		m.becomeStable()
 		m.attempt = attempt

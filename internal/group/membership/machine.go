@@ -15,13 +15,13 @@ type Machine struct {
 	member
 
 	// The member's position in the group.
-	joinedWithoutID bool   // a static member's join without an id is unanswered; the group may know its instance
-	lostGeneration  int32  // last generation lost under this member id, or NoGeneration
+	joinedWithoutID bool   // a static member sent JoinGroup without a member id, and has no response yet
+	lostGeneration  int32  // last generation in which this member id lost its partitions, or NoGeneration
 	round           int32  // generation of the last join response
-	seen            int32  // highest round under this member id
-	missed          bool   // a round was skipped, so its partitions may have had other owners
+	seen            int32  // highest generation seen under this member id
+	missed          bool   // the member missed a generation, so its partitions may have had other owners
 	protocol        string // the assignor named in the last join response
-	leader          string // the leader in round
+	leader          string // the leader named in the last join response
 
 	next     announcedRound
 	joinedAt Time         // when the last join was answered
@@ -36,15 +36,15 @@ type Machine struct {
 	dataBy        Time            // deadline for user data
 	drainReported bool            // the last join reported draining
 	rejoinReason  Reason          // set if the member needs a rebalance
-	gatherBy      Time            // when to start that rebalance
+	gatherBy      Time            // when to start the rebalance for rejoinReason
 	metadataBy    Time            // deadline for the metadata refresh
 	joinAt        Time            // when to join even if Revoke is still running, or Never
 	baseline      []TopicCount    // the subscribed topics at the last join
-	overdue       Time            // when the leader starts a missing follow-up round itself
+	overdue       Time            // when the leader starts the follow-up rebalance, if no other member has
 	plan          []assignedTopic // the topics that this member assigned as leader
 
-	nudge   bool // a nudge arrived since the last heartbeat
-	nudgeAt Time // earliest time of the next heartbeat for a nudge
+	nudge   bool // another member has signalled a rebalance since the last heartbeat
+	nudgeAt Time // earliest time at which such a signal may cause another heartbeat
 	bounces int
 }
 
@@ -69,7 +69,7 @@ func (m *Machine) Step(now Time, in Input) Output {
 	if m.state != Ended {
 		m.expire()
 		m.handleInput(in)
-		m.expireSession() // after the input, because a response may extend the session
+		m.expireSession() // runs after the input, because a response may extend the session
 		m.settle()
 		m.emitPrefetch()
 		m.emitPrepare()

@@ -57,7 +57,7 @@ func (r *rig) stable() {
 	}
 }
 
-// beat goes on until a heartbeat is sent.
+// beat advances time until the member sends a request, usually a heartbeat.
 func (r *rig) beat() {
 	r.t.Helper()
 	for len(r.out.Requests) == 0 {
@@ -134,8 +134,9 @@ func (r *rig) said() protocol.Subscription {
 	return s
 }
 
-// An eager member reports its previous partitions, and a cooperative one those
-// it is releasing. Both lists are truncated to fit.
+// An eager member reports its previous partitions. A cooperative member reports
+// the partitions that it is revoking. Both lists are truncated to fit in the
+// user data.
 func TestHints(t *testing.T) {
 	const many = 30_000 // too many partitions for the user data
 	numbers := make([]int32, many)
@@ -155,7 +156,7 @@ func TestHints(t *testing.T) {
 			r.reply(wire.JoinReply{MemberID: "me", Generation: 8, Protocol: "c", Leader: "other"})
 			r.reply(wire.SyncReply{Assignment: assignment(t, 0)})
 			r.beat()
-			r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress}) // joins while Revoke runs
+			r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress}) // the member joins while Revoke runs
 		}
 		u, ok, err := protocol.DecodeUserData(r.said().UserData)
 		if !ok || err != nil {
@@ -174,8 +175,8 @@ func TestHints(t *testing.T) {
 	}
 }
 
-// knows gives a new member its topic's partition count. Its first request stays
-// in flight.
+// knows passes the partition count of topic t to a new member. The member's
+// FindCoordinator request stays in flight.
 func (r *rig) knows(partitions int32) {
 	first := r.out
 	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: partitions}}})
@@ -187,7 +188,7 @@ func TestGone(t *testing.T) {
 	r := newRig(t, Config{})
 	r.knows(2)
 	r.stable()
-	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 1}}}) // starts a round
+	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 1}}}) // starts a rebalance
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
 	r.reply(wire.SyncReply{Assignment: assignment(t)})
 	if c := r.out.Callback; c == nil || len(c.Partitions) != 2 || len(c.Gone) != 1 || c.Gone[0].Partition != 1 {
@@ -202,8 +203,8 @@ func TestGone(t *testing.T) {
 	}
 }
 
-// A partition that is assigned before the member has seen it is not gone, also
-// in a topic that was once deleted.
+// An assigned partition that is not yet in the member's metadata is not
+// reported as deleted. This holds even if the topic was deleted earlier.
 func TestUnseenIsNotGone(t *testing.T) {
 	for _, looks := range [][]int32{{}, {1}, {2, 0, 1}, {2, 1}, {2, 0}} {
 		r := newRig(t, Config{})
@@ -247,7 +248,7 @@ func TestSuccessorIsNotLost(t *testing.T) {
 func TestRecreated(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
-	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{1}}}}) // starts a round
+	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{1}}}}) // starts a rebalance
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
 	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
 	p := strategy.TopicPartition{Topic: "t"}
@@ -345,7 +346,7 @@ func TestCommitCodes(t *testing.T) {
 	for _, test := range []struct {
 		code           wire.Code
 		answered       bool
-		stable, inJoin bool // lost
+		stable, inJoin bool // whether the partitions are lost, for a stable and for a joining member
 	}{
 		{wire.None, true, false, false},
 		{wire.TopicAuthorizationFailed, true, false, false},
@@ -377,8 +378,8 @@ func TestCommitCodes(t *testing.T) {
 	}
 }
 
-// After a missed round, partitions that do not return are lost instead of
-// revoked. They may have had another owner.
+// After a missed rebalance, partitions that leave the assignment are lost
+// instead of revoked. They may have had another owner.
 func TestMissedRound(t *testing.T) {
 	for generation, want := range map[int32]Kind{2: Revoke, 3: Lost} {
 		r := newRig(t, Config{})

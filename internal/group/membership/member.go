@@ -27,16 +27,16 @@ type member struct {
 	// Callbacks run one at a time, so these partition sets differ until the
 	// callbacks have caught up with the assignment.
 	assigned      set // the group's current assignment for this member
-	announced     set // Assign has begun, and no Revoke or Lost has returned since
-	started       set // records are being delivered; a subset of announced
-	lost          set // announced, no longer owned, waiting for Lost to end
-	replaced      set // announced, and of a topic that was recreated
-	refused       set // in a running Revoke, and lost meanwhile
+	announced     set // the Assign callback has begun, and no Revoke or Lost callback has returned since
+	started       set // records are being delivered; a subset of m.announced
+	lost          set // lost partitions whose Lost callback has not returned yet
+	replaced      set // partitions in m.announced whose topic was recreated
+	refused       set // partitions that were lost during their Revoke callback
 	retained      set // no longer assigned, but processed until the hand-over
 	coming        set // being handed over to this member
 	prefetching   set // the last Output.Coming
 	prefetchStale bool
-	unsettled     bool // reconcile has work to do
+	unsettled     bool // the reconcile method has work to do
 	running       *Callback
 	runSince      Time
 	cancelled     bool      // the running callback was cancelled
@@ -48,14 +48,14 @@ type member struct {
 	topics   []string
 	known    []TopicCount        // sorted
 	ids      map[string][16]byte // last known id of each subscribed topic
-	ended    map[string]bool     // deleted topics, no longer subscribed, of which the member has partitions
+	ended    map[string]bool     // deleted, unsubscribed topics in which the member still has partitions
 	vanished set                 // owned or assigned partitions that were deleted
 
 	requests       uint64 // the last request ID
 	callbacks      uint64
 	inFlight       [slots]*inFlightRequest
-	contact        Time // when the last answered request was sent; the session lasts at least from then
-	rebalanceFrom  Time // the rebalance timeout has not begun before then
+	contact        Time // when the last answered request was sent; the session timeout counts from then
+	rebalanceFrom  Time // earliest time at which the rebalance timeout may have started
 	heartbeatAt    Time
 	heartbeatTries int  // consecutive heartbeats with a transient error
 	retryAt        Time // end of the backoff for the current state's request
@@ -74,7 +74,7 @@ type member struct {
 	linger  linger
 	leave   leaving
 	parting *leaving // the shutdown that waits for a hand-over
-	partBy  Time     // deadline of that hand-over
+	partBy  Time     // deadline of the hand-over before shutdown
 }
 
 // machine has the transitions that differ between the protocols.
@@ -95,7 +95,8 @@ func (m *member) init(cfg Config, protocol machine) {
 	}
 }
 
-// loseAll gives up the generation, with all partitions and open commits.
+// loseAll marks all partitions as lost, fails pending commits and clears the
+// generation.
 func (m *member) loseAll() {
 	last := m.generation
 	m.generation, m.coming, m.completing = strategy.NoGeneration, nil, false
@@ -137,8 +138,8 @@ func (m *member) Identity() (memberID string, generation int32, commits bool) {
 	return m.memberID, m.generation, m.generation != strategy.NoGeneration && !m.completing
 }
 
-// Processing returns the partitions that the application may be processing: the
-// delivered ones, and those in a running Revoke that are not lost.
+// Processing returns the partitions that the application may be processing. It
+// includes partitions in a running Revoke callback, unless they were lost.
 func (m *member) Processing() []strategy.TopicPartition {
 	out := slices.Clone(m.started)
 	if m.running != nil && m.running.Kind == Revoke {
@@ -147,9 +148,9 @@ func (m *member) Processing() []strategy.TopicPartition {
 	return out
 }
 
-// LossCode returns the error that caused the last loss, or [wire.None] for a
-// timeout. It returns [wire.UnknownTopicOrPartition] while a callback runs only
-// for partitions of recreated topics, whose offsets are invalid.
+// LossCode returns the error with which the member last lost partitions, or
+// [wire.None] for a timeout. It returns [wire.UnknownTopicOrPartition] if all
+// partitions of the running callback belong to recreated topics.
 func (m *member) LossCode() wire.Code {
 	if m.running != nil && len(m.replaced) > 0 && len(set(m.running.Partitions).minus(m.replaced)) == 0 {
 		return wire.UnknownTopicOrPartition
@@ -157,7 +158,7 @@ func (m *member) LossCode() wire.Code {
 	return m.lossCode
 }
 
-// Owned returns the partitions that are delivered.
+// Owned returns the partitions whose records are being delivered.
 func (m *member) Owned() []strategy.TopicPartition { return m.started }
 
 // Generation returns the generation of the applied assignment.

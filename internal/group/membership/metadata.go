@@ -13,10 +13,10 @@ import (
 // claims all its partitions, including those it is still revoking. An eager
 // member claims none.
 //
-// The subscription includes the last applied generation. That makes it differ
-// in each round, so a follower's join starts a rebalance. This matters after a
-// loss too: with unchanged metadata, the member would reenter the lost
-// generation, and its stale commits would be accepted.
+// The subscription includes the last applied generation, so its bytes differ in
+// each rebalance. A follower's join starts a rebalance only if those bytes have
+// changed. Without a rebalance, a member that lost its partitions would reenter
+// the old generation, and the broker would accept its stale commits.
 func (m *Machine) offers() ([]wire.Offer, error) {
 	m.claimed = nil
 	var releasing set

@@ -20,8 +20,8 @@ type Output struct {
 	// record, and Revoke waits for it.
 	Stop []strategy.TopicPartition
 
-	// Cancel is the ID of a running callback to cancel, or 0. CallbackDone is
-	// still required.
+	// Cancel is the ID of a running callback to cancel, or 0. The event loop
+	// must still send [CallbackDone] for it.
 	Cancel uint64
 
 	// Answers holds commit results. Each commit gets exactly one.
@@ -31,34 +31,36 @@ type Output struct {
 	// application's partitions.
 	Assigned *Assigned
 
-	// Callback must run on another goroutine, followed by CallbackDone. Run a
-	// Lost callback only after Stop has taken effect.
+	// Callback is a callback to run on another goroutine. Send [CallbackDone]
+	// when it returns. Run a Lost callback only after the Stop field has taken
+	// effect.
 	Callback *Callback
 
 	// Coming, if set, replaces the list of partitions to prefetch from their
-	// committed offsets. Deliver their records only after Start. Drop the
-	// records of unlisted partitions, unless this output's Assign includes
-	// them.
+	// committed offsets. Deliver their records only once they appear in the
+	// Start field. Drop the records of unlisted partitions, unless this
+	// output's Assign callback includes them.
 	Coming *[]strategy.TopicPartition
 
-	// Prepare, if set, replaces the list of partitions to prepare. Report each
-	// new one with [Prepared]. Cancel unlisted ones, unless this output's
-	// Assign includes them.
+	// Prepare, if set, replaces the list of partitions to prepare. Send a
+	// [Prepared] input when each is ready. Cancel the preparation of unlisted
+	// partitions, unless this output's Assign callback includes them.
 	Prepare *[]strategy.TopicPartition
 
 	// Start begins the delivery of records of these partitions, whose Assign
 	// callback has ended.
 	Start []strategy.TopicPartition
 
-	// Compute asks to run the assignor on another goroutine and report
-	// Computed. It supersedes any unfinished Compute.
+	// Compute asks the event loop to run the assignor on another goroutine, and
+	// to send a [Computed] input. It supersedes any unfinished Compute.
 	Compute *Compute
 
 	// Requests are to be sent, in order.
 	Requests []Request
 
-	// Look asks for a metadata refresh if the member has a pattern. Report
-	// Looked in either case: a classic member's next join waits for it.
+	// Look asks for a metadata refresh if the member subscribes to a pattern.
+	// Send a [Looked] input even if there is no pattern, because a classic
+	// member's next join waits for that input.
 	Look bool
 
 	// Refresh asks for a metadata refresh. Report the result with [Metadata] or
@@ -68,11 +70,12 @@ type Output struct {
 	// Retrying is the error of a rejected heartbeat that the member will retry.
 	Retrying error
 
-	// Trouble has problems to report that do not end the membership.
+	// Trouble lists non-fatal errors to report.
 	Trouble []error
 
-	// Reserved answers [Reserve]. Only this member can commit these partitions,
-	// and only in this generation. ReserveAgain says that more may follow.
+	// Reserved is the result of a [Reserve] input. Only this member can commit
+	// these partitions, and only in this generation. If ReserveAgain is set,
+	// repeating the input later may reserve more partitions.
 	Reserved     []strategy.TopicPartition
 	ReserveAgain bool
 
@@ -116,10 +119,12 @@ type Plain struct {
 	Bytes   int // size of one ConsumerGroupDescribe response
 }
 
-// A Lane is a connection. Requests of different lanes do not wait for each other.
+// A Lane identifies one of the member's broker connections. Requests on
+// different connections do not wait for each other.
 type Lane uint8
 
-// The lanes. Group and Offsets lead to the coordinator that was found last.
+// Values of [Lane]. Group and Offsets both connect to the most recently found
+// coordinator.
 const (
 	Any     Lane = iota // any broker: FindCoordinator
 	Group               // JoinGroup, SyncGroup, Heartbeat; may block for the rebalance timeout
@@ -128,11 +133,11 @@ const (
 
 func (l Lane) String() string { return [...]string{"any", "group", "offsets"}[l] }
 
-// A Request is to be sent on a lane.
+// A Request is a request that the event loop must send on the given connection.
 type Request struct {
 	ID   uint64
 	Lane Lane
-	Node int32 // the coordinator, or -1 on lane Any
+	Node int32 // the coordinator's node id, or -1 for [Any]
 	Body wire.Request
 }
 
@@ -142,8 +147,8 @@ type Kind uint8
 // The callbacks.
 const (
 	Assign Kind = iota + 1 // the member has gained the partitions
-	Revoke                 // it must give them up, and can still commit
-	Lost                   // it no longer owns them, and cannot commit
+	Revoke                 // the member must give the partitions up, and can still commit
+	Lost                   // the member no longer owns the partitions, and cannot commit
 )
 
 func (k Kind) String() string { return [...]string{"none", "assign", "revoke", "lost"}[k] }
@@ -154,7 +159,7 @@ type Callback struct {
 	Kind       Kind
 	Partitions []strategy.TopicPartition // sorted, never empty
 	Deadline   Time                      // when the group stops waiting for the member; Never for Lost
-	Generation int32                     // generation at the start; for Lost, the last before the loss
+	Generation int32                     // generation when the callback began; for Lost, before the loss
 
 	// Gone lists the partitions of a Revoke or Lost whose topic was deleted or
 	// recreated. Their commits fail with [wire.UnknownTopicOrPartition]. It
@@ -175,7 +180,7 @@ type Compute struct {
 type Assigned struct {
 	Generation int32
 	Protocol   string
-	Leader     string // the member whose assignor decided
+	Leader     string // id of the member that computed the assignment
 	Partitions []strategy.TopicPartition
 	UserData   []byte
 }
@@ -192,7 +197,8 @@ type Answer struct {
 type End struct {
 	Err  error // nil after [Leave]
 	Left bool  // the member sent a request to leave the group
-	// LeaveCode is why a request to leave failed, or [wire.None]. It is
-	// [wire.RequestTimedOut] if the coordinator did not accept one in time.
+	// LeaveCode is the error of the request to leave the group, or [wire.None].
+	// It is [wire.RequestTimedOut] if no such request succeeded before the
+	// deadline.
 	LeaveCode wire.Code
 }

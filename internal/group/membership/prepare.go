@@ -18,20 +18,20 @@ type preparation struct {
 
 	wanted   set // partitions to prepare; kept until assigned or cancelled
 	running  set // the last Output.Prepare
-	done     set // prepared, or impossible to prepare
-	reported set // the value of done at the last join
+	done     set // partitions that are prepared, or cannot be prepared
+	reported set // a copy of the done field at the last join
 }
 
 const (
-	// preparedGather is how long a prepared partition waits for the member's
-	// other preparations, so that they do not each cause a rebalance.
+	// preparedGather is how long a member waits for its other preparations
+	// after one has finished. One rebalance can then cover them all.
 	preparedGather = time.Second
 	// preparedPulse is the shortest time between heartbeats while a move waits.
 	preparedPulse = 100 * time.Millisecond
 )
 
-// followPostponed applies the hint that came with an assignment. It needs
-// m.coming and m.assigned up to date.
+// followPostponed applies the leader's list of postponed moves. The caller must
+// update m.coming and m.assigned first.
 func (m *Machine) followPostponed(hint *protocol.Postponed) {
 	p := &m.preparation
 	p.since, p.outgoing, p.incoming = 0, false, nil
@@ -67,7 +67,8 @@ func (m *Machine) reportPrepared() {
 	m.gatherFor(Reason{Preparing, "partitions were prepared"}, wait)
 }
 
-// endPreparing forgets partitions that an Assign callback takes over.
+// endPreparing drops the preparation state of partitions whose Assign callback
+// is starting.
 func (m *member) endPreparing(added set) {
 	p := &m.preparation
 	p.wanted, p.done = p.wanted.minus(added), p.done.minus(added)

@@ -71,7 +71,7 @@ func (m *member) drop(lane Lane) (some bool) {
 			}
 		}
 	}
-	// Also withdraw the requests that this step has emitted on the lane.
+	// Also remove this connection's requests from the current step's output.
 	kept := m.out.Requests[:0]
 	for _, r := range m.out.Requests {
 		if r.Lane != lane {

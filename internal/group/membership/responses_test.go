@@ -16,7 +16,7 @@ func TestJoinCodes(t *testing.T) {
 	for _, c := range []struct {
 		code  wire.Code
 		state State
-		waits bool // before it tries again
+		waits bool // the member backs off before it retries
 	}{
 		{wire.MemberIDRequired, Joining, false},
 		{wire.RebalanceInProgress, Joining, true},
@@ -124,8 +124,8 @@ func TestFindCoordinatorRefused(t *testing.T) {
 	}
 }
 
-// A member that has not started ends at once. One with an invalid subscription
-// ends with an error.
+// A member that has not started shuts down at once. A member with an invalid
+// subscription shuts down with an error.
 func TestEndsAtOnce(t *testing.T) {
 	m, err := New(Config{Group: "g", Offers: []Offer{{Name: "c"}}})
 	if err != nil {
@@ -178,7 +178,8 @@ func TestUserData(t *testing.T) {
 			}
 			r.step(Rejoin{Reason: "test"})
 		} else {
-			r.step(Subscribe{Topics: []string{"t"}, UserData: map[string][]byte{"c": []byte("third")}}) // a change
+			// Changing the user data through Subscribe starts a rebalance.
+			r.step(Subscribe{Topics: []string{"t"}, UserData: map[string][]byte{"c": []byte("third")}})
 		}
 	}
 }
@@ -204,7 +205,7 @@ func TestClaimsWhatIsBeingCommitted(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		r := newRig(t, Config{})
 		r.stable()
-		r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{1}}}}) // starts a round
+		r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{1}}}}) // starts a rebalance
 		r.again(2, 0, 1)
 		r.commit(1, 1, 5)
 		r.step(Rejoin{Reason: "test"})
@@ -230,7 +231,7 @@ func TestClaimsWhatIsBeingCommitted(t *testing.T) {
 	}
 }
 
-// The delays in a leader's announcement are capped.
+// The member caps the delays that the leader sets for the follow-up rebalance.
 func TestSchedule(t *testing.T) {
 	for _, c := range []struct {
 		after, grace time.Duration
@@ -253,8 +254,9 @@ func TestSchedule(t *testing.T) {
 	}
 }
 
-// If the follow-up round has no time, the owner revokes at once and joins soon.
-// It waits longer for Revoke if some member ignores announcements.
+// If the leader sets no time for the follow-up rebalance, the owner revokes at
+// once and joins soon. It waits longer for Revoke if some member ignores
+// hand-over hints.
 func TestGivesUpForARoundToCome(t *testing.T) {
 	for grace, patience := range map[time.Duration]time.Duration{time.Second - 1: 10 * time.Millisecond, time.Second: time.Second} {
 		r := newRig(t, Config{HandOver: true})
@@ -295,14 +297,14 @@ func TestHandsOverToNobody(t *testing.T) {
 	}
 }
 
-// A heartbeat that is rejected during a round ends the round, but not the
-// membership.
+// If a heartbeat gets ILLEGAL_GENERATION during a rebalance, the member rejoins
+// and keeps its partitions.
 func TestRoundIsOver(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
 	r.beat()
 	beat := r.out
-	r.step(Rejoin{Reason: "test"}) // and waits for the answer
+	r.step(Rejoin{Reason: "test"}) // the join waits for the heartbeat response
 	r.out = beat
 	if r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration}); r.out.Callback != nil || r.m.State() != Joining || len(r.said().Owned) != 1 {
 		t.Fatalf("%q", DescribeOutput(&r.out))
@@ -317,7 +319,8 @@ func TestRoundIsOver(t *testing.T) {
 	}
 }
 
-// If the follow-up round begins early, the owner still uses its grace period.
+// If the follow-up rebalance begins early, the owner still keeps processing for
+// its grace period.
 func TestRoundBeginsEarly(t *testing.T) {
 	r := newRig(t, Config{HandOver: true, Heartbeat: time.Second})
 	r.stable()

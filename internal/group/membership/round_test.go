@@ -39,8 +39,8 @@ func TestAssigned(t *testing.T) {
 	}
 }
 
-// A new generation retries rejected commits and repairs commits in doubt at
-// once.
+// In a new generation, the member at once retries rejected commits. It also
+// recommits offsets that a late commit may have overwritten.
 func TestCommitsInANewGeneration(t *testing.T) {
 	for _, doubt := range []bool{false, true} {
 		r := newRig(t, Config{RetryMin: 20 * time.Second, RetryMax: 20 * time.Second})
@@ -110,7 +110,7 @@ func TestPreviousInstanceSubscribedToMore(t *testing.T) {
 	}
 }
 
-// A missed round affects only the next assignment.
+// A missed rebalance affects only the next assignment.
 func TestMissedRoundIsOver(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
@@ -119,7 +119,7 @@ func TestMissedRoundIsOver(t *testing.T) {
 	if r.out.Callback.Kind != Lost || r.m.LossCode() != wire.IllegalGeneration {
 		t.Fatalf("%q, %v", DescribeOutput(&r.out), r.m.LossCode())
 	}
-	join := r.out // for the follow-up
+	join := r.out // holds the JoinGroup request of the follow-up rebalance
 	r.step(CallbackDone{ID: r.out.Callback.ID})
 	r.out = join
 	r.again(4)

@@ -18,7 +18,7 @@ type leaving struct {
 	deadline   Time // for the whole shutdown
 	err        error
 
-	hurried bool      // leaveBy has passed, and open commits were failed
+	hurried bool      // the member has stopped waiting for commits, and has failed them
 	code    wire.Code // the error of a failed attempt to leave
 }
 
@@ -59,9 +59,9 @@ func (m *member) beginLeaving(l leaving) {
 func (m *member) leaveBy() Time { return m.leave.deadline - m.cfg.Leave/LeaveShare }
 
 // hurry completes the commits whose offsets are already stored, which needs no
-// coordinator. Once leaveBy has passed and revocation is complete, it fails the
-// remaining commits and abandons the requests that would delay leaving. It
-// reports whether this call did so.
+// coordinator. Once m.leaveBy has passed and revocation is complete, it fails
+// the remaining commits. It then also abandons the requests that would delay
+// leaving, and returns true.
 func (m *member) hurry() bool {
 	m.due()
 	if m.leave.hurried || m.now < m.leaveBy() || len(m.announced) > len(m.lost) {

@@ -24,7 +24,9 @@ func (m *Machine) advanceStable() {
 	switch {
 	case m.next.at > 0 && m.now >= m.next.at:
 		m.followUp()
-	case m.rejoinReason != (Reason{}) && m.now >= m.gatherBy && m.next.at == 0: // else use the announced round
+	// If the leader has scheduled a rebalance, the member waits for it instead
+	// of starting another.
+	case m.rejoinReason != (Reason{}) && m.now >= m.gatherBy && m.next.at == 0:
 		m.becomeRevoking(m.rejoinReason, Never)
 	default:
 		if m.nudge {
@@ -53,7 +55,8 @@ func (m *Machine) maybeHeartbeat() {
 	})
 }
 
-// nudgePause is the minimum interval between heartbeats caused by nudges.
+// nudgePause is the minimum interval between heartbeats caused by [Nudged]
+// inputs.
 const nudgePause = 200 * time.Millisecond
 
 // nudged schedules a heartbeat after another member's notification of a
@@ -105,7 +108,9 @@ func (m *Machine) handleHeartbeat(f *inFlightRequest, code wire.Code) {
 	switch m.state {
 	case Stable:
 		if len(m.retained) > 0 {
-			m.next.at = min(m.next.at, m.now+m.next.grace) // an owner joins last, whoever began the round
+			// A member with outgoing partitions joins last, even if another
+			// member started the rebalance early.
+			m.next.at = min(m.next.at, m.now+m.next.grace)
 			return
 		}
 		m.becomeRevoking(Reason{GroupRebalances, "the group is rebalancing"}, m.now+m.revokeWait())

@@ -11,16 +11,19 @@ const (
 	Down          State = iota // not started
 	Discovering                // finding the coordinator, without a generation
 	Revoking                   // revoking partitions before a join
-	Joining                    // has sent, or is about to repeat, a JoinGroup
-	Assigning                  // leads the new generation, and waits for its assignor
-	Syncing                    // waits for the assignment
-	Stable                     // has an assignment and sends heartbeats
+	Joining                    // sending or retrying JoinGroup
+	Assigning                  // running the assignor as the group's leader
+	Syncing                    // waiting for the SyncGroup response
+	Stable                     // holding an assignment and sending heartbeats
 	Rediscovering              // finding the coordinator again, and keeping its partitions
 	Leaving                    // revoking all partitions, then leaving the group
 	Ended                      // shut down; ignores all inputs
 )
 
-var stateNames = [...]string{"down", "discovering", "revoking", "joining", "assigning", "syncing", "stable", "rediscovering", "leaving", "ended"}
+var stateNames = [...]string{
+	"down", "discovering", "revoking", "joining", "assigning", "syncing",
+	"stable", "rediscovering", "leaving", "ended",
+}
 
 func (s State) String() string {
 	if int(s) < len(stateNames) {

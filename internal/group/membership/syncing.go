@@ -24,9 +24,9 @@ func (m *Machine) handleSync(f *inFlightRequest, r wire.SyncReply) {
 		m.becomeRevoking(Reason{Interrupted, "another rebalance began"}, m.now)
 		return
 	case r.Code == wire.IllegalGeneration:
-		// The group has moved on, or the coordinator has lost the round. It
-		// still knows the member and its claims, so the member keeps its
-		// partitions.
+		// The group is in a later generation, or the coordinator has lost this
+		// rebalance's state. The coordinator still knows the member, so the
+		// member keeps its partitions.
 		m.retry()
 		m.becomeRevoking(Reason{Interrupted, "the round is over"}, m.now)
 		return
@@ -59,7 +59,7 @@ func (m *Machine) handleSync(f *inFlightRequest, r wire.SyncReply) {
 	}
 }
 
-// enter sets the generation for claims and commits.
+// enter sets the generation that the member uses in subscriptions and commits.
 func (m *Machine) enter(generation int32) {
 	if m.generation != generation {
 		m.repairAt = m.now                   // the broker now rejects unanswered older commits
@@ -68,8 +68,8 @@ func (m *Machine) enter(generation int32) {
 	m.generation = generation
 }
 
-// apply installs an assignment. Claimed partitions that it omits are revoked,
-// or lost if the member missed a round.
+// apply installs an assignment. Owned partitions that it omits are revoked, or
+// lost if the member missed a generation.
 func (m *Machine) apply(given set, userData []byte) {
 	last := m.generation
 	m.enter(m.round)
@@ -111,7 +111,7 @@ func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 	}
 	u, _, err := protocol.DecodeUserData(a.UserData)
 	if (err != nil || u.Heard == 0) && m.cfg.OwnAssignors && (len(m.cfg.Labels) > 0 || m.cfg.Capacity > 1) {
-		return true // a Sarama leader runs the policy, but may send no checksum
+		return true // a Sarama leader uses labels and capacities, but may send no checksum
 	}
 	if len(a.UserData) > 0 {
 		return err == nil && (u.Heard != 0 && u.Heard != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||

@@ -19,7 +19,7 @@ func (r *rig) commit(id uint64, p int32, offset int64) {
 	r.step(Commit{ID: id, Offsets: []wire.Offset{{TopicPartition: at(p), Offset: offset}}})
 }
 
-// again goes through another round, with that assignment.
+// again completes a rebalance that assigns the given partitions to the member.
 func (r *rig) again(generation int32, partitions ...int32) {
 	r.t.Helper()
 	r.reply(wire.JoinReply{MemberID: "me", Generation: generation, Protocol: "c", Leader: "other"})
@@ -85,7 +85,7 @@ func TestAssignFailsAfterACancelledOne(t *testing.T) {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
 	r.step(CallbackDone{ID: assign, Err: errors.New("told to end")})
-	r.step(CallbackDone{ID: r.out.Callback.ID}) // Lost
+	r.step(CallbackDone{ID: r.out.Callback.ID}) // finishes the Lost callback
 	r.now = r.out.Wake
 	r.step(Tick{})
 	r.again(4, 0)
@@ -100,8 +100,8 @@ func TestAssignFailsAfterACancelledOne(t *testing.T) {
 	}
 }
 
-// Losing partitions does not cancel the Revoke of others. Losing partitions in
-// the Revoke rejects their commits.
+// Losing partitions does not cancel a Revoke callback for other partitions. If
+// the callback's own partitions are lost, their commits fail.
 func TestLostBesideRevoke(t *testing.T) {
 	for _, topic := range []string{"t", "u"} {
 		r := newRig(t, Config{})
@@ -118,7 +118,7 @@ func TestLostBesideRevoke(t *testing.T) {
 		r.reply(wire.SyncReply{Assignment: data})
 		r.step(CallbackDone{ID: r.out.Callback.ID})
 		counts := []TopicCount{{Topic: "t", Partitions: 1, ID: [16]byte{1}}, {Topic: "u", Partitions: 1, ID: [16]byte{1}}}
-		r.step(Metadata{Topics: counts}) // starts a round
+		r.step(Metadata{Topics: counts}) // starts a rebalance
 		a.Partitions = a.Partitions[1:]
 		if data, err = a.AppendBinary(nil); err != nil {
 			t.Fatal(err)
@@ -143,8 +143,8 @@ func TestLostBesideRevoke(t *testing.T) {
 	}
 }
 
-// Losing the membership discards the leader's assignment and any announced
-// round.
+// A member that is removed from the group discards its state as leader, and any
+// scheduled follow-up rebalance.
 func TestForgets(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
@@ -161,7 +161,7 @@ func TestForgets(t *testing.T) {
 	}
 	r.commit(1, 0, 5)
 	commit := r.out.Requests[0].ID
-	r.step(Tick{}) // after the commit
+	r.step(Tick{}) // clears the commit request from r.out
 	r.beat()
 	r.reply(wire.HeartbeatReply{Code: wire.UnknownMemberID})
 	if r.out.Coming == nil || len(*r.out.Coming) != 0 || r.m.LossCode() != wire.UnknownMemberID || len(r.out.Answers) != 1 || r.out.Answers[0].Codes[0] != wire.UnknownMemberID {
@@ -173,9 +173,10 @@ func TestForgets(t *testing.T) {
 	if s := r.said(); len(s.Owned) != 0 || s.Generation != strategy.NoGeneration {
 		t.Errorf("claims %+v", s)
 	}
-	r.again(2, 0) // as before: the group has forgotten all
+	r.again(2, 0) // generation 2 repeats, as if the group had been recreated
 	assign := r.out.Callback
-	r.step(Replied{ID: commit, Body: wire.CommitReply{Codes: []wire.Code{wire.IllegalGeneration}}}) // old membership
+	// This response belongs to the old membership.
+	r.step(Replied{ID: commit, Body: wire.CommitReply{Codes: []wire.Code{wire.IllegalGeneration}}})
 	if r.m.State() != Stable || assign == nil || assign.Kind != Assign {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
@@ -192,8 +193,8 @@ func TestForgets(t *testing.T) {
 	}
 }
 
-// Shutdown stops prefetching, and a second Leave does not extend it. Open
-// commits get their results before the member ends.
+// Shutdown stops prefetching. A second Leave input does not extend the shutdown
+// deadline. Pending commits get their results before the member ends.
 func TestLeavingInTime(t *testing.T) {
 	r := newRig(t, Config{HandOver: true, Leave: 30 * time.Second})
 	r.stable()
@@ -202,7 +203,7 @@ func TestLeavingInTime(t *testing.T) {
 	u := protocol.UserData{Coming: []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{3}}}, FollowUp: &protocol.FollowUp{After: time.Hour}}
 	r.reply(wire.SyncReply{Assignment: hinted(t, &u, 0, 1)})
 	began := r.now
-	r.step(Leave{}) // hands over first
+	r.step(Leave{}) // the member starts a hand-over before it leaves
 	if r.m.State() != Stable {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
@@ -266,7 +267,7 @@ func TestAssignFailsWhileHandingOver(t *testing.T) {
 // not wait for a slow Revoke.
 func TestRevokeWait(t *testing.T) {
 	const ms = time.Millisecond
-	all := announcedRound{since: 1} // all members obey announcements
+	all := announcedRound{since: 1} // all members follow hand-over hints
 	r := newRig(t, Config{HandOver: true})
 	r.stable()
 	r.m.next = all
@@ -307,7 +308,8 @@ func TestRevokeWait(t *testing.T) {
 	}
 }
 
-// Heartbeats are frequent at first while a member expects an unscheduled round.
+// While a member expects a rebalance at an unknown time, its heartbeats start
+// frequent and then slow down.
 func TestHeartbeatDelay(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
 	for _, c := range []struct {
@@ -394,7 +396,7 @@ func TestSessionGoesOn(t *testing.T) {
 		if len(r.m.lost) > 0 || r.m.State() != Assigning {
 			t.Fatalf("join: %s", r.m.Describe())
 		}
-		r.beat() // not answered
+		r.beat() // this heartbeat gets no response
 		r.now += 15 * time.Second
 		r.step(Computed{Generation: 2})
 		sync := r.out
@@ -450,8 +452,9 @@ func TestWake(t *testing.T) {
 	}
 }
 
-// Swapping topics is a change even if the partition counts are equal. A topic
-// that only the assignor has seen is not a change.
+// Replacing one topic with another starts a rebalance, even if their partition
+// counts are equal. A topic that appears only in the assignor's input starts no
+// rebalance.
 func TestTopicsChange(t *testing.T) {
 	r := newRig(t, Config{})
 	find := r.out
@@ -469,8 +472,9 @@ func TestTopicsChange(t *testing.T) {
 	}
 }
 
-// A callback is cancelled if all its partitions are lost. A Revoke is cancelled
-// if any is, because it may have a new owner.
+// A callback is cancelled if all its partitions are lost. A Revoke callback is
+// cancelled even if only one partition is lost, because that partition may have
+// a new owner.
 func TestPartlyLost(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -498,7 +502,8 @@ func TestPartlyLost(t *testing.T) {
 	}
 }
 
-// A nudge during a sync or within nudgePause still causes a heartbeat later.
+// A [Nudged] input during a sync, or within nudgePause of the last one, still
+// causes a heartbeat later.
 func TestNudgesAreKept(t *testing.T) {
 	r := newRig(t, Config{Heartbeat: time.Minute, Session: 10 * time.Minute})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
@@ -516,7 +521,8 @@ func TestNudgesAreKept(t *testing.T) {
 	}
 }
 
-// A nudge brings the next heartbeat forward, at most once per nudgePause.
+// A [Nudged] input brings the next heartbeat forward, at most once per
+// nudgePause.
 func TestNudged(t *testing.T) {
 	r := newRig(t, Config{Heartbeat: time.Minute, Session: 10 * time.Minute})
 	r.stable()

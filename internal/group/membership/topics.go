@@ -25,7 +25,7 @@ func (m *member) setKnown(topics []TopicCount) {
 	m.noticeRecreated()
 }
 
-// forgetTopics records the deleted topics in gone. It drops the state of
+// forgetTopics records the given topics as deleted. It drops the state of
 // unsubscribed topics in which the member has no partitions.
 func (m *member) forgetTopics(gone []string) {
 	has := map[string]bool{}
@@ -66,9 +66,9 @@ func (m *member) forgetVanished() {
 	})
 }
 
-// noticeRecreated loses the partitions of topics whose id has changed, so that
-// old offsets are not committed to the new topic. They are assigned again after
-// Lost.
+// noticeRecreated marks the partitions of topics whose id has changed as lost,
+// so that old offsets are not committed to the new topic. The partitions are
+// assigned again after the Lost callback.
 func (m *member) noticeRecreated() {
 	for _, t := range m.known {
 		if t.ID == ([16]byte{}) || !m.subscribes(t.Topic) {

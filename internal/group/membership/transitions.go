@@ -18,14 +18,15 @@ func (m *member) becomeRediscovering() {
 }
 
 // becomeRevoking prepares a join. An eager member revokes all partitions. A
-// cooperative one revokes those no longer assigned, and joins by joinAt.
+// cooperative member revokes only the partitions that are no longer assigned,
+// and joins at joinAt at the latest.
 func (m *Machine) becomeRevoking(reason Reason, joinAt Time) {
 	m.state, m.reason, m.joinAt, m.completing = Revoking, reason, joinAt, false
 	m.release()
 	if !m.cfg.cooperative() {
 		m.assign(nil)
 		if m.running != nil && m.running.Kind == Assign {
-			m.cancel() // its partitions are about to be revoked
+			m.cancel() // the running Assign callback's partitions are about to be revoked
 		}
 	}
 }
@@ -47,7 +48,7 @@ func (m *Machine) becomeStable() {
 	m.resetRetries()
 }
 
-// becomeLeaving starts the shutdown. A round in progress continues; see
+// becomeLeaving starts the shutdown. A rebalance in progress continues; see
 // leaving.go.
 func (m *Machine) becomeLeaving(l leaving) {
 	m.beginLeaving(l)
@@ -73,7 +74,8 @@ func (m *Machine) forget(reason Reason) {
 	m.startOver(reason)
 }
 
-// startOver joins again after lose, abandoning a join or sync in flight.
+// startOver rejoins after the member has lost its partitions. It abandons any
+// join or sync in flight.
 func (m *Machine) startOver(reason Reason) {
 	if m.state == Leaving || m.state == Discovering {
 		return
@@ -88,7 +90,7 @@ func (m *Machine) startOver(reason Reason) {
 // The outcome of requests in flight is unknown.
 func (m *member) loseCoordinator() {
 	if m.awaitsRound() {
-		m.contact = m.now // the coordinator does not count the time in which a request waits
+		m.contact = m.now // the session timeout does not run while a join or sync is pending
 	}
 	m.closeLane(Group)
 	m.closeLane(Offsets)

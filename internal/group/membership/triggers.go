@@ -11,8 +11,8 @@ import (
 // requestRejoin starts a rebalance as soon as possible.
 func (m *Machine) requestRejoin(r Reason) { m.rejoinReason, m.gatherBy = r, 0 }
 
-// gather requests a rebalance [Config.Gather] after the first pending change.
-// That change supplies the reason.
+// gather requests a rebalance that starts once [Config.Gather] has passed since
+// the first pending change. The rebalance gets the reason of that first change.
 func (m *Machine) gather(r Reason) { m.gatherFor(r, m.cfg.Gather) }
 
 func (m *Machine) gatherFor(r Reason, wait Time) {

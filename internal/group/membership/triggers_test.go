@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// joins decodes the first offer of each join in the last step.
+// joins decodes the first assignor's metadata in each JoinGroup of the last
+// step.
 func (r *rig) joins() (said []protocol.Subscription, described []protocol.UserData) {
 	r.t.Helper()
 	for _, q := range r.out.Requests {
@@ -166,7 +167,8 @@ func TestCapacity(t *testing.T) {
 	}
 }
 
-// Setting a capacity ends draining, including its effect on shutdown.
+// Setting a capacity ends draining. A static member then no longer sends
+// LeaveGroup at shutdown.
 func TestCapacityEndsDraining(t *testing.T) {
 	for back, farewell := range map[bool]bool{false: true, true: false} {
 		r := newRig(t, Config{InstanceID: "i"})
@@ -262,8 +264,8 @@ func TestTopicsGone(t *testing.T) {
 	}
 }
 
-// A pattern's topic that is recreated while its partitions are being released
-// counts as a new topic.
+// A topic that matches a pattern is deleted and recreated before its partitions
+// are revoked. The member treats it as a new topic.
 func TestTopicGoneAndBack(t *testing.T) {
 	topic := func(id byte) Metadata {
 		return Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{id}}}}
@@ -280,7 +282,7 @@ func TestTopicGoneAndBack(t *testing.T) {
 	}
 }
 
-// Leave with Stay sends no LeaveGroup and hands nothing over.
+// With [Leave.Stay], the member sends no LeaveGroup and starts no hand-over.
 func TestLeaveAndStay(t *testing.T) {
 	for _, instance := range []string{"", "i"} {
 		for _, in := range []Leave{{Stay: true}, {Stay: true, Prompt: true}, {Stay: true, Farewell: true}} {

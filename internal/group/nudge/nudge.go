@@ -50,8 +50,9 @@ type Listener struct {
 	done chan struct{}
 }
 
-// Listen listens on a host:port address. It calls heard with the key of each
-// nudge, on one goroutine, and never after Close has returned.
+// Listen listens on a host:port address, and passes the key of each nudge to
+// the callback. The callback runs on one goroutine, and never after Close has
+// returned.
 func Listen(addr string, heard func(Key)) (*Listener, error) {
 	at, err := net.ResolveUDPAddr("udp", addr)
 	if err != nil {

@@ -68,7 +68,8 @@ func (q *HookQueue) run() {
 	}
 }
 
-// Await waits for done. It returns false if a hook hangs.
+// Await waits until the done channel is closed. It returns false if a hook
+// hangs.
 func (q *HookQueue) Await(done <-chan struct{}) bool {
 	for {
 		q.mu.Lock()

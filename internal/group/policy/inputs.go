@@ -63,13 +63,14 @@ func hasRack(racks []string) bool {
 	return slices.ContainsFunc(racks, func(rack string) bool { return rack != "" })
 }
 
-// Inputs remembers which missing inputs a host has reported. The zero value is
-// ready, and it is safe for concurrent use.
+// Inputs remembers which missing assignor inputs have been reported. The zero
+// value is ready, and it is safe for concurrent use.
 type Inputs struct{ reported sync.Map }
 
-// Missing returns the names in reads that g lacks, and that no earlier call
-// returned. unknown lists inputs whose absence a group does not show, such as
-// [strategy.InputDraining].
+// Missing returns the assignor inputs that g lacks, and that no earlier call
+// returned. The first argument is the result of [Reads]. Inputs listed in
+// unknown always count as missing. Use that for inputs whose absence cannot be
+// detected from g, such as [strategy.InputDraining].
 func (in *Inputs) Missing(reads []string, g *strategy.Group, unknown ...string) (names []string) {
 	for _, name := range reads {
 		if Has(g, name) && !slices.Contains(unknown, name) {

@@ -31,8 +31,9 @@ func FallbackOf(a strategy.Assignor) (*strategy.FallbackAssignor, bool) {
 
 const minRetry, maxRetry = 2 * time.Second, time.Minute
 
-// A Recovery retries an assignor that failed, so that a fallback's assignment
-// does not stay. The zero value is ready, and it is safe for concurrent use.
+// A Recovery retries a failed assignor, so that the group does not keep the
+// fallback assignment forever. The zero value is ready, and it is safe for
+// concurrent use.
 type Recovery struct {
 	mu     sync.Mutex
 	cancel context.CancelFunc
@@ -47,7 +48,7 @@ type Retry struct {
 	Group     *strategy.Group
 	Used      *strategy.Assignment // the fallback's assignment
 	Timeout   time.Duration
-	Rebalance func() // called once the assignor works, if it assigns differently
+	Rebalance func() // called once the assignor succeeds, if its result differs from Used
 }
 
 // Start retries in the background until success, Stop or the end of ctx.
@@ -63,7 +64,7 @@ func (r *Recovery) Start(ctx context.Context, retry Retry) {
 	go retry.run(ctx, r.delay)
 }
 
-// Stop ends the retries, as a rebalance has begun.
+// Stop ends the retries. Call it when a rebalance begins.
 func (r *Recovery) Stop() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,13 +11,15 @@ import (
 // UnassignedMessage is the log message for an [Unassigned].
 const UnassignedMessage = "the assignor left partitions without an owner"
 
-// Unassigned summarizes the partitions that nobody reads until a later
-// rebalance. Those withheld for one cooperative round do not count.
+// Unassigned summarizes the partitions that no member reads until a later
+// rebalance. It excludes partitions that are only waiting for the second round
+// of a cooperative rebalance.
 type Unassigned struct {
 	Partitions []strategy.TopicPartition // sorted
 	Reasons    map[strategy.Reason]int
-	// Hint names missing inputs that eligibility often depends on. It also
-	// helps with assignors that declare no inputs, such as plugins.
+	// Hint names missing inputs, such as labels, that may explain why no member
+	// was eligible. It is set even for assignors that declare no inputs, such
+	// as plugins.
 	Hint string
 }
 

@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Hooks returns the names of the assignor's hooks, so that a caller that cannot
-// run them can report that.
+// Hooks returns the names of the assignor's hooks. A caller that cannot run
+// hooks uses the names in its warning.
 func Hooks(a strategy.Assignor) (names []string) {
 	_, userData := strategy.As[strategy.UserDataProvider](a)
 	_, onAssignment := strategy.As[strategy.Notifier](a)

@@ -15,7 +15,7 @@ import (
 type Assignment struct {
 	Version    int16
 	Partitions []strategy.TopicPartitions
-	UserData   []byte // nil is null, which is not the same as empty
+	UserData   []byte // nil is encoded as null, which differs from an empty slice
 }
 
 // AppendBinary appends a to b. Like Java, it keeps the order of topics and

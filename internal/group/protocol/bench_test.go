@@ -9,11 +9,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// BenchmarkLeader measures the leader's decoding and encoding, with claims in
-// the subscriptions.
+// BenchmarkLeader measures the leader's decoding and encoding, with owned
+// partitions in the subscriptions.
 func BenchmarkLeader(b *testing.B) { shapes(b, CooperativeStickyName) }
 
-// BenchmarkLeaderSticky does the same with claims in the user data.
+// BenchmarkLeaderSticky is like BenchmarkLeader, with owned partitions in the
+// user data.
 func BenchmarkLeaderSticky(b *testing.B) { shapes(b, StickyName) }
 
 func shapes(b *testing.B, name string) {
@@ -76,8 +77,8 @@ func leader(b *testing.B, g *strategy.Group, name string) {
 	})
 }
 
-// joined returns what the members of g would send, with this project's user
-// data where the name allows.
+// joined returns the JoinGroup metadata of g's members. It includes a
+// [UserData] unless the protocol name is "sticky".
 func joined(tb testing.TB, g *strategy.Group, name string) []JoinMember {
 	tb.Helper()
 	members := make([]JoinMember, len(g.Members))

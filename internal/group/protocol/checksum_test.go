@@ -57,7 +57,7 @@ func TestHeard(t *testing.T) {
 		{ID: "foreign", InstanceID: "j", Metadata: metadata(nil)}}
 	for _, test := range []struct {
 		assignor string
-		own      []byte // what the assignor sends
+		own      []byte // the assignor's user data
 		want     bool
 	}{
 		{"range", nil, true},

@@ -14,7 +14,7 @@ import (
 // was [Plain], and empty if it was not.
 type Conversion uint8
 
-// Values of [UserData.Conversion]. Zero is not written.
+// Values of [UserData.Conversion]. The zero value is omitted from the encoding.
 const (
 	// ConversionAllowed asks the leader to omit the checksum,
 	// [UserData.FirstAdded] and [UserData.Peers] from the assignment.

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An assignment has user data, which blocks conversion, only where it should.
+// User data in an assignment blocks conversion to the consumer protocol, so the
+// leader sends it only when needed.
 func TestConversion(t *testing.T) {
 	owned := []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 2}}}
 	plain, allowed := UserData{Conversion: ConversionIfPlain}, UserData{Conversion: ConversionAllowed}

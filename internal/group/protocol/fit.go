@@ -2,8 +2,9 @@ package protocol
 
 import "github.com/assignkit/assignkit/strategy"
 
-// Fit returns the longest prefix of list that fits in a user data item of room
-// bytes. Truncating a hint is safe: it only slows a hand-over down.
+// Fit returns the longest prefix of list whose encoding in user data takes at
+// most the given number of bytes. Truncating a hand-over hint is safe, because
+// it only slows the hand-over down.
 func Fit(list []strategy.TopicPartitions, room int) []strategy.TopicPartitions {
 	room -= itemHead + 4
 	for i := range list {

@@ -22,8 +22,8 @@ func bounded(t *testing.T, size int, decode func()) {
 	runtime.ReadMemStats(&before)
 	decode()
 	runtime.ReadMemStats(&after)
-	// A 6-byte entry allocates 40 bytes, and a short new name 100. The constant
-	// allows for other goroutines.
+	// A 6-byte entry allocates 40 bytes, and a short new topic name allocates
+	// 100 bytes. The extra 64 KiB covers allocations by other goroutines.
 	if got, most := after.TotalAlloc-before.TotalAlloc, uint64(64*size+64<<10); got > most {
 		t.Errorf("%d bytes are allocated for %d of input", got, size)
 	}
@@ -63,7 +63,8 @@ func TestBounded(t *testing.T) {
 	}
 }
 
-// seed adds Java's encodings and other clients' deviations to the corpus.
+// seed adds the Java client's encodings, and the given hex strings, to the fuzz
+// corpus.
 func seed(f *testing.F, more ...string) {
 	f.Helper()
 	file, err := os.ReadFile("../../../testdata/cases/java-wire.jsonl")
@@ -185,8 +186,8 @@ func FuzzUserData(f *testing.F) {
 	})
 }
 
-// Members must decode the same in a group as alone. The input has a flag byte,
-// a two-byte length and the metadata for each.
+// A member's metadata must decode the same in a group as on its own. For each
+// member, the input has a flag byte, a two-byte length and the metadata.
 func FuzzLeader(f *testing.F) {
 	one := func(flags byte, hex string) []byte {
 		raw := unhex(f, hex)
@@ -219,7 +220,8 @@ func FuzzLeader(f *testing.F) {
 	})
 }
 
-// split makes members of fuzzed data, whose first byte also names the assignor.
+// split parses the fuzz input into members. The first byte also selects the
+// assignor.
 func split(data []byte) (members []JoinMember, name string) {
 	name = "range"
 	if len(data) > 0 {
@@ -277,8 +279,8 @@ func alone(t *testing.T, name string, from *JoinMember, m *strategy.Member, rema
 	}
 }
 
-// lead checks that the group is valid, and that assigning each member its
-// claims encodes correctly.
+// lead checks that the group is valid. It then assigns each member its owned
+// partitions, and checks the encoding.
 func lead(t *testing.T, j *Join) {
 	t.Helper()
 	topics := make([]strategy.Topic, 0, len(j.Topics))

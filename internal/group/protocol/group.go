@@ -38,12 +38,13 @@ type Join struct {
 	Preparations []Preparation
 	// Conversions has each member's [Conversion], or zero if it sent none.
 	Conversions []Conversion
-	// Released has, by id, the last assignment of each member that claims nothing.
+	// Released holds the last assignment of each member that lists no owned
+	// partitions, by member id.
 	Released map[string]*Previous
 	// Remarks lists problems with the metadata, in member order.
 	Remarks []Remark
 
-	checksums []uint64 // by member; 0 unless it is static and sent a UserData
+	checksums []uint64 // by member index; 0 unless the member is static and sent a UserData
 	name      string   // the assignor's wire name
 	raw       bool     // see [IsRaw]
 	claims    [][]byte // each member's encoded Owned, if an assignment can reuse the bytes
@@ -173,8 +174,8 @@ func (j *Join) remark(m *strategy.Member, err error) {
 	j.Remarks = append(j.Remarks, Remark{Member: m.ID, Err: err})
 }
 
-// Group makes a group of the members and of those topics that a member
-// subscribes to. It shares j's memory, and that of topics.
+// Group builds an assignor's input from the members and their subscribed
+// topics. The result shares memory with j and with the topics argument.
 func (j *Join) Group(name string, generation int32, leader string, topics []strategy.Topic) *strategy.Group {
 	g := &strategy.Group{Name: name, Generation: generation, Leader: leader, Members: j.Members}
 	g.Topics = make([]strategy.Topic, 0, min(len(topics), len(j.Topics)))

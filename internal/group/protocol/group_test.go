@@ -69,7 +69,8 @@ func TestOddMetadata(t *testing.T) {
 	}
 }
 
-// Unusual claims and members reach the assignor unchanged.
+// Invalid or duplicate owned partitions, and duplicate members, do not prevent
+// an assignment.
 func TestOddClaims(t *testing.T) {
 	member := func(id string, topics []string, owned ...strategy.TopicPartitions) JoinMember {
 		return JoinMember{ID: id, Metadata: metadata(t, Subscription{Version: 3, Topics: topics, Owned: owned, Generation: 3})}
@@ -106,7 +107,7 @@ func TestOddClaims(t *testing.T) {
 	}
 }
 
-// metadata writes a subscription.
+// metadata encodes a subscription.
 func metadata(t *testing.T, s Subscription) []byte {
 	t.Helper()
 	raw, err := s.AppendBinary(nil)
@@ -131,7 +132,7 @@ func TestDecodeJoin(t *testing.T) {
 		{ID: "c", Metadata: metadata(t, Subscription{Version: 3, Topics: both, UserData: user, Rack: "r", Generation: 4, Owned: []strategy.TopicPartitions{tp("t", 1), tp("gone", 2)}})},
 		{ID: "b", InstanceID: "i", Metadata: metadata(t, Subscription{Version: 1, Topics: both, UserData: []byte("raw")})},
 		{ID: "a", Metadata: unhex(t, "0003 00000004 000175 000173 000174 000173 ffffffff 00000000 ffffffff 000172")},
-		{ID: "e", Metadata: unhex(t, "0003 00000001 000178 ffffffff 00000001")}, // x: set aside
+		{ID: "e", Metadata: unhex(t, "0003 00000001 000178 ffffffff 00000001")}, // truncated, so topic x is ignored
 	})
 	want := []strategy.Member{
 		{ID: "b", InstanceID: "i", Topics: both, Generation: -1, UserData: []byte("raw")},
@@ -242,7 +243,8 @@ func TestEncodeAssignmentsTooLarge(t *testing.T) {
 	}
 }
 
-// An eager member's previous assignment is its claim if it has no other.
+// An eager member that lists no owned partitions is treated as owning its
+// previous assignment.
 func TestPrevious(t *testing.T) {
 	user, err := (&UserData{Previous: &Previous{Generation: 6, Partitions: []strategy.TopicPartitions{tp("t", 1, 2)}}}).AppendBinary(nil)
 	if err != nil {

@@ -69,7 +69,7 @@ func (c *javaCase) both(t *testing.T) (decoded, want any, encoded []byte) {
 	switch c.Kind {
 	case "subscription":
 		s := Subscription{Version: c.Version, Topics: c.Topics, UserData: user, Owned: slices.Clone(c.Owned), Generation: c.Generation, Rack: c.Rack}
-		slices.Reverse(s.Topics) // writing sorts both
+		slices.Reverse(s.Topics) // the encoder must sort the topics
 		if encoded, err = s.AppendBinary(nil); err != nil {
 			t.Fatal(err)
 		}
@@ -141,7 +141,7 @@ func (o *inOrder) UnmarshalJSON(text []byte) error {
 func hashed(list inOrder) []strategy.TopicPartitions {
 	bucket := func(s string) uint32 {
 		h := uint32(0)
-		for _, c := range s { // all are below U+10000 here
+		for _, c := range s { // each test character is a single UTF-16 unit
 			h = 31*h + uint32(c)
 		}
 		return (h ^ h>>16) & 15
@@ -183,7 +183,7 @@ func TestWorkedExamples(t *testing.T) {
 	if got, err := AppendSticky(nil, owned, 7); err != nil || !bytes.Equal(got, raw) {
 		t.Errorf("sticky user data written as %x, %v", got, err)
 	}
-	for cut, generation := range map[int]int32{0: 7, 1: -1, 4: -1} { // without the generation it is V0
+	for cut, generation := range map[int]int32{0: 7, 1: -1, 4: -1} { // data without a complete generation decodes as V0
 		got, g, err := DecodeSticky(raw[:len(raw)-cut])
 		if err != nil || g != generation || !reflect.DeepEqual(got, owned) {
 			t.Errorf("sticky user data without its last %d bytes read as %v at %d, %v", cut, got, g, err)

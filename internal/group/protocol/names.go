@@ -12,17 +12,18 @@ type names struct {
 	number map[string]int32
 	read   []bool  // per name, whether a member subscribes to the topic
 	first  int32   // head of the linked list
-	next   []int32 // each name's successor, or end
+	next   []int32 // each name's successor in the list, or the end marker
 }
 
 const (
 	end  = -1
-	hops = 8 // how many links find follows
+	hops = 8 // the maximum number of links that the find method follows
 )
 
 // find returns a name's number, and adds the name if it is new. It returns -1
-// if raw is not UTF-8. after is the previous name's number, or -1. It tries
-// after+step, then the successors of after, and then the slower map.
+// if raw is not UTF-8. The argument "after" is the previous name's number, or
+// -1. The search tries number after+step, then the previous name's successors,
+// and finally the slower map.
 func (n *names) find(raw []byte, after, step int32) int32 {
 	if guess := int(after) + int(step); guess >= 0 && guess < len(n.list) && n.is(int32(guess), raw) {
 		return int32(guess)
@@ -57,8 +58,9 @@ func (n *names) successor(at int32) int32 {
 	return n.first
 }
 
-// add numbers a new name and links it in, at most hops links beyond after. A
-// position out of order only makes find slower.
+// add numbers a new name, and inserts it into the linked list a few links
+// beyond the previous name. The position need not be exact, because a misplaced
+// name only slows down lookups.
 func (n *names) add(name string, after int32) int32 {
 	next := n.successor(after)
 	for range hops {

@@ -62,8 +62,8 @@ func (p *Peers) append(b []byte) []byte {
 	return b
 }
 
-// addr reads an address. It rejects any that a member cannot have, so that no
-// nudge is sent there.
+// addr reads a member's notification address. It rejects addresses that a
+// member cannot listen on, such as multicast addresses.
 func (r *reader) addr(field string) netip.AddrPort {
 	at := r.at
 	n := int(r.int8(field))

@@ -21,9 +21,9 @@ type pool struct {
 	partitions []strategy.TopicPartitions
 	raw        []byte
 
-	// The cache of topic lists; see shared.
+	// These fields cache topic lists for [pool.shared].
 	lists []topicList
-	byRaw map[uint64]int32 // hash of topicList.raw -> the latest such list
+	byRaw map[uint64]int32 // maps a hash of topicList.raw to the index of the latest list with that hash
 	seed  maphash.Seed
 	last  int // the list that the previous member sent
 }
@@ -41,7 +41,8 @@ const (
 	chunkNumbers = 64 << 10
 )
 
-// entries returns space for n entries. Call consume to keep it.
+// entries returns space for n entries. The space is reused unless
+// [pool.consume] is called.
 func (p *pool) entries(n int) []strategy.TopicPartitions {
 	if n > len(p.free) {
 		p.free = make([]strategy.TopicPartitions, max(n, min(chunkEntries, p.room/16)))
@@ -49,7 +50,8 @@ func (p *pool) entries(n int) []strategy.TopicPartitions {
 	return p.free[:n]
 }
 
-// numbers returns space for n partition numbers. Call consume to keep it.
+// numbers returns space for n partition numbers. The space is reused unless
+// [pool.consume] is called.
 func (p *pool) numbers(n int) []int32 {
 	if n > len(p.spare) {
 		p.spare = make([]int32, max(n, min(chunkNumbers, p.room/4)))
@@ -91,9 +93,9 @@ func (p *pool) rack(raw []byte) string {
 
 // A topicList is a decoded topic array that members can share.
 type topicList struct {
-	raw      []byte // the whole array
+	raw      []byte // the encoded array, including its length
 	topics   []string
-	unmarked []int32 // the topics' numbers, until accept
+	unmarked []int32 // numbers of the topics that [pool.accept] has yet to mark as subscribed
 	next     int32   // another list with the same hash, or -1
 }
 
@@ -124,7 +126,7 @@ func (p *pool) shared(r *reader, field string) []string {
 		skip.text("")
 	}
 	if skip.err != nil {
-		r.names(field, p) // only to record the error
+		r.names(field, p) // decode again, only to record the error
 		return nil
 	}
 	raw := rest[:skip.at]
@@ -164,7 +166,7 @@ func (p *pool) accept() {
 	l.unmarked = nil
 }
 
-// accepted returns every topic that accept was called for, sorted.
+// accepted returns all topics that are marked as subscribed, sorted.
 func (p *pool) accepted() []string {
 	all := make([]string, 0, len(p.names.list))
 	for i, name := range p.names.list {

@@ -23,7 +23,8 @@ type Postponed struct {
 	Incoming []strategy.TopicPartitions // partitions that the member should prepare
 }
 
-// encodePreparation returns the items for u's Preparation and Postponed.
+// encodePreparation encodes u.Preparation and u.Postponed as tagged user data
+// items.
 func (u *UserData) encodePreparation() (b []byte, err error) {
 	if p := u.Preparation; p.Known {
 		b, err = appendFlagAndLists(b, tagPreparation, p.Enabled, p.Running, p.Done)

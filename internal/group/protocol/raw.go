@@ -16,6 +16,6 @@ func IsRaw(a strategy.Assignor) bool {
 	return ok && f.ForeignName() == a.Name()
 }
 
-// DecodeRawJoin is [DecodeJoin] for an assignor whose user data is raw. The join's
-// assignments carry no hints.
+// DecodeRawJoin is like [DecodeJoin], for an assignor for which [IsRaw] is
+// true. Assignments encoded from the result carry no hand-over hints.
 func DecodeRawJoin(name string, members []JoinMember) *Join { return decodeJoin(name, members, true) }

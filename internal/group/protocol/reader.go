@@ -81,7 +81,7 @@ func (r *reader) int64(field string) int64 {
 	return int64(binary.BigEndian.Uint64(r.data[r.at-8:]))
 }
 
-// version reads a version from 0 to newest, and any later one as newest.
+// version reads a version number, and caps it at the newest supported version.
 func (r *reader) version(newest int16) int16 {
 	v := r.int16("version")
 	if v < 0 {
@@ -90,9 +90,9 @@ func (r *reader) version(newest int16) int16 {
 	return min(v, newest)
 }
 
-// count reads an array's length; a null array has length 0. least is the
-// minimum size of an entry. The entries must fit in the remaining data, so the
-// result is safe to allocate.
+// count reads an array's length; a null array has length 0. The last argument
+// is the minimum size of an entry. The entries must fit in the remaining data,
+// so the result is safe to allocate.
 func (r *reader) count(field string, least int) int {
 	at := r.at
 	n := int(r.int32(field))
@@ -109,7 +109,7 @@ func (r *reader) count(field string, least int) int {
 	return n
 }
 
-// bytes reads bytes, nil if they are null, without copying them.
+// bytes reads a byte array without copying it. It returns nil for null.
 func (r *reader) bytes(field string) []byte {
 	at := r.at
 	return r.counted(field, at, int(r.int32(field)))
@@ -121,7 +121,7 @@ func (r *reader) text(field string) []byte {
 	return r.counted(field, at, int(r.int16(field)))
 }
 
-// counted reads n bytes, or null if n is -1. Errors point to offset at.
+// counted reads n bytes, or null if n is -1. Errors point to the given offset.
 func (r *reader) counted(field string, at, n int) []byte {
 	switch {
 	case r.err != nil || n == -1:
@@ -137,13 +137,13 @@ func (r *reader) counted(field string, at, n int) []byte {
 	return r.data[r.at-n : r.at : r.at]
 }
 
-// name reads a topic name and returns its number in p. See [names.find] for
-// after and step.
+// name reads a topic name and returns its number in p. The last two arguments
+// are passed to [names.find].
 func (r *reader) name(field string, p *pool, after, step int32) int32 {
 	at := r.at
 	raw := r.text(field)
 	if raw == nil {
-		r.fail(field, at, ErrLength) // null, unless an error is recorded already
+		r.fail(field, at, ErrLength) // a topic name must not be null; an earlier error takes precedence
 		return after
 	}
 	n := p.names.find(raw, after, step)
@@ -237,7 +237,7 @@ func (r *reader) entry(p *pool, after, step int32) (topic int32, count int) {
 	return topic, r.count("partitions", 4)
 }
 
-// rack reads a string that may be null, which is "".
+// rack reads a nullable rack name. It returns "" for null.
 func (r *reader) rack(field string, p *pool) string {
 	at := r.at
 	raw := r.text(field)

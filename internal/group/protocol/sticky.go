@@ -78,8 +78,8 @@ func DecodeCooperativeSticky(data []byte) int32 {
 	return int32(binary.BigEndian.Uint32(data))
 }
 
-// Claims returns a member's claimed partitions and their generation. Their
-// location depends on the assignor's wire name:
+// Claims returns the partitions that a member reports as owned, and their
+// generation. Where they are stored depends on the assignor's protocol name:
 //
 //   - sticky: in its user data. If that is empty, in the subscription.
 //   - cooperative-sticky: in the subscription. A missing generation is taken

@@ -24,7 +24,7 @@ const Newest int16 = 3
 type Subscription struct {
 	Version  int16
 	Topics   []string
-	UserData []byte // nil is null, which is not the same as empty
+	UserData []byte // nil is encoded as null, which differs from an empty slice
 
 	// Owned lists the claimed partitions, from version 1. It is not validated,
 	// so partitions may be negative or repeated.
@@ -36,10 +36,10 @@ type Subscription struct {
 	Rack string
 }
 
-// AppendBinary appends s to b as Java encodes it. It sorts topics and claims,
-// and merges claims by topic. It omits empty claims and fields that the version
-// lacks. For an unknown version or an overlong name, it returns b unchanged and
-// an error.
+// AppendBinary appends s to b as Java encodes it. It sorts topics and owned
+// partitions, and merges entries of Owned by topic. It omits empty entries, and
+// fields that the version lacks. For an unknown version or an overlong name, it
+// returns b unchanged and an error.
 func (s *Subscription) AppendBinary(b []byte) ([]byte, error) {
 	if s.Version < 0 || s.Version > Newest {
 		return b, fmt.Errorf("subscription: version %d is not within 0..%d", s.Version, Newest)

@@ -20,10 +20,11 @@ type MemberAssignment struct {
 // ignores unknown members in a, which [strategy.Validate] reports. The results
 // share one allocation, but appending to one is safe.
 //
-// A member's user data is a [UserData] with its entries in hints and
-// a.UserData, or null if it has neither. A static member that sent a [UserData]
-// also gets its [Checksum], if that fits. A member's [Conversion] can force
-// user data, or replace the checksum.
+// A member's user data is a [UserData] that combines its hand-over hints with
+// the assignor's data from a.UserData. It is null if the member has neither. A
+// static member that sent a [UserData] also gets its [Checksum], if that fits.
+// A member that refuses [Conversion] always gets user data, and a member that
+// allows it may get no checksum.
 //
 // For [StickyName], the user data holds only the partitions and generation in
 // Java's format, because some clients echo it in their next join.
@@ -55,13 +56,13 @@ func (j *Join) EncodeAssignments(
 type memberPart struct {
 	partitions []strategy.TopicPartitions
 	topics     int    // number of topics with partitions
-	written    []byte // the member's encoded claim, if the assignment equals it
+	written    []byte // the member's encoded owned partitions, reused if its assignment is unchanged
 	list       int    // encoded size of the partitions
 	sticky     bool
 	user       *UserData // nil for null
 	userSizes  userDataSizes
 	idle       []string // topics to list without partitions
-	empty      []byte   // user data if user is nil
+	empty      []byte   // the bytes to send as user data if the user field is nil
 	size       int      // encoded size of the whole assignment
 }
 
@@ -91,7 +92,7 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 		u.Conversion = cmp.Or(conversion, ConversionUnstated)
 	}
 	switch {
-	case hinted || assignor != nil: // conversion is blocked with or without a checksum
+	case hinted || assignor != nil: // any user data blocks conversion to the consumer protocol, so keep the checksum
 	case u.Conversion == 0:
 		return nil
 	case conversion.DropsChecksum(m):
@@ -107,11 +108,11 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 	u.Assignor = assignor
 	part.user = new(u)
 	if part.userSizes, err = part.user.measure(); err != nil {
-		part.user.Conversion = 0 // so much user data blocks conversion anyway
+		part.user.Conversion = 0 // drop the field to save space; the other user data still blocks conversion
 		part.userSizes, err = part.user.measure()
 	}
 	if err != nil {
-		part.user.Heard = 0 // at worst, a change across a restart goes unnoticed
+		part.user.Heard = 0 // drop the checksum too; at worst, a change across a restart goes unnoticed
 		part.userSizes, err = part.user.measure()
 	}
 	if err != nil {

@@ -16,9 +16,9 @@ import (
 
 // Limits of [UserData].
 const (
-	MaxUserData   = 64 << 10 // bytes in all
+	MaxUserData   = 64 << 10 // total size in bytes
 	MaxLabels     = 64
-	MaxLabelKey   = 255 // bytes; the least is 1
+	MaxLabelKey   = 255 // in bytes; a key cannot be empty
 	MaxLabelValue = 512 // bytes
 )
 
@@ -64,11 +64,11 @@ const (
 type UserData struct {
 	// Members send these in subscriptions.
 	Labels    map[string]string          // the member's labels, which the assignor reads
-	Capacity  int32                      // the member's relative share; 0 is not written and means 1
+	Capacity  int32                      // the member's relative share; 0 means 1, and is not encoded
 	Draining  bool                       // the member wants its partitions moved away
 	Releasing []strategy.TopicPartitions // still owned, but being revoked
 	Previous  *Previous                  // an eager member's last assignment, or nil
-	Expecting []strategy.TopicPartitions // announced in Coming, and being prefetched
+	Expecting []strategy.TopicPartitions // incoming partitions that the member is prefetching
 	Follows   bool                       // the member obeys FollowUp
 	Started   time.Time                  // start time by its own clock, in whole milliseconds; optional
 
@@ -89,7 +89,7 @@ type UserData struct {
 	FollowUp *FollowUp                  // the announced second rebalance, or nil
 	Coming   []strategy.TopicPartitions // partitions that the member will get in that rebalance
 	Heard    uint64                     // [Checksum] of the metadata that the leader saw; optional
-	Peers    *Peers                     // the members to nudge, or nil
+	Peers    *Peers                     // the members to notify of a rebalance, or nil
 	// FirstAdded holds one partition number per topic. Partitions from that
 	// number on were added after the group began to read the topic. The
 	// partition need not exist yet.
@@ -107,8 +107,8 @@ type Previous struct {
 	Partitions []strategy.TopicPartitions
 }
 
-// FollowUp announces the round that will assign the withheld partitions.
-// Durations are truncated to milliseconds.
+// FollowUp announces the second rebalance of a cooperative move, which assigns
+// the revoked partitions. Durations are truncated to milliseconds.
 type FollowUp struct {
 	After time.Duration // from receiving the assignment until rejoining
 	Grace time.Duration // extra time for members with partitions to revoke
@@ -152,7 +152,8 @@ func (u *UserData) AppendBinary(b []byte) ([]byte, error) {
 	return u.append(grow(b, sizes.all()), sizes), nil
 }
 
-// userDataSizes holds the results of measure for append.
+// userDataSizes holds the encoded sizes that [UserData.measure] computes before
+// encoding.
 type userDataSizes struct {
 	keys                                               []string // label keys, sorted
 	labels                                             int

@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// head is what all user data of version 1 begins with.
+// head is the prefix of all version 1 user data.
 const head = "ffffffff 616b6974 01"
 
 func TestUserData(t *testing.T) {

@@ -32,8 +32,8 @@ func sizeTopics(list []string) (int, error) {
 	return size, nil
 }
 
-// sizePartitions measures a list and counts its topics that have partitions, as
-// the others are not written.
+// sizePartitions returns a list's encoded size and its number of topics. Topics
+// without partitions are not encoded, so they do not count.
 func sizePartitions(list []strategy.TopicPartitions) (size, topics int, err error) {
 	size = 4
 	for i := range list {

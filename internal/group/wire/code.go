@@ -43,7 +43,7 @@ type Kind uint8
 // Values of [Kind]. The reaction to [OfMember] also depends on the code, the
 // request and the member's state.
 const (
-	OfRequest Kind = iota // affects only the requested item, such as one offset; also unknown codes
+	OfRequest Kind = iota // affects only the requested item, such as one offset; the default for unknown codes
 	OfMember              // affects the group membership
 	Passing               // transient; retry at the same coordinator
 	Moved                 // the coordinator must be looked up again

@@ -10,10 +10,12 @@ const (
 	maxCommitBytes = 512 << 10
 	// minCommitBytes is a size that every usable broker accepts.
 	minCommitBytes = 1 << 10
-	// offsetOverhead exceeds the fixed part of a record of __consumer_offsets.
+	// offsetOverhead is an upper bound on the fixed-size part of a
+	// __consumer_offsets record.
 	offsetOverhead = 64
 	// commitLimitLife is the number of responses after which a lowered limit is
-	// forgotten, as the refusal may have had another cause.
+	// reset. The commit that lowered it may have failed for a reason other than
+	// size.
 	commitLimitLife = 1000
 )
 
@@ -22,10 +24,10 @@ const (
 func (c Code) MayBeTooLarge() bool { return c == InvalidCommitOffsetSize || c == UnknownServerError }
 
 // A CommitLimit bounds the size of commits. A coordinator writes each commit as
-// one record batch, which must fit in message.max.bytes. The limit adapts to a
-// lower setting than the default. The zero value is ready for use.
+// one record batch, which must fit in message.max.bytes. The limit shrinks if
+// the broker's setting is below the default. The zero value is ready for use.
 type CommitLimit struct {
-	bytes     int // 0: maxCommitBytes
+	bytes     int // the current limit; 0 means maxCommitBytes
 	responses int // number of responses since the limit was lowered
 }
 

@@ -6,7 +6,7 @@ import "time"
 const (
 	JoinEpoch        int32 = 0
 	LeaveEpoch       int32 = -1
-	StaticLeaveEpoch int32 = -2 // the partitions wait for a member with the same instance id
+	StaticLeaveEpoch int32 = -2 // the broker keeps the partitions for a member with the same instance id
 )
 
 // TopicPartitions are partitions of a topic that is named by its id.
@@ -51,7 +51,7 @@ type ConsumerDescribeReply struct {
 	Code            Code
 	Throttle        time.Duration
 	Epoch           int32
-	AssignmentEpoch int32 // below Epoch while the targets are out of date
+	AssignmentEpoch int32 // less than Epoch while the target assignment is out of date
 	Members         []DescribedMember
 	Bytes           int // the size of the response
 }

@@ -98,8 +98,8 @@ type FindCoordinatorReply struct {
 	Node int32
 }
 
-// JoinReply answers [Join]. Members is filled for the leader only, and empty
-// for a leader that is not to assign.
+// JoinReply is the response to [Join]. Members is set only for the leader, and
+// only if the leader must compute an assignment.
 type JoinReply struct {
 	Code       Code
 	MemberID   string

@@ -18,11 +18,12 @@ const HotAdvice = "use (more) Workers, or a key that spreads its records over mo
 // A Member holds a member's load signals.
 type Member struct{ Speed, PartitionSpeed, Slowdown float64 }
 
-// Utilisation returns the share of the member that a partition's work takes up.
-// A partition cannot use more than PartitionSpeed, however much work it has.
+// Utilisation returns the fraction of the member's speed that a partition's
+// work uses. A partition cannot use more than PartitionSpeed, however much work
+// it has.
 func (m Member) Utilisation(work float64) float64 { return min(work, m.PartitionSpeed) / m.Speed }
 
-// times returns the member with a multiple of its speed.
+// times returns a copy of m with its speeds multiplied by n.
 func (m Member) times(n float64) Member { return Member{m.Speed * n, m.PartitionSpeed * n, m.Slowdown} }
 
 // Recovering returns m with its speed doubled the given number of times, up to
@@ -102,8 +103,8 @@ func fillUnknown(list []Member, members []strategy.Member) {
 }
 
 // typical returns the median of each signal. For an even count it takes the
-// better of the two middle values, because one slow member in two says nothing
-// about the group.
+// better of the two middle values, so that one slow member in a pair does not
+// make the group look slow.
 func typical(members []Member) Member {
 	if len(members) == 0 {
 		return Member{1, 1, 1}
@@ -127,8 +128,9 @@ func typical(members []Member) Member {
 // Typical returns the median member.
 func (m *Model) Typical() Member { return typical(m.Members) }
 
-// Utilisation returns the work that arrives for each member, as a share of what
-// it can do. Owner has each partition's member, or a negative number.
+// Utilisation returns each member's incoming work as a fraction of its speed.
+// The argument holds the index of each partition's owner, or a negative number
+// for none.
 func (m *Model) Utilisation(owner []int32) []float64 {
 	list := make([]float64, len(m.Members))
 	for i, o := range owner {

@@ -1,6 +1,6 @@
-// Package workload describes the load of a group: the [Report] that an owner
-// writes for each partition, the signals that a [Survey] makes of all reports,
-// and the [Model] that assignors and tools compute with. It does no I/O.
+// Package workload describes the load of a group. Each partition's owner writes
+// a [Report]. A [Survey] turns the reports into load signals. Assignors and
+// tools use those signals through a [Model]. The package does no I/O.
 package workload
 
 import (
@@ -14,9 +14,10 @@ import (
 	"time"
 )
 
-// GroupSuffix names the group in whose commit metadata members store their
-// reports. A group of its own keeps reports away from the real offsets, which an
-// application or a transaction may commit at any time.
+// GroupSuffix is appended to a group's name to form a second group. Members
+// store their reports as commit metadata of that second group. This keeps
+// reports apart from the real offsets, which an application or a transaction
+// may commit at any time.
 const GroupSuffix = ".assignkit-load"
 
 // NoOffset is the offset committed with every report. Tools treat it as no
@@ -59,7 +60,8 @@ type Report struct {
 	PartitionSlots float64
 }
 
-// Work returns the handler seconds that arrive per second.
+// Work returns the seconds of handler time needed for one second of incoming
+// records.
 func (r *Report) Work() float64 { return min(r.Arrivals*r.Cost, maxValue) }
 
 // Backlog returns the handler seconds needed for the waiting records.

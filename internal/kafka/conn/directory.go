@@ -29,7 +29,7 @@ type Directory struct {
 	mu    sync.Mutex
 	seeds []string
 	nodes map[int32]string
-	named map[int32]string // addresses from Set; Replace keeps them, as stale metadata may lack a coordinator
+	named map[int32]string // addresses passed to Set; they survive Replace, as stale metadata may lack a coordinator
 	turn  int
 }
 

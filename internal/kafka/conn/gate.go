@@ -47,7 +47,7 @@ func (g *Gate) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	c := &gatedConn{Conn: raw, gate: g}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if cause := context.Cause(g.ctx); cause != nil { // shut after the dial, before the lock
+	if cause := context.Cause(g.ctx); cause != nil { // Shut may have been called since the dial
 		_ = raw.Close()
 		return nil, cause
 	}

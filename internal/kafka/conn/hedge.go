@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// hedgeDelay is how long one broker is awaited before another is asked too.
+	// hedgeDelay is how long to wait for one broker before also sending the
+	// request to another.
 	hedgeDelay = time.Second
 	// maxAge limits how long requests keep going to the same broker, because a
 	// broker that is cut off from the controller keeps returning old metadata.
@@ -118,15 +119,16 @@ func Hedge[C Closer, T any](
 	return value, sarama.ErrOutOfBrokers // there were no addresses
 }
 
-// Rotate closes the kept connection if it is older than age, so that another
-// broker is asked next. The age bounds how often connections are opened.
+// Rotate closes the cached connection if it is older than age, so that the next
+// request goes to another broker. The minimum age limits how often connections
+// are reopened.
 func (h *Hedger[C]) Rotate(age time.Duration) {
 	if time.Since(h.opened) >= age {
 		h.Close()
 	}
 }
 
-// Close closes the kept connection.
+// Close closes the cached connection.
 func (h *Hedger[C]) Close() {
 	var none C
 	if h.kept != none {

@@ -17,7 +17,8 @@ type address string
 
 func (address) Close() {}
 
-// newHedger cannot connect to "refusing", and waits for ever for "silent".
+// newHedger returns a Hedger whose dials fail for the address "refusing", and
+// hang for "silent".
 func newHedger() *conn.Hedger[address] {
 	return &conn.Hedger[address]{Open: func(ctx context.Context, addr string) (address, error) {
 		switch addr {
@@ -67,7 +68,8 @@ func TestHedgeUntilOneSucceeds(t *testing.T) {
 	})
 }
 
-// The context ends while connecting, and while waiting for a response.
+// Hedge returns when its context ends, both while connecting and while waiting
+// for a response.
 func TestHedgeEndsWithItsContext(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		enough := errors.New("enough")

@@ -14,7 +14,8 @@ type Registry struct {
 	names sync.Map
 }
 
-// GetOrRegister notes the name for Release.
+// GetOrRegister returns or registers a metric, and records its name for
+// [Registry.Release].
 func (r *Registry) GetOrRegister(name string, metric any) any {
 	if _, known := r.names.Load(name); !known {
 		r.names.Store(name, true)

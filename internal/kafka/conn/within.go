@@ -10,24 +10,26 @@ import (
 	"time"
 )
 
-// ErrCut is the error of a request whose connection we broke.
+// ErrCut means that this client closed the connection while the request was in
+// flight.
 var ErrCut = errors.New("the connection was cut")
 
-// defaultGrace is how long a request may take to notice that its connection is
-// cut.
+// defaultGrace is how long [Within] waits for a request to return after its
+// connection is closed.
 const defaultGrace = time.Second
 
 // grace replaces defaultGrace if it is not zero.
 var grace atomic.Int64
 
 // SetGrace is for tests. It sets how long [Within] waits for a request to
-// notice that its connection is cut. Zero restores the default.
+// return after its connection is closed. Zero restores the default.
 func SetGrace(d time.Duration) { grace.Store(int64(d)) }
 
-// Within returns send's result, or [ErrCut] if the channel gone is closed and
-// send does not return soon afterwards. Sarama delays a request for the
-// broker's whole throttle time, and cannot be interrupted. An abandoned send
-// keeps running, so it must not write to anything that is used again.
+// Within calls send and returns its result. If the channel is closed and send
+// does not return soon afterwards, Within returns [ErrCut]. This is needed
+// because Sarama sleeps for the broker's whole throttle time, and cannot be
+// interrupted. An abandoned send keeps running, so it must not write to
+// anything that is used again.
 func Within[T any](gone <-chan struct{}, send func() (T, error)) (answer T, err error) {
 	type result struct {
 		answer T

@@ -19,7 +19,7 @@ const requestTimeout = 10 * time.Second
 
 // Options say what cluster to start. The zero value is one broker without topics.
 type Options struct {
-	Brokers int // 1 if 0
+	Brokers int // defaults to 1
 	// Fake holds extra options for kfake.
 	Fake []kfake.Opt
 	// Dialer connects clients to the brokers, if Fake has a kfake.ListenFn that
@@ -81,13 +81,13 @@ func (c *Cluster) Config(clientID string) *sarama.Config {
 	return conf
 }
 
-// Close ends the members of sample groups and the cluster. It returns when they
-// have ended; further calls do nothing.
+// Close stops the cluster and the members of its sample groups, and waits for
+// them. Further calls do nothing.
 func (c *Cluster) Close() {
 	c.close.Do(func() {
 		c.end()
 		c.leaves.ended.Store(true)
-		c.fake.Close() // before the members, whose fetches would wait for records
+		c.fake.Close() // close the brokers first, or the members' fetches would wait for records
 		c.members.Wait()
 		_ = c.client.Close() // no request is outstanding
 	})

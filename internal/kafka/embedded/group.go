@@ -86,7 +86,7 @@ func (m *member) open() error {
 
 // run keeps the member in the group until ctx ends.
 func (m *member) run(ctx context.Context) error {
-	defer func() { _ = m.consumer.Close() }() // the cluster ends as well
+	defer func() { _ = m.consumer.Close() }() // ignore the error, as the cluster is shutting down too
 	for ctx.Err() == nil {
 		if err := m.consumer.Consume(ctx, m.group.Topics, m); err != nil && ctx.Err() == nil && !errors.Is(err, sarama.ErrRebalanceInProgress) {
 			return fmt.Errorf("%s: %w", m.name, err)

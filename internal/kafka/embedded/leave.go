@@ -15,7 +15,7 @@ import (
 // until the rebalance timeout. Real coordinators do not have this problem.
 type leaves struct {
 	fake  *kfake.Cluster
-	ended atomic.Bool // set before the fake is closed, which then answers nothing
+	ended atomic.Bool // set before kfake is closed and stops responding
 
 	mu    sync.Mutex
 	syncs map[memberOf]int32 // generation of each member's last SyncGroup

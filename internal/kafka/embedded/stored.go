@@ -43,7 +43,8 @@ func (c *Cluster) Store(ctx context.Context, p StoredGroup) error {
 	return nil
 }
 
-// StoreRecord appends any record to the partition of [grouplog.Topic] that a group is in.
+// StoreRecord appends a raw record to the group's partition of
+// [grouplog.Topic].
 func (c *Cluster) StoreRecord(group string, key, value []byte) error {
 	all, err := c.client.Partitions(grouplog.Topic)
 	if err != nil {

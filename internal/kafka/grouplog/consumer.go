@@ -17,8 +17,8 @@ func (id TopicID) String() string { return base64.RawURLEncoding.EncodeToString(
 // A ConsumerValue is the value of a record of the consumer protocol. Which
 // fields are set depends on the record's kind.
 type ConsumerValue struct {
-	Epoch    int32             // ConsumerGroup, ConsumerTarget; the member epoch in ConsumerCurrentAssignment
-	Time     time.Time         // ConsumerTarget: when it was computed; zero if unknown
+	Epoch    int32             // set for ConsumerGroup, ConsumerTarget and (as member epoch) ConsumerCurrentAssignment
+	Time     time.Time         // when a ConsumerTarget was computed; zero if unknown
 	Topics   []NamedTopic      // set for ConsumerPartitions
 	Member   *ConsumerMetadata // set for ConsumerMember
 	Assigned []TopicNumbers    // ConsumerTargetMember: the target; ConsumerCurrentAssignment: the owned partitions
@@ -43,7 +43,7 @@ type TopicNumbers struct {
 type ConsumerMetadata struct {
 	InstanceID, Rack, ClientID, Host string
 	Topics                           []string
-	Pattern                          string // "" without one
+	Pattern                          string // the subscribed regex, or ""
 	RebalanceTimeout                 time.Duration
 	Assignor                         string // the requested server-side assignor; "" for any
 	Classic                          bool   // the member uses the classic protocol

@@ -37,8 +37,8 @@ const (
 
 var consumerRecords = []consumerRecord{
 	{grouplog.ConsumerGroup, "", "0000 00000007 00", grouplog.ConsumerValue{Epoch: 7}},
-	// The hash of the metadata, and when the group was created: later versions
-	// of Kafka add them as tagged fields.
+	// Later Kafka versions add the metadata hash and the group's creation time
+	// as tagged fields.
 	{grouplog.ConsumerGroup, "", "0000 00000008 02 00 08 0102030405060708 01 08 0000018bcfe5687b", grouplog.ConsumerValue{Epoch: 8}},
 	{
 		grouplog.ConsumerPartitions, "", "0000 03" + oneHex + "03 7431 00000004 01 00" + twoHex + "02 75 00000002 02 00000001 03 02 61 02 62 00 00 00",
@@ -51,8 +51,8 @@ var consumerRecords = []consumerRecord{
 		}},
 	},
 	{
-		// A classic member, with a protocol of three bytes of metadata, in a
-		// group of the consumer protocol.
+		// This is a classic member in a consumer protocol group. Its assignor
+		// has three bytes of metadata.
 		grouplog.ConsumerMember, "m1", "0000 00 00 03 6331 0a 2f31302e302e302e31 01 05 6f72642e ffffffff 00 01 00 12 01 0000afc8 02 06 72616e6765 04 616263 00 00",
 		grouplog.ConsumerValue{Member: &grouplog.ConsumerMetadata{
 			ClientID: "c1", Host: "/10.0.0.1", Topics: []string{}, Pattern: "ord.", RebalanceTimeout: -time.Millisecond, Classic: true, SessionTimeout: 45 * time.Second,

@@ -47,7 +47,7 @@ type CommitValue struct {
 	Topic       TopicID   // zero before Kafka 4.2
 }
 
-// A GroupValue is a classic group as its coordinator would find it after a restart.
+// A GroupValue is the stored state of a classic group.
 type GroupValue struct {
 	ProtocolType     string
 	Generation       int32
@@ -60,7 +60,8 @@ type GroupValue struct {
 type GroupMember struct {
 	ID, InstanceID, ClientID, Host   string
 	SessionTimeout, RebalanceTimeout time.Duration // RebalanceTimeout is negative where it is not known
-	Subscription, Assignment         []byte        // encoded (see package protocol); they alias the record's value
+	// still encoded (see package protocol); they alias the record's value
+	Subscription, Assignment []byte
 }
 
 // Decode decodes a record. A nil value is a tombstone. An error wraps

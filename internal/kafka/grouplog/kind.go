@@ -7,7 +7,7 @@ type Kind int16
 
 // The kinds whose values are decoded here.
 const (
-	LegacyCommit Kind = 0 // as Commit, written by Kafka 0.8.2
+	LegacyCommit Kind = 0 // like Commit, but written by Kafka 0.8.2
 	Commit       Kind = 1 // the offset of one partition
 	Group        Kind = 2 // a classic group: a generation with its members
 )
@@ -52,7 +52,7 @@ var kinds = map[Kind]string{
 	23:                        "StreamsGroupTopology",
 }
 
-// String is the name that Kafka gives the kind, "unknown (24)" for one that is not known here.
+// String returns Kafka's name for the kind, or a text such as "unknown (24)".
 func (k Kind) String() string {
 	if name, ok := kinds[k]; ok {
 		return name

@@ -36,7 +36,7 @@ func (k *sentinel) leave(ctx context.Context) error {
 		if done, last = k.attempt(ctx, coordinator); done {
 			return last
 		}
-		coordinator = "" // it may have moved
+		coordinator = "" // the coordinator may have moved, so look it up again
 		select {
 		case <-ctx.Done():
 			return errors.Join(last, ctx.Err())

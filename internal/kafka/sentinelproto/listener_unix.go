@@ -11,9 +11,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Listener is a socket through which child processes, and their descendants,
-// pass one stream per member to this process. This process is then the sentinel
-// for all of those members. A stream ends when its own process exits, even if
+// A Listener receives connections from group members in descendant processes.
+// Each member passes one stream over an inherited Unix socket, and this process
+// then acts as its sentinel. A stream ends when its own process exits, even if
 // other processes still hold the socket.
 type Listener struct {
 	conn *net.UnixConn
@@ -27,7 +27,7 @@ func NewListener() (*Listener, error) {
 		return nil, err
 	}
 	conn, err := net.FileConn(near)
-	_ = near.Close() // conn has a copy
+	_ = near.Close() // conn has its own file descriptor
 	if err != nil {
 		_ = far.Close()
 		return nil, err
@@ -75,7 +75,7 @@ func (d *Listener) next() (net.Conn, error) {
 		return nil, errors.New("a message without a stream")
 	}
 	f := os.NewFile(uintptr(all[0]), "stream")
-	defer func() { _ = f.Close() }() // the connection has a copy
+	defer func() { _ = f.Close() }() // the connection has its own file descriptor
 	return net.FileConn(f)
 }
 

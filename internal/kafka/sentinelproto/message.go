@@ -41,7 +41,7 @@ type Member struct {
 	ID          string           // "" if there is no member to remove
 	Coordinator string           // last known address; may be ""
 	Brokers     []string         // addresses for FindCoordinator
-	Peers       []netip.AddrPort // members to nudge after leaving
+	Peers       []netip.AddrPort // members to notify of the rebalance after LeaveGroup
 	Key         nudge.Key
 }
 

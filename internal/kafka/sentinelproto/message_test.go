@@ -197,7 +197,7 @@ func TestKeepOfHalfALine(t *testing.T) {
 }
 
 // If the coordinator is unreachable, the sentinel gives up after the session
-// timeout. It still nudges the peers.
+// timeout. It still notifies the other members.
 func TestKeepGivesUp(t *testing.T) {
 	t.Parallel()
 	heard := make(chan nudge.Key, 10)

@@ -51,8 +51,8 @@ type sentinel struct {
 }
 
 // read handles messages until the stream ends. A read error counts as the
-// member closing the stream. An expired deadline is local, so it counts as a
-// Goodbye.
+// member closing the stream. An expired read deadline counts as a Goodbye,
+// because only this process sets deadlines.
 func (k *sentinel) read(stream io.ReadWriter) (goodbye bool, err error) {
 	in := lines(stream)
 	for in.Scan() {

@@ -49,9 +49,9 @@ func (p *Problems) add(is bool, field, instead string) {
 	}
 }
 
-// SettingsOf extracts the settings from conf, and lists required ones that
-// cannot be sent. Roots holds the certificates of RootCAs in PEM, because a
-// pool cannot export them.
+// SettingsOf extracts the settings from conf, and lists the required settings
+// that cannot be sent. Pass the certificates of RootCAs as PEM in roots,
+// because an x509.CertPool cannot export them.
 func SettingsOf(conf *sarama.Config, roots []byte) (Settings, Problems) {
 	var problems Problems
 	s := Settings{

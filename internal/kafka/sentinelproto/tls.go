@@ -16,7 +16,7 @@ type TLS struct {
 	CipherSuites       []uint16
 	Curves             []tls.CurveID
 	NextProtos         []string
-	Roots              []byte // PEM; nil: the system's
+	Roots              []byte // root certificates in PEM; nil selects the system roots
 	Certificates       []Certificate
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// An Asker keeps a connection for [conn.Hedge].
+// An Asker caches a broker connection between calls of [conn.Hedge].
 type Asker = conn.Hedger[*Conn]
 
 // NewAsker returns an Asker that connects on demand. Timeout bounds the wait

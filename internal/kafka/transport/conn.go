@@ -35,7 +35,7 @@ type Conn struct {
 	conf      *sarama.Config
 	addr      string
 	raw       net.Conn
-	socket    net.Conn // raw, or TLS over it
+	socket    net.Conn // the raw connection, or a TLS connection over it
 	formatter *kmsg.RequestFormatter
 	meters    meters
 	versions  map[int16]versionRange // the broker's supported versions, by request key
@@ -44,11 +44,11 @@ type Conn struct {
 	request     []byte // reused for each request
 	buffered    bufio.Reader
 	reauthAt    time.Time // zero if the SASL session does not expire
-	mutedUntil  time.Time // the broker throttles this connection
+	mutedUntil  time.Time // the broker throttles this connection until this time
 }
 
-// Dial connects, negotiates request versions and authenticates. The broker may
-// be silent for at most timeout before its first response.
+// Dial connects, negotiates request versions and authenticates. The timeout
+// limits the wait for the broker's first response.
 func Dial(ctx context.Context, conf *sarama.Config, addr string, timeout time.Duration) (*Conn, error) {
 	raw, err := conn.DialBroker(ctx, conf, addr)
 	if err != nil {
@@ -80,7 +80,7 @@ func secure(raw net.Conn, conf *sarama.Config, addr string) net.Conn {
 	}
 	config := cmp.Or(conf.Net.TLS.Config, &tls.Config{MinVersion: tls.VersionTLS12}).Clone()
 	if config.ServerName == "" {
-		config.ServerName, _, _ = net.SplitHostPort(addr) // the dial has checked it
+		config.ServerName, _, _ = net.SplitHostPort(addr) // cannot fail, as dialling addr succeeded
 	}
 	return tls.Client(raw, config)
 }
@@ -91,10 +91,10 @@ func (c *Conn) Addr() string { return c.addr }
 // Close closes the connection. It skips TLS's closing message, which could block.
 func (c *Conn) Close() { _ = c.raw.Close() }
 
-// Do sends a request, whose version the caller has set from [Conn.Version], and
-// returns the response. The broker may be silent for at most timeout, before
-// and within the response. If the broker throttled the previous request, Do
-// waits for that first. It breaks the connection when ctx ends.
+// Do sends a request and returns the response. The caller must set the
+// request's version from [Conn.Version]. The timeout applies to each read of
+// the response. If the broker throttled the previous request, Do first waits
+// out the throttle time. It closes the connection when ctx ends.
 func Do[R kmsg.Response](ctx context.Context, c *Conn, request kmsg.Request, timeout time.Duration) (R, error) {
 	stop := context.AfterFunc(ctx, c.Close)
 	response, err := c.do(ctx, request, timeout)
@@ -147,7 +147,8 @@ func (c *Conn) roundTrip(request kmsg.Request, timeout time.Duration) (*body, er
 	c.request = c.formatter.AppendRequest(c.request[:0], request, c.correlation)
 	received := c.meters.sent(request.Key(), len(c.request))
 	now := time.Now()
-	// The first write also reads, for the TLS handshake.
+	// Set both deadlines, because the first write performs the TLS handshake,
+	// which also reads.
 	err := errors.Join(c.socket.SetWriteDeadline(now.Add(c.conf.Net.WriteTimeout)),
 		c.socket.SetReadDeadline(now.Add(timeout)))
 	if err == nil {

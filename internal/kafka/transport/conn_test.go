@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// Package responses tests TLS, SASL and malformed responses through the consumer.
+// TLS, SASL and malformed responses are tested through the consumer, in the
+// package named responses.
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 

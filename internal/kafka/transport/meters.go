@@ -24,7 +24,7 @@ func newMeters(r metrics.Registry) meters {
 	meter := func(name string) metrics.Meter { return metrics.GetOrRegisterMeter(name, r) }
 	histogram := func(name string) metrics.Histogram {
 		return r.GetOrRegister(name, func() metrics.Histogram {
-			return metrics.NewHistogram(metrics.NewExpDecaySample(1028, 0.015)) // as Sarama samples
+			return metrics.NewHistogram(metrics.NewExpDecaySample(1028, 0.015)) // the same parameters as in Sarama
 		}).(metrics.Histogram)
 	}
 	return meters{
@@ -60,8 +60,9 @@ func (m *meters) sent(key int16, size int) (received func(bodySize int)) {
 	}
 }
 
-// CountFetch counts a fetch request for a topic. The caller does this, because
-// a request may name its topics by id, or leave them to its session.
+// CountFetch counts a fetch request for a topic. The caller must report the
+// topic, because a request may name topics by id, or omit them in a fetch
+// session.
 func (c *Conn) CountFetch(topic string) {
 	name := "consumer-fetch-rate-for-topic-" + strings.ReplaceAll(topic, ".", "_")
 	metrics.GetOrRegisterMeter(name, c.meters.registry).Mark(1)

@@ -21,13 +21,13 @@ type OffsetQuery struct {
 
 // A ListedOffset is the result of an [OffsetQuery].
 type ListedOffset struct {
-	Offset      int64 // -1 if no record has that time or a later one
+	Offset      int64 // -1 if no record is at or after the timestamp
 	LeaderEpoch int32
 	Err         error // a [sarama.KError], or sarama.ErrIncompleteResponse
 }
 
-// ListOffsets returns a result for each query. With committed set, a log ends at
-// its last stable offset.
+// ListOffsets returns a result for each query. If committed is true, the newest
+// offset is the last stable offset.
 func ListOffsets(
 	ctx context.Context, c *Conn, queries []OffsetQuery, committed bool, timeout time.Duration,
 ) ([]ListedOffset, error) {
@@ -67,7 +67,8 @@ func listed(p *kmsg.ListOffsetsResponseTopicPartition, byTime bool) ListedOffset
 	switch {
 	case p == nil:
 		none.Err = sarama.ErrIncompleteResponse
-	case byTime && sarama.KError(p.ErrorCode) == sarama.ErrUnsupportedForMessageFormat: // its records have no times
+	// The partition's message format has no timestamps.
+	case byTime && sarama.KError(p.ErrorCode) == sarama.ErrUnsupportedForMessageFormat:
 	case p.ErrorCode != 0:
 		none.Err = sarama.KError(p.ErrorCode)
 	case !byTime && p.Offset < 0: // every log has a start and an end offset
@@ -78,7 +79,8 @@ func listed(p *kmsg.ListOffsetsResponseTopicPartition, byTime bool) ListedOffset
 	return none
 }
 
-// ListOffsetsAt is like ListOffsets, but on an asker's connection to a leader.
+// ListOffsetsAt is like ListOffsets, but uses an [Asker] to connect to the
+// leader at addr.
 func ListOffsetsAt(
 	ctx context.Context, a *Asker, addr string, queries []OffsetQuery, committed bool, timeout time.Duration,
 ) ([]ListedOffset, error) {

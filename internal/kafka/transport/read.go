@@ -18,7 +18,7 @@ const firstFetchWithIDs = 13
 
 var errMalformed = errors.New("malformed response: a length exceeds its size")
 
-// A body is a response without its header, as it is being read. After an error
+// A body reads the part of a response that follows the header. After an error,
 // its methods read nothing.
 type body struct {
 	fields []byte // the bytes for kmsg to decode; excludes the records of a fetch response
@@ -108,7 +108,7 @@ func (b *body) appendTo(to []byte, n int) []byte {
 	return to
 }
 
-// take adds n bytes to the fields, and reports whether there were that many.
+// take reads n bytes into b.fields, and reports whether it succeeded.
 func (b *body) take(n int) bool {
 	b.fields = b.appendTo(b.fields, n)
 	return b.err == nil
@@ -162,7 +162,8 @@ type deadlineReader struct {
 }
 
 func (r deadlineReader) Read(b []byte) (int, error) {
-	// Only a closed connection refuses the deadline, and Read reports that.
+	// SetReadDeadline fails only on a closed connection, and then Read fails
+	// too.
 	_ = r.conn.socket.SetReadDeadline(time.Now().Add(r.timeout))
 	return r.conn.socket.Read(b)
 }

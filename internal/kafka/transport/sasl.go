@@ -15,11 +15,12 @@ import (
 // On the wire, re-authentication looks the same as the first time.
 func (c *Conn) authenticate(ctx context.Context) error {
 	lent := &borrowedConn{Conn: c.socket}
-	conf := sarama.NewConfig() // with its own metric registry, which Close empties
+	conf := sarama.NewConfig() // a new config has its own metric registry, which broker.Close may safely empty
 	conf.Net, conf.ClientID = c.conf.Net, c.conf.ClientID
 	conf.Net.TLS.Enable, conf.Net.TLS.Config = false, nil
 	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, lent
-	// 2.2 selects SaslAuthenticate version 1, which has the session's lifetime.
+	// Kafka version 2.2 selects SaslAuthenticate v1, whose response includes
+	// the session lifetime.
 	conf.ApiVersionsRequest, conf.Version = false, sarama.V2_2_0_0
 	began := time.Now()
 	// A token provider may block, and takes no context.
@@ -29,7 +30,7 @@ func (c *Conn) authenticate(ctx context.Context) error {
 			return nil, err
 		}
 		_, err := broker.Connected()
-		_ = broker.Close() // fails only if it is closed already
+		_ = broker.Close() // fails only if the broker is already closed
 		return lent.response, err
 	})
 	if err != nil {

@@ -17,8 +17,9 @@ type release struct {
 	version int16
 }
 
-// releases lists the request versions that callers are written for, oldest
-// first. It makes sarama.Config.Version an upper bound.
+// releases lists the request versions that this module supports, oldest first.
+// A version is used only if sarama.Config.Version is at least its Kafka
+// release.
 var releases = map[kmsg.Key][]release{
 	kmsg.ApiVersions: {{sarama.V0_10_0_0, 0}, {sarama.V2_4_0_0, 3}},
 	kmsg.Fetch: {

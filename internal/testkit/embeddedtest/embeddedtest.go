@@ -29,13 +29,14 @@ func Main(m *testing.M) {
 	ignored := slices.Concat(left, []goleak.Option{
 		// All Sarama clients of a process share this goroutine.
 		goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick"),
-		// This blocks forever if kfake is closed just as a request starts to
-		// sleep.
+		// This goroutine blocks forever if kfake is closed just as a request
+		// enters SleepControl.
 		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).beginSleptControl"),
 		// If two requests are asleep when kfake is closed, one waits forever
 		// for a lock.
 		goleak.IgnoreAnyFunction("github.com/twmb/franz-go/pkg/kfake.(*Cluster).runControl.func1"),
-		// Sarama's producer leaves this asleep for 10 s after repeated errors.
+		// After repeated errors, Sarama's producer leaves this goroutine
+		// sleeping for 10 s.
 		goleak.IgnoreAnyFunction("github.com/eapache/go-resiliency/breaker.(*Breaker).timer"),
 		// kfake's main loop can miss Close while it wakes a request. A cluster
 		// that was never closed is still detected by its listener goroutines.
@@ -57,8 +58,8 @@ func Leave(t testing.TB) {
 	t.Cleanup(func() { left = append(left, goleak.IgnoreCurrent()) })
 }
 
-// Throttled prepares a test in which a broker asks Sarama for an endless pause.
-// The paused requests are given up soon, and their goroutines may remain. The
+// Throttled prepares a test in which a broker throttles Sarama indefinitely.
+// Throttled requests are abandoned quickly, and their goroutines may leak. The
 // test must not be parallel.
 func Throttled(t testing.TB) {
 	Leave(t)
@@ -75,7 +76,8 @@ func OnNetwork(t testing.TB, o embedded.Options) embedded.Options {
 	return o
 }
 
-// Start starts a cluster with topics, until the test ends.
+// Start starts a cluster with the given topics. The cluster is closed when the
+// test ends.
 func Start(t testing.TB, o embedded.Options, topics ...embedded.Topic) *embedded.Cluster {
 	t.Helper()
 	c, err := embedded.Start(t.Context(), OnNetwork(t, o))

@@ -15,9 +15,9 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/memconn"
 )
 
-// The in-memory network uses the ports above TCP's highest. An address thus
-// says which network it is on, and a client that lacks [Dialer] fails with
-// "invalid port" instead of reaching another process.
+// The in-memory network uses port numbers above 65535, so the port identifies
+// an address's network. A client that lacks [Dialer] fails with "invalid port"
+// instead of reaching another process.
 var (
 	portsTaken atomic.Int32
 	listeners  sync.Map // address -> *listener
@@ -65,8 +65,9 @@ func NewConfig() *sarama.Config {
 	return conf
 }
 
-// ConfigFor returns a value for a consumer's Config.Sarama that behaves like
-// nil but reaches brokers. It is nil unless the brokers are in memory.
+// ConfigFor returns a value for a consumer's Config.Sarama. For in-memory
+// brokers, it is the default configuration with [Dialer]. For other brokers, it
+// is nil.
 func ConfigFor(brokers []string) *sarama.Config {
 	if len(brokers) == 0 || !InMemory(brokers[0]) {
 		return nil

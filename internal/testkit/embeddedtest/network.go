@@ -16,14 +16,14 @@ import (
 type Network struct {
 	mu     sync.Mutex
 	conns  map[*connection]bool
-	deaf   bool            // future fetch connections are muted too
+	deaf   bool            // also drop the responses on future fetch connections
 	frozen map[string]bool // brokers whose responses are dropped
 	down   map[string]bool // unreachable brokers
 	bytes  map[string]int  // bytes read, by broker address
 }
 
-// Through makes conf use a new Network, and wait for responses longer than any
-// test runs.
+// Through makes conf dial through a new Network. It also raises the read
+// timeout, so that it never expires during a test.
 func Through(conf *sarama.Config) *Network {
 	n := &Network{conns: map[*connection]bool{}, frozen: map[string]bool{}, down: map[string]bool{}, bytes: map[string]int{}}
 	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, n
@@ -93,7 +93,7 @@ type connection struct {
 	once    sync.Once
 	closed  chan struct{}
 
-	records  bool // has carried a Fetch; the network's mutex guards these fields
+	records  bool // the connection has carried a Fetch request; Network.mu guards these fields
 	mute     bool
 	deadline time.Time
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// rerunName is the test under which others run with the consumer protocol.
+// rerunName names the parent test whose subtests use the consumer protocol.
 const rerunName = "TestConsumerProtocol"
 
 // Rerun runs tests again, as subtests of TestConsumerProtocol. Their members

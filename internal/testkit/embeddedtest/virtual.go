@@ -18,8 +18,8 @@ var virtualTests sync.Map
 // virtualStart is later than the timestamps of an embedded cluster's records.
 var virtualStart = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 
-// startMeters starts the one goroutine that updates all of Sarama's meters. It
-// never ends, so it must start outside a bubble.
+// startMeters starts the one goroutine that updates all of Sarama's meters.
+// That goroutine never ends, so it must start outside any synctest bubble.
 var startMeters = sync.OnceFunc(func() { metrics.NewMeter().Stop() })
 
 // Virtual runs test on virtual time, in a [testing/synctest] bubble. There [Start],

@@ -26,7 +26,8 @@ func dial(t *testing.T, addr string) net.Conn {
 	return c
 }
 
-// Both networks must behave alike, or a test would mean something else on each.
+// The in-memory network must behave like real TCP, so that tests give the same
+// results on both.
 func TestNetworksAgree(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"refused": refused, "silent": silent, "peer closes": peerCloses, "close ends a read": closeEndsRead,

@@ -23,7 +23,7 @@ type application struct {
 	preparing map[strategy.TopicPartition]*bool // true once prepared; each preparation has its own pointer
 }
 
-// A rewind is a backward commit that has no result yet.
+// A rewind is a pending commit that lowers a partition's offset.
 type rewind struct {
 	offset int64
 	id     uint64

@@ -54,7 +54,8 @@ func (c *announcementChecker) planned(w *World, g *strategy.Group, answer *strat
 	}
 	for _, p := range w.living() {
 		id, _, _ := p.Machine.Identity()
-		// A member that abandons a generation forgets its announcements.
+		// A member that has left that generation no longer expects the
+		// announced partitions.
 		if p.toldIn != last.generation || p.Machine.Generation() != last.generation {
 			continue
 		}

@@ -14,7 +14,8 @@ import (
 
 // The checks in this file are for the consumer protocol only.
 
-// unreconciled names a member that does not have its target yet, or returns "".
+// unreconciled names a member that has not reached its target assignment, or
+// returns "".
 func (g *ConsumerGroup) unreconciled() string {
 	for _, id := range slices.Sorted(maps.Keys(g.members)) {
 		if m := g.members[id]; m.state != reconciled || m.epoch != g.epoch {
@@ -145,7 +146,7 @@ func (w *World) checkQuiet() {
 	const intervals = 3
 	if slices.ContainsFunc(w.procs, func(p *Process) bool { return p.cutTo+sessionTimeout > w.now && p.cutTo > 0 }) ||
 		slices.ContainsFunc(w.brokers, func(b *broker) bool { return b.deposed }) || w.Unsettled() != "" {
-		return // a fault is still to take effect
+		return // an injected fault may still affect the group
 	}
 	alive, epoch := w.living(), w.group.epoch
 	w.Run(w.now + heartbeatInterval)

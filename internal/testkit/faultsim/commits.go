@@ -54,8 +54,9 @@ func (a *application) answered(answer membership.Answer) {
 	}
 }
 
-// misses describes a problem if the partition's topic was deleted, or if the
-// stored offset differs from the acknowledged one while no commit is pending.
+// misses checks a partition's committed offset, and describes any problem. It
+// reports a deleted topic. If no commit is pending, it also reports a stored
+// offset that differs from the acknowledged offset.
 func (a *application) misses(tp strategy.TopicPartition) string {
 	if a.of[tp] != a.p.w.topics[tp.Topic].id {
 		return fmt.Sprintf("%s works on %s-%d of a topic that was deleted", a.p.Name, tp.Topic, tp.Partition)
@@ -68,8 +69,8 @@ func (a *application) misses(tp strategy.TopicPartition) string {
 	return ""
 }
 
-// at returns a commit whose offsets lie the given number of records before the
-// partitions' positions.
+// at builds a commit for the partitions. Each offset is the partition's
+// position minus the given number of records.
 func (a *application) at(list []strategy.TopicPartition, before int64) membership.Commit {
 	var in membership.Commit
 	for _, tp := range list {

@@ -253,7 +253,7 @@ func (g *ConsumerGroup) admit(r *wire.ConsumerHeartbeat) wire.Code {
 	case r.Epoch < wire.JoinEpoch || r.Epoch == m.epoch:
 	case r.Epoch > m.epoch || r.Epoch != m.previous || r.State == nil:
 		return wire.FencedMemberEpoch
-	default: // the last response was lost
+	default: // the member has its previous epoch, because the last response was lost
 		for _, p := range flatten(r.State.Owned) {
 			if h := g.holders[p]; h.member != r.MemberID || h.revoking {
 				return wire.FencedMemberEpoch

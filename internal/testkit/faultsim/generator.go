@@ -33,8 +33,9 @@ func (d *generator) below(n int) int { return d.rng.IntN(n) }
 
 func (d *generator) one(of ...string) string { return of[d.below(len(of))] }
 
-// pools has the sets of assignor lists that processes may offer. A simulation
-// uses one set, and all lists in a set have an assignor in common.
+// pools holds sets of assignor lists. Each simulation picks one set, and each
+// process offers one list from it. All lists in a set have an assignor in
+// common.
 var pools = [][][]string{
 	{nil}, {nil}, {nil}, {nil}, {{"range"}}, {{"sticky"}}, {{"cooperative-sticky", "range"}}, {{"cooperative-range"}}, {{"own-sticky"}},
 	{nil, {"cooperative-sticky", "range"}},
@@ -90,7 +91,8 @@ func (d *generator) spec() Spec {
 	return s
 }
 
-// says chooses a process's member metadata, and when it is sent.
+// says picks random settings for a process's JoinGroup metadata, and for when
+// the process rejoins after a change.
 func (d *generator) says(s *Spec) {
 	s.Pattern = d.pattern && (s.Instance == "" || !slices.Contains(s.Offers, protocol.StickyName)) && d.below(5) > 0
 	if d.below(3) == 0 {

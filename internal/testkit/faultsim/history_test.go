@@ -23,7 +23,8 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-// The same under the consumer protocol, whose histories take longer.
+// This is TestHistories for the consumer protocol. Its simulations are slower,
+// so it runs fewer.
 func TestConsumerHistories(t *testing.T) {
 	if *seed != 0 {
 		report(t, NewConsumerPlan(*seed), Faulty{})
@@ -34,7 +35,7 @@ func TestConsumerHistories(t *testing.T) {
 	}
 }
 
-// report runs a history once more and prints it.
+// report reruns a simulation, and prints its script and log.
 func report(t *testing.T, p *Plan, faulty Faulty) {
 	t.Helper()
 	w := p.Run(faulty, true)

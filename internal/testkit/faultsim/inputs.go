@@ -25,7 +25,8 @@ func (p *Process) subscribe(topics []string) {
 	p.step(membership.Subscribe{Topics: topics})
 }
 
-// match subscribes the process to those of its topics that exist.
+// match simulates a pattern subscription, by subscribing only to the process's
+// topics that exist.
 func (p *Process) match() {
 	var topics, gone []string
 	for _, t := range p.w.counts() {

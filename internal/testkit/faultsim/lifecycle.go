@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
-// some returns a living process, or nil.
+// some selects a running process by index. It returns nil if none is running.
 func (w *World) some(n int) *Process {
 	if alive := w.living(); len(alive) > 0 {
 		return alive[n%len(alive)]
@@ -16,7 +16,7 @@ func (w *World) some(n int) *Process {
 	return nil
 }
 
-// Leave has a process leave the group.
+// Leave makes a process leave the group.
 func (p *Process) Leave(farewell, promptly bool) {
 	p.w.note("%s is to leave", p.Name)
 	p.whenAwake(func() {
@@ -64,7 +64,8 @@ func (w *World) deployed(s Spec) {
 }
 
 // drains reports whether the last process with that name was killed while
-// draining. A static successor would inherit its empty assignment.
+// draining. If restarted as a static member, it would inherit the empty
+// assignment.
 func (w *World) drains(name string) bool {
 	p := w.lastOf(name)
 	return p != nil && p.draining && p.ended == nil

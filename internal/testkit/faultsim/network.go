@@ -42,8 +42,8 @@ type source struct {
 	knows []membership.TopicCount
 }
 
-// stray reports whether the request is late, or was meant for an incarnation of
-// the topic that has since been deleted.
+// stray reports whether the request's connection has broken, or the sender's
+// metadata has an outdated id for the topic.
 func (s source) stray(w *World, topic string) bool {
 	return s.late || slices.ContainsFunc(s.knows, func(t membership.TopicCount) bool { return t.Topic == topic && t.ID != w.topics[topic].id })
 }
@@ -75,7 +75,7 @@ func (w *World) send(p *Process, r membership.Request) {
 	if c == nil {
 		c = &conn{w: w, p: p, lane: r.Lane, node: int(r.Node)}
 		p.lanes[r.Lane] = c
-		c.up = w.now + w.delay() // to connect
+		c.up = w.now + w.delay() // connecting takes one extra network delay
 	}
 	if w.now < p.cutTo {
 		c.broken = true

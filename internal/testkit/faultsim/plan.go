@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// A Plan lists the [Script] commands of one simulation. Any of them can be
-// omitted.
+// A Plan lists the [Script] commands of one simulation. It stays runnable if
+// any command is removed.
 type Plan struct {
 	Seed     uint64
 	Strict   bool
-	Lies     bool   // members send false hints
+	Lies     bool   // members send false hand-over hints
 	Consumer string // see [Options.Consumer]
 	Setup    []string
 	Troubles []string

@@ -27,15 +27,15 @@ type Process struct {
 	draining       bool
 	capacity       int32
 	refused        bool          // the machine rejected the last input
-	leftAt         time.Duration // when it was told to leave, 0 if it was not
+	leftAt         time.Duration // when Leave was called, or 0
 	plans          int
-	topics         []string                   // its subscription
-	told           []strategy.TopicPartitions // partitions that the leader promised it in generation toldIn
+	topics         []string                   // the subscribed topics
+	told           []strategy.TopicPartitions // incoming partitions that the leader announced in generation toldIn
 	toldIn         int32
-	knows          []membership.TopicCount // its latest topic metadata
+	knows          []membership.TopicCount // the process's latest topic metadata
 	ended          *membership.End
-	paused         time.Duration // the time at which its pause ends
-	cutFrom, cutTo time.Duration // the period in which all its traffic is dropped
+	paused         time.Duration // when the process's pause ends
+	cutFrom, cutTo time.Duration // the period in which all of the process's traffic is dropped
 	lanes          [3]*conn
 	wakeAt         time.Duration
 	app            application

@@ -34,7 +34,7 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// play runs a script's commands and returns the script with what happened.
+// play runs a script's commands, and returns the script with the actual output.
 func play(text string, faulty Faulty) (string, []error) {
 	s := NewScript(faulty)
 	var out []string

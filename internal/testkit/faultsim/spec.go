@@ -16,24 +16,24 @@ import (
 type Spec struct {
 	Name, Instance string
 	Offers         []string      // assignor names; cooperative-sticky if empty
-	Topics         []string      // if empty, all topics created before it starts
-	Pattern        bool          // it subscribes only to those Topics that its metadata shows
-	Callback       time.Duration // how long its callbacks take; 1 ms if 0
+	Topics         []string      // if empty, all topics created before the process starts
+	Pattern        bool          // subscribe only to the Topics that appear in the process's metadata
+	Callback       time.Duration // how long each callback takes; defaults to 1 ms
 	Slow           map[membership.Kind]time.Duration
 	Seed           uint64
 	FailAssign     bool
-	Drain          bool          // it drains from the beginning
-	Plan           time.Duration // how long its assignor takes the first time
-	FailPlan       bool          // its assignor fails
+	Drain          bool          // the process drains from the start
+	Plan           time.Duration // how long the assignor's first run takes
+	FailPlan       bool          // the assignor returns an error
 	Looks          time.Duration // the time between metadata refreshes; 500 ms if 0
-	Garbage        bool          // its JoinGroup metadata is corrupt
-	HandOver       bool          // it takes part in hand-overs
+	Garbage        bool          // the JoinGroup metadata is corrupt
+	HandOver       bool          // the process takes part in hand-overs
 	Prepare        time.Duration // the longest duration of OnPrepare; 0 disables the callback
 	Rack           string
 	Capacity       int32
-	Gather         time.Duration // how long it collects metadata changes before rejoining
+	Gather         time.Duration // how long the process collects metadata changes before rejoining
 	First          time.Duration // how long a join waits for a metadata refresh
-	Denied         bool          // it may not describe the group
+	Denied         bool          // the process lacks the ACL to describe the group
 	Throttle       time.Duration // the throttle time in heartbeat and describe responses
 }
 
@@ -56,7 +56,7 @@ func (s *Spec) config() membership.Config {
 		Request:   2 * time.Second, Leave: leaveTimeout,
 		Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, Look: s.First}
 	cfg.Prepares = s.Prepare > 0
-	if s.Rack == "" { // conversion drops the checksum that detects a changed rack
+	if s.Rack == "" { // a member that allows conversion gets no checksum, so it could not detect a changed rack
 		cfg.Conversion = []protocol.Conversion{0, protocol.ConversionIfPlain, protocol.ConversionAllowed}[s.Seed%3]
 	}
 	if !slices.Contains(offers, protocol.StickyName) {

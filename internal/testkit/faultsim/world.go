@@ -13,11 +13,11 @@ import (
 // Options configures a [World].
 type Options struct {
 	Seed    uint64
-	Delay   time.Duration // the minimum message latency; 0: 1 ms
+	Delay   time.Duration // the minimum message latency; defaults to 1 ms
 	Jitter  time.Duration // the maximum extra latency
-	Brokers int           // 0: 3
+	Brokers int           // defaults to 3
 	Strict  bool          // no faults, so two members must never process one partition at once
-	Lies    bool          // members send false hints until the faults end
+	Lies    bool          // members send false hand-over hints until the faults end
 	Faulty  Faulty
 	Idle    bool // applications act only on script commands
 	Verbose bool // keep the log of everything but heartbeats
@@ -96,7 +96,7 @@ func NewWorld(opts Options) *World {
 	return w
 }
 
-// at schedules do for time t, or for now if t has passed.
+// at schedules a function for time t, or for now if t has passed.
 func (w *World) at(t time.Duration, do func()) { w.events.Push(max(t, w.now), do) }
 
 // maxSteps limits a simulation, to catch endless loops.

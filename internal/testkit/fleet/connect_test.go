@@ -85,7 +85,7 @@ func startWorker(t *testing.T, cluster *kafkatest.Cluster, settings ...string) w
 		}
 	}
 	cmd.Stderr = t.Output()
-	in, _ := cmd.StdinPipe() // these fail only after Start
+	in, _ := cmd.StdinPipe() // StdinPipe and StdoutPipe fail only after Start
 	out, _ := cmd.StdoutPipe()
 	check(t, cmd.Start())
 	t.Cleanup(func() {

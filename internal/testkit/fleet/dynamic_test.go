@@ -41,10 +41,10 @@ func TestKafkaDynamicConfigs(t *testing.T) {
 			broker.wantRejected(resource, config)
 		}
 	}
-	broker.wantRejected(perBroker, "node.id=7") // the jar tells brokers apart by it
+	broker.wantRejected(perBroker, "node.id=7") // the jar identifies a broker by its node.id
 	broker.apply(broker, perBroker, "log.cleaner.threads=2")
 
-	// A controller stores configs without asking an assignor.
+	// A controller stores configs without letting an assignor validate them.
 	broker.apply(controller, clusterDefault, "log.cleaner.backoff.ms=1001", command, "assignkit.unknown=1")
 	broker.apply(controller, perBroker, "log.retention.ms=1001", "assignkit.strategy=range", "node.id=7")
 	wantReport := func() {
@@ -154,8 +154,8 @@ func (a admin) wantRejected(resource, config string) {
 	}
 }
 
-// apply alters configs through a listener, and waits until this broker uses the
-// first of them.
+// apply alters configs through the given listener, and waits until this broker
+// uses the first config.
 func (a admin) apply(through admin, resource string, configs ...string) {
 	a.t.Helper()
 	check(a.t, through.alter(resource, false, configs...))
@@ -201,7 +201,7 @@ func (s script) variable(t *testing.T) string {
 	return "${file:" + file + ":path}"
 }
 
-// starts returns the arguments of each start.
+// starts returns the arguments of each run of the script.
 func (s script) starts(t *testing.T) []string {
 	t.Helper()
 	return strings.FieldsFunc(read(t, string(s)+".starts"), func(r rune) bool { return r == '\n' })

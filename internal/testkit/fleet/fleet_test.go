@@ -27,14 +27,17 @@ const (
 	// The deadlines are long, so that a healthy call meets them under load.
 	brokerDeadline = 900 * time.Millisecond
 	clientDeadline = 2 * time.Second
-	// slack is what a loaded machine may add to a commit. A hung process never
-	// responds, so a broker without a deadline would exceed any slack.
+	// slack is the extra commit latency allowed on a loaded machine. A hung
+	// assignctl never responds, so a broker that ignored its deadline would
+	// still fail the test.
 	slack = 2 * time.Second
-	// librdkafka gives a heartbeat up after one interval, and may then be fenced.
+	// librdkafka times a heartbeat out after one interval, and may then be
+	// fenced.
 	brokerInterval = brokerDeadline + slack
 )
 
-// A fleet is a broker with the jar, and the policy that all groups share.
+// A fleet holds a broker that has assignkit's jar, and the rules that all test
+// groups share.
 type fleet struct {
 	cluster              *kafkatest.Cluster
 	client               *kafkatest.Client
@@ -54,7 +57,7 @@ func TestKafkaFleet(t *testing.T) {
 		"assignkit.brokers":        kafkatest.OwnAddr,
 		"assignkit.timeout.ms":     strconv.FormatInt(brokerDeadline.Milliseconds(), 10),
 
-		"offsets.topic.num.partitions":          "1", // all groups wait for the same thread
+		"offsets.topic.num.partitions":          "1", // all groups share one coordinator thread
 		"group.consumer.heartbeat.interval.ms":  strconv.FormatInt(brokerInterval.Milliseconds(), 10),
 		"group.consumer.assignment.interval.ms": "0",
 	}})
@@ -109,7 +112,8 @@ func (f *fleet) testBroker(t *testing.T, p process) {
 	g.join(member{name: "java", tier: "gold", capacity: 5, run: runJava})
 	g.join(member{name: "librdkafka", tier: "gold", capacity: 1, rack: "vault", run: runLibrdkafka})
 
-	// The process has fetched topic names by now, and this one is new to it.
+	// Create a topic after the broker's assignctl process has fetched the topic
+	// names.
 	f.client.Create(t, "payments-eu", payments)
 	g.events = append(g.events, map[string]any{"create": map[string]int{"payments-eu": payments}})
 	g.awaitPrediction()
@@ -118,8 +122,8 @@ func (f *fleet) testBroker(t *testing.T, p process) {
 	g.survive(g.visit)
 }
 
-// survive lets a member join or leave during each fault. Reassign makes the
-// group's leader or the broker assign again.
+// survive injects each fault while a member joins or leaves, and checks that
+// the group recovers. Its argument makes the leader or the broker assign again.
 func (g *group) survive(reassign func()) {
 	var leave func()
 	for i, fault := range []string{killed, garbage, hung, twoOwners} {
@@ -148,7 +152,8 @@ func (g *group) survive(reassign func()) {
 	}
 }
 
-// visit joins and leaves a KIP-848 group with a topic that does not exist.
+// visit makes the broker reassign a KIP-848 group. A temporary member
+// subscribes to a nonexistent topic, and leaves again.
 func (g *group) visit() {
 	join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	join.Group, join.MemberID, join.RebalanceTimeoutMillis = g.name, "visitor", 1000
@@ -165,8 +170,9 @@ func (g *group) visit() {
 	}
 }
 
-// commitElsewhere commits for another group again and again, on a connection of
-// its own. The result stops that, and returns the longest time that one took.
+// commitElsewhere commits repeatedly for another group, on its own connection.
+// The returned function stops the commits, and returns the duration of the
+// slowest.
 func (g *group) commitElsewhere() (slowest func() time.Duration) {
 	conn := sarama.NewBroker(g.cluster.Addrs()[0])
 	check(g.t, conn.Open(kafkatest.ClientConfig()))

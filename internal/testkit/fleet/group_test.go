@@ -55,13 +55,13 @@ type group struct {
 	name     string
 	classic  bool
 	topics   []string
-	process  process           // of the Java member in a classic group, or else of the broker
+	process  process           // the assignctl of the Java member in a classic group, or else of the broker
 	assignor strategy.Assignor // for the Go members of a classic group
 	members  []member
-	events   []any // the scenario of a KIP-848 group so far
+	events   []any // a KIP-848 group's events so far, as input for "assignctl simulate"
 
 	leader atomic.Value                      // the leader's member id, as our consumer last saw it
-	ours   atomic.Pointer[consumer.Consumer] // the first of our consumers
+	ours   atomic.Pointer[consumer.Consumer] // the first assignkit consumer that was started
 
 	mu     sync.Mutex
 	owners owners
@@ -137,7 +137,8 @@ func (g *group) await(what string, done func() bool, retry func()) {
 	}
 }
 
-// join starts a member, and waits for the assignment that simulate predicts.
+// join starts a member, and waits for the assignment that "assignctl simulate"
+// predicts.
 func (g *group) join(m member) {
 	g.t.Helper()
 	if g.classic {
@@ -153,7 +154,8 @@ func (g *group) join(m member) {
 	g.awaitPrediction()
 }
 
-// joinClassic also accepts the assignments that follow from a missed round.
+// joinClassic implements join for a classic group. It also accepts the
+// assignments that can result if a member misses a rebalance.
 func (g *group) joinClassic(joiner member) {
 	g.t.Helper()
 	before := g.snapshot()
@@ -182,8 +184,8 @@ func (g *group) joinClassic(joiner member) {
 	}
 }
 
-// awaitPrediction simulates all events of a KIP-848 group, and waits until each
-// partition has the predicted owner and the broker calls the group stable.
+// awaitPrediction simulates all events of a KIP-848 group. It waits until each
+// partition has the predicted owner and the group is stable.
 func (g *group) awaitPrediction() {
 	g.t.Helper()
 	scenario := map[string]any{"topics": map[string]int32{"orders": orders}, "events": g.events}

@@ -29,10 +29,11 @@ const (
 	clientAssignor = "partition.assignment.strategy=io.github.assignkit.ClientAssignor"
 )
 
-// A javaGroup is a classic group whose Java members use one kafka-clients.
+// A javaGroup is a classic group whose Java members all use the same version of
+// kafka-clients.
 type javaGroup struct {
 	*group
-	clients string // the jar, or "" for the broker's version
+	clients string // path of the kafka-clients jar, or "" for the broker's version
 }
 
 func TestKafkaJavaClients(t *testing.T) {
@@ -74,7 +75,8 @@ func runTool(t *testing.T, name string, args ...string) {
 	}
 }
 
-// startJava starts a gold member. Properties override the usual ones.
+// startJava starts a Java member with the label tier=gold. The given properties
+// override the defaults.
 func (g javaGroup) startJava(name string, properties ...string) (kill func()) {
 	run := func(ctx context.Context, _ *group, m member) error {
 		cmd := g.cluster.Java("Member", slices.Concat(g.arguments(m), []string{
@@ -113,8 +115,9 @@ func (g javaGroup) testRestart() {
 	}, nil)
 }
 
-// testIdleRestart promotes a follower without partitions. The broker rebalances
-// for a follower only if its subscription differs from the last.
+// testIdleRestart restarts an idle static follower with a label that makes it
+// eligible for partitions. The broker rebalances for a follower only if its
+// subscription has changed.
 func (g javaGroup) testIdleRestart() {
 	g.topics = []string{"payments"}
 	g.startJava("leader")
@@ -126,7 +129,9 @@ func (g javaGroup) testIdleRestart() {
 	g.await("its share", func() bool { return len(g.snapshot().of("a")["payments"]) == payments/2 }, nil)
 }
 
-// testBesideRange has eager members, led by one of them and then by ours.
+// testBesideRange checks that Java members keep their partitions when
+// RangeAssignor makes them eager. It runs once with a Java leader, and once
+// with an assignkit consumer as leader.
 func (g javaGroup) testBesideRange() {
 	policy, err := rules.Open(g.policy, nil)
 	check(g.t, err)
@@ -162,7 +167,7 @@ func (g javaGroup) testConversion() {
 	for _, conversion := range []string{"refuse", "allow"} {
 		g.name += "-" + conversion
 		properties := []string{"assignkit.conversion=" + conversion}
-		if conversion == "allow" { // by default, only a static member blocks it
+		if conversion == "allow" { // by default, only a static member blocks conversion
 			properties = append(properties, "group.instance.id=a")
 		}
 		kill := g.startJava("a", properties...)
@@ -174,7 +179,7 @@ func (g javaGroup) testConversion() {
 	}
 }
 
-// A witness is a plugin that creates a file for each notification.
+// A witness is a plugin that creates a file for each OnAssignment call.
 type witness struct {
 	dir     process
 	version string
@@ -201,14 +206,15 @@ func (w witness) Assign(ctx context.Context, g *strategy.Group) (strategy.Assign
 	for _, m := range g.Members {
 		if strings.HasPrefix(m.ID, "java-") && w.version == "broken" {
 			return a, errors.New("broken")
-		} else if strings.HasPrefix(m.ID, "java-") { // not in the self-test
+		} else if strings.HasPrefix(m.ID, "java-") { // skip the members of the plugin's self-test
 			a.UserData[m.ID] = append([]byte("echo "), m.UserData...)
 		}
 	}
 	return a, err
 }
 
-// testPlugin replaces a failing plugin. Nothing but the jar starts a rebalance.
+// testPlugin replaces a failing plugin with a working one. The jar must then
+// start a rebalance by itself.
 func (g javaGroup) testPlugin() {
 	p := g.process
 	self, err := os.Executable()

@@ -25,12 +25,12 @@ import (
 
 const (
 	heartbeat = 200 * time.Millisecond
-	newcomer  = "newcomer" // joins and leaves during faults
+	newcomer  = "newcomer" // name of the member that joins and leaves during faults
 )
 
 // A member is one consumer. In a classic group it sends its tier and capacity.
-// In a KIP-848 group it sends only its name, as instance id, and its rack; tier
-// and capacity are then what the test expects the member table to say.
+// In a KIP-848 group it sends only its rack, and its name as the instance id.
+// The tier and capacity fields must then match testdata/members.yaml.
 type member struct {
 	name, tier string
 	capacity   int32
@@ -51,7 +51,7 @@ func runOurs(ctx context.Context, g *group, m member) error {
 	cfg := consumer.Config{
 		Brokers: g.cluster.Addrs(), Group: g.name, Topics: g.topics, Sarama: saramaConfig(m),
 		HeartbeatInterval: heartbeat, TopicInterval: heartbeat,
-		HandOver: consumer.HandOver{Off: m.name == newcomer}, // so that it leaves in one rebalance
+		HandOver: consumer.HandOver{Off: m.name == newcomer}, // the newcomer must leave in one rebalance
 		Logger:   slog.New(slog.NewTextHandler(g.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 		Callbacks: callbacks.Funcs{
 			OnAssign: func(_ context.Context, a *callbacks.Assignment) error { return report("assigned", a.Added) },
@@ -171,7 +171,8 @@ func runLibrdkafka(ctx context.Context, g *group, m member) error {
 	return g.runCommand(ctx, m, exec.Command(python, append([]string{"testdata/member.py"}, g.arguments(m)...)...))
 }
 
-// arguments are those that Member.java and member.py have in common.
+// arguments returns the command-line arguments that Member.java and member.py
+// share.
 func (g *group) arguments(m member) []string {
 	args := []string{
 		strings.Join(g.topics, ","), "bootstrap.servers=" + g.cluster.Addrs()[0], "group.id=" + g.name,
@@ -183,10 +184,11 @@ func (g *group) arguments(m member) []string {
 	return args
 }
 
-// runCommand records each line that a member prints, and then lets it go on.
+// runCommand runs a member process. It records each change that the process
+// prints, and acknowledges it with a newline.
 func (g *group) runCommand(ctx context.Context, m member, cmd *exec.Cmd) error {
 	cmd.Stderr, cmd.WaitDelay = g.t.Output(), time.Second
-	in, _ := cmd.StdinPipe() // these fail only after Start
+	in, _ := cmd.StdinPipe() // StdinPipe and StdoutPipe fail only after Start
 	out, _ := cmd.StdoutPipe()
 	if err := cmd.Start(); err != nil {
 		return err

@@ -19,7 +19,8 @@ import (
 	"github.com/assignkit/assignkit/strategies/sticky"
 )
 
-// TestMain lets links to the test binary act as assignctl, a plugin and the proxy.
+// TestMain makes the test binary act as assignctl, a plugin or the fault proxy
+// when it is run through a symlink of that name.
 func TestMain(m *testing.M) {
 	switch filepath.Base(os.Args[0]) {
 	case "assignctl":
@@ -34,12 +35,13 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// A process is the directory of a proxy, which a jar runs in place of
-// assignctl. The proxy passes messages to the real command and back, unless the
-// test has injected a fault. A fault outlasts restarts of the proxy.
+// A process is a directory that holds a fault proxy, which the jar runs in
+// place of assignctl. The proxy relays messages to and from the real command,
+// unless the test has injected a fault. The fault stays active if the proxy
+// restarts.
 type process string
 
-// The faults, each of which strikes in the middle of a call.
+// The proxy can inject these faults between a request and its response.
 const (
 	killed    = "killed"
 	hung      = "hung"
@@ -59,14 +61,14 @@ func newProcess(t *testing.T) process {
 
 func (p process) path(name string) string { return filepath.Join(string(p), name) }
 
-// inject sets the fault, or with "" removes it.
+// inject activates a fault. An empty string clears the fault.
 func (p process) inject(t *testing.T, fault string) {
 	t.Helper()
 	check(t, os.WriteFile(p.path("next"), []byte(fault), 0o600))
 	check(t, os.Rename(p.path("next"), p.path("fault")))
 }
 
-// struck reports whether a call has met the fault.
+// struck reports whether the fault has affected a request.
 func (p process) struck(fault string) bool {
 	_, err := os.Stat(p.path(fault))
 	return err == nil
@@ -75,7 +77,7 @@ func (p process) struck(fault string) bool {
 func (p process) relay() error {
 	cmd := exec.Command(p.path("assignctl"), os.Args[1:]...)
 	cmd.Stderr = os.Stderr
-	requests, _ := cmd.StdinPipe() // these fail only after Start
+	requests, _ := cmd.StdinPipe() // StdinPipe and StdoutPipe fail only after Start
 	responses, _ := cmd.StdoutPipe()
 	if err := cmd.Start(); err != nil {
 		return err
@@ -114,7 +116,8 @@ func (p process) relay() error {
 	}
 }
 
-// samePartition returns a response for as many members as the given one.
+// samePartition rewrites a response so that every member gets the same
+// partition.
 func samePartition(response []byte) []byte {
 	const null = -1
 	warning := max(0, int32(binary.BigEndian.Uint32(response[4:])))

@@ -16,10 +16,11 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// The brokers that the documentation names.
+// These are the oldest and newest Kafka versions that the documentation names.
 const oldestBroker, newestBroker = "4.0.0", "4.4.0"
 
-// rackPolicy assigns nothing without the racks of both replicas and leaders.
+// rackPolicy assigns partitions only if both replica racks and leader racks are
+// known.
 const rackPolicy = `name: gold
 eligible: >
   "rack-0" in partition.racks && partition.leader_rack == "rack-0" &&
@@ -27,8 +28,9 @@ eligible: >
 `
 
 var (
-	goldMember = member{name: "java", tier: "gold", capacity: 5, run: runOurs} // by the member table
-	// franz-go always names an assignor, and so decides the vote.
+	goldMember = member{name: "java", tier: "gold", capacity: 5, run: runOurs} // as in testdata/members.yaml
+	// franz-go always requests a server-side assignor by name, so it decides
+	// which assignor the group uses.
 	votingMember = member{name: "franz", capacity: 1, run: runFranz}
 )
 
@@ -67,7 +69,8 @@ func tutorialGroup(t *testing.T, p process, release string, changes map[string]s
 	return &group{fleet: f, t: t, name: "billing", topics: []string{"orders", "payments"}, process: p, owners: owners{}}
 }
 
-// expect runs a group command, and checks its exit code and output.
+// expect runs an "assignctl group" command, and checks its exit code and
+// output.
 func (g *group) expect(args string, code int, want string) {
 	g.t.Helper()
 	cmd := exec.CommandContext(g.t.Context(), g.process.path("assignctl"),
@@ -107,7 +110,8 @@ func testPlaceAndVote(t *testing.T) {
 	}
 }
 
-// testPlugin kills a plugin that starts more slowly than the broker's deadline.
+// testPlugin kills a plugin whose start-up takes longer than the broker's
+// assignment timeout.
 func testPlugin(t *testing.T) {
 	p := newProcess(t)
 	check(t, os.Symlink(p.path("assignctl"), p.path("plugin")))

@@ -50,7 +50,8 @@ func (g *group) outcomes(start owners) (ends []owners) {
 	return ends
 }
 
-// assign returns what a classic group's leader assigns in one round.
+// assign returns the assignment that a classic group's leader computes in one
+// round.
 func (g *group) assign(now owners) owners {
 	input := &strategy.Group{Topics: []strategy.Topic{
 		{Name: "orders", Partitions: orders}, {Name: "payments", Partitions: payments},
@@ -73,7 +74,8 @@ func (g *group) assign(now owners) owners {
 	return assigned
 }
 
-// The late owners were seen on a broker, after Sarama had missed a round.
+// The possible outcomes include an assignment that was observed on a real
+// broker, after a Sarama member had missed a rebalance.
 func TestOutcomes(t *testing.T) {
 	policy, err := rules.Open("testdata/policy.yaml", nil)
 	check(t, err)

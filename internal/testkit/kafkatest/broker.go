@@ -20,8 +20,8 @@ type broker struct {
 	dir                              string
 	port, controllerPort, securePort int
 	mutualPort                       int
-	// it runs another release or extra jars, so it must not write the class
-	// archive
+	// otherClasses is set if the broker runs another release or extra jars.
+	// Such a broker must not write the JVM's class archive.
 	otherClasses bool
 	keystore     string // "" without a secure listener
 	dump         string // where the JVM writes the class archive on exit, or ""
@@ -29,7 +29,7 @@ type broker struct {
 	cmd   *exec.Cmd
 	done  chan struct{} // closed when cmd has ended
 	ended time.Time     // the exit time; valid once done is closed
-	asked bool          // the test has stopped or killed it
+	asked bool          // the test has stopped or killed the broker on purpose
 }
 
 func (b *broker) path(name string) string { return filepath.Join(b.dir, name) }
@@ -133,7 +133,7 @@ func (b *broker) failure() string {
 func (b *broker) kill() {
 	if b.running() {
 		b.asked = true
-		_ = signal(b.cmd, syscall.SIGKILL) // it may have just exited
+		_ = signal(b.cmd, syscall.SIGKILL) // the process may have just exited
 		<-b.done
 	}
 }

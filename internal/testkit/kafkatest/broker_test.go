@@ -31,7 +31,7 @@ func program(t *testing.T, dir, script string) *broker {
 	return b
 }
 
-// A quiet test records the cluster's messages instead of printing them.
+// quiet is a testing.TB that records messages instead of printing them.
 type quiet struct {
 	testing.TB
 	errors, logs []string

@@ -16,9 +16,9 @@ func cache() (string, error) {
 	return dir, os.MkdirAll(dir, 0o755)
 }
 
-// fill creates dir atomically. produce gets an empty work directory, and
-// returns the directory in it to rename to dir. Several processes may call fill
-// at once.
+// fill creates dir atomically. The produce function gets an empty work
+// directory, and returns the subdirectory that becomes dir. Several processes
+// may call fill at once.
 func fill(dir string, produce func(work string) (string, error)) error {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return err

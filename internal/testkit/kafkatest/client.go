@@ -63,7 +63,7 @@ func (c *Cluster) Client() *Client {
 func (c *Client) Transactional(t testing.TB, id string) sarama.SyncProducer {
 	t.Helper()
 	// Look up a group first, to create __consumer_offsets. Without that topic,
-	// Sarama uses up its retries on any coordinator lookup.
+	// Sarama exhausts its retries on every coordinator lookup.
 	coordinator, err := c.Coordinator(id)
 	if err != nil {
 		t.Fatal(err)

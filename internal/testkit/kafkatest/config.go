@@ -75,7 +75,7 @@ func (c *Cluster) properties(b *broker) string {
 		"group.consumer.min.heartbeat.interval.ms":         "100", // see ConfigureGroup
 		"group.consumer.min.session.timeout.ms":            "1000",
 		"broker.heartbeat.interval.ms":                     "500",
-		"broker.session.timeout.ms":                        "4000", // a killed broker can restart after this
+		"broker.session.timeout.ms":                        "4000", // how long a killed broker must wait to restart
 		"controlled.shutdown.enable":                       "true",
 		"num.network.threads":                              "2",
 		"num.io.threads":                                   "4",

@@ -12,7 +12,8 @@ import (
 )
 
 // ConfigureGroup changes settings of a group, given as name=value. Call it
-// before creating the group's topic: brokers apply metadata in order.
+// before creating the group's topic. Brokers apply metadata in order, so the
+// settings are in effect once the topic exists.
 func (c *Client) ConfigureGroup(t testing.TB, group string, settings ...string) {
 	t.Helper()
 	const groupResource = 32
@@ -54,7 +55,7 @@ func (c *Client) DescribeGroup(ctx context.Context, group string) (*kmsg.Consume
 		err = sarama.KError(resp.Groups[0].ErrorCode)
 	}
 	if err != nil {
-		_ = c.RefreshCoordinator(group) // for the next call
+		_ = c.RefreshCoordinator(group) // the next call may need another coordinator
 		return nil, err
 	}
 	return &resp.Groups[0], nil

@@ -38,7 +38,7 @@ func read(t *testing.T, c sarama.Client, topic string, values ...string) {
 	}
 }
 
-// timed says how long something took.
+// timed runs fn and logs its duration.
 func timed(t *testing.T, what string, fn func()) {
 	t.Helper()
 	start := time.Now()
@@ -46,7 +46,8 @@ func timed(t *testing.T, what string, fn func()) {
 	t.Logf("%s: %v", what, time.Since(start).Round(time.Millisecond))
 }
 
-// What was produced is still there after an orderly end and after a crash, and Kafka's tools see it.
+// Produced records survive a graceful shutdown and a crash, and Kafka's tools
+// can read them.
 func TestOneBroker(t *testing.T) {
 	var c *kafkatest.Cluster
 	timed(t, "start", func() {
@@ -85,7 +86,8 @@ func TestOneBroker(t *testing.T) {
 	}
 }
 
-// One of three brokers is killed; the others go on, and it comes back.
+// The cluster keeps working after one of three brokers is killed, and the
+// killed broker can restart.
 func TestThreeBrokers(t *testing.T) {
 	var c *kafkatest.Cluster
 	timed(t, "start", func() { c = kafkatest.Start(t, kafkatest.Config{Brokers: 3}) })

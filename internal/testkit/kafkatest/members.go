@@ -34,7 +34,7 @@ func (c *Cluster) Sarama(t testing.TB, conf *sarama.Config, group string, topics
 	}
 	return member(t, func(ctx context.Context) {
 		for ctx.Err() == nil {
-			_ = g.Consume(ctx, topics, h) // a failure shows as a group that does not settle
+			_ = g.Consume(ctx, topics, h) // after an error, the test fails because the group never becomes stable
 		}
 		_ = g.Close()
 	})

@@ -11,8 +11,9 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// Start makes a member that rebalances quickly and logs nothing, and calls run on
-// a new goroutine. Call stop once: it stops the member and returns run's error.
+// Start creates a consumer that rebalances quickly and logs nothing, and passes
+// it to run on a new goroutine. The returned function stops the consumer and
+// returns run's error. Call that function only once.
 func Start(cfg consumer.Config, run func(*consumer.Consumer) error) (
 	c *consumer.Consumer, stop func() error, err error,
 ) {

@@ -29,9 +29,9 @@ func main() {
 	}
 }
 
-// dealer is the round-robin assignor under a plugin's name. It fails for topics
-// with certain names. Close blocks forever if the plugin is named "slow", and
-// Assign does if it is named "stuck".
+// dealer is a round-robin assignor with a configurable name. It fails for
+// topics with certain names. If its name is "slow", Close blocks forever. If
+// its name is "stuck", Assign blocks forever.
 type dealer struct{ name string }
 
 var _ io.Closer = dealer{}

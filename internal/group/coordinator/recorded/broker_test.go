@@ -18,29 +18,30 @@ import (
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 )
 
-// generous is how long anything is waited for that has to happen.
+// generous is the timeout for any event that is expected to happen.
 const generous = 2 * time.Minute
 
-// A broker is a real one, asked on behalf of the members of one group.
+// A broker sends the requests of one group's members to a real Kafka broker.
 type broker struct {
 	addr, group string
-	// probes are how many questions about the group the broker has to answer, one after another, before a request that it has not
-	// answered is taken to wait: it does not depend on how fast the machine is.
+	// probes is the number of DescribeGroups round trips after which a request
+	// without a response counts as blocked. Unlike a timeout, a count does not
+	// depend on the machine's speed.
 	probes int
-	reboot func() // kills the broker and starts it again; nil where others use it
+	reboot func() // kills and restarts the broker; nil if other scripts share the broker
 
 	began   time.Time
-	asking  net.Conn // for questions of the recorder
+	asking  net.Conn // connection for the test's own requests, such as DescribeGroups
 	running sync.WaitGroup
 
 	mu      sync.Mutex
-	idle    map[string][]net.Conn // by member
+	idle    map[string][]net.Conn // idle connections, by member name
 	busy    map[uint64]flight
-	answers map[uint64]answer // not returned yet
+	answers map[uint64]answer // responses that the settle method has not returned yet
 	failed  error
 }
 
-// A flight is a request that is not answered, and the connection that it went by.
+// A flight holds the sender and the connection of an in-flight request.
 type flight struct {
 	who  string
 	conn net.Conn
@@ -58,7 +59,7 @@ func (b *broker) close() {
 	defer b.mu.Unlock()
 	for _, conns := range b.idle {
 		for _, c := range conns {
-			_ = c.Close() // nothing is on its way
+			_ = c.Close() // no request is in flight
 		}
 	}
 	b.idle = map[string][]net.Conn{}
@@ -68,13 +69,13 @@ func (b *broker) close() {
 	}
 }
 
-// hangUp ends what some requests wait for.
+// hangUp closes the connections of the selected in-flight requests.
 func (b *broker) hangUp(which func(flight) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for id, f := range b.busy {
 		if which(f) {
-			_ = f.conn.Close() // which is the point
+			_ = f.conn.Close()
 			delete(b.busy, id)
 		}
 	}
@@ -94,11 +95,11 @@ func (b *broker) send(id uint64, who string, r request) error {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if _, ok := b.busy[id]; !ok {
-			return // hung up
+			return // hangUp has closed the connection
 		}
 		delete(b.busy, id)
 		if err != nil {
-			_ = conn.Close() // it is of no use any more
+			_ = conn.Close() // the connection is unusable after an error
 			b.failed = fmt.Errorf("%s: %w", who, err)
 			return
 		}
@@ -109,7 +110,8 @@ func (b *broker) send(id uint64, who string, r request) error {
 	return nil
 }
 
-// patiently sends a request until the coordinator is there to answer it.
+// patiently sends a request, and retries it while the coordinator is
+// unavailable.
 func patiently(conn net.Conn, q kmsg.Request) (answer, error) {
 	for end := time.Now().Add(generous); ; time.Sleep(50 * time.Millisecond) {
 		resp, err := exchange(conn, q)
@@ -122,7 +124,8 @@ func patiently(conn net.Conn, q kmsg.Request) (answer, error) {
 	}
 }
 
-// connection returns one of a member on which nothing waits.
+// connection returns an idle connection of the named member, or opens a new
+// one.
 func (b *broker) connection(who string) (net.Conn, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -135,7 +138,7 @@ func (b *broker) connection(who string) (net.Conn, error) {
 	return d.DialContext(context.Background(), "tcp", b.addr)
 }
 
-// ask asks something for the recorder itself.
+// ask sends one of the test's own requests, which belong to no member.
 func (b *broker) ask(q kmsg.Request) (kmsg.Response, error) {
 	if b.asking == nil {
 		var d net.Dialer
@@ -148,7 +151,8 @@ func (b *broker) ask(q kmsg.Request) (kmsg.Response, error) {
 	return exchange(b.asking, q)
 }
 
-// settle waits until all is answered, or the coordinator has had the time to.
+// settle collects responses until each request has completed or counts as
+// blocked.
 func (b *broker) settle() ([]answer, error) {
 	var out []answer
 	for calm := 0; calm < b.probes; calm++ {
@@ -171,7 +175,8 @@ func (b *broker) settle() ([]answer, error) {
 	return out, nil
 }
 
-// describe asks how the group is. The answer goes the way of all requests to the group's coordinator.
+// describe sends DescribeGroups, which the coordinator queues like the members'
+// requests.
 func (b *broker) describe() (g kmsg.DescribeGroupsResponseGroup, err error) {
 	q := kmsg.NewDescribeGroupsRequest()
 	q.Version, q.Groups = 5, []string{b.group}
@@ -218,7 +223,8 @@ func (b *broker) at(d time.Duration) error {
 
 func (b *broker) disconnect(who string) { b.hangUp(func(f flight) bool { return f.who == who }) }
 
-// states are brokers' names of them. A group that is not there is empty.
+// states maps Kafka's group state names to the model's states. A group that
+// does not exist counts as empty.
 var states = map[string]coordinator.State{
 	"Dead":                coordinator.Empty,
 	"Empty":               coordinator.Empty,
@@ -239,7 +245,8 @@ func (b *broker) state() (string, error) {
 	return describeState(s.String(), g.Protocol, len(g.Members)), nil
 }
 
-// remove deletes the group. What the broker answers is seen by the state.
+// remove sends DeleteGroups. It ignores the error code, because scripts check
+// the group's state instead.
 func (b *broker) remove() error {
 	q := kmsg.NewDeleteGroupsRequest()
 	q.Version, q.Groups = 2, []string{b.group}
@@ -256,10 +263,12 @@ func (b *broker) restart() error {
 	return b.ready()
 }
 
-// groups are so many that each partition of the coordinator's topic has some of them.
+// groups is a number of group names that is large enough to cover every
+// partition of __consumer_offsets.
 const groups = 64
 
-// ready waits until the broker coordinates groups, of whatever name.
+// ready waits until the coordinator has loaded all partitions of
+// __consumer_offsets.
 func (b *broker) ready() error {
 	q := kmsg.NewDescribeGroupsRequest()
 	q.Version, q.Groups = 5, []string{b.group}
@@ -280,7 +289,7 @@ func (b *broker) ready() error {
 	})
 }
 
-// ignore returns nil for an error that is one of some.
+// ignore returns nil if err matches any of the given errors, and otherwise err.
 func ignore(err error, some ...error) error {
 	for _, e := range some {
 		if errors.Is(err, e) {

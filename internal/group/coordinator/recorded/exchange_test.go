@@ -19,7 +19,8 @@ import (
 
 var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID("c"))
 
-// exchange sends a request and reads the answer. One goroutine at a time does on a connection.
+// exchange sends a request and reads its response. Calls on one connection must
+// not overlap.
 func exchange(conn net.Conn, r kmsg.Request) (kmsg.Response, error) {
 	if _, err := conn.Write(formatter.AppendRequest(nil, r, 1)); err != nil {
 		return nil, err
@@ -33,7 +34,7 @@ func exchange(conn net.Conn, r kmsg.Request) (kmsg.Response, error) {
 		return nil, err
 	}
 	reader := kbin.Reader{Src: data}
-	reader.Int32() // the number that was sent
+	reader.Int32() // the correlation id
 	resp := r.ResponseKind()
 	if resp.IsFlexible() {
 		for range reader.Uvarint() {
@@ -47,7 +48,8 @@ func exchange(conn net.Conn, r kmsg.Request) (kmsg.Response, error) {
 	return resp, resp.ReadFrom(reader.Src)
 }
 
-// encode makes the message of a request, of the version that this module's consumer speaks.
+// encode converts a request to a kmsg request, in a version that package
+// consumer also uses.
 func encode(r request) kmsg.Request {
 	switch body := r.body.(type) {
 	case wire.Join:
@@ -103,7 +105,7 @@ func encodeJoin(body *wire.Join, r request) kmsg.Request {
 	return &q
 }
 
-// decode reads an answer.
+// decode converts a kmsg response to the types of package wire.
 func decode(q kmsg.Request, resp kmsg.Response) answer {
 	switch r := resp.(type) {
 	case *kmsg.JoinGroupResponse:
@@ -131,7 +133,7 @@ func decode(q kmsg.Request, resp kmsg.Response) answer {
 		return answer{body: a, beyond: strings.Join(beyond, ", ")}
 	case *kmsg.OffsetCommitResponse:
 		var body wire.CommitReply
-		for _, o := range q.(*kmsg.OffsetCommitRequest).Topics[0].Partitions { // in the order asked
+		for _, o := range q.(*kmsg.OffsetCommitRequest).Topics[0].Partitions { // keep the request's order
 			for _, p := range r.Topics[0].Partitions {
 				if p.Partition == o.Partition {
 					body.Codes = append(body.Codes, wire.Code(p.ErrorCode))
@@ -160,7 +162,8 @@ func decodeFetch(r *kmsg.OffsetFetchResponse) wire.FetchReply {
 	return body
 }
 
-// again says whether an answer only asks for patience, as while the coordinator starts.
+// again reports whether the request must be retried because the coordinator is
+// not ready.
 func (a *answer) again() bool {
 	c := wire.None
 	switch r := a.body.(type) {

@@ -12,13 +12,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// topic is what lessons commit to and subscribe to, of this many partitions.
+// All scripts subscribe and commit to this one topic.
 const (
 	topic      = "t"
 	partitions = 4
 )
 
-// A member is who sends requests, with what it was told and what it said last.
+// A member is a scripted group member. It holds the identity that it last
+// received, and the settings of its last join.
 type member struct {
 	name               string
 	id, instance       string
@@ -28,19 +29,20 @@ type member struct {
 	says               string
 }
 
-// A request is one of the protocol's, and what only a broker understands of it.
+// A request is a group request, plus settings that apply only to a real broker.
 type request struct {
 	body    wire.Request
-	kind    string // of the protocol, of a join
-	version int16  // 0 is the one that this module's consumer speaks
+	kind    string // the protocol type of a JoinGroup request
+	version int16  // the JoinGroup version; 0 selects the default
 }
 
-// arguments are KEY=VALUE and others, as they stand in a command.
+// arguments holds a script command's arguments, both KEY=VALUE and positional.
 type arguments struct {
 	list []string
 }
 
-// take returns the value of a key, if it is there.
+// take removes a KEY=VALUE argument and returns its value. It reports whether
+// it found the key.
 func (a *arguments) take(key string) (value string, ok bool) {
 	for i, arg := range a.list {
 		if k, v, cut := strings.Cut(arg, "="); cut && k == key {
@@ -51,7 +53,7 @@ func (a *arguments) take(key string) (value string, ok bool) {
 	return "", false
 }
 
-// none is how lessons write an empty text.
+// none converts "-", the scripts' notation for an empty string, to "".
 func none(s string) string {
 	if s == "-" {
 		return ""
@@ -59,7 +61,7 @@ func none(s string) string {
 	return s
 }
 
-// request makes what a command says of a member's request.
+// request builds a member's request from a script command.
 func (p *player) request(m *member, verb string, args []string) (request, error) {
 	a := &arguments{list: args}
 	id, instance, generation, group := m.id, m.instance, m.generation, p.group
@@ -108,7 +110,7 @@ func (p *player) request(m *member, verb string, args []string) (request, error)
 	return request{}, errUsage
 }
 
-// rest is an error if there is anything left.
+// rest returns an error if any argument is unused.
 func (a *arguments) rest() error {
 	if len(a.list) > 0 {
 		return fmt.Errorf("%w: %s", errUsage, strings.Join(a.list, " "))
@@ -116,7 +118,7 @@ func (a *arguments) rest() error {
 	return nil
 }
 
-// join takes over what a join says.
+// join applies the arguments of a join command to the member and the request.
 func (p *player) join(m *member, a *arguments) (r request, err error) {
 	r.kind = "consumer"
 	if s, ok := a.take("session"); ok {
@@ -151,7 +153,9 @@ func (p *player) join(m *member, a *arguments) (r request, err error) {
 	return r, a.rest()
 }
 
-// subscriptions are what a member says to each assignor: which topic it reads, as brokers read that too, and the rest as user data.
+// subscriptions returns the member's JoinGroup metadata for each assignor. The
+// metadata is a valid subscription, because brokers parse it. The script's
+// "says" argument becomes the user data.
 func (m *member) subscriptions() []wire.Offer {
 	s := protocol.Subscription{Version: protocol.Newest, Topics: []string{topic}, Generation: strategy.NoGeneration}
 	if m.says != "" {
@@ -159,7 +163,7 @@ func (m *member) subscriptions() []wire.Offer {
 	}
 	metadata, err := s.AppendBinary(nil)
 	if err != nil {
-		panic(err) // a lesson's word is short
+		panic(err) // script arguments are too short to exceed a size limit
 	}
 	var offers []wire.Offer
 	for _, name := range m.offers {
@@ -168,7 +172,7 @@ func (m *member) subscriptions() []wire.Offer {
 	return offers
 }
 
-// plan reads who gets what.
+// plan parses the MEMBER=PARTITIONS arguments of a sync command.
 func (p *player) plan(a *arguments) (plan []protocol.MemberAssignment, err error) {
 	for _, arg := range a.list {
 		who, what, ok := strings.Cut(arg, "=")

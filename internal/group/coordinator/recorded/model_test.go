@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 )
 
-// A model is a machine with its log, in virtual time.
+// A model runs a [coordinator.Machine] in virtual time, and stores its log.
 type model struct {
 	group   string
 	cfg     coordinator.Config
@@ -21,7 +21,7 @@ type model struct {
 	epoch   int
 	now     coordinator.Time
 	wake    coordinator.Time
-	answers []answer // not returned yet
+	answers []answer // responses that the settle method has not returned yet
 	done    map[uint64]bool
 }
 
@@ -81,7 +81,7 @@ func (m *model) gone(id string) error {
 	return m.until(func() bool { return !slices.Contains(strings.Fields(m.m.Describe()), id) })
 }
 
-// until lets time pass until something is so.
+// until advances virtual time until the condition is true.
 func (m *model) until(yes func() bool) error {
 	for end := m.now + 24*time.Hour; !yes(); {
 		if m.wake > end {
@@ -110,7 +110,8 @@ func (m *model) state() (string, error) {
 	return describeState(s.String(), m.m.Protocol(m.group), n), nil
 }
 
-// describeState tells the protocol of a stable group only, as brokers do.
+// describeState formats a group's state. Like a broker, it includes the
+// protocol only if the group is stable.
 func describeState(state, protocol string, members int) string {
 	if state == coordinator.Stable.String() {
 		state += " protocol=" + protocol

@@ -11,36 +11,38 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// A world is where a lesson is played: on a broker, or on the model of one.
+// A world is the coordinator that a script runs against: a real broker or the
+// model.
 type world interface {
-	// send begins a request of a member.
+	// send sends a member's request without waiting for the response.
 	send(id uint64, who string, r request) error
-	// settle returns what has been answered and was not returned before, once no more is to be expected of what was sent.
+	// settle waits until each request has completed or is blocked. It returns
+	// the responses received since the last call.
 	settle() ([]answer, error)
-	// await lets time pass until a request is answered.
+	// await waits for the response to a request.
 	await(id uint64) error
-	// gone lets time pass until no member has that id.
+	// gone waits until the member is no longer in the group.
 	gone(memberID string) error
-	// at lets time pass until so long after the lesson began.
+	// at waits until d has passed since the script began.
 	at(d time.Duration) error
-	// disconnect ends what a member waits for.
+	// disconnect closes the connections of a member's in-flight requests.
 	disconnect(who string)
 	// state describes the group.
 	state() (string, error)
 	// remove deletes the group, if that is allowed.
 	remove() error
-	// restart ends the coordinator without a word and starts its successor.
+	// restart crashes the coordinator and starts it again.
 	restart() error
 }
 
-// An answer is one to a request.
+// An answer is a response, with the id of its request.
 type answer struct {
 	id     uint64
 	body   wire.Reply
-	beyond string // what only a broker says
+	beyond string // response details that only a real broker provides
 }
 
-// A sent request is one that may wait for its answer.
+// sent describes a request whose response has not arrived yet.
 type sent struct {
 	id    uint64
 	who   *member
@@ -48,22 +50,23 @@ type sent struct {
 	body  wire.Request
 }
 
-// A player plays one lesson.
+// A player runs one script.
 type player struct {
 	w       world
 	group   string
 	members []*member
-	names   map[string]string // of member ids
+	names   map[string]string // maps member ids to their names in the script
 	waiting []sent
 	last    uint64
-	beyond  bool // whether to tell what only a broker says
+	beyond  bool // print the response details that only a real broker provides
 	out     []string
 }
 
 var errUsage = errors.New("no such command, or not so")
 
-// play plays the commands of a lesson and returns the lesson with what came of them. Unless the world is a broker, blocks beyond the
-// model stay as they are.
+// play runs a script's commands, and returns the script with the actual
+// results. Blocks with a "beyond" command need a real broker. When play runs
+// against the model, it copies those blocks unchanged.
 func play(group, text string, w world, broker bool) (string, error) {
 	p := &player{w: w, group: group, names: map[string]string{}}
 	var out []string
@@ -100,7 +103,7 @@ func isBeyond(commands string) bool {
 	return false
 }
 
-// do carries a command out.
+// do executes one script command.
 func (p *player) do(line string) error {
 	f := strings.Fields(line)
 	switch {
@@ -165,7 +168,7 @@ func (p *player) onMember(m *member, verb string, args []string) error {
 	return p.ask(m, verb, args)
 }
 
-// ask sends a request and notes what comes of it.
+// ask sends a request and records the resulting responses.
 func (p *player) ask(m *member, verb string, args []string) error {
 	r, err := p.request(m, verb, args)
 	if err != nil {
@@ -183,7 +186,8 @@ func (p *player) ask(m *member, verb string, args []string) error {
 	return p.settle(p.last)
 }
 
-// settle notes the answers that have come, in the order of their requests, and whether the request with this id waits.
+// settle records the new responses in request order. It also records whether
+// the request with this id is blocked.
 func (p *player) settle(id uint64) error {
 	answers, err := p.w.settle()
 	if err != nil {
@@ -194,14 +198,14 @@ func (p *player) settle(id uint64) error {
 	for _, a := range answers {
 		i := slices.IndexFunc(p.waiting, func(s sent) bool { return s.id == a.id })
 		if i < 0 {
-			continue // its connection is lost
+			continue // the request's connection was closed
 		}
 		s := p.waiting[i]
 		p.waiting = slices.Delete(p.waiting, i, i+1)
 		p.learn(&s, a.body)
 		notes = append(notes, func() { p.note("%s: %s", s.label, p.describe(&s, a)) })
 	}
-	for _, n := range notes { // once all names are known
+	for _, n := range notes { // format the responses only after all new member ids have names
 		n()
 	}
 	for _, s := range p.waiting {
@@ -212,7 +216,7 @@ func (p *player) settle(id uint64) error {
 	return nil
 }
 
-// lose forgets what a member waits for, or all do.
+// lose drops the in-flight requests of m, or of all members if m is nil.
 func (p *player) lose(m *member) {
 	p.waiting = slices.DeleteFunc(p.waiting, func(s sent) bool {
 		if m == nil || s.who == m {
@@ -223,7 +227,8 @@ func (p *player) lose(m *member) {
 	})
 }
 
-// gather has members enter one after another, and divides the partitions among them.
+// gather makes the members join one after another, and assigns one partition to
+// each.
 func (p *player) gather(names []string) error {
 	var plan []string
 	for i, name := range names {
@@ -252,7 +257,7 @@ func (p *player) note(format string, args ...any) {
 	p.out = append(p.out, fmt.Sprintf(format, args...))
 }
 
-// member returns the one of that name, who may be new.
+// member returns the named member, and creates it if necessary.
 func (p *player) member(name string) *member {
 	for _, m := range p.members {
 		if m.name == name {
@@ -264,7 +269,8 @@ func (p *player) member(name string) *member {
 	return m
 }
 
-// id returns the member id of that name, or the name if it is none.
+// id returns the member id for a name in the script. An unknown name is used as
+// a literal id.
 func (p *player) id(name string) string {
 	for id, n := range p.names {
 		if n == name {

@@ -20,16 +20,18 @@ import (
 
 var update = flag.Bool("update", false, "rewrite what the lessons in testdata say that a broker answers")
 
-// How many probes make a silence. What looks otherwise than before is recorded once more, with the patience of the second.
+// These are values for broker.probes. If a script's results differ from the
+// recording, the script runs again with moreProbes.
 const (
 	probes     = 20
 	moreProbes = 100
 )
 
-// atOnce bounds the lessons that are recorded at a time: most of them wait most of the time.
+// atOnce limits how many scripts run concurrently. Scripts spend most of their
+// time waiting.
 const atOnce = 12
 
-// A broker answers as it did when the lessons were recorded.
+// A real broker's responses still match the recordings in testdata.
 func TestKafka(t *testing.T) {
 	byBroker := map[string][]lesson{}
 	for _, l := range lessons(t) {
@@ -47,7 +49,8 @@ func TestKafka(t *testing.T) {
 	}
 }
 
-// record records lessons on a broker with the properties that they share: at the same time, but for those that do not leave it alone.
+// record runs scripts that have the same broker properties on one broker. They
+// run concurrently, except for scripts that restart the broker.
 func record(t *testing.T, list []lesson) {
 	c := kafkatest.Start(t, kafkatest.Config{Properties: list[0].properties})
 	addr := c.Addrs()[0]
@@ -95,7 +98,8 @@ func compare(t *testing.T, l lesson, got string) {
 	}
 }
 
-// recordLesson plays a lesson, once more if its answers are not those that are known.
+// recordLesson runs a script on a broker. It retries once if the results differ
+// from the recording.
 func recordLesson(l lesson, addr string, reboot func()) (string, error) {
 	for i, n := range []int{probes, moreProbes} {
 		b := newBroker(addr, fmt.Sprintf("%s-%d", l.name, i), n)
@@ -112,7 +116,7 @@ func recordLesson(l lesson, addr string, reboot func()) (string, error) {
 	return "", nil
 }
 
-// prepare creates the topic, and the one in which the coordinator keeps its groups.
+// prepare creates the test topic and __consumer_offsets.
 func prepare(t *testing.T, addr string) {
 	t.Helper()
 	b := newBroker(addr, "prepare", probes)

@@ -7,10 +7,10 @@ import (
 	"testing"
 )
 
-// A lesson is a file of testdata.
+// A lesson is one script file in testdata.
 type lesson struct {
 	name, file, text string
-	properties       map[string]string // of the broker
+	properties       map[string]string // broker properties
 }
 
 func lessons(t *testing.T) (list []lesson) {
@@ -37,7 +37,7 @@ func lessons(t *testing.T) (list []lesson) {
 	return list
 }
 
-// The model answers as the broker did.
+// The model's responses match the recorded responses of a real broker.
 func TestModel(t *testing.T) {
 	for _, l := range lessons(t) {
 		t.Run(l.name, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestModel(t *testing.T) {
 	}
 }
 
-// diff shows lines that differ, each in place.
+// diff returns a line-by-line diff that includes the unchanged lines.
 func diff(want, got string) string {
 	var out []string
 	a, b := strings.Split(want, "\n"), strings.Split(got, "\n")
@@ -80,7 +80,7 @@ func diff(want, got string) string {
 func contains(block []string, line string) bool {
 	for _, s := range block {
 		if s == "" {
-			return line == "" // no further than the end of the block
+			return line == "" // a blank line ends the block, so stop searching
 		}
 		if s == line {
 			return true

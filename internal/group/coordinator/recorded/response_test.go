@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// learn takes over who a member is told to be.
+// learn stores the member id and generation from a JoinGroup response.
 func (p *player) learn(s *sent, body wire.Reply) {
 	r, ok := body.(wire.JoinReply)
 	if !ok || r.Code != wire.None && r.Code != wire.MemberIDRequired {
@@ -31,7 +31,7 @@ func (p *player) learn(s *sent, body wire.Reply) {
 	}
 }
 
-// describe renders an answer.
+// describe formats a response for the script's output.
 func (p *player) describe(s *sent, a answer) string {
 	var text string
 	switch r := a.body.(type) {
@@ -65,7 +65,8 @@ func (p *player) describe(s *sent, a answer) string {
 	return text
 }
 
-// describeJoin leaves out whom the answer is to where that is who has asked.
+// describeJoin formats a JoinGroup response. It omits the member id if the
+// request had the same id.
 func (p *player) describeJoin(s *sent, r *wire.JoinReply) string {
 	text := code(r.Code)
 	if r.Code != wire.None && r.Code != wire.MemberIDRequired {
@@ -98,7 +99,7 @@ func (p *player) describeJoin(s *sent, r *wire.JoinReply) string {
 	return text
 }
 
-// name returns how the lesson calls a member id.
+// name returns the script's name for a member id.
 func (p *player) name(id string) string {
 	if id == "" {
 		return "-"
@@ -107,7 +108,7 @@ func (p *player) name(id string) string {
 		return name
 	}
 	if slices.ContainsFunc(p.members, func(m *member) bool { return m.name == id }) || !strings.Contains(id, "-") {
-		return id // one that a lesson made up
+		return id // a literal id from the script
 	}
 	return "someone"
 }

@@ -1,6 +1,6 @@
-// Command launcher replaces itself with testplugin, and keeps its arguments.
-// Tests install it as the plugin, because a host copies and hashes a plugin at
-// each start, and testplugin is more than ten times as large.
+// Command launcher execs testplugin with the same arguments. Tests install the
+// launcher as the plugin, because plugins are copied and hashed at each start.
+// The testplugin binary is more than ten times as large.
 package main
 
 import (
@@ -11,7 +11,8 @@ import (
 // target is the path of testplugin. The linker sets it.
 var target string
 
-// init runs on the main thread, the only one that has the parent-death signal.
+// The exec happens in init, which runs on the main thread. Only that thread has
+// the parent-death signal set.
 func init() { panic(syscall.Exec(target, os.Args, os.Environ())) }
 
 func main() {}

@@ -9,12 +9,14 @@ import javax.management.ObjectName;
 import org.apache.kafka.common.config.ConfigException;
 
 /**
- * The values that system properties allow for assignkit.* properties.
+ * Restricts assignkit.* properties to values that are listed in system
+ * properties.
  *
- * <p>In a Kafka Connect worker, a connector's configuration reaches consumers
- * as overrides or through the connector's own code. An assignor cannot tell
- * those values from the worker's, but no connector configuration sets a system
- * property. The allowlist applies in a worker, and wherever it has an entry.
+ * <p>In a Kafka Connect worker, a connector can configure consumers through
+ * overrides or its own code. An assignor cannot distinguish those values from
+ * the worker's. A connector's configuration cannot set system properties, so
+ * they can be trusted. The allowlist applies in every Connect worker, and in
+ * any other JVM that defines an entry.
  */
 final class Allowlist {
     private static final String PREFIX = "assignkit.allowed.";
@@ -32,7 +34,8 @@ final class Allowlist {
         boolean allowed = entries().filter(key -> key.matches(Pattern.quote(PREFIX + name) + "(\\.\\d+)?"))
                 .map(System::getProperty).anyMatch(String.valueOf(value).trim()::equals);
         if (!allowed) {
-            // A config provider may have put a secret into the value.
+            // Do not print the value, as a config provider may have put a
+            // secret into it.
             throw new ConfigException("This JVM does not allow the value of assignkit." + name + ", which a Kafka "
                     + "Connect connector could have chosen. If you trust the value, start the JVM with -D" + PREFIX
                     + name + "=VALUE, for example through KAFKA_OPTS");
@@ -48,9 +51,10 @@ final class Allowlist {
     }
 
     /**
-     * Looks for a worker's MBeans. It registers one before it runs a connector,
-     * whatever its metric reporters are. The class path is no evidence: Kafka's
-     * console consumer has Connect's classes too.
+     * Detects a Connect worker by its MBeans. A worker registers an MBean
+     * before it runs a connector, whatever its metric reporters are. Checking
+     * the class path would not work, because Kafka's console consumer has
+     * Connect's classes too.
      */
     private static boolean inConnectWorker() {
         try {

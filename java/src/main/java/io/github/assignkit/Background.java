@@ -8,7 +8,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongConsumer;
 import org.slf4j.LoggerFactory;
 
-/** Logs on a thread of its own, so that a slow appender cannot break a deadline. */
+/** Logs on a separate thread, so that a slow appender cannot make an assignment miss its deadline. */
 final class Background {
     private static final Background SHARED = new Background(1000, count -> LoggerFactory.getLogger(Background.class)
             .warn("Dropped {} log messages, because the appender did not keep up", count));
@@ -17,7 +17,7 @@ final class Background {
     private final LongConsumer report;
     private final Executor executor;
 
-    /** Keeps the newest statements, up to the limit, and reports how many others it dropped. */
+    /** Creates a log queue that drops its oldest entry when full, and reports the number of dropped entries. */
     Background(int limit, LongConsumer report) {
         this.report = report;
         executor = new ThreadPoolExecutor(0, 1, 1, TimeUnit.MINUTES, new ArrayBlockingQueue<>(limit),

@@ -3,8 +3,9 @@ package io.github.assignkit;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A circuit breaker. It opens after three failures in a row or one missed
- * deadline, for 2 seconds. Each further failure doubles the pause, up to 32.
+ * A circuit breaker. It opens for 2 seconds after three failures in a row or
+ * one missed deadline. Each further failure doubles that time, up to 32
+ * seconds.
  */
 final class Breaker {
     private static final int THRESHOLD = 3;
@@ -33,7 +34,7 @@ final class Breaker {
         fail(reason);
     }
 
-    /** Returns why the process must not be asked now, or null. */
+    /** Returns the reason why the breaker is open, or null if requests are allowed. */
     synchronized String refusal() {
         long left = pauseLeft();
         return left <= 0 ? null

@@ -26,9 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An assignor for the broker that asks an assignctl process. Name it in {@code
- * group.consumer.assignors} and set {@code assignkit.strategy}. It is safe for
- * use by several coordinator threads.
+ * A broker-side assignor that delegates to an assignctl process. Name it in
+ * {@code group.consumer.assignors} and set {@code assignkit.strategy}. It is
+ * safe for use by several coordinator threads.
  */
 public final class BrokerAssignor implements ConsumerGroupPartitionAssignor, Configurable {
     private static final Logger LOG = LoggerFactory.getLogger(BrokerAssignor.class);
@@ -45,9 +45,10 @@ public final class BrokerAssignor implements ConsumerGroupPartitionAssignor, Con
     public BrokerAssignor() { }
 
     /**
-     * Starts the process in the background. An invalid property stops the
-     * broker, as Kafka's own do. A process that cannot start is only logged and
-     * retried: a bad rules file must not take partitions offline.
+     * Starts assignctl in the background. An invalid property stops the broker,
+     * like any invalid Kafka property. If assignctl cannot start, the failure
+     * is only logged and the start is retried. A bad rules file must not take
+     * partitions offline.
      *
      * <p>The first call with a given {@code node.id} fixes the settings until
      * the JVM exits, so dynamic configs cannot change them.
@@ -63,7 +64,7 @@ public final class BrokerAssignor implements ConsumerGroupPartitionAssignor, Con
         return settings == null ? Settings.DEFAULT_NAME : settings.name();
     }
 
-    /** Never throws: the broker would pass an error on that ends consumers. */
+    /** Never throws, because the broker would return the exception to consumers as a fatal error. */
     @Override
     public GroupAssignment assign(GroupSpec spec, SubscribedTopicDescriber describer) {
         long since = System.nanoTime();
@@ -106,7 +107,8 @@ public final class BrokerAssignor implements ConsumerGroupPartitionAssignor, Con
         boolean homogeneous = spec.subscriptionType() == SubscriptionType.HOMOGENEOUS;
         Set<Uuid> topicIds = new HashSet<>();
         for (String id : homogeneous && !ids.isEmpty() ? ids.subList(0, 1) : ids) {
-            // Kafka's set supports little but iteration.
+            // Copy by iterating, as Kafka's Set implementation supports few
+            // other operations.
             for (Uuid topic : spec.memberSubscription(id).subscribedTopicIds()) {
                 topicIds.add(topic);
             }

@@ -44,11 +44,12 @@ final class Child {
         return thread;
     }
 
-    /** Waits for the greeting. An exception quotes the standard error. */
+    /** Waits for the process's first message. An exception includes the process's standard error. */
     Wire.Greeting greeting(Duration timeout) throws IOException, TimeoutException, InterruptedException {
         try {
             Wire.Greeting greeting = Wire.decodeGreeting(exchange(new byte[0], Wire.MAX_GREETING, timeout));
-            // Once the process is dead, its plugins can no longer be found.
+            // Record the plugin processes now, as they cannot be found after
+            // their parent dies.
             process.descendants().forEach(descendants::add);
             LOG.info("assignctl started: pid={} protocol={}", process.pid(), greeting.name());
             return greeting;
@@ -58,7 +59,7 @@ final class Child {
         }
     }
 
-    /** Writes a message and reads one. After an exception, call kill. */
+    /** Writes a request and reads its response. After an exception, the caller must call {@link #kill}. */
     ByteBuffer exchange(byte[] message, int limit, Duration timeout)
             throws IOException, TimeoutException, InterruptedException {
         Future<ByteBuffer> response = pipes.submit(() -> {
@@ -85,7 +86,7 @@ final class Child {
         return process.isAlive();
     }
 
-    /** Kills the process and those that it has started. */
+    /** Kills the process and its descendants. */
     void kill() {
         process.descendants().forEach(descendants::add);
         // Process.destroyForcibly would wait for a blocked write.
@@ -95,7 +96,8 @@ final class Child {
     }
 
     private ByteBuffer read(int size) throws IOException {
-        // This allocates only as bytes arrive.
+        // readNBytes allocates only as bytes arrive, so a bogus size is
+        // harmless.
         byte[] bytes = process.getInputStream().readNBytes(size);
         if (bytes.length < size) {
             throw new EOFException("the process exited");

@@ -24,14 +24,20 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.utils.Utils;
 
-/** Converts what Kafka gives the leader of a classic group. */
+/** Converts a classic group leader's subscriptions and cluster metadata to a {@link Group}. */
 record ClassicGroup(String groupId, Wire.Greeting greeting, Cluster cluster, Map<String, Subscription> subscriptions) {
-    /** Returns the group for the process. Under a cooperative strategy, members own only what they hold. */
+    /**
+     * Returns the group to send to assignctl. Under a cooperative strategy,
+     * members own only the partitions that their subscriptions list.
+     */
     Group forProcess() {
         return greeting.cooperative() ? describe(ClassicGroup::held) : forFallback();
     }
 
-    /** Returns the group in which eager members own their last assignment, unless others hold it. */
+    /**
+     * Returns the group for the fallback. Eager members own their last
+     * assignment, except for partitions that other members list as owned.
+     */
     Group forFallback() {
         Set<TopicPartition> taken = new HashSet<>();
         if (greeting.cooperative()) {
@@ -88,7 +94,7 @@ record ClassicGroup(String groupId, Wire.Greeting greeting, Cluster cluster, Map
                 claims.generation(), subscribed, owned, data);
     }
 
-    /** Returns the racks of a partition's replicas, the leader's or "" first. */
+    /** Returns the racks of a partition's replicas. The first entry is the leader's rack, or "" if unknown. */
     private static List<String> racks(PartitionInfo partition) {
         if (partition == null) {
             return List.of();

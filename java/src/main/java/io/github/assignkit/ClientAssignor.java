@@ -23,9 +23,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An assignor for the classic consumer that asks an assignctl process. Name it
- * in {@code partition.assignment.strategy} and set {@code assignkit.strategy}.
- * Consumers that differ only in labels, capacity or conversion share a process.
+ * An assignor for the classic consumer that delegates to an assignctl process.
+ * Name it in {@code partition.assignment.strategy} and set {@code
+ * assignkit.strategy}. Consumers share a process if their settings differ only
+ * in labels, capacity or conversion.
  */
 public final class ClientAssignor implements ConsumerPartitionAssignor, Configurable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientAssignor.class);
@@ -38,7 +39,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
     private String groupId;
     /** The consumer is eager if any of its assignors is. */
     private boolean mayBeEager;
-    /** The user data without the strategy's part and the last assignment. */
+    /** The member's user data, excluding the strategy's data and the last assignment. */
     private byte[] description;
     private Set<String> subscribed = Set.of();
     private Previous previous;
@@ -52,9 +53,10 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
     public ClientAssignor() { }
 
     /**
-     * Reports, once, that the group needs a rebalance which the assignor could
-     * not start. That happens if it cannot reach the consumer's internals. To be
-     * independent of those, call this in the poll loop:
+     * Reports whether the group needs a rebalance that the assignor could not
+     * start. Each such rebalance is reported once. The assignor starts
+     * rebalances through the consumer's private fields, which may be
+     * inaccessible. To cover that case, call this method in the poll loop:
      *
      * <pre>if (ClientAssignor.shouldRebalance(groupId)) consumer.enforceRebalance();</pre>
      */
@@ -110,7 +112,8 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
 
     @Override
     public List<RebalanceProtocol> supportedProtocols() {
-        // With EAGER, it can be listed beside an eager assignor in a migration.
+        // Supporting EAGER lets this assignor be listed beside an eager one
+        // during a migration.
         return greeting.cooperative() ? List.of(RebalanceProtocol.COOPERATIVE, RebalanceProtocol.EAGER)
                 : List.of(RebalanceProtocol.EAGER);
     }
@@ -143,12 +146,13 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
 
     @Override
     public void onAssignment(Assignment assignment, ConsumerGroupMetadata metadata) {
-        if (failed != null) { // not sooner, as Kafka forgets a request to rejoin when a rebalance ends
+        if (failed != null) { // retry only now, as Kafka clears rejoin requests when a rebalance ends
             recoverLater(lease.supervisor(), failed);
             failed = null;
         }
         previous = mayBeEager ? new Previous(metadata.generationId(), List.copyOf(assignment.partitions())) : null;
-        // A static member with a new id may have been given the assignment of its former self.
+        // A restarted static member may have received its previous instance's
+        // assignment.
         boolean suspect = greeting.takesMemberRequests() && !led && metadata.groupInstanceId().isPresent()
                 && !metadata.memberId().equals(memberId);
         memberId = metadata.memberId();
@@ -161,7 +165,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
             LOG.warn("OnAssignment failed for group {}: {}", groupId, e.getMessage());
         }
         if (suspect) {
-            if (previous == null) { // the broker ignores a follower that rejoins with the same bytes
+            if (previous == null) { // change the user data, or a follower's rejoin would start no rebalance
                 previous = new Previous(metadata.generationId(), List.of());
             }
             Rejoin.request(this, groupId, "a restarted static member may have changed");
@@ -203,8 +207,9 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
     }
 
     /**
-     * Repeats the failed request until the strategy assigns it, and only then
-     * rebalances. A lasting error so causes no rebalances. The next join ends it.
+     * Retries the failed assignment in the background, and requests a rebalance
+     * once it succeeds. A permanent error therefore causes no rebalances. The
+     * next join stops the retries.
      */
     private void recoverLater(Supervisor supervisor, Group group) {
         recovery = Child.daemon("recovery", () -> {

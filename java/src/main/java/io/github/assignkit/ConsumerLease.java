@@ -12,8 +12,9 @@ import org.apache.kafka.common.utils.Sanitizer;
 import org.slf4j.LoggerFactory;
 
 /**
- * A consumer's share in a process. Kafka never closes assignors, but a consumer
- * unregisters its app-info MBean when it closes.
+ * One consumer's reference to a shared assignctl process. Kafka never closes
+ * assignors, so the reference is released when the closing consumer unregisters
+ * its app-info MBean.
  */
 final class ConsumerLease implements NotificationListener {
     private final Settings settings;
@@ -28,7 +29,10 @@ final class ConsumerLease implements NotificationListener {
         mbean = "kafka.consumer:id=" + Sanitizer.jmxSanitize(clientId) + ",type=app-info";
     }
 
-    /** Leases again if needed: the closed consumer may have been another with the same client.id. */
+    /**
+     * Returns the supervisor, and renews the lease if it was released. Closing
+     * another consumer with the same client.id also releases this lease.
+     */
     synchronized Supervisor supervisor() {
         if (lease == null) {
             lease = Supervisor.lease(settings, this);

@@ -11,8 +11,9 @@ import java.util.PriorityQueue;
 import java.util.TreeMap;
 
 /**
- * The assignment for when the process gives none: members keep what they have.
- * Kafka's own assignors are no substitute, as they would break the policy.
+ * The assignment used when assignctl fails. Members keep their current
+ * partitions. Kafka's own assignors are not used, because they would violate
+ * the configured strategy.
  *
  * @param placed the partitions that were given an owner without the policy
  * @param unowned the partitions that are left without an owner
@@ -40,7 +41,10 @@ record Fallback(List<Share> shares, int placed, int unowned) {
         return new Fallback(shares, placed, unowned);
     }
 
-    /** Of two claims, the later generation wins. In a tie, neither does. */
+    /**
+     * Returns each partition's owner. If two members claim a partition, the
+     * later generation wins. In a tie, neither member owns it.
+     */
     private static int[][] owners(Group group) {
         int[][] owners = filled(group, NOBODY);
         int[][] generations = filled(group, Integer.MIN_VALUE);

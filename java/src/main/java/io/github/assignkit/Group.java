@@ -9,8 +9,8 @@ import org.apache.kafka.common.Uuid;
  * The input of one assignment, copied from Kafka's objects so that other
  * threads may read it. Topics are referred to by their index.
  *
- * @param cooperative whether members still hold what they claim, so that it
- *     must be revoked before another member gets it
+ * @param cooperative whether members keep their partitions during the
+ *     rebalance, so that a partition must be revoked before it moves
  * @param name null on a broker
  */
 record Group(Side side, boolean cooperative, List<Topic> topics, List<Member> members, String name) {
@@ -21,7 +21,7 @@ record Group(Side side, boolean cooperative, List<Topic> topics, List<Member> me
     /** Where the assignor runs. */
     enum Side { CLIENT, BROKER }
 
-    /** A topic. The broker knows no name, and a client no id. */
+    /** A topic. On a broker only its id is known, and on a client only its name. */
     record Topic(String name, Uuid id, int partitions, List<List<String>> racks) {
         Topic {
             racks = racks.stream().allMatch(List::isEmpty) ? List.of() : racks;
@@ -53,7 +53,7 @@ record Group(Side side, boolean cooperative, List<Topic> topics, List<Member> me
         return topics.stream().map(topic -> new BitSet()).toArray(BitSet[]::new);
     }
 
-    /** Returns, by topic, the partitions that only a present owner may get. */
+    /** Returns, by topic, the partitions that cannot move until their owner has revoked them. */
     BitSet[] held() {
         BitSet[] held = partitionSets();
         if (cooperative) {

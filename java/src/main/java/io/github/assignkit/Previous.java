@@ -26,7 +26,7 @@ record Previous(int generation, List<TopicPartition> partitions) {
     private static final byte[] REFUSED = {2};
     private static final int MAX_USER_DATA = 64 << 10;
 
-    /** Returns the member data with this added. */
+    /** Returns the member's user data with this previous assignment added. */
     byte[] addTo(String protocol, boolean cooperative, byte[] memberData) throws ProtocolException {
         if (protocol.equals(STICKY)) {
             return writePartitions(new Output()).int32(generation).toArray();
@@ -39,19 +39,22 @@ record Previous(int generation, List<TopicPartition> partitions) {
             rest = Wire.take(in, in.remaining());
         }
         items.put(TAG, writePartitions(new Output().int32(generation)).toArray());
-        if (cooperative) { // a leader in Go then reads only this item
+        if (cooperative) { // under a cooperative strategy, a Go leader reads only the EXPECTING item
             items.put(EXPECTING, writePartitions(new Output()).toArray());
         }
         return write(items, rest);
     }
 
-    /** Returns user data that blocks the group's conversion if the member refuses that, or null. */
+    /**
+     * Returns user data that blocks the group's conversion to the consumer
+     * protocol. Returns null unless the member refuses conversion.
+     */
     static byte[] refusal(byte[] memberData) {
         try {
             return memberData != null && Arrays.equals(readItems(ByteBuffer.wrap(memberData)).get(CONVERSION), REFUSED)
                     ? write(Map.of(CONVERSION, REFUSED), new Output().bytes(null).toArray()) : null;
         } catch (ProtocolException e) {
-            return null; // the data of another client
+            return null; // the user data is in another client's format
         }
     }
 
@@ -65,7 +68,7 @@ record Previous(int generation, List<TopicPartition> partitions) {
         return data;
     }
 
-    /** Returns what a member's user data reports, or null. */
+    /** Returns the previous assignment in a member's user data, or null. */
     static Previous read(String protocol, byte[] userData) {
         if (userData == null) {
             return null;
@@ -79,8 +82,8 @@ record Previous(int generation, List<TopicPartition> partitions) {
             in = ByteBuffer.wrap(readItems(in).getOrDefault(TAG, new byte[0]));
             return new Previous(Wire.need(in, Integer.BYTES).getInt(), readPartitions(in));
         } catch (ProtocolException e) {
-            // Other clients may send anything. The process gets the same
-            // bytes, and reports them if they are damaged.
+            // Other clients may send any user data. assignctl gets the same
+            // bytes, and reports them if they are malformed.
             return null;
         }
     }

@@ -10,9 +10,10 @@ import org.slf4j.LoggerFactory;
 /**
  * Makes an assignor's consumer rejoin its group, for which Kafka has no API.
  *
- * <p>The consumer's heartbeat thread leads to its coordinator. That has the
- * synchronized method which Consumer.enforceRebalance calls. If Kafka changes
- * these internals, the application has to start the rebalance.
+ * <p>This class finds the consumer's ConsumerCoordinator through the heartbeat
+ * thread, by reflection. It then calls the same synchronized method as
+ * Consumer.enforceRebalance. If Kafka changes these internals, the application
+ * has to start the rebalance.
  */
 final class Rejoin {
     /** The groups that wait for the application to start a rebalance. */
@@ -21,13 +22,13 @@ final class Rejoin {
 
     private Rejoin() { }
 
-    /** Takes effect in the consumer's current or next poll. Any thread may call it. */
+    /** Requests a rejoin in the consumer's current or next poll. Any thread may call this method. */
     static void request(Object assignor, String groupId, String reason) {
         try {
             Object coordinator = coordinator(assignor);
             try {
                 coordinator.getClass().getMethod("requestRejoin", String.class).invoke(coordinator, reason);
-            } catch (NoSuchMethodException e) { // 2.8 takes no reason
+            } catch (NoSuchMethodException e) { // in kafka-clients 2.8, requestRejoin has no reason parameter
                 coordinator.getClass().getMethod("requestRejoin").invoke(coordinator);
             }
             LOG.info("Rebalancing group {}: {}", groupId, reason);

@@ -14,7 +14,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.apache.kafka.common.config.ConfigException;
 
-/** The rules and member tables that a command names with "classpath:", by name. */
+/** The contents of the rules files and member tables that a command refers to with "classpath:". */
 record Resources(Map<String, ByteBuffer> contents) {
     private static final Map<String, Pattern> BY_FLAG = Map.of(
             "--strategy", Pattern.compile("(?<=^rules:|fallback=rules:)classpath:/?([^?&]*)"),
@@ -31,8 +31,9 @@ record Resources(Map<String, ByteBuffer> contents) {
     }
 
     /**
-     * Returns the command with temporary files in place of the resources, and
-     * adds them to files. Each start needs new ones, as old ones get cleaned up.
+     * Writes the resources to temporary files, and returns a command that uses
+     * those files. Their paths are added to the given list. Each start of
+     * assignctl needs new files, because the old files get deleted.
      */
     List<String> extract(List<String> command, List<Path> files) throws IOException {
         Map<String, String> paths = new HashMap<>();
@@ -59,7 +60,8 @@ record Resources(Map<String, ByteBuffer> contents) {
     }
 
     private static ByteBuffer read(String name) {
-        // A connector chooses the context loader, and so what an allowed name would mean.
+        // Ignore the context class loader under an allowlist. A connector could
+        // use it to substitute its own resource for an allowed name.
         ClassLoader loader = Thread.currentThread().getContextClassLoader();
         if (loader == null || Allowlist.applies() || loader.getResource(name) == null) {
             loader = Resources.class.getClassLoader();

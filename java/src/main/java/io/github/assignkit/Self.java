@@ -9,7 +9,7 @@ import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.ConsumerPartitionAssignor.Assignment;
 import org.apache.kafka.common.utils.Utils;
 
-/** What a consumer says of itself, and the member requests that carry it. */
+/** A consumer's own attributes. It also builds the requests that send them to assignctl. */
 record Self(List<String> labels, int capacity, String conversion, String rack) {
     private static final int DESCRIBE = 3;
     private static final int JOIN = 4;

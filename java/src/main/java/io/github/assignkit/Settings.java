@@ -14,7 +14,7 @@ import org.apache.kafka.common.config.ConfigDef.ValidString;
 import org.apache.kafka.common.config.ConfigDef.Validator;
 import org.apache.kafka.common.config.ConfigException;
 
-/** The assignkit.* properties of a consumer or a broker. Equal settings share a process. */
+/** The assignkit.* properties of a consumer or a broker. Assignors with equal settings share a process. */
 record Settings(List<String> command, Duration timeout, boolean placeUnowned, String name, Resources resources) {
     static final String DEFAULT_NAME = "assignkit";
     private static final String PREFIX = "assignkit.";
@@ -45,7 +45,7 @@ record Settings(List<String> command, Duration timeout, boolean placeUnowned, St
                 Resources.of(command));
     }
 
-    /** Returns the properties in which the consumers of one process may differ. */
+    /** Returns the properties that may differ between consumers that share an assignctl process. */
     static Self self(Map<String, ?> properties) {
         Map<String, Object> values = definition(Side.CLIENT).parse(properties);
         return new Self(values.get(PREFIX + "labels") instanceof List<?> labels
@@ -55,7 +55,7 @@ record Settings(List<String> command, Duration timeout, boolean placeUnowned, St
                 properties.get("client.rack") instanceof String rack ? rack.trim() : "");
     }
 
-    /** Returns the settings for an assignctl that takes no member requests. */
+    /** Returns settings that pass labels and capacity as flags, for an older assignctl without member requests. */
     Settings withFlags(Self self) {
         List<String> longer = new ArrayList<>(command);
         self.labels().forEach(label -> addFlag(longer, "--label", label));

@@ -16,18 +16,19 @@ import org.slf4j.LoggerFactory;
  * The assignkit.* properties with which a broker started.
  *
  * <p>Kafka configures a new assignor whenever it validates or applies dynamic
- * configs, and merges those into the properties. Only its first call is certain
- * to have nothing but server.properties, so later calls get the same settings.
+ * configs, and merges those configs into the properties. Only the first call is
+ * certain to contain just server.properties. Later calls therefore reuse the
+ * first call's settings.
  */
 final class StaticConfig {
     private static final Logger LOG = LoggerFactory.getLogger(StaticConfig.class);
     private static final Pattern KEY = Pattern.compile("(listener\\.name\\.[^.]*\\.)?assignkit\\.");
-    /** By node.id, which cannot be dynamic. A test may run several brokers in one JVM. */
+    /** Each broker's config, by node.id, which cannot change. A test may run several brokers in one JVM. */
     private static final Map<String, StaticConfig> NODES = new HashMap<>();
 
     private final Settings settings;
     private final Map<String, String> values;
-    /** The differing values in the configuration that Kafka applied last. */
+    /** The dynamic values that Kafka applied last, where they differ from the static values. */
     private Map<String, String> stored = Map.of();
 
     private StaticConfig(Map<String, ?> properties) {
@@ -36,7 +37,7 @@ final class StaticConfig {
         warnings(properties, settings.timeout().toMillis()).forEach(LOG::warn);
     }
 
-    /** Lists the settings that are valid, but do less on a broker than they seem to. */
+    /** Returns warnings about valid settings that may not have the intended effect on a broker. */
     static List<String> warnings(Map<String, ?> properties, long timeoutMs) {
         List<String> warnings = new ArrayList<>();
         String[] assignors = String.valueOf(properties.get("group.consumer.assignors")).split(",");
@@ -63,7 +64,7 @@ final class StaticConfig {
     static synchronized Settings settings(Map<String, ?> properties) {
         Object node = properties.get("node.id");
         if (node == null) {
-            // The caller is no broker: Kafka does not start without a node.id.
+            // The caller is not a broker, since a broker always has a node.id.
             return Settings.parse(Side.BROKER, properties);
         }
         StaticConfig config = NODES.computeIfAbsent(node.toString().trim(), id -> new StaticConfig(properties));
@@ -71,11 +72,12 @@ final class StaticConfig {
         return config.settings;
     }
 
-    /** Names only keys, because a config provider may have put a secret into a value. */
+    /** Reports dynamic overrides by key only, because a config provider may have put a secret into a value. */
     private void report(Map<String, String> dynamic) {
         dynamic.entrySet().removeAll(values.entrySet());
         if (inAdminRequest()) {
-            // Every request carries the stored values, even one that deletes some.
+            // Ignore the values that are already stored. Kafka includes them in
+            // every request, even a request to delete them.
             dynamic.entrySet().removeAll(stored.entrySet());
             if (!dynamic.isEmpty()) {
                 throw new ConfigException("Cannot update " + dynamic.keySet() + " dynamically; "
@@ -92,8 +94,9 @@ final class StaticConfig {
     }
 
     /**
-     * Reports whether Kafka is validating a request, which only the call stack
-     * shows. The result selects an error or a log message, never the settings.
+     * Reports whether Kafka is validating an Admin API request, by inspecting
+     * the call stack. The result only decides between throwing and logging. It
+     * never affects the settings.
      */
     private static boolean inAdminRequest() {
         return StackWalker.getInstance().walk(

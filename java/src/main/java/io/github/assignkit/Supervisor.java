@@ -23,9 +23,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps one assignctl process running and passes requests to it, one at a
- * time. Its own thread starts, asks and kills the process. Callers only wait
- * for a result, so nothing that the process does can hold them too long.
+ * Keeps one assignctl process running and passes requests to it, one at a time.
+ * A dedicated thread starts the process, talks to it and kills it. Callers only
+ * wait for a result with a timeout, so a hung process cannot block them.
  */
 final class Supervisor {
     private static final Logger LOG = LoggerFactory.getLogger(Supervisor.class);
@@ -53,7 +53,7 @@ final class Supervisor {
         this.settings = settings;
     }
 
-    /** A share in a supervisor. Releasing the last one ends the process. */
+    /** A counted reference to a supervisor. Releasing the last reference stops the process. */
     record Lease(Supervisor supervisor, Cleaner.Cleanable release) { }
 
     /**
@@ -80,19 +80,20 @@ final class Supervisor {
         }
     }
 
-    /** Waits until the process has started, or throws why it has not. */
+    /** Waits until the process has started, or throws an exception with the reason for the failure. */
     Greeting greeting() throws IOException {
         return await(started, START_TIMEOUT.plusSeconds(5).toNanos());
     }
 
-    /** Reports whether a process is running and would be asked. */
+    /** Reports whether a process is running and the circuit breaker allows requests. */
     boolean ready() {
         CompletableFuture<Greeting> latest = started;
         return latest.isDone() && !latest.isCompletedExceptionally() && breaker.refusal() == null;
     }
 
     /**
-     * Returns a valid assignment, or throws why there is none.
+     * Returns a valid assignment, or throws an exception with the reason for
+     * the failure.
      *
      * @param since the System.nanoTime at which Kafka called the assignor
      */
@@ -112,7 +113,7 @@ final class Supervisor {
         return response;
     }
 
-    /** Waits for a response as long as for a start, however busy or paused the process is. */
+    /** Sends a request with the longer start-up timeout, even if the circuit breaker is open. */
     <T> T callPatiently(Request<T> request) throws IOException {
         return submit(request, System.nanoTime() + START_TIMEOUT.toNanos());
     }
@@ -188,7 +189,8 @@ final class Supervisor {
             String reason = e instanceof IOException || e instanceof TimeoutException ? e.getMessage() : e.toString();
             if (started.isDone()) {
                 if (e instanceof TimeoutException) {
-                    // Groups that share a coordinator thread would each wait for a whole deadline.
+                    // Open the breaker at once, or each group on the
+                    // coordinator thread would wait for a full timeout.
                     breaker.open(reason);
                 } else {
                     breaker.fail(reason);
@@ -215,12 +217,13 @@ final class Supervisor {
         long start = System.nanoTime();
         int leftMs = (int) Math.max(1, TimeUnit.NANOSECONDS.toMillis(call.deadline() - start));
         try {
-            // The process has the whole timeout before it is killed: it is not
-            // at fault if the caller has spent most of it in the queue.
+            // Give the process the full timeout before killing it, even if the
+            // request has used up most of the caller's time in the queue.
             T response = request.decoder().decode(
                     child.exchange(request.encoder().apply(leftMs), request.limit(), settings.timeout()));
             if (response instanceof Response assignment) {
-                // A quick error concerns one group and holds up no other.
+                // A fast error response delays no other group, so it does not
+                // count towards opening the breaker.
                 if (assignment.error() == null) {
                     breaker.succeed();
                 } else if (System.nanoTime() - start > settings.timeout().toNanos() / 3) {

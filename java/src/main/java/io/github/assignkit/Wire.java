@@ -32,13 +32,13 @@ final class Wire {
         }
     }
 
-    /** Either an error, or a share for each member and perhaps a warning. */
+    /** Either an error, or an assignment for each member with an optional warning. */
     record Response(String error, String warning, List<Share> shares, boolean degraded) { }
 
-    /** Either an error, or user data and whether a static member may have changed. */
+    /** Either an error, or user data and a flag that a static member's assignment may be outdated. */
     record MemberResponse(String error, byte[] userData, boolean changed) { }
 
-    /** A request: its encoding for a timeout in milliseconds, and its response's size limit and decoder. */
+    /** A request. The encoder takes the timeout in milliseconds. The limit is the maximum response size. */
     record Request<T>(IntFunction<byte[]> encoder, int limit, Decoder<T> decoder) { }
 
     interface Decoder<T> {
@@ -111,7 +111,7 @@ final class Wire {
         return (int) Math.min(size, MAX_MESSAGE);
     }
 
-    /** Decodes a response and checks that Kafka may be given it. */
+    /** Decodes a response and checks that the assignment is valid for the group. */
     static Response decodeResponse(ByteBuffer in, Group group) throws ProtocolException {
         String error = string(in);
         if (error != null) {
@@ -160,7 +160,7 @@ final class Wire {
         return count;
     }
 
-    /** Returns the buffer, if it has so many more bytes. */
+    /** Returns the buffer, or throws if fewer than size bytes remain. */
     static ByteBuffer need(ByteBuffer in, long size) throws ProtocolException {
         if (size < 0 || size > in.remaining()) {
             throw new ProtocolException("a field needs " + size + " bytes, and " + in.remaining() + " are left");

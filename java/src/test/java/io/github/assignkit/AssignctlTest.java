@@ -124,7 +124,8 @@ class AssignctlTest {
             assertEquals("{a=[], b=[orders-0, orders-1, orders-2, orders-3]}",
                     ClientAssignorTest.assign(assignor, ClientAssignorTest.member(-1), gold));
 
-            // Under an allowlist, the context loader may be a connector's.
+            // An allowlist disables the context class loader, which a connector
+            // may control.
             values.forEach((key, value) -> System.setProperty("assignkit.allowed." + key, value));
             assertEquals("Reading classpath:r.yaml failed: no such resource",
                     assertThrows(ConfigException.class, () -> new ClientAssignor().configure(properties)).getMessage());

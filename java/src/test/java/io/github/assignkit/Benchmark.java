@@ -19,9 +19,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Times assign for 1,000 members and 10,000 partitions in 100 topics and three
- * racks. A tenth of the members are gold, and a tenth have capacity 3. The
- * script java/benchmark runs it.
+ * Measures assignment time for 1,000 members and 10,000 partitions in 100
+ * topics and three racks. A tenth of the members have the label tier=gold, and
+ * a tenth have capacity 3. The script java/benchmark runs this class.
  */
 class Benchmark {
     private static final int MEMBERS = 1000;
@@ -65,7 +65,7 @@ class Benchmark {
         return group;
     }
 
-    /** Every call counts, also those before the JIT compiler has run. */
+    /** Times every call, with no warm-up for the JIT compiler. */
     private void measure(PartitionAssignor assignor, String change, Spec group) {
         double[] millis = new double[CALLS];
         for (int i = 0; i < CALLS; i++) {
@@ -80,7 +80,7 @@ class Benchmark {
                 assignor.name(), change, first, millis[CALLS / 2], millis[CALLS * 95 / 100 - 1], millis[CALLS - 1]));
     }
 
-    /** Fails for a fallback, which would be quick and prove nothing. */
+    /** Fails if the fallback made the assignment, because its timing would be meaningless. */
     private static void check(GroupAssignment assignment, boolean gold) {
         assertEquals(TOPICS * PARTITIONS, assignment.members().values().stream()
                 .flatMap(target -> target.partitions().values().stream()).mapToInt(Set::size).sum());

@@ -137,7 +137,8 @@ class ClientAssignorTest {
     void loadsWithoutTheBrokersApi() throws Exception {
         URL[] path = Stream.of(ClientAssignor.class, Cluster.class, Logger.class)
                 .map(type -> type.getProtectionDomain().getCodeSource().getLocation()).toArray(URL[]::new);
-        // It stays open: the supervisor's thread may still load classes.
+        // The loader stays open, because the supervisor's thread may still load
+        // classes.
         ClassLoader loader = new URLClassLoader(path, ClassLoader.getPlatformClassLoader());
         Class<?> type = loader.loadClass(ClientAssignor.class.getName());
         Object isolated = type.getConstructor().newInstance();
