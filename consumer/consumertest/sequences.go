@@ -11,7 +11,7 @@ import (
 
 const (
 	depth       = 4  // all fault-free sequences up to this length are tried
-	oddDepth    = 3  // the same limit for sequences with a cancelled context or rejected commit
+	oddDepth    = 3  // maximum length of sequences with a cancelled context or rejected commit
 	longHistory = 24 // length of a random sequence
 	drawn       = 64 // number of random sequences
 )
@@ -45,7 +45,8 @@ func sequences(topics []string, seed uint64) iter.Seq[[]step] {
 	}
 }
 
-// universe returns partitions 0 to each-1 of every topic, sorted.
+// universe returns a sorted list of all topics' partitions. The each parameter
+// is the number of partitions per topic.
 func universe(topics []string, each int32) (list []strategy.TopicPartition) {
 	for _, topic := range slices.Sorted(slices.Values(topics)) {
 		for p := range each {
@@ -81,8 +82,9 @@ func upTo(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 	}
 }
 
-// exactly yields all fault-free sequences of n steps. By symmetry, it omits
-// those that start with only the second partition.
+// exactly yields all fault-free sequences of n steps. It omits sequences that
+// start with only the second partition, because they mirror the sequences that
+// start with only the first.
 func exactly(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 	return func(yield func([]step) bool) {
 		var extend func(steps []step) bool
@@ -106,9 +108,9 @@ func exactly(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 	}
 }
 
-// choices counts the possible next steps for a member that owns the partitions
-// in has. A step assigns a subset of the unowned partitions, or revokes or
-// loses a subset of the owned partitions.
+// choices counts a member's possible next steps. The has parameter lists the
+// member's partitions. A step assigns a subset of the unowned partitions, or
+// revokes or loses a subset of the owned partitions.
 func choices(has, all []strategy.TopicPartition) int {
 	return subsets(without(all, has)) + 2*subsets(has)
 }
@@ -127,7 +129,8 @@ func choice(i int, has, all []strategy.TopicPartition) step {
 	return step{kind: lose, parts: parts, reason: reason(parts, has)}
 }
 
-// reason picks a loss reason that fits losing all partitions, or only some.
+// reason picks a loss reason, which depends on whether the member loses all of
+// its partitions or only some.
 func reason(parts, has []strategy.TopicPartition) callbacks.LossReason {
 	if len(parts) < len(has) {
 		return callbacks.LossUndrained

@@ -39,7 +39,7 @@ func (c *Cluster) Settle(t testing.TB, members int) {
 	})
 }
 
-// await polls until look returns "".
+// await polls the look function until it returns "".
 func (c *Cluster) await(t testing.TB, what string, look func() (missing string)) {
 	t.Helper()
 	deadline := time.Now().Add(c.cfg.Patience)
@@ -61,7 +61,8 @@ func (c *Cluster) await(t testing.TB, what string, look func() (missing string))
 	}
 }
 
-// settle waits until the group is settled and the callback more returns "".
+// settle waits until the group is settled and an extra condition holds. The
+// condition is the function passed as more, which returns "" when satisfied.
 func (c *Cluster) settle(t testing.TB, what string, more func(*kfake.GroupInfo) (missing string)) *kfake.GroupInfo {
 	t.Helper()
 	group := c.theGroup(t)
@@ -87,7 +88,7 @@ func (c *Cluster) settle(t testing.TB, what string, more func(*kfake.GroupInfo) 
 	return settled
 }
 
-// unsettled says what keeps a group from being settled.
+// unsettled returns the reason why a group is not settled, or "" if it is.
 func (c *Cluster) unsettled(g *kfake.GroupInfo) (missing string) {
 	if len(g.Members) == 0 {
 		return ""
@@ -115,8 +116,8 @@ func (c *Cluster) unsettled(g *kfake.GroupInfo) (missing string) {
 	if left := c.unassigned(g, told); len(left) > 0 {
 		return fmt.Sprintf("no member owns %s", names(left))
 	}
-	// Every partition has an owner here, so a withheld partition means that its
-	// move is postponed.
+	// Every partition has an owner at this point. If the assignor still
+	// withholds a partition, that partition's move has been postponed.
 	if slices.ContainsFunc(told, func(r *trace.Rebalance) bool { return r.Answer != nil && r.Answer.Withholds() }) {
 		return "a move waits for its next owner's OnPrepare"
 	}
@@ -187,7 +188,8 @@ func (c *Cluster) describe(g *kfake.GroupInfo) string {
 	return b.String()
 }
 
-// someone is a settle condition that requires at least one member.
+// someone is a condition for [Cluster.settle]. It requires the group to have at
+// least one member.
 func someone(g *kfake.GroupInfo) (missing string) {
 	if len(g.Members) == 0 {
 		return "the group has no members"

@@ -18,7 +18,7 @@ type step struct {
 	reason callbacks.LossReason
 
 	cause      error                     // why the context is cancelled; may be nil
-	unprepared []strategy.TopicPartition // assigned without the subject's OnPrepare
+	unprepared []strategy.TopicPartition // assigned without a call of the OnPrepare under test
 }
 
 type kind uint8
@@ -39,8 +39,8 @@ func (k kind) String() string {
 type ending uint8
 
 const (
-	lives       ending = iota // only at the normal timeout
-	endedBefore               // before the call
+	lives       ending = iota // the context ends only at the normal timeout
+	endedBefore               // the context ends before the call
 	endsInCall                // cancelled during the call, unless the call returns first
 	timesOut                  // the deadline passes during the call
 )

@@ -71,7 +71,7 @@ func TestProbesFollowAMember(t *testing.T) {
 	})
 }
 
-// A fixed source never changes.
+// fixed is a [health.Source] that always returns the same values.
 type fixed struct {
 	stats consumer.Stats
 	err   error
@@ -80,7 +80,8 @@ type fixed struct {
 func (f fixed) Stats() consumer.Stats { return f.stats }
 func (f fixed) Ready() error          { return f.err }
 
-// statusWith returns a status with text in every externally controlled field.
+// statusWith returns a status handler in which every externally controlled
+// field holds the given text.
 func statusWith(text string) http.Handler {
 	owned := []strategy.TopicPartitions{{Topic: text, Partitions: []int32{0, 1}}}
 	history := health.NewHistory(nil)

@@ -18,7 +18,7 @@ type History struct {
 
 	mu       sync.Mutex
 	running  *trigger    // nil between rebalances
-	finished []rebalance // newest first; replaced, never changed
+	finished []rebalance // newest first; the slice is replaced, never modified in place
 }
 
 // A trigger says when and why a rebalance began.

@@ -23,7 +23,7 @@ type partitionLoad struct {
 	Advice    string `json:"advice,omitempty"`
 }
 
-// A share is a fraction in JSON, and a percentage on the page.
+// A share is shown as a fraction in JSON, and as a percentage in HTML.
 type share float64
 
 func (s share) String() string { return fmt.Sprintf("%.0f%%", 100*float64(s)) }

@@ -28,9 +28,9 @@ const (
 	retryMost  = 10 * time.Second
 )
 
-// Assign finds out where partitions start, and calls OnAssign. It defers the
-// partitions whose committed offsets stay unknown, and those for which OnAssign
-// is to be retried. See [task].
+// Assign finds the partitions' start offsets, and calls OnAssign. If a
+// partition's committed offset is unavailable or its OnAssign must be retried,
+// Assign finishes that partition later, in the background. See [task].
 func (m *Manager) Assign(ctx context.Context, c Change) error {
 	m.keepPrepared(c.Prepared)
 	t := task{Change: c, deleted: m.takeDeleted(c.Generation), patience: min(pendingPatience, m.startTimeout()/2)}
@@ -63,8 +63,9 @@ func (m *Manager) startTimeout() time.Duration { return min(m.opts.RebalanceTime
 // retries until ctx ends, because an unavailable broker must not end Run.
 func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, error) {
 	offsets, err := m.opts.Table.FetchOffsets(ctx, t.Partitions, t.patience)
-	// The first attempt includes partitions with pending offsets, because other
-	// members may have committed by the next attempt.
+	// Partitions without a committed offset may be newly added. On the first
+	// attempt, check for that even if an offset is pending in a transaction,
+	// because other members may have committed by the next attempt.
 	known := len(offsets.Committed) + len(offsets.Refused)
 	if t.polls > 0 {
 		known += len(offsets.Pending)
@@ -78,8 +79,8 @@ func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, er
 	return offsets, nil
 }
 
-// assign calls OnAssign, and defers a retry if that fails. The caller must hold
-// the turn lock.
+// assign calls OnAssign, and schedules a retry if the call fails. The caller
+// must hold the lock of [deferrals.turn].
 func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets) error {
 	if len(t.Partitions) == 0 {
 		return nil

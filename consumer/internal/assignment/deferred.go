@@ -23,7 +23,7 @@ import (
 type task struct {
 	Change
 	deleted  map[strategy.TopicPartition]topics.ID // see dropOutdated
-	patience time.Duration                         // how long to wait for pending offsets
+	patience time.Duration                         // how long to wait for offsets in an open transaction
 	polls    int                                   // consecutive times that the offsets were unknown
 	failures int                                   // failed OnAssign calls
 }
@@ -37,14 +37,14 @@ func (t task) with(parts []strategy.TopicPartition) task {
 // deferrals holds a manager's deferred tasks. These tasks take the same lock as
 // Assign, Revoke and Lose, so that callbacks still run one at a time.
 type deferrals struct {
-	// These fields are guarded by the turn lock; see turn.
+	// The lock of [deferrals.turn] guards these fields.
 	waiting  map[strategy.TopicPartition]*deferral
 	prepared map[strategy.TopicPartition]*preparation // kept until OnAssign, a revocation or a loss
 
 	mu      sync.Mutex
-	last    chan struct{}             // closed when the latest caller of turn unlocks; may be nil
+	last    chan struct{}             // closed when the last caller in the lock's queue unlocks; may be nil
 	running []strategy.TopicPartition // partitions of the running deferred task
-	cancel  context.CancelCauseFunc   // cancels that task
+	cancel  context.CancelCauseFunc   // cancels the running deferred task
 }
 
 // A deferral tracks a deferred task while it waits to run.
@@ -53,7 +53,8 @@ type deferral struct {
 	stop context.CancelFunc
 }
 
-// waitKey is the key of a deferred partition's readiness problem.
+// waitKey is the key under which a deferred partition fails the readiness
+// check.
 type waitKey strategy.TopicPartition
 
 // turn acquires the turn lock, a FIFO lock that serialises assignment changes.
@@ -76,10 +77,11 @@ func (d *deferrals) setRunning(parts []strategy.TopicPartition, cancel context.C
 	d.running, d.cancel = parts, cancel
 }
 
-// Enter acquires the turn lock. Call it before Assign, Revoke or Lose, and call
-// leave afterwards. If a deferred task is running, Enter waits for it, and
-// first cancels it if c loses all of the task's partitions. Enter also removes
-// c's partitions from the deferred tasks that have not run yet.
+// Enter acquires the lock that serialises assignment changes. Call it before
+// Assign, Revoke or Lose, and call the returned function afterwards. Enter
+// waits for any running deferred task. If c is a loss of all that task's
+// partitions, Enter cancels the task first. Enter also removes c's partitions
+// from the deferred tasks that have not run yet.
 func (m *Manager) Enter(c Change) (leave func()) {
 	d := &m.deferrals
 	d.mu.Lock()
@@ -198,8 +200,8 @@ func (m *Manager) reassign(ctx context.Context, t task, owned []strategy.TopicPa
 		delete(t.deleted, p) // the revocation has committed valid offsets
 	}
 	t = t.with(slices.SortedFunc(slices.Values(slices.Concat(owned, t.Partitions)), strategy.TopicPartition.Compare))
-	// Wait for the revocation's commit, which would cause another revocation if
-	// it were still pending.
+	// Wait until the offsets that the revocation committed are readable. An
+	// offset that was still pending would cause another revocation.
 	t.patience = m.startTimeout()
 	m.postpone(t, 0)
 }

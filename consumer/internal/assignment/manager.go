@@ -1,5 +1,6 @@
-// Package assignment applies changes of a member's assignment. It calls OnAssign,
-// OnRevoke and OnLost, and drains and commits partitions before they leave.
+// Package assignment applies changes of a member's assignment. It calls
+// OnAssign, OnRevoke and OnLost. Before the member gives up a partition, the
+// package waits for its handlers and commits its offset.
 package assignment
 
 import (
@@ -30,7 +31,8 @@ type Options struct {
 	RetryAssign      bool
 	RevokeTimeout    time.Duration
 	RebalanceTimeout time.Duration
-	// SlowCallback is how long a callback may run before the member is not ready.
+	// SlowCallback is how long a callback may run before the readiness check
+	// fails.
 	SlowCallback time.Duration
 
 	Table     *partition.Table
@@ -58,7 +60,7 @@ type Options struct {
 type Events struct {
 	CallbackBlocked  func(Blocked)
 	CallbackReturned func(Returned)
-	PreparerReturned func(Returned) // OnPrepare or OnDiscard, which belong to no rebalance
+	PreparerReturned func(Returned) // reports OnPrepare and OnDiscard calls, which run outside rebalances
 	// HandlerLate reports a handler whose context is cancelled for a revocation.
 	HandlerLate      func(p strategy.TopicPartition, offset int64, after time.Duration)
 	HandlerAbandoned func(p strategy.TopicPartition, offset int64)
@@ -180,7 +182,8 @@ func (m *Manager) callRemoval(
 	m.opts.Shutdown.Report(fmt.Errorf("consumer: %s of %s: %w", removalNames[kind], partition.Names(parts), err))
 }
 
-// call runs a callback, and reports when it blocks the group and when it returns.
+// call runs a callback. It sends CallbackBlocked events if the callback delays
+// the rebalance too long, and a CallbackReturned event at the end.
 func (m *Manager) call(kind string, parts []strategy.TopicPartitions, f func() error) error {
 	o, began := &m.opts, time.Now()
 	blocked := func(took time.Duration) { o.CallbackBlocked(Blocked{kind, parts, took, o.RebalanceTimeout - took}) }

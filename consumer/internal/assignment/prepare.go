@@ -28,8 +28,8 @@ type preparation struct {
 }
 
 // Prepare starts OnPrepare for parts, which must be sorted, and cancels all
-// other preparations. When a partition's OnPrepare returns or times out, ready
-// is called on the event loop. Call Prepare on the event loop.
+// other preparations. When a partition's OnPrepare returns or times out, the
+// ready function runs on the event loop. Call Prepare on the event loop.
 func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, ready func(strategy.TopicPartition)) {
 	for at, p := range m.preparations {
 		if _, stays := slices.BinarySearchFunc(parts, at, strategy.TopicPartition.Compare); p.wanted && !stays {
@@ -69,7 +69,8 @@ func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, rea
 	}
 }
 
-// prepare calls ready when OnPrepare returns or its time is up.
+// prepare runs OnPrepare, and calls the ready function when OnPrepare returns
+// or times out.
 func (m *Manager) prepare(ctx context.Context, p, previous *preparation, arg *callbacks.Preparation, ready func()) {
 	defer close(p.ended)
 	at, event := arg.Partition, arg.Event // the application may change arg
@@ -120,8 +121,8 @@ type Claim struct {
 	busy  []<-chan struct{} // closed when a partition's callbacks have returned
 }
 
-// Claim interrupts the preparations of partitions. The caller must pass the
-// result to Assign. Call it on the event loop.
+// Claim interrupts the partitions' OnPrepare calls. The caller must pass the
+// result to Assign. Call Claim on the event loop.
 func (m *Manager) Claim(parts []strategy.TopicPartition) *Claim {
 	c := &Claim{taken: map[strategy.TopicPartition]*preparation{}}
 	for _, at := range parts {
@@ -138,7 +139,8 @@ func (m *Manager) Claim(parts []strategy.TopicPartition) *Claim {
 	return c
 }
 
-// await waits briefly for the callbacks that OnAssign should not overlap.
+// await waits briefly for running OnPrepare and OnDiscard calls, so that
+// OnAssign does not overlap with them.
 func (c *Claim) await(ctx context.Context) {
 	if len(c.busy) == 0 {
 		return
@@ -160,8 +162,9 @@ func (m *Manager) keepPrepared(c *Claim) {
 	m.deferrals.prepared = c.taken
 }
 
-// settle tells the partitions' preparations whether OnAssign is called. The
-// caller must hold the turn lock.
+// settle ends the partitions' preparations. If assigned is false, the prepared
+// partitions get an OnDiscard call. The caller must hold the lock of
+// [deferrals.turn].
 func (m *Manager) settle(parts []strategy.TopicPartition, assigned bool) {
 	for _, at := range parts {
 		if p := m.deferrals.prepared[at]; p != nil {

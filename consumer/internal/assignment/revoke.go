@@ -141,8 +141,8 @@ func DrainTimeout(ctx context.Context, revokeTimeout time.Duration) time.Duratio
 	return revokeTimeout
 }
 
-// await reports whether all workers end before the timeout expires, ctx ends or
-// hurry is closed.
+// await reports whether all workers have ended. It stops waiting when the
+// timeout expires, ctx ends or the hurry channel is closed.
 func await(ctx context.Context, workers []*partition.Worker, timeout time.Duration, hurry <-chan struct{}) bool {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -201,7 +201,7 @@ func (m *Manager) callRevoke(
 		// does not outlive Run.
 		ctx, cancel := m.opts.Shutdown.Step(m.opts.Shutdown.Callbacks, len(r.Current) == 0)
 		defer cancel()
-		return m.opts.Callbacks.Lost(ctx, &callbacks.Loss{}) // see watched
+		return m.opts.Callbacks.Lost(ctx, &callbacks.Loss{}) // an empty loss returns OnRevoke's result; see [watched]
 	})
 	r.End()
 }

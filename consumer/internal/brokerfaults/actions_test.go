@@ -10,10 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// An action is one step of a schedule.
+// An action is one step of a seeded test, such as a fault or a member's
+// restart.
 type action struct {
 	do     func(*run)
-	rarity int // the higher, the fewer seeds use it
+	rarity int // a higher value means that fewer seeds use the action
 }
 
 var actions = []action{
@@ -36,7 +37,8 @@ var actions = []action{
 	{(*run).restartAll, 1},
 }
 
-// losingLogs are the actions after which an offset may name another record.
+// losingLogs lists the actions that can lose records, so that their offsets are
+// reused for other records.
 var losingLogs = []func(*run){(*run).truncate, (*run).recreate, (*run).restartAll}
 
 func (a action) is(list ...func(*run)) bool {
@@ -51,7 +53,8 @@ type ending struct {
 	do func()
 }
 
-// endWithin schedules the end of a fault. It replaces an ending of that name.
+// endWithin schedules the end of a fault after a random delay. It replaces any
+// end that was scheduled under the same name.
 func (r *run) endWithin(most time.Duration, name string, do func()) {
 	r.endings[name] = ending{time.Now().Add(time.Duration(r.random.Int64N(int64(most)))), do}
 }
@@ -96,7 +99,8 @@ func (r *run) readdress() {
 	}
 }
 
-// isolate lasts long enough for the check of readiness to apply.
+// isolate makes a broker unresponsive for so long that stalled members must
+// fail the readiness check.
 func (r *run) isolate() {
 	b := r.anyBroker()
 	r.note("broker %d goes silent", b)
@@ -143,8 +147,9 @@ func (r *run) freezeMetadata() {
 	r.endWithin(20*time.Second, fmt.Sprintf("stale metadata on broker %d", b), func() { r.Refresh(b) })
 }
 
-// forgetTopics affects one broker at a time. If all of them denied a topic, a
-// client could rightly take it for deleted.
+// forgetTopics makes one broker report all topics as unknown. It first ends
+// other faults, because a client may treat a topic as deleted if all brokers
+// report it as unknown.
 func (r *run) forgetTopics() {
 	r.endFaults(time.Now().Add(time.Hour))
 	b := r.anyBroker()
@@ -170,18 +175,19 @@ func (r *run) addPartitions() {
 	}
 }
 
-// recreate deletes a topic and creates it again, while the group is quiet.
-// Before Kafka 4.2, a commit that was under way would be stored for the new topic.
-// No client can prevent that.
+// recreate deletes a topic and creates it again, after the group has caught up.
+// Before Kafka 4.2, a commit in flight would be stored for the new topic, and
+// no client can prevent that.
 func (r *run) recreate() {
 	r.settle()
 	topic, gap := pick(r, topics...), pick(r, 0, time.Second, 3*topicInterval)
 	if r.Kafka24 {
-		// Without ids, clients must see that the topic is gone. That can take a
-		// request timeout if a connection went silent earlier.
+		// Without topic ids, clients detect a recreation only if they see the
+		// topic missing. That can take a whole request timeout if a connection
+		// has stopped responding.
 		gap = 45 * time.Second
 	}
-	r.oracle.stop() // franz-go does not follow a topic to its next id
+	r.oracle.stop() // franz-go stops reading a topic whose id changes
 	r.note("%s is deleted", topic)
 	r.DeleteTopic(topic)
 	r.pass(gap)
@@ -195,7 +201,8 @@ func (r *run) recreate() {
 	}
 	r.startOracle()
 	if r.Latest {
-		// If all members ended now, the next would be right to start at latest.
+		// Wait for commits. Without them, if all members stopped, a new member
+		// would correctly start at the latest offset and skip records.
 		r.settle()
 	}
 }
@@ -231,7 +238,8 @@ func (r *run) restartAll() {
 	r.join()
 }
 
-// leave ends a member in one of three ways. It does not wait for it.
+// leave crashes, cancels or closes a random member. It does not wait for the
+// member to stop.
 func (r *run) leave() {
 	i := r.random.IntN(len(r.members))
 	m := r.members[i]
@@ -247,7 +255,7 @@ func (r *run) leave() {
 	default:
 		r.note("%s is closed", m.name)
 		go m.close()
-		if m.api == viaPoll { // its own loop may sleep in a record for longer
+		if m.api == viaPoll { // time only Close, because the application's poll loop may be blocked for longer
 			closed := make(chan struct{})
 			go func() { _ = m.consumer.Close(); close(closed) }()
 			ended = closed

@@ -38,19 +38,20 @@ var latest = callbacks.Start{From: callbacks.FromLatest}
 // orders through Run, with default settings.
 type setup struct {
 	api     api
-	config  consumer.Config // a Reader takes the fields that it has too
-	maxWait time.Duration   // of a fetch
+	config  consumer.Config // a Reader uses the fields that ReaderConfig also has
+	maxWait time.Duration   // fetch.max.wait.ms
 	handle  func(*consumer.Message)
-	handler consumer.Handler                  // replaces handle, and counts the records itself
+	handler consumer.Handler                  // used instead of the handle field; must count records itself
 	serve   func(context.Context, *app) error // runs the consumer, in place of the handlers above
-	built   func(*consumer.Consumer)          // is called before the consumer runs
-	context context.Context                   // Run's context; by default, one that crash cancels
+	built   func(*consumer.Consumer)          // called before the consumer runs
+	context context.Context                   // Run's context; the default is cancelled by app.crash
 
-	to          consumer.End // of a Reader
-	waitMissing bool         // of a Reader
-	noCommits   bool         // with CommitManual, the test commits
+	to          consumer.End // the end of a Reader's ranges
+	waitMissing bool         // sets ReaderConfig.WaitMissing
+	noCommits   bool         // with CommitManual, the handler leaves all commits to the test
 
-	// outside receives the records of a Reader that has no part in the group.
+	// If outside is set, the Reader runs without a group and counts its records
+	// here.
 	outside *tally
 }
 
@@ -64,7 +65,7 @@ type app struct {
 	close    func() error
 	cancel   context.CancelFunc
 	done     chan struct{}
-	err      error       // of Run; read it after done
+	err      error       // Run's result; valid once the done channel is closed
 	polled   atomic.Bool // the last Poll has returned
 
 	mu     sync.Mutex
@@ -190,7 +191,7 @@ func (a *app) process(ctx context.Context, m *consumer.Message) error {
 	}
 	a.count(m)
 	if a.config.Commits == consumer.CommitManual && !a.noCommits {
-		m.Commit(ctx) // a later record makes up for a commit that fails
+		m.Commit(ctx) // if this commit fails, a later record's commit covers it
 	}
 	return nil
 }
@@ -207,7 +208,7 @@ func (a *app) processBatch(ctx context.Context, b *consumer.Batch) error {
 func (a *app) poll(ctx context.Context) error {
 	defer a.consumer.Close()
 	defer a.polled.Store(true)
-	for ctx.Err() == nil { // Poll would return the buffered records first
+	for ctx.Err() == nil { // check ctx here, because Poll returns buffered records even after cancellation
 		batches, err := a.consumer.Poll(ctx, 100)
 		if err != nil {
 			return err
@@ -285,7 +286,7 @@ func (a *app) ended() bool {
 	}
 }
 
-// stop shuts the application down in good order and waits for it.
+// stop shuts the application down gracefully and waits until it has ended.
 func (a *app) stop() {
 	a.world.t.Helper()
 	if err := a.close(); err != nil {

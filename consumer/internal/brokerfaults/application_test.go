@@ -18,8 +18,8 @@ import (
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 )
 
-// withPolicy runs a test for each delivery to which all of the failure policy
-// applies.
+// withPolicy runs a test with each API that supports every option of
+// FailurePolicy.
 func withPolicy(t *testing.T, records int, test func(w *world, s setup)) {
 	for name, s := range map[string]setup{
 		"Run": {}, "RunBatches": {api: viaBatch}, "Workers": {config: keyed(4, 2)}, "Reader": {api: viaReader},
@@ -78,7 +78,8 @@ func TestChangingABatchChangesNoCommit(t *testing.T) {
 	}
 }
 
-// batches serves a batch handler by RunBatches or Poll.
+// batches returns a function that runs a batch handler through RunBatches or
+// Poll.
 func batches(handle consumer.BatchHandler) func(context.Context, *app) error {
 	return func(ctx context.Context, a *app) error {
 		if a.api == viaBatch {

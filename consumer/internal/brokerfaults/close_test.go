@@ -43,7 +43,7 @@ func (w *world) expectWrapped(err error, causes ...error) {
 }
 
 func (w *world) isolateAll() {
-	w.RefuseSilent() // Sarama's handshake with a silent broker can stop the clock
+	w.RefuseSilent() // Sarama's handshake with an unresponsive broker can stop virtual time
 	for broker := range int32(3) {
 		w.Isolate(broker, true)
 	}
@@ -116,7 +116,8 @@ func TestCloseLeavesAfterAnUnansweredCommit(t *testing.T) {
 	})
 }
 
-// The commit succeeds after OnRevoke has stopped waiting for it.
+// The final commit succeeds only after the revocation has stopped waiting for
+// it.
 func TestCloseAcceptsALateCommit(t *testing.T) {
 	forEachService(t, func(w *world, s *service) {
 		s.funcs.OnRevoke = func(context.Context, *callbacks.Revocation) error {
@@ -187,7 +188,8 @@ func TestCloseLeavesAfterASlowOnRevoke(t *testing.T) {
 	})
 }
 
-// One partition's handler hangs, and its OnLost uses all the time that it gets.
+// One partition's handler hangs, and OnLost for that partition blocks until its
+// deadline.
 func TestCloseCommitsAfterASlowOnLost(t *testing.T) {
 	forEachService(t, func(w *world, s *service) {
 		s.funcs.OnLost = untilDone
@@ -224,7 +226,8 @@ func TestCloseLimitsARunningRevocation(t *testing.T) {
 	})
 }
 
-// The rebalance of the hand-over waits for a dead member.
+// Close starts a rebalance to hand over partitions, but the rebalance waits for
+// a dead member.
 func TestCloseEndsASlowHandOver(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		w.CreateTopic(orders, 2)
@@ -250,7 +253,9 @@ func TestCloseInterruptsAnAssignment(t *testing.T) {
 				s.start(w)
 				time.Sleep(10 * time.Second)
 				w.expectWrapped(s.shutDown())
-				if s.expectLeft(); name == "OnAssign" { // the offsets are fetched in the background by then
+				// a slow offset fetch has moved to the background before Close
+				// is called
+				if s.expectLeft(); name == "OnAssign" {
 					s.expectLog("assignment is slow")
 				}
 			})
@@ -274,7 +279,7 @@ func TestCloseReturnsAFailedOnAssign(t *testing.T) {
 func TestCloseReturnsAHandlersFailure(t *testing.T) {
 	forEachService(t, func(w *world, s *service) {
 		if s.api == viaPoll {
-			return // it has no handler
+			return // Poll has no handler that could fail
 		}
 		s.handle = func(_ context.Context, m *consumer.Message) error {
 			if m.Offset < 10 {

@@ -16,7 +16,7 @@ import (
 // Options describe a cluster. The zero value is three brokers of the newest
 // Kafka version.
 type Options struct {
-	Brokers int // 0: 3
+	Brokers int // the default is 3
 
 	// Kafka24 limits request versions to those of Kafka 2.4. There are no topic
 	// ids then, and fetch responses have no diverging epoch and no leader hint.
@@ -30,14 +30,14 @@ type Options struct {
 	// RefuseSilent makes a dial fail if the address would never respond.
 	RefuseSilent bool
 
-	// RecordBytes is the length of a record's value. 0: 20.
+	// RecordBytes is the length of a record's value. The default is 20.
 	RecordBytes int
 
-	// MaxMetadata is offset.metadata.max.bytes. 0: 4096.
+	// MaxMetadata is offset.metadata.max.bytes. The default is 4096.
 	MaxMetadata int
 
 	// MaxBatch is message.max.bytes, which limits the total size of a commit.
-	// 0: 1048588.
+	// The default is 1048588.
 	MaxBatch int
 
 	// Zstd, if set, compresses the batches.
@@ -76,7 +76,7 @@ type Cluster struct {
 	records, topics, addrs, bootstraps int
 }
 
-// A state is the cluster's metadata at one time, with the logs.
+// A state holds the cluster's metadata and logs at one point in time.
 type state struct {
 	addrs  []string // by broker id
 	topics map[string]*topic
@@ -149,7 +149,8 @@ func (c *Cluster) lock() func() {
 	return c.mu.Unlock
 }
 
-// change is like lock, but unlocking also wakes the delayed fetches.
+// change takes the mutex. The returned function releases the mutex and wakes
+// the fetches that are waiting for records.
 func (c *Cluster) change() func() {
 	c.mu.Lock()
 	return func() {
@@ -174,7 +175,7 @@ func (c *Cluster) newAddr() string {
 // Rack returns the rack of a broker. Each broker is in a different rack.
 func Rack(broker int32) string { return fmt.Sprintf("rack-%d", broker) }
 
-// view returns the state as the broker knows it.
+// view returns the broker's copy of the cluster state, which may be stale.
 func (b *broker) view() *state {
 	if b.stale != nil {
 		return b.stale
@@ -213,7 +214,8 @@ func (c *Cluster) partition(at strategy.TopicPartition) *partition {
 	return c.state.topics[at.Topic].partitions[at.Partition]
 }
 
-// replicas returns a leader and its one follower, the next broker.
+// replicas returns the ids of a leader and its only follower, which is the
+// broker with the next id.
 func (c *Cluster) replicas(leader int32) []int32 {
 	return slices.Compact([]int32{leader, (leader + 1) % int32(len(c.brokers))})
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// keepOffset returns a setup that stores the last message with an offset.
+// keepOffset returns a setup whose handler saves the latest message at the
+// given offset.
 func keepOffset(offset int64, kept *atomic.Pointer[consumer.Message]) setup {
 	return setup{config: consumer.Config{Commits: consumer.CommitManual}, handle: func(m *consumer.Message) {
 		if m.Offset == offset {
@@ -29,8 +30,9 @@ func expectRefused(t *testing.T, err, want error) {
 	}
 }
 
-// A partition goes from one member to another, which commits 90, and returns.
-// The first member then commits a message from before.
+// A partition moves to a second member, which commits offset 90. The partition
+// then moves back, and the first member commits a message that it received
+// before the moves.
 func TestStaleCommitIsRefused(t *testing.T) {
 	commits := map[string]func(*consumer.Consumer, *consumer.Message) error{
 		"Message.Commit": func(_ *consumer.Consumer, m *consumer.Message) error {
@@ -94,7 +96,8 @@ func TestManualCommitsPassATrailingMarker(t *testing.T) {
 			w.start(setup{api: via, config: consumer.Config{Commits: consumer.CommitManual}})
 			w.expectCommitted(at(0), 11)
 
-			// Usually the marker arrives after the application has committed.
+			// Usually the transaction marker arrives after the application has
+			// committed.
 			w.Produce(at(0), 10)
 			w.expectCommitted(at(0), 21)
 			w.ProduceMarker(at(0))

@@ -120,7 +120,8 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 	return response
 }
 
-// holdsReports reports whether a group has only load reports, and no members.
+// holdsReports reports whether a group exists only to store another group's
+// load reports. Such a group has no members.
 func holdsReports(group string) bool { return strings.HasSuffix(group, workload.GroupSuffix) }
 
 // checkCommitSize refuses a commit whose records do not fit in one batch of

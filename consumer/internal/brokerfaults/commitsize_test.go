@@ -63,7 +63,8 @@ func TestLargeCommitIsSplit(t *testing.T) {
 	})
 }
 
-// Small commits wait for the coordinator, and are resent together.
+// Small commits queue up while the coordinator is loading, and are then resent
+// together.
 func TestMergedCommitsAreSplit(t *testing.T) {
 	forEachCommitLimit(t, func(w *world, cfg consumer.Config, partitions int) {
 		cfg.Commits = consumer.CommitManual
@@ -97,7 +98,8 @@ func TestReadersLargeCommitIsSplit(t *testing.T) {
 	})
 }
 
-// Every other record stays unfinished, so that each partition has many ranges.
+// Every second record stays unfinished, so that each partition's commit
+// metadata lists many finished ranges.
 func TestFinishedRangesAreSplit(t *testing.T) {
 	onBothVersions(t, sim.Options{MaxBatch: 3000}, func(w *world) {
 		const partitions, records = 20, 400
@@ -125,7 +127,8 @@ func TestFinishedRangesAreSplit(t *testing.T) {
 	})
 }
 
-// Splitting ends if the size was not the cause.
+// The consumer splits a commit after UNKNOWN_SERVER_ERROR. If smaller commits
+// fail too, it returns the error.
 func TestUnknownCommitErrorIsReturned(t *testing.T) {
 	forEachCommitLimit(t, func(w *world, cfg consumer.Config, partitions int) {
 		cfg.Commits = consumer.CommitManual

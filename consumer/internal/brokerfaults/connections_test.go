@@ -25,7 +25,8 @@ func TestRebootstrapReplacesAllConnections(t *testing.T) {
 			w.expectHandled(5*time.Second, w.produceAll(6, 5))
 			w.expectCommitted(at(0), 10)
 			w.expectNoRepeats()
-			// A heartbeat may have found its connection closed just now.
+			// The member may be briefly unready if a heartbeat has just hit a
+			// closed connection.
 			w.within(time.Second, a.consumer.Ready)
 		})
 	})

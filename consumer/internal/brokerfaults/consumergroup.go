@@ -14,8 +14,8 @@ import (
 // ConsumerSessionTimeout is the broker's group.consumer.session.timeout.ms.
 const ConsumerSessionTimeout = 15 * time.Second
 
-// newConsumerGroup returns the cluster's one group of the consumer protocol. Its
-// assignor moves many partitions in each rebalance.
+// newConsumerGroup returns the cluster's only KIP-848 group. Its assignor moves
+// many partitions in each rebalance.
 func (c *Cluster) newConsumerGroup() *faultsim.ConsumerGroup {
 	return faultsim.NewConsumerGroup(faultsim.ConsumerConfig{
 		Assignor: "roundrobin", SessionTimeout: ConsumerSessionTimeout, HeartbeatInterval: 3 * time.Second,
@@ -106,8 +106,8 @@ func assignmentOf(list []wire.TopicPartitions) (a kmsg.Assignment) {
 	return a
 }
 
-// commit stores offsets in the classic coordinator. For a consumer group it
-// checks only the member's epoch, as Kafka does, and not who owns the partition.
+// commit stores offsets in the classic coordinator. For a KIP-848 group it
+// checks the member's epoch but not partition ownership, as Kafka does.
 func (c *Cluster) commit(conn *connection, r wire.Commit) wire.Code {
 	c.groups.consumer.Expire()
 	code := c.groups.consumer.CheckEpoch(r.MemberID, r.Generation)

@@ -11,7 +11,8 @@ import (
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 )
 
-// inEachShutdown is inEachGroup for each way in which a member can leave.
+// inEachShutdown calls inEachGroup once for each way in which a member can shut
+// down.
 func inEachShutdown(t *testing.T, test func(w *world, s setup, stop func(*app))) {
 	for _, how := range []string{"close", "cancel", "static"} {
 		t.Run(how, func(t *testing.T) {
@@ -73,7 +74,9 @@ func TestNewTopicOutlivesRollingDeploy(t *testing.T) {
 	}
 }
 
-// Members leave while others get the new topic and commit it.
+// Leaving members commit markers for a new topic's partitions, while another
+// member reads the topic and commits offsets. No marker may overwrite an
+// offset.
 func TestMarkersReplaceNoOffset(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		o := sim.Options{OnCommit: func(c sim.Commit) {

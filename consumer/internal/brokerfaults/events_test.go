@@ -33,7 +33,7 @@ func TestCleanElectionIsNoTruncation(t *testing.T) {
 		a := readHundred(w, setup{config: consumer.Config{OutOfRange: consumer.OutOfRangeFail}})
 		for _, leader := range []int32{1, 2, 2, 0} {
 			w.Elect(at(0), leader)
-			time.Sleep(5 * time.Second) // an epoch without records
+			time.Sleep(5 * time.Second) // this leader epoch gets no records
 			w.Elect(at(0), leader)
 			w.expectHandled(10*time.Second, w.Produce(at(0), 10))
 		}
@@ -62,7 +62,7 @@ func TestTruncationEndsRunWithOutOfRangeFail(t *testing.T) {
 			a := readHundred(w, s)
 			ids := w.ElectUnclean(at(0), 1, 60, 70)
 			expectEnd(a)
-			expectEnd(w.start(s)) // a restart must not get past it either
+			expectEnd(w.start(s)) // a restarted application must also fail at the truncation
 			if n := len(ids) - len(w.handled.missing(ids)); n > 0 {
 				w.t.Errorf("%d records of the diverged log were handled", n)
 			}

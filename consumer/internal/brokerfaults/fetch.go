@@ -117,8 +117,9 @@ func (b *broker) await(conn *connection, r *kmsg.FetchRequest, entries []*entry)
 	}
 }
 
-// readRemote reads from remote storage as Kafka 3.6 does: one partition for
-// each request, and a read that outlasts MaxWait is cancelled.
+// readRemote reads from remote storage as Kafka 3.6 does. Each request reads
+// only one remote partition. A read that takes longer than MaxWait is
+// cancelled.
 func (b *broker) readRemote(conn *connection, r *result, maxWait time.Duration) {
 	b.cluster.unlocked(func() { conn.sleep(min(r.remote.latency, maxWait)) })
 	if r.remote.latency <= maxWait {

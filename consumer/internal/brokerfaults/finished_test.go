@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// failingAt starts a member that retries one offset for ever, and logs the others.
+// failingAt starts a member whose handler always fails at one offset. The
+// handler adds all other records to the call log.
 func (w *world) failingAt(offset int64, cfg consumer.Config, done *callLog) *app {
 	cfg.Failure.Retries = -1
 	return w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
@@ -24,7 +25,9 @@ func (w *world) failingAt(offset int64, cfg consumer.Config, done *callLog) *app
 	}})
 }
 
-// leaveEvenOffsets commits offset 0 of ten records, with the odd ones finished.
+// leaveEvenOffsets runs a member that finishes only the odd offsets of ten
+// records. The member commits offset 0, and lists the odd offsets in the commit
+// metadata.
 func (w *world) leaveEvenOffsets() {
 	var done callLog
 	a := w.failingAt(0, keyed(4, 2), &done)
@@ -141,7 +144,8 @@ func TestSeekDropsInheritedOffsets(t *testing.T) {
 	})
 }
 
-// The committed offset's epoch cannot show a truncation that lies beyond it.
+// The log is truncated after the committed offset, so that offset's leader
+// epoch does not reveal the truncation.
 func TestTruncationBetweenOwnersVoidsOnlyTheReplacedOffsets(t *testing.T) {
 	withOrders(t, 1, 10, func(w *world) {
 		w.leaveEvenOffsets()
@@ -178,7 +182,7 @@ func TestApplicationMetadataSurvivesWorkers(t *testing.T) {
 		commit(a, "overtaken")
 		ack(1, nil)
 		calls.expect(w, 3)
-		w.expectCommitted(at(0), 1) // the automatic commit of 0 does not undo it
+		w.expectCommitted(at(0), 1) // the automatic commit of offset 0 does not undo the manual commit
 		ack(0, nil)
 		ack(3, nil)
 		calls.expect(w, 2, 5)

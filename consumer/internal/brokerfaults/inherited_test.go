@@ -34,7 +34,7 @@ func TestStaticMemberReportsInheritedRack(t *testing.T) {
 			s.config.Rack = rack
 			a := w.start(s)
 			time.Sleep(2 * time.Minute)
-			w.AddPartitions(orders, 1) // a new epoch
+			w.AddPartitions(orders, 1) // starts a new group epoch
 			time.Sleep(time.Minute)
 			got := eventsOf[consumer.GroupTrouble](a)
 			if len(got) != want || want > 0 && !strings.Contains(got[0].Err.Error(), `"old"`) {

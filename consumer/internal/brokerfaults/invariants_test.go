@@ -11,15 +11,16 @@ import (
 
 const (
 	// maxReadyStall is how long a partition with waiting records may make no
-	// progress while its owner is ready. It exceeds every fault that a member
-	// cannot see: a stale leader, a quota, and a crashed member's session.
+	// progress while its owner reports ready. It is longer than any delay that
+	// a member cannot detect: a stale leader, a quota, or a crashed member's
+	// session timeout.
 	maxReadyStall = 45 * time.Second
 
 	// maxRecovery is how long the group may take to catch up after all faults
 	// have ended. It allows for a few request timeouts of 30 s in a row.
 	maxRecovery = 3 * time.Minute
 
-	// maxShutdown is the default CloseTimeout and a margin.
+	// maxShutdown is the default CloseTimeout plus a margin.
 	maxShutdown = 32 * time.Second
 )
 
@@ -33,10 +34,11 @@ func (r *run) unhandled(log sim.Log, end int64) (offsets []int) {
 	return offsets
 }
 
-// checkCommit judges each stored offset by where the next owner would resume.
-// So a commit of records that are lost is fine if its epoch gives that away.
+// checkCommit checks the offset at which the next owner would resume after a
+// commit. A commit may cover truncated records, provided that its leader epoch
+// lets the next owner detect the truncation.
 func (r *run) checkCommit(c sim.Commit) {
-	if c.Before.Offset < 0 && c.After.Offset < 0 { // a marker
+	if c.Before.Offset < 0 && c.After.Offset < 0 { // the commit stores only metadata, without an offset
 		return
 	}
 	before, after := c.Log.Resume(c.Before), c.Log.Resume(c.After)
@@ -53,9 +55,10 @@ func (r *run) checkCommit(c sim.Commit) {
 	}
 }
 
-// mayGoBack reports whether a commit may be lower than the one before. If commits
-// name their topic, a member cannot always tell whether another one has had a
-// recreated topic in between. It then starts at 0, which loses nothing.
+// mayGoBack reports whether a commit may lower the committed offset. If commits
+// identify topics by name, a member cannot always tell whether an offset
+// belongs to a recreated topic or to the old topic. The member then starts at
+// offset 0, which loses no records.
 func (r *run) mayGoBack(c sim.Commit) bool {
 	return r.program.seeks() || (r.ByName || r.Kafka24) && c.After.Offset == 0 &&
 		slices.ContainsFunc(r.actions, func(a action) bool { return a.is((*run).recreate) })
@@ -65,10 +68,11 @@ func (r *run) mayGoBack(c sim.Commit) bool {
 // change.
 type stall struct {
 	offset int
-	ready  time.Duration // how much of it the responsible members were ready
+	ready  time.Duration // how long the responsible members reported ready during the stall
 }
 
-// checkMembers checks that Run goes on and that a stalled member is not ready.
+// checkMembers checks that no member's Run has returned unexpectedly, and that
+// a stalled member does not report ready.
 func (r *run) checkMembers(elapsed time.Duration) {
 	for _, m := range slices.Concat(r.members, []*app{r.reader}) {
 		if m.ended() && !r.program.mayEnd(m) {
@@ -95,8 +99,8 @@ func (r *run) checkMembers(elapsed time.Duration) {
 	r.stalls = stalls
 }
 
-// looksHealthy reports whether a partition's owner is ready. If it has none,
-// it reports whether all members are.
+// looksHealthy reports whether a partition's owner is ready. If the partition
+// has no owner, it reports whether all members are ready.
 func (r *run) looksHealthy(p strategy.TopicPartition) bool {
 	responsible := r.members
 	if i := slices.IndexFunc(r.members, func(m *app) bool { return m.owns(p) }); i >= 0 {
@@ -134,7 +138,8 @@ func (r *run) settle() {
 		switch time.Since(began) {
 		case maxRecovery / 2:
 			// Very rarely, franz-go stops reading a partition after its leader
-			// has moved. That says nothing about the consumer.
+			// has moved. That is not a fault of the consumer under test, so
+			// restart franz-go.
 			if err := r.oracleError(); err != nil {
 				r.note("franz-go is restarted: %v", err)
 				r.oracle.stop()
@@ -149,8 +154,9 @@ func (r *run) settle() {
 	}
 }
 
-// caughtUp reports whether every surviving record is handled and committed, and
-// every member is ready. It passes whatever is amiss to report.
+// caughtUp reports whether every record still in the log is handled and
+// committed, and every member is ready. It passes each problem to the report
+// function.
 func (r *run) caughtUp(report func(kind, format string, args ...any)) bool {
 	ok := true
 	amiss := func(kind, format string, args ...any) {
@@ -180,7 +186,8 @@ func (r *run) caughtUp(report func(kind, format string, args ...any)) bool {
 	return ok
 }
 
-// oracleError names a partition that franz-go has not read whole.
+// oracleError returns an error if the franz-go reference client has not read
+// all records of a partition.
 func (r *run) oracleError() error {
 	for p, log := range r.Logs() {
 		if err := r.oracle.read.hasAll(log.Records); err != nil {

@@ -7,8 +7,9 @@ import (
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 )
 
-// The old leader's error starts a lookup, long before the periodic metadata
-// refresh. On Kafka 2.4 the error does not name the new leader.
+// A fetch error from the old leader triggers a leader lookup, long before the
+// periodic metadata refresh. On Kafka 2.4 the error does not name the new
+// leader.
 func TestNewLeaderIsFoundAtOnce(t *testing.T) {
 	onBothVersions(t, sim.Options{}, func(w *world) {
 		readHundred(w, setup{})

@@ -46,7 +46,8 @@ func (s *service) lockBatches() {
 	}
 }
 
-// feed writes ten times a second. records gives each partition's average count.
+// feed produces records ten times a second. The records parameter gives the
+// average number produced to each partition each time.
 func (w *world) feed(d time.Duration, records ...int) (ids []sim.RecordID) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for range d / (100 * time.Millisecond) {
@@ -107,7 +108,8 @@ func TestLoadIsMeasuredOnlyOnRequest(t *testing.T) {
 	})
 }
 
-// The partition's buffer is full, so no fetch tells where its log ends.
+// The partition's buffer is full, so the member gets no fetch responses with
+// the log end offset.
 func TestLoadOfAStuckPartition(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		onBothVersions(t, sim.Options{}, func(w *world) {
@@ -163,8 +165,9 @@ func TestRefusedLoadReportsAreLogged(t *testing.T) {
 	})
 }
 
-// Whichever member gets the two hot partitions gives one up. The next leader keeps
-// the balance, as it reads the same reports.
+// The member that owns both busy partitions must give one up. The group stays
+// balanced after its leader leaves, because the next leader reads the same load
+// reports.
 func TestLoadBalancesAndOutlivesItsLeader(t *testing.T) {
 	for _, via := range []api{viaRun, viaBatch, viaPoll, viaSarama} {
 		for _, a := range []strategy.Assignor{strategy.Cooperative(load.Assignor{}), load.Assignor{}} {
@@ -217,7 +220,7 @@ func TestLoadOfARestartedStaticMember(t *testing.T) {
 		if err := start("other", oneAtATime(nil)).Close(); err != nil {
 			t.Fatal(err)
 		}
-		var calls atomic.Int32 // of handle, for each record
+		var calls atomic.Int32 // how many times the handler repeats its work for each record
 		calls.Store(1)
 		handle := oneAtATime(nil)
 		s := start("other", func(ctx context.Context, m *consumer.Message) (err error) {
@@ -247,7 +250,8 @@ func TestReportsThatAreNotRenewedExpire(t *testing.T) {
 	})
 }
 
-// A signalSpy notes the values of one signal in its latest call.
+// A signalSpy is an assignor that saves one signal's values from its latest
+// Assign call.
 type signalSpy struct {
 	load.Assignor
 	name   string

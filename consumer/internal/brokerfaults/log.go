@@ -19,7 +19,8 @@ const BatchRecords = 5
 // because a truncated log reuses offsets.
 type RecordID int
 
-// idDigits is the number of digits at the end of a value that hold its id.
+// idDigits is how many trailing digits of a record's value hold the record's
+// id.
 const idDigits = 18
 
 // ID returns the id of the record with this value, or 0 if it has none.
@@ -86,7 +87,8 @@ func (l Log) epochEnd(requested int32) (epoch int32, end int64) {
 	return l.epochs[next-1].epoch, l.epochs[next].offset
 }
 
-// beginEpoch starts an epoch at the log's end. Epochs without records vanish.
+// beginEpoch starts a leader epoch at the log's end. It drops earlier epochs
+// that have no records.
 func (l *Log) beginEpoch(epoch int32) {
 	kept := slices.DeleteFunc(slices.Clone(l.epochs), func(e epochStart) bool { return e.offset >= l.End() })
 	l.epochs = slices.Concat(kept, []epochStart{{epoch, l.End()}})
@@ -146,7 +148,7 @@ const (
 )
 
 func (l *Log) appendRecords(ids []RecordID, o Options) {
-	const overhead = 32 // more than a record takes besides its value
+	const overhead = 32 // upper bound on a record's size, excluding its value
 	records := make([]byte, 0, len(ids)*(o.RecordBytes+overhead))
 	value := bytes.Repeat([]byte("0"), o.RecordBytes)
 	for i, id := range ids { // the ids ascend, so each overwrites all digits of the previous id

@@ -6,7 +6,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The checks of commits rely on epochEnd, so it has a test of its own.
+// Other tests use epochEnd to validate commits, so epochEnd needs its own test.
 func TestEpochEnd(t *testing.T) {
 	c := New(t, Options{})
 	defer c.Close()
@@ -16,7 +16,7 @@ func TestEpochEnd(t *testing.T) {
 	c.Produce(at, 100)
 	c.Elect(at, 1)
 	c.Produce(at, 50)
-	c.ElectUnclean(at, 2, 62, 20) // epoch 2 is lost; the cut is at 60
+	c.ElectUnclean(at, 2, 62, 20) // truncates the log at offset 60, which removes epoch 2
 	c.Elect(at, 0)
 
 	for _, want := range []struct {

@@ -8,8 +8,8 @@ import (
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 )
 
-// While one leader does not respond, a reader still starts a partition that is
-// added on another.
+// While one broker does not respond, a reader still starts to read a new
+// partition that another broker leads.
 func TestSilentLeaderDelaysNoOtherRange(t *testing.T) {
 	simulate(t, sim.Options{Brokers: 2}, func(w *world) {
 		w.CreateTopic(orders, 2)

@@ -26,8 +26,8 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	// The first meter of go-metrics starts a goroutine that waits for a real
-	// ticker. Inside a bubble, that goroutine would stop the clock.
+	// The first go-metrics meter starts a goroutine that waits for a real
+	// ticker. Inside a synctest bubble, that goroutine would stop virtual time.
 	startMeters()
 	tune.LessGC()
 	m.Run()
@@ -50,7 +50,7 @@ func saramaConfig(network *sim.Client) *sarama.Config {
 	return conf
 }
 
-// at returns a partition of the topic orders.
+// at returns a partition of the "orders" topic.
 func at(partition int) strategy.TopicPartition {
 	return strategy.TopicPartition{Topic: orders, Partition: int32(partition)}
 }
@@ -64,13 +64,14 @@ type world struct {
 	began   time.Time
 	verbose bool // print the applications' logs
 	handled tally
-	apps    []*app // all that ever ran
+	apps    []*app // every application that was started, including stopped ones
 
 	mu      sync.Mutex
 	journal []string
 }
 
-// simulate runs a test on virtual time. A failed test prints its journal.
+// simulate runs a test on virtual time. If the test fails, simulate prints the
+// events that were recorded with [world.note].
 func simulate(t *testing.T, o sim.Options, test func(w *world)) {
 	t.Helper()
 	tune.Bubble(t, func(t *testing.T) {
@@ -108,10 +109,10 @@ func (w *world) shutDown() {
 	for _, a := range w.apps {
 		<-a.done
 	}
-	time.Sleep(5 * time.Minute) // lets goroutines finish that are in a backoff
+	time.Sleep(5 * time.Minute) // let goroutines finish their backoff and exit
 }
 
-// note adds a line to the journal.
+// note records an event, which is printed if the test fails.
 func (w *world) note(format string, args ...any) {
 	line := fmt.Sprintf("%8.3fs ", time.Since(w.began).Seconds()) + fmt.Sprintf(format, args...)
 	if w.verbose {
@@ -122,8 +123,8 @@ func (w *world) note(format string, args ...any) {
 	w.journal = append(w.journal, line)
 }
 
-// within waits until a check passes and returns the time that took. It ends the
-// test with the check's error if the limit is reached first.
+// within waits until a check passes, and returns how long it waited. If the
+// time limit expires first, it fails the test with the check's error.
 func (w *world) within(limit time.Duration, check func() error) time.Duration {
 	w.t.Helper()
 	began := time.Now()
@@ -146,7 +147,7 @@ func (w *world) expectHandled(limit time.Duration, ids []sim.RecordID) time.Dura
 	return w.within(limit, func() error { return w.handled.hasAll(ids) })
 }
 
-// expectCommitted waits until the group's offset has a value.
+// expectCommitted waits until the group's committed offset for p equals want.
 func (w *world) expectCommitted(p strategy.TopicPartition, want int64) {
 	w.t.Helper()
 	w.within(10*time.Second, func() error {
@@ -165,7 +166,8 @@ func (w *world) expectNoRepeats() {
 	}
 }
 
-// produceAll appends n records to each of the first partitions of orders.
+// produceAll appends n records to each partition of "orders", up to the given
+// partition count.
 func (w *world) produceAll(partitions, n int) (ids []sim.RecordID) {
 	for p := range partitions {
 		ids = append(ids, w.Produce(at(p), n)...)

@@ -19,7 +19,8 @@ const (
 	batchBytes  = recordBytes * sim.BatchRecords
 )
 
-// compressed simulates a cluster whose batches shrink to less than a hundredth.
+// compressed runs a test on a cluster whose batches compress to less than 1% of
+// their size.
 func compressed(t *testing.T, test func(w *world)) {
 	t.Helper()
 	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))

@@ -153,7 +153,7 @@ func (c *connection) carried(key kmsg.Key) bool { return slices.Contains(c.keys,
 
 // close closes the broker's end.
 func (c *connection) close() {
-	_ = c.server.Close() // first, so that an interrupted handler cannot respond
+	_ = c.server.Close() // close this first, so that an interrupted handler cannot respond
 	c.once.Do(func() { close(c.closed) })
 }
 

@@ -10,9 +10,9 @@ import (
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 )
 
-// inEachGroup runs a test with and without commits, in each kind of group but
-// the one to skip. Members start at latest. Orders has 20 old records, which no
-// member may handle.
+// inEachGroup runs a test in each kind of group, with and without commits. The
+// skip parameter names a kind of group to omit. Members start at the latest
+// offset. The "orders" topic has 20 older records, which no member may handle.
 func inEachGroup(t *testing.T, skip string, test func(w *world, s setup)) {
 	for kind, cfg := range map[string]consumer.Config{
 		"classic":  {},
@@ -66,10 +66,11 @@ func TestNewcomerReadsAddedPartitions(t *testing.T) {
 	}
 }
 
-// A classic member cannot tell whether its group runs before it has joined, so
-// Conversion "allow" gives up this case and the next.
+// This test and the next omit ConversionAllow, which does not support these
+// cases. Before it joins, a classic member cannot tell whether its group is
+// already running.
 func TestNewcomerReadsNewTopicOfPattern(t *testing.T) {
-	for _, match := range []string{"orders.*", "orders-.*"} { // the second matches nothing at first
+	for _, match := range []string{"orders.*", "orders-.*"} { // the second pattern matches no topic at first
 		t.Run(match, func(t *testing.T) {
 			inEachGroup(t, "allow", func(w *world, s setup) {
 				s.config.Topics, s.config.Pattern.Match = []string{}, []string{match}
@@ -94,7 +95,8 @@ func TestNewcomerReadsRecreatedTopic(t *testing.T) {
 	})
 }
 
-// The classic protocol loses these records if no member survives.
+// The test omits the classic protocol, which skips a recreated topic's
+// uncommitted records if no member survives.
 func TestRecreatedTopicOutlivesItsFirstOwner(t *testing.T) {
 	inEachGroup(t, "classic", func(w *world, s setup) {
 		s.config.Commits = consumer.CommitManual
@@ -127,7 +129,8 @@ func TestFirstStartOfEachGroupStaysAtLatest(t *testing.T) {
 	}
 }
 
-// A deploy subscribes a running group to an old topic.
+// A new member subscribes a running group to a topic that existed before the
+// group started.
 func TestOldTopicStartsAtLatestInRunningGroup(t *testing.T) {
 	for _, how := range []string{"name", "pattern"} {
 		t.Run(how, func(t *testing.T) {

@@ -50,8 +50,8 @@ func (b *broker) listOffsets(r *kmsg.ListOffsetsRequest) kmsg.Response {
 	return response
 }
 
-// offsetAt looks up a timestamp. The latest offset comes with the leader's
-// epoch, not with that of the last record.
+// offsetAt looks up the offset for a timestamp. For the latest offset it
+// returns the current leader epoch, not the last record's epoch.
 func (l Log) offsetAt(timestamp int64) (offset int64, epoch int32, found int64) {
 	switch timestamp {
 	case latestTimestamp:

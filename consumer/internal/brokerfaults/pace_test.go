@@ -13,8 +13,8 @@ import (
 // likeSarama gives franz-go the MaxWait that the consumer has by default.
 var likeSarama = kgo.FetchMaxWait(500 * time.Millisecond)
 
-// readUnderQuota reads a backlog of about a minute at the quota, and requires
-// that the member stays ready.
+// readUnderQuota reads a backlog that takes about a minute at the quota's rate.
+// It checks that the member stays ready.
 func readUnderQuota(w *world) *app {
 	w.t.Helper()
 	a := readThree(w, setup{})
@@ -45,8 +45,9 @@ func TestQuotaSlowsDownWithoutErrors(t *testing.T) {
 	})
 }
 
-// The broker withholds a response that exceeds what is left of the quota, so
-// steady traffic on one partition must not starve another's backlog.
+// The broker withholds a response that exceeds the remaining quota. Steady
+// traffic on one partition uses part of the quota, but must not block another
+// partition's backlog forever.
 func TestBacklogIsReadBesideSteadyTrafficUnderAQuota(t *testing.T) {
 	simulate(t, sim.Options{Brokers: 1, RecordBytes: 1000}, func(w *world) {
 		w.CreateTopic(orders, 2)
@@ -71,7 +72,7 @@ func TestTieredReadsKeepPaceWithFranzGo(t *testing.T) {
 	simulate(t, sim.Options{RecordBytes: 10_000}, func(w *world) {
 		const partitions = 12
 		w.CreateTopic(orders, partitions)
-		ids := w.produceAll(partitions, 300) // three reads for each partition
+		ids := w.produceAll(partitions, 300) // each partition needs three remote reads
 		for p := range partitions {
 			w.Offload(at(p), 300*time.Millisecond)
 		}
@@ -87,7 +88,8 @@ func TestTieredReadsKeepPaceWithFranzGo(t *testing.T) {
 	})
 }
 
-// 100 records a second on 2,000 partitions need incremental fetch sessions.
+// With 100 records a second across 2,000 partitions, requests stay small only
+// if the consumer uses incremental fetch sessions.
 func TestSparseTrafficSendsFewBytes(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		const partitions = 2000

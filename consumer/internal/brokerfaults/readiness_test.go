@@ -20,8 +20,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// probe checks that the service is live. It returns an error unless the service
-// is not ready for a reason, or with "" is ready.
+// probe returns an error unless the service is live and its readiness probe
+// fails with the given reason. If reason is "", the readiness probe must
+// succeed.
 func (s *service) probe(reason string) error {
 	get := func(h http.Handler) *httptest.ResponseRecorder {
 		response := httptest.NewRecorder()
@@ -36,7 +37,7 @@ func (s *service) probe(reason string) error {
 	return nil
 }
 
-// stays checks the probes for some time.
+// stays checks that [service.probe] keeps succeeding for the duration d.
 func (s *service) stays(d time.Duration, reason string) {
 	s.world.t.Helper()
 	for began := time.Now(); time.Since(began) < d; time.Sleep(50 * time.Millisecond) {
@@ -67,7 +68,8 @@ func forEachReadyMember(t *testing.T, test func(w *world, s *service, onRevoke *
 	})
 }
 
-// startPeer starts a dynamic member of the same kind.
+// startPeer starts another member with the same configuration, but without an
+// instance id.
 func (s *service) startPeer() *service {
 	peer := &service{config: s.config}
 	peer.config.InstanceID = ""
@@ -85,7 +87,8 @@ func TestReadyWhileJoinGroupWaits(t *testing.T) {
 		s.network.Reset()
 		time.Sleep(2 * time.Second)
 		s.stays(time.Minute, "")
-		// Under KIP-848, a describe may be first to find the reset, and reconnect.
+		// Under KIP-848, a ConsumerGroupDescribe request may hit the closed
+		// connection first, and reconnect without logging an outage.
 		if s.config.GroupProtocol != consumer.GroupProtocolConsumer {
 			s.expectLog("coordinator unavailable")
 		}
@@ -96,7 +99,7 @@ func TestReadyInRebalancesAndWithoutPartitions(t *testing.T) {
 	forEachReadyMember(t, func(_ *world, s *service, _ *func()) {
 		peers := []*service{s.startPeer(), s.startPeer()}
 		s.stays(20*time.Second, "")
-		for _, peer := range peers { // one of the three has no partition
+		for _, peer := range peers { // one of the three members has no partition
 			peer.stays(time.Second, "")
 		}
 		peers[0].Stop()
@@ -118,7 +121,7 @@ func TestNotReadyDuringTheHandOver(t *testing.T) {
 func TestNotReadyThroughoutAnOutage(t *testing.T) {
 	forEachReadyMember(t, func(w *world, s *service, _ *func()) {
 		w.RefuseSilent()
-		w.Isolate(0, true) // the other brokers still name it as the coordinator
+		w.Isolate(0, true) // the other brokers still report broker 0 as the coordinator
 		s.becomes(9*time.Second, "coordinator cannot be reached")
 		s.stays(2*time.Minute, "coordinator cannot be reached")
 		w.Isolate(0, false)

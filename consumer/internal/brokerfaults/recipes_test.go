@@ -13,8 +13,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// withDeliveries runs a recipe of the manual with each delivery and protocol. The
-// recipe wraps a handler, whose even offsets are slow.
+// withDeliveries tests a usage pattern from the documentation with each API and
+// group protocol. The start function runs a member whose handler is slow at
+// even offsets.
 func withDeliveries(t *testing.T, recipe func(w *world, s setup, start func(setup, func(*consumer.Message)) *app)) {
 	for name, s := range map[string]setup{
 		"Run": {}, "RunBatches": {api: viaBatch}, "Poll": {api: viaPoll}, "SaramaHandler": {api: viaSarama},
@@ -43,7 +44,7 @@ func withDeliveries(t *testing.T, recipe func(w *world, s setup, start func(setu
 	}
 }
 
-// A counter is a partition's state, with the offset to start from.
+// A counter holds a partition's record count and the offset at which to resume.
 type counter struct {
 	mu          sync.Mutex
 	count, next int64

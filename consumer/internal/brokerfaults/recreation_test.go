@@ -12,8 +12,8 @@ import (
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 )
 
-// Before Kafka 4.2, a commit names a topic and not its id, so a late one is stored
-// for the recreated topic. The member must not resume from that offset.
+// Before Kafka 4.2, a commit identifies its topic by name, so a late commit is
+// stored for the recreated topic. The member must not resume from that offset.
 func TestLateCommitSkipsNothingOfRecreatedTopic(t *testing.T) {
 	var stored atomic.Bool
 	o := sim.Options{OffsetsByName: true, OnCommit: func(c sim.Commit) {
@@ -94,7 +94,7 @@ func TestLastCommitSkipsNothingOfRecreatedTopic(t *testing.T) {
 			w.DeleteTopic(orders)
 			w.CreateTopic(orders, 1)
 			ids := w.Produce(at(0), 600)
-			_ = a.consumer.Close() // it may report the refused commit
+			_ = a.consumer.Close() // Close may return an error for the rejected commit
 			w.Ignore()
 			w.start(setup{config: cfg})
 			w.expectHandled(time.Minute, ids)

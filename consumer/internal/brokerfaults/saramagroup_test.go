@@ -29,14 +29,15 @@ var groupModes = []saramagroup.Options{
 	{Assignors: []strategy.Assignor{load.Assignor{}}}, {GroupProtocol: consumer.GroupProtocolConsumer},
 }
 
-// A saramaProgram is a program for Sarama. It counts each record in its world.
+// A saramaProgram is an application written for Sarama's ConsumerGroup API. It
+// counts each handled record in world.handled.
 type saramaProgram struct {
 	sarama.ConsumerGroup
 	world   *world
 	network *sim.Client
 	cancel  context.CancelFunc
 	looping sync.WaitGroup
-	log     service // for its log alone
+	log     service // used only to collect log output
 
 	setup  func(sarama.ConsumerGroupSession) error // may be nil
 	handle func(*sarama.ConsumerMessage) error     // may be nil
@@ -133,7 +134,8 @@ func forEachGroupMode(t *testing.T, test func(w *world, options saramagroup.Opti
 	}
 }
 
-// Members come and go while handlers fail. Seeds without faults repeat no record.
+// Members join and leave while handlers fail. If a seed injects no faults, no
+// record may be handled twice.
 func TestSeededSaramaGroup(t *testing.T) {
 	last := tune.Cases(100)
 	if *seeds > 0 {
@@ -154,7 +156,9 @@ func playSaramaGroup(w *world, random *rand.Rand) {
 	w.CreateTopic(orders, partitions)
 	options, faults := groupModes[random.IntN(len(groupModes))], random.IntN(2) == 0
 	balance := random.IntN(3)
-	manual := random.IntN(3) == 0 && balance < 2 // it commits in Cleanup, which a cooperative session rarely has
+	// Manual commits happen in Cleanup, which rarely runs with the cooperative
+	// strategy.
+	manual := random.IntN(3) == 0 && balance < 2
 	w.note("%+v, faults %v, manual %v, strategy %d", options, faults, manual, balance)
 	var failed sync.Map
 	var members []*saramaProgram
@@ -226,7 +230,8 @@ func TestSaramaGroupSetupHasNoDeadline(t *testing.T) {
 	})
 }
 
-// A member stays for the session timeout of 10 s after Consume has returned.
+// After Consume returns, the member stays in the group for the session timeout
+// of 10 s.
 func TestSaramaGroupBetweenCalls(t *testing.T) {
 	forEachGroupMode(t, func(w *world, options saramagroup.Options) {
 		var members []string
@@ -249,7 +254,7 @@ func TestSaramaGroupBetweenCalls(t *testing.T) {
 	})
 }
 
-// Records flow every 10 ms, and heartbeats are 3 s apart.
+// Records are produced every 10 ms, and heartbeats are 3 s apart.
 func TestSaramaGroupStops(t *testing.T) {
 	forEach(t, []api{"cancel", "Close"}, func(t *testing.T, how api) {
 		forEachGroupMode(t, func(w *world, options saramagroup.Options) {
@@ -322,7 +327,7 @@ func TestSaramaGroupInAnOutage(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			p.network.Cut()
 			time.Sleep(time.Second)
-			// LeaveGroup gets EOF and is resent, but its dial hangs.
+			// LeaveGroup fails with EOF, and the dial for its retry hangs.
 			began, limit, want := time.Now(), 10*time.Second, context.Canceled
 			switch how { //nolint:exhaustive // these are no deliveries
 			case "cancel":
@@ -330,7 +335,7 @@ func TestSaramaGroupInAnOutage(t *testing.T) {
 			case "Close":
 				_, want = p.Close(), sarama.ErrClosedConsumerGroup
 			default:
-				limit, want = time.Minute, sarama.ErrOutOfBrokers // the consumer protocol's session is 45 s
+				limit, want = time.Minute, sarama.ErrOutOfBrokers // the session timeout is 45 s under KIP-848
 			}
 			if err := <-result; !errors.Is(err, want) || time.Since(began) > limit {
 				w.t.Errorf("Consume returned %v after %v", err, time.Since(began))

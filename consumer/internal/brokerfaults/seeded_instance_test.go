@@ -18,23 +18,23 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An instance is the program in one member.
+// An instance is one group member's copy of the test application.
 type instance struct {
 	*program
 	client  *consumer.Consumer
 	running context.Context // ends when the member is cancelled or crashes
-	signal  context.Context // ends when it is closed
+	signal  context.Context // ends when the member is closed
 
 	doomed     atomic.Bool // the application has done something that ends Run
-	mustReport atomic.Bool // Run must return that failure
-	wasReady   bool        // for the test's goroutine
-	blocking   sync.Map    // the ids of records that only a seek gets past, by blocker
-	committed  sync.Map    // the offsets that the coordinator has stored for it
+	mustReport atomic.Bool // Run must return the application's failure
+	wasReady   bool        // only the test's goroutine uses this field
+	blocking   sync.Map    // maps a blocker to the id of a record that blocks until a seek skips it
+	committed  sync.Map    // this member's committed offsets, by partition
 
 	lock   sync.Mutex
 	owned  map[strategy.TopicPartition]bool
-	marked map[strategy.TopicPartition]int64 // by a Sarama handler
-	last   map[strategy.TopicPartition]int64 // what shutdown had to commit
+	marked map[strategy.TopicPartition]int64 // offsets that the Sarama handler has marked
+	last   map[strategy.TopicPartition]int64 // offsets that shutdown must commit
 }
 
 type blocker struct {
@@ -42,7 +42,8 @@ type blocker struct {
 	offset    int64
 }
 
-// A record is what the application saw in a message, before it changed that.
+// A record holds a message's original partition, offset and id, because the
+// application may modify the message.
 type record struct {
 	blocker
 	id sim.RecordID
@@ -98,7 +99,8 @@ func (p *program) startInstance(s setup) *app {
 	return a
 }
 
-// key gives a third of the records one hot key, and most others a key of their own.
+// key gives a third of the records the same key, and spreads the rest over 97
+// keys.
 func (p *program) key(id sim.RecordID) []byte {
 	if p.Workers == 0 || id%3 == 0 {
 		return []byte("hot")
@@ -147,7 +149,8 @@ func (i *instance) handleRecord(ctx context.Context, m *consumer.Message) error 
 	return nil
 }
 
-// inHandler are the habits that mean something else on another goroutine.
+// inHandler lists the misbehaviours that must run on the handler's goroutine,
+// because they have a different effect elsewhere.
 var inHandler = []habit{panics, exits, seeksPast, seeksBack}
 
 func (i *instance) handleBatch(ctx context.Context, b *consumer.Batch) error {
@@ -227,7 +230,8 @@ func (i *instance) changeBatch(b *consumer.Batch) {
 	}
 }
 
-// first reports whether this is the first time that the record's habit applies.
+// first returns true only on its first call for a record, so that the
+// application misbehaves once per record.
 func (i *instance) first(r record) bool {
 	_, before := i.acted.LoadOrStore(r.id, true)
 	return !before
@@ -253,12 +257,13 @@ func (i *instance) process(ctx context.Context, records []record, commit func(co
 		i.client.Commit(ctx, map[strategy.TopicPartition]callbacks.Offset{r.partition: {Offset: r.offset + 1}})
 	}
 	if i.Manual && commit != nil {
-		commit(ctx) // a later record makes up for a commit that fails
+		commit(ctx) // if this commit fails, a later record's commit covers it
 	}
 	return nil
 }
 
-// work takes time, and fails if the downstream is down or a context has ended.
+// work simulates a slow call to a downstream service. It fails if the service
+// is down or a context has ended.
 func (i *instance) work(ctx context.Context, r record) error {
 	if i.has(watchesOwn) && i.signal.Err() != nil {
 		return fmt.Errorf("the database is closed: %v", i.signal.Err()) //nolint:errorlint // as many drivers do
@@ -286,7 +291,8 @@ func (i *instance) sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// act performs a record's habit, and reports whether the handler should return.
+// act performs the misbehaviour chosen for a record, and reports whether the
+// handler should return.
 func (i *instance) act(ctx context.Context, r record, leading, alone bool) (done bool, err error) {
 	switch h := i.habitOf(r.id); {
 	case h == poisoned || h == rejects:
@@ -337,7 +343,7 @@ func (i *instance) seek(h habit, r record) error {
 		i.handled.add(r.id)
 		return i.client.Seek(r.partition, offset(r.offset+1))
 	case seeksBack:
-		if i.API != viaRun { // the call has earlier records too
+		if i.API != viaRun { // seek to the log start, because the batch may have earlier unhandled records
 			return i.client.Seek(r.partition, callbacks.Start{From: callbacks.FromEarliest})
 		}
 		return i.client.Seek(r.partition, offset(max(0, r.offset-5)))
@@ -357,8 +363,9 @@ func (i *instance) deadLetter(_ context.Context, m *consumer.Message, err error)
 	return nil
 }
 
-// checkDelivery checks that records are as they were written, that they are no
-// repeats in a clean run, and that the earlier ones of their keys are finished.
+// checkDelivery checks that records arrive unmodified, and only after earlier
+// records with the same key have finished. In a run without faults, it also
+// checks that no record is repeated.
 func (i *instance) checkDelivery(records []record) {
 	logs := i.Logs()
 	for n, r := range records {
@@ -367,10 +374,10 @@ func (i *instance) checkDelivery(records []record) {
 			i.fail("record changed", "got %+v", r)
 		}
 		if !exists || r.offset >= log.End() || log.Records[r.offset] != r.id {
-			continue // it was truncated or deleted
+			continue // the record was lost to a truncation or a topic deletion
 		}
 		h := i.habitOf(r.id)
-		replays := i.Deferred && i.has(rereads) // from another goroutine, a seek may mean all that follows
+		replays := i.Deferred && i.has(rereads) // a seek from another goroutine may redeliver all later records
 		if i.Clean && !replays && h != poisoned && h != rejects && i.handled.hasAll([]sim.RecordID{r.id}) == nil {
 			i.fail("record repeated in a clean change", "offset %d of %s", r.offset, name(r.partition))
 		}
@@ -432,8 +439,8 @@ func (i *instance) lost(_ context.Context, l *callbacks.Loss) error {
 	return nil
 }
 
-// checkEnd checks that Run has returned nil only after a complete shutdown, and an
-// error only for a reason.
+// checkEnd checks Run's result. Run may return nil only after a complete
+// shutdown, and an error only if the test caused a failure.
 func (i *instance) checkEnd(a *app, err error) {
 	if err != nil {
 		if i.Clean && i.running.Err() == nil && (i.Policy != stopping || !i.has(watchesOwn)) {

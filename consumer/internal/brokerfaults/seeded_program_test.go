@@ -17,32 +17,33 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestSeededApplication is TestSeeded with an application that misbehaves. The
-// same invariants hold, with "handled" meaning handled, dead-lettered or skipped on
-// purpose. It also checks key order, repeats in clean changes, healthy partitions
-// beside hanging ones, readiness, and what Close reports.
+// TestSeededApplication is like TestSeeded, but the application misbehaves. The
+// same invariants hold, except that dead-lettered and deliberately skipped
+// records count as handled. The test also checks key order, readiness and
+// Close's result. Graceful rebalances must repeat no record, and a hanging
+// partition must not block other partitions.
 func TestSeededApplication(t *testing.T) { playSeeds(t, newProgramRun) }
 
-// A habit is a way in which the application misbehaves. Most apply to one record in
-// forty, and only to its first call.
+// A habit is a way in which the application misbehaves. Most habits affect one
+// record in forty, and only that record's first delivery.
 type habit string
 
 const (
 	fails       habit = "fails"
 	panics      habit = "panics"
-	poisoned    habit = "poisoned" // fails in every call
-	rejects     habit = "rejects"  // with Permanent
+	poisoned    habit = "poisoned" // the handler fails on every attempt
+	rejects     habit = "rejects"  // the handler returns a Permanent error
 	postpones   habit = "postpones"
 	hangs       habit = "hangs"
 	exits       habit = "exits"
 	losesAck    habit = "losesAck"
-	rereads     habit = "rereads" // pauses, and seeks to the record
+	rereads     habit = "rereads" // the handler pauses the partition and seeks to its own record
 	seeksPast   habit = "seeksPast"
 	seeksBack   habit = "seeksBack"
-	commits     habit = "commits" // the offset after the record
-	changes     habit = "changes" // every message and batch that it gets
+	commits     habit = "commits" // the handler commits the offset after its record
+	changes     habit = "changes" // the application modifies every message and batch
 	slowRevoke  habit = "slowRevoke"
-	watchesOwn  habit = "watchesOwn" // handlers end with the context that it gave to CloseOn
+	watchesOwn  habit = "watchesOwn" // handlers fail once the context passed to CloseOn ends
 	badObserver habit = "badObserver"
 )
 
@@ -56,10 +57,10 @@ const (
 	sorting       policy = "retry for ever, and dead-letter permanent errors"
 )
 
-// A design is what a seed draws for the application, beside the run's settings.
+// A design holds the application's randomly chosen behaviour for one seed.
 type design struct {
 	Policy  policy
-	Prepare habit // of OnPrepare; "" if there is none
+	Prepare habit // how OnPrepare behaves; "" if the application has no OnPrepare
 	Habits  []habit
 }
 
@@ -69,12 +70,12 @@ type program struct {
 	design
 	seed uint64
 
-	acted     sync.Map // the records whose habit has been performed
+	acted     sync.Map // ids of the records on which the application has already misbehaved
 	hung      sync.Map // partitions whose handlers hang
 	down      atomic.Bool
 	downCalls atomic.Int64
-	instances sync.Map // by client name
-	excused   bool     // members may be not ready; for the test's goroutine
+	instances sync.Map // maps client names to *instance
+	excused   bool     // members may fail the readiness check; only the test's goroutine uses this field
 }
 
 const stuckAfter = 15 * time.Second
@@ -139,7 +140,9 @@ func (p *program) drawActions() {
 	all := slices.Clone(cleanActions)
 	if !p.Clean {
 		all = slices.Concat(actions, []action{{(*run).closeInOutage, 1}, {(*run).closeWhileRefused, 0}})
-		if p.seeks() { // an offset names another record after these, so a seek to it may skip any
+		// Omit the actions that reuse offsets, because a seek to a reused
+		// offset could skip unhandled records.
+		if p.seeks() {
 			all = slices.DeleteFunc(all, func(a action) bool { return a.is(losingLogs...) })
 			all = append(all, action{(*run).rewind, 0})
 		}
@@ -160,12 +163,14 @@ func (p *program) has(habits ...habit) bool {
 	return slices.ContainsFunc(habits, func(h habit) bool { return slices.Contains(p.Habits, h) })
 }
 
-// seeks reports whether the application or its operator ever seeks.
+// seeks reports whether Seek may be called, either by a handler or by the test
+// to skip a blocking record.
 func (p *program) seeks() bool {
 	return p != nil && (p.has(rereads, seeksPast, seeksBack, losesAck) || p.has(poisoned) && p.Policy == retrying)
 }
 
-// habitOf returns the habit that applies to a record, if any.
+// habitOf returns how the application misbehaves on a record, or "" if it
+// behaves well.
 func (p *program) habitOf(id sim.RecordID) habit {
 	random := rand.New(rand.NewPCG(p.seed, uint64(id)))
 	if i := random.IntN(40); i < len(p.Habits) {
@@ -188,8 +193,9 @@ func (p *program) mayEnd(m *app) bool {
 	return p != nil && m != p.reader && p.instanceOf(m).doomed.Load()
 }
 
-// operate restarts members that have ended, and seeks past records that block a
-// partition. It also checks that clean changes keep members ready.
+// operate acts as a human operator: it restarts failed members, and seeks past
+// records that block a partition. It also checks that members stay ready in
+// runs without faults.
 func (p *program) operate() {
 	for _, m := range slices.Clone(p.members) {
 		i := p.instanceOf(m)
@@ -202,7 +208,8 @@ func (p *program) operate() {
 			continue
 		}
 		err := m.consumer.Ready()
-		// A batch can fail for a long time, each time at another record.
+		// A batch can keep failing for a long time, because each attempt may
+		// fail at a different record.
 		failing := p.API == viaBatch && (errors.Is(err, errSink) || errors.Is(err, errPoison))
 		if p.Clean && err != nil && i.wasReady && !failing && !p.excused {
 			p.fail("not ready without a reason", "%s: %v", m.name, err)
@@ -214,7 +221,8 @@ func (p *program) operate() {
 	}
 }
 
-// skipBlockers seeks past the records from an offset on that block the partition.
+// skipBlockers seeks past consecutive records that block the partition,
+// starting at the given offset.
 func (p *program) skipBlockers(m *app, at strategy.TopicPartition, from int64) {
 	blocking, to := &p.instanceOf(m).blocking, from
 	ids := map[blocker]any{}
@@ -227,13 +235,15 @@ func (p *program) skipBlockers(m *app, at strategy.TopicPartition, from int64) {
 		ids[blocker{at, to}] = id
 	}
 	if to > from && m.consumer.Seek(at, offset(to)) == nil {
-		for b, id := range ids { // in case the seek must be repeated
+		for b, id := range ids { // keep the entries, in case the seek must be repeated
 			blocking.Store(b, id)
 		}
 	}
 }
 
-// produceUncommitted makes up for a last record that was skipped, or whose commit failed.
+// produceUncommitted appends a record to each partition that is fully handled
+// but not fully committed. That triggers a manual commit if the last record was
+// skipped or its commit failed.
 func (p *program) produceUncommitted() {
 	for at, log := range p.Logs() {
 		if len(p.unhandled(log, log.End())) == 0 && p.Committed(group, at).Offset < log.End() {
@@ -242,8 +252,8 @@ func (p *program) produceUncommitted() {
 	}
 }
 
-// excuse lets members be not ready, until the returned function has waited for
-// them to recover.
+// excuse allows members to fail the readiness check. The returned function
+// waits for the members to recover, and then requires readiness again.
 func (p *program) excuse() (await func()) {
 	p.excused = true
 	return func() {
@@ -311,11 +321,12 @@ func (r *run) closeWhileRefused() {
 	r.join()
 }
 
-// hangPartitions makes all handlers of up to two partitions hang. Another must go
-// on, and the owners must not be ready.
+// hangPartitions makes all handlers of up to two partitions hang. Another
+// partition must keep making progress, and the hanging partitions' owners must
+// fail the readiness check.
 func (r *run) hangPartitions() {
 	r.settle()
-	r.pass(time.Minute) // no worker is reserved for a partition that has yet to move
+	r.pass(time.Minute) // let rebalances finish, because workers are reserved only for owned partitions
 	parts := r.partitions()
 	r.random.Shuffle(len(parts), func(i, j int) { parts[i], parts[j] = parts[j], parts[i] })
 	healthy, hung := parts[0], parts[1:min(len(parts), 3)]
@@ -335,8 +346,8 @@ func (r *run) hangPartitions() {
 	r.program.hung.Clear()
 }
 
-// failDownstream makes all calls fail for a while. They must be few, and the
-// owners must not be ready.
+// failDownstream makes all handler calls fail for a while. The members must
+// limit their retries, and must fail the readiness check.
 func (r *run) failDownstream() {
 	r.settle()
 	r.note("all calls fail")
@@ -349,7 +360,7 @@ func (r *run) failDownstream() {
 		r.Produce(part, 60)
 	}
 	r.await("ready while all calls fail", func() error { return r.unreadyOwners(parts) })
-	each := 100 + 10*time.Since(began).Seconds() // the calls in flight, and the probes
+	each := 100 + 10*time.Since(began).Seconds() // allowance per member, for calls in flight and recovery probes
 	perPartition := 20
 	if r.Deferred { // all records may be in flight before the first one fails
 		perPartition += 60

@@ -39,7 +39,8 @@ const (
 	fetchMaxWait   = 2 * time.Second
 )
 
-// shortSeeds is for the race detector, which makes a seed ten times slower.
+// shortSeeds is the number of seeds with -short. It is low because the race
+// detector makes each seed ten times slower.
 const shortSeeds = 12
 
 var topics = []string{orders, "refunds"}
@@ -74,41 +75,42 @@ func playSeeds(t *testing.T, newRun func(seed int) *run) {
 	}
 }
 
-// settings are the choices that hold for a whole run.
+// settings holds the random choices that stay fixed throughout one seed's run.
 type settings struct {
 	Protocol    consumer.GroupProtocol
 	Kafka24     bool
-	ByName      bool // commits name their topic
-	Load        bool // members measure load, and assign by it if they can
+	ByName      bool // commits identify topics by name instead of by id
+	Load        bool // members measure load, and use the load assignor in classic groups
 	Latest      bool
 	Manual      bool
 	Eager       bool
 	NoHandOver  bool
-	LateCommits bool // members commit old messages when a partition returns
+	LateCommits bool // members commit old messages when they get a partition back
 	API         api
 	Rack        string
-	Work        time.Duration // for each record
+	Work        time.Duration // handler time per record
 	workerSettings
 }
 
-// A run is one seed. Only the test's goroutine draws random numbers, and no
-// draw depends on what the members do, so a seed fixes the schedule.
+// A run holds the test's state for one seed. Only the test's goroutine draws
+// random numbers, and no draw depends on the members' behaviour. The seed
+// therefore determines the sequence of faults.
 type run struct {
 	*world
 	settings
 	random  *rand.Rand
-	actions []action // those that this seed uses
+	actions []action // the actions that this seed uses
 	program *program // nil if the application behaves well
 
-	members []*app // that should be running
-	reader  *app   // runs beside the group, through all faults
+	members []*app // the members that should be running
+	reader  *app   // a Reader outside the group, which runs for the whole test
 	oracle  *reference
-	endings map[string]ending // of the faults that are in effect
+	endings map[string]ending // the scheduled ends of active faults, by name
 	leaving sync.WaitGroup
 
-	skipped    sim.RecordID // the last record written before a start at latest
+	skipped    sim.RecordID // the last record that the group skips by starting at the latest offset
 	stalls     map[strategy.TopicPartition]*stall
-	violations sync.Map // the kinds that were reported
+	violations sync.Map // the kinds of failure that have already been reported
 }
 
 func newRun(seed int) *run {
@@ -124,8 +126,9 @@ func newRun(seed int) *run {
 	}
 	r.ByName, r.Load = seed%5 < 2, seed%7 < 2
 	r.LateCommits = r.oneIn(2) && r.API != viaSarama
-	// Each seed leaves out about half of the actions. A fault then recurs often
-	// enough to meet itself, and no other fault hides its effect.
+	// Each seed omits about half of the actions. The same fault then often
+	// occurs several times in a row, and other faults are less likely to hide
+	// its effect.
 	for len(r.actions) < 2 {
 		r.actions = slices.DeleteFunc(slices.Clone(actions), func(a action) bool { return !r.oneIn(2 + a.rarity) })
 	}
@@ -160,7 +163,8 @@ func (r *run) play(w *world) {
 		r.join()
 	}
 	if r.Latest {
-		// Until the group has committed, any new owner starts at latest too.
+		// Wait for the first commits. Until then, each new owner would also
+		// start at the latest offset.
 		r.pass(10 * time.Second)
 		r.settle()
 	}
@@ -254,8 +258,8 @@ func (r *run) join() {
 	r.members = append(r.members, r.start(s))
 }
 
-// A lateCommitter acts like a worker pool with one very slow job: it commits a
-// message long after its partition has gone away and come back.
+// A lateCommitter acts like a worker pool with one very slow job. It commits a
+// message after the message's partition has been revoked and assigned again.
 type lateCommitter struct {
 	mu    sync.Mutex
 	first map[strategy.TopicPartition]*consumer.Message

@@ -10,19 +10,20 @@ import (
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 )
 
-// workerSettings are the choices of a run whose members have workers.
+// workerSettings holds the random choices for a run that sets Config.Workers.
 type workerSettings struct {
-	Workers    int // 0 in other runs
+	Workers    int // 0 if the run uses no workers
 	MaxPending int
 	Deferred   bool
-	Clean      bool // no fault may repeat a record
+	Clean      bool // the run has only graceful changes, so no record may be repeated
 }
 
-// cleanActions move partitions and leaders, and break nothing.
+// cleanActions lists the actions that move partitions or leaders without
+// causing a failure.
 var cleanActions = []action{{do: (*run).scaleOut}, {do: (*run).scaleIn}, {do: (*run).restart}, {do: (*run).elect}}
 
-// chooseWorkers gives every third seed workers. It has its own random numbers, so
-// that it leaves the other seeds alone.
+// chooseWorkers enables workers for every third seed. It uses a separate random
+// source, so that it does not affect the run's other random choices.
 func (r *run) chooseWorkers(seed int) {
 	if seed%3 != 0 {
 		return
@@ -41,8 +42,9 @@ func (r *run) chooseWorkers(seed int) {
 // keyOf gives half of the records the hot key 0.
 func keyOf(id sim.RecordID) byte { return byte(id % 2 * (id % 8)) }
 
-// useWorkers makes the hot key slow, so that moves find finished records beyond
-// unfinished ones. Some records fail once.
+// useWorkers configures a handler that is slow for the most frequent key.
+// Records have then finished out of order when a partition moves. Some records
+// also fail once.
 func (r *run) useWorkers(s *setup) {
 	s.config.Workers, s.config.Failure.Retries = r.Workers, -1
 	s.config.Parallel = consumer.Parallel{
@@ -79,7 +81,7 @@ func (r *run) checkOrder(m *consumer.Message) {
 		r.fail("record repeated in a clean move", "offset %d of %s", m.Offset, name(m.At()))
 	}
 	if m.Offset >= log.End() || log.Records[m.Offset] != id {
-		return // it was truncated or deleted
+		return // the record was lost to a truncation or a topic deletion
 	}
 	for _, offset := range r.unhandled(log, m.Offset) {
 		if keyOf(log.Records[offset]) == keyOf(id) {

@@ -32,8 +32,9 @@ var maxVersions = map[kmsg.Key]struct{ newest, kafka24 int16 }{
 	kmsg.ConsumerGroupDescribe:  {1, -1},
 }
 
-// spinLimit is how many requests a client may send while no time passes. Only
-// fetches take time here, so a retry loop without a backoff would never end.
+// spinLimit is how many requests a client may send at one instant of virtual
+// time. Only fetches advance the clock, so without this limit a retry loop that
+// lacks a backoff would hang the test.
 const spinLimit = 20_000
 
 // maxVersion returns the highest version of a request, or -1 if it is unknown.
@@ -105,7 +106,8 @@ func (c *Cluster) admit(conn *connection, key kmsg.Key, size int) bool {
 	return !conn.silent && !cl.cut && cl.requests < spinLimit
 }
 
-// respond decodes and handles a request. Nil means to close the connection.
+// respond decodes and handles a request. If it returns nil, the caller must
+// close the connection.
 func (c *Cluster) respond(conn *connection, key kmsg.Key, version int16, r *kbin.Reader) kmsg.Response {
 	if version > c.maxVersion(key) {
 		if key == kmsg.ApiVersions {

@@ -22,8 +22,9 @@ import (
 // serviceCloseTimeout is the default CloseTimeout.
 const serviceCloseTimeout = 30 * time.Second
 
-// A service is a group member whose test provides all callbacks. It records its
-// log, and the partitions that lack an OnRevoke or OnLost with a live context.
+// A service is a group member whose callbacks come from the test. It records
+// its log output. It also tracks whether each assigned partition gets an
+// OnRevoke or OnLost call with an uncancelled context.
 type service struct {
 	*consumer.Consumer
 	api    api
@@ -32,7 +33,7 @@ type service struct {
 	handle consumer.Handler // may be nil
 	// batchSlot, if not nil, is a semaphore that is held for each batch.
 	batchSlot chan struct{}
-	cleanup   func() error // of a Sarama session; may be nil
+	cleanup   func() error // runs as the Sarama handler's Cleanup; may be nil
 
 	world   *world
 	network *sim.Client
@@ -57,8 +58,9 @@ func forEachMembership(t *testing.T, test func(t *testing.T, cfg consumer.Config
 	}
 }
 
-// forEachService runs a test for each kind of member and each delivery. The
-// service has not started, and commits only when it gives up partitions.
+// forEachService runs a test for each kind of member and each API for receiving
+// records. The test must start the service. The service commits only when it
+// gives up partitions.
 func forEachService(t *testing.T, test func(w *world, s *service)) {
 	forEachMembership(t, func(t *testing.T, cfg consumer.Config) {
 		forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama, "Workers"}, func(t *testing.T, via api) {
@@ -200,7 +202,8 @@ func (s *service) logged() string {
 	return s.log.String()
 }
 
-// shutDown returns Close's error. It checks what holds for every shutdown.
+// shutDown calls Close and returns its error. It also checks the invariants
+// that apply to every shutdown.
 func (s *service) shutDown() error {
 	t, began := s.world.t, time.Now()
 	t.Helper()

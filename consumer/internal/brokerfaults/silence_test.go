@@ -10,10 +10,11 @@ import (
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 )
 
-// stallLimit is the default StalledAfter and time to connect again.
+// stallLimit is the default StalledAfter plus some time to reconnect.
 const stallLimit = 35 * time.Second
 
-// readThree starts an application and has it commit three partitions.
+// readThree starts an application, and waits until it has read and committed
+// three partitions.
 func readThree(w *world, s setup) *app {
 	w.t.Helper()
 	w.CreateTopic(orders, 3)
@@ -36,7 +37,7 @@ func TestAllBrokersGetNewAddresses(t *testing.T) {
 		onBothVersions(t, sim.Options{}, func(w *world) {
 			a := readThree(w, setup{api: via})
 			readdressAll(w)
-			a.network.Silence() // also those that were made to the bootstrap address
+			a.network.Silence() // connections to the bootstrap address stop responding too
 			took := w.expectHandled(stallLimit, w.produceAll(3, 10))
 			w.t.Logf("reading resumed after %v", took)
 			time.Sleep(stallLimit)
@@ -54,7 +55,7 @@ func TestSilentConnection(t *testing.T) {
 				simulate(t, sim.Options{}, func(w *world) {
 					a := readThree(w, setup{api: via})
 					a.network.Silence(key)
-					w.Elect(at(0), 2) // so that metadata and offsets are needed
+					w.Elect(at(0), 2) // a leader change forces metadata and offset requests
 					took := w.expectHandled(stallLimit, w.produceAll(3, 10))
 					time.Sleep(stallLimit - took)
 					for p := range 3 {
@@ -69,8 +70,8 @@ func TestSilentConnection(t *testing.T) {
 	})
 }
 
-// The last commit must not wait out CloseTimeout on a dead connection while a
-// new one would work.
+// The final commit must be retried on a new connection, instead of waiting on a
+// dead connection until CloseTimeout.
 func TestCloseWithSilentCommitConnection(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		a := readThree(w, setup{})
@@ -93,7 +94,7 @@ func TestCloseWithSilentCluster(t *testing.T) {
 			}
 			time.Sleep(15 * time.Second)
 			began := time.Now()
-			a.close() // may report that it gave up
+			a.close() // ignore the error, because shutdown may time out
 			<-a.done
 			if took := time.Since(began); took > 31*time.Second {
 				w.t.Errorf("Close took %v; CloseTimeout is 30s", took)

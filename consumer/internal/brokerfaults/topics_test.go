@@ -10,7 +10,8 @@ import (
 
 var fromLatest = setup{config: consumer.Config{Start: latest}}
 
-// growAndWrite adds partitions 2 to 5 to orders and writes to them.
+// growAndWrite adds partitions 2 to 5 to the "orders" topic, and produces
+// records to them.
 func growAndWrite(w *world) (ids []sim.RecordID) {
 	w.AddPartitions(orders, 4)
 	for p := 2; p < 6; p++ {
@@ -61,8 +62,9 @@ func TestPartitionsAddedWhileGroupIsDown(t *testing.T) {
 	})
 }
 
-// Members start one after another, so some find the commits of others. That
-// must not make them take the remaining partitions for added ones.
+// Members start one after another, so a member may find commits for only some
+// partitions. It must not mistake the other partitions for newly added
+// partitions.
 func TestFirstStartStaysAtLatest(t *testing.T) {
 	for _, gap := range []time.Duration{0, time.Second, 3 * time.Second, 3100 * time.Millisecond, 5 * time.Second} {
 		t.Run(gap.String(), func(t *testing.T) {
@@ -103,7 +105,7 @@ func TestOneBrokerDeniesTopic(t *testing.T) {
 		onBothVersions(t, sim.Options{}, func(w *world) {
 			w.CreateTopic(orders, 3)
 			a := w.start(setup{api: via})
-			for broker := range int32(3) { // one of them serves the metadata
+			for broker := range int32(3) { // try each broker, because any of them may be serving the client's metadata
 				denyTopics(w, broker)
 			}
 			a.expectNoLoss()
@@ -112,7 +114,8 @@ func TestOneBrokerDeniesTopic(t *testing.T) {
 	})
 }
 
-// With one broker there is no second opinion, so a loss is allowed.
+// With one broker, the member cannot confirm elsewhere that the topic exists,
+// so it may lose its partitions.
 func TestOnlyBrokerDeniesTopic(t *testing.T) {
 	forEach(t, []api{viaRun, viaReader}, func(t *testing.T, via api) {
 		onBothVersions(t, sim.Options{Brokers: 1}, func(w *world) {

@@ -70,8 +70,9 @@ func TestTruncationWhileStopped(t *testing.T) {
 	})
 }
 
-// No record tells the member the epoch of its position here, so the commit must
-// carry the epoch from ListOffsets. SaramaHandler commits only marks.
+// The member reads no record from which to learn the leader epoch, so its
+// commit must carry the epoch from ListOffsets. The test omits SaramaHandler,
+// which commits only marked offsets.
 func TestTruncationAfterStartAtLatest(t *testing.T) {
 	forEach(t, []api{viaRun, viaPoll, viaReader}, func(t *testing.T, via api) {
 		onBothVersions(t, sim.Options{}, func(w *world) {
@@ -85,7 +86,7 @@ func TestTruncationAfterStartAtLatest(t *testing.T) {
 
 			ids := w.ElectUnclean(at(0), 1, 60, 70)
 			if via == viaReader {
-				s.config = consumer.Config{} // a range from latest ignores commits
+				s.config = consumer.Config{} // a Reader that starts at the latest offset would ignore the commit
 			}
 			w.start(s)
 			w.expectHandled(10*time.Second, ids)
@@ -111,7 +112,8 @@ func TestSmallTruncationRepeatsNothing(t *testing.T) {
 	})
 }
 
-// The offset stays the same, but its epoch must be committed again.
+// The log grows back to the committed offset. The member must commit that
+// offset again, with the new leader epoch.
 func TestTruncatedLogRegrowsToTheCommit(t *testing.T) {
 	forEach(t, allAPIs, func(t *testing.T, via api) {
 		simulate(t, sim.Options{}, func(w *world) {
@@ -125,8 +127,8 @@ func TestTruncatedLogRegrowsToTheCommit(t *testing.T) {
 	})
 }
 
-// The log becomes shorter than the committed offset. Commits must follow it
-// down, or a restart skips what is written in between.
+// The log is truncated below the committed offset. The member must commit a
+// lower offset, or a restart would skip the new records below the old offset.
 func TestCommitsFollowShorterLog(t *testing.T) {
 	modes := map[string]consumer.CommitMode{"auto": consumer.CommitAuto, "manual": consumer.CommitManual}
 	forEach(t, allAPIs, func(t *testing.T, via api) {
@@ -187,7 +189,8 @@ func TestOnResetComesBetweenOldAndNewRecords(t *testing.T) {
 	})
 }
 
-// onReset returns a manual-commit setup that registers f.
+// onReset returns a setup with manual commits that registers f as the OnReset
+// callback.
 func onReset(via api, f callbacks.ResetFunc) setup {
 	onAssign := func(_ context.Context, a *callbacks.Assignment) error { return a.OnReset(f) }
 	funcs := callbacks.Funcs{OnAssign: onAssign}
@@ -234,7 +237,8 @@ func TestResetOutOfRangeIsNoDivergence(t *testing.T) {
 	})
 }
 
-// The reset is queued behind old records, which the application polls late.
+// The application polls slowly, so the truncation is queued behind records from
+// the old log.
 func TestPollReturnsWhileOnResetRuns(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		w.CreateTopic(orders, 1)
@@ -257,8 +261,8 @@ func TestPollReturnsWhileOnResetRuns(t *testing.T) {
 	})
 }
 
-// A seek discards the fetch that has noticed the truncation, so the next fetch
-// must notice it again.
+// A seek discards the fetch that detected the truncation, so the next fetch
+// must detect the truncation again.
 func TestTruncationBeforeASeek(t *testing.T) {
 	forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama, "workers"}, func(t *testing.T, via api) {
 		forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {

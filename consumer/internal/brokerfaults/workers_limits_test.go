@@ -79,7 +79,7 @@ func TestLimitsAreReported(t *testing.T) {
 				if n := log.count("limit=" + limit); n == 0 || n > 2 {
 					t.Errorf("the limit was logged %d times", n)
 				}
-				w.must(a.consumer.Ready()) // the handlers may be just slow
+				w.must(a.consumer.Ready()) // the member stays ready until StuckAfter, as handlers may just be slow
 				time.Sleep(time.Minute)
 				if err := a.consumer.Ready(); !strings.Contains(fmt.Sprint(err), "limit "+limit) {
 					t.Errorf("Ready returned %v", err)

@@ -20,11 +20,12 @@ func (w *world) startWith(s setup, handle func(*consumer.Consumer, *consumer.Mes
 	return w.start(s)
 }
 
-// Offset 0 fails for a while, so 2 and 4 wait for their key when 5 seeks.
+// The record at offset 0 fails for a while, and blocks offsets 2 and 4, which
+// have the same key. Meanwhile the handler for offset 5 calls Seek.
 func TestHandlersSeekKeepsEarlierRecords(t *testing.T) {
 	for name, test := range map[string]struct {
 		to   callbacks.Start
-		want []int64 // beside 0 to 4
+		want []int64 // offsets that must be handled in addition to 0 to 4
 	}{
 		"itself":       {offset(5), offsets(5, 10)},
 		"past itself":  {offset(6), offsets(6, 10)},

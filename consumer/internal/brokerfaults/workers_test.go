@@ -29,7 +29,8 @@ func withOrders(t *testing.T, partitions, n int, test func(w *world)) {
 	})
 }
 
-// keyed returns a configuration in which offsets take turns among some keys.
+// keyed returns a configuration with workers, in which a record's key is its
+// offset modulo the number of keys.
 func keyed(workers int, keys int64) consumer.Config {
 	key := func(m *consumer.Message) []byte { return fmt.Append(nil, m.Offset%keys) }
 	return consumer.Config{Workers: workers, Parallel: consumer.Parallel{Key: key}}
@@ -41,7 +42,8 @@ type callLog struct {
 	offsets []int64
 }
 
-// add returns how many calls had this offset, including this one.
+// add records a handler call, and returns the number of calls so far with the
+// same offset.
 func (l *callLog) add(m *consumer.Message) (attempt int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -56,8 +58,8 @@ func (l *callLog) add(m *consumer.Message) (attempt int) {
 
 func (l *callLog) handle(m *consumer.Message) { l.add(m) }
 
-// expect waits for calls with exactly these offsets, in any order. It lets time
-// pass to see that no more follow, and empties the log.
+// expect waits for handler calls with exactly these offsets, in any order. It
+// then checks that no more calls follow, and clears the recorded calls.
 func (l *callLog) expect(w *world, want ...int64) {
 	w.t.Helper()
 	check := func() error {
@@ -169,7 +171,8 @@ func TestPendingBytesAreBounded(t *testing.T) {
 	})
 }
 
-// With one worker, this also shows that a backoff does not occupy it.
+// The member has only one worker, so the test also shows that a retry backoff
+// does not occupy a worker.
 func TestRetriesHoldUpOnlyTheirKey(t *testing.T) {
 	withOrders(t, 1, 6, func(w *world) {
 		var done callLog
@@ -281,7 +284,7 @@ func TestStuckWorkerIsReportedWhileOthersGoOn(t *testing.T) {
 			config: consumer.Config{Workers: 3, StuckAfter: 10 * time.Second},
 			handle: func(m *consumer.Message) {
 				if time.Sleep(time.Second); m.Offset == 0 {
-					time.Sleep(8 * time.Second) // hides the stuck call, which is younger
+					time.Sleep(8 * time.Second) // this older call hides the stuck call from the watchdog for a while
 				} else if m.Offset == 1 {
 					time.Sleep(30 * time.Second)
 				}
@@ -299,8 +302,8 @@ func TestStuckWorkerIsReportedWhileOthersGoOn(t *testing.T) {
 	})
 }
 
-// deferring starts a member whose handler defers each record. The returned
-// function acknowledges the latest call with an offset.
+// deferring starts a member whose handler calls Defer on each record. The
+// returned function acknowledges the latest delivery of the given offset.
 func (w *world) deferring(cfg consumer.Config, calls *callLog) (*app, func(int64, error)) {
 	var acks sync.Map
 	a := w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
@@ -324,7 +327,7 @@ func TestDeferredRecordHoldsItsKeyAndFollowsThePolicy(t *testing.T) {
 		calls.expect(w, 0, 1)
 		a.expectPending(4, 0)
 		ack(1, nil)
-		ack(1, errSink) // ignored
+		ack(1, errSink) // a second acknowledgement is ignored
 		calls.expect(w, 3)
 		ack(0, errSink)
 		calls.expect(w, 0)
@@ -346,7 +349,8 @@ func TestHandlerErrorOverridesItsAcknowledgement(t *testing.T) {
 				ack(nil)
 				return errSink
 			case 2:
-				time.AfterFunc(time.Second, func() { ack(nil) }) // during the last attempt
+				// this stale acknowledgement arrives during the last attempt
+				time.AfterFunc(time.Second, func() { ack(nil) })
 				return errSink
 			case 3:
 				ack(errSink)
@@ -367,7 +371,7 @@ func TestRevocationWaitsForAcknowledgementsUntilItsTimeout(t *testing.T) {
 		calls.expect(w, 0, 1, 2)
 		time.AfterFunc(5*time.Second, func() { ack(0, nil); ack(2, nil) })
 		a.stop()
-		ack(1, nil) // too late
+		ack(1, nil) // an acknowledgement after the revocation is ignored
 		a.expectNoLoss()
 		if late := eventsOf[consumer.HandlerCancelled](a); len(late) != 1 || late[0].Offset != 1 {
 			t.Errorf("got %+v, want one event for offset 1", late)

@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ErrPending is the readiness problem of a commit that has had no response.
+// ErrPending is the error with which the readiness check fails while a commit
+// gets no response.
 var ErrPending = errors.New("consumer: a commit has had no response")
 
 // Offsets maps partitions to the offsets that the application commits.
@@ -88,12 +89,12 @@ func (r *Reporter) pending() (responded func()) {
 	return r.Problems.During(r.StalledAfter, fmt.Errorf("%w for %v", ErrPending, r.StalledAfter))
 }
 
-// failureOf is the key of the readiness problem for a partition's failed
-// commit.
+// failureOf is the key under which a partition's failed commit fails the
+// readiness check.
 type failureOf strategy.TopicPartition
 
-// responded records the coordinator's response. Errors about ownership, or
-// specific to this commit, do not affect readiness.
+// responded updates readiness from the coordinator's response. It ignores
+// ownership errors, and errors that apply only to this one commit.
 func (r *Reporter) responded(p strategy.TopicPartition, code wire.Code, err error) {
 	if code == wire.None {
 		r.Forget(p)

@@ -52,7 +52,7 @@ func (c *Committer) Commit(ctx context.Context, offsets Offsets) error {
 }
 
 // CommitInEpochs is like Commit, but rejects a partition's offset if a seek has
-// happened since epochs was taken.
+// happened since the caller read the seek counters in epochs.
 func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs partition.Epochs) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -103,7 +103,7 @@ func (c *Committer) request(offsets Offsets, epochs partition.Epochs, report, do
 func (c *Committer) Auto() {
 	c.sendAuto(c.table.Workers(), false, func(again bool) {
 		if again {
-			go c.loop.Post(c.Auto) // the loop is in the middle of a step
+			go c.loop.Post(c.Auto) // use a goroutine, because this code runs on the event loop
 		}
 	})
 }
@@ -123,14 +123,14 @@ func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
 	}
 }
 
-// SeekLost reports a seek that Flush cannot commit.
+// SeekLost reports that the position set by a seek cannot be committed.
 func (c *Committer) SeekLost(p strategy.TopicPartition, err error) {
 	c.ReportFailures(Failures{p: err})
 	c.last.failed(partition.Commit{Offset: wire.Offset{TopicPartition: p, Offset: math.MaxInt64}, Rewind: true}, err)
 }
 
 // ReportFailures reports commit errors that are not returned to any caller. It
-// leaves out lost partitions, which OnLost reports.
+// omits lost partitions, because the application learns of them through OnLost.
 func (c *Committer) ReportFailures(failed Failures) {
 	reported := Failures{}
 	for p, err := range failed {
@@ -237,15 +237,16 @@ func memberError(code wire.Code) error {
 	return sarama.KError(code)
 }
 
-// pendingReplies makes sure that each caller gets exactly one reply: from the
-// loop, or from close.
+// pendingReplies ensures that each caller gets exactly one reply. The event
+// loop normally sends it; after the loop ends, the close method does.
 type pendingReplies struct {
 	mu     sync.Mutex
 	open   map[*func(error)]bool
 	closed bool
 }
 
-// add returns a function that calls reply, unless close has done so.
+// add registers a reply callback. The returned function runs the callback,
+// unless the close method has already run it.
 func (r *pendingReplies) add(reply func(error)) func(error) {
 	r.mu.Lock()
 	closed := r.closed

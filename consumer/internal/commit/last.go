@@ -27,9 +27,9 @@ type lastCommit struct {
 	err error
 }
 
-// note records a commit's result, unless keep returns true for the previous
-// result. The argument same tells keep whether both commits have the same
-// offset and metadata.
+// note records a commit's result. If the keep function returns true, the
+// partition's previous result stays instead. That function's second argument is
+// true if both commits have the same offset and metadata.
 func (l *lastCommits) note(o wire.Offset, err error, keep func(previous lastCommit, same bool) bool) {
 	if !l.shutdown.HasBegun() {
 		return

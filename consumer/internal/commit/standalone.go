@@ -63,7 +63,7 @@ func (s *Standalone) Commit(ctx context.Context, offsets Offsets) error {
 		switch o, err := s.Positions.Admit(p, asked); {
 		case s.Partitions.Get(p) == nil:
 			failed[p] = callbacks.ErrNotOwned
-		case err != nil && !errors.Is(err, callbacks.ErrNotOwned): // ErrNotOwned: reading has not begun
+		case err != nil && !errors.Is(err, callbacks.ErrNotOwned): // ErrNotOwned only means that reading has not begun
 			failed[p] = err
 		default:
 			list = append(list, o)
@@ -82,7 +82,7 @@ func (s *Standalone) Commit(ctx context.Context, offsets Offsets) error {
 // Run commits processed offsets at intervals, until ctx ends.
 func (s *Standalone) Run(ctx context.Context) {
 	for wait.Sleep(ctx, s.Interval) {
-		_ = s.Flush(ctx) // a failure was reported, and is retried
+		_ = s.Flush(ctx) // Flush reports its own errors, and the next interval retries
 	}
 }
 
@@ -137,7 +137,7 @@ func (s *Standalone) exclusively(ctx context.Context, commit func(context.Contex
 	}
 }
 
-// send commits offsets, and adds the refused ones to failed.
+// send commits offsets. It adds each rejected partition to the failed map.
 func (s *Standalone) send(ctx context.Context, list []wire.Offset, failed Failures) error {
 	if len(list) == 0 {
 		return nil
@@ -198,7 +198,8 @@ func (s *Standalone) recommit(ctx context.Context) error {
 	for i, p := range parts {
 		list[i] = p.At
 	}
-	stored, err := s.Client.CommittedWithin(ctx, list, 0) // a transaction renews its own offsets
+	// do not wait for open transactions, which renew their offsets themselves
+	stored, err := s.Client.CommittedWithin(ctx, list, 0)
 	refused, err := groupclient.SplitRefusal(err)
 	if err != nil {
 		return err

@@ -8,12 +8,12 @@ const maxBallast = 32 << 20
 // A ballast is an unused block of memory that makes garbage collection less
 // frequent while throughput is high.
 //
-// Go collects garbage whenever the heap has doubled. Handlers that keep up leave
-// the buffers empty, so a small program would collect every few megabytes, and
-// return pages to the system only to fault them in again.
+// Go collects garbage whenever the heap has doubled. Fast handlers leave the
+// buffers empty, so a small program would collect every few megabytes. It would
+// also keep returning pages to the system and faulting them in again.
 type ballast struct {
 	block    []byte // counts towards Config.Buffer
-	turnover int64  // bytes handled since the last review
+	turnover int64  // bytes handled since reviewBallast last ran
 	watched  bool   // reviewBallast is scheduled
 }
 

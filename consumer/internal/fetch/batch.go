@@ -11,7 +11,7 @@ type Batch struct {
 	Next          int64 // the offset after the batch
 	LeaderEpoch   int32 // the leader epoch of the record before Next; -1 if unknown
 	HighWatermark int64
-	Bytes         int64 // buffer space that the next Partition.Next frees
+	Bytes         int64 // buffer space that is freed by the next call of Partition.Next
 	// Rewind marks an empty batch at which the position goes back to Next,
 	// because the log has become shorter.
 	Rewind bool

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 )
 
-// readAll reads n records of each of some partitions, and returns their bytes.
+// readAll reads n records from each partition, and returns the total size of
+// their values.
 func readAll(b *testing.B, f *fetch.Fetcher, topic string, partitions int32, n int) int64 {
 	var all sync.WaitGroup
 	bytes := make([]int64, partitions)

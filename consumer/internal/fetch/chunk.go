@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	chunkOverhead = 256 // bytes of memory beside the records
+	chunkOverhead = 256 // a chunk's memory use in bytes, excluding its records
 
 	// A Batch ends once it has this many records. Decompressed records take
 	// extra memory, so fewer are decoded at a time.
@@ -56,8 +56,9 @@ func checkRecords(raw []byte) recordSet {
 	}
 }
 
-// newChunk takes the valid batches from the requested offset on. It returns nil
-// if there are none. It needs no mutex.
+// newChunk builds a chunk from a response's valid batches, starting at the
+// requested offset. It returns nil if there are no such batches. The caller
+// need not hold the fetcher's mutex.
 func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	r, raw, start := a.response, a.set.raw[:a.set.valid], Position{a.offset, unknown}
 	var epochs []epochStart

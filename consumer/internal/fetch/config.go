@@ -33,15 +33,16 @@ type Config struct {
 	PartitionBytes int32         // max.partition.fetch.bytes; default 1 MiB
 	MaxWait        time.Duration // fetch.max.wait.ms; default 500 ms
 
-	// PartitionBuffer bounds the bytes of one partition that are prefetched or
-	// handed out, give or take one record batch. The default is 4 MiB.
+	// PartitionBuffer limits the bytes of one partition that are prefetched or
+	// being handled. The limit may be exceeded by one record batch. The default
+	// is 4 MiB.
 	PartitionBuffer int64
-	// Buffer bounds the total for all partitions, give or take one record batch
-	// each. The default is 256 MiB.
+	// Buffer limits the total bytes of all partitions. The limit may be
+	// exceeded by one record batch per partition. The default is 256 MiB.
 	Buffer int64
 
 	Refresh        time.Duration // metadata refresh interval; default 10 s
-	ReplicaRefresh time.Duration // the interval for topics read from a follower; at most Refresh
+	ReplicaRefresh time.Duration // metadata refresh interval for topics read from a follower; at most Refresh
 	Timeout        time.Duration // initial request timeout, on top of MaxWait; default 5 s
 
 	Backoff    time.Duration // first retry delay, which then doubles; default 100 ms

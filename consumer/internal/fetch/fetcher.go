@@ -16,17 +16,17 @@ type Fetcher struct {
 	cfg     Config
 	ended   context.Context
 	end     context.CancelFunc
-	running sync.WaitGroup // grows only while closed is false
+	running sync.WaitGroup // no goroutine is added after the fetcher is closed
 
 	mu       sync.Mutex
 	closed   bool
 	parts    map[strategy.TopicPartition]*Partition
 	brokers  map[int32]*broker
 	lost     map[*Partition]bool // partitions whose leader must be looked up
-	find     wait.Signal         // signals an addition to lost
+	find     wait.Signal         // signalled when a partition needs a leader lookup
 	loops    int                 // running request loops, across all brokers
 	buffered int64               // bytes of all partitions
-	starved  []*Partition        // waiting for other partitions to free Buffer
+	starved  []*Partition        // partitions that wait for other partitions to free buffer space
 	ballast  ballast
 	reports  []Report
 	reported wait.Signal // signals new reports
@@ -84,7 +84,7 @@ func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch 
 	}
 	f.parts[at] = p
 	if t := f.cfg.Metadata.Topic(at.Topic); t != nil && (p.pinned || t.ID == topicID{}) {
-		_ = f.follow(p, t) // if that fails, route asks for new metadata
+		_ = f.follow(p, t) // after an error, f.route requests new metadata
 	}
 	f.route(p)
 	return p, nil

@@ -20,14 +20,15 @@ import (
 func TestKafkaBrokers(t *testing.T) {
 	k := start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}})
 	t.Run("killed", func(t *testing.T) { k.in(t).killed() })
-	k.Client = k.Cluster.Client() // the old one has connections to killed brokers
+	k.Client = k.Cluster.Client() // the old client has connections to killed brokers
 
 	t.Run("rack", func(t *testing.T) { k.in(t).rack() }) // runs last, because it leaves only two brokers
 }
 
-// killed kills brokers one after the other, while records are produced, and
-// partitions are opened at random offsets, read for some time and closed. Every
-// reader must see every record from its offset on, once and in order.
+// killed kills brokers one after another while records are produced. Meanwhile,
+// readers open partitions at random offsets, read for a while and close them.
+// Every reader must see each record from its start offset on, once and in
+// order.
 func (k *kafka) killed() {
 	const partitions = 4
 	const turn = 270 // records produced per broker kill
@@ -64,7 +65,7 @@ func (k *kafka) killed() {
 	})
 	random := rand.New(rand.NewPCG(1, 2))
 	for i := range int32(partitions) {
-		picks := make([]int64, n) // more than the loop can use
+		picks := make([]int64, n) // enough random numbers for all iterations of the loop below
 		for j := range picks {
 			picks[j] = random.Int64()
 		}
@@ -95,7 +96,8 @@ func (k *kafka) killed() {
 	users.Wait()
 }
 
-// rack reads from the replica in the fetcher's rack, and from the leader when that is gone.
+// rack checks that the fetcher reads from the replica in its rack, and falls
+// back to the leader when that replica is killed.
 func (k *kafka) rack() {
 	const n = 500
 	t := k.t

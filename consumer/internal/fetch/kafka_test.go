@@ -157,10 +157,10 @@ func (k *kafka) dense() {
 func (k *kafka) transactions() {
 	t := k.t
 	k.Create(t, "txn", 1)
-	k.transact("a", sarama.SyncProducer.CommitTxn, "txn", values("committed", 3)...) // 0-2, 3 is the marker
-	k.transact("b", sarama.SyncProducer.AbortTxn, "txn", values("aborted", 3)...)    // 4-6, 7
-	k.produce(kafkatest.ClientConfig(), "txn", 0, values("plain", 2)...)             // 8-9
-	k.transact("b", sarama.SyncProducer.CommitTxn, "txn", values("committed", 1)...) // 10, 11
+	k.transact("a", sarama.SyncProducer.CommitTxn, "txn", values("committed", 3)...) // offsets 0-2, marker at 3
+	k.transact("b", sarama.SyncProducer.AbortTxn, "txn", values("aborted", 3)...)    // offsets 4-6, marker at 7
+	k.produce(kafkatest.ClientConfig(), "txn", 0, values("plain", 2)...)             // offsets 8-9
+	k.transact("b", sarama.SyncProducer.CommitTxn, "txn", values("committed", 1)...) // offset 10, marker at 11
 	for _, test := range []struct {
 		committed bool
 		want      []int64
@@ -267,12 +267,15 @@ func (k *kafka) deletedTopic() {
 	wantOffsets(t, offsets(t, gone, 3), 0, 3)
 }
 
-// compaction leaves gaps, and batches without records at the ends of segments.
+// compaction reads a compacted log, which has offset gaps, and empty batches at
+// the ends of segments.
 func (k *kafka) compaction() {
 	t := k.t
 	k.Create(t, "compacted", 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.001", "delete.retention.ms=0", "max.compaction.lag.ms=100")
 	conf := kafkatest.ClientConfig()
-	conf.Producer.Idempotent, conf.Net.MaxOpenRequests = true, 1 // compaction keeps its last batch, even if empty
+	// Compaction keeps an idempotent producer's last batch, even if it is
+	// empty.
+	conf.Producer.Idempotent, conf.Net.MaxOpenRequests = true, 1
 	for i := range 40 {
 		k.produce(conf, "compacted", 0, values(strconv.Itoa(i), 3)...)
 	}

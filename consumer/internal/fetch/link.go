@@ -65,7 +65,8 @@ func (l *requestLoop) connect() error {
 	return nil
 }
 
-// release gives the loop's link back, or closes it after a failure.
+// release returns the loop's connection to the pool, or closes the connection
+// after a failure.
 func (l *requestLoop) release(failed bool) {
 	k := l.link
 	switch l.link = nil; {
@@ -79,7 +80,7 @@ func (l *requestLoop) release(failed bool) {
 	}
 }
 
-// closeSpare closes the links that no loop uses.
+// closeSpare closes the broker's idle connections.
 func (b *broker) closeSpare() {
 	for _, k := range b.spare {
 		k.close()

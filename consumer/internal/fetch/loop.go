@@ -29,11 +29,13 @@ type requestLoop struct {
 
 	timeout    conn.Timeout
 	quotaLimit quotaLimit
-	early      int // consecutive early, empty responses; only the loop's goroutine uses it
+	// Counts consecutive empty responses that arrived well before MaxWait. Only
+	// the loop's goroutine uses this field.
+	early int
 }
 
-// A queueEntry is a partition's place in a loop's queue. It is valid until the
-// partition is routed again.
+// A queueEntry is a partition's place in a loop's queue. The next call of
+// [Fetcher.route] for the partition invalidates it.
 type queueEntry struct {
 	*Partition
 	issued uint64
@@ -56,8 +58,9 @@ func (l *requestLoop) add(p *Partition) {
 		f.loops++
 		f.running.Go(l.run)
 	}
-	// Fetch through the bridge loop until the current long poll returns. With a
-	// larger MinBytes, the user accepts the delay.
+	// The long poll in flight does not include p, so fetch p with short polls
+	// until it returns. Skip this if MinBytes is above 1, because the user has
+	// then accepted a delay.
 	if l == b.poll && l.inFlight && f.cfg.MinBytes == 1 {
 		b.bridge.add(p)
 	}

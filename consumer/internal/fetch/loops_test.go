@@ -29,8 +29,9 @@ func TestOpenedMeanwhile(t *testing.T) {
 	}
 }
 
-// TestIdlePartitionsShareASession opens partitions one after the other. Soon
-// only one session polls, with requests that name no partition.
+// TestIdlePartitionsShareASession opens partitions one after another. Soon they
+// must all share one incremental fetch session, whose requests list no
+// partitions.
 func TestIdlePartitionsShareASession(t *testing.T) {
 	embeddedtest.Virtual(t, testIdlePartitionsShareASession)
 }
@@ -38,7 +39,7 @@ func TestIdlePartitionsShareASession(t *testing.T) {
 func testIdlePartitionsShareASession(t *testing.T) {
 	const partitions = 5
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{1}})
-	var empty atomic.Int32 // requests in a row
+	var empty atomic.Int32 // counts consecutive fetch requests that list no partitions
 	c.Fake().ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		if request := r.(*kmsg.FetchRequest); request.SessionEpoch > 0 && len(request.Topics) == 0 {
 			empty.Add(1)
@@ -188,7 +189,8 @@ func testSilentBroker(t *testing.T) {
 	reported(s, func(r fetch.LeaderMoved) bool { return r.Partition == at("orders", 0) && r.From == 0 && r.To == 1 })
 }
 
-// TestOpenAndClose opens and closes partitions at random places from several goroutines.
+// TestOpenAndClose opens partitions at varying offsets and closes them, from
+// several goroutines.
 func TestOpenAndClose(t *testing.T) {
 	c := cluster(t, 2, embedded.Topic{Name: "orders", Partitions: 6, Records: []int{300}})
 	s := embeddedFetcher(t, c, fetch.Config{PartitionBytes: 2000, MaxWait: 20 * time.Millisecond})
@@ -213,7 +215,8 @@ func TestOpenAndClose(t *testing.T) {
 	users.Wait()
 }
 
-// TestClosedWhileAsked closes a partition while it is in a request together with another one.
+// TestClosedWhileAsked closes one of the two partitions of a fetch request that
+// is in flight.
 func TestClosedWhileAsked(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	both, release := make(chan bool, 10), make(chan struct{})

@@ -22,7 +22,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// searchParts is how many parts of TestMoves share rapid's usual 100 checks.
+// searchParts is the number of parallel subtests in TestMoves. The rapid
+// library's default of 100 checks is divided among them.
 const searchParts = 4
 
 func TestMain(m *testing.M) {
@@ -38,7 +39,7 @@ func cluster(t testing.TB, brokers int, topics ...embedded.Topic) *embedded.Clus
 	return embeddedtest.Start(t, embedded.Options{Brokers: brokers}, topics...)
 }
 
-// A setup is a fetcher under test, and what it reports.
+// A setup holds a fetcher under test and the reports that it has sent.
 type setup struct {
 	*fetch.Fetcher
 	t testing.TB
@@ -81,7 +82,7 @@ func (s *setup) note(r fetch.Report) {
 	s.news = make(chan struct{})
 }
 
-// reported waits for a report that matches wanted.
+// reported waits for a report that satisfies the predicate.
 func reported[R fetch.Report](s *setup, wanted func(R) bool) R {
 	s.t.Helper()
 	deadline := time.After(embeddedtest.Patience)
@@ -103,7 +104,7 @@ func reported[R fetch.Report](s *setup, wanted func(R) bool) R {
 	}
 }
 
-// count returns the number of reports that match wanted.
+// count returns the number of reports that satisfy the predicate.
 func count[R fetch.Report](s *setup, wanted func(R) bool) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -189,8 +190,8 @@ func ends(t testing.TB, p *fetch.Partition) error {
 	}
 }
 
-// twoLeaders starts a cluster of two brokers, of which broker 0 leads partition
-// 0 of orders and broker 1 partition 1, with 5 records each.
+// twoLeaders starts two brokers with an "orders" topic of two partitions.
+// Broker n leads partition n, and each partition has 5 records.
 func twoLeaders(t *testing.T) *embedded.Cluster {
 	t.Helper()
 	c := cluster(t, 2, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})

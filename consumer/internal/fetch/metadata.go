@@ -82,8 +82,8 @@ func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 			}
 		}
 		for name, limit := range limits {
-			// The 10% slack lets the consumer's own periodic refresh come
-			// first.
+			// Wait 10% longer than the interval, so that the consumer's own
+			// periodic refresh usually makes this request unnecessary.
 			if t := f.cfg.Metadata.Topic(name); t == nil || time.Since(t.Received) > limit+limit/10 {
 				topics[name] = true
 			}
@@ -92,7 +92,7 @@ func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 	return slices.Sorted(maps.Keys(topics)), failures
 }
 
-// sorted returns the partitions that pick selects.
+// sorted returns, in sorted order, the partitions for which pick returns true.
 func (f *Fetcher) sorted(pick func(*Partition) bool) (parts []*Partition) {
 	for _, p := range f.parts {
 		if pick(p) {
@@ -103,7 +103,8 @@ func (f *Fetcher) sorted(pick func(*Partition) bool) (parts []*Partition) {
 	return parts
 }
 
-// updated checks the partitions that have a leader against any new metadata.
+// updated applies a new metadata response to the partitions whose leader is
+// already known.
 func (f *Fetcher) updated(r *metadata.Response) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -112,7 +113,8 @@ func (f *Fetcher) updated(r *metadata.Response) {
 	}
 }
 
-// lookedUp routes the partitions that were waiting for these topics' metadata.
+// lookedUp passes the result of a metadata request to the partitions that were
+// waiting for it.
 func (f *Fetcher) lookedUp(names []string, r *metadata.Response, failure error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -167,8 +169,9 @@ func (f *Fetcher) follow(p *Partition, t *metadata.Topic) error {
 	case m.Leader < 0:
 		return leaderError(sarama.KError(m.ErrorCode))
 	case m.LeaderEpoch != unknown && m.LeaderEpoch < p.leaderEpoch && p.doubts < patience:
-		// If this persists, our epoch came from a deleted topic or another
-		// cluster.
+		// The metadata has an older leader epoch than the partition, so it is
+		// probably stale. If that keeps happening, the partition's epoch must
+		// have come from a deleted topic or another cluster.
 		p.doubts++
 		return errStale
 	}
@@ -190,7 +193,8 @@ func (f *Fetcher) lead(p *Partition, node, epoch int32) {
 	p.replica, p.caughtUp = nobody, false
 }
 
-// review checks a partition that has a leader against new metadata.
+// review updates a partition's leader from new metadata. It also stops reading
+// from a follower that is out of sync or whose lease has expired.
 func (f *Fetcher) review(p *Partition, t *metadata.Topic) {
 	m := t.Partition(p.at.Partition)
 	switch {

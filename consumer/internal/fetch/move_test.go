@@ -14,10 +14,10 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestMoves moves leaders at random, while partitions are opened at random
-// offsets, read for some time and closed. Each reader must see every record
-// from its offset on, once and in order, also those that are produced
-// meanwhile. The search mostly waits, so it runs in parts that overlap.
+// TestMoves moves leaders at random. Meanwhile, readers open partitions at
+// random offsets, read for a while and close them. Each reader must see every
+// record from its start offset on, once and in order. The test spends most of
+// its time waiting, so it is split into parallel subtests.
 func TestMoves(t *testing.T) {
 	for part := range searchParts {
 		t.Run(strconv.Itoa(part), func(t *testing.T) {
@@ -120,7 +120,8 @@ func TestBrokerGoes(t *testing.T) {
 	wantOffsets(t, offsets(t, lost, 5), 5, 10)
 }
 
-// produce appends records, when the cluster's own client has found the leader.
+// produce appends records. It retries until the producer has found the
+// partition's new leader.
 func produce(t *testing.T, c *embedded.Cluster, topic string, partition int32, n int) {
 	t.Helper()
 	embeddedtest.Eventually(t, "records can be produced", func() bool { return c.Produce(context.WithoutCancel(t.Context()), topic, partition, n) == nil })

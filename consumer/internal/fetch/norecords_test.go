@@ -15,7 +15,7 @@ import (
 func TestNoRecords(t *testing.T) {
 	s := scripted(t, 1, 1)
 	behind := records(5, 5, 0, -1, 5)
-	full := false // guarded by the script
+	full := false // guarded by s.mu
 	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
 		if full {
 			serve([]batch{behind}, p, to)

@@ -25,8 +25,8 @@ type query struct {
 	err                        error
 }
 
-// findOffsets does one round of the offsets loop: it checks positions for
-// truncation, resolves starts, and resets positions that are out of range.
+// findOffsets sends one round of offset lookups. It checks positions for log
+// truncation, resolves start offsets, and resets out-of-range positions.
 func (l *requestLoop) findOffsets() {
 	f := l.broker.fetcher
 	all := l.drain()
@@ -109,7 +109,7 @@ func (p *Partition) begin(at, end Position) {
 	p.announce(&chunk{})
 }
 
-// timestamp converts a start to a ListOffsets timestamp.
+// timestamp converts a start position to a ListOffsets timestamp.
 func timestamp(s callbacks.Start) int64 {
 	switch s.From {
 	case callbacks.FromLatest:

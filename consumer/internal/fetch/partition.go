@@ -26,10 +26,11 @@ type Position struct {
 type Partition struct {
 	fetcher *Fetcher
 	at      strategy.TopicPartition
-	wake    wait.Signal // signals a chunk or an error
+	wake    wait.Signal // signalled when records or an error are ready for the reader
 
-	// turn increases each time the partition is routed. Queued requests,
-	// responses and timers from an earlier turn are ignored.
+	// turn is a counter that increases each time the partition is rescheduled.
+	// Queued requests, responses and timers that carry an older value are
+	// ignored.
 	turn    uint64
 	session *session // the fetch session that includes the partition, or nil
 
@@ -37,7 +38,7 @@ type Partition struct {
 	first      Position     // where reading began
 	next       Position     // next position to fetch
 	epochs     []epochStart // leader epochs of the fetched records, ascending
-	checked    int32        // leader epoch in which next is known to be in the log
+	checked    int32        // the leader epoch in which p.next was last validated against the log
 	confirmed  bool         // a fetch has succeeded since the start or the last reset
 	outOfRange bool         // the leader rejected p.next as out of range
 	recreated  bool         // p.next belongs to a deleted topic
@@ -52,8 +53,8 @@ type Partition struct {
 	replicaUntil time.Time // when to ask the leader for a replica again
 
 	caughtUp bool  // the next fetch may wait for records
-	missed   int   // responses in a row that withheld records
-	alone    bool  // fetch it alone, as it may be making responses too large
+	missed   int   // consecutive responses that lacked records although the log has some
+	alone    bool  // the partition gets its own request, because it may be making responses too large
 	needs    int32 // fetch size needed for a batch that arrived incomplete
 	failures int   // consecutive failures
 	trouble  error // the current transient error
@@ -144,7 +145,7 @@ type State struct {
 	End           int64     // HighWatermark, or with ReadCommitted the last stable offset
 	LogStart      int64     // -1 before the first response
 	Answered      time.Time // time of the last successful response
-	Full          bool      // the partition waits for buffer space
+	Full          bool      // fetching is paused until buffer space is freed
 	Throttled     bool      // fetches from the partition's broker are throttled
 	Bytes         int64     // bytes that are prefetched or in the last batch handed out
 	Err           error     // the current transient or permanent error

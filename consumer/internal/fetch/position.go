@@ -96,7 +96,9 @@ func (p *Partition) resume(start, end, latest Position) {
 	to := start
 	switch {
 	case p.recreated:
-	case start.Offset <= report.Wanted && report.Wanted <= end.Offset: // a new leader was catching up
+	// The offset is in the log now. A new leader may have rejected it while
+	// catching up.
+	case start.Offset <= report.Wanted && report.Wanted <= end.Offset:
 		p.outOfRange = false
 		if p.failures >= maxMissed {
 			p.troubled(fmt.Errorf("broker %d rejected offset %d, although it is within the log", p.leader,

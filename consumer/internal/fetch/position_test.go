@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// Offset 8 claims epoch 0, which ended at offset 5.
+// The fetcher starts at offset 8 with leader epoch 0, but that epoch ended at
+// offset 5.
 func TestStartBeyondItsEpoch(t *testing.T) {
 	c := cluster(t, 2, embedded.Topic{Name: "orders", Partitions: 1})
 	fake := c.Fake()

@@ -33,7 +33,7 @@ func (a *quotaLimit) observe(asked int32, size int64, throttled bool) {
 	case size > 0:
 		a.last, a.throttled, a.limit = size, false, min(2*a.limit, math.MaxInt32)
 	case !throttled:
-	case !a.throttled: // one wait is usually enough
+	case !a.throttled: // keep the limit at first, because one throttle delay is usually enough
 		a.throttled = true
 	case a.last > 0:
 		a.limit = max(1, min(int64(asked), a.last)/2)

@@ -21,15 +21,15 @@ type OutOfRangeReport struct {
 	Next       int64 // the offset at which reading resumes; -1 if reading stops
 }
 
-// A Truncated says that the log no longer has the records from Diverged up to
-// Wanted, the offset to read.
+// A Truncated reports a log truncation. The log has lost the records from
+// offset Diverged up to offset Wanted, which was the next offset to read.
 type Truncated struct {
 	Partition        strategy.TopicPartition
 	Wanted, Diverged int64
 	Next             int64 // the offset at which reading resumes; -1 if reading stops
 }
 
-// A Throttled says that a broker delays the next fetch to enforce a quota.
+// A Throttled reports that a broker delays the next fetch to enforce a quota.
 type Throttled struct {
 	Broker int32
 	Addr   string
@@ -97,13 +97,14 @@ func (f *Fetcher) reporter() {
 	}
 }
 
-// log logs a broker's failures. The caller logs the other reports.
+// log logs a [BrokerTrouble] report. The fetcher's user logs all other kinds of
+// report.
 func log(l *slog.Logger, limit *wait.LogLimit, report Report) {
 	r, ok := report.(BrokerTrouble)
 	if !ok {
 		return
 	}
-	if l = l.With("broker", r.Broker); r.Addr != "" { // a rebootstrap forgets addresses
+	if l = l.With("broker", r.Broker); r.Addr != "" { // the address may be unknown after a rebootstrap
 		l = l.With("addr", r.Addr)
 	}
 	switch omitted, ok := limit.Allow(); {

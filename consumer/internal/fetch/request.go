@@ -11,7 +11,8 @@ import (
 
 const (
 	firstWithTopicIDs = 13 // the first Fetch version with topic ids
-	// A poll of the bridge loop waits for about MaxWait / bridgeRounds.
+	// The bridge loop sends short polls while a long poll is in flight. Each
+	// short poll waits for about MaxWait / bridgeRounds.
 	bridgeRounds = 25
 	// expected is the assumed minimum response size of a lagging partition. It
 	// keeps requests from naming far more partitions than fit in a response.
@@ -119,7 +120,7 @@ func (l *requestLoop) newRequest() *kmsg.FetchRequest {
 	r.Version, r.MinBytes, r.MaxBytes, r.SessionEpoch = l.link.Version(kmsg.Fetch), f.cfg.MinBytes, f.maxBytes(), -1
 	r.MaxBytes = l.quotaLimit.apply(r.MaxBytes)
 	if l == l.broker.backlog && r.MinBytes == 1 {
-		r.MinBytes = 0 // respond at once, except for a remote read
+		r.MinBytes = 0 // the broker responds immediately, unless it reads from tiered storage
 	}
 	if f.cfg.ReadCommitted {
 		r.IsolationLevel = 1
@@ -158,7 +159,7 @@ func (l *requestLoop) take(maxBytes int32) []queueEntry {
 // addTo appends a partition to a request.
 func (l *requestLoop) addTo(r *round, p *Partition) {
 	if l.session != nil {
-		p.turn++ // invalidates the partition's entry in the bridge loop
+		p.turn++ // stop the short polls that fetched the partition until now
 	}
 	a := &partitionRequest{
 		queueEntry: queueEntry{p, p.turn}, key: key{topic: p.at.Topic, partition: p.at.Partition},

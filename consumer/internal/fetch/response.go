@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// steady is the size of a partition's response, in bytes, that suggests
-	// more records are arriving.
+	// steady is a size in bytes. If a response has this much data for a
+	// partition, more records are probably arriving.
 	steady = 64 << 10
 	// maxMissed is how many consecutive responses may lack a lagging
 	// partition's records before the fetcher reports an error.
@@ -133,10 +133,10 @@ func (l *requestLoop) rejected(r *round, code sarama.KError) {
 	}
 }
 
-// settle routes the partitions of a response. Partitions that got records are
-// queued last, so that the others come first in the next request. If excused is
-// true, the response may omit partitions, because it is throttled or may be
-// full.
+// settle schedules the next fetch for each partition of a response. Partitions
+// that got records are queued last, so that the others come first in the next
+// request. Set excused if the response is throttled or may be full; it may then
+// omit partitions.
 func (l *requestLoop) settle(asks []*partitionRequest, excused bool) {
 	f, now := l.broker.fetcher, time.Now()
 	var served []*Partition
@@ -186,9 +186,9 @@ func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 	}
 }
 
-// empty handles a partition that got no records. If owed is true, no earlier
-// partition in the response got records, so the broker should have sent any
-// that were available.
+// empty handles a partition that got no records. The owed flag means that no
+// earlier partition in the response got records either. In that case the broker
+// should have sent this partition's records, if it had any.
 func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 	f, p := l.broker.fetcher, a.Partition
 	was := p.caughtUp
@@ -214,7 +214,8 @@ func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 	}
 }
 
-// withheld handles a partition that got no records although it should have.
+// withheld handles a response that lacks a partition's records although the log
+// has some.
 func (l *requestLoop) withheld(a *partitionRequest, cutOff bool) {
 	f, p := l.broker.fetcher, a.Partition
 	switch p.missed++; {

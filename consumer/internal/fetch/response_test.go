@@ -27,7 +27,7 @@ func TestAnswers(t *testing.T) {
 		batches []batch
 		want    []int64
 		next    int64
-		time    int64 // of the first record
+		time    int64 // timestamp of the first record
 	}{
 		{name: "records", batches: []batch{records(0, 2, 0, -1, 0, 1, 2)}, want: []int64{0, 1, 2}, next: 3, time: 1_000_005},
 		{name: "below what is wanted", from: 1, batches: []batch{records(0, 2, 0, -1, 0, 1, 2)}, want: []int64{1, 2}, next: 3, time: 1_000_005},
@@ -48,8 +48,9 @@ func TestAnswers(t *testing.T) {
 				records(0, 1, inTxn, 4, 0, 1),                                  // aborted below
 				records(2, 2, inTxn, 5, 2),                                     // committed below
 				abort(abort(records(3, 3, inTxn|control, 4, 3), 4, 0), 4, 7),   // the abort marker
-				records(4, 4, inTxn|control, 5, 4), records(5, 5, inTxn, 4, 5), // commit marker; not aborted
-				records(6, 6, 0, -1, 6), records(7, 7, inTxn, 4, 7), records(8, 8, 0, 4, 8), // 7 is aborted, 8 no transaction
+				records(4, 4, inTxn|control, 5, 4), records(5, 5, inTxn, 4, 5), // commit marker, then a valid record
+				// Offset 7 is aborted. Offset 8 is not transactional.
+				records(6, 6, 0, -1, 6), records(7, 7, inTxn, 4, 7), records(8, 8, 0, 4, 8),
 			},
 			want: []int64{2, 5, 6, 8}, next: 9, time: 1_000_005,
 		},
@@ -259,7 +260,7 @@ func TestOnlyAlone(t *testing.T) {
 		if p.Partition == 0 || len(r.Topics[0].Partitions) == 1 {
 			serve([]batch{records(0, 0, 0, -1, 0)}, p, to)
 		}
-		if p.Partition == 0 { // always empty
+		if p.Partition == 0 { // partition 0 always appears to be caught up
 			to.HighWatermark = 0
 		}
 	}

@@ -61,13 +61,13 @@ func (p *Partition) source() int32 {
 	return p.leader
 }
 
-// setback reports a transient error, and routes the partition after a backoff.
+// setback reports a transient error, and retries the partition after a backoff.
 func (f *Fetcher) setback(p *Partition, err error) {
 	p.troubled(err)
 	f.retry(p)
 }
 
-// retry counts a failure, and routes the partition after a backoff.
+// retry counts a failure, and reschedules the partition after a backoff.
 func (f *Fetcher) retry(p *Partition) {
 	p.failures++
 	p.move(nil)
@@ -81,7 +81,7 @@ func (f *Fetcher) retry(p *Partition) {
 	})
 }
 
-// again routes the partition after an error. The first failure is retried at
+// again retries the partition after an error. The first failure is retried at
 // once and not reported, because leaders move routinely.
 func (f *Fetcher) again(p *Partition, err error) {
 	if p.failures > 0 {
@@ -122,7 +122,8 @@ func (p *Partition) recovered() {
 	}
 }
 
-// fail ends the partition. Its queued records can still be taken.
+// fail stops fetching the partition for good. The reader still receives the
+// records that are already queued.
 func (p *Partition) fail(offset int64, reason error) {
 	err := &PartitionError{Offset: offset, Err: reason}
 	p.fetcher.report(Trouble{Partition: p.at, Err: err})

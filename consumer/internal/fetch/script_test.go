@@ -109,7 +109,9 @@ func records(first, last int64, attributes int16, producer int64, at ...int64) b
 	for _, offset := range at {
 		r := kmsg.Record{TimestampDelta64: 5, OffsetDelta: int32(offset - first), Key: []byte("key"), Value: []byte("value"), Headers: []kmsg.Header{{Key: "h", Value: []byte("v")}}}
 		if attributes&control != 0 {
-			r.Key, r.Value, r.Headers = []byte{0, 0, 0, byte(producer & 1)}, make([]byte, 6), nil // odd producers commit
+			// The marker is a commit for odd producer ids, and an abort for
+			// even ids.
+			r.Key, r.Value, r.Headers = []byte{0, 0, 0, byte(producer & 1)}, make([]byte, 6), nil
 		}
 		r.Length = int32(len(r.AppendTo(nil)) - 1)
 		b.Records = r.AppendTo(b.Records)
@@ -176,8 +178,8 @@ func wrapped(magic int8, attributes int8, first, last int64) []byte {
 	return message(magic, attributes|1, last, inner.Bytes())
 }
 
-// readTo reads up to the offset end. It returns the records and the last
-// batch's Next.
+// readTo reads up to the given end offset. It returns the records and the
+// offset after the last batch.
 func readTo(t *testing.T, p *fetch.Partition, end int64) (got []fetch.Record, behind int64) {
 	t.Helper()
 	for behind < end {

@@ -36,7 +36,7 @@ type partitionRequest struct {
 // A session mirrors the partitions that a broker remembers for an incremental
 // fetch session (KIP-227), so that requests name only what has changed.
 type session struct {
-	id, epoch int32 // with epoch 0 the next request is a full one
+	id, epoch int32 // epoch 0 means that the next request is a full fetch
 	byID      bool
 	asks      map[key]*partitionRequest
 	keys      map[*Partition]key
@@ -55,7 +55,8 @@ func (s *session) remove(p *Partition) {
 	s.forgotten[k], p.session = true, nil
 }
 
-// entries returns the partitions that were not rerouted since they were added.
+// entries returns the session's partitions, except partitions that were
+// rescheduled after they were added.
 func (s *session) entries() []queueEntry {
 	var list []queueEntry
 	for _, a := range s.asks {

@@ -21,13 +21,14 @@ type Ledger struct {
 	advance func(next int64)
 
 	mu sync.Mutex
-	// entries begins with the first unfinished record. Finished neighbours are
-	// merged, so its length depends only on the number of unfinished records.
+	// The entries list begins with the first unfinished record. Adjacent
+	// finished records are merged, so the list's length depends only on the
+	// number of unfinished records.
 	entries   list.List
 	pending   int
 	end       int64   // the offset after the last record added
 	through   int64   // the next offset to read; -1 if unknown
-	inherited []Range // finished by an earlier owner, and not reached yet
+	inherited []Range // ranges that an earlier owner finished and that reading has not reached yet
 }
 
 // An entry is a run of finished records, or one unfinished record at To-1. Its
@@ -43,8 +44,8 @@ func entryOf(e *list.Element) *entry { return e.Value.(*entry) }
 // A Ticket identifies an unfinished record until the next Reset.
 type Ticket struct{ element *list.Element }
 
-// NewLedger returns an empty ledger. It calls advance, with its lock held, to
-// report the offset that may be committed.
+// NewLedger returns an empty ledger. The ledger passes each new committable
+// offset to the advance function, while holding its own lock.
 func NewLedger(advance func(next int64)) *Ledger { return &Ledger{advance: advance, through: -1} }
 
 // Reset forgets all records. The inherited ranges were finished by an earlier
@@ -78,7 +79,7 @@ func (l *Ledger) Add(offset int64, epoch int32) (t Ticket, unfinished bool) {
 	return t, true
 }
 
-// Read notes that every record before next has been added.
+// Read notes that all records below the given offset have been added.
 func (l *Ledger) Read(next int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

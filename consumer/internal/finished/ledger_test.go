@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// Owners take turns on a log with gaps and elections. Each reads a part of it,
-// finishes records in random order, and passes its snapshot on as metadata.
+// Successive owners read a log with offset gaps and leader changes. Each owner
+// reads part of the log, finishes records in random order, and passes the
+// finished ranges to the next owner as commit metadata.
 func TestOwnersFinishEachRecordOnce(t *testing.T) {
 	for seed := range uint64(50) {
 		random := rand.New(rand.NewPCG(seed, 0))

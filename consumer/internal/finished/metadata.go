@@ -27,7 +27,7 @@ var envelope = regexp.MustCompile(`^assignkit:([0-9]+):([^;]*);`)
 
 var errCorrupt = errors.New("the data is corrupt")
 
-// A Set is the finished ranges after a committed offset.
+// A Set holds the ranges of finished records beyond a committed offset.
 type Set struct {
 	TopicID [16]byte // zero if unknown
 	Offset  int64
@@ -106,7 +106,7 @@ func decodeRanges(data []byte, offset int64) (ranges []Range, err error) {
 		}
 		from := end + skipped>>1
 		to := from + next()
-		if from < end || to <= from { // an overflow, or the data ended early
+		if from < end || to <= from { // an offset overflowed, or the data is truncated
 			return nil, errCorrupt
 		}
 		ranges, end = append(ranges, Range{from, to, epoch}), to

@@ -15,7 +15,8 @@ var sample = Set{
 
 const sampleApplication = "état;1"
 
-// Never change the file: groups have stored such metadata.
+// Never change testdata/version1.txt, because existing groups have committed
+// metadata in this format.
 func TestVersion1Opens(t *testing.T) {
 	stored, err := os.ReadFile("testdata/version1.txt")
 	if err != nil {

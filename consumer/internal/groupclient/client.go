@@ -20,7 +20,8 @@ import (
 // fires first.
 const joinSlack = 10 * time.Second
 
-// After these times without a response, a request is tried on a new connection.
+// A request that gets no response within these timeouts is retried on a new
+// connection.
 const (
 	firstTimeout     = 5 * time.Second
 	firstJoinTimeout = 15 * time.Second // a join or sync waits for other members
@@ -34,16 +35,16 @@ const heldAfter = time.Second
 // errClosed ends the requests that are under way when the client is closed.
 var errClosed = errors.New("group client: closed")
 
-// Config configures a [Client]. The fields from Logger on are optional.
+// Config configures a [Client]. Logger and the fields below it are optional.
 type Config struct {
 	Sarama    *sarama.Config // how to connect; Version is 2.4 or newer
 	Brokers   *conn.Directory
 	Group     string
 	Rebalance time.Duration // how long a join or sync may take
 	Request   time.Duration // timeout for connecting and for all other requests
-	Logger    *slog.Logger  // nil: none
+	Logger    *slog.Logger  // nil disables logging
 
-	ConsumerProtocol bool // KIP-848, and not the classic protocol
+	ConsumerProtocol bool // use the KIP-848 protocol instead of the classic protocol
 
 	// TopicID returns a topic's id, or zero if it is unknown. UnknownID is
 	// called when the coordinator rejects a topic id, which may then be
@@ -76,7 +77,7 @@ type Client struct {
 // A Delivery is an input for the membership state machine. It is valid only
 // while [Client.Current] returns true.
 type Delivery struct {
-	Input membership.Input // Replied or Disconnected; a Tick if Held is set
+	Input membership.Input // a Replied or Disconnected input, or a Tick input if Held is true
 	// Held says that a connected coordinator is holding a JoinGroup or SyncGroup
 	// request, as it does while it waits for other members.
 	Held  bool
@@ -84,8 +85,9 @@ type Delivery struct {
 	epoch uint64
 }
 
-// New returns a client that connects on demand. It calls deliver for each response,
-// on the connection's goroutine, but not once Close has been called.
+// New returns a client that connects on demand. The client passes each response
+// to the deliver function, on the connection's goroutine. It stops doing so
+// once Close has been called.
 func New(cfg Config, deliver func(Delivery)) *Client {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
@@ -139,7 +141,8 @@ func (l *Client) LastError() error {
 // Addr returns a coordinator's address, or "" if it is unknown.
 func (l *Client) Addr(node int32) string { return l.cfg.Brokers.Addr(node) }
 
-// Close breaks all connections, and waits for all requests and calls of deliver.
+// Close closes all connections. It waits until all requests have ended and the
+// delivery callback has returned.
 func (l *Client) Close() {
 	l.end(errClosed)
 	for _, c := range l.conns {

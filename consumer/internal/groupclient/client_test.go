@@ -78,7 +78,7 @@ func TestBytesComeThrough(t *testing.T) {
 			t.Errorf("offer %d is %s with %d bytes", i, p.Name, len(p.Metadata))
 		}
 	}
-	for i, given := range odd[1:] { // the cluster replaces an empty one
+	for i, given := range odd[1:] { // skip the empty assignment, which the fake cluster would replace
 		synced := ask[wire.SyncReply](t, l, arrived, group(uint64(3+2*i), node, wire.Sync{Group: "billing", MemberID: joined.MemberID, InstanceID: "billing-1", Generation: joined.Generation,
 			Assignments: []protocol.MemberAssignment{{ID: joined.MemberID, Assignment: given}}}))
 		if synced.Code != wire.None || !bytes.Equal(synced.Assignment, given) {
@@ -147,7 +147,7 @@ func TestBreakEndsAJoin(t *testing.T) {
 	came := silence(c, kmsg.JoinGroup)
 	l.Send(group(2, node, joining("")))
 	<-came
-	l.Send(group(3, node, joining(""))) // waits behind the first, and is dropped with it
+	l.Send(group(3, node, joining(""))) // this request queues behind the first, and Break drops both
 	l.Break(membership.Group)
 	c.Fake().ControlKey(int16(kmsg.JoinGroup), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, nil, false })
 	ask[wire.HeartbeatReply](t, l, arrived, group(4, node, wire.Heartbeat{Group: "billing", MemberID: "nobody"}))
@@ -225,7 +225,8 @@ func TestDisconnected(t *testing.T) {
 	if err := l.LastError(); err == nil || !strings.Contains(err.Error(), c.Addrs()[0]) {
 		t.Errorf("the error is %v", err)
 	}
-	ask[wire.HeartbeatReply](t, l, arrived, group(4, node, beat)) // not an answer to 3
+	// the reply must be for request 4, because request 3 was dropped
+	ask[wire.HeartbeatReply](t, l, arrived, group(4, node, beat))
 	if err := l.LastError(); err != nil {
 		t.Errorf("it works again, and the error is %v", err)
 	}
@@ -241,7 +242,8 @@ func TestDisconnected(t *testing.T) {
 	}
 }
 
-// A commit on a connection that the broker has closed since the last one is sent again.
+// If the broker has closed an idle connection, the client resends the commit on
+// a new connection.
 func TestIdleConnectionClosed(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
@@ -299,7 +301,8 @@ func TestWarm(t *testing.T) {
 	}
 }
 
-// Brokers that refuse or say nothing do not keep the others from being asked.
+// The client finds the coordinator even if some brokers refuse connections or
+// never respond.
 func TestFindPassesOver(t *testing.T) { embeddedtest.Virtual(t, testFindPassesOver) }
 
 func testFindPassesOver(t *testing.T) {
@@ -311,12 +314,13 @@ func testFindPassesOver(t *testing.T) {
 		Group:   "billing", Rebalance: time.Hour, Request: time.Hour},
 		func(d groupclient.Delivery) { arrived <- d })
 	defer l.Close()
-	for range 3 { // each broker is tried first once
+	for range 3 { // each iteration starts with a different broker
 		locate(t, l, arrived)
 	}
 }
 
-// A coordinator that the client has not heard of is found all the same, and connected to.
+// The client finds and connects to a coordinator whose node id it did not know
+// before.
 func TestCoordinatorUnknownToClient(t *testing.T) {
 	c := start(t, 1)
 	client := connect(t, c.Addrs(), c.Config("test"))
@@ -330,8 +334,8 @@ func TestCoordinatorUnknownToClient(t *testing.T) {
 	ask[wire.HeartbeatReply](t, l, arrived, group(2, node, wire.Heartbeat{Group: "billing", MemberID: "nobody"}))
 }
 
-// answering starts a listener that reads once, writes says and closes the
-// connection.
+// answering starts a listener that reads from each connection once, writes the
+// given text and closes the connection.
 func answering(t *testing.T, says string) string {
 	t.Helper()
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")

@@ -54,9 +54,9 @@ func (l *Client) Committed(
 	return l.committed(ctx, l.offsets, parts, math.MaxInt64)
 }
 
-// CommittedWithin is like Committed, but waits at most patience for open
-// transactions. The [*Refusal] then also lists the partitions whose offsets are
-// pending; see [IsPending].
+// CommittedWithin is like Committed, but the patience parameter limits the wait
+// for open transactions. After that time, the [*Refusal] also lists the
+// partitions whose offsets are pending; see [IsPending].
 func (l *Client) CommittedWithin(
 	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
 ) (map[strategy.TopicPartition]Offset, error) {
@@ -70,8 +70,9 @@ func IsPending(err error) bool {
 	return errors.Is(err, sarama.ErrUnstableOffsetCommit) || errors.Is(err, transport.ErrUnknownTopicID)
 }
 
-// CommittedSoFar is like Committed, but without waiting for open transactions.
-// It has its own connection, so that a starting partition never waits for it.
+// CommittedSoFar is like Committed, but does not wait for open transactions. It
+// uses a separate connection, so that it never delays the offset fetch of a
+// newly assigned partition.
 func (l *Client) CommittedSoFar(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
@@ -180,10 +181,10 @@ func advise(err error, group string) error {
 // use.
 type offsetConn struct {
 	client  *Client
-	stable  bool // waits for open transactions
+	stable  bool // requests set RequireStable, to wait for open transactions
 	retries wait.LogLimit
-	turn    chan struct{} // held while the fields below are used
-	conn    socket        // to the coordinator, if it is open
+	turn    chan struct{} // a lock that guards the fields below
+	conn    socket        // the connection to the coordinator, if one is open
 	timeout *conn.Timeout
 
 	refreshed time.Time // when UnknownID was last called
@@ -239,7 +240,8 @@ const idleTimeout = time.Second
 // errSilent means that a reused connection did not respond within idleTimeout.
 var errSilent = errors.New("no response")
 
-// first calls request, with a short timeout if it reuses a connection.
+// first makes the first attempt at an OffsetFetch request. It uses a short
+// timeout if it reuses an idle connection.
 func (f *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition) (*fetchedOffsets, error) {
 	if f.conn.Conn != nil {
 		var cancel context.CancelFunc

@@ -73,7 +73,7 @@ func TestCommittedRetries(t *testing.T) {
 		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := start(t, 3)
 			l := stored(t, c)
-			for range 2 { // with a connection and without
+			for range 2 { // the first call opens a connection, and the second starts with an open connection
 				test.fault(c.Fake())
 				found, err := l.Committed(t.Context(), parts("orders", 3))
 				if err != nil || len(found) != 2 || found[parts("orders", 2)[0]].Offset != 7 || found[parts("orders", 2)[1]].Offset != 9 {
@@ -107,7 +107,8 @@ func TestCommittedSoFar(t *testing.T) {
 	l := stored(t, c)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	// The broker responds only after the call has ended, or the response could win.
+	// The broker responds only after the call has returned, so that the
+	// response cannot race with the cancellation.
 	held, release := context.WithCancel(t.Context())
 	defer release()
 	hangs := make(chan struct{})
@@ -149,8 +150,9 @@ func TestCommittedSoFar(t *testing.T) {
 	}
 }
 
-// A partition that the coordinator does not know is refused alone. It must not
-// count as one without a commit.
+// If the coordinator does not know a partition, only that partition gets an
+// error. The client must not treat it as a partition without a committed
+// offset.
 func TestCommittedUnknownPartition(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)

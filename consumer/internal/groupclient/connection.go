@@ -15,8 +15,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// A connection sends the requests of one [membership.Lane] in order, on its own
-// goroutine. Any goroutine may call add or cut.
+// A connection sends one class of requests (a [membership.Lane]) in order, on
+// its own goroutine. The add and cut methods are safe for concurrent use.
 type connection struct {
 	client  *Client
 	id      membership.Lane
@@ -98,7 +98,7 @@ func (a *connection) next() bool {
 	defer cancel()
 
 	body, err := a.send(ctx, &r, epoch)
-	if r.Body == nil { // from Warm; the next request reports any failure
+	if r.Body == nil { // Warm only opens the connection; the next request reports any failure
 		return true
 	}
 	d := Delivery{lane: a.id, epoch: epoch, Input: membership.Replied{ID: r.ID, Body: body}}
@@ -175,8 +175,9 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 	}
 }
 
-// exchangeHeld sends a request that waits for other members. If the response is
-// not prompt, it delivers [Delivery.Held].
+// exchangeHeld sends a JoinGroup or SyncGroup request, whose response waits for
+// other members. If the response is slow, exchangeHeld first sends a delivery
+// with [Delivery.Held] set.
 func (a *connection) exchangeHeld(
 	ctx context.Context, c socket, r wire.Request, timeout time.Duration, epoch uint64,
 ) (wire.Reply, error) {

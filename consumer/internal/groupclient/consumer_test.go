@@ -19,9 +19,10 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// These tests cover what a current, healthy broker never does.
+// The tests in this file cover old and misbehaving brokers.
 
-// openConsumer returns a client of the consumer protocol that knows broker 0.
+// openConsumer returns a KIP-848 client that already has the address of broker
+// 0.
 func openConsumer(
 	t *testing.T, c *embedded.Cluster, conf *sarama.Config, request time.Duration,
 ) (*groupclient.Client, <-chan groupclient.Delivery) {
@@ -75,7 +76,7 @@ func TestConsumerProtocolUnknownBroker(t *testing.T) {
 }
 
 func TestConsumerProtocolSilentAuthentication(t *testing.T) {
-	t.Parallel() // on real time: Sarama holds a mutex while it authenticates
+	t.Parallel() // virtual time would hang here, because Sarama holds a mutex while it authenticates
 	c := start(t, 1)
 	silence(c, kmsg.SASLHandshake)
 	conf := c.Config("test")

@@ -79,12 +79,15 @@ func sorted(list []strategy.TopicPartition) []strategy.TopicPartition {
 func TestStaticMember(t *testing.T) {
 	t.Parallel()
 	c := start(t, 1)
-	static(t, connect(t, c.Addrs(), c.Config("test")), false) // the fake rebalances, as the member says that it owns nothing
+	// The fake cluster rebalances, because the restarted member's metadata
+	// lists no owned partitions.
+	static(t, connect(t, c.Addrs(), c.Config("test")), false)
 }
 
 func static(t *testing.T, client sarama.Client, quietly bool) {
 	a := join(t, client, nil)
-	embeddedtest.Eventually(t, "a has all", func() bool { return a.settled(6) }) // so that it leads
+	// Wait, so that the first member becomes the leader.
+	embeddedtest.Eventually(t, "a has all", func() bool { return a.settled(6) })
 	named := func(cfg *membership.Config) { cfg.InstanceID = "billing-1" }
 	s := join(t, client, named)
 	embeddedtest.Eventually(t, "both have three", func() bool { return a.settled(3) && s.settled(3) })
@@ -132,7 +135,7 @@ func TestFaults(t *testing.T) {
 				if codes := a.store(at(mine[0].Topic, mine[0].Partition, 10+i)); codes[0] != wire.None {
 					t.Fatalf("commit %d: %v", i, codes)
 				}
-				time.Sleep(20 * time.Millisecond) // so that heartbeats meet the fault as well
+				time.Sleep(20 * time.Millisecond) // give heartbeats time to hit the fault as well
 			}
 			embeddedtest.Eventually(t, "both are at rest", func() bool { return a.settled(3) && b.settled(3) })
 			_, now, lost := a.identity()

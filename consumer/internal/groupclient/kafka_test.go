@@ -191,7 +191,8 @@ func TestKafkaSecure(t *testing.T) {
 	}
 }
 
-// Members outlive their coordinator: same partitions, same generation, and no commit is lost.
+// When the coordinator is killed, members keep their partitions and generation,
+// and no commit is lost.
 func TestKafkaCoordinatorKilled(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"group.initial.rebalance.delay.ms": "0"}})
 	client := connect(t, c.Addrs(), kafkaConfig())

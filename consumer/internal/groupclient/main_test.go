@@ -84,7 +84,7 @@ func locate(t *testing.T, l *groupclient.Client, arrived <-chan groupclient.Deli
 	return reply.Node
 }
 
-// broke waits for the disconnection of a lane.
+// broke waits until the client reports that the given connection has failed.
 func broke(t *testing.T, arrived <-chan groupclient.Delivery, lane membership.Lane) {
 	t.Helper()
 	if d := next(t, arrived); d.Input != (membership.Disconnected{Lane: lane}) {
@@ -92,7 +92,7 @@ func broke(t *testing.T, arrived <-chan groupclient.Delivery, lane membership.La
 	}
 }
 
-// directory has the brokers that a client knows.
+// directory returns the broker addresses that a Sarama client knows.
 func directory(client sarama.Client) *conn.Directory {
 	d := conn.NewDirectory(nil)
 	for _, b := range client.Brokers() {

@@ -38,7 +38,7 @@ type member struct {
 	ended *membership.End
 }
 
-// join starts a member of the group billing that reads orders.
+// join starts a member of the "billing" group that subscribes to "orders".
 func join(t *testing.T, client sarama.Client, change func(*membership.Config)) *member {
 	t.Helper()
 	m := &member{t: t, inbox: make(chan func(), 100), over: make(chan struct{}), began: time.Now(), assignor: strategy.Cooperative(sticky.Assignor{}), commits: map[uint64]chan []wire.Code{}}
@@ -110,7 +110,8 @@ func (m *member) run() {
 	}
 }
 
-// step carries out an output, in the order of its fields.
+// step passes an input to the state machine, and performs the resulting actions
+// in the order of the fields of [membership.Output].
 func (m *member) step(in membership.Input) {
 	out := m.machine.Step(time.Since(m.began), in)
 	for _, lane := range out.Close {
@@ -186,7 +187,7 @@ func (m *member) generation() int32 {
 	return m.round
 }
 
-// store commits and waits for the answer.
+// store commits offsets and waits for the response.
 func (m *member) store(offsets ...wire.Offset) []wire.Code {
 	m.t.Helper()
 	answer := make(chan []wire.Code, 1)

@@ -59,9 +59,9 @@ func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wi
 	return codes, nil
 }
 
-// commit sends one request for the offsets whose indices are in left. It
-// returns the indices that still need to be sent, and an error if the caller
-// should back off first.
+// commit sends one OffsetCommit request. The left parameter holds the indices
+// of the offsets to send. commit returns the indices that still need to be
+// sent, and an error if the caller should back off first.
 func (f *offsetConn) commit(
 	ctx context.Context, offsets []wire.Offset, left []int, codes []wire.Code,
 ) (again []int, err error) {

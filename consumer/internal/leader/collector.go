@@ -26,19 +26,19 @@ func (o *SignalOptions) measureTimeout() time.Duration {
 	return max(o.Timeout, min(o.Interval, 10*time.Second))
 }
 
-// A collector measures the signals that the group's assignor uses, while the
-// member leads. It is safe for concurrent use.
+// A collector measures signals, such as lag, for the group's assignor while
+// this member is the group leader. It is safe for concurrent use.
 type collector struct {
 	ctx     context.Context
 	opts    *Options
 	custom  map[string]*customSignal
 	began   time.Time
-	working sync.WaitGroup // tracks run and the calls of custom signal functions
+	working sync.WaitGroup // tracks the measuring goroutine and the calls of custom signal functions
 
 	mu       sync.Mutex
 	leads    bool
-	stop     context.CancelFunc // ends run; nil if it is not running
-	wake     wait.Signal        // asks run for a measurement
+	stop     context.CancelFunc // stops the measuring goroutine; nil if it is not running
+	wake     wait.Signal        // requests an immediate measurement
 	scope    signals.Scope      // what to measure
 	assignor strategy.Assignor
 	store    *signals.Store
@@ -52,7 +52,7 @@ type collector struct {
 	measuring    *signals.Scope     // scope of the running measurement, or nil
 	cancel       context.CancelFunc // cancels the running measurement
 
-	stable      *Plan           // the plan of a stable group
+	stable      *Plan           // the assignment in effect while the group is stable
 	lastRound   *signalSnapshot // values to reuse in the rebalance's next round
 	trigger     signals.Trigger
 	cancelTrial context.CancelFunc
@@ -89,8 +89,9 @@ func (c *collector) follow() {
 	c.stopLocked()
 }
 
-// joining starts a measurement, as the member may have to assign again. It
-// cancels any trial run of the assignor, which would delay that measurement.
+// joining is called when a rebalance begins. It starts a measurement, because
+// the member may have to compute the next assignment. It also cancels any trial
+// run of the assignor, which would delay that measurement.
 func (c *collector) joining() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,7 +131,7 @@ func (c *collector) close() {
 func (c *collector) startLocked() {
 	if c.stop == nil {
 		ctx, cancel := context.WithCancel(c.ctx)
-		wake := wait.NewSignal() // a stopped run may still be receiving from the old channel
+		wake := wait.NewSignal() // a stopped goroutine may still be receiving from the old channel
 		c.stop, c.wake = cancel, wake
 		c.working.Go(func() { c.run(ctx, wake) })
 	}
@@ -150,8 +151,8 @@ func (c *collector) setScopeLocked(scope signals.Scope) {
 	c.rates.Narrow(scope.Topics)
 }
 
-// update calls change with the lock held, and wakes the goroutines that wait
-// for signal values.
+// update runs the given function with the lock held, and wakes the goroutines
+// that wait for signal values.
 func (c *collector) update(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -160,8 +161,8 @@ func (c *collector) update(change func()) {
 	c.changed = make(chan struct{})
 }
 
-// setSignals sets a scope's signals to names. It returns the names for which
-// the collector has no source.
+// setSignals makes a scope cover the named signals. It returns the names of the
+// signals that the collector cannot measure.
 func (c *collector) setSignals(scope *signals.Scope, names []string) (unmeasured []string) {
 	scope.OfPartitions, scope.OfMembers = nil, nil
 	for _, name := range names {
@@ -233,8 +234,9 @@ func (c *collector) measure(ctx context.Context, brokers brokerConns) {
 	})
 }
 
-// begin numbers a measurement and returns its scope. It asks the assignor for
-// its signals again, as a rules file may have been replaced.
+// begin starts a measurement, and returns its sequence number and scope. It
+// asks the assignor again which signals it uses, because the assignor's rules
+// file may have changed.
 func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.Scope) {
 	c.mu.Lock()
 	assignor := c.assignor

@@ -71,7 +71,8 @@ func (c *collector) measureCustom(ctx context.Context, s *customSignal, scope *s
 	return err
 }
 
-// giveUp stops waiting for the running call, and returns why.
+// giveUp abandons the running call of the signal's function, and returns the
+// reason as an error.
 func (s *customSignal) giveUp(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && len(s.running) > 0 {
 		s.overdue.Store(true)

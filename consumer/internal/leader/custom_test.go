@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A function that returns just as it times out is called again the next time.
+// If a signal function returns just as it times out, the next measurement must
+// still call it.
 func TestReturnsAsItTimesOut(t *testing.T) {
 	calls := 0
 	opts := &Options{Signals: SignalOptions{Interval: time.Hour, MaxAge: time.Hour, Custom: []Signal{{

@@ -142,7 +142,7 @@ func (p *Planner) Close() {
 	p.hooks.Close()
 }
 
-// A Request is a group as the coordinator describes it to the leader.
+// A Request holds the group's state from the leader's JoinGroup response.
 type Request struct {
 	Generation int32
 	Protocol   string
@@ -152,7 +152,7 @@ type Request struct {
 
 // A Result is the response to a [Request].
 type Result struct {
-	Plan        *Plan // nil if no assignor decided
+	Plan        *Plan // nil if no assignor produced an assignment
 	Assignments []protocol.MemberAssignment
 	// Topics lists every topic that a member subscribes to. A topic that does
 	// not exist has 0 partitions.
@@ -181,7 +181,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	found := o.Topics.ForAssignment(ctx, join.Topics)
 	result.Topics = withMissing(join.Topics, found)
 	checking, stop := context.WithTimeout(ctx, offsetCheckTimeout)
-	_ = o.Topics.CheckOffsets(checking, join.Topics) // after a failure, each member checks for itself
+	_ = o.Topics.CheckOffsets(checking, join.Topics) // if this fails, each member checks the committed offsets itself
 	stop()
 
 	plan := &Plan{
@@ -196,7 +196,8 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		return result
 	}
 	result.Plan = plan
-	o.guard("listing an assignor's inputs", req.Protocol, func() error { // addSignals reports missing signals
+	// missing signals are reported separately, by addSignals
+	o.guard("listing an assignor's inputs", req.Protocol, func() error {
 		if names := p.inputs.Missing(strategy.InputsOf(assignor), plan.Group); len(names) > 0 {
 			o.Log.Warn(policy.MissingMessage, "assignor", req.Protocol, "inputs", names)
 		}
@@ -213,7 +214,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 	all := make([]strategy.Topic, len(names))
 	for i, name := range names {
-		if all[i].Name = name; len(found) > 0 && found[0].Name == name { // both have the same order
+		if all[i].Name = name; len(found) > 0 && found[0].Name == name { // both lists have the same order
 			all[i], found = found[0], found[1:]
 		}
 	}
@@ -221,14 +222,15 @@ func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 }
 
 // UserData collects each assignor's user data for the next JoinGroup, and the
-// names of the assignors that use uptime. It passes both to done on another
-// goroutine. If an earlier hook is stuck, UserData returns false and never
-// calls done.
+// names of the assignors that use uptime. It passes both to the done callback,
+// on another goroutine. If an earlier hook is stuck, UserData returns false and
+// never runs the callback.
 func (p *Planner) UserData(done func(byAssignor map[string][]byte, useUptime []string)) bool {
 	_, ok := p.hooks.Add("UserData", func() {
 		data, useUptime := map[string][]byte{}, []string(nil)
 		for i, a := range p.opts.Assignors {
-			// An assignor that fails sends nothing; the join goes ahead.
+			// If an assignor fails, the member joins without that assignor's
+			// user data.
 			p.opts.guard("getting an assignor's user data", p.names[i], func() (err error) {
 				data[p.names[i]], err = policy.JoinData(a, p.opts.Topics.Subscribed())
 				return err

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// A slow member without partitions is assumed to double its speed every
-	// firstRetrial. That period doubles each time the member loses its
-	// partitions again, up to maxRetrial.
+	// A slow member without partitions cannot be measured, so its assumed speed
+	// doubles periodically. The period starts at firstRetrial. It doubles, up
+	// to maxRetrial, each time the member loses its partitions again.
 	firstRetrial, maxRetrial = 20 * time.Second, 10 * time.Minute
 	// clearlySlower is the smallest slowdown factor that is not treated as
 	// noise.
@@ -47,8 +47,9 @@ func (c *collector) measureLoad(ctx context.Context, scope *signals.Scope, names
 	}
 }
 
-// recall adds slow members that no longer have reports to the survey. It raises
-// their assumed speed gradually, until the assignor tries them again.
+// recall adds the last known load of slow members that have stopped reporting.
+// It gradually raises their assumed speed, until the assignor gives them
+// partitions again.
 func (c *collector) recall(s *workload.Survey, members []strategy.Member) {
 	now, sightings := time.Now(), make(map[workload.Writer]sighting, len(members))
 	for i := range members {
@@ -81,7 +82,8 @@ func (c *collector) storeLoad(g *strategy.Group, names []string) error {
 		for i := range g.Members {
 			byMember[g.Members[i].ID] = g.Members[i].Signals[name]
 		}
-		// The store ignores whichever of the two is outside its scope.
+		// A signal applies to either topics or members. Store it for both; the
+		// store ignores the kind that does not apply.
 		errs = append(errs, c.store.PutTopics(c.now(), name, byTopic), c.store.PutMembers(c.now(), name, byMember))
 	}
 	return errors.Join(errs...)

@@ -39,7 +39,7 @@ type offsetSurvey struct {
 	fetched   chan struct{} // closed when the next three fields are set
 	committed map[strategy.TopicPartition]groupclient.Offset
 	fetchErr  error
-	refused   map[strategy.TopicPartition]error // nil unless fetchErr is about single partitions
+	refused   map[strategy.TopicPartition]error // per-partition errors from the offset fetch, or nil
 
 	results sync.Mutex
 	moved   []strategy.TopicPartition // partitions whose leader must be looked up again
@@ -156,7 +156,7 @@ func (s *offsetSurvey) storeFirstRates() {
 // storeLags waits for the committed offsets, and stores the lags of the
 // partitions that one broker leads.
 func (s *offsetSurvey) storeLags(ctx context.Context, a *transport.Asker, addr string, ends partitionOffsets) {
-	<-s.fetched // closed by the end of ctx at the latest
+	<-s.fetched // this wait ends with ctx at the latest
 	if s.fetchErr != nil && s.refused == nil {
 		return
 	}

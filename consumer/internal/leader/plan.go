@@ -21,7 +21,7 @@ type Plan struct {
 	Assignment strategy.Assignment
 	Took       time.Duration
 	Failures   []strategy.Failure // failures of the assignors that were tried first
-	DecidedBy  strategy.Assignor  // the assignor that succeeded; nil for the last resort
+	DecidedBy  strategy.Assignor  // the assignor that succeeded; nil if all assignors failed
 	Spec       string             // the specification or name of DecidedBy
 
 	assignor *strategy.FallbackAssignor
@@ -79,7 +79,8 @@ func (p *Plan) noteDecider(specOf func(strategy.Assignor) string) {
 	}
 }
 
-// next returns the group once the plan has been applied, without signals.
+// next returns the state that the group will have once the plan is applied. The
+// result has no signal values.
 func (p *Plan) next(now time.Time) *strategy.Group {
 	g := &strategy.Group{
 		Name: p.Group.Name, Generation: p.Group.Generation + 1, Leader: p.Group.Leader,
@@ -141,9 +142,10 @@ func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment
 	p.opts.Topics.ShareBaselines(sent, shared)
 	addPeers(join, sent, shared)
 	for i, c := range join.Conversions {
-		// Baselines and peer addresses are sent with every assignment, and
-		// would permanently block conversion to KIP-848. Omit them for members
-		// that allow conversion.
+		// The data about added partitions and peer addresses goes into every
+		// assignment. Such user data would permanently stop the broker from
+		// converting the group to KIP-848. Omit it for members that allow
+		// conversion.
 		id := join.Members[i].ID
 		if u, ok := shared[id]; ok && c != protocol.ConversionAllowed {
 			hints[id] = u
@@ -152,9 +154,9 @@ func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment
 	return sent, hints
 }
 
-// addPeers sends a new shared key and each other's addresses to the members
-// that listen for nudges (rebalance notifications). It skips a member whose
-// user data is full, and does nothing if more than MaxPeers members listen.
+// addPeers adds a new shared key and the peers' addresses to the user data of
+// each member that listens for rebalance notifications. It skips a member whose
+// user data is full. It does nothing if more than MaxPeers members listen.
 func addPeers(join *protocol.Join, a *strategy.Assignment, hints map[string]protocol.UserData) {
 	peers := &protocol.Peers{}
 	for _, addr := range join.Nudge {

@@ -81,7 +81,7 @@ func (c *collector) request(scope signals.Scope, p *Plan) (number int, needed bo
 	defer c.mu.Unlock()
 	c.setScopeLocked(scope)
 	c.assignor = p.assignor
-	if len(p.uses) == 0 || !c.leads { // if another member leads by now, the plan is void
+	if len(p.uses) == 0 || !c.leads { // the plan is obsolete if another member has become the leader
 		c.stopLocked()
 		return 0, false
 	}

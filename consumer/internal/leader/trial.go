@@ -47,9 +47,9 @@ func (c *collector) trial(ctx context.Context) {
 	}
 }
 
-// assignQuietly runs the assignor for a trial, without reporting failures. It
-// returns false unless the result comes from the same assignor in the fallback
-// chain as the last plan.
+// assignQuietly does a trial run of the assignor, without reporting failures.
+// It returns true only if the assignor that succeeds is the same assignor of
+// the fallback chain that produced the last plan.
 func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Group) (strategy.Assignment, bool) {
 	failures, hung := 0, false
 	quiet := *was.assignor
@@ -66,7 +66,7 @@ func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Gr
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if hung && c.stable == was {
-		c.stable = nil // no more trials, as each could leak a goroutine
+		c.stable = nil // stop trial runs, because a hanging assignor could leak a goroutine in each
 	}
 	return result, ctx.Err() == nil && err == nil && failures == len(was.Failures)
 }

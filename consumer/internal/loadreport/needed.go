@@ -13,13 +13,14 @@ const (
 	// surveyInterval is how often the number of members that the group needs is
 	// estimated.
 	surveyInterval = 5 * time.Second
-	// sharedSlowdown is the median slowdown factor at which the members
-	// probably share a cause, such as a slow database.
+	// sharedSlowdown is a threshold for the members' median slowdown factor.
+	// Beyond it, the slowdown probably has a common cause, such as a slow
+	// database.
 	sharedSlowdown = 1.5
-	// After the first firstCounts estimates, the ratio of members needed to
-	// arrival rate may rise by at most a factor of maxRise per estimate. This
-	// gives members a few seconds to distinguish a slowdown from costlier
-	// records.
+	// maxRise is the factor by which the members needed per unit of traffic may
+	// grow from one estimate to the next. The limit gives members a few seconds
+	// to distinguish a slowdown from costlier records. firstCounts is the
+	// number of initial estimates that have no such limit.
 	firstCounts, maxRise = 4, 1.1
 )
 

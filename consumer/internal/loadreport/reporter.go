@@ -160,8 +160,8 @@ func (r *Reporter) write(ctx context.Context, workers []*partition.Worker, resul
 }
 
 // differs reports whether a load report has changed or aged enough to be stored
-// again. A change in the member's speed counts only if first is true, because
-// one partition's report is enough to publish that speed.
+// again. The first flag means that no other report is due yet. A change in the
+// member's speed counts only then, because one report is enough to publish it.
 func differs(now, stored *workload.Report, partitions int, first bool) bool {
 	far := func(a, b, least float64) bool { return math.Abs(a-b) > tolerance*max(a, b, least) }
 	speed := now.Member().Speed

@@ -38,7 +38,9 @@ type seenReport struct {
 // NewStore returns the store of the group in cfg. It connects on demand.
 func NewStore(cfg groupclient.Config) *Store {
 	cfg.Group += workload.GroupSuffix
-	cfg.TopicID, cfg.UnknownID = nil, nil // a report for a recreated topic does no harm
+	// topic ids are not needed, because a stale report for a recreated topic is
+	// harmless
+	cfg.TopicID, cfg.UnknownID = nil, nil
 	return &Store{
 		group: cfg.Group, client: groupclient.New(cfg, func(groupclient.Delivery) {}),
 		seen: map[strategy.TopicPartition]seenReport{},

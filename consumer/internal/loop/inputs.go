@@ -14,7 +14,7 @@ import (
 // ErrDrainEnded is returned by Drain if SetCapacity cancels the drain.
 var ErrDrainEnded = errors.New("consumer: SetCapacity has ended the draining")
 
-// Deliver takes a response or a disconnection from the group client.
+// Deliver passes a coordinator response or a disconnection to the event loop.
 func (l *Loop) Deliver(d groupclient.Delivery) {
 	l.Post(func() {
 		if l.parts.Client.Current(d) {
@@ -73,7 +73,8 @@ func (l *Loop) updateTopics() {
 	}
 }
 
-// TopicsRefreshed releases a join that waits for a metadata refresh.
+// TopicsRefreshed reports that metadata has been refreshed. A JoinGroup request
+// that was waiting for the refresh can now be sent.
 func (l *Loop) TopicsRefreshed() { l.postStep(membership.Looked{}) }
 
 // Rejoin asks for a rebalance.
@@ -115,7 +116,7 @@ func (l *Loop) SetCapacity(n int32) error {
 	})
 }
 
-// Drain gives up all partitions, and waits until they are gone.
+// Drain gives up all partitions, and waits until the member owns none.
 func (l *Loop) Drain(ctx context.Context) error {
 	done := make(chan error, 1)
 	l.Post(func() {

@@ -41,7 +41,7 @@ type Machine interface {
 
 // Options configure a [Loop].
 type Options struct {
-	Started          time.Time // the machine's time zero
+	Started          time.Time // the state machine measures time from this instant
 	CommitInterval   time.Duration
 	RebalanceTimeout time.Duration
 	// AlwaysLeave and NeverLeave override whether shutdown sends LeaveGroup.
@@ -88,7 +88,7 @@ type Parts struct {
 	Table       *partition.Table
 	Committer   *commit.Committer
 	Assignments *assignment.Manager
-	Nudger      *Nudger // nil if nudges are disabled
+	Nudger      *Nudger // nil if members do not notify each other of rebalances
 }
 
 // A Loop runs one member. Exported methods are safe for concurrent use, unless
@@ -103,7 +103,7 @@ type Loop struct {
 	stopping context.Context
 	stop     context.CancelFunc
 
-	// The rest belongs to the loop's goroutine.
+	// Only the loop's goroutine uses the remaining fields.
 	parts      Parts
 	memberID   string // the latest member id, even if it has expired
 	wakeAt     membership.Time
@@ -111,17 +111,17 @@ type Loop struct {
 	running    context.Context // Run's context
 	failure    error           // the first failure
 	subscribed []string
-	viewed     bool // subscribed is set
+	viewed     bool // l.subscribed has been initialised
 	wasOut     bool // the member has been out of the group since its last assignment
 
 	commits      map[uint64]func([]wire.Code)
 	lastCommitID uint64
-	lastUserData uint64 // numbers the requests for user data
-	awaitNotify  func() // waits until the assignor knows the last assignment
+	lastUserData uint64 // sequence number of the latest request for assignors' user data
+	awaitNotify  func() // waits for the assignor's latest OnAssignment hook
 
 	callback       *membership.Callback // the running callback, or nil
 	cancelCallback context.CancelCauseFunc
-	stopMarking    context.CancelFunc // nil until linger has begun
+	stopMarking    context.CancelFunc // cancels the commits that [Loop.linger] started; nil before then
 	drainers       []chan error
 	rebalances     rebalances
 	outage         outage
@@ -223,7 +223,7 @@ func (l *Loop) Close() {
 	}
 }
 
-// Done is closed by Close.
+// Done returns a channel that is closed when Close is called.
 func (l *Loop) Done() <-chan struct{} { return l.done }
 
 // Post runs f on the loop. It returns false if the loop has ended.
@@ -239,8 +239,9 @@ func (l *Loop) Post(f func()) bool {
 	}
 }
 
-// Call runs f on the loop and returns its error, unless ctx or the loop ends
-// first. Then f may still run, so use its effects only after a nil error.
+// Call runs f on the loop and returns f's error. If ctx or the loop ends first,
+// Call returns early, and f may still run. Read the variables that f sets only
+// if Call returns nil.
 func (l *Loop) Call(ctx context.Context, f func() error) error {
 	result := make(chan error, 1)
 	l.Post(func() { result <- f() })
@@ -266,8 +267,8 @@ func (l *Loop) Stop() {
 	l.Post(func() { l.leave("closed", false) })
 }
 
-// GiveUp ends a shutdown that only waits for an unreachable coordinator. It does
-// nothing while a callback runs.
+// GiveUp ends shutdown early if the member is only waiting for an unreachable
+// coordinator. It does nothing while a callback runs.
 func (l *Loop) GiveUp() {
 	l.Post(func() {
 		status := l.Status()

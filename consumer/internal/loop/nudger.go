@@ -79,8 +79,9 @@ func (n *Nudger) accepts(key nudge.Key) bool {
 	return false
 }
 
-// learn takes the peers and the key from an assignment's user data. It reports
-// whether a peer has nudged with that key already.
+// learn reads the peers' addresses and the shared key from an assignment's user
+// data. It reports whether a rebalance notification with that key has already
+// arrived.
 func (n *Nudger) learn(userData []byte) (nudged bool) {
 	if n == nil {
 		return false
@@ -91,7 +92,7 @@ func (n *Nudger) learn(userData []byte) (nudged bool) {
 	defer n.mu.Unlock()
 	n.others = nil
 	if err != nil || u.Peers == nil {
-		return false // the old peers may be stale, but their key is still good
+		return false // the old addresses were dropped as possibly stale, but the old key stays valid
 	}
 	n.keys[0], n.keys[1] = u.Peers.Key, n.keys[0]
 	for _, addr := range u.Peers.Addrs {
@@ -117,13 +118,14 @@ func (n *Nudger) send() {
 	}
 }
 
-// nudgeDelays are the times after its JoinGroup request at which a member
-// nudges its peers. It nudges repeatedly because it cannot know when the
-// request reaches the coordinator. Before that, a peer's heartbeat finds no
-// rebalance.
+// nudgeDelays lists how long after sending JoinGroup a member notifies its
+// peers. The member notifies them repeatedly, because it cannot know when the
+// request reaches the coordinator. A peer that heartbeats too early does not
+// learn of the rebalance.
 var nudgeDelays = [...]time.Duration{50 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second}
 
-// joining nudges the peers if this member's join starts the rebalance.
+// joining notifies the other members if this member's JoinGroup starts the
+// rebalance.
 func (n *Nudger) joining(cause membership.Cause) {
 	if n == nil {
 		return

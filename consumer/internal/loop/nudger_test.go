@@ -8,7 +8,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
-// A nudge that arrives before its key does counts once the key is known; a stranger's never does.
+// A rebalance notification may arrive before the member has received the shared
+// key. It takes effect once the key arrives. A notification with any other key
+// is ignored.
 func TestNudgeBeforeItsKey(t *testing.T) {
 	key := nudge.Key{1}
 	told := protocol.UserData{Peers: &protocol.Peers{Key: key, Addrs: []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:1")}}}

@@ -20,9 +20,9 @@ type Rebalance struct {
 	Generation int32
 	MemberID   string
 	Assignor   string
-	LeaderID   string // "" if the broker assigned
+	LeaderID   string // "" if the broker computed the assignment
 	Assigned   []strategy.TopicPartition
-	Plan       *leader.Plan // nil unless this member led
+	Plan       *leader.Plan // nil unless this member was the leader
 	received   bool
 
 	// These fields are set when the rebalance ends.
@@ -33,8 +33,8 @@ type Rebalance struct {
 // rebalances tracks the member's unfinished rebalances.
 type rebalances struct {
 	current *Rebalance
-	// later holds the rebalances that began while a callback of the current one
-	// ran. All but the last have received their assignment.
+	// later holds the rebalances that began during a callback of the current
+	// rebalance. Only the last entry may still lack its assignment.
 	later     []*Rebalance
 	plan      *leader.Plan
 	callbacks []*membership.Callback // callbacks started since the last rebalance ended
@@ -66,7 +66,7 @@ func isJoining(s membership.State) bool {
 }
 
 // trackRebalance updates the current rebalance after a step of the state
-// machine. Assigned may be nil.
+// machine. The argument is nil if the step brought no assignment.
 func (l *Loop) trackRebalance(assigned *membership.Assigned) {
 	r, joining := &l.rebalances, isJoining(l.Status().State)
 	if r.current == nil && joining {

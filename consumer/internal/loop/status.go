@@ -18,7 +18,8 @@ import (
 // Status returns the machine's status as of the last step. Do not change it.
 func (l *Loop) Status() *membership.Status { return l.status.Load() }
 
-// State names the member's state, as of the last step that was carried out.
+// State returns the name of the member's state after the state machine's last
+// completed step.
 func (l *Loop) State() string { return l.health.Load().state.String() }
 
 // LossReason returns the reason for the most recent loss of partitions.

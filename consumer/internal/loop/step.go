@@ -14,11 +14,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// step gives the machine an input and carries out its output.
+// step passes an input to the state machine, and performs the actions that the
+// machine returns.
 func (l *Loop) step(in membership.Input) { l.try(in) }
 
-// try is like step, but returns the machine's output. The order of its actions
-// is part of the machine's contract; see [membership.Output].
+// try is like [Loop.step], but also returns the state machine's output. It must
+// perform the actions in the order that [membership.Output] specifies.
 func (l *Loop) try(in membership.Input) membership.Output {
 	if l.end != nil {
 		return membership.Output{}
@@ -87,7 +88,7 @@ func (l *Loop) try(in membership.Input) membership.Output {
 		l.end = out.Ended
 	}
 	if out.Assigned != nil {
-		if l.wasOut { // the consumer protocol may report the assignment some steps after the join
+		if l.wasOut { // under KIP-848, the assignment may arrive some time after the member rejoins
 			previous, l.wasOut = strategy.NoGeneration, false
 		}
 		p.Assignments.Received(out.Assigned.Partitions, previous, out.Assigned.Generation)
@@ -99,8 +100,8 @@ func (l *Loop) try(in membership.Input) membership.Output {
 	return out
 }
 
-// stopWorkers stops delivery. Partitions that no callback revokes are lost, so
-// their handlers are cancelled as well.
+// stopWorkers stops delivering records. A partition that is stopped without
+// being revoked has been lost, so stopWorkers also cancels its handlers.
 func (l *Loop) stopWorkers(out *membership.Output) {
 	if len(out.Stop) == 0 {
 		return

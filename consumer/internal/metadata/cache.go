@@ -1,6 +1,7 @@
-// Package metadata sends a consumer's Metadata requests, and keeps the latest
-// response about each topic. Package fetch finds leaders in it. Package topics
-// judges from the responses whether topics were created or deleted.
+// Package metadata sends a consumer's Metadata requests, and caches the latest
+// response for each topic. The fetch package looks up partition leaders in the
+// cache. The topics package uses the responses to detect created and deleted
+// topics.
 package metadata
 
 import (
@@ -96,8 +97,9 @@ func (c *Cache) Topic(name string) *Topic {
 
 var errRebootstrap = errors.New("it requires a rebootstrap")
 
-// Refresh stores and returns the first response from any broker. Without names,
-// it requests all topics and filters them with keep, which may be nil.
+// Refresh requests metadata, and caches and returns the first response from any
+// broker. If no topics are named, it requests all topics and applies the keep
+// filter, which may be nil.
 func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Response, error) {
 	asker := c.borrow()
 	defer c.giveBack(asker)
@@ -108,7 +110,7 @@ func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Resp
 	r, err := conn.Hedge(ctx, asker, addrs, func(ctx context.Context, to *transport.Conn) (*Response, error) {
 		r, err := c.ask(ctx, to, names, keep)
 		if errors.Is(err, errRebootstrap) {
-			cancel(err) // stop, or another old broker would restore the old addresses
+			cancel(err) // stop asking, because another old broker's response would restore the old addresses
 		}
 		return r, err
 	})

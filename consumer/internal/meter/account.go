@@ -30,23 +30,23 @@ type Account struct {
 	// The meter's lock guards the rest.
 	tick     usage
 	service  serviceTime
-	expected float64 // relative cost per record, for splitting a poll's time
+	expected float64 // relative cost per record; used to split a Poll result's time among partitions
 	batches  batchFit
 
 	last         usage // the usage in the latest update interval
 	end          int64
-	unseen       float64 // seconds since end was read
+	unseen       float64 // seconds since the log end offset was last read
 	density      ratio   // records per offset
 	arrivals     ratio   // offsets per second
-	surprises    float64 // recent sudden changes of arrivals
+	surprises    float64 // number of recent sudden changes in the arrival rate
 	finished     ratio   // records per second
 	cost         ratio   // seconds per record
 	costs        int     // number of updates averaged into cost
 	unfinished   float64 // seconds since a record was last finished
-	needed       float64 // the share of cost that larger batches would not save
+	needed       float64 // the fraction of the cost that would remain with full batches
 	age, idleFor float64
 	inherited    inheritance
-	normal       float64 // the cost on a normal member; 0 until it is known
+	normal       float64 // seconds per record on a member of normal speed; 0 until it is known
 	hotFor       float64
 	result       Result // the latest result with Known set
 }
@@ -75,8 +75,8 @@ func (a *Account) Inherit(arrivals, cost float64) {
 	a.inherited = inheritance{arrivals: arrivals, cost: cost}
 }
 
-// Read counts records that were read, ending at the offset last. The parameter
-// epoch changes with each seek. Records and offsets are counted separately,
+// Read counts records that were read, given the last record's offset. The epoch
+// parameter changes with each seek. Records and offsets are counted separately,
 // because transaction markers and compaction leave offsets without records.
 func (a *Account) Read(records int, last int64, epoch uint64) {
 	if a == nil {
@@ -142,8 +142,9 @@ func (a *Account) updateCost(dt float64, jumped bool) {
 	a.unfinished, a.costs = 0, a.costs+1
 }
 
-// isJump reports whether at least three records took more than twice or less
-// than half the expected time. Older samples then lose most of their weight.
+// isJump reports whether the time per record has suddenly doubled or halved. It
+// requires at least three records. After such a jump, older samples lose most
+// of their weight.
 func isJump(records, seconds, expected float64) bool {
 	return records >= 3 && (seconds > 2*expected || seconds < expected/2)
 }

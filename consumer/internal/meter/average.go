@@ -19,8 +19,8 @@ func (r *ratio) value() float64 {
 	return r.amount / r.units
 }
 
-// fade returns the exponential decay over dt seconds, with time constant
-// memory.
+// fade returns the factor of exponential decay over dt seconds. The memory
+// parameter is the time constant.
 func fade(dt, memory float64) float64 { return math.Exp(-dt / memory) }
 
 // A batchFit is a linear regression of a call's time on its number of records.
@@ -52,7 +52,7 @@ func (f *batchFit) needed(maxBatch int) float64 {
 	}
 	perRecord := (f.nt/f.calls - size*f.t/f.calls) / variance
 	variable := min(1, max(0, perRecord*f.n/f.t))
-	if variable > 0.75 { // such a small fixed cost may be noise
+	if variable > 0.75 { // the fixed cost per call is so small that it may be noise
 		return 1
 	}
 	return variable + (1-variable)*min(1, size/float64(maxBatch))

@@ -21,10 +21,10 @@ type cpuLimit struct {
 	limits    bool
 }
 
-// update returns the number of processors if the handler is CPU-bound, or else
-// 0. The handler counts as CPU-bound after two consecutive updates with a
-// saturated CPU, until its calls mostly wait for something else. The parameter
-// calls is the mean number of calls in flight.
+// update returns the number of processors if the handler is CPU-bound, and 0 if
+// not. The handler counts as CPU-bound after two consecutive updates with a
+// saturated CPU. It stops counting as CPU-bound when its calls mostly wait for
+// something else. The calls parameter is the mean number of calls in flight.
 func (c *cpuLimit) update(dt, used time.Duration, calls float64) int {
 	processors, busy := float64(runtime.GOMAXPROCS(0)), (used-c.used).Seconds()/dt.Seconds()
 	if c.quota > 0 {

@@ -15,14 +15,14 @@ const (
 	maxError = 3
 	// maxWeight caps a call's weight, which is its number of records.
 	maxWeight = 8
-	// A candidate replaces the current estimate if its error plus leastEvidence
-	// is less than betterFit times the current estimate's error.
+	// A candidate limit replaces the current estimate only if it fits clearly
+	// better: candidate's error + leastEvidence < betterFit * current error.
 	betterFit, leastEvidence = 0.85, 1
 	// sharingHandicap penalises the time-sharing model, because dividing by the
 	// calls in flight makes any timings look more regular.
 	sharingHandicap = 1.15
-	// rarely is the share of out-of-order calls that scheduling races can
-	// explain.
+	// rarely is the fraction of calls that may finish out of order merely
+	// because of goroutine scheduling.
 	rarely = 0.03
 	// peakMemory is how long the peak concurrency is remembered, in seconds.
 	peakMemory = 600
@@ -49,7 +49,7 @@ type limit struct {
 	ended int
 
 	errors     []disciplines // sums of squared errors
-	overtaking []ratio       // the share of calls that ended too early to have queued
+	overtaking []ratio       // per candidate, the fraction of calls that ended before a slot was free for them
 	samples    int           // calls sampled since the last update
 	found      int           // the estimated number of slots; 0 if no limit was detected
 	sharing    bool          // calls share the slots, instead of queueing
@@ -68,9 +68,9 @@ type serviceTime struct {
 	samples float64
 }
 
-// end records the end of a span, and samples the span if it finished any
-// records. The parameter calls is the harmonic mean of the number of calls in
-// flight during the span.
+// end records the end of a timed call. If the call finished any records, its
+// duration may be used as a sample. The calls parameter is the harmonic mean of
+// the number of calls in flight during that time.
 func (l *limit) end(s *Span, now time.Duration, records int, calls float64) {
 	if l.newPeak = max(l.newPeak, s.others+1); records > 0 && l.samples < maxSamples {
 		l.samples++
@@ -111,7 +111,7 @@ func (l *limit) sample(s *Span, now time.Duration, records int, calls float64) {
 	}
 }
 
-// extend repeats the last entry until there are n.
+// extend pads a list to length n with copies of its last entry.
 func extend[T any](list []T, n int) []T {
 	if len(list) == 0 {
 		list = make([]T, 1)
@@ -122,9 +122,10 @@ func extend[T any](list []T, n int) []T {
 	return list
 }
 
-// service returns the service time of a span that ends now, assuming that it
-// queued for the given number of slots. The result overtook is 1 if the span
-// ended too early to have queued.
+// service estimates how long a call that ends now has run, excluding its time
+// in the queue. It assumes that only the given number of calls can run at once.
+// The second result is 1 if the call ended before a slot could have been free
+// for it.
 func (l *limit) service(s *Span, now time.Duration, slots int) (took time.Duration, overtook float64) {
 	freeing := s.endedBefore + s.others - slots // the call that freed a slot for s
 	if freeing >= l.ended {
@@ -169,10 +170,11 @@ func (l *limit) update(now time.Duration, running int) (found, peak int) {
 	return l.found, l.peak
 }
 
-// scores returns each candidate's error under the better of the two models.
-// With a long queue, an overestimate of the slots sums several service times,
-// which looks more regular. So candidates are penalised for having more slots
-// than the completion order requires.
+// scores returns each candidate limit's error under the queueing or the
+// time-sharing model, whichever fits better. With a long queue, a limit that is
+// too high can fit deceptively well, because it sums several calls' times and
+// so hides their variance. A candidate is therefore penalised if a lower limit
+// also explains the order in which calls finished.
 func (l *limit) scores() (scores []float64, sharing []bool) {
 	scores, sharing = make([]float64, len(l.errors)), make([]bool, len(l.errors))
 	needed, handicap := 0, 1.0
@@ -188,7 +190,9 @@ func (l *limit) scores() (scores []float64, sharing []bool) {
 		}
 		scores[c] = handicap * errors[0]
 	}
-	for c, errors := range l.errors { // time-shared calls end in any order, as unlimited calls do
+	// Time-shared calls may end in any order, so they get the same penalty as
+	// unlimited concurrency.
+	for c, errors := range l.errors {
 		if score := sharingHandicap * handicap * errors[1]; score < scores[c] {
 			scores[c], sharing[c] = score, true
 		}

@@ -21,12 +21,12 @@ type Meter struct {
 
 	mu sync.Mutex
 
-	head    Span  // head of the ring of spans in flight, oldest first
-	waiting *Span // the oldest span without a slot, or &head
-	running int   // spans in flight
-	serving int   // spans that have a slot
-	serves  int   // the number of slots
-	sharing bool  // spans share the slots equally instead of queueing
+	head    Span  // head of a circular list of the calls in flight, oldest first
+	waiting *Span // the oldest call that counts as queued, or &head
+	running int   // number of calls in flight
+	serving int   // number of calls that count as making progress
+	serves  int   // how many calls can make progress at once (the slots)
+	sharing bool  // calls share the slots equally instead of queueing
 	limit   limit
 
 	// Two virtual clocks, in seconds, last updated at clocksAt. With n spans in

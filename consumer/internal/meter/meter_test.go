@@ -15,8 +15,10 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-// serve runs eight partitions with 10 records a second each through a handler with
-// so many slots, and returns the last results. Spread varies the service times.
+// serve simulates eight partitions with 10 records a second each, and returns
+// the meter's last results. The slots parameter limits the handler's
+// concurrency. The spread parameter sets the random variation in the time per
+// record.
 func serve(slots int, cost time.Duration, spread float64) (results []Result) {
 	m, limit, readings := New(Options{}), make(chan struct{}, slots), make([]Reading, 8)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -25,7 +27,7 @@ func serve(slots int, cost time.Duration, spread float64) (results []Result) {
 		readings[p].Account = m.NewAccount()
 		watch, r := readings[p].Account.Stopwatch(), rand.New(rand.NewPCG(uint64(p), 1))
 		partitions.Go(func() {
-			time.Sleep(time.Duration(p) * time.Millisecond) // calls that start together have no fixed order
+			time.Sleep(time.Duration(p) * time.Millisecond) // stagger the starts, so that the calls have a fixed order
 			for next := time.Now(); ctx.Err() == nil; time.Sleep(time.Until(next)) {
 				watch.Start()
 				limit <- struct{}{}
@@ -82,12 +84,12 @@ func TestBatchesWithAFixedCost(t *testing.T) {
 func TestProcessorsAsTheLimit(t *testing.T) {
 	processors, c, used := runtime.GOMAXPROCS(0), cpuLimit{}, time.Duration(0)
 	for i, step := range []struct {
-		busy, calls float64 // per processor
+		busy, calls float64 // CPU utilisation and calls in flight, per processor
 		limits      bool
 	}{
-		{0.1, 20, false}, {1, 20, false}, {0.1, 20, false}, // one busy second is no limit
+		{0.1, 20, false}, {1, 20, false}, {0.1, 20, false}, // a single busy second does not count as CPU-bound
 		{1, 4, false}, {1, 4, true}, {0.5, 4, true}, {0.5, 0.5, true},
-		{0.1, 20, false}, // calls wait for something else
+		{0.1, 20, false}, // the calls now wait for something other than the CPU
 	} {
 		used += time.Duration(step.busy * float64(processors) * 1e9)
 		if got := c.update(time.Second, used, step.calls*float64(processors)); (got == processors) != step.limits {

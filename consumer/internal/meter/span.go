@@ -6,15 +6,15 @@ import "time"
 // because scheduling decides their order.
 const tie = 50 * time.Microsecond
 
-// A Span is an interval that the application spends on records. Its zero value
-// is not in flight.
+// A Span times a period in which the application processes records, such as a
+// handler call. The zero value is a span that has not begun.
 type Span struct {
 	previous, next *Span
-	account        *Account // nil for a poll
-	parts          []Part   // set only for a poll
+	account        *Account // nil if the span times the records of one Poll
+	parts          []Part   // set only if the span times the records of one Poll
 
 	began               time.Duration
-	served              time.Duration // start of the slot time that is not yet charged
+	served              time.Duration // start of the processing time that is not yet added to an account
 	charged             time.Duration
 	callTime            float64 // Meter.callTime when the span began
 	shareTime           float64 // Meter.shareTime when the span was last charged
@@ -23,7 +23,7 @@ type Span struct {
 	others, endedBefore int  // numbers of running and of ended spans when this span began
 }
 
-// A Part is one partition's records in a poll.
+// A Part describes one partition's records in the result of a Poll call.
 type Part struct {
 	Account *Account
 	Records int
@@ -32,10 +32,11 @@ type Part struct {
 // InFlight reports whether the span has begun and not ended.
 func (s *Span) InFlight() bool { return s.account != nil || s.parts != nil }
 
-// Begin starts a span on the account's partition.
+// Begin starts to time the processing of the account's partition.
 func (a *Account) Begin(s *Span) { a.meter.begin(s, a, nil) }
 
-// BeginPoll starts a span on several partitions.
+// BeginPoll starts to time the processing of a Poll result, which may cover
+// several partitions.
 func (m *Meter) BeginPoll(s *Span, parts []Part) { m.begin(s, nil, parts) }
 
 func (m *Meter) begin(s *Span, a *Account, parts []Part) {
@@ -53,7 +54,8 @@ func (m *Meter) begin(s *Span, a *Account, parts []Part) {
 	m.serve(now)
 }
 
-// advance brings callTime and shareTime up to now, and returns callTime.
+// advance updates the virtual clocks callTime and shareTime, and returns
+// callTime.
 func (m *Meter) advance(now time.Duration) float64 {
 	if now > m.clocksAt {
 		dt := (now - m.clocksAt).Seconds()
@@ -63,7 +65,7 @@ func (m *Meter) advance(now time.Duration) float64 {
 	return m.callTime
 }
 
-// serve gives free slots to the oldest spans.
+// serve marks the oldest queued calls as running, up to the concurrency limit.
 func (m *Meter) serve(now time.Duration) {
 	for ; m.serving < m.serves && m.waiting != &m.head; m.waiting = m.waiting.next {
 		m.waiting.hasSlot, m.waiting.served = true, now
@@ -79,8 +81,8 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 	defer m.mu.Unlock()
 	a, took := s.account, now-s.began
 	if holder := m.waiting.previous; !s.hasSlot && holder.hasSlot && !m.sharing {
-		// The span ended without being given a slot, so assume that it used the
-		// slot of the newest span that has one.
+		// The call ended while it still counted as queued. Assume that it ran
+		// in place of the newest call that counts as running.
 		from := max(holder.served, s.began)
 		holder.chargeSlot(from)
 		holder.served, s.served = now, from
@@ -95,7 +97,7 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 	return took
 }
 
-// EndPoll ends a span on several partitions.
+// EndPoll ends a span that BeginPoll started.
 func (m *Meter) EndPoll(s *Span, processed bool) {
 	now := m.now()
 	m.mu.Lock()
@@ -132,7 +134,7 @@ func (m *Meter) remove(s *Span, now time.Duration) {
 	m.serve(now)
 }
 
-// charge adds a span's time up to now to its accounts.
+// charge adds the time that a span has used so far to its partitions' accounts.
 func (m *Meter) charge(s *Span, now time.Duration) {
 	if a := s.account; a != nil {
 		a.tick.inFlight += max(0, now-max(s.began, m.updated)).Seconds()
@@ -145,9 +147,9 @@ func (m *Meter) charge(s *Span, now time.Duration) {
 	}
 }
 
-// chargeSlot charges the time for which a span has held a slot. A poll's time
-// is split among its partitions in proportion to the expected cost of their
-// records.
+// chargeSlot adds the time that a span has run, excluding queueing, to its
+// partitions' accounts. The time for a Poll result is split among its
+// partitions in proportion to the expected cost of their records.
 func (s *Span) chargeSlot(now time.Duration) {
 	if now < s.served {
 		return
@@ -166,8 +168,9 @@ func (s *Span) chargeSlot(now time.Duration) {
 	}
 }
 
-// setServes changes the number of slots and reassigns them. It first charges
-// the spans in flight, so that a stuck call is counted before it ends.
+// setServes changes how many calls count as running at once. It first records
+// the time that the calls in flight have used, so that a stuck call is counted
+// before it ends.
 func (m *Meter) setServes(slots int, now time.Duration) {
 	for s := m.head.next; s != &m.head; s = s.next {
 		m.charge(s, now)

@@ -69,10 +69,10 @@ func (s *speed) update(dt float64, accounts []*Account, keepsUp bool) {
 	}
 }
 
-// calibrate applies the slowness measured on newly assigned partitions. If the
-// member has already measured other partitions, calibrate accepts only a clear
-// increase, and moves only halfway towards it. This is because the previous
-// owner may have been unusually fast.
+// calibrate updates the member's slowness after comparing it with the previous
+// owners of newly assigned partitions. If the member has already measured other
+// partitions, calibrate accepts only a clear increase, and applies only half of
+// it. This is because a previous owner may have been unusually fast.
 func (s *speed) calibrate(shown float64, known bool, accounts []*Account) {
 	switch {
 	case !known && s.slowness == s.usual: // the member is new
@@ -86,7 +86,8 @@ func (s *speed) calibrate(shown float64, known bool, accounts []*Account) {
 	}
 }
 
-// rescale changes the slowness, and the normal costs to match.
+// rescale sets the member's slowness, and scales the partitions' normal costs
+// so that they still match the measured costs.
 func (s *speed) rescale(slowness float64, accounts []*Account) {
 	for _, a := range accounts {
 		a.normal *= s.slowness / slowness
@@ -94,8 +95,9 @@ func (s *speed) rescale(slowness float64, accounts []*Account) {
 	s.slowness = slowness
 }
 
-// medianNear returns the median. For an even count, it returns the value
-// closest to last between the two middle elements.
+// medianNear returns the median. For an even count, any value between the two
+// middle elements is a median, so it picks the value closest to the previous
+// estimate.
 func medianNear(list []float64, last float64) float64 {
 	if len(list)%2 == 0 {
 		list = append(list, last)

@@ -3,8 +3,8 @@ package meter
 import "time"
 
 const (
-	// shortestSpan is the target duration of a span, at which the overhead of
-	// measuring is negligible.
+	// shortestSpan is the target time between clock readings. At this interval,
+	// the overhead of measuring is negligible.
 	shortestSpan = 100 * time.Microsecond
 	maxStride    = 512
 )
@@ -17,7 +17,7 @@ type Stopwatch struct {
 	account *Account
 	span    Span
 	records int
-	stride  int // records per span
+	stride  int // number of records that are timed together
 }
 
 // Stopwatch returns a stopwatch for the account, or nil for a nil account.

@@ -51,13 +51,15 @@ func (m *Meter) Update(readings []Reading) []Result {
 		r.Account.update(dt, r.End, jumped)
 		served, calls = served+r.Account.last.seconds/dt, calls+r.Account.last.inFlight/dt
 	}
-	// A new slot count changes costs only if the concurrency came close to it.
+	// A new concurrency limit affects the measured costs only if the number of
+	// calls in flight came close to the old or new limit.
 	if oldServes != m.serves && (m.active == 0 || calls > 0.5*float64(min(oldServes, m.serves))) {
 		m.recount(accounts, served > workload.TargetUtilisation*float64(min(oldSlots, m.slots)))
 	}
 	if m.opts.MaxSlots == 1 && m.opts.MaxBatch > 0 && m.owned != len(accounts) {
-		// A poll mixes the costs of partitions, so a new mix must not count as
-		// a change of speed.
+		// With Poll, partitions are timed together, so a change of assignment
+		// changes their measured costs. That must not count as a change in the
+		// member's speed.
 		for _, a := range accounts {
 			a.normal, a.inherited.compared = 0, true
 		}
@@ -82,9 +84,9 @@ func (m *Meter) Update(readings []Reading) []Result {
 	return results
 }
 
-// recount drops the costs that were measured with the old slot count. If a
-// warmed-up member is now busy, a slowdown probably changed the count, so the
-// normal costs are kept.
+// recount drops the costs that were measured under the old concurrency limit.
+// If the member is past its warm-up and is now busy, a slowdown probably
+// changed the limit. In that case recount keeps the partitions' normal costs.
 func (m *Meter) recount(accounts []*Account, busy bool) {
 	slowed := m.active > settled && !m.cpu.limits &&
 		(busy || m.speed.slowness > slowerThanExpected*m.speed.usual)

@@ -88,10 +88,11 @@ func (t *Table) Admit(
 	return list, refused
 }
 
-// Due returns the workers' automatic commits. Unless last is true, it omits
-// commits that were already sent. Call it on the event loop.
+// Due returns the workers' automatic commits. It omits commits that were
+// already sent, except for the final commit (last is true). Call it on the
+// event loop.
 func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
-	t.mu.Lock() // so that an offset and its Rewind belong to the same seek
+	t.mu.Lock() // no seek may happen between reading an offset and reading its Rewind flag
 	defer t.mu.Unlock()
 	for _, w := range workers {
 		o, set, ok := w.due()

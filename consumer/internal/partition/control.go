@@ -19,7 +19,7 @@ type control struct {
 
 	mu          sync.Mutex
 	paused      bool
-	target      *callbacks.Start // a seek that the partition's goroutine has yet to follow
+	target      *callbacks.Start // a seek that the partition's goroutine has not applied yet
 	targetEpoch uint64
 }
 
@@ -40,15 +40,16 @@ func (c *control) Paused() bool {
 // Repositioned reports whether a seek has made the fetched records obsolete.
 func (c *control) Repositioned() bool { return c.Interrupted() && c.Target() != nil }
 
-// Target returns the seek that the partition's goroutine has yet to follow, or nil.
+// Target returns the seek that the partition's goroutine has not applied yet,
+// or nil.
 func (c *control) Target() *callbacks.Start {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.target
 }
 
-// Changes receives after a pause, resume or seek. Only the partition's goroutine
-// may receive from it.
+// Changes returns a channel that is signalled after a pause, resume or seek.
+// Only the partition's goroutine may receive from it.
 func (c *control) Changes() <-chan struct{} { return c.changed }
 
 // Pause pauses or resumes delivery.
@@ -82,10 +83,10 @@ func (c *control) setTarget(to callbacks.Start, epoch uint64, closeFetch func())
 	c.changed.Notify()
 }
 
-// AwaitResume waits while the partition is paused, and calls the function
-// waiting before each wait. No record counts as in flight meanwhile. It returns
-// true when the record at offset may be delivered, and false if a seek or the
-// end of ctx interrupts the wait.
+// AwaitResume blocks while the partition is paused, and runs the given callback
+// before each wait. No record counts as in flight meanwhile. AwaitResume
+// returns true when the record at offset may be delivered. It returns false
+// after a seek, or when ctx ends.
 func (p *Partition) AwaitResume(ctx context.Context, offset int64, waiting func()) bool {
 	for {
 		p.Progress.Begin(offset)

@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// The partition's goroutine must see a seek before its fetch is closed. Otherwise
-// it takes that for a failure, which ends Run.
+// The partition's goroutine must see a seek before its fetch is closed. If it
+// saw the closed fetch first, it would report a failure and end Run.
 func TestSeekIsVisibleBeforeFetchCloses(t *testing.T) {
 	c := control{changed: wait.NewSignal()}
 	closed := false

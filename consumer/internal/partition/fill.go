@@ -33,8 +33,8 @@ func (w *Worker) Fill(b *fetch.Batch, records int, maxWait time.Duration) {
 	w.position = b.Next
 }
 
-// endsBy reports whether no record from offset on is within the limit, which
-// may be nil.
+// endsBy reports whether delivery ends at or before offset. It returns false
+// for a nil limit.
 func (l *Limit) endsBy(offset int64) bool {
 	return l != nil && l.Offset != NoOffset && l.Offset <= offset
 }

@@ -16,16 +16,17 @@ type ParallelDispatcher interface {
 	Flush()
 	// Drain waits for the records in flight, and drops the queued records.
 	Drain()
-	// Check reports limits that hold the partition up. The watchdog calls it.
+	// Check reports any resource limit that is blocking the partition. The
+	// watchdog calls it.
 	Check()
-	// Absorb reports whether the dispatcher handles a seek itself, in which
-	// case the caller must not reposition the partition. The dispatcher may do
-	// that afterwards, by calling the function later. Absorb runs on the
+	// Absorb reports whether the dispatcher handles a seek itself. If so, the
+	// caller must not reposition the partition. The dispatcher may call the
+	// given function to reposition the partition afterwards. Absorb runs on the
 	// seeking goroutine, with the table's lock held.
 	Absorb(to callbacks.Start, later func()) bool
 }
 
-// advance notes that every record before next has been dispatched.
+// advance notes that all records below the given offset have been dispatched.
 func (w *Worker) advance(next int64) {
 	if w.parallel != nil {
 		w.parallel.Ledger().Read(next)
@@ -87,10 +88,11 @@ func (w *Worker) finishedSet(next int64) finished.Set {
 	return finished.Set{Offset: next}
 }
 
-// limitCommit lowers the application's commit to the first unfinished record. A
-// commit proves only that the record just before its offset was processed.
-// limitCommit also rejects a commit that would undo a pending seek, which a
-// handler that is still running could send.
+// limitCommit lowers the application's commit to the first unfinished record.
+// With parallel handlers, a commit proves only that the record just before its
+// offset was processed. limitCommit also rejects a commit that would undo a
+// pending seek. A handler that started before the seek could send such a
+// commit.
 func (w *Worker) limitCommit(offset int64) (int64, error) {
 	switch seek, first := w.Target(), w.Progress.Committable(); {
 	case seek != nil && (seek.From != callbacks.FromOffset || seek.Offset < offset):
@@ -153,7 +155,7 @@ func (t *Table) ShrinkMetadata(c Commit) bool {
 	if finished.Application(c.Metadata) != c.Metadata {
 		t.metadataLimit = min(t.metadataLimit, len(c.Metadata)/2)
 	} else if e := t.entries[c.TopicPartition]; e != nil {
-		e.commits.metadata = "" // the broker's limit was lowered since it was stored
+		e.commits.metadata = "" // the broker's limit was lowered after this metadata was stored
 	}
 	t.opts.Log.Warn("commit metadata exceeds the broker's offset.metadata.max.bytes; retrying with less",
 		"partition", Name(c.TopicPartition), "bytes", len(c.Metadata))

@@ -26,10 +26,10 @@ type Dispatcher interface {
 	// Dispatch delivers records from the front of b. It returns false if the
 	// partition's goroutine must stop.
 	Dispatch(b *fetch.Batch) (more bool)
-	// Idle says that no Dispatch will follow soon.
+	// Idle is called when no records will be dispatched for a while.
 	Idle()
-	// Changed says that the partition was paused, resumed or repositioned. It runs
-	// with the table's lock held, so it must not call the table.
+	// Changed is called after the partition is paused, resumed or repositioned.
+	// It runs with the table's lock held, so it must not call the table.
 	Changed()
 	// Oldest returns the call that has been in flight longest.
 	Oldest() Call
@@ -40,11 +40,11 @@ type Dispatcher interface {
 
 // A Call identifies a call of the application's code.
 type Call struct {
-	Offset  int64  // NoOffset if there is none
+	Offset  int64  // NoOffset if no call is in flight
 	Attempt uint64 // tells calls at the same offset apart
 	// Began is the call's start time. Only dispatchers with concurrent calls
-	// set it, because the watchdog first sees such a call when it becomes the
-	// oldest.
+	// set it. The watchdog cannot time such calls itself, because it sees only
+	// the oldest call.
 	Began time.Time
 }
 
@@ -60,21 +60,22 @@ type Partition struct {
 	// the partition's goroutine uses it.
 	Limit *Limit
 
-	// Handlers is the context of the application's code. Reading is cancelled
-	// earlier, when no new records may be delivered.
+	// Handlers is the context passed to the application's code. The Reading
+	// context is cancelled earlier, as soon as no new records may be delivered.
 	Handlers, Reading context.Context
 
 	// Fetch is nil until reading has begun.
 	Fetch atomic.Pointer[fetch.Partition]
 	// Committed is the offset known to be committed, or NoOffset.
 	Committed atomic.Int64
-	// SeekEpoch counts the seeks and truncations that delivery has followed. A
-	// message may be committed only in the epoch in which it was delivered.
+	// SeekEpoch counts the seeks and log truncations that have been applied. A
+	// message may be committed only if the count has not changed since its
+	// delivery.
 	SeekEpoch atomic.Uint64
 
 	control
 	stopReading context.CancelFunc
-	stopped     atomic.Bool // cheaper to check than Reading
+	stopped     atomic.Bool // set by StopDelivery; cheaper to check than the Reading context
 	restarted   atomic.Bool // the watchdog closed the fetch
 }
 
@@ -108,14 +109,15 @@ func (p *Partition) Delivering(b *fetch.Batch, last int64) {
 	p.Positions.deliver(p.At, last+1, through)
 }
 
-// A Limit is where delivery ends. Fields are NoOffset where they do not apply.
+// A Limit is the offset or timestamp at which delivery ends. Unused fields are
+// NoOffset.
 type Limit struct {
 	Offset  int64
 	Time    int64 // in milliseconds since 1970
 	Reached int64 // the offset of the first record beyond the limit
 }
 
-// Passed reports whether r is beyond the limit, and then drops the rest of b.
+// Passed reports whether r is beyond the limit. If so, it drops the rest of b.
 func (l *Limit) Passed(r *fetch.Record, b *fetch.Batch) bool {
 	if (l.Offset == NoOffset || r.Offset < l.Offset) && (l.Time == NoOffset || r.Timestamp < l.Time) {
 		return false
@@ -137,7 +139,8 @@ type Stats struct {
 	Pending   int
 }
 
-// Unreadable is the readiness problem of a partition whose fetch fails.
+// Unreadable returns the error that the readiness check reports for a partition
+// whose fetches fail.
 func Unreadable(p strategy.TopicPartition, err error) error {
 	return fmt.Errorf("consumer: %s cannot be read: %w", Name(p), err)
 }

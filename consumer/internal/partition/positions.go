@@ -30,9 +30,9 @@ type position struct {
 	// spans has the leader epochs of the records read. Commits carry them, so
 	// that the next reader can detect a truncated log.
 	spans []epochSpan
-	// delivered is the offset after the last delivered record. The offsets from
-	// delivered up to through hold only transaction markers or aborted records,
-	// or were compacted away.
+	// The delivered field is the offset after the last delivered record. The
+	// range [delivered, through) holds only transaction markers, aborted
+	// records and compaction gaps.
 	delivered, through int64
 
 	floor       int64       // the committed offset at which the member resumed
@@ -47,8 +47,9 @@ type epochSpan struct {
 	epoch int32 // -1 if unknown
 }
 
-// maxSpans bounds the spans of a partition. Leaders change seldom, and commits
-// are not far behind reading.
+// maxSpans limits how many leader epochs are remembered per partition. A few
+// are enough, because leaders rarely change and commits stay close to the read
+// position.
 const maxSpans = 16
 
 // Begin resets a partition's state when reading starts at offset. epoch is the
@@ -106,7 +107,7 @@ func (s *Positions) setFloor(p strategy.TopicPartition, offset int64) {
 	s.with(p, func(at *position) { at.floor = offset })
 }
 
-// Read notes a batch that was taken from the fetcher.
+// Read records the end offset and leader epoch of a fetched batch.
 func (s *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
 	s.with(p, func(at *position) {
 		if b.Rewind {
@@ -125,8 +126,8 @@ func (s *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
 	})
 }
 
-// deliver records next, the offset after the last delivered record. There are
-// no records between next and through.
+// deliver stores the offset after the last delivered record. The range [next,
+// through) must have no records.
 func (s *Positions) deliver(p strategy.TopicPartition, next, through int64) {
 	s.with(p, func(at *position) { at.delivered, at.through = next, through })
 }
@@ -150,8 +151,8 @@ func (at *position) epochBefore(offset int64) int32 {
 	return NoOffset
 }
 
-// skipGap moves an offset past the offsets without records that follow it, so
-// that a log which ends in a transaction marker has no lag.
+// skipGap advances an offset past any following offsets that have no records.
+// As a result, a log that ends in a transaction marker shows no lag.
 func (at *position) skipGap(offset int64) int64 {
 	if at.delivered != NoOffset && at.delivered <= offset {
 		return max(offset, at.through)
@@ -185,8 +186,8 @@ func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 	return o, err
 }
 
-// Store records a successful commit. From then on the group state machine
-// ignores lower offsets, so Store clears the floor.
+// Store records a successful commit. It also removes the lower bound on
+// commits, because from now on the group state machine ignores lower offsets.
 func (s *Positions) Store(o wire.Offset) {
 	s.with(o.TopicPartition, func(at *position) {
 		if !at.truncated(o.Offset) { // ignore a late response to a commit from before a truncation
@@ -195,7 +196,8 @@ func (s *Positions) Store(o wire.Offset) {
 	})
 }
 
-// truncated reports whether an offset was reached only before a truncation.
+// truncated reports whether an offset lies in a truncated part of the log that
+// has not been read again.
 func (at *position) truncated(offset int64) bool {
 	return offset > at.through && offset <= at.rewoundFrom
 }

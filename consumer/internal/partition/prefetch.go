@@ -32,9 +32,10 @@ func newPrefetcher(opts *Options) *prefetcher {
 	return &prefetcher{opts: opts, fetches: map[strategy.TopicPartition]prefetch{}}
 }
 
-// Prefetch sets the partitions that are about to move to the member. assigning
-// is a sorted list of partitions that keep their prefetch until a worker takes
-// it.
+// Prefetch sets the partitions that are about to move to the member, and starts
+// to fetch them. The second list, which must be sorted, holds partitions that
+// are already being assigned. They keep their prefetched records until their
+// workers start.
 func (t *Table) Prefetch(coming, assigning []strategy.TopicPartition) {
 	f := t.prefetcher
 	f.mu.Lock()
@@ -64,8 +65,9 @@ func (f *prefetcher) open(parts []strategy.TopicPartition) {
 	ctx := f.opts.Shutdown.Handlers
 	offsets, err := f.opts.fetchOffsets(ctx, parts, 0)
 	if err == nil && len(offsets.Pending) > 0 {
-		// The offset from before the open transaction is good enough, because
-		// take checks it against the worker's start.
+		// Use the offset from before the open transaction. A stale offset is
+		// safe, because [prefetcher.take] checks it against the worker's start
+		// offset.
 		offsets.Committed, err = f.opts.Client.CommittedSoFar(ctx, parts)
 		offsets.Refused, err = groupclient.SplitRefusal(err)
 	}
@@ -92,12 +94,13 @@ func (f *prefetcher) open(parts []strategy.TopicPartition) {
 	}
 }
 
-// take hands a prefetch to a starting worker, or returns nil if no prefetch
-// covers start. The prefetch may begin with records before start.
+// take hands a running prefetch to a new worker. It returns nil if no prefetch
+// covers the worker's start position. The prefetch may begin with records
+// before that position.
 func (f *prefetcher) take(p strategy.TopicPartition, start callbacks.Start, leaderEpoch int32) *fetch.Partition {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	delete(f.wanted, p) // open may still be waiting for offsets
+	delete(f.wanted, p) // f.open may still be fetching offsets, and must not start a prefetch afterwards
 	got, ok := f.fetches[p]
 	if !ok {
 		return nil

@@ -21,8 +21,8 @@ func (p *Progress) Init() {
 	p.Idle()
 }
 
-// Reset moves the committable offset, also backwards, after a seek or a
-// truncation. It forgets the latest batch.
+// Reset sets the committable offset after a seek or a truncation. The offset
+// may decrease. Reset also forgets the latest batch.
 func (p *Progress) Reset(next int64) {
 	p.batchEnd.Store(NoOffset)
 	p.committable.Store(next)
@@ -33,7 +33,7 @@ func (p *Progress) Begin(offset int64) { p.inFlight.Store(offset) }
 
 // BeginBatch records that the records from first to last are in flight.
 func (p *Progress) BeginBatch(first, last int64) {
-	p.batchEnd.Store(last + 1) // first, so that Delivered sees the whole batch
+	p.batchEnd.Store(last + 1) // store this first, so that Delivered sees the whole batch
 	p.inFlight.Store(first)
 }
 
@@ -44,7 +44,7 @@ func (p *Progress) Retry() { p.retries.Add(1) }
 // Idle records that nothing is in flight.
 func (p *Progress) Idle() { p.inFlight.Store(NoOffset) }
 
-// Advance records that every record before next has been processed.
+// Advance records that all records below the given offset have been processed.
 func (p *Progress) Advance(next int64) { p.committable.Store(next) }
 
 // Committable returns the offset after the processed records, or NoOffset.

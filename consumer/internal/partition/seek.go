@@ -36,7 +36,7 @@ func (t *Table) Seek(p strategy.TopicPartition, to callbacks.Start) error {
 	return nil
 }
 
-// reposition needs t.mu held.
+// reposition applies a seek to a partition. The caller must hold t.mu.
 func (t *Table) reposition(p strategy.TopicPartition, e *entry, to callbacks.Start) {
 	e.newEpoch()
 	t.opts.Positions.setFloor(p, NoOffset)
@@ -96,8 +96,9 @@ func (w *Worker) followSeek() error {
 		w.Progress.Advance(to.Offset)
 	}
 	w.SeekEpoch.Store(w.targetEpoch)
-	// The old fetch may have had a truncation queued. The target's leader epoch
-	// lets the new fetch detect it.
+	// The old fetch may have detected a log truncation that the worker has not
+	// seen yet. Keep the seek target's leader epoch, so that the new fetch
+	// detects the truncation again.
 	if epoch := w.leaderEpochAt(to); epoch != NoOffset {
 		w.Positions.Begin(w.At, to.Offset, epoch)
 	} else {
@@ -124,7 +125,7 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 			return false
 		}
 		if w.Target() != before {
-			w.Positions.Read(w.At, b) // a seek by OnReset refers to the new log
+			w.Positions.Read(w.At, b) // OnReset called Seek, and its offset refers to the log after the truncation
 		}
 	}
 	t.mu.Lock()
@@ -144,10 +145,10 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 }
 
 // ResolveSeeks prepares the pending seeks of revoked partitions for the final
-// commit. It resolves seeks to the log start, the log end or a timestamp into
-// offsets, and calls lost for each failed lookup. It returns the partitions'
-// stopped workers, plus a placeholder worker for each partition that was
-// repositioned before it started.
+// commit. It looks up the offset for each seek to the log start, the log end or
+// a timestamp. It reports failed lookups to the given callback. It returns the
+// partitions' stopped workers, plus a placeholder worker for each partition
+// that was repositioned before it started.
 func (t *Table) ResolveSeeks(
 	ctx context.Context, parts []strategy.TopicPartition, lost func(strategy.TopicPartition, error),
 ) []*Worker {

@@ -21,12 +21,12 @@ import (
 // that is pending in an open transaction.
 const PendingInterval = 500 * time.Millisecond
 
-// Offsets are the coordinator's response about committed offsets. A partition
-// in none of the maps has no offset.
+// Offsets holds the result of fetching committed offsets. A partition that is
+// in none of the maps has no committed offset.
 type Offsets struct {
 	Committed map[strategy.TopicPartition]groupclient.Offset
 	Refused   map[strategy.TopicPartition]error
-	Pending   map[strategy.TopicPartition]error // in an open transaction
+	Pending   map[strategy.TopicPartition]error // partitions whose offsets are in an open transaction
 }
 
 // FetchOffsets fetches committed offsets, and retries until ctx ends. It waits
@@ -54,8 +54,9 @@ func (o *Options) fetchOffsets(
 	return Offsets{committed, refused, pending}, err
 }
 
-// ChooseStart returns where a partition starts: where the application says, at
-// the committed offset if there is one, or as configured.
+// ChooseStart returns a partition's start position. It prefers the position
+// that the application set, then the committed offset, then the configured
+// default.
 func (t *Table) ChooseStart(p strategy.TopicPartition, set callbacks.Start, committed int64, ok bool) Start {
 	return t.opts.chooseStart(p, set, committed, ok)
 }
@@ -155,15 +156,17 @@ func (o *Options) logUncommitted(start callbacks.Start, parts ...strategy.TopicP
 	o.Log.Info("no committed offset; using the default start", args...)
 }
 
-// resumeAt refuses commits below the offset at which a partition resumes. They
-// are left over from an earlier ownership.
+// resumeAt makes commits fail if they are below the offset at which a partition
+// resumes. Such commits come from an earlier period in which the member owned
+// the partition.
 func (o *Options) resumeAt(p strategy.TopicPartition, offset int64) {
 	if !o.NoFloor {
 		o.Positions.setFloor(p, offset)
 	}
 }
 
-// A resolvedStart is the start of a partition whose offset was refused before.
+// A resolvedStart is the start position of a partition whose offset fetch
+// failed at first and has now succeeded.
 type resolvedStart struct {
 	Start
 	leaderEpoch int32
@@ -211,8 +214,8 @@ func (t *Table) inheritMetadata(w *Worker, start Start) {
 	}
 }
 
-// offsetRetries keeps asking for committed offsets that the coordinator refuses,
-// such as those of a topic without an ACL. Other partitions go on meanwhile.
+// offsetRetries retries offset fetches that the coordinator rejected, for
+// example because a topic ACL is missing. Other partitions are read meanwhile.
 type offsetRetries struct {
 	opts *Options
 

@@ -24,7 +24,7 @@ type Options struct {
 	ManualCommits bool
 	// NoFloor allows commits below the offset at which a partition resumed.
 	NoFloor bool
-	// RetryInterval is the time between requests for a refused committed offset.
+	// RetryInterval is the time between retries of a rejected offset fetch.
 	RetryInterval time.Duration
 
 	Fetcher   *fetch.Fetcher
@@ -42,7 +42,7 @@ type Options struct {
 	// Trouble reports a partition's transient error. A nil error reports
 	// recovery.
 	Trouble func(strategy.TopicPartition, error)
-	// Fail and ReadFailed end Run.
+	// Both callbacks make the consumer's Run return an error.
 	Fail       func(error)
 	ReadFailed func(strategy.TopicPartition, error)
 }
@@ -69,14 +69,15 @@ type entry struct {
 	abandoned *Worker // an earlier worker whose handler has not returned
 }
 
-// An ownership lasts from OnAssign until OnRevoke or OnLost.
+// An ownership holds a partition's state from OnAssign until OnRevoke or
+// OnLost.
 type ownership struct {
 	owned   bool
 	paused  bool
 	worker  *Worker // nil until OnAssign has returned
 	commits commitHistory
 
-	// These configure the worker before it starts.
+	// These fields configure the worker before it starts.
 	settled bool // OnAssign has succeeded
 	start   Start
 	refusal error // why the committed offset is unknown
@@ -110,7 +111,7 @@ func (t *Table) prune(p strategy.TopicPartition) {
 	}
 }
 
-// Add marks partitions as owned. They start with [Table.Start].
+// Add marks partitions as owned. Call [Table.Start] to begin reading them.
 func (t *Table) Add(parts []strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -217,7 +218,8 @@ func (t *Table) Worker(p strategy.TopicPartition) *Worker {
 	return nil
 }
 
-// WorkersOf returns the workers of those partitions that have one.
+// WorkersOf returns the partitions' workers. It skips partitions without a
+// worker.
 func (t *Table) WorkersOf(parts []strategy.TopicPartition) (list []*Worker) {
 	for _, p := range parts {
 		if w := t.Worker(p); w != nil {
@@ -227,10 +229,10 @@ func (t *Table) WorkersOf(parts []strategy.TopicPartition) (list []*Worker) {
 	return list
 }
 
-// Abandon gives up on a worker whose handler does not return. Its commits are
-// refused, and the partition's next worker waits for it. The callback abandoned
-// runs once this takes effect, and the callback returned runs if the worker
-// ends later.
+// Abandon stops waiting for a worker whose handler does not return. The
+// worker's commits are rejected from then on, and the partition's next worker
+// waits for it to end. The first callback runs once the worker is abandoned.
+// The second runs if the worker ends later.
 func (t *Table) Abandon(w *Worker, abandoned, returned func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -248,7 +250,8 @@ func (t *Table) Abandon(w *Worker, abandoned, returned func()) {
 	}()
 }
 
-// Pause pauses or resumes all of the partitions, or none if one is not owned.
+// Pause pauses or resumes the partitions. If any of them is not owned, it
+// changes nothing.
 func (t *Table) Pause(parts []strategy.TopicPartition, paused bool) error {
 	op := "resume"
 	if paused {

@@ -32,7 +32,7 @@ type Watchdog struct {
 
 	mu      sync.Mutex
 	seen    map[*Partition]*observation
-	resumed time.Time // when the process last went on after a suspension
+	resumed time.Time // when the process last resumed after being suspended
 }
 
 // An observation is a partition's state at the previous check.
@@ -46,7 +46,7 @@ type observation struct {
 	stalled      bool // the fetch was restarted, and has had no response since
 }
 
-// Run checks until ctx ends.
+// Run checks the partitions periodically until ctx ends.
 func (d *Watchdog) Run(ctx context.Context) {
 	interval := max(min(d.StuckAfter/4, d.StalledAfter/4, time.Second), time.Millisecond)
 	ticker := time.NewTicker(interval)
@@ -127,7 +127,9 @@ func (d *Watchdog) checkFetch(now time.Time, p *Partition, o *observation) {
 	switch s := f.State(); {
 	case isClosed(s.Err): // the fetch is reopened when the handler returns
 		o.healthySince = now
-	case s.Full, s.Throttled, s.Err != nil: // waiting for the handler or a quota, or the error is already reported
+	// This is no stall: the buffer is full, the broker is throttling, or an
+	// error has already been reported.
+	case s.Full, s.Throttled, s.Err != nil:
 		o.healthySince, o.stalled = now, false
 	case s.Answered.After(o.healthySince):
 		o.healthySince, o.stalled = s.Answered, false

@@ -19,8 +19,8 @@ type hanging struct{ Dispatcher }
 
 func (hanging) Oldest() Call { return Call{Offset: 7} }
 
-// While the whole process is suspended, the watchdog does not run either. That
-// time counts against neither a handler nor a fetch.
+// Time during which the whole process is suspended must not make a handler
+// count as stuck, or a fetch as stalled.
 func TestWatchdogDiscountsSuspension(t *testing.T) {
 	const limit, interval = time.Second, time.Second / 4 // the first check is after one interval
 	for _, suspension := range []time.Duration{0, 2 * limit} {

@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Causes for which a worker's Handlers context ends.
+// These errors are the cancellation causes of a worker's Handlers context.
 var (
 	ErrLost      = errors.New("the partition was lost")
 	ErrUndrained = errors.New("the partition was revoked, and the handler exceeded RevokeTimeout " +
@@ -25,7 +25,7 @@ type Worker struct {
 	Partition
 	TopicID topics.ID
 	// AutoCommitted is the offset of the last automatic commit, or NoOffset if
-	// that failed. It belongs to the event loop.
+	// that commit failed. Only the event loop uses it.
 	AutoCommitted int64
 	autoMetadata  string // metadata of the last automatic commit
 
@@ -38,16 +38,16 @@ type Worker struct {
 
 	refusal  atomic.Pointer[error]           // why the committed offset is still unknown, or nil
 	resolved chan resolvedStart              // receives the start once the offset is known
-	first    atomic.Pointer[fetch.Partition] // the fetch that knows the first offset
+	first    atomic.Pointer[fetch.Partition] // the fetch that resolves the start offset
 
 	start Start // written with control.mu held, by the worker's goroutine
 
-	// These belong to the worker's goroutine.
+	// Only the worker's goroutine uses these fields.
 	position int64 // the offset after the last batch, or NoOffset
 	skip     int64 // prefetched records before this offset are not delivered
 }
 
-// A Start is where a worker begins.
+// A Start is the position at which a worker begins to read.
 type Start struct {
 	callbacks.Start
 	Resumed  bool   // the start is the committed offset
@@ -83,15 +83,15 @@ func (w *Worker) Done() <-chan struct{} { return w.done }
 // Release records that OnRevoke or OnLost has returned for the partition.
 func (w *Worker) Release() { w.released.Store(true) }
 
-// Owned reports whether the worker's messages may still be committed. It stays
-// false if the member gets the partition back.
+// Owned reports whether the worker's messages may still be committed. Once
+// false, it stays false, even if the partition is assigned to the member again.
 func (w *Worker) Owned() bool {
 	cause := context.Cause(w.Handlers)
 	return !w.released.Load() && !errors.Is(cause, ErrLost) && !errors.Is(cause, ErrUndrained)
 }
 
-// run works until it is stopped. It first waits for the partition's previous
-// worker, if that was abandoned.
+// run reads and dispatches records until the worker is stopped. If the
+// partition's previous worker was abandoned, run first waits for it to end.
 func (w *Worker) run(previous *Worker) {
 	defer close(w.done)
 	defer w.Cancel(nil)
@@ -166,7 +166,7 @@ func (w *Worker) leaderEpochAt(from callbacks.Start) int32 {
 	return w.Positions.EpochBefore(w.At, from.Offset)
 }
 
-// open replaces the fetch.
+// open starts a new fetch at the given position, in place of the current fetch.
 func (w *Worker) open(from callbacks.Start) error {
 	f, err := w.table.opts.Fetcher.Open(w.At, from, w.leaderEpochAt(from))
 	if err != nil {
@@ -185,7 +185,7 @@ func AtOffset(offset int64) callbacks.Start {
 }
 
 // Next returns the next batch. It reopens a fetch that the watchdog has closed,
-// and returns an error after a seek. It is for the worker's goroutine.
+// and returns an error after a seek. Only the worker's goroutine may call it.
 func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 	for !w.Repositioned() {
 		f := w.Fetch.Load()
@@ -213,7 +213,8 @@ func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 	return nil, fetch.ErrClosed
 }
 
-// take returns the next batch, and tells the dispatcher before it waits for one.
+// take returns the next batch. If it has to wait, it first calls the
+// dispatcher's Idle method.
 func (w *Worker) take(ctx context.Context, f *fetch.Partition) (*fetch.Batch, error) {
 	if ctx.Err() == nil {
 		if b, ok := f.TryNext(); ok {
@@ -224,7 +225,7 @@ func (w *Worker) take(ctx context.Context, f *fetch.Partition) (*fetch.Batch, er
 	return f.Next(ctx)
 }
 
-// resumePoint returns where a new fetch continues a closed one.
+// resumePoint returns the position at which to reopen a closed fetch.
 func (w *Worker) resumePoint(closed *fetch.Partition) callbacks.Start {
 	if w.position != NoOffset {
 		return AtOffset(w.position)
@@ -263,10 +264,11 @@ func (w *Worker) processedLocked() int64 {
 	return NoOffset
 }
 
-// due returns the offset to commit automatically, if any: the processed offset,
-// or the start offset if that is not committed yet. With manual commits, it
-// only advances the application's last commit past offsets without records. set
-// holds the finished offsets beyond o.
+// due returns the offset to commit automatically, if any. This is the processed
+// offset, or the start offset if that is not committed yet. With manual
+// commits, due only advances the application's last commit past offsets without
+// records. The second result holds the records that finished out of order
+// beyond the offset.
 func (w *Worker) due() (o wire.Offset, set finished.Set, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -302,7 +304,9 @@ func (w *Worker) Stats() Stats {
 		s.Err = state.Err
 	}
 	if w.parallel != nil {
-		s.Pending = w.parallel.Ledger().Pending() // read after State, to count every record that left the buffer
+		// Read this after the fetch state, so that a record moving from the
+		// buffer to the dispatcher is not missed.
+		s.Pending = w.parallel.Ledger().Pending()
 	}
 	if w.target != nil {
 		return s
@@ -313,9 +317,9 @@ func (w *Worker) Stats() Stats {
 		s.Position = state.Next // nothing is buffered or in flight, so gaps count as processed
 	case s.Position != NoOffset:
 	case offered != NoOffset:
-		s.Position = offered // a Sarama handler reports progress only by marking
+		s.Position = offered // A Sarama handler reports progress only by marking offsets, so use the offset in flight.
 	case w.start.From == callbacks.FromOffset && first.Offset < w.start.Offset:
-		s.Position = w.start.Offset // the prefetch began earlier
+		s.Position = w.start.Offset // the prefetch began before the worker's start offset
 	case known:
 		s.Position = first.Offset
 	}

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// A Call is one attempt at a record. It is in flight until its handler has
-// returned and, if it was deferred, its acknowledgement has been dealt with.
+// A Call is one attempt to handle a record. It is in flight until its handler
+// returns. A deferred call stays in flight until its acknowledgement has been
+// processed as well.
 type Call struct {
 	queue     *Queue
 	task      *task         // nil once the call has ended
@@ -17,8 +18,8 @@ type Call struct {
 	returned, deferred, acknowledged bool
 	err                              error
 
-	repeat    bool        // a seek has asked for the record again
-	expiry    *time.Timer // set by a seek
+	repeat    bool        // a seek has requested redelivery of the record
+	expiry    *time.Timer // limits the wait for the acknowledgement after a seek
 	expiresAt time.Time
 	expired   bool // the acknowledgement is no longer awaited
 }
@@ -32,8 +33,9 @@ func (c *Call) Defer() bool {
 	return !c.returned
 }
 
-// Acknowledge gives a deferred call its result, unless the call has ended. It
-// returns false if it was called before. It never runs the application's code.
+// Acknowledge sets the result of a deferred call, unless the call has ended. It
+// returns false if the call was already acknowledged. It never runs the
+// application's code.
 func (c *Call) Acknowledge(err error) bool {
 	q := c.queue
 	q.pool.mu.Lock()
@@ -46,7 +48,7 @@ func (c *Call) Acknowledge(err error) bool {
 		return true
 	}
 	switch c.err = err; {
-	case !c.returned: // run concludes the call when the handler returns
+	case !c.returned: // c.run will end the call when the handler returns
 	case err != nil:
 		q.rejected = append(q.rejected, c)
 		q.enlist()
@@ -87,7 +89,9 @@ func (c *Call) conclude(v Verdict, delay time.Duration) {
 	case c.repeat:
 		q.retry(t, max(delay, q.opts.RepeatAfter))
 	case v == Finish:
-		if c.err == nil || t.failed { // giving up after retries also ends an outage, so bad records cannot prolong it
+		// Giving up on a record after retries counts as a success here, so that
+		// bad records cannot keep the queue suspended.
+		if c.err == nil || t.failed {
 			q.noteSuccess()
 		}
 		t.Job.Finished()
@@ -100,9 +104,9 @@ func (c *Call) conclude(v Verdict, delay time.Duration) {
 	}
 }
 
-// end removes the call from the in-flight list, and returns its task. It
-// unlinks the two, so that a message which the application retains keeps no
-// other record in memory.
+// end removes the call from the in-flight list, and returns its task. It clears
+// the pointers between call and task, so that an application that keeps a
+// message does not keep other records in memory.
 func (c *Call) end() (t *task) {
 	q := c.queue
 	q.inFlight.Remove(c.element)

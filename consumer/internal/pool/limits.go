@@ -44,8 +44,9 @@ func (q *Queue) limit() Limit {
 
 func (q *Queue) memory() int64 { return q.bytes + int64(q.tasks.Len())*recordOverhead }
 
-// free notes that records have left a queue. Starved queues are woken only well
-// below the limit, as all of them compete for the room.
+// free releases the memory of records that have left a queue. Queues that wait
+// for memory are woken only when usage is well below the limit, because they
+// all compete for the freed space.
 func (p *Pool) free(bytes int64) {
 	if p.bytes -= bytes; len(p.starved) > 0 && p.bytes < p.maxBytes/8*5 {
 		for q := range p.starved {

@@ -9,15 +9,17 @@ import (
 )
 
 const (
-	// A queue is suspended when outageFailures records fail in a row, and at
-	// least ownFailures of them belong to that queue.
+	// A queue is suspended after a run of consecutive failures. outageFailures
+	// is the required number of failed records in the whole pool, and
+	// ownFailures is how many of them must belong to that queue.
 	outageFailures, ownFailures = 16, 4
-	// probesPerRound is how many calls all suspended queues get in each round.
+	// probesPerRound is how many handler calls test for recovery in each
+	// backoff round. All suspended queues share these calls.
 	probesPerRound        = 4
 	firstRound, lastRound = 50 * time.Millisecond, time.Second
 )
 
-// An outage limits the calls of queues whose records all fail.
+// An outage throttles handler calls for queues in which every record fails.
 //
 // Only a record's first failure counts. A record that is being retried blocks
 // later records with its key, so a few bad keys never look like an outage. A
@@ -28,7 +30,7 @@ type outage struct {
 	suspended []*Queue
 	probes    int // probe calls left in this round
 	round     int
-	timer     *time.Timer // begins the next round; nil while this one has probes
+	timer     *time.Timer // starts the next round; nil while the current round has probe calls left
 }
 
 // noteFailure counts a record that will be retried.

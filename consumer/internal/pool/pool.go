@@ -1,6 +1,7 @@
-// Package pool runs the records of many partitions on a bounded number of
-// goroutines, in key order. Each partition has a [Queue]. A record that waits
-// for its key, a retry or an acknowledgement occupies no worker.
+// Package pool handles the records of many partitions on a bounded number of
+// goroutines. Records with the same key are handled in order. Each partition
+// has a [Queue]. A record occupies no worker while it waits for an earlier
+// record with its key, a retry or an acknowledgement.
 package pool
 
 import (
@@ -20,28 +21,30 @@ type Pool struct {
 	mu       sync.Mutex // also guards the queues and their calls
 	queues   int
 	unserved int       // queues without a running call
-	turns    list.List // of *Queue: every queue with work, and possibly idle ones
+	turns    list.List // round-robin list of *Queue; holds every queue with work, and may hold idle queues
 	running  int       // calls that occupy a worker
 	returned uint64    // count of calls that have freed their worker
 
 	idle     sync.Cond // goroutines without work wait here
 	sleeping int
-	starting bool // a goroutine has yet to look for work
+	starting bool // a worker was woken or started, and has not looked for work yet
 
 	bytes   int64           // memory of all unfinished records
 	starved map[*Queue]bool // queues that wait for others to free memory
 	outage  outage
 }
 
-// New returns a pool with a number of workers, whose unfinished records take
-// about maxBytes at most. Its goroutines end when its last queue has left.
+// New returns a pool with the given number of workers. maxBytes is the
+// approximate memory limit for unfinished records. The pool's goroutines end
+// when its last queue is removed.
 func New(size int, maxBytes int64) *Pool {
 	p := &Pool{size: size, reserve: max(size/4, min(size/2, 2)), maxBytes: maxBytes, starved: map[*Queue]bool{}}
 	p.idle.L = &p.mu
 	return p
 }
 
-// NewQueue adds a queue. It leaves the pool when opts.Handlers ends.
+// NewQueue adds a queue. The queue is removed when the opts.Handlers context
+// ends.
 func (p *Pool) NewQueue(opts Options) *Queue {
 	q := &Queue{pool: p, opts: opts, changed: wait.NewSignal()}
 	p.mu.Lock()
@@ -94,8 +97,9 @@ func (p *Pool) choose() (best *Queue) {
 	return best
 }
 
-// wake wakes or starts a worker goroutine if there is work. The goroutine takes
-// the record itself, so that no record starts long after a pause or a seek.
+// wake wakes or starts a worker goroutine if there is work. The worker picks
+// its record only once it is running. A record that was picked earlier could
+// start long after a pause or a seek.
 func (p *Pool) wake() {
 	if p.starting || p.choose() == nil {
 		return

@@ -17,41 +17,45 @@ type Options struct {
 	// Handlers is the context of the application's code. Acknowledgements are
 	// awaited only until it ends.
 	Handlers context.Context
-	// AckTimeout is how long a seek waits for the acknowledgement of a record that
-	// it repeats, and RepeatAfter is the delay before the record's next call.
+	// These delays apply when a seek redelivers a record. AckTimeout limits the
+	// wait for the record's outstanding acknowledgement. RepeatAfter is the
+	// delay before the redelivery.
 	AckTimeout, RepeatAfter time.Duration
 
 	// Open reports whether calls may begin. Call [Queue.Wake] when it turns true.
 	Open func() bool
-	// InFlight reports the offset of the call that began first, which is -1 if
-	// none is in flight, and the highest offset of any call since the last Drain.
+	// InFlight receives two offsets. The first belongs to the oldest call in
+	// flight, or is -1 if no call is in flight. The second is the highest
+	// offset of any call since the last Drain.
 	InFlight func(oldest, highest int64)
-	// Probing reports that the pool has begun or ceased to limit calls for an
-	// outage. The two reports may go to different queues.
+	// Probing is called with true when the pool starts to throttle calls
+	// because all records fail, and with false when it stops. The two calls may
+	// go to different queues.
 	Probing func(bool)
 }
 
 // A Record is the unit of work that a queue schedules.
 type Record struct {
 	Offset int64
-	Key    []byte // nil if the record needs no order
+	Key    []byte // nil if the record may be handled in any order
 	Bytes  int64
 	Job    Job
 }
 
 // A Job processes one record.
 type Job interface {
-	// Handle makes one attempt.
+	// Handle makes one attempt to process the record.
 	Handle(c *Call) error
 	// Failed decides what follows a failed attempt. The delay applies to
 	// [Retry] and [Postpone]. The arguments repeated and skipped report whether
 	// a seek has already asked to redeliver or to skip the record.
 	Failed(err error, repeated, skipped bool) (v Verdict, delay time.Duration)
-	// Finished runs with the pool's lock held, before the key's next record.
+	// Finished runs with the pool's lock held, before the next record with the
+	// same key starts.
 	Finished()
 }
 
-// A Verdict is what follows an attempt.
+// A Verdict determines what happens to a record after an attempt.
 type Verdict uint8
 
 // Values of [Verdict].
@@ -98,7 +102,7 @@ type Queue struct {
 	bytes    int64
 	end      int64            // the offset after the last record added
 	full     Limit            // the limit that the last HasRoom found
-	released uint64           // counts the tasks that have left
+	released uint64           // number of tasks removed so far
 	last     map[string]*task // the newest task of each key
 	ready    byOffset         // tasks that wait only for a worker
 	inFlight list.List        // of *Call: running or deferred, oldest first
@@ -108,7 +112,7 @@ type Queue struct {
 	draining bool
 
 	barrier int64  // offset of the record whose handler called Seek; no call starts at or after it
-	later   func() // runs that seek once the earlier records are finished
+	later   func() // performs the handler's seek once the records before the barrier are finished
 
 	failures     int // records that failed since the last success
 	suspended    bool
@@ -130,7 +134,8 @@ func (q *Queue) clear() {
 	q.bytes, q.end, q.full, q.highest, q.draining = 0, 0, NoLimit, -1, false
 }
 
-// Changes receives after a call has ended, or room was freed.
+// Changes returns a channel that is signalled when a call ends or memory is
+// freed.
 func (q *Queue) Changes() <-chan struct{} { return q.changed }
 
 // Add adds the partition's next record.
@@ -162,7 +167,7 @@ func (q *Queue) Began() time.Time {
 	return time.Time{}
 }
 
-// Wake looks for records that may begin.
+// Wake makes the pool check the queue for records that are ready to run.
 func (q *Queue) Wake() {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
@@ -170,9 +175,9 @@ func (q *Queue) Wake() {
 	q.pool.wake()
 }
 
-// Drain waits for the calls in flight, and drops all other records. It waits for
-// acknowledgements only until expired is closed, and returns how many it gave up
-// on. The queue can then be used again.
+// Drain waits for the calls in flight, and drops all other records. It stops
+// waiting for acknowledgements when the expired channel is closed, and returns
+// the number of calls left unacknowledged. The queue can then be used again.
 func (q *Queue) Drain(expired <-chan struct{}) (unacknowledged int) {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
@@ -196,15 +201,16 @@ func (q *Queue) hasWork() bool {
 		len(q.ready) > 0 && q.ready[0].Offset < q.barrier && !q.draining && q.opts.Open())
 }
 
-// enlist makes the pool consider the queue.
+// enlist adds the queue to the pool's round-robin list, unless it is listed
+// already.
 func (q *Queue) enlist() {
 	if q.turn == nil {
 		q.turn = q.pool.turns.PushBack(q)
 	}
 }
 
-// take returns the next call. The lowest offset goes first, which keeps a hot key
-// busy and the committed offset moving.
+// take returns the next call. It picks the lowest ready offset, so that a
+// frequent key does not fall behind and the committed offset keeps advancing.
 func (q *Queue) take() (c *Call) {
 	if len(q.rejected) > 0 {
 		c, q.rejected = q.rejected[0], q.rejected[1:]

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 )
 
-// noBarrier is the barrier of a queue for which no handler has asked to seek.
+// noBarrier is the value of Queue.barrier while no handler has called Seek.
 const noBarrier = math.MaxInt64
 
 // A Seek asks for a new position.
@@ -31,16 +31,16 @@ type SeekResult struct {
 	// then drain the queue. If it is false, the queue has handled the seek.
 	Reposition bool
 	Skipped    int  // unfinished records that now count as finished
-	Kept       bool // earlier unfinished records are not skipped
+	Kept       bool // the unfinished records before the new position will still be handled
 }
 
-// Seek handles a seek within the queue's records where it can, so that finished
-// records are not delivered again.
+// Seek applies a seek by skipping or repeating queued records, if possible.
+// This avoids fetching and delivering finished records again.
 //
-// A handler's seek behaves as if records ran in order: it leaves earlier
-// records alone, and overrides seeks by the handlers of later records. A seek
-// to a delivered, unfinished record is attributed to that record's handler,
-// which may seek from another goroutine.
+// A seek from a handler behaves as if records were handled in offset order. It
+// does not affect earlier records, and it overrides seeks by the handlers of
+// later records. A handler may seek from another goroutine, so a seek to a
+// delivered, unfinished record is attributed to that record's handler.
 func (q *Queue) Seek(s Seek) SeekResult {
 	self := goroutineID()
 	q.pool.mu.Lock()
@@ -53,7 +53,7 @@ func (q *Queue) Seek(s Seek) SeekResult {
 	}
 	target, first := q.find(s.Offset), q.firstUnfinished()
 	if target != nil && (!target.called || target.skipped || s.Offset == q.barrier && target.call == nil) {
-		target = nil // its handler cannot be the caller
+		target = nil // the seek cannot have come from this record's handler
 	}
 	switch previous := q.find(s.Offset - 1); {
 	case s.Pending && (target == nil || s.Offset <= s.PendingOffset):
@@ -71,9 +71,10 @@ func (q *Queue) Seek(s Seek) SeekResult {
 	return result
 }
 
-// onlyBlocker reports whether a seek to target can only be meant to skip
-// previous. That is so if previous is the first unfinished record and has
-// failed, while target's running handler has neither failed nor deferred.
+// onlyBlocker reports whether the only plausible purpose of a seek is to skip
+// the record just before its target. That record must be the first unfinished
+// record, and must have failed. The target's handler must be running, and must
+// have neither failed nor called Defer.
 func onlyBlocker(previous, target *task, first int64) bool {
 	return previous != nil && previous.Offset == first && previous.failed &&
 		!target.failed && target.call != nil && !target.call.deferred
@@ -98,7 +99,7 @@ func (c *Call) seek(s Seek) SeekResult {
 	case own < q.barrier && own < s.Offset && s.Offset <= q.end:
 		return SeekResult{Skipped: q.skip(own, s.Offset)}
 	}
-	c.repeatRecord() // the next owner repeats it if the partition moves before the seek
+	c.repeatRecord() // keep the record unfinished, in case the partition moves before the seek is applied
 	if q.barrier, q.later = own, nil; q.firstUnfinished() >= own {
 		return SeekResult{Reposition: true}
 	}
@@ -164,7 +165,8 @@ func (c *Call) expire(after time.Duration) {
 	})
 }
 
-// firstUnfinished returns noBarrier if all records are finished.
+// firstUnfinished returns the lowest unfinished offset, or noBarrier if all
+// records are finished.
 func (q *Queue) firstUnfinished() int64 {
 	for e := q.tasks.Front(); e != nil; e = e.Next() {
 		if t := taskOf(e); !t.skipped {
@@ -174,8 +176,8 @@ func (q *Queue) firstUnfinished() int64 {
 	return noBarrier
 }
 
-// find returns the task at an offset, or nil. It also finds a skipped one whose
-// call has not ended, so that a repeated seek changes nothing.
+// find returns the task at an offset, or nil. It also finds a skipped task
+// whose call is still in flight, so that repeating a seek has no effect.
 func (q *Queue) find(offset int64) *task {
 	for e := q.tasks.Front(); e != nil && taskOf(e).Offset <= offset; e = e.Next() {
 		if t := taskOf(e); t.Offset == offset {
@@ -186,7 +188,7 @@ func (q *Queue) find(offset int64) *task {
 }
 
 // goroutineID identifies the calling goroutine. Consumer.Seek takes no context,
-// so nothing else can tell which record's handler calls it.
+// so this id is the only way to find out which record's handler called Seek.
 func goroutineID() string {
 	var trace [32]byte // begins with "goroutine 17 ["
 	id, _, _ := bytes.Cut(trace[:runtime.Stack(trace[:], false)], []byte("["))

@@ -36,7 +36,7 @@ type finder struct {
 	wake wait.Signal
 	done chan *lookup // receives each lookup when it has ended
 
-	// These belong to the finder's goroutine.
+	// Only the finder's goroutine uses these fields.
 	askers  map[int32]*transport.Asker // by node id
 	running map[int32]*lookup          // by node id
 
@@ -53,8 +53,9 @@ func newFinder(opts *Options) *finder {
 
 func (f *finder) timeout() time.Duration { return f.opts.Sarama.Net.ReadTimeout }
 
-// want queues a lookup of an incarnation's start and end offsets. If they were
-// already looked up, it requests only lateEnd.
+// want queues a lookup of a partition's start and end offsets. If they were
+// already looked up, it only resolves an end timestamp that was in the future
+// then.
 func (f *finder) want(inc *incarnation) {
 	inc.wanted.CompareAndSwap(nil, new(time.Now()))
 	f.mu.Lock()
@@ -69,7 +70,7 @@ func (f *finder) found(inc *incarnation) {
 	delete(f.wanted, inc)
 }
 
-// pending returns the incarnations that still wait for offsets, by partition.
+// pending returns the partitions that still wait for an offset lookup.
 func (f *finder) pending() map[strategy.TopicPartition]*incarnation {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -94,7 +95,7 @@ func (f *finder) run(ctx context.Context) {
 		}
 	}()
 	var retry <-chan time.Time
-	var failing bool // retry follows a failure
+	var failing bool // the retry timer was set because a lookup failed
 	for failures := 0; ; {
 		var failed map[*incarnation]error
 		select {
@@ -124,14 +125,16 @@ func (f *finder) run(ctx context.Context) {
 		case len(failed) > 0 && !failing:
 			failures, failing = failures+1, true
 			retry = time.After(wait.Backoff(retryFirst, retryMost, failures))
-		case retry == nil: // an offset is pending, an end is not known yet, or a lookup runs
+		// Check again later: a committed offset is in an open transaction, an
+		// end offset is not known yet, or a lookup is still running.
+		case retry == nil:
 			retry = time.After(wait.Backoff(topics.RetryInterval, topics.RetryInterval, 1))
 		}
 	}
 }
 
-// round starts a lookup at each leader that has none running. It returns the
-// incarnations that have no leader.
+// round starts an offset lookup at each leader, unless a lookup is already
+// running there. It returns errors for the partitions that have no leader.
 func (f *finder) round(ctx context.Context) (failed map[*incarnation]error) {
 	pending := f.pending()
 	for _, l := range f.running {
@@ -187,7 +190,9 @@ func (f *finder) report(failed map[*incarnation]error) {
 		if transport.KindOf(err) == transport.Denied {
 			f.opts.failRange(inc.reader.At, topics.ErrUnauthorized)
 		}
-		if f.opts.WaitMissing || !errors.Is(err, ErrNoPartition) { // without WaitMissing, the next refresh ends Run
+		// Unless WaitMissing is set, a missing partition ends Run at the next
+		// metadata refresh.
+		if f.opts.WaitMissing || !errors.Is(err, ErrNoPartition) {
 			inc.reader.setTrouble(err)
 		}
 	}
@@ -220,7 +225,8 @@ func (f *finder) committed(
 	return found, nil, err
 }
 
-// needsCommitted reports whether the incarnation waits for the group's offset.
+// needsCommitted reports whether reading cannot start until the group's
+// committed offset is fetched.
 func (inc *incarnation) needsCommitted() bool {
 	return inc.from.From == callbacks.FromCommitted && !inc.isResolved()
 }
@@ -237,7 +243,7 @@ type lookup struct {
 	overtaken bool // more partitions wait for this leader; only the finder's goroutine uses this field
 }
 
-// logOffsets are where a log begins and ends.
+// logOffsets holds a log's start and end offsets.
 type logOffsets struct{ low, high, readable int64 }
 
 func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
@@ -249,7 +255,7 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 	if level == sarama.ReadCommitted {
 		readable = l.offsets(ctx, level, always(sarama.OffsetNewest))
 	}
-	// Negative times have other meanings in the request.
+	// Negative timestamps have special meanings in ListOffsets.
 	from := l.offsets(ctx, level, func(inc *incarnation) (int64, bool) {
 		return max(0, inc.from.Time.UnixMilli()), inc.from.From == callbacks.FromTimestamp
 	})
@@ -263,7 +269,7 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 		}
 		r, b := inc.reader, bounds{logEnd: readable[inc], end: none, leaderEpoch: none}
 		switch at, asked := to[inc]; {
-		case r.end.Kind == Now, asked && at < 0: // no record has that time or a later one yet
+		case r.end.Kind == Now, asked && at < 0: // at is negative if no record is at or after the end timestamp yet
 			b.end = b.logEnd
 		case r.end.Kind == AtOffset:
 			b.end = r.end.Offset
@@ -303,7 +309,7 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 func (l *lookup) begin(inc *incarnation, committed committedOffsets, log logOffsets) (int64, error) {
 	at, wanted := inc.reader.At, inc.from.Offset
 	switch inc.from.From {
-	case callbacks.FromLatest, callbacks.FromTimestamp: // no record has that time yet
+	case callbacks.FromLatest, callbacks.FromTimestamp: // a timestamp gets here only if no record is at or after it
 		return log.readable, nil
 	case callbacks.FromEarliest:
 		return log.low, nil
@@ -340,11 +346,13 @@ func (l *lookup) begin(inc *incarnation, committed committedOffsets, log logOffs
 	return report.Next, err
 }
 
-// A query says which offset to request for an incarnation, if any.
+// A query returns the ListOffsets timestamp to request for a partition, or
+// false to omit the partition.
 type query func(*incarnation) (at int64, ok bool)
 
-// offsets sends one ListOffsets request. An offset is -1 where there is none. It
-// skips incarnations that have failed, and records those that fail.
+// offsets sends one ListOffsets request. The result is -1 for a partition
+// without a matching offset. offsets skips partitions whose lookup has already
+// failed, and records new failures.
 func (l *lookup) offsets(ctx context.Context, level sarama.IsolationLevel, q query) map[*incarnation]int64 {
 	var queries []transport.OffsetQuery
 	var asked []*incarnation

@@ -23,39 +23,40 @@ type reader struct {
 
 	done      atomic.Bool           // the range was read to its end
 	truncated atomic.Pointer[error] // set if the log was truncated before the range's end
-	position  int64                 // the offset after the last batch; for the reader's goroutine
+	position  int64                 // the offset after the last batch; only the reader's goroutine uses it
 
 	mu          sync.Mutex
 	incarnation *incarnation
 	trouble     error // why the partition's offsets are unknown
 }
 
-// An incarnation of a partition lasts until its topic is deleted or recreated.
+// An incarnation holds the state of reading a partition. It is replaced when
+// the partition's topic is deleted or recreated.
 type incarnation struct {
 	reader    *reader
 	from      callbacks.Start
 	recreated bool // the topic was deleted or recreated while it was read
 
-	wanted   atomic.Pointer[time.Time] // when the finder was first asked for bounds
+	wanted   atomic.Pointer[time.Time] // when the range's offsets were first requested
 	resolved chan struct{}             // closed when bounds is set
 	bounds   bounds
 	lateEnd  atomic.Int64 // end offset of a range whose end time was in the future
-	endAsked bool         // lateEnd was requested; for the reader's goroutine
+	endAsked bool         // lateEnd has been requested; only the reader's goroutine uses this field
 
 	waiting   context.Context // ends when the reader must check its state; guarded by reader.mu
 	interrupt context.CancelFunc
 
 	caughtUp    atomic.Bool
 	replaced    atomic.Bool
-	compactedTo atomic.Int64 // the leader has no records up to here, or NoOffset
+	compactedTo atomic.Int64 // the unread records below this offset were compacted away; NoOffset if unknown
 }
 
-// bounds are the offsets of a range.
+// bounds holds the start and end offsets of a range.
 type bounds struct {
 	begin       int64
-	end         int64 // NoOffset if there is none, or it is not known yet
+	end         int64 // NoOffset if the range has no end, or the end is not known yet
 	logEnd      int64 // log end offset when reading began
-	leaderEpoch int32 // the leader epoch committed with begin, or NoOffset
+	leaderEpoch int32 // the leader epoch that was committed with the start offset, or NoOffset
 }
 
 func newReader(s *Set, at strategy.TopicPartition, from callbacks.Start, end End) *reader {
@@ -102,8 +103,8 @@ func (inc *incarnation) wake() {
 	inc.interrupt()
 }
 
-// waitContext returns the context to wait with, and whether wake was called
-// since the last time.
+// waitContext returns a context that the wake method cancels. It also reports
+// whether wake has been called since the previous waitContext call.
 func (inc *incarnation) waitContext() (ctx context.Context, woken bool) {
 	inc.reader.mu.Lock()
 	defer inc.reader.mu.Unlock()
@@ -113,7 +114,8 @@ func (inc *incarnation) waitContext() (ctx context.Context, woken bool) {
 	return inc.waiting, woken
 }
 
-// run reads one incarnation after another, until the range or reading ends.
+// run reads the partition until the range ends or reading is stopped. It starts
+// over each time the topic is recreated.
 func (r *reader) run() {
 	defer context.AfterFunc(r.Reading, r.StopDelivery)()
 	defer r.Stop()
@@ -141,7 +143,8 @@ func (r *reader) run() {
 	}
 }
 
-// read reads one incarnation.
+// read reads the partition from the current topic. It does not continue into a
+// recreated topic.
 func (r *reader) read(inc *incarnation) {
 	opts, b := &r.set.opts, inc.bounds
 	r.begin(inc)
@@ -167,7 +170,7 @@ func (r *reader) read(inc *incarnation) {
 			opts.Fail(opts.ReadError(r.At, err))
 			return
 		}
-		if rewound && !batch.Rewind { // the log may end sooner now
+		if rewound && !batch.Rewind { // the truncation may have lowered the log end offset
 			b.logEnd = min(b.logEnd, batch.HighWatermark)
 		}
 		checked, rewound = true, batch.Rewind
@@ -183,8 +186,8 @@ func (r *reader) read(inc *incarnation) {
 	}
 }
 
-// catchUp calls CaughtUp, once per incarnation. It returns false if the
-// reader's goroutine must stop.
+// catchUp calls CaughtUp once, and once more after each recreation of the
+// topic. It returns false if the reader's goroutine must stop.
 func (r *reader) catchUp(inc *incarnation) bool {
 	return inc.caughtUp.Swap(true) || r.set.opts.CaughtUp(&r.Partition)
 }
@@ -283,7 +286,7 @@ func (r *reader) next(inc *incarnation) (*fetch.Batch, error) {
 func (r *reader) accept(inc *incarnation, b *fetch.Batch) {
 	r.position = b.Next
 	inc.compactedTo.Store(none)
-	if b.Rewind { // first, so that the old position is not committed without its leader epoch
+	if b.Rewind { // Do this before Positions.Read, or the old position could be committed without its leader epoch.
 		r.SeekEpoch.Add(1)
 		r.Progress.Advance(b.Next)
 		if !r.set.opts.ManualCommits {
@@ -293,9 +296,9 @@ func (r *reader) accept(inc *incarnation, b *fetch.Batch) {
 	r.Positions.Read(r.At, b)
 }
 
-// noteTruncation records that the log was truncated at offset from. This ends
-// Run if the range extends beyond that offset, unless the truncation happened
-// before reading began.
+// noteTruncation records a log truncation. The from parameter is the first lost
+// offset. Run fails if the range extends beyond that offset, unless the
+// truncation happened before reading began.
 func (r *reader) noteTruncation(wanted, from int64, err error) {
 	inc := r.current()
 	if r.end.Kind == Never || !inc.isResolved() || inc.bounds.leaderEpoch != none && wanted == inc.bounds.begin {
@@ -315,8 +318,9 @@ func (r *reader) checkCompaction() {
 	}
 }
 
-// compactedEnd returns the log's end if the records before it were compacted away
-// and none is buffered, and otherwise NoOffset.
+// compactedEnd returns the log end offset if the buffer is empty and all
+// remaining records were compacted away. In all other cases it returns
+// NoOffset.
 func (r *reader) compactedEnd() int64 {
 	if f := r.Fetch.Load(); f != nil {
 		if s := f.State(); errors.Is(s.Err, fetch.ErrNoRecords) && s.Bytes == 0 {
@@ -326,7 +330,8 @@ func (r *reader) compactedEnd() int64 {
 	return none
 }
 
-// setTrouble records why the partition's offsets are unknown, or nil.
+// setTrouble records why the partition's offsets are unknown. Pass nil to clear
+// the error.
 func (r *reader) setTrouble(err error) {
 	r.mu.Lock()
 	changed := (r.trouble == nil) != (err == nil)

@@ -44,7 +44,7 @@ type End struct {
 // EndKind mirrors consumer.To.
 type EndKind int
 
-// The kinds of end.
+// Values of [EndKind].
 const (
 	Never EndKind = iota
 	Now
@@ -71,12 +71,12 @@ type Options struct {
 	Log       *slog.Logger
 
 	NewDispatcher func(*partition.Partition) partition.Dispatcher
-	// CaughtUp and Deleted call the application on the partition's goroutine.
-	// They return false if it must stop.
+	// CaughtUp and Deleted run the application's callbacks on the partition's
+	// goroutine. They return false if that goroutine must stop.
 	CaughtUp, Deleted func(*partition.Partition) bool
 
-	// Fail ends Run. RangeError and ReadError build package consumer's error
-	// types.
+	// Fail makes Run return an error. RangeError and ReadError construct the
+	// consumer package's error types.
 	Fail       func(error)
 	RangeError func(topic string, partition int32, err error) error
 	ReadError  func(p strategy.TopicPartition, err error) error
@@ -101,19 +101,19 @@ type Set struct {
 	complete chan struct{}
 	working  sync.WaitGroup
 
-	// These belong to the topic watcher.
+	// Only the topic watcher's goroutine uses these fields.
 	expanded []bool         // for each range, whether its partitions were added
 	lacking  map[string]int // consecutive responses in which a topic lacked wanted partitions
 
 	mu         sync.Mutex
 	readers    map[strategy.TopicPartition]*reader
 	unfinished int // readers whose goroutine has not ended
-	unexpanded int // ranges of a whole topic whose partitions are unknown
+	unexpanded int // number of whole-topic ranges whose partitions are not known yet
 	started    bool
 }
 
-// New returns a set that reads nothing yet. It must become the listener of a
-// [topics.Static] watcher.
+// New returns a set that reads nothing yet. The caller must register the set as
+// the listener of a [topics.Static] watcher.
 func New(opts Options) *Set {
 	s := &Set{
 		opts: opts, complete: make(chan struct{}), expanded: make([]bool, len(opts.Ranges)),
@@ -140,7 +140,8 @@ func (s *Set) FindOffsets(ctx context.Context) {
 	resuming.Wait()
 }
 
-// find queues a lookup of an incarnation's offsets with the appropriate finder.
+// find queues a lookup of a partition's offsets. Lookups that need the
+// coordinator use a separate queue.
 func (s *Set) find(inc *incarnation) {
 	if inc.needsCommitted() {
 		s.resumer.want(inc)
@@ -258,16 +259,20 @@ func (s *Set) Report(report fetch.Report) (news bool) {
 	switch r := report.(type) {
 	case fetch.Trouble:
 		if errors.Is(r.Err, fetch.ErrUnauthorized) && s.reader(r.Partition) != nil {
-			s.opts.failRange(r.Partition, topics.ErrUnauthorized) // unlike a group member, a reader does not wait
+			// Unlike a group member, a reader does not wait for an ACL to be
+			// granted.
+			s.opts.failRange(r.Partition, topics.ErrUnauthorized)
 		}
-		return !errors.Is(r.Err, fetch.ErrNoRecords) // that error either ends the range or clears
+		// Hide ErrNoRecords: either it is transient, or the remaining records
+		// were compacted away.
+		return !errors.Is(r.Err, fetch.ErrNoRecords)
 	case fetch.OutOfRangeReport:
 		if reader := s.reader(r.Partition); reader != nil && r.Wanted > r.End {
 			reader.noteTruncation(r.Wanted, r.End, fmt.Errorf(
 				"%w: the log was cut off before the end of the range, and is now from %d to %d",
 				fetch.ErrOutOfRange, r.Start, r.End))
 		}
-		s.opts.Topics.RefreshSoon() // if the topic was recreated, report that instead
+		s.opts.Topics.RefreshSoon() // the real cause may be that the topic was recreated
 	case fetch.Truncated:
 		if reader := s.reader(r.Partition); reader != nil {
 			reader.noteTruncation(r.Wanted, r.Diverged,

@@ -38,14 +38,17 @@ func (s *Set) Exists(topic string, partitions int32, change topics.Change) (comp
 		delete(s.lacking, topic)
 		return true
 	}
-	// One response may be from a broker that is behind.
+	// Fail only on the second response, because a single broker's metadata may
+	// be stale.
 	if s.lacking[topic]++; s.lacking[topic] == 2 && !s.opts.WaitMissing {
 		s.opts.Fail(s.lackingError(topic, partitions, lacking))
 	}
 	return false
 }
 
-// Missing waits for the topic, or ends Run.
+// Missing handles a topic that does not exist. The set waits for the topic if
+// WaitMissing is set, and starts over if the topic was deleted. In other cases
+// Run fails.
 func (s *Set) Missing(topic string, deleted bool) {
 	if s.opts.WaitMissing {
 		s.opts.Missing(topic)
@@ -57,14 +60,15 @@ func (s *Set) Missing(topic string, deleted bool) {
 	}
 }
 
-// Denied ends Run.
+// Denied makes Run fail, because the user is not authorised for the topic.
 func (s *Set) Denied(topic string) { s.failTopic(topic, topics.ErrUnauthorized) }
 
 // Unavailable reports a topic whose metadata has an error.
 func (s *Set) Unavailable(topic string, err error) { s.opts.Unavailable(topic, err) }
 
-// Refreshed looks up offsets again, as leaders may have moved. Once it is clear
-// that no topic was recreated, a truncated range ends Run.
+// Refreshed retries offset lookups after a metadata refresh, because leaders
+// may have moved. If a range's log was truncated, Refreshed makes Run fail, but
+// only once the metadata rules out a recreated topic.
 func (s *Set) Refreshed(settled bool) {
 	for _, r := range s.list() {
 		if err := r.truncated.Load(); err != nil && settled {
@@ -112,7 +116,7 @@ func (s *Set) expand(topic string, partitions int32) {
 	}
 }
 
-// wantedBeyond returns the partitions that ranges name and the topic lacks.
+// wantedBeyond returns the requested partitions that do not exist in the topic.
 func (s *Set) wantedBeyond(topic string, partitions int32) (list []int32) {
 	for _, r := range s.opts.Ranges {
 		for _, p := range r.Partitions {
@@ -124,8 +128,8 @@ func (s *Set) wantedBeyond(topic string, partitions int32) (list []int32) {
 	return list
 }
 
-// dropBeyond stops reading partitions that a recreated topic lacks, except
-// those in keep.
+// dropBeyond stops reading partitions that a recreated topic lacks, unless they
+// are in the keep list.
 func (s *Set) dropBeyond(topic string, partitions int32, keep []int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -52,16 +52,16 @@ func (p *Problems) During(grace time.Duration, err error) (over func()) {
 	return func() { p.Clear(key) }
 }
 
-// Call runs the application's code, and records a problem while it runs longer
-// than grace.
+// Call runs the application's code. If the code runs longer than the grace
+// period, the readiness check fails until it returns.
 func (p *Problems) Call(what string, grace time.Duration, f func() error) error {
 	defer p.During(grace, fmt.Errorf("consumer: %s has not returned for %v", what, grace))()
 	return f()
 }
 
 const (
-	maxOfAKind = 10  // most errors listed per key type
-	maxText    = 500 // bytes of one error
+	maxOfAKind = 10  // maximum number of errors listed per key type
+	maxText    = 500 // maximum length of an error message, in bytes
 )
 
 // Errors returns the problems whose grace period is over, sorted and without
@@ -69,7 +69,7 @@ const (
 // kind, and shortens them.
 func (p *Problems) Errors() (errs []error) {
 	p.mu.Lock()
-	all := maps.Clone(p.all) // an error's text may come from the application's code
+	all := maps.Clone(p.all) // work on a copy without the lock, because Error methods may be application code
 	p.mu.Unlock()
 	byText := map[string]any{}
 	for key, is := range all {

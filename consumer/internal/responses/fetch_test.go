@@ -19,12 +19,14 @@ type (
 	fetchPartition = kmsg.FetchResponseTopicPartition
 )
 
-// oddVictim returns a fault that changes the victim's part of a fetch response.
+// oddVictim returns a fault that changes the [victim] partition in a fetch
+// response.
 func oddVictim(name string, change func(*stage, *fetchPartition)) fault {
 	return oddFetchTopic(name, func(s *stage, t *fetchTopic, i int) { change(s, &t.Partitions[i]) })
 }
 
-// oddFetchTopic is oddVictim with the topic, and the victim's index in it.
+// oddFetchTopic is like oddVictim, but the callback receives the whole topic
+// and the index of the [victim] partition.
 func oddFetchTopic(name string, change func(*stage, *fetchTopic, int)) fault {
 	return odd(name, func(s *stage, r *kmsg.FetchResponse) {
 		for i := range r.Topics {
@@ -37,7 +39,8 @@ func oddFetchTopic(name string, change func(*stage, *fetchTopic, int)) fault {
 	})
 }
 
-// oddBatches returns a fault that changes the victim's records, if it has any.
+// oddBatches returns a fault that changes the [victim] partition's records in
+// each response that has any.
 func oddBatches(name string, change func([]byte) []byte) fault {
 	return oddVictim(name, func(_ *stage, p *fetchPartition) {
 		if len(p.RecordBatches) > 0 {
@@ -46,7 +49,8 @@ func oddBatches(name string, change func([]byte) []byte) fault {
 	})
 }
 
-// once is oddBatches for the first response with records of the victim.
+// once is like oddBatches, but changes only the first response with records for
+// the [victim] partition.
 func once(name string, change func([]byte) []byte) fault {
 	return oddVictim(name, func(s *stage, p *fetchPartition) {
 		if len(p.RecordBatches) > 0 && !s.damaged.Swap(true) {
@@ -62,7 +66,8 @@ func flipBit(b []byte) []byte {
 	return b
 }
 
-// hint returns NOT_LEADER_OR_FOLLOWER for the victim, with a new leader.
+// hint returns a fault that responds with NOT_LEADER_OR_FOLLOWER and a leader
+// hint for the [victim] partition.
 func hint(name string, leader, epochsAhead int32) fault {
 	return oddVictim(name, func(s *stage, p *fetchPartition) {
 		p.ErrorCode, p.RecordBatches = kerr.NotLeaderForPartition.Code, nil
@@ -109,7 +114,8 @@ func fetchErrorRows() []row {
 		faults: victimCodes(kerr.CorruptMessage),
 		java:   "throws", franz: "retries", want: fatal, says: "reading " + name(victim),
 	}, {
-		// The offset is in the log, as after a fetch from a lagging replica.
+		// The broker rejects an offset that is in the log, as a lagging replica
+		// may.
 		faults: victimCodes(kerr.OffsetOutOfRange), times: 1,
 		java: "resets, unless a follower said it", franz: "looks up the log's bounds", want: flows,
 	}, {
@@ -137,7 +143,8 @@ func sessionError(name string, code *kerr.Error) fault {
 	}}
 }
 
-// oddRequest returns a fault in which the broker acts on a changed request.
+// oddRequest returns a fault that changes a fetch request before the broker
+// receives it.
 func oddRequest(name string, change func(*kmsg.FetchRequest)) fault {
 	return fault{name: name, edit: func(_ *stage, x *exchange) { change(x.request.(*kmsg.FetchRequest)) }}
 }
@@ -173,7 +180,8 @@ func fetchOddRows() []row {
 		faults: one(odd("throttled with records", func(_ *stage, r *kmsg.FetchResponse) { r.ThrottleMillis = 300 })),
 		java:   "takes the records and waits", franz: "the same", want: flows,
 	}, {
-		// In a session, a partition that is left out has nothing new.
+		// Test this only at the start, because an incremental response may omit
+		// a partition that has no new records.
 		faults: one(oddFetchTopic("partition left out", func(_ *stage, t *fetchTopic, i int) {
 			t.Partitions = slices.Delete(t.Partitions, i, i+1)
 		})),
@@ -232,7 +240,8 @@ func fetchOddRows() []row {
 	}}
 }
 
-// preferred returns a fault in which the leader sends the victim to a replica.
+// preferred returns a fault in which the leader names a preferred read replica
+// for the [victim] partition.
 func preferred(name string, replica int32) fault {
 	return oddVictim(name, func(_ *stage, p *fetchPartition) {
 		if p.ErrorCode == 0 {
@@ -277,7 +286,8 @@ func TestFetch(t *testing.T) {
 	}.run(t)
 }
 
-// oldKafka has topic names in Fetch, and no diverging epoch.
+// oldKafka returns options that simulate Kafka 2.4. Its fetch responses
+// identify topics by name and have no diverging epoch.
 func oldKafka() []kfake.Opt { return []kfake.Opt{kfake.MaxVersions(kversion.V2_4_0())} }
 
 func TestFetchFromOldBrokers(t *testing.T) {

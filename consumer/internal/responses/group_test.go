@@ -14,11 +14,12 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// rebalance makes a running member join again. It keeps its partitions.
+// rebalance makes a running member rejoin its group. The member keeps its
+// partitions.
 func rebalance(s *stage) { s.must(s.SetCapacity(2)) }
 
-// coordinatorRows returns the rows that JoinGroup, SyncGroup and Heartbeat
-// share.
+// coordinatorRows returns the test cases that JoinGroup, SyncGroup and
+// Heartbeat share.
 func coordinatorRows() []row {
 	return []row{{
 		faults: refusals(kerr.CoordinatorNotAvailable, kerr.NotCoordinator),
@@ -133,7 +134,7 @@ func TestSyncGroup(t *testing.T) {
 			faults: one(odd("assignment with more fields", func(_ *stage, r response) {
 				if len(r.MemberAssignment) > 1 {
 					r.MemberAssignment = append(r.MemberAssignment, 1, 2, 3)
-					r.MemberAssignment[1] = 9 // its version
+					r.MemberAssignment[1] = 9 // set an unknown assignment version
 				}
 			})),
 			java: "reads the fields that it knows", franz: "the same", want: flows,
@@ -178,9 +179,10 @@ func TestOffsetFetch(t *testing.T) {
 	table{
 		key: kmsg.OffsetFetch, grouped: true, atStart: true,
 		prepare: func(s *stage) {
-			// A consumer that takes a fault for "no commit" starts at 0.
+			// Commit offset 2, to catch a consumer that mistakes an error for
+			// "no committed offset" and starts at 0.
 			s.commit(2)
-			s.config.RebalanceTimeout = 30 * time.Second // a member that waits longer for offsets is not ready
+			s.config.RebalanceTimeout = 30 * time.Second // readiness fails if fetching offsets takes longer than this
 		},
 		rows: []row{{
 			faults: groupCodes(kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable, kerr.NotCoordinator),
@@ -224,7 +226,8 @@ func TestOffsetCommit(t *testing.T) {
 			}
 		})
 	}
-	// A code that is about the group comes with every partition.
+	// OffsetCommit responses repeat a group-level error code for every
+	// partition.
 	groupCodes := func(codes ...*kerr.Error) []fault {
 		list := victimCodes(codes...)
 		for i, code := range codes {
@@ -285,9 +288,9 @@ func TestOffsetCommit(t *testing.T) {
 	}.run(t)
 }
 
-// Whatever becomes of LeaveGroup, Close returns in time with all offsets
-// committed. Java logs a failure and goes on. So does franz-go, after retrying
-// the coordinator's codes.
+// However LeaveGroup fails, Close returns in time with all offsets committed.
+// The Java client logs the failure and continues. franz-go does the same, but
+// first retries coordinator errors.
 func TestLeaveGroup(t *testing.T) {
 	faults := slices.Concat(
 		refusals(kerr.CoordinatorNotAvailable, kerr.NotCoordinator, kerr.CoordinatorLoadInProgress,

@@ -9,7 +9,7 @@ import (
 )
 
 func TestApiVersions(t *testing.T) {
-	// A broker refuses a version that it does not know in the format of v0.
+	// A broker rejects an unsupported ApiVersions version with a v0 response.
 	tooNew := func(name string, keys ...kmsg.ApiVersionsResponseApiKey) fault {
 		return fault{name: name, edit: func(_ *stage, x *exchange) {
 			if x.request.GetVersion() > 2 {
@@ -77,10 +77,11 @@ func TestMetadata(t *testing.T) {
 	}
 	table{
 		key: kmsg.Metadata, atStart: true, running: true, bootstrap: true,
-		// After a lost connection the fetcher refreshes its leaders, too.
+		// Dropping the connections makes the fetcher request metadata too.
 		trigger: func(s *stage) { s.disconnect() },
 		rows: []row{{
-			// The topic counts as deleted: its last commit may be dropped.
+			// The consumer treats the topic as deleted, so it may drop the
+			// topic's last commit.
 			faults: topicCodes(kerr.UnknownTopicOrPartition),
 			java:   "drops the topic and asks again", franz: "keeps what it knew and asks again",
 			want: isolated, wholeTopic: true, repeats: true,
@@ -145,7 +146,8 @@ func TestMetadata(t *testing.T) {
 			faults: one(oddList("partition repeated", repeat)),
 			java:   "takes one", franz: "asks again", want: isolated, wholeTopic: true,
 		}, {
-			// A broker that is starting has no brokers and no topics yet.
+			// A broker that is starting up returns metadata without brokers or
+			// topics.
 			faults: []fault{emptyResponse, odd("no brokers", func(_ *stage, r response) { r.Brokers = nil })},
 			java:   "ignores the response", franz: "asks again",
 		}, {

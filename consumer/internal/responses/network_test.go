@@ -25,7 +25,8 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// Net.Proxy needs no test of its own: only its dialer reaches the cluster.
+// Net.Proxy needs no test of its own, because these tests can reach the cluster
+// only through the proxy dialer.
 
 // firstTrouble waits for a BrokerTrouble, and returns how long that took.
 func (s *stage) firstTrouble() time.Duration {
@@ -40,7 +41,8 @@ func (s *stage) firstTrouble() time.Duration {
 	return time.Since(began)
 }
 
-// A deafDialer's connections take no bytes while it is deaf.
+// A deafDialer makes connections on which writes block while the deaf flag is
+// set.
 type deafDialer struct {
 	*proxy
 	deaf atomic.Bool
@@ -153,7 +155,8 @@ func TestTimeoutSettings(t *testing.T) {
 	})
 }
 
-// certificate returns a server's TLS settings, and the pool that trusts them.
+// certificate returns a server's TLS configuration, and a CA pool that trusts
+// its certificate.
 func certificate(s *stage) (*tls.Config, *x509.CertPool) {
 	public, private, err := ed25519.GenerateKey(rand.Reader)
 	s.must(err)
@@ -212,8 +215,8 @@ func TestSecuritySettings(t *testing.T) {
 	}
 }
 
-// checkLogins checks that no request was sent on an expired login, and that a
-// fetch connection has renewed its login several times.
+// checkLogins checks that no request was sent in an expired SASL session, and
+// that a fetch connection has re-authenticated several times.
 func (s *stage) checkLogins(lifetime time.Duration) {
 	logins, renewed := map[int][]time.Time{}, false
 	for _, r := range s.sent(always) {
@@ -233,8 +236,8 @@ func (s *stage) checkLogins(lifetime time.Duration) {
 	}
 }
 
-// This one runs in real time, because the resolver reads the hosts file. Any
-// DNS query would go to the proxy, which reaches nothing but the fake cluster.
+// This test runs in real time, because the resolver reads the hosts file. Any
+// DNS query would go to the proxy, which can reach only the fake cluster.
 func TestResolveCanonicalBootstrapServers(t *testing.T) {
 	offline := net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("no DNS in this test")

@@ -10,11 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A listEdit changes the partitions of the victim's topic. The victim is at
-// index i.
+// A listEdit changes a topic's list of partitions in a response. The [victim]
+// partition is at index i.
 type listEdit[P any] func(list []P, i int) []P
 
-// editVictim applies an edit if the victim is in a topic's list of partitions.
+// editVictim applies an edit to a topic's list of partitions, if the list
+// contains the [victim] partition.
 func editVictim[P any](topic string, list *[]P, edit listEdit[P]) {
 	i := slices.IndexFunc(*list, func(p P) bool {
 		return reflect.ValueOf(p).FieldByName("Partition").Int() == int64(victim.Partition)
@@ -27,7 +28,7 @@ func editVictim[P any](topic string, list *[]P, edit listEdit[P]) {
 func leaveOut[P any](list []P, i int) []P { return slices.Delete(list, i, i+1) }
 func repeat[P any](list []P, i int) []P   { return append(list, list[i]) }
 
-// change returns an edit of the victim alone.
+// change returns an edit that applies f to the [victim] partition only.
 func change[P any](f func(*P)) listEdit[P] {
 	return func(list []P, i int) []P {
 		f(&list[i])
@@ -35,12 +36,14 @@ func change[P any](f func(*P)) listEdit[P] {
 	}
 }
 
-// addChanged returns an edit that appends a changed copy of the victim.
+// addChanged returns an edit that appends a modified copy of the [victim]
+// partition.
 func addChanged[P any](f func(*P)) listEdit[P] {
 	return func(list []P, i int) []P { return change(f)(repeat(list, i), len(list)) }
 }
 
-// eachCode returns a fault for each code of the victim.
+// eachCode returns one fault per error code. Each fault sets its code on the
+// [victim] partition.
 func eachCode[P any](odd func(string, listEdit[P]) fault, set func(*P, int16), codes ...*kerr.Error) []fault {
 	var list []fault
 	for _, code := range codes {
@@ -49,11 +52,12 @@ func eachCode[P any](odd func(string, listEdit[P]) fault, set func(*P, int16), c
 	return list
 }
 
-// emptyResponse has no topics and no error.
+// emptyResponse is a fault that returns a response without topics or an error
+// code.
 var emptyResponse = fault{name: "empty", edit: func(_ *stage, x *exchange) { x.response = x.request.ResponseKind() }}
 
-// leaderCodes are those with which a broker says that it cannot serve a
-// partition for now.
+// leaderCodes lists the errors that a broker returns when it temporarily cannot
+// serve a partition.
 var leaderCodes = []*kerr.Error{
 	kerr.NotLeaderForPartition, kerr.ReplicaNotAvailable, kerr.KafkaStorageError, kerr.OffsetNotAvailable,
 	kerr.LeaderNotAvailable, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch, kerr.UnknownTopicOrPartition,
@@ -74,7 +78,7 @@ func TestListOffsets(t *testing.T) {
 	}
 	table{
 		key: kmsg.ListOffsets, atStart: true,
-		prepare: func(s *stage) { // so that offset 0 is a wrong guess
+		prepare: func(s *stage) { // move the log start, to catch a consumer that assumes offset 0
 			s.first = 2
 			for _, p := range partitions {
 				s.must(s.cluster.DeleteRecords(p.Topic, p.Partition, s.first))
@@ -127,7 +131,8 @@ func TestOffsetForLeaderEpoch(t *testing.T) {
 	table{
 		key: kmsg.OffsetForLeaderEpoch, cluster: oldKafka(), running: true,
 		trigger: func(s *stage) {
-			// kfake, unlike Kafka, finds an epoch's end only after a write.
+			// Unlike Kafka, kfake knows where a leader epoch ends only after a
+			// record is produced in the next epoch.
 			written := make(chan struct{})
 			defer close(written)
 			s.cluster.ControlKey(kmsg.OffsetForLeaderEpoch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {

@@ -30,15 +30,15 @@ type proxy struct {
 	requests []request
 	dials    []dial
 	links    []*link
-	second   int64 // the virtual second that burst counts
+	second   int64 // the second of virtual time in which p.burst counts requests and dials
 	burst    int
 }
 
-// A request is one that the consumer has sent.
+// A request records a Kafka request that the consumer has sent.
 type request struct {
 	kmsg.Request
 	at       time.Time
-	link     int // the number of its connection
+	link     int // identifies the connection that carried the request
 	clientID string
 }
 
@@ -47,7 +47,8 @@ type dial struct {
 	addr string
 }
 
-// A link is one connection of the consumer, with its counterpart to a broker.
+// A link pairs a connection from the consumer with the proxy's connection to a
+// broker.
 type link struct {
 	number         int
 	client, broker net.Conn
@@ -55,8 +56,9 @@ type link struct {
 	close          func()
 }
 
-// An exchange is a request on its way through the proxy. Unless an edit sets
-// response or calls forward, the proxy forwards the request afterwards.
+// An exchange is a request that is passing through the proxy. The test's edit
+// function may set the response field or call the forward method. If it does
+// neither, the proxy forwards the request afterwards.
 type exchange struct {
 	request  kmsg.Request
 	response kmsg.Response
@@ -111,8 +113,8 @@ func (p *proxy) Dial(network, addr string) (net.Conn, error) {
 	return theirs, nil
 }
 
-// brake lets virtual time pass when the consumer spins. Otherwise the clock
-// would stand still, and the test would hang instead of failing.
+// brake sleeps if the consumer is in a busy loop. Without the sleep, virtual
+// time would not advance, and the test would hang instead of failing.
 func (p *proxy) brake() {
 	p.mu.Lock()
 	if now := time.Now().Unix(); now != p.second {
@@ -135,14 +137,14 @@ func (p *proxy) disconnect() {
 	}
 }
 
-// sent returns the requests from a time on.
+// sent returns the requests that were sent at or after the given time.
 func (p *proxy) sent(since time.Time) []request {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(p.requests), func(r request) bool { return r.at.Before(since) })
 }
 
-// dialled returns the dials from a time on.
+// dialled returns the connection attempts made at or after the given time.
 func (p *proxy) dialled(since time.Time) []dial {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -151,7 +153,7 @@ func (p *proxy) dialled(since time.Time) []dial {
 
 func (p *proxy) serve(l *link) {
 	defer l.close()
-	frames := make(chan []byte, 16) // reading ahead notices a close while an edit waits
+	frames := make(chan []byte, 16) // read ahead, to detect a closed connection while a response is delayed
 	go func() {
 		defer close(frames)
 		defer l.close()
@@ -174,7 +176,8 @@ func (p *proxy) serve(l *link) {
 	}
 }
 
-// relay takes one request to the broker, and its response back.
+// relay forwards one request to the broker, and returns the response to the
+// consumer.
 func (p *proxy) relay(l *link, frame []byte) error {
 	r := kbin.Reader{Src: frame}
 	key, version, _, clientID := r.Int16(), r.Int16(), r.Int32(), r.NullableString()
@@ -199,7 +202,7 @@ func (p *proxy) relay(l *link, frame []byte) error {
 		edit(x)
 	}
 	var out []byte
-	if x.response == nil && x.frame == nil { // no edit needs it decoded
+	if x.response == nil && x.frame == nil { // the test does not change this response, so skip decoding it
 		out = append(make([]byte, 4), x.roundTrip()...)
 	} else {
 		response := x.forward()
@@ -217,8 +220,9 @@ func (p *proxy) relay(l *link, frame []byte) error {
 	return err
 }
 
-// forward returns the broker's response, which an edit may change. If there is
-// none, it closes the connection and returns an empty one.
+// forward returns the broker's response, which the caller may modify. If the
+// broker connection fails, forward closes the consumer's connection and returns
+// an empty response.
 func (x *exchange) forward() kmsg.Response {
 	if x.response != nil {
 		return x.response
@@ -232,7 +236,7 @@ func (x *exchange) forward() kmsg.Response {
 	if hasTaggedHeader(x.response) {
 		kmsg.SkipTags(&r)
 	}
-	if x.response.ReadFrom(r.Src) != nil { // only a refusal of ApiVersions has another version than its request
+	if x.response.ReadFrom(r.Src) != nil { // retry as v0, which brokers use to reject an ApiVersions request
 		x.response = x.request.ResponseKind()
 		x.response.SetVersion(0)
 		_ = x.response.ReadFrom(r.Src)
@@ -240,8 +244,8 @@ func (x *exchange) forward() kmsg.Response {
 	return x.response
 }
 
-// roundTrip sends the request to the broker, and returns the response's frame.
-// If there is none, it closes the connection and returns nil.
+// roundTrip sends the request to the broker, and returns the encoded response.
+// After an I/O error, it closes the connection and returns nil.
 func (x *exchange) roundTrip() []byte {
 	_, err := x.link.broker.Write(sized(x.request.AppendTo(append(make([]byte, 4, 256), x.header...))))
 	var frame []byte
@@ -255,7 +259,7 @@ func (x *exchange) roundTrip() []byte {
 	return frame
 }
 
-// wait lets time pass, unless the connection is closed.
+// wait sleeps for d, or until the connection is closed.
 func (x *exchange) wait(d time.Duration) {
 	select {
 	case <-time.After(d):
@@ -273,7 +277,7 @@ func sized(frame []byte) []byte {
 	return frame
 }
 
-// readFrame returns a frame without its size.
+// readFrame reads a Kafka frame, and returns it without the size prefix.
 func readFrame(r io.Reader) ([]byte, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {

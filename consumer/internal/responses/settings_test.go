@@ -16,10 +16,11 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// Consumer.Interceptors, and what ReadCommitted does to aborted records, are
-// tested in package consumer.
+// The consumer package tests Consumer.Interceptors, and that ReadCommitted
+// hides aborted records.
 
-// sentOf returns the requests of one type from a time on. There must be one.
+// sentOf returns the requests of type R that were sent since the given time. It
+// fails the test if there are none.
 func sentOf[R kmsg.Request](s *stage, since time.Time) (list []R, times []time.Time) {
 	s.t.Helper()
 	for _, r := range s.sent(since) {
@@ -42,8 +43,8 @@ func gaps(times []time.Time) []time.Duration {
 	return list
 }
 
-// checkGaps checks that the last three gaps are as wanted, give or take a
-// quarter for jitter.
+// checkGaps checks that the last three intervals between the times are within
+// 25% of want. The tolerance allows for jitter.
 func (s *stage) checkGaps(what string, times []time.Time, want time.Duration) {
 	s.t.Helper()
 	got := gaps(times)
@@ -62,7 +63,8 @@ func (s *stage) read() {
 	s.await(s.caughtUp)
 }
 
-// setting runs a subtest on virtual time, with a stage that is not started.
+// setting runs a subtest on virtual time. The subtest gets a cluster and a
+// configuration, and must start the consumer itself.
 func setting(t *testing.T, name string, f func(*testing.T, *stage, *sarama.Config)) {
 	bubble(t, name, func(t *testing.T) {
 		s := newStage(t)
@@ -104,7 +106,8 @@ func TestClientSettings(t *testing.T) {
 			for _, r := range s.sent(always) {
 				newest[r.Key()] = max(newest[r.Key()], r.GetVersion())
 			}
-			// Topic lookups always use the newest version, for the topics' ids.
+			// Metadata requests always use the newest version, in order to get
+			// topic ids.
 			delete(newest, kmsg.Metadata.Int16())
 			delete(newest, kmsg.ApiVersions.Int16())
 			for key, got := range newest {
@@ -122,7 +125,7 @@ func TestClientSettings(t *testing.T) {
 	})
 	setting(t, "MetricRegistry", func(t *testing.T, s *stage, c *sarama.Config) {
 		s.read()
-		s.disconnect() // a connection that closes must not take the metrics with it
+		s.disconnect() // closing a connection must not unregister the metrics
 		s.produceFor(10 * time.Second)
 		s.await(s.caughtUp)
 		for _, name := range []string{
@@ -137,7 +140,7 @@ func TestClientSettings(t *testing.T) {
 		}
 		fetches, _ := sentOf[*kmsg.FetchRequest](s, always)
 		for _, name := range []string{"protocol-requests-rate-1", "consumer-fetch-rate"} {
-			// A few may have been on their way, or were cut off.
+			// Allow for a few fetches that were in flight or were interrupted.
 			if got, want := count(c.MetricRegistry, name), int64(len(fetches)); got < want-6 || got > want+6 {
 				t.Errorf("%s has counted %d of %d fetches", name, got, want)
 			}
@@ -190,7 +193,8 @@ func count(r metrics.Registry, name string) int64 {
 }
 
 func TestFetchSettings(t *testing.T) {
-	// each reads, and checks every fetch request.
+	// The each function runs the consumer and checks every fetch request that
+	// it sent.
 	each := func(s *stage, check func(*kmsg.FetchRequest) bool) {
 		s.t.Helper()
 		s.read()
@@ -225,7 +229,7 @@ func TestFetchSettings(t *testing.T) {
 		s.read()
 		time.Sleep(time.Minute)
 		began := time.Now()
-		s.produceFor(time.Minute) // too few bytes to end a wait
+		s.produceFor(time.Minute) // too few bytes to reach Fetch.Min, so each fetch waits for MaxWaitTime
 		fetches, _ := sentOf[*kmsg.FetchRequest](s, began)
 		if last := fetches[len(fetches)-1]; last.MinBytes != 10_000 || last.MaxWaitMillis != 7000 {
 			t.Errorf("sent %+v", last)
@@ -270,7 +274,8 @@ func TestMetadataSettings(t *testing.T) {
 		_, times := sentOf[*kmsg.MetadataRequest](s, began)
 		s.checkGaps("metadata requests", slices.Compact(times), 4*time.Second)
 	})
-	// failedLookups returns when the first lookup was tried, until Run ends.
+	// failedLookups makes all Metadata requests fail, waits for Run to return,
+	// and returns the times of the attempts.
 	failedLookups := func(s *stage) []time.Time {
 		s.inject(kmsg.Metadata, connectionRows(kmsg.Metadata)[0].faults[0], 0)
 		s.start()
@@ -351,7 +356,8 @@ func TestGroupSettings(t *testing.T) {
 		_, times := sentOf[*kmsg.OffsetCommitRequest](s, always)
 		s.checkGaps("commits", times, 7*time.Second)
 	})
-	// OffsetNewest is Sarama's default, which cannot be told from no setting.
+	// Only OffsetOldest is tested. OffsetNewest is Sarama's default, so the
+	// consumer cannot distinguish it from an unset field.
 	setting(t, "Offsets.Initial", func(_ *testing.T, s *stage, c *sarama.Config) {
 		c.Consumer.Offsets.Initial = sarama.OffsetOldest
 		s.read()

@@ -19,8 +19,8 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// Net.LocalAddr and Net.KeepAlive need real sockets. The test finds them among
-// its own file descriptors, by the port of the cluster that it has started.
+// Net.LocalAddr and Net.KeepAlive need real sockets. The test searches its own
+// file descriptors for sockets that are connected to the test cluster's port.
 func TestSocketSettings(t *testing.T) {
 	const keepAlive = 1234
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "a"))

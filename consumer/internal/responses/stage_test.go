@@ -25,8 +25,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// The first meter starts a goroutine that waits for a ticker for ever. It
-	// must not be in a bubble.
+	// The first go-metrics meter starts a goroutine that never ends. Start that
+	// goroutine here, outside any synctest bubble.
 	metrics.NewMeter().Stop()
 	tune.LessGC()
 	os.Exit(m.Run())
@@ -34,11 +34,12 @@ func TestMain(m *testing.M) {
 
 const (
 	group    = "g"
-	patience = 5 * time.Minute // of virtual time
+	patience = 5 * time.Minute // how long a test waits for a condition, in virtual time
 )
 
-// Faults of one partition hit the victim. Broker 1 leads the last partition and
-// broker 0 the others, so the victim shares its topic and its requests.
+// victim is the partition that single-partition faults affect. Broker 1 leads
+// the last partition, and broker 0 leads the others. The victim therefore
+// shares both its topic and its requests with healthy partitions.
 var (
 	victim     = strategy.TopicPartition{Topic: "a", Partition: 0}
 	partitions = []strategy.TopicPartition{
@@ -48,22 +49,22 @@ var (
 
 func name(p strategy.TopicPartition) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
 
-// A stage is a cluster of two brokers, a producer, and one consumer behind a
-// proxy. Its methods are for the test's goroutine.
+// A stage is a test fixture with two brokers, a producer, and one consumer
+// behind a proxy. Call its methods only from the test's goroutine.
 type stage struct {
 	*proxy
 	*consumer.Consumer
 	t        *testing.T
 	cluster  *kfake.Cluster
 	producer *kgo.Client
-	config   consumer.Config // may be changed until start
+	config   consumer.Config // tests may change this before they start the consumer
 	victimID [16]byte
 	first    int64       // the offset at which each partition must start
-	end      int64       // of each partition
+	end      int64       // the log end offset, which is the same for all partitions
 	damaged  atomic.Bool // a one-time fault has been injected
 
 	ended  chan struct{}
-	result error // of Run, once ended is closed
+	result error // Run's result; valid once the ended channel is closed
 
 	mu      sync.Mutex
 	handled map[strategy.TopicPartition][]int64
@@ -130,7 +131,7 @@ func (s *stage) close() {
 	s.cluster.Close()
 }
 
-// Write takes a line of the consumer's log.
+// Write records a line of the consumer's log.
 func (s *stage) Write(line []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -199,7 +200,8 @@ func (s *stage) produce() {
 	s.end++
 }
 
-// produceFor produces every two seconds, for a time or until Run returns.
+// produceFor produces records every two seconds, until d has passed or Run
+// returns.
 func (s *stage) produceFor(d time.Duration) {
 	s.t.Helper()
 	for until := time.Now().Add(d); time.Now().Before(until) && s.running(); time.Sleep(2 * time.Second) {
@@ -207,7 +209,8 @@ func (s *stage) produceFor(d time.Duration) {
 	}
 }
 
-// commit commits an offset of all partitions before the consumer starts.
+// commit commits the same offset for all partitions. Call it before the
+// consumer starts.
 func (s *stage) commit(offset int64) {
 	s.t.Helper()
 	req := kmsg.NewPtrOffsetCommitRequest()
@@ -277,7 +280,7 @@ func (s *stage) caughtUp() error {
 	return s.Ready()
 }
 
-// settled is caughtUp, with all records committed.
+// settled is like caughtUp, but also requires all records to be committed.
 func (s *stage) settled() error {
 	if err := s.caughtUp(); err != nil {
 		return err

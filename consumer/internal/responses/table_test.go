@@ -20,64 +20,68 @@ import (
 )
 
 const (
-	// faultLasts is longer than StalledAfter, so a silent partition is noticed.
+	// faultLasts is the duration of a fault. It exceeds StalledAfter, so that
+	// the consumer detects a stalled partition.
 	faultLasts = 40 * time.Second
-	// mostPerSecond bounds dials, and requests of each kind, on average during
-	// a fault. A loop without a backoff makes 300 before the proxy brakes.
+	// mostPerSecond limits the average rate of dials, and of each request type,
+	// during a fault. A retry loop without a backoff reaches 300 per second
+	// before the proxy slows it down.
 	mostPerSecond = 25
 )
 
-// An outcome is what the consumer must do while a fault lasts. With all but the
-// last, Run goes on, nothing spins, and a member with a stalled partition is
-// not ready. Afterwards all records are handled and committed.
+// An outcome is the consumer's required behaviour during a fault. Unless the
+// outcome is fatal, Run must continue without a busy loop, and a stalled
+// partition must fail the readiness check. After the fault, all records must be
+// handled and committed.
 type outcome int
 
 const (
 	recovers outcome = iota // any partition may stall
-	isolated                // only the victim may stall, and then it is named
+	isolated                // only the faulty partition may stall, and errors must name it
 	flows                   // no partition stalls
-	fatal                   // Run returns the row's error
+	fatal                   // Run returns the error that the test case expects
 )
 
-// A table holds the rows of one request.
+// A table holds the test cases for one request type.
 type table struct {
 	key     kmsg.Key
 	cluster []kfake.Opt
-	prepare func(*stage) // before the consumer starts
-	// These select when each row's fault begins: before Run, in a running
+	prepare func(*stage) // runs before the consumer starts
+	// These flags select whether each fault is tested at startup, in a running
 	// member, or both.
 	atStart, running bool
 	trigger          func(*stage) // makes a running member send the request
-	// bootstrap says that Run cannot begin without a response. Faults of whole
-	// requests are then brief at the start.
+	// bootstrap is true if Run cannot start without a response to this request.
+	// At startup, faults that affect the whole request are then kept short.
 	bootstrap bool
-	// grouped says that the request goes to the coordinator. Its faults stall
-	// everything at the start, and nothing in a running member.
+	// grouped is true if the request goes to the group coordinator. A fault
+	// then stalls all partitions at startup, but none in a running member.
 	grouped bool
 	rows    []row
 }
 
-// A row holds faults that all three clients treat alike.
+// A row is a test case. It groups faults that cause the same reaction within
+// each client: this consumer, the Java client and franz-go.
 type row struct {
 	faults      []fault
-	java, franz string // what the other clients do
+	java, franz string // how the Java client and franz-go react
 	want        outcome
-	err         error  // with fatal: what Run's error wraps
-	says        string // with fatal: what its text contains
-	times       int64  // number of requests that are hit; 0 is all while the fault lasts
+	err         error  // for a fatal outcome, the error that Run's result must wrap
+	says        string // for a fatal outcome, text that Run's error must contain
+	times       int64  // how many requests the fault affects; 0 means no limit
 	repeats     bool   // records may be handled again
 	resets      bool   // the consumer may report that the log has changed
-	rejoins     bool   // the member is assigned its partitions anew every second
+	rejoins     bool   // the member rejoins and is reassigned its partitions every second
 	alternates  bool   // every other request succeeds, so the backoff does not grow
-	wholeTopic  bool   // all partitions of the victim's topic are victims
+	wholeTopic  bool   // the fault affects the victim partition's whole topic
 	onlyAtStart bool
 	onlyRunning bool
-	prepare     func(*stage) // in place of the table's
-	check       func(*stage) // at the end of the fault
+	prepare     func(*stage) // overrides table.prepare
+	check       func(*stage) // runs just before the fault ends
 }
 
-// A fault is injected by the proxy or, where the broker's state has to agree
-// with the response, by the cluster.
+// A fault is normally injected by the proxy. If the broker's state must match
+// the response, the fake cluster injects the fault instead.
 type fault struct {
 	name   string
 	edit   func(*stage, *exchange)
@@ -92,7 +96,8 @@ func odd[R kmsg.Response](name string, change func(*stage, R)) fault {
 	return fault{name: name, edit: func(s *stage, x *exchange) { change(s, x.forward().(R)) }}
 }
 
-// withCodes returns a fault for each code, which set puts into the response.
+// withCodes returns one fault per error code. The set function writes the code
+// into the response.
 func withCodes[R kmsg.Response](where string, set func(*stage, R, int16), codes ...*kerr.Error) []fault {
 	var list []fault
 	for _, code := range codes {
@@ -101,8 +106,8 @@ func withCodes[R kmsg.Response](where string, set func(*stage, R, int16), codes 
 	return list
 }
 
-// refusals returns a fault for each code. The request does not reach the
-// broker, and the response has nothing but the code at its top level.
+// refusals returns one fault per error code. The proxy does not forward the
+// request, and responds with only that top-level error code.
 func refusals(codes ...*kerr.Error) []fault {
 	var list []fault
 	for _, code := range codes {
@@ -114,8 +119,8 @@ func refusals(codes ...*kerr.Error) []fault {
 	return list
 }
 
-// victimCodes returns a fault for each code, with which the cluster rejects the
-// victim and serves the other partitions.
+// victimCodes returns one fault per error code. The cluster returns the code
+// for the [victim] partition, and serves the other partitions normally.
 func victimCodes(codes ...*kerr.Error) []fault {
 	var list []fault
 	for _, code := range codes {
@@ -128,13 +133,14 @@ func victimCodes(codes ...*kerr.Error) []fault {
 
 func one(f fault) []fault { return []fault{f} }
 
-// connectionRows returns the faults that can meet any request.
+// connectionRows returns test cases for connection faults, which apply to every
+// request type.
 func connectionRows(key kmsg.Key) []row {
 	garbled := func(name string, change func([]byte) []byte) fault {
 		return fault{name: name, edit: func(_ *stage, x *exchange) {
-			// Sarama holds a mutex while it waits for the rest of such a
-			// response, which stops the virtual clock. Its connections are
-			// closed instead.
+			// Sarama holds a mutex while it waits for the rest of a garbled
+			// response, which stops virtual time. For Sarama's own connections,
+			// close the connection instead.
 			if r, ok := x.request.(*kmsg.ApiVersionsRequest); ok && r.ClientSoftwareName != "assignkit" {
 				x.link.close()
 			}
@@ -145,10 +151,11 @@ func connectionRows(key kmsg.Key) []row {
 		faults: one(garbled("size of 2 GiB", func(b []byte) []byte { copy(b, "\x7f\xff\xff\xff"); return b })),
 		java:   "runs out of memory or waits", franz: "fails the request",
 	}
-	if key == kmsg.Fetch { // only a batch can make every response so large
+	if key == kmsg.Fetch { // the consumer attributes repeated oversized responses to an oversized batch
 		oversized.want, oversized.err = fatal, consumer.ErrBatchTooLarge
 	}
-	// A member that waits in vain for a whole rebalance is removed meanwhile.
+	// If JoinGroup or SyncGroup gets no response for a whole rebalance, the
+	// coordinator removes the member. Records may then be repeated.
 	blocks := key == kmsg.JoinGroup || key == kmsg.SyncGroup
 	return []row{{
 		faults: []fault{
@@ -185,7 +192,7 @@ func connectionRows(key kmsg.Key) []row {
 	}, oversized}
 }
 
-// run runs all rows, and those of connectionRows.
+// run runs the table's test cases and the common cases from connectionRows.
 func (tb table) run(t *testing.T) {
 	for _, r := range slices.Concat(tb.rows, connectionRows(tb.key)) {
 		for _, f := range r.faults {
@@ -213,7 +220,7 @@ func bubble(t *testing.T, name string, f func(*testing.T)) {
 // virtually runs f on virtual time.
 func virtually(t *testing.T, f func(*testing.T)) {
 	tune.Bubble(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Hour) }) // timers and slow dials must end inside the bubble
+		t.Cleanup(func() { time.Sleep(time.Hour) }) // let timers and slow dials end inside the synctest bubble
 		f(t)
 	})
 }
@@ -248,9 +255,9 @@ func (tb table) play(t *testing.T, r row, f fault, atStart bool) {
 		}
 	}()
 	s := newStage(t, tb.cluster...)
-	s.config.SessionTimeout = 2 * time.Minute // outlasts a fault
+	s.config.SessionTimeout = 2 * time.Minute // the session must not expire during a fault
 	if tb.key != kmsg.Fetch {
-		s.config.Sarama.Consumer.MaxWaitTime = 3 * time.Second // empty fetches would be most of the work
+		s.config.Sarama.Consumer.MaxWaitTime = 3 * time.Second // send fewer empty fetches, to keep the test fast
 	}
 	if r.prepare != nil {
 		r.prepare(s)
@@ -274,7 +281,7 @@ func (tb table) play(t *testing.T, r row, f fault, atStart bool) {
 	if tb.grouped && !atStart && r.want == recovers && !r.repeats {
 		r.want = flows
 	}
-	early := s.end // the records that a partition must have passed, if it is not stalled
+	early := s.end // a partition that does not get past this offset counts as stalled
 	s.produceFor(lasts)
 	if r.want == fatal {
 		s.checkFatal(r)
@@ -293,7 +300,7 @@ func (tb table) play(t *testing.T, r row, f fault, atStart bool) {
 	if remove() == 0 {
 		t.Fatal("the fault hit no request")
 	}
-	s.await(s.settled) // without the help of new records
+	s.await(s.settled) // the consumer must recover even if no new records arrive
 	s.produce()
 	s.await(s.settled)
 	s.checkRecords(r.repeats)
@@ -332,7 +339,9 @@ func (s *stage) checkProgress(r row, early int64) {
 		case slices.Contains(events[consumer.TopicMissing](s), consumer.TopicMissing{Topic: p.Topic}):
 		case ready == nil:
 			s.t.Errorf("ready, although %s has stalled at offset %d of %d", name(p), at, s.end)
-		case strings.Contains(ready.Error(), "topic "+p.Topic) && s.named(wholeTopic): // its partitions are unknown
+		// The errors name only the topic, because the consumer does not know
+		// its partitions.
+		case strings.Contains(ready.Error(), "topic "+p.Topic) && s.named(wholeTopic):
 		case r.want == isolated && (!strings.Contains(ready.Error(), name(p)) || !s.named(p)):
 			s.t.Errorf("%s has stalled and is not named; ReadTrouble: %v; Ready: %v",
 				name(p), events[consumer.ReadTrouble](s), ready)
@@ -340,7 +349,8 @@ func (s *stage) checkProgress(r row, early int64) {
 	}
 }
 
-// named reports whether an event has said that a partition is not read.
+// named reports whether the consumer has sent a ReadTrouble error or a
+// FetchRestarted event for p.
 func (s *stage) named(p strategy.TopicPartition) bool {
 	return slices.ContainsFunc(events[consumer.ReadTrouble](s), func(e consumer.ReadTrouble) bool {
 		return e.Partition == p && e.Err != nil
@@ -359,10 +369,10 @@ func (s *stage) checkRates(since time.Time, rejoins, alternates bool) {
 	for what, n := range counts {
 		most := float64(mostPerSecond)
 		if rejoins && what == kmsg.Fetch.Name() {
-			most += 2 * 50 // each broker is polled for new partitions until they are in its session
+			most += 2 * 50 // newly assigned partitions get short polls until they join each broker's fetch session
 		}
 		if what == kmsg.FindCoordinator.Name() && seconds >= faultLasts.Seconds() {
-			most = 8 // a backoff that never grows makes 10
+			most = 8 // a backoff that never grows would cause 10 requests a second
 		}
 		if alternates && what == kmsg.Fetch.Name() {
 			most *= 2 // two requests per backoff
@@ -373,7 +383,8 @@ func (s *stage) checkRates(since time.Time, rejoins, alternates bool) {
 	}
 }
 
-// checkNoReset checks that no fault was taken for a damaged log.
+// checkNoReset checks that the consumer did not mistake a fault for an
+// out-of-range offset, a log truncation or a recreated topic.
 func (s *stage) checkNoReset() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

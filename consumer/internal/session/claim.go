@@ -15,19 +15,21 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A claim is the goroutine that calls ConsumeClaim for one feed in one session.
+// A claim is the goroutine that calls ConsumeClaim for one partition in one
+// session.
 type claim struct {
 	session  *session
 	feed     *feed
 	ctx      context.Context
 	cancel   context.CancelFunc
-	returned chan struct{} // closed, under Run.mu, when ConsumeClaim is no longer called
+	returned chan struct{} // closed with Run.mu held, after the last ConsumeClaim call has returned
 
 	abandoned bool                  // guarded by Run.mu
 	failedAt  atomic.Pointer[int64] // the offset of the last failure, until a later record is taken
 }
 
-// startClaimsLocked starts the claims that an open session lacks.
+// startClaimsLocked starts ConsumeClaim for each partition that has no claim
+// yet. It does nothing before Setup succeeds or after the session ends.
 func (s *session) startClaimsLocked() {
 	if !s.open || s.over.Err() != nil {
 		return
@@ -81,7 +83,8 @@ func (c *claim) finish() {
 	}
 }
 
-// consume calls ConsumeClaim once. As in Sarama, its return ends the session.
+// consume calls ConsumeClaim once. As in Sarama, the session ends when
+// ConsumeClaim returns.
 func (c *claim) consume(a *attempt) {
 	s, r, p := c.session, c.session.parent, c.feed.at
 	err := r.member.Enter(func() error { return s.handler.ConsumeClaim(s, a) })
@@ -133,18 +136,20 @@ func (c *claim) supervise(a *attempt) {
 	}
 }
 
-// An attempt is one call of ConsumeClaim, and its sarama.ConsumerGroupClaim.
+// An attempt is one call of ConsumeClaim. It implements the
+// sarama.ConsumerGroupClaim that the call receives.
 type attempt struct {
 	claim      *claim
-	ctx        context.Context // messages is closed when ctx ends
+	ctx        context.Context // the messages channel is closed when ctx ends
 	cancel     context.CancelFunc
 	initial    int64
 	messages   chan *sarama.ConsumerMessage
 	firstFetch sync.Once
 }
 
-// newAttemptLocked moves the feed to its marked offset, and directs its records
-// to a new attempt. The previous attempt must have ended.
+// newAttemptLocked prepares a new ConsumeClaim call, which receives the
+// partition's records from the marked offset on. The previous call must have
+// ended.
 func (c *claim) newAttemptLocked() *attempt {
 	f := c.feed
 	a := &attempt{claim: c, initial: f.moveToMarkLocked(&c.session.parent.member)}
@@ -176,7 +181,7 @@ func (a *attempt) HighWaterMarkOffset() int64 {
 	return max(a.claim.feed.highWater.Load(), a.fetchedEnd())
 }
 
-// fetchedEnd returns the end of the log as of the last fetch, or none.
+// fetchedEnd returns the log end offset from the last fetch, or -1 if unknown.
 func (a *attempt) fetchedEnd() int64 {
 	if w := a.claim.session.parent.member.Table.Worker(a.claim.feed.at); w != nil {
 		if f := w.Fetch.Load(); f != nil {

@@ -22,18 +22,18 @@ type Dispatcher struct {
 	read   func(*fetch.Batch) []Record
 	watch  *meter.Stopwatch // nil if load is not measured
 
-	feed       *feed // found on first use, as the table is locked while a worker is made
+	feed       *feed // looked up on first use, because the partition table is locked while a worker is created
 	dispatched bool
 }
 
-// Dispatcher returns a worker's dispatcher. The function read removes some
-// records from a batch and returns them.
+// Dispatcher returns a worker's dispatcher. The read callback must remove some
+// records from a batch and return them.
 func (r *Run) Dispatcher(w *partition.Worker, watch *meter.Stopwatch, read func(*fetch.Batch) []Record) *Dispatcher {
 	return &Dispatcher{worker: w, run: r, read: read, watch: watch}
 }
 
-// findFeed looks up the partition's feed. It returns false if the member no
-// longer owns the partition.
+// findFeed looks up the partition's state and stores it in d.feed. It returns
+// false if the member no longer owns the partition.
 func (d *Dispatcher) findFeed() bool {
 	if d.feed == nil {
 		d.run.mu.Lock()

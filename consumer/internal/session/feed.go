@@ -16,35 +16,35 @@ import (
 type feed struct {
 	at strategy.TopicPartition
 
-	// These are guarded by Run.mu.
+	// Run.mu guards these fields.
 	mark      mark
-	start     callbacks.Start // applies while nothing is marked; writers also hold handing
-	committed int64           // the committed offset when start was chosen, or none
-	session   *session        // the latest session that claimed the feed, or nil
+	start     callbacks.Start // where to read if no offset is marked; changing it also requires f.handing
+	committed int64           // the committed offset when the start position was chosen, or -1
+	session   *session        // the latest session that claimed the partition, or nil
 	claim     *claim          // the latest claim, or nil
 	leaving   bool            // the partition is being released, and gets no new claim
-	used      bool            // a session of Run.Consume has claimed the feed
+	used      bool            // a session started by Run.Consume has claimed the partition
 
-	attempt   atomic.Pointer[attempt] // the latest attempt, or nil
+	attempt   atomic.Pointer[attempt] // the latest ConsumeClaim call, or nil
 	attempted wait.Signal
 	gone      atomic.Bool  // the member no longer owns the partition
 	taken     atomic.Int64 // the last offset that ConsumeClaim received; initially the start offset
-	offered   atomic.Int64 // the offset of the last record that ConsumeClaim could take
+	offered   atomic.Int64 // the last offset that was offered on the messages channel
 	offers    atomic.Int64 // how many records were offered
 	highWater atomic.Int64
 	timer     claimTimer
 
-	// handing is held while a record is being sent to ConsumeClaim. The send is
-	// abandoned when the attempt ends.
+	// The handing mutex is held while a record is being sent to ConsumeClaim.
+	// The send is abandoned when that ConsumeClaim call ends.
 	handing  sync.Mutex
 	position callbacks.Start // position of the next record
-	first    int64           // the offset that start resolved to, or none
+	first    int64           // the offset that the start position resolved to, or -1
 }
 
 func newFeed(p strategy.TopicPartition, from partition.Start, metadata string) *feed {
 	f := &feed{at: p, start: from.Start, position: from.Start, first: none, attempted: wait.NewSignal()}
 	if f.mark.offset = none; from.From == callbacks.FromOffset {
-		f.mark.offset = from.Offset // so that lower marks do not count
+		f.mark.offset = from.Offset // ignore attempts to mark an offset below the start
 	}
 	if from.Resumed {
 		f.mark.metadata = metadata
@@ -83,13 +83,14 @@ func (f *feed) moveToMarkLocked(m *Member) int64 {
 	}
 	if to != f.position {
 		f.position = to
-		_ = m.Table.Seek(f.at, to) // it fails only for a stopped worker, which delivers nothing
+		_ = m.Table.Seek(f.at, to) // Seek fails only for a stopped worker, which delivers nothing
 	}
 	return initial
 }
 
-// lastTaken returns the last offset that an ended attempt received. It locks,
-// because ConsumeClaim may return before the worker has recorded that offset.
+// lastTaken returns the last offset that a finished ConsumeClaim call received.
+// It takes the lock, because ConsumeClaim may return before the worker has
+// recorded that offset.
 func (f *feed) lastTaken() int64 {
 	f.handing.Lock()
 	defer f.handing.Unlock()

@@ -17,8 +17,8 @@ import (
 // The backoff after a failed Setup doubles from retryFirst up to retryMost.
 const retryFirst, retryMost = 100 * time.Millisecond, 10 * time.Second
 
-// Consume runs one session, and returns the errors that Sarama's Consume would.
-// Began is false if ctx ends before Setup. Calls must not overlap.
+// Consume runs one session, and returns the same errors as Sarama's Consume.
+// The first result is false if ctx ends before Setup. Calls must not overlap.
 func (r *Run) Consume(ctx context.Context, h sarama.ConsumerGroupHandler) (began bool, err error) {
 	for {
 		s := r.begin(ctx, h)
@@ -38,7 +38,8 @@ func (r *Run) Consume(ctx context.Context, h sarama.ConsumerGroupHandler) (began
 		if r.finish(s); s.cleanupErr != nil {
 			r.opts.Report(s.cleanupErr)
 		}
-		// The member stays in its group, so nothing else slows a failing loop down.
+		// Back off after a failure. The member does not rejoin between calls,
+		// so a caller that retries Consume would otherwise spin.
 		if setupErr != nil || errors.Is(context.Cause(s.ctx), sarama.ErrSessionConsumeClaimExited) {
 			wait.Sleep(ctx, retryFirst)
 		}
@@ -87,8 +88,8 @@ func (r *Run) supervise() {
 	}
 }
 
-// begin waits until the member's partitions are settled, and makes a session that
-// claims them. It returns nil if ctx ends first.
+// begin waits until the member has its assignment, and creates a session for
+// those partitions. It returns nil if ctx ends first.
 func (r *Run) begin(ctx context.Context, h sarama.ConsumerGroupHandler) *session {
 	for ctx.Err() == nil {
 		if s := r.tryBegin(ctx, h); s != nil {
@@ -122,7 +123,8 @@ func (r *Run) tryBegin(ctx context.Context, h sarama.ConsumerGroupHandler) *sess
 	return s
 }
 
-// finish removes a session. It reports whether a callback waits for its result.
+// finish removes a session. It reports whether a rebalance callback is waiting
+// for the session's result.
 func (r *Run) finish(s *session) (awaited bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -132,8 +134,8 @@ func (r *Run) finish(s *session) (awaited bool) {
 	return s.awaited
 }
 
-// run calls the function before, then Setup, ConsumeClaim for each partition,
-// and Cleanup. It returns Setup's error.
+// run first calls the given function. It then calls Setup, ConsumeClaim for
+// each partition, and Cleanup. It returns Setup's error.
 func (s *session) run(before func()) error {
 	r := s.parent
 	if r.supervised() {
@@ -155,7 +157,7 @@ func (s *session) run(before func()) error {
 		s.tellAssign(nil)
 		<-s.over.Done()
 	}
-	s.identity() // refresh the identity one last time
+	s.identity() // refresh the member id and generation one last time
 	s.end(nil)
 	r.mu.Lock() // no claim starts after this
 	running := wait.Done(&s.claiming)
@@ -165,7 +167,7 @@ func (s *session) run(before func()) error {
 	return err
 }
 
-// call runs f, and fails the readiness check while f is overdue.
+// call runs f. If f takes too long, the readiness check fails until f returns.
 func (s *session) call(name string, f func() error) error {
 	m := &s.parent.member
 	defer m.Problems.During(m.SlowCall, fmt.Errorf("consumer: %s has not returned", name))()
@@ -200,9 +202,10 @@ func (s *session) tellAssign(err error) bool {
 	return true
 }
 
-// refreshMarks resets the marks of an earlier session to the committed offsets,
-// because Sarama starts each session there. The application may have committed
-// in a transaction, or left marks uncommitted on purpose.
+// refreshMarks replaces an earlier session's marked offsets with the committed
+// offsets, because Sarama starts each session at the committed offsets. The two
+// can differ if the application commits in a transaction, or deliberately
+// leaves marked offsets uncommitted.
 func (r *Run) refreshMarks(s *session) {
 	r.mu.Lock()
 	var used []strategy.TopicPartition

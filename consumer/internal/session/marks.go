@@ -16,14 +16,15 @@ import (
 
 // A mark is a partition's marked offset, at which consumption resumes.
 type mark struct {
-	offset    int64 // negative if there is none
+	offset    int64 // negative if no offset is marked
 	metadata  string
-	moved     bool // the mark overrides the feed's start
+	moved     bool // reading resumes at this offset instead of the partition's start position
 	dirty     bool // the mark is not committed yet
 	truncated bool // the log was truncated
 }
 
-// claimedLocked returns a partition's feed if the session may mark it, or nil.
+// claimedLocked returns a partition's state, or nil if the session may not mark
+// offsets for that partition.
 func (r *Run) claimedLocked(s *session, p strategy.TopicPartition) *feed {
 	if f := r.feeds[p]; f != nil && f.session == s && r.session == s {
 		return f
@@ -35,8 +36,8 @@ func (r *Run) mark(s *session, p strategy.TopicPartition, offset int64, metadata
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f := r.claimedLocked(s, p)
-	// A mark beyond the offered records refers to a record from before a
-	// truncation.
+	// After a log truncation, ignore an offset beyond the records delivered
+	// since then. It refers to a record that no longer exists.
 	if f == nil || offset <= f.mark.offset || f.mark.truncated && offset > f.offered.Load()+1 {
 		return
 	}
@@ -46,8 +47,8 @@ func (r *Run) mark(s *session, p strategy.TopicPartition, offset int64, metadata
 	f.timer.marked(offset)
 }
 
-// reset moves a mark backwards. As after a seek, the next commit may lower the
-// offset, and a queued commit is refused.
+// reset lowers a partition's marked offset. As after a seek, the next commit
+// may lower the committed offset, and any queued commit is rejected.
 func (r *Run) reset(s *session, p strategy.TopicPartition, offset int64, metadata string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -65,8 +66,8 @@ func (r *Run) reset(s *session, p strategy.TopicPartition, offset int64, metadat
 	r.member.Table.Rewind(p)
 }
 
-// truncated takes a mark back to the new end of its log. It runs on the worker's
-// goroutine.
+// truncated lowers the marked offset to the point where the log was truncated.
+// It runs on the worker's goroutine.
 func (r *Run) truncated(_ context.Context, reset callbacks.Reset) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -79,9 +80,10 @@ func (r *Run) truncated(_ context.Context, reset callbacks.Reset) error {
 	if w := r.member.Table.Worker(f.at); w != nil && !w.Repositioned() {
 		f.position = partition.AtOffset(next)
 	} else if f.position.From == callbacks.FromOffset && f.position.Offset > next {
-		// A new attempt has just moved to a mark in the old log.
+		// A new ConsumeClaim call has just requested a seek to an offset that
+		// the truncation removed.
 		f.position = partition.AtOffset(next)
-		_ = r.member.Table.Seek(f.at, f.position) // it fails only for a stopped worker
+		_ = r.member.Table.Seek(f.at, f.position) // Seek fails only for a stopped worker
 	}
 	if f.first == none || f.first > next {
 		f.first = next
@@ -94,8 +96,8 @@ func (r *Run) truncated(_ context.Context, reset callbacks.Reset) error {
 	return nil
 }
 
-// adoptCommitted replaces marks with committed offsets, except those that an
-// automatic commit has yet to store.
+// adoptCommitted replaces marked offsets with the committed offsets. It keeps a
+// marked offset that is still waiting for an automatic commit.
 func (r *Run) adoptCommitted(s *session, parts []strategy.TopicPartition, offsets partition.Offsets) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -122,8 +124,8 @@ func (r *Run) markOf(f *feed) int64 {
 	return f.mark.offset
 }
 
-// forget removes feeds. A non-nil cause is reported as the reason for any
-// uncommitted marks.
+// forget drops the partitions' state. If cause is not nil, it is reported as
+// the reason why any marked offsets were not committed.
 func (r *Run) forget(feeds []*feed, cause error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -135,15 +137,16 @@ func (r *Run) forget(feeds []*feed, cause error) {
 	r.changed.Notify()
 }
 
-// noteUnsentLocked makes shutdown fail if the feed's mark was not committed.
+// noteUnsentLocked makes shutdown return an error if the partition's marked
+// offset was not committed.
 func (r *Run) noteUnsentLocked(f *feed, cause error) {
 	if r.member.AutoCommit && cause != nil && f.mark.dirty {
 		r.member.Committer.Unsent(f.at, callbacks.Offset{Offset: f.mark.offset, Metadata: f.mark.metadata}, cause)
 	}
 }
 
-// commit commits the marks of the given feeds, or of all if feeds is nil. It
-// reports failures.
+// commit commits the marked offsets of the given partitions, or of all
+// partitions if feeds is nil. It reports any failures.
 func (r *Run) commit(ctx context.Context, feeds []*feed) {
 	m := &r.member
 	r.mu.Lock()

@@ -19,9 +19,9 @@ const (
 	// setupPatience is how long OnAssign waits for Setup, in order to return
 	// its error.
 	setupPatience = time.Second
-	// sessionShare is the fraction of a revocation's time limit that a session
-	// of Run.Consume may take to end. Sarama allows the whole rebalance
-	// timeout.
+	// sessionShare is the fraction of a revocation's timeout in which a session
+	// started by Run.Consume must end. It is high because Sarama allows the
+	// whole rebalance timeout.
 	sessionShare = 0.9
 )
 
@@ -35,8 +35,8 @@ func (r *Run) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
 	})
 }
 
-// application keeps the starts that the application's OnAssign sets, as later
-// callbacks of a chain cannot see them.
+// application wraps the application's callbacks. It saves the start positions
+// that OnAssign sets, because later callbacks in the chain cannot read them.
 type application struct {
 	callbacks.Callbacks
 	run    *Run
@@ -48,7 +48,7 @@ func (app *application) Assigned(ctx context.Context, a *callbacks.Assignment) e
 	own := &callbacks.Assignment{
 		Event: a.Event, Added: a.Added, Committed: a.Committed, Refused: a.Refused, TopicIDs: a.TopicIDs,
 	}
-	app.failed = true // in case of a panic
+	app.failed = true // stays true if OnAssign panics
 	err := app.Callbacks.Assigned(ctx, own)
 	app.starts = own.End()
 	err = errors.Join(err, a.OnReset(own.Resets()))
@@ -68,8 +68,8 @@ func (app *application) Revoked(ctx context.Context, r *callbacks.Revocation) er
 	return app.Callbacks.Revoked(ctx, r)
 }
 
-// Rebalancing says that a rebalance has begun, and does not block. A member without
-// partitions gets no callbacks, so its session ends here.
+// Rebalancing is called when a rebalance begins, and does not block. A member
+// without partitions gets no OnRevoke, so this method ends its session instead.
 func (r *Run) Rebalancing() {
 	if !r.member.Eager && r.InGroup() {
 		return
@@ -81,7 +81,8 @@ func (r *Run) Rebalancing() {
 	}
 }
 
-// AssignedNothing allows a session without partitions. It does not block.
+// AssignedNothing lets a session start although the member's assignment is
+// empty. It does not block.
 func (r *Run) AssignedNothing(memberID string, generation int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -108,7 +109,8 @@ func (r *Run) keepsFeedsLocked() bool {
 	return false
 }
 
-// endsSession reports whether losing any partition now ends the session.
+// endsSession reports whether the session must end if the member gives up any
+// partition now.
 func (r *Run) endsSession() bool {
 	m := &r.member
 	return m.Eager || r.opts.Restart || m.Shutdown.HasBegun() || !r.InGroup()
@@ -119,7 +121,7 @@ func (r *Run) assigned(ctx context.Context, a *callbacks.Assignment, app *applic
 		return context.Cause(ctx)
 	}
 	if app.failed {
-		return nil // a revocation follows
+		return nil // the application's OnAssign failed, so the partitions will be revoked
 	}
 	err := a.OnReset(r.truncated)
 	setup := r.addFeeds(a, app.starts)
@@ -189,9 +191,9 @@ func (r *Run) addFeeds(a *callbacks.Assignment, starts map[strategy.TopicPartiti
 	return nil
 }
 
-// revoked ends the claims of revoked partitions, and also the session unless it
-// continues through the rebalance. It then commits the partitions' marked
-// offsets.
+// revoked ends the claims of revoked partitions. It also ends the session,
+// unless the session continues through the rebalance. It then commits the
+// partitions' marked offsets.
 func (r *Run) revoked(ctx context.Context, rev *callbacks.Revocation) error {
 	m, last := &r.member, r.endsSession()
 	s, leaving := r.release(rev.Removed, last, m.Eager)
@@ -236,7 +238,7 @@ func (r *Run) revoked(ctx context.Context, rev *callbacks.Revocation) error {
 	return err
 }
 
-// lost ends the claims of lost partitions and the session, and discards the
+// lost ends the session and the lost partitions' claims. It discards those
 // partitions' marked offsets.
 func (r *Run) lost(ctx context.Context, l *callbacks.Loss) error {
 	s, leaving := r.release(l.Removed, true, len(l.Current) == 0)
@@ -259,8 +261,8 @@ func (r *Run) lost(ctx context.Context, l *callbacks.Loss) error {
 }
 
 // release ends the claims of partitions. If last is true, the session ends too.
-// If unsettled is true, the next session waits for an assignment. Partitions
-// whose Setup or OnAssign has failed have no feed.
+// If unsettled is true, the next session waits for an assignment. The result
+// omits partitions whose Setup or OnAssign has failed.
 func (r *Run) release(removed []strategy.TopicPartitions, last, unsettled bool) (s *session, leaving []*feed) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -274,9 +276,10 @@ func (r *Run) release(removed []strategy.TopicPartitions, last, unsettled bool) 
 	return r.session, leaving
 }
 
-// releaseLocked cancels a feed's claim. If a session of Run.Consume must end
-// too, it ends first, so that the handler sees the cause when its message
-// channel closes.
+// releaseLocked cancels a partition's claim. If a session started by
+// Run.Consume must end too, releaseLocked ends the session first. The handler
+// can then read the session context's cause as soon as its message channel
+// closes.
 func (r *Run) releaseLocked(f *feed, last bool) {
 	if f.leaving = true; last && r.session != nil && !r.supervised() {
 		r.session.end(r.member.Loop.SessionCause())
@@ -286,8 +289,9 @@ func (r *Run) releaseLocked(f *feed, last bool) {
 	}
 }
 
-// awaitClaims waits for the claims of feeds until ctx or hurry ends. It abandons
-// those that have not returned, and returns their feeds.
+// awaitClaims waits for the partitions' ConsumeClaim calls, until ctx ends or
+// the hurry channel is closed. It abandons the calls that are still running,
+// and returns their partitions.
 func (r *Run) awaitClaims(ctx context.Context, feeds []*feed, hurry <-chan struct{}) (late []*feed) {
 	for _, f := range feeds {
 		r.mu.Lock()

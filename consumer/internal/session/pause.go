@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Pauses holds paused partitions. As in Sarama, a pause outlasts sessions and the
-// partition's ownership. The zero value is ready to use.
+// Pauses holds paused partitions. As in Sarama, a partition stays paused across
+// sessions, even if it is revoked and assigned again. The zero value is ready
+// to use.
 type Pauses struct{ paused sync.Map }
 
 // Pause pauses the matching partitions. Like Sarama, it ignores partitions
@@ -24,7 +25,7 @@ func (r *Run) Pause(matches func(strategy.TopicPartition) bool) {
 	}
 }
 
-// Resume ends the matching pauses.
+// Resume resumes the matching partitions.
 func (r *Run) Resume(matches func(strategy.TopicPartition) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -40,6 +41,7 @@ func (r *Run) Resume(matches func(strategy.TopicPartition) bool) {
 func (r *Run) applyPauseLocked(p strategy.TopicPartition) {
 	if r.opts.Pauses != nil {
 		_, paused := r.opts.Pauses.paused.Load(p)
-		_ = r.member.Table.Pause([]strategy.TopicPartition{p}, paused) // it fails only if the partition has left
+		// Pause fails only if the member no longer owns the partition.
+		_ = r.member.Table.Pause([]strategy.TopicPartition{p}, paused)
 	}
 }

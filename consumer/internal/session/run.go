@@ -45,7 +45,8 @@ type Options struct {
 	// each session, as in Sarama.
 	Handler sarama.ConsumerGroupHandler
 	Between func() // runs between the Handler's sessions; may be nil
-	// WarnLate logs once that a partition has arrived after Setup.
+	// WarnLate enables a one-time warning when a partition is assigned after
+	// Setup.
 	WarnLate bool
 
 	// These options apply only to Run.Consume.
@@ -56,7 +57,7 @@ type Options struct {
 
 // Provided passes a Run to consumer.SaramaHandler, in place of a handler.
 type Provided struct {
-	sarama.ConsumerGroupHandler // nil
+	sarama.ConsumerGroupHandler // always nil; embedded only to satisfy the interface
 	Run                         *Run
 }
 
@@ -65,7 +66,8 @@ type Loop interface {
 	Identity() (memberID string, generation int32)
 	LossReason() callbacks.LossReason
 	GiveUp()
-	// SessionCause returns the cause that Sarama gives a session that ends now.
+	// SessionCause returns the error with which Sarama would cancel a session's
+	// context in the member's current state.
 	SessionCause() error
 }
 
@@ -85,7 +87,8 @@ type Member struct {
 	Start       callbacks.Start
 
 	CommitInterval, RevokeTimeout, CloseTimeout time.Duration
-	// SlowCall is how long Setup or Cleanup may run before the member is not ready.
+	// SlowCall is how long Setup or Cleanup may run before the readiness check
+	// fails.
 	SlowCall time.Duration
 	// FailingTime is how long a retried claim must run to count as recovered.
 	FailingTime time.Duration
@@ -94,8 +97,9 @@ type Member struct {
 	Enter      func(func() error) error // calls the application's code
 	Fail       func(error)              // ends Run
 
-	// Retry applies the failure policy to a claim, and waits. It reports whether to
-	// call ConsumeClaim again. Key identifies the claim's readiness problem.
+	// Retry applies the failure policy to a failed ConsumeClaim, and waits for
+	// the backoff. It reports whether to call ConsumeClaim again. The key
+	// identifies the failure in the readiness check.
 	Retry func(ctx context.Context, key any, f Failure, tries *int) bool
 	// FailedLate receives the result of a ConsumeClaim that returned after its
 	// claim was cancelled.
@@ -104,7 +108,8 @@ type Member struct {
 	Returned   func(strategy.TopicPartition) // called when a stuck ConsumeClaim returns
 }
 
-// A Failure is an error of ConsumeClaim, with the last record that it took.
+// A Failure holds an error from ConsumeClaim, and identifies the last record
+// that the call received.
 type Failure struct {
 	Partition strategy.TopicPartition
 	Offset    int64
@@ -114,7 +119,7 @@ type Failure struct {
 // A Run holds the sessions of one member.
 type Run struct {
 	opts    Options
-	member  Member // set by Bind, which runs before ready becomes true
+	member  Member // set by Bind, before any session can begin
 	changed wait.Signal
 	warning sync.Once
 
@@ -123,11 +128,11 @@ type Run struct {
 	id        identity // identity of the next session
 	session   *session // nil between sessions
 	feeds     map[strategy.TopicPartition]*feed
-	abandoned map[strategy.TopicPartition]*claim // each partition's last claim that was given up
+	abandoned map[strategy.TopicPartition]*claim // each partition's last claim that did not return in time
 	setup     chan error                         // set while OnAssign waits for the next Setup
 }
 
-// New returns a run without a member.
+// New returns a [Run] that is not yet bound to a group member.
 func New(opts Options) *Run {
 	return &Run{
 		opts: opts, changed: wait.NewSignal(),
@@ -135,8 +140,8 @@ func New(opts Options) *Run {
 	}
 }
 
-// Bind starts the run's goroutines. Call it once, before the member runs. They end
-// when the member's shutdown state is released.
+// Bind attaches r to a member and starts r's goroutines. Call it once, before
+// the member runs. The goroutines end when the member has shut down.
 func (r *Run) Bind(m Member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -148,10 +153,12 @@ func (r *Run) Bind(m Member) {
 	}
 }
 
-// supervised reports whether the run calls its handler by itself.
+// supervised reports whether r starts sessions itself, instead of waiting for
+// calls of Consume.
 func (r *Run) supervised() bool { return r.opts.Handler != nil }
 
-// GiveUp ends a shutdown that only waits for an unreachable coordinator.
+// GiveUp ends shutdown early if the member is only waiting for an unreachable
+// coordinator.
 func (r *Run) GiveUp() {
 	r.mu.Lock()
 	loop := r.member.Loop
@@ -175,7 +182,8 @@ func (r *Run) End() error {
 		r.noteUnsentLocked(f, shutdown.ErrUnclean)
 	}
 	s := r.session
-	// The member reports callbacks, claims and a Setup that have not returned.
+	// Wait for Cleanup only if the session is idle. The member already reports
+	// any callback, ConsumeClaim or Setup that has not returned.
 	idle := r.supervised() && s != nil && s.open && len(r.feeds) == 0 && s.running == 0
 	r.mu.Unlock()
 	if s != nil {

@@ -19,8 +19,9 @@ type session struct {
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// over is cancelled when Cleanup is due. For a supervised handler this may
-	// be after ctx ends: Cleanup runs during the revocation, which reports its
+	// The over context is cancelled when Cleanup should run. With
+	// Options.Handler set, that may be later than the end of ctx. Cleanup then
+	// runs during the revocation, so that the revocation can report Cleanup's
 	// error.
 	over    context.Context
 	setOver context.CancelFunc
@@ -32,14 +33,14 @@ type session struct {
 	revocation atomic.Pointer[context.Context]
 	claiming   sync.WaitGroup
 
-	// These are guarded by parent.mu.
+	// parent.mu guards these fields.
 	open     bool // Setup has succeeded
 	ending   bool // the session ends once it has no claims
-	awaited  bool // a callback waits for done
+	awaited  bool // a rebalance callback is waiting for Cleanup to return
 	running  int  // claims that have not returned
 	panicErr error
 
-	// These belong to the session's goroutine until done is closed.
+	// Only the session's goroutine uses these fields until s.done is closed.
 	interrupted bool // ctx ended during Setup
 	cleanupErr  error
 }
@@ -50,7 +51,7 @@ type identity struct {
 	generation int32
 }
 
-// newSession needs r.mu held.
+// newSession creates a session. The caller must hold r.mu.
 func newSession(ctx context.Context, r *Run, h sarama.ConsumerGroupHandler) *session {
 	s := &session{parent: r, handler: h, setup: r.setup, done: make(chan struct{})}
 	s.ctx, s.cancel = context.WithCancelCause(ctx)
@@ -70,7 +71,7 @@ func (s *session) end(cause error) {
 }
 
 // identity returns the session's member id and generation. In a cooperative
-// group they track the member's until the session ends.
+// group, both follow the member's current values until the session ends.
 func (s *session) identity() *identity {
 	m := &s.parent.member
 	if id, generation := m.Loop.Identity(); !m.Eager && s.ctx.Err() == nil && generation != strategy.NoGeneration {
@@ -103,7 +104,7 @@ func (s *session) GenerationID() int32      { return s.identity().generation }
 func (s *session) Context() context.Context { return s.ctx }
 
 // Commit commits the marked offsets, and waits for the response. In Cleanup and
-// during shutdown, it leaves time for OnRevoke.
+// during shutdown, it limits the wait so that OnRevoke still has time to run.
 func (s *session) Commit() {
 	m := &s.parent.member
 	ctx := m.Shutdown.Callbacks
@@ -127,9 +128,9 @@ func (s *session) MarkMessage(m *sarama.ConsumerMessage, metadata string) {
 	s.MarkOffset(m.Topic, m.Partition, m.Offset+1, metadata)
 }
 
-// A claimSession is the session passed to a supervised ConsumeClaim. It ends
-// with the claim, and ignores marks for its partition once that is no longer
-// owned.
+// A claimSession is the session that ConsumeClaim receives if Options.Handler
+// is set. Its context ends with the claim. It ignores offsets that are marked
+// for the claim's partition after the member has given the partition up.
 type claimSession struct {
 	*session
 	claim *claim

@@ -8,16 +8,17 @@ import (
 )
 
 // A claimTimer estimates the time per record in ConsumeClaim, which has no
-// per-record calls. A record's time ends when the handler receives the next
-// record. If none follows, it ends at the mark, provided that the handler marks
-// every record. The timer does nothing without a stopwatch.
+// per-record calls. A record counts as finished when the handler receives the
+// next record. If no record follows, it counts as finished when its offset is
+// marked, provided that the handler marks every record. The timer does nothing
+// without a stopwatch.
 type claimTimer struct {
-	on          atomic.Bool // watch is not nil
+	on          atomic.Bool // true if the timer has a stopwatch
 	mu          sync.Mutex
 	watch       *meter.Stopwatch
 	taken, mark int64 // offsets after the last taken and the last marked record
 	pending     bool  // the last taken record is not counted yet
-	idle        bool  // no record is offered
+	idle        bool  // no record is waiting for the handler
 	marksLate   bool
 }
 
@@ -28,7 +29,8 @@ func (t *claimTimer) begin(watch *meter.Stopwatch) {
 	t.on.Store(watch != nil)
 }
 
-// drop forgets the record in flight, whose ConsumeClaim has ended.
+// drop discards the timing of the record in flight. Call it when ConsumeClaim
+// has returned.
 func (t *claimTimer) drop() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

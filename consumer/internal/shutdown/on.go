@@ -2,9 +2,9 @@ package shutdown
 
 import "context"
 
-// On calls release and then stop when ctx ends. If ended is closed first, it
-// calls only release, which may be nil. It returns ctx without its
-// cancellation.
+// On arranges for release() and then stop() to run when ctx ends. If the ended
+// channel is closed first, only release() runs. The release function may be
+// nil. On returns a copy of ctx that is never cancelled.
 func On(ctx context.Context, release context.CancelFunc, stop func(), ended <-chan struct{}) context.Context {
 	if release == nil {
 		release = func() {}
@@ -19,7 +19,7 @@ func On(ctx context.Context, release context.CancelFunc, stop func(), ended <-ch
 		}
 	}
 	if ctx.Err() != nil {
-		await() // now, so that the member does not join only to leave
+		await() // stop synchronously, so that the member does not join the group just to leave it
 	} else {
 		go await()
 	}

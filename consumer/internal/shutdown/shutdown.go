@@ -20,23 +20,27 @@ import (
 const Grace = time.Second
 
 var (
-	// ErrNotRunning is the result of a request that no event loop will serve.
+	// ErrNotRunning is returned for a request when the event loop is not
+	// running.
 	ErrNotRunning = errors.New("consumer: not running")
 	// ErrUnclean says that shutdown abandoned unfinished work.
 	ErrUnclean = errors.New("consumer: shutdown did not finish in time")
-	// ErrTimeout is the cause of the contexts that shutdown ends.
+	// ErrTimeout is the cancellation cause of contexts that time out during
+	// shutdown.
 	ErrTimeout = errors.New("a step of shutdown exceeded its share of CloseTimeout")
 )
 
-// A State says how far a group member's shutdown has come. It is safe for
+// A State tracks the progress of a group member's shutdown. It is safe for
 // concurrent use, but only the event loop calls Begin.
 type State struct {
-	// Handlers ends with Run's context, or at the deadline.
+	// The Handlers context ends with Run's context, or at the shutdown
+	// deadline.
 	Handlers context.Context
-	// Callbacks ends only at the deadline, so that OnRevoke and the last commit
-	// outlive Run's context.
+	// The Callbacks context ends only at the shutdown deadline, so that
+	// OnRevoke and the last commit outlive Run's context.
 	Callbacks context.Context
-	// Begun is closed when shutdown begins, and Hurry when half its time is up.
+	// Begun is closed when shutdown begins. Hurry is closed when half of the
+	// shutdown timeout has passed.
 	Begun, Hurry chan struct{}
 	// Workers counts the goroutines that Run waits for before it returns.
 	Workers sync.WaitGroup
@@ -58,8 +62,9 @@ type share struct {
 
 type shareKey struct{}
 
-// New returns the state of a running member. Leaving is the part of the timeout
-// that is kept for leaving the group. The caller must call Release.
+// New returns the state of a running member. The leaving parameter is the part
+// of the timeout that is reserved for leaving the group. The caller must call
+// Release.
 func New(ctx context.Context, timeout, leaving time.Duration) *State {
 	s := &State{Begun: make(chan struct{}), Hurry: make(chan struct{}), timeout: timeout, leaving: leaving}
 	s.Handlers, s.cancelHandlers = context.WithCancelCause(ctx)
@@ -116,8 +121,9 @@ func (s *State) Assigning(ctx context.Context) (context.Context, context.CancelF
 	return s.limit(ctx, func() time.Time { return s.deadline.Add(-s.timeout * 2 / 3) })
 }
 
-// Part returns a context with a fraction of the time that a callback's context
-// has left. That holds even if shutdown shortens the time later.
+// Part derives a context that gets a fraction of a callback context's remaining
+// time. If shutdown later shortens the callback's deadline, the derived context
+// is shortened too.
 func Part(ctx context.Context, fraction float64) (context.Context, context.CancelFunc) {
 	deadline, limited := ctx.Deadline()
 	s := ctx.Value(shareKey{}).(share)
@@ -163,7 +169,7 @@ func (s *State) Report(err error) {
 	}
 }
 
-// Of returns the state of the member that gave a callback its context.
+// Of returns the shutdown state stored in a callback's context.
 func Of(ctx context.Context) *State { return ctx.Value(shareKey{}).(share).state }
 
 // Err joins the reported errors.
@@ -179,20 +185,21 @@ func (s *State) Overdue() bool { return s.HasBegun() && !time.Now().Before(s.dea
 // CancelHandlers ends the handlers' context once the member has left.
 func (s *State) CancelHandlers() { s.cancelHandlers(ErrNotRunning) }
 
-// Release ends both contexts.
+// Release cancels the Handlers and Callbacks contexts.
 func (s *State) Release() {
 	s.cancelHandlers(nil)
 	s.cancelCallbacks(nil)
 }
 
-// AwaitWorkers calls [AwaitWithin] for the Workers. It waits for [Grace], or
-// until the shutdown deadline if that is sooner.
+// AwaitWorkers waits for the goroutines in s.Workers. It waits at most for
+// [Grace], or until the shutdown deadline if that is sooner.
 func (s *State) AwaitWorkers() error {
-	const least = 20 * time.Millisecond // for goroutines that are about to end
+	const least = 20 * time.Millisecond // minimum wait, for goroutines that are about to end
 	return AwaitWithin(wait.Done(&s.Workers), max(time.Until(s.Deadline(time.Now().Add(Grace))), least))
 }
 
-// AwaitCancelled gives handlers whose context has ended [Grace] to return.
+// AwaitCancelled waits at most for [Grace] until cancelled handlers have
+// returned.
 func AwaitCancelled(done <-chan struct{}) error { return AwaitWithin(done, Grace) }
 
 // AwaitWithin is like [AwaitCancelled], but with another time limit.

@@ -20,8 +20,8 @@ var (
 	ErrTooLarge = errors.New("record batch too large")
 )
 
-// A Batch is a record batch, or one message of format 0 or 1 with the messages
-// compressed in it.
+// A Batch is an encoded record batch. In formats 0 and 1 it is a single
+// message, which may wrap a compressed set of messages.
 type Batch []byte
 
 // Positions of a batch's fields. Older formats have the magic byte at the same

@@ -105,7 +105,7 @@ func pack(codec int16, raw []byte) []byte {
 // old makes a message of format 1.
 func old(offset int64) []byte { return message(0, offset, []byte("v")) }
 
-// wrapper makes a message of format 1 with others compressed in it.
+// wrapper encodes a format 1 message that holds compressed inner messages.
 func wrapper(codec int16, offset int64, inner ...[]byte) []byte {
 	return message(codec, offset, pack(codec, bytes.Join(inner, nil)))
 }

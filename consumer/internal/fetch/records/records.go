@@ -15,7 +15,7 @@ type Records struct {
 	left     int
 	offset   int64 // base for the records' offset deltas
 	time     int64 // base for the timestamp deltas, or the log append time
-	appended bool  // time is the log append time
+	appended bool  // r.time holds the log append time
 }
 
 // A Record is a decoded Kafka record. Callers may keep it, but must not modify
@@ -28,7 +28,8 @@ type Record struct {
 	Timestamp  int64 // in milliseconds since 1970; -1 if there is none
 }
 
-// right validates the record count and lengths, so that Next needs no checks.
+// right reports whether the record count and all lengths are valid. Next relies
+// on this and checks nothing.
 func (r *Records) right() bool {
 	rest := r.raw
 	if len(rest) < r.left*smallRecord {
@@ -78,8 +79,9 @@ func skip(raw []byte, at int) int {
 	return at + int(n)
 }
 
-// varint returns a number and the index after it. That index is negative if
-// there is no number, or if at is negative. It is small enough to be inlined.
+// varint decodes the varint at raw[at], and returns it with the index of the
+// next byte. That index is negative if the varint is invalid or the start index
+// is negative. The function is small enough to be inlined.
 func varint(raw []byte, at int) (int64, int) {
 	var v uint64
 	for shift := uint(0); uint(at) < uint(len(raw)) && shift < 64; shift += 7 {

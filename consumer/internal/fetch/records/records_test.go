@@ -22,7 +22,8 @@ func line(offset, time int64, key, value []byte, headers ...string) string {
 		strings.Join(headers, " "))
 }
 
-// decode returns a line for each record of the whole batches in a set.
+// decode formats each record in a record set as a line of text. It ignores an
+// incomplete last batch.
 func decode(set []byte) (lines []string, err error) {
 	for {
 		b, err := records.Split(set)
@@ -159,7 +160,7 @@ func TestRecordsOutliveLaterBatches(t *testing.T) {
 
 func TestSkip(t *testing.T) {
 	for before := range int64(24) {
-		set := batch(rand.New(rand.NewPCG(11, 12)), 0, 10) // at even offsets
+		set := batch(rand.New(rand.NewPCG(11, 12)), 0, 10) // the records have even offsets
 		binary.BigEndian.PutUint64(set, 0)
 		list, _, _ := records.Batch(set).Decode()
 		list.Skip(before)

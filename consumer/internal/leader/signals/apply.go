@@ -77,7 +77,7 @@ func (s *Store) Apply(now Time, g *strategy.Group) []Missing {
 }
 
 // topic returns a signal's values for a topic, or nil if fewer than half are
-// known. The result partly is true if missing values were replaced by the mean.
+// known. It also reports whether it replaced missing values with the mean.
 func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float64, partly bool) {
 	readings := s.partitions[signal][t.Name]
 	if len(readings) != int(t.Partitions) {
@@ -102,8 +102,8 @@ func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float6
 	return list, known < len(readings)
 }
 
-// Worse reports whether a value is missing now that was present before. The
-// assignor may then decide differently although the group has not changed.
+// Worse reports whether a signal value that used to be present is now missing.
+// The assignor may then decide differently although the group has not changed.
 func Worse(now, before []Missing) bool {
 	type item struct{ signal, topic, member string }
 	had := map[item]bool{}

@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Lag returns the number of offsets from next to the log's end. It is 0 if next
-// is beyond the end, as after a truncation.
+// Lag returns the distance from a read position to the log end offset. It
+// returns 0 if the position is beyond the end, as after a truncation.
 func Lag(end, next int64) float64 { return float64(max(0, end-next)) }
 
 // Rates derives produce rates from log end offsets.
@@ -26,8 +26,8 @@ type end struct {
 	known  bool
 }
 
-// NewRates returns an empty Rates. Each rate covers at least span, because
-// shorter periods are too noisy.
+// NewRates returns an empty Rates. The span parameter is the minimum period
+// over which a rate is measured, because shorter periods are too noisy.
 func NewRates(span time.Duration) *Rates { return &Rates{span: span, topics: map[string][]ends{}} }
 
 // Narrow forgets all partitions except those of the given topics.

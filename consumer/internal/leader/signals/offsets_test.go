@@ -28,11 +28,11 @@ func TestRates(t *testing.T) {
 		rate   float64
 		ok     bool
 	}{
-		{0, 100, 0, false},                   // there is nothing to compare with
-		{time.Second, 1000, 0, false},        // too soon
-		{10 * time.Second, 200, 10, true},    // since 0
-		{11 * time.Second, 1100, 90.9, true}, // a moment later, still since 0
-		{30 * time.Second, 300, 5, true},     // since 10
+		{0, 100, 0, false},                   // the first sample gives no rate
+		{time.Second, 1000, 0, false},        // too soon after the first sample
+		{10 * time.Second, 200, 10, true},    // measured from the sample at 0 s
+		{11 * time.Second, 1100, 90.9, true}, // still measured from the sample at 0 s
+		{30 * time.Second, 300, 5, true},     // measured from the sample at 10 s
 		{40 * time.Second, 300, 0, true},     // no new records
 		{50 * time.Second, 20, 0, false},     // the topic was recreated
 		{60 * time.Second, 50, 3, true},

@@ -20,7 +20,8 @@ func at(topic string, p int32) strategy.TopicPartition {
 	return strategy.TopicPartition{Topic: topic, Partition: p}
 }
 
-// scope has the signals lag and cpu, of two topics and two members.
+// scope returns a Scope with the "lag" signal for two topics and the "cpu"
+// signal for two members.
 func scope() Scope {
 	return Scope{
 		OfPartitions: []string{"lag"}, OfMembers: []string{"cpu"},
@@ -121,7 +122,7 @@ func TestNarrow(t *testing.T) {
 	if len(s.partitions) > 0 || len(s.members) > 0 || !s.Covers(0) {
 		t.Errorf("it keeps %v and %v", s.partitions, s.members)
 	}
-	s.Narrow(scope()) // with fewer partitions than were known
+	s.Narrow(scope()) // "orders" returns with fewer partitions than it had before
 	if lags, _, _ := shown(s, 0); len(lags) > 0 {
 		t.Errorf("lags %v", lags)
 	}
@@ -217,8 +218,9 @@ func TestScope(t *testing.T) {
 	}
 }
 
-// The group changes between two rounds. Existing partitions and members keep
-// their first values, even missing ones. New ones get the latest values.
+// The group changes between two rebalance rounds. Existing partitions and
+// members keep their values from the first round, and missing values stay
+// missing. New partitions and members get the latest values.
 func TestFollow(t *testing.T) {
 	live := New(time.Minute)
 	live.Narrow(Scope{OfPartitions: []string{"lag"}, OfMembers: []string{"cpu"}, Topics: []strategy.Topic{orders}, Members: []strategy.Member{{ID: "a"}, {ID: "c"}}})

@@ -20,8 +20,9 @@ const (
 	maxUrgent = 4
 	// settleTime is how long measurements take to show the effect of a move.
 	settleTime = 2 * time.Second
-	// worsening is the factor by which the worst lag must grow for the next
-	// rebalance to wait only for HoldDown, without doublings.
+	// worsening is a growth factor for the worst lag. If lag has grown this
+	// much since the last rebalance, the next rebalance waits only for the
+	// initial HoldDown.
 	worsening = 1.5
 )
 
@@ -51,8 +52,9 @@ type Trial struct {
 // 0.
 type Strain struct{ Utilisation, Lag float64 }
 
-// Tried reports whether to request a rebalance. That takes two consecutive
-// trials with moves, unless the change is deliberate or a member is severely
+// Tried records a trial run of the assignor, and reports whether to request a
+// rebalance. Normally two consecutive trials must propose moves. One trial is
+// enough if a signal was changed deliberately or a member is severely
 // overloaded.
 func (t *Trigger) Tried(now Time, trial Trial) bool {
 	if !trial.Moves {
@@ -82,7 +84,8 @@ func (t *Trigger) Tried(now Time, trial Trial) bool {
 // new assignment.
 func (t *Trigger) Settled() { t.showing = 0 }
 
-// wait returns the hold-down with its doublings.
+// wait returns the current minimum time between rebalances, which grows
+// exponentially from HoldDown.
 func (t *Trigger) wait() time.Duration {
 	times := max(0, t.vain-1)
 	if wait := t.HoldDown << times; wait>>times == t.HoldDown {

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// TestTrigger runs one trial per second. In a script, "m" is a trial with
-// moves, "M" one with deliberate moves, "." one without moves, and "|" an
+// TestTrigger simulates one trial run of the assignor per second. In the input,
+// "m" is a trial that proposes moves, and "M" is such a trial after a
+// deliberate signal change. "." is a trial without moves, and "|" is a new
 // assignment. In the result, "A" marks a rebalance request.
 func TestTrigger(t *testing.T) {
 	for _, c := range []struct {
@@ -51,7 +52,7 @@ func TestTrigger(t *testing.T) {
 	}
 }
 
-// Doubling a very long hold-down must not overflow.
+// Doubling a very large HoldDown must not overflow.
 func TestTriggerDoublesNoTimeBeyondAll(t *testing.T) {
 	trigger := Trigger{HoldDown: math.MaxInt64 / 3}
 	now, asked := Time(0), 0
@@ -68,11 +69,11 @@ func TestTriggerDoublesNoTimeBeyondAll(t *testing.T) {
 	}
 }
 
-// Each trial wants moves. The hold-down is 10 s.
+// Every trial run of the assignor proposes moves. HoldDown is 10 s.
 func TestTriggerUnderStrain(t *testing.T) {
 	for name, c := range map[string]struct {
 		strain func(second int) Strain
-		want   []int // seconds of the rebalances
+		want   []int // times of the expected rebalances, in seconds
 	}{
 		"steady":      {func(int) Strain { return Strain{Utilisation: 1.1, Lag: 100} }, []int{1, 11, 31}},
 		"severe":      {func(int) Strain { return Strain{Utilisation: 5.6} }, []int{0, 2, 4, 6}},
