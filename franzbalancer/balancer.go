@@ -1,9 +1,9 @@
 // Package franzbalancer runs any [strategy.Assignor] in a franz-go client. Pass
 // the result of [New] to both [kgo.Balancers] and [kgo.WithHooks].
 //
-// Members send the same data as assignkit's own consumer, so both can share a
-// group with either as leader. A member's rack and instance id are those of
-// [kgo.Rack] and [kgo.InstanceID]. The racks of partitions come from the
+// Members send the same data as assignkit's own consumer, so both clients can
+// share a group, and either can lead it. A member's rack and instance id come
+// from [kgo.Rack] and [kgo.InstanceID]. The racks of partitions come from the
 // leader's metadata cache, so they can be up to [kgo.MetadataMaxAge] old.
 //
 // # Limits
@@ -46,9 +46,10 @@ type Options struct {
 	// OnReport, if not nil, is called on the leader after each assignment. The
 	// group waits for it. It must not modify the report.
 	OnReport func(Report)
-	// Conversion says whether the broker may convert the group to KIP-848:
-	// "allow", "refuse", or by default "auto", with which static members block
-	// it. With "allow", each restart of a static member causes a rebalance.
+	// Conversion controls whether the broker may convert the group to KIP-848.
+	// The values are "allow", "refuse" and the default, "auto". With "auto",
+	// static members block the conversion. With "allow", each restart of a
+	// static member causes a rebalance.
 	Conversion string
 }
 
@@ -65,11 +66,13 @@ type Report struct {
 // balancer for each client; the assignor may be shared, and the caller closes it.
 //
 // If the assignor panics, fails, times out or returns an invalid assignment,
-// the balancer logs that and uses the last resort of [strategy.Fallback]. Pass
-// a [*strategy.FallbackAssignor] to try others first.
+// the balancer logs the failure. It then uses the built-in fallback assignor;
+// see [strategy.Fallback]. Pass a [*strategy.FallbackAssignor] to try other
+// assignors first.
 //
-// New fails for invalid options. Kafka's format for the protocol name "sticky"
-// has no room for labels or a capacity, so those are invalid with it.
+// New fails for invalid options. Labels and Capacity are invalid for an
+// assignor named "sticky", because Kafka's user data format for that name
+// cannot carry them.
 func New(a strategy.Assignor, o Options) (kgo.GroupBalancer, error) {
 	host, err := adapter.New(a, adapter.Options{
 		Labels: o.Labels, Capacity: o.Capacity, Timeout: o.Timeout, Logger: o.Logger, Conversion: o.Conversion,
@@ -90,7 +93,8 @@ func (b *balancer) ProtocolName() string { return b.host.Name() }
 
 func (b *balancer) IsCooperative() bool { return b.host.Cooperative() }
 
-// JoinGroupMetadata leaves the rack to franz-go, which adds it.
+// JoinGroupMetadata encodes the subscription without a rack, because franz-go
+// adds the rack itself.
 func (b *balancer) JoinGroupMetadata(topics []string, owned map[string][]int32, generation int32) []byte {
 	b.host.SetGeneration(generation) // ParseSyncAssignment does not get the generation
 	s := protocol.Subscription{

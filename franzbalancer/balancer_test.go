@@ -69,7 +69,8 @@ func joining(t *testing.T, id string, u protocol.UserData, owned ...int32) kmsg.
 	return kmsg.JoinGroupResponseMember{MemberID: id, ProtocolMetadata: data}
 }
 
-// lead has a balancer assign the three partitions of topic t.
+// lead runs a balancer as group leader, and returns its assignment of the three
+// partitions of topic "t".
 func lead(
 	t *testing.T, a strategy.Assignor, o franzbalancer.Options, members ...kmsg.JoinGroupResponseMember,
 ) map[string]protocol.Assignment {
@@ -122,7 +123,7 @@ func TestLeaderServesOurConsumer(t *testing.T) {
 	}
 }
 
-// A hanging assignor never returns until it is closed.
+// hanging is an assignor whose methods block until its channel is closed.
 type hanging chan struct{}
 
 func (hanging) Name() string                        { return "hanging" }

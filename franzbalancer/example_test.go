@@ -18,7 +18,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	options := []kgo.Opt{ // for kgo.NewClient
+	options := []kgo.Opt{ // pass these options to kgo.NewClient
 		kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("payments"), kgo.Rack("eu-1a"),
 		kgo.Balancers(balancer), kgo.WithHooks(balancer),
 	}

@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	rack      = "krack" // of every embedded broker
+	rack      = "krack" // the rack of every in-process broker
 	heartbeat = 50 * time.Millisecond
 )
 
@@ -40,8 +40,8 @@ var (
 	quiet  = slog.New(slog.DiscardHandler)
 )
 
-// A fleet is a group of different clients. It fails the test if a partition has
-// two owners.
+// A fleet is a consumer group whose members use different client libraries. It
+// fails the test if a partition has two owners.
 type fleet struct {
 	t     *testing.T
 	addrs []string
@@ -114,7 +114,8 @@ func (f *fleet) joinFranz(m member) {
 		kgo.Rack(m.rack), kgo.InstanceID(m.name), kgo.HeartbeatInterval(heartbeat), kgo.FetchMaxWait(heartbeat),
 		kgo.OnPartitionsAssigned(track(true)), kgo.OnPartitionsRevoked(track(false)),
 		kgo.OnPartitionsLost(track(false)),
-		// Close would wait for a join, and that for a static member that has closed.
+		// Without this context, Close would wait for a pending JoinGroup. That
+		// request in turn waits for any static member that has already closed.
 		kgo.WithContext(f.t.Context()),
 	)
 	f.must(err)
@@ -129,7 +130,8 @@ func (f *fleet) joinOurs(m member) {
 	c, err := consumer.New(consumer.Config{
 		Brokers: f.addrs, Group: "g", Topics: topics, Assignors: []strategy.Assignor{m.assignor}, Logger: quiet,
 		Labels: m.labels, Capacity: m.capacity, Rack: m.rack, HeartbeatInterval: heartbeat,
-		// Beside other clients, a hand-over takes a quarter of RebalanceTimeout.
+		// In a group with other client libraries, handing over a partition
+		// takes a quarter of RebalanceTimeout.
 		RebalanceTimeout: 4 * time.Second, HandOver: consumer.HandOver{After: heartbeat},
 		Callbacks: callbacks.Funcs{
 			OnAssign: func(_ context.Context, a *callbacks.Assignment) error { return own(a.Added, true) },
@@ -143,7 +145,8 @@ func (f *fleet) joinOurs(m member) {
 	})
 }
 
-// joinSarama lets the group make its own client, as Watermill does.
+// joinSarama starts a Sarama member. Its consumer group creates its own client,
+// as it does in the Watermill library.
 func (f *fleet) joinSarama(m member) {
 	metadata, err := sarama.NewClient(f.addrs, sarama.NewConfig())
 	f.must(err)
@@ -196,13 +199,13 @@ func (h saramaHandler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.Cons
 	h.fleet.own(h.name, list, true)
 	defer h.fleet.own(h.name, list, false)
 	select {
-	case <-c.Messages(): // closed, as there are no records
+	case <-c.Messages(): // the topics are empty, so this fires only when the channel closes
 	case <-s.Context().Done():
 	}
 	return nil
 }
 
-// A spy keeps the last group that its assignor saw.
+// A spy wraps an assignor, and records the last group passed to Assign.
 type spy struct {
 	strategy.Assignor
 	seen atomic.Pointer[strategy.Group]
@@ -213,8 +216,8 @@ func (s *spy) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	return s.Assignor.Assign(ctx, g)
 }
 
-// Without labels, members' racks or partitions' racks, these rules leave
-// partitions unassigned.
+// These rules leave partitions unassigned unless the assignor receives member
+// labels, member racks and partition racks.
 const policy = `
 name: zones
 eligible: (member.labels.tier == "gold" || partition.topic != "payments") && member.rack in partition.racks
@@ -273,7 +276,8 @@ func testMixedGroup(t *testing.T, cooperative bool, leader string) {
 	}
 }
 
-// An eager franz-go client forgets its partitions before it joins.
+// Assignments stay sticky although an eager franz-go client reports no owned
+// partitions when it rejoins.
 func TestEagerMembersKeepPartitions(t *testing.T) {
 	t.Parallel()
 	plain, err := rules.Parse("plain.yaml", []byte("name: plain"))

@@ -72,7 +72,7 @@ func (r round) Balance(cb *kgo.ConsumerBalancer, counts map[string]int32) kgo.In
 	return plan
 }
 
-// topics adds racks to the partition counts.
+// topics returns each topic with its partition count and racks.
 func (r round) topics(cb *kgo.ConsumerBalancer, counts map[string]int32) []strategy.Topic {
 	racks := map[int32]string{}
 	for id, broker := range cb.Info().Brokers() {

@@ -128,7 +128,7 @@ func (m *Collector) Collect(out chan<- prometheus.Metric) {
 func (m *Collector) show(out chan<- prometheus.Metric, s *consumer.Stats, states []string, now time.Time) {
 	m.mu.Lock()
 	m.progress = follow(m.progress, s, now)
-	moved := m.progress // replaced, never modified
+	moved := m.progress // the map is never modified, so it is safe to read after Unlock
 	m.mu.Unlock()
 	m.gauges.collect(out, s, states, moved)
 	m.load.collect(out, s.Load)

@@ -81,7 +81,7 @@ func TestWithoutWatch(t *testing.T) {
 	}
 }
 
-// TestTwoInOneProcess has two members of a group in one registry.
+// Two members of one group can share a Prometheus registry.
 func TestTwoInOneProcess(t *testing.T) { embeddedtest.Virtual(t, testTwoInOneProcess) }
 
 func testTwoInOneProcess(t *testing.T) {
@@ -111,7 +111,8 @@ func testTwoInOneProcess(t *testing.T) {
 	})
 }
 
-// TestReadAtAnyTime reads metrics from many goroutines while a consumer begins, works and ends.
+// TestReadAtAnyTime scrapes metrics from several goroutines while a consumer
+// starts, runs and stops.
 func TestReadAtAnyTime(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{500}})
 	cfg := config(cluster.Addrs(), "g", "orders")

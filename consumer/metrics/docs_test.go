@@ -12,13 +12,14 @@ import (
 	"github.com/assignkit/assignkit/consumer/metrics"
 )
 
-// docs/monitoring.md must list exactly the exported metrics, and every reason.
+// docs/monitoring.md must list exactly the exported metrics, and every value of
+// the "reason" label.
 func TestDocs(t *testing.T) {
 	text, err := os.ReadFile("../../docs/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	own, _, _ := strings.Cut(string(text), "\n## Plugins\n") // what follows is another package's
+	own, _, _ := strings.Cut(string(text), "\n## Plugins\n") // the plugin metrics belong to another package
 	var listed []string
 	for _, line := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| [`a-z, -]+ \\| (?:counter|gauge|histogram) \\|").FindAllStringSubmatch(own, -1) {
 		listed = append(listed, line[1])

@@ -14,7 +14,7 @@ import (
 // Known label values. Any other value is counted as "other".
 var (
 	callbackValues = []string{"assign", "revoke", lost, "prepare", "discard", other}
-	blockingValues = []string{"assign", "revoke", lost, other} // the group does not wait for prepare or discard
+	blockingValues = []string{"assign", "revoke", lost, other} // the group does not wait for OnPrepare or OnDiscard
 	changeValues   = []string{"assigned", "revoked", lost}
 	nextValues     = []string{"retry", "split", "dead_letter", "skip", "stop", other}
 	stuckValues    = []string{kept, lost}
@@ -27,8 +27,8 @@ const (
 	lost  = "lost"
 )
 
-// seconds holds the histogram buckets, from an empty callback to a stalled
-// group.
+// seconds holds the buckets of the duration histograms. They range from a
+// callback that does nothing to a stalled rebalance.
 var seconds = []float64{0.001, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 60, 300}
 
 // events holds the metrics that events update. It is safe for concurrent use.
@@ -155,7 +155,7 @@ func (e *events) count(event consumer.Event) {
 	case consumer.RebalanceEnded:
 		e.rebalances.WithLabelValues(oneOf(v.Cause, causeValues)).Inc()
 		e.rebalanceSeconds.Observe(positive(v.Took))
-		e.unassigned.Set(0) // PartitionsUnassigned follows if there are any
+		e.unassigned.Set(0) // a PartitionsUnassigned event follows if any partition has no owner
 	case consumer.PartitionsUnassigned:
 		e.unassigned.Set(float64(strategy.Count(v.Partitions)))
 	case consumer.AssignorReplaced:
@@ -203,7 +203,8 @@ func (e *events) count(event consumer.Event) {
 	}
 }
 
-// countReading counts the events about brokers and logs.
+// countReading counts the events about fetching, such as broker failures and
+// log truncations.
 func (e *events) countReading(event consumer.Event) {
 	switch v := event.(type) {
 	case consumer.ReadTrouble:
@@ -229,8 +230,8 @@ func (e *events) countReading(event consumer.Event) {
 	}
 }
 
-// returned counts a callback and its partitions. Counting here includes the
-// revocation at shutdown, which no rebalance event reports.
+// returned updates the metrics for a finished callback. Moved partitions are
+// counted here because no rebalance event reports the revocation at shutdown.
 func (e *events) returned(c *consumer.CallbackReturned) {
 	callback := oneOf(c.Callback, callbackValues)
 	e.callbackSeconds.WithLabelValues(callback).Observe(positive(c.Took))

@@ -40,7 +40,7 @@ func TestEvents(t *testing.T) {
 		want   map[string]float64 // series of one metric that are not 0
 	}{
 		{"rebalances_total", []consumer.Event{
-			consumer.RebalanceBegan{Cause: "topics"}, // is counted when it is over
+			consumer.RebalanceBegan{Cause: "topics"}, // a rebalance is counted only when it ends
 			consumer.RebalanceEnded{Cause: "first_join"}, consumer.RebalanceEnded{Cause: "topics"},
 			consumer.RebalanceEnded{Cause: "topics"}, consumer.RebalanceEnded{Cause: "lunch"}, consumer.RebalanceEnded{},
 		}, map[string]float64{"reason=first_join": 1, "reason=topics": 2, "reason=other": 2}},
@@ -56,7 +56,7 @@ func TestEvents(t *testing.T) {
 			consumer.CallbackReturned{Callback: "assign", Partitions: append(list("orders", 0, 1), list("payments", 0)...)},
 			consumer.CallbackReturned{Callback: "revoke", Partitions: list("orders", 1)},
 			consumer.CallbackReturned{Callback: "lost", Partitions: list("orders", 0)},
-			consumer.CallbackReturned{Callback: "prepare", Partitions: list("orders", 2)}, // moves nothing
+			consumer.CallbackReturned{Callback: "prepare", Partitions: list("orders", 2)}, // not counted as a move
 			consumer.CallbackReturned{Callback: "discard", Partitions: list("orders", 2)},
 			consumer.CallbackReturned{Callback: "siesta", Partitions: list("orders", 0)},
 		}, map[string]float64{"change=assigned": 3, "change=revoked": 1, "change=lost": 1}},
@@ -197,7 +197,8 @@ func TestHistories(t *testing.T) {
 	})
 }
 
-// counts returns everything that is counted, sums and buckets too.
+// counts returns the values of all counters, and each histogram's sum, count
+// and buckets.
 func counts(t *rapid.T, from prometheus.Gatherer) map[string]float64 {
 	families, err := from.Gather()
 	if err != nil {

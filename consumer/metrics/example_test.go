@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/metrics"
 )
 
-// A consumer with metrics reads three records, and then Prometheus reads the metrics.
+// This example consumes three records, and then scrapes the consumer's metrics.
 func Example() {
 	cluster := exampleCluster("apple", "pear", "plum")
 	defer cluster.Close()
@@ -37,7 +37,9 @@ func Example() {
 	if err := registry.Register(m); err != nil {
 		panic(err)
 	}
-	handler := promhttp.HandlerFor(registry, promhttp.HandlerOpts{}) // for http.Handle("/metrics", handler)
+	// A real program would pass this handler to http.Handle("/metrics",
+	// handler).
+	handler := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
 
 	err = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
 		if m.Offset == 2 {
@@ -62,7 +64,8 @@ func Example() {
 	// assignkit_consumer_moved_partitions_total{change="revoked",client="billing-1",group="billing"} 1
 }
 
-// exampleCluster stands in for Kafka: a cluster in this process, with records in the topic orders.
+// exampleCluster starts an in-process Kafka cluster, and writes the records to
+// the topic "orders".
 func exampleCluster(records ...string) *kfake.Cluster {
 	cluster := kfake.MustCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
 	producer, err := sarama.NewSyncProducer(cluster.ListenAddrs(), nil)

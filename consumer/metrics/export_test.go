@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// Reasons are the values of the label reason.
+// Reasons lists the values of the "reason" label.
 var Reasons = causeValues
 
 // At is a collector with fixed statistics and a fixed time.

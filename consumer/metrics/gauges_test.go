@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// at returns the statistics of one partition of orders.
+// at returns statistics for one partition of the topic "orders".
 func at(partition int32, position, end int64) consumer.PartitionStats {
 	return consumer.PartitionStats{Partition: strategy.TopicPartition{Topic: "orders", Partition: partition}, Position: position, Committed: -1, End: end}
 }
@@ -109,13 +109,13 @@ assignkit_consumer_uncommitted_records{client="",group="g",partition="1",topic="
 	}
 }
 
-// TestProgress reads metrics again and again while time goes by.
+// TestProgress checks the last-progress timestamp over a series of scrapes.
 func TestProgress(t *testing.T) {
 	m, reg := shown(consumer.Stats{})
 	for _, step := range []struct {
 		now  int64
 		is   []consumer.PartitionStats
-		want float64 // 0: no series
+		want float64 // 0 means that the series must be absent
 		why  string
 	}{
 		{1000, []consumer.PartitionStats{at(0, -1, -1)}, 1000, "seen first"},

@@ -25,11 +25,12 @@ type kafka struct {
 // producing returns the producer configuration.
 func producing() *sarama.Config {
 	conf := kafkatest.ClientConfig()
-	conf.Producer.Idempotent, conf.Net.MaxOpenRequests = true, 1 // compaction keeps such a producer's last batch
+	// Compaction keeps an idempotent producer's last batch.
+	conf.Producer.Idempotent, conf.Net.MaxOpenRequests = true, 1
 	return conf
 }
 
-// produce writes records of one key.
+// produce writes records that all have the same key.
 func (k *kafka) produce(t *testing.T, topic string, records int) {
 	t.Helper()
 	p, err := sarama.NewSyncProducer(k.Addrs(), producing())
@@ -60,12 +61,15 @@ func (k *kafka) reads(t *testing.T, group string, cfg consumer.Config) (m *membe
 	partition := "partition=0 topic=" + topic
 	embeddedtest.Eventually(t, "nothing is left", func() bool {
 		lag, known := m.series("lag_records")[partition]
-		return known && lag == 0 && m.series("position")[partition] >= float64(end) // the marker of a transaction may come a little later
+		// The position can exceed end, because a transaction marker may be
+		// written later.
+		return known && lag == 0 && m.series("position")[partition] >= float64(end)
 	})
 	return m, handled.Load()
 }
 
-// TestKafkaLag has logs with gaps of each kind.
+// TestKafkaLag checks the lag for logs with offset gaps from compaction,
+// transactions and deleted records.
 func TestKafkaLag(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Config{Properties: map[string]string{"log.cleaner.backoff.ms": "200"}})
 	k := &kafka{cluster, cluster.Client()}
@@ -76,7 +80,7 @@ func TestKafkaLag(t *testing.T) {
 		round := 0
 		embeddedtest.Eventually(t, "most records are gone", func() bool {
 			round++
-			k.produce(t, "compacted", 1) // begins a segment, so that the one before can be compacted
+			k.produce(t, "compacted", 1) // roll a new segment, so that the previous segment can be compacted
 			group := fmt.Sprintf("compaction-%d", round)
 			m, records := k.reads(t, group, config(k.Addrs(), group, "compacted"))
 			m.Close()

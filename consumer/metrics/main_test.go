@@ -18,7 +18,8 @@ import (
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
-// A member is a consumer with its metrics in a registry of its own, as in a process of its own.
+// A member is a consumer with its own Prometheus registry, as if it ran in a
+// separate process.
 type member struct {
 	*consumer.Consumer
 	t       *testing.T
@@ -65,7 +66,8 @@ func start(t *testing.T, client string, cfg consumer.Config, h consumer.Handler)
 	return m
 }
 
-// series returns the values of a metric, by its labels other than group and client.
+// series returns a metric's values, keyed by all labels except "group" and
+// "client".
 func (m *member) series(name string) map[string]float64 { return series(m.t, m.reg, name) }
 
 func series(t *testing.T, from prometheus.Gatherer, name string) map[string]float64 {
@@ -80,7 +82,8 @@ func series(t *testing.T, from prometheus.Gatherer, name string) map[string]floa
 			continue
 		}
 		for _, s := range f.GetMetric() {
-			// Only one of these is set.
+			// A series has only one of these three values, and the other two
+			// are 0.
 			value := s.GetGauge().GetValue() + s.GetCounter().GetValue() + float64(s.GetHistogram().GetSampleCount())
 			values[labels(s.GetLabel())] = value
 		}
@@ -88,13 +91,13 @@ func series(t *testing.T, from prometheus.Gatherer, name string) map[string]floa
 	return values
 }
 
-// named is a label.
+// named is the name and value of a Prometheus label.
 type named interface {
 	GetName() string
 	GetValue() string
 }
 
-// labels formats a series' labels, except the common ones.
+// labels formats a series' labels, except "group" and "client".
 func labels[L named](list []L) string {
 	var by []string
 	for _, l := range list {
@@ -128,7 +131,7 @@ func (m *member) partitions() []string {
 	return slices.Compact(list)
 }
 
-// owned returns the owned partitions, in the format of partitions.
+// owned returns the member's partitions as "topic-partition" strings.
 func (m *member) owned() (list []string) {
 	for _, tp := range m.Owned() {
 		for _, p := range tp.Partitions {

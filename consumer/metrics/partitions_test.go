@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestLagFalls has records processed one by one: the lag says how many are left, and is 0 when none is.
+// TestLagFalls processes records one at a time. The lag must equal the number
+// of unprocessed records, down to 0.
 func TestLagFalls(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	next := make(chan struct{})
@@ -27,7 +28,7 @@ func TestLagFalls(t *testing.T) {
 	for left := 10.0; left > 0; left-- {
 		embeddedtest.Eventually(t, "the lag is what is left", func() bool {
 			lag, known := a.series("lag_records")[partition]
-			if known && (lag < left || lag > left+1) { // the last one may not have been noted yet
+			if known && (lag < left || lag > left+1) { // the previous record may not count as processed yet
 				t.Fatalf("a lag of %v with %v left", lag, left)
 			}
 			return known && lag == left
@@ -72,8 +73,8 @@ func TestLagResumes(t *testing.T) {
 	})
 }
 
-// While brokers do not respond, lag is absent rather than 0, and progress
-// stalls.
+// A partition has no series, rather than a lag of 0, until the member starts to
+// read it.
 func TestLagUnknown(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	release := make(chan struct{})
@@ -139,8 +140,12 @@ func testWild24SeriesOfReleasedPartitionsDisappear(t *testing.T) {
 // With read_committed, an aborted transaction at the end of the log is not lag.
 func TestLagPassesOverGaps(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
-	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.CommitTxn, 3) // 0 to 2, and the marker
-	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.AbortTxn, 5)  // 4 to 8, and the marker
+	// The committed records get offsets 0 to 2, and the commit marker gets
+	// offset 3.
+	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.CommitTxn, 3)
+	// The aborted records get offsets 4 to 8, and the abort marker gets offset
+	// 9.
+	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.AbortTxn, 5)
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Sarama = cluster.Config("reader")
 	cfg.Sarama.Consumer.IsolationLevel = sarama.ReadCommitted
@@ -158,7 +163,7 @@ func TestPositionBehindAHandOver(t *testing.T) { embeddedtest.Virtual(t, testPos
 func testPositionBehindAHandOver(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1000}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(context.Context, *consumer.Message) error {
-		time.Sleep(5 * time.Millisecond) // some are left when it moves
+		time.Sleep(5 * time.Millisecond) // leave records unprocessed until the partition moves
 		return nil
 	})
 	embeddedtest.Eventually(t, "some of both are processed", func() bool {
@@ -169,7 +174,7 @@ func testPositionBehindAHandOver(t *testing.T) {
 	wait := gated(next)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), func(ctx context.Context, m *consumer.Message) error {
 		select {
-		case working <- m: // the first one
+		case working <- m: // capture the new owner's first record
 		default:
 		}
 		return wait(ctx, m)
@@ -209,7 +214,7 @@ func TestPositionInARevocation(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	next, slow := make(chan struct{}), make(chan struct{})
 	quick, waits := gated(next), gated(slow)
-	var inWork atomic.Int64 // the offset of partition 0 whose handler began
+	var inWork atomic.Int64 // the offset of the latest record handled in partition 0
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(ctx context.Context, m *consumer.Message) error {
 		if m.Partition == 1 {
 			return waits(ctx, m)
@@ -237,7 +242,8 @@ func TestPositionInARevocation(t *testing.T) {
 	embeddedtest.Eventually(t, "it is gone", func() bool { return len(a.partitions()) == 0 })
 }
 
-// gated returns a handler that receives from next for each record.
+// gated returns a handler that waits for a value on the channel before it
+// finishes each record.
 func gated(next <-chan struct{}) consumer.Handler {
 	return func(ctx context.Context, _ *consumer.Message) error {
 		select {
@@ -252,7 +258,9 @@ func gated(next <-chan struct{}) consumer.Handler {
 // With read_committed, an open transaction does not count as lag.
 func TestLagLeavesOpenTransactionsOut(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
-	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.CommitTxn, 3) // 0 to 2, and the marker
+	// The committed records get offsets 0 to 2, and the commit marker gets
+	// offset 3.
+	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.CommitTxn, 3)
 	read := func(client string, isolation sarama.IsolationLevel) *member {
 		cfg := config(cluster.Addrs(), client, "orders")
 		cfg.Sarama = cluster.Config(client)
@@ -277,14 +285,14 @@ func TestLagLeavesOpenTransactionsOut(t *testing.T) {
 	}, 5)
 }
 
-// TestUncommitted uses manual commits.
+// TestUncommitted checks the uncommitted_records gauge with manual commits.
 func TestUncommitted(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
 	a := start(t, "a", cfg, func(ctx context.Context, m *consumer.Message) error {
 		if m.Offset == 3 {
-			return m.Commit(ctx) // 4 is next
+			return m.Commit(ctx) // commits offset 4
 		}
 		return nil
 	})
@@ -330,7 +338,8 @@ func transact(t *testing.T, addrs []string, conf *sarama.Config, topic string, e
 	}
 }
 
-// TestFailures has a handler that fails.
+// TestFailures checks that handler failures are counted by the action taken:
+// retry or skip.
 func TestFailures(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")

@@ -14,9 +14,9 @@ type progress struct {
 }
 
 // follow records which partitions have advanced since the last scrape. A
-// caught-up partition counts as advancing, or its first record after an idle
-// period would look stalled. Reading the clock per record would be exact but
-// too slow.
+// partition without lag counts as advancing, so that it does not look stalled
+// when a record arrives after an idle period. Reading the clock for every
+// record would be exact but too slow.
 func follow(before map[strategy.TopicPartition]progress, s *consumer.Stats, now time.Time) map[strategy.TopicPartition]progress {
 	after := make(map[strategy.TopicPartition]progress, len(s.Partitions))
 	for i := range s.Partitions {

@@ -14,19 +14,20 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Assignor turns a Sarama strategy into an assignor, with the same name and rebalance
-// protocol. userData stands for Consumer.Group.Member.UserData, and may be nil. The
-// assignor keeps a member's user data, so make one for each member.
+// Assignor turns a Sarama strategy into an assignor, with the same name and
+// rebalance protocol. userData replaces Consumer.Group.Member.UserData, and may
+// be nil. The assignor stores a member's user data, so create a separate
+// assignor for each member.
 //
-// Under the strategy's own name, user data goes on the wire as Sarama sends it.
-// The member can then share a group with Sarama members, but has no labels,
-// capacity, draining or hand-over. To get these features with an eager
+// If the assignor keeps the strategy's name, it sends user data in Sarama's
+// format. The member can then share a group with Sarama members, but has no
+// labels, capacity, draining or hand-over. To get these features with an eager
 // strategy, wrap it in [strategy.Cooperative], which changes its name.
 //
 // An error from Plan ends the leader's Run, unless a [strategy.Fallback] names
 // another assignor. A panic or an invalid plan is logged, and the built-in
-// fallback assignor is used instead. Partitions that the plan omits count as
-// ineligible.
+// fallback assignor is used instead. Partitions that the plan omits are
+// reported as having no eligible member.
 func Assignor(s sarama.BalanceStrategy, userData []byte) strategy.Assignor {
 	if s == nil {
 		return nil

@@ -18,7 +18,8 @@ const (
 	rebalancing = "cause kafka server: A rebalance for the group is in progress. Please re-join the group"
 )
 
-// takeTwo marks the first of two records, and returns.
+// takeTwo returns a ConsumeClaim function that reads two records, marks only
+// the first, and returns.
 func takeTwo(h *handler) func(session, claim) error {
 	return func(s session, c claim) error {
 		s.MarkMessage(h.take(c), "")
@@ -33,14 +34,15 @@ func twice(r *rig, h *handler) {
 	r.consume(r.Context(), g, h)
 }
 
-// Each comparison has one partition with 10 records. The handler must see the same
-// with Sarama and with each mode of ours, except those in but.
+// Each comparison uses one partition with 10 records. The handler must see the
+// same calls with Sarama and with each mode of this package. The field named
+// "but" lists the modes to leave out.
 var comparisons = map[string]struct {
 	config func(*sarama.Config)
 	play   func(r *rig, h *handler)
 	want   string
 	but    []string
-	more   int32 // empty partitions
+	more   int32 // number of additional, empty partitions
 }{
 	"a claim returns": {
 		play: func(r *rig, h *handler) {
@@ -81,7 +83,7 @@ var comparisons = map[string]struct {
 		},
 		want: "setup [0]; claim from -2; got 0; cleanup [0]; returned <nil>; " +
 			"setup [0]; claim from 6; got 6; cleanup [0]; returned <nil>",
-		but: []string{"consumer"}, // it needs a newer request than Sarama has
+		but: []string{"consumer"}, // KIP-848 needs a newer OffsetCommit version than Sarama supports
 	},
 	"a reset in Setup": {
 		play: func(r *rig, h *handler) {
@@ -210,7 +212,7 @@ var comparisons = map[string]struct {
 			r.must(g.Close())
 		},
 		want: "setup [0]; " + rebalancing + "; cleanup [0]; returned <nil>",
-		but:  []string{"consumer"}, // the broker does not move the partition
+		but:  []string{"consumer"}, // under KIP-848, the broker does not move the partition
 	},
 	"a partition leaves and comes back": {
 		play: func(r *rig, h *handler) {
@@ -285,11 +287,12 @@ var comparisons = map[string]struct {
 			h.note("%v", errors.Is(<-g.Errors(), sarama.ErrFencedInstancedId))
 		},
 		want: "setup [0]; claim from -2; cleanup [0]; true; returned <nil>; true; true",
-		but:  []string{"consumer"}, // the newcomer fails
+		but:  []string{"consumer"}, // under KIP-848, the new member fails instead of the old member
 	},
 }
 
-// commitAs commits in a session's name, as a transactional producer does.
+// commitAs commits an offset with a session's member id and generation, as a
+// transactional producer does.
 func (r *rig) commitAs(s session, offset int64) error {
 	client, err := sarama.NewClient(r.addrs, r.config())
 	if err != nil {

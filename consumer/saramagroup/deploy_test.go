@@ -26,13 +26,13 @@ type store struct {
 	owners [partitions]*counter
 }
 
-// A counter loads its partitions' counts in Setup, so it loses updates if it gets a
-// partition back without one.
+// A counter is a handler that loads its partitions' counts in Setup. It loses
+// updates if it regains a partition without a new call of Setup.
 type counter struct {
 	*store
 	rig     *rig
 	own     [partitions]int64
-	onClaim bool // it loads in ConsumeClaim, as a cooperative handler must
+	onClaim bool // load the counts in ConsumeClaim, as a cooperative handler must
 }
 
 func (c *counter) load(p int32) {
@@ -81,7 +81,8 @@ func (c *counter) ConsumeClaim(s session, cl claim) error {
 	return nil
 }
 
-// settled reports whether so many members own all partitions, and have counted n.
+// settled reports whether the given number of members own all partitions, and
+// have counted n records in each.
 func (s *store) settled(members int, n int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,8 +93,8 @@ func (s *store) settled(members int, n int64) bool {
 	return len(owners) == members && !owners[nil] && slices.Min(s.counts[:]) == n
 }
 
-// byName is an application's strategy that needs each member's user data, in both
-// directions. It deals partitions out by the members' names.
+// byName is a custom Sarama strategy that uses both subscription and assignment
+// user data. It assigns partitions round-robin, in the order of member ids.
 type byName struct{ t *testing.T }
 
 func (byName) Name() string { return "by-name" }
@@ -119,7 +120,8 @@ func (byName) AssignmentData(id string, _ map[string][]int32, _ int32) ([]byte, 
 	return []byte("for " + id), nil
 }
 
-// deploys rolls a group of two from Sarama to the hand-over, and back.
+// deploys migrates a group of two members from Sarama to this package's
+// cooperative mode with rolling restarts, and then rolls back.
 func deploys(t *testing.T, c cluster) {
 	byLoad := []strategy.Assignor{load.Assignor{}}
 	for name, test := range map[string]struct {
@@ -153,7 +155,7 @@ func deploys(t *testing.T, c cluster) {
 				for i := range 2 {
 					r.options = options
 					h := &counter{store: counts, rig: r, onClaim: name == "cooperative"}
-					if len(members) == 2 { // the oldest, which leads
+					if len(members) == 2 { // stop the oldest member, which is the leader
 						members[0]()
 						members = members[1:]
 					}

@@ -7,10 +7,12 @@
 // shares a group with members that still use Sarama. Handlers see the same
 // sessions, and the loop around Consume stays as it is.
 //
-// [Options] add the hand-over and assignkit's assignors, with the same handler:
+// [Options] enable assignkit's assignors and its hand-over, which moves
+// partitions without a pause. The handler needs no change:
 //
 //	options := saramagroup.Options{Assignors: []strategy.Assignor{load.Assignor{}}}
 //	group, err := options.NewConsumerGroup(brokers, "billing", config)
 //
-// docs/from-sarama.md has the steps for a live group, and the differences.
+// docs/from-sarama.md explains how to migrate a live group, and lists the
+// differences from Sarama.
 package saramagroup

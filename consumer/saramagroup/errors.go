@@ -14,7 +14,7 @@ import (
 
 var errNeedsBridge = errors.New("saramagroup: the group still uses another strategy; deploy with Options.Bridge first")
 
-// An errorChannel is what a group's Errors returns.
+// An errorChannel holds the channel that a group's Errors method returns.
 type errorChannel struct {
 	c      chan error
 	wanted bool // Consumer.Return.Errors
@@ -49,7 +49,8 @@ func (e *errorChannel) close() (last error) {
 	return last
 }
 
-// observe sends the events that are errors in Sarama. The consumer has logged them.
+// observe sends an error for each event that Sarama would report as an error.
+// The consumer has already logged these events.
 func (e *errorChannel) observe(event consumer.Event) {
 	partitionFailed := func(p strategy.TopicPartition, err error) {
 		e.send(&sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: saramaError(err)})
@@ -66,7 +67,7 @@ func (e *errorChannel) observe(event consumer.Event) {
 			partitionFailed(event.Partition, event.Err)
 		}
 	case consumer.BrokerTrouble:
-		if event.Err != nil { // Sarama reports it for each partition
+		if event.Err != nil { // Sarama reports a broker failure as a partition error
 			partitionFailed(strategy.TopicPartition{Partition: -1}, event.Err)
 		}
 	case consumer.CoordinatorLost:

@@ -35,7 +35,7 @@ func (o Options) NewConsumerGroup(addrs []string, groupID string, config *sarama
 	}
 	g, err := o.newGroup(groupID, client)
 	if err != nil {
-		_ = client.Close() // the first error matters
+		_ = client.Close() // a Close error would hide the original error
 		return nil, err
 	}
 	g.seeds = slices.Clone(addrs)
@@ -62,7 +62,7 @@ func (o Options) NewConsumerGroupFromClient(groupID string, client sarama.Client
 type group struct {
 	opts    Options
 	client  sarama.Client
-	seeds   []string // nil if the client is the application's
+	seeds   []string // bootstrap addresses; nil if the application supplied the client
 	config  consumer.Config
 	restart bool // each change of ownership ends the session
 
@@ -71,12 +71,12 @@ type group struct {
 	closeOnce sync.Once
 	errors    errorChannel
 	pauses    session.Pauses
-	run       atomic.Pointer[session.Run] // the latest member's sessions
+	run       atomic.Pointer[session.Run] // runs the sessions of the latest member
 
 	// turn is a lock that Consume holds. It guards the fields below. It is a
 	// channel because waiting for a mutex would stop a test's virtual clock.
 	turn     chan struct{}
-	member   *member  // nil if none runs
+	member   *member  // nil if no member is running
 	topics   []string // the latest member's topics
 	fenced   bool
 	leaveErr error // the error with which the latest member ended
@@ -120,13 +120,14 @@ func (g *group) Consume(ctx context.Context, topics []string, handler sarama.Con
 	m := g.member
 	began, err := g.runSession(ctx, m, handler)
 	if ctx.Err() == nil && g.closing.Err() == nil && m.ended.Err() == nil {
-		// Sarama's member sends heartbeats only during Consume.
+		// Sarama sends heartbeats only during Consume. To match that, leave the
+		// group if Consume is not called again within the session timeout.
 		m.idle = time.AfterFunc(g.client.Config().Consumer.Group.Session.Timeout, m.expire)
 		return err
 	}
 	failed := ctx.Err() == nil && g.closing.Err() == nil
 	switch g.leave(); {
-	case failed && (!began || !g.fenced): // Sarama reports fencing in the next call
+	case failed && (!began || !g.fenced): // Sarama reports fencing in the next call of Consume
 		if err == nil {
 			err = saramaError(g.leaveErr) // unwrapped, as programs compare it with ==
 		} else {
@@ -142,7 +143,7 @@ func (g *group) Consume(ctx context.Context, topics []string, handler sarama.Con
 	return err
 }
 
-// prepare makes sure that a member with these topics runs.
+// prepare ensures that a member is running and subscribed to the topics.
 func (g *group) prepare(ctx context.Context, topics []string) error {
 	changed := g.topics != nil && !slices.Equal(topics, g.topics)
 	if m := g.member; m != nil {
@@ -204,7 +205,8 @@ func (g *group) runSession(ctx context.Context, m *member, h sarama.ConsumerGrou
 
 func (g *group) Errors() <-chan error { return g.errors.c }
 
-// Close waits for Consume. Like Sarama's, it returns the last error that nobody has read.
+// Close waits for Consume to return. As in Sarama, it returns the last unread
+// error from the Errors channel.
 func (g *group) Close() (err error) {
 	g.closeOnce.Do(func() {
 		g.close()

@@ -22,7 +22,7 @@ const leavePatience = 3 * time.Second
 type member struct {
 	consumer *consumer.Consumer
 	run      *session.Run
-	abort    context.CancelFunc // leaves without a hand-over
+	abort    context.CancelFunc // leaves the group without waiting for other members to take over
 	ended    context.Context    // cancelled when Run has returned
 	err      error              // Run's result
 
@@ -44,12 +44,13 @@ func (g *group) join(topics []string, changed bool) error {
 			config.Brokers = append(config.Brokers, b.Addr())
 		}
 	}
-	// A static member gets its old assignment back without a rebalance.
+	// A restarted static member gets its old assignment back without a
+	// rebalance, so force a rebalance if its topics have changed.
 	rejoin := changed && g.client.Config().Consumer.Group.InstanceId != "" && !g.opts.brokerAssigns()
 	config.Observer = consumer.ObserverFunc(func(e consumer.Event) {
 		if _, joined := e.(consumer.RebalanceEnded); joined && rejoin {
 			rejoin = false
-			_ = m.consumer.Rejoin("the subscription changed") // it fails only if the member has ended
+			_ = m.consumer.Rejoin("the subscription changed") // Rejoin fails only if the member has stopped
 		}
 		if g.errors.observe(e); g.config.Observer != nil {
 			g.config.Observer.Observe(e)

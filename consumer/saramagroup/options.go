@@ -17,11 +17,11 @@ import (
 
 // Options add assignkit's features to a group. The zero value adds none.
 type Options struct {
-	// HandOver makes the group cooperative on the wire. Partitions then move
-	// without a pause, even when a member calls Close. The configured strategy
-	// still computes the assignment, and its protocol name gets the prefix
-	// "cooperative-". Sarama's sticky strategies are replaced by assignkit's
-	// "cooperative-sticky".
+	// HandOver makes the group use the cooperative rebalance protocol.
+	// Partitions then move without a pause, even when a member calls Close. The
+	// configured strategy still computes the assignment, and its protocol name
+	// gets the prefix "cooperative-". Sarama's sticky strategies are replaced
+	// by assignkit's "cooperative-sticky".
 	//
 	// The handler sees no difference. Unless all configured strategies are
 	// cooperative, each change of the member's partitions ends the session, and
@@ -37,17 +37,20 @@ type Options struct {
 	// deploy. Until the next deploy removes it, partitions move as they did
 	// before.
 	Bridge bool
-	// HandOverOnCancel treats the end of Consume's context as Close does: the session
-	// goes on until other members have the partitions. The handler must keep reading
-	// until its session ends. It needs HandOver or Assignors.
+	// HandOverOnCancel makes cancelling Consume's context behave like Close:
+	// the session continues until other members have taken over the partitions.
+	// The handler must keep reading until its session ends. This option needs
+	// HandOver or Assignors.
 	HandOverOnCancel bool
 
-	// GroupProtocol may be [consumer.GroupProtocolConsumer], in which the broker assigns.
-	// That implies HandOver, and excludes Assignors and Bridge.
+	// GroupProtocol may be [consumer.GroupProtocolConsumer], in which the
+	// broker assigns partitions. That protocol implies HandOver, and cannot be
+	// combined with Assignors or Bridge.
 	GroupProtocol consumer.GroupProtocol
 
-	// Callbacks are called for partitions that the member gains or gives up, and not
-	// for each session. OnAssign runs before their Setup, and OnRevoke after Cleanup.
+	// Callbacks are called when the member gains or gives up partitions, not
+	// for each session. OnAssign runs before the handler's Setup, and OnRevoke
+	// runs after its Cleanup.
 	Callbacks callbacks.Callbacks
 	Observer  consumer.Observer // receives the consumer's events; may be nil
 	Logger    *slog.Logger      // nil: slog.Default()
@@ -72,7 +75,8 @@ func (o *Options) check() error {
 	return nil
 }
 
-// assignors returns what the member offers, in order of preference.
+// assignors returns the assignors that the member offers in JoinGroup, in order
+// of preference.
 func (o *Options) assignors(config *sarama.Config) (list []strategy.Assignor) {
 	add := func(a strategy.Assignor) {
 		if !slices.ContainsFunc(list, func(b strategy.Assignor) bool { return a.Name() == b.Name() }) {
@@ -91,7 +95,7 @@ func (o *Options) assignors(config *sarama.Config) (list []strategy.Assignor) {
 		for _, s := range strategiesOf(config) {
 			if isSaramasSticky(s) {
 				add(strategy.Cooperative(sticky.Assignor{}))
-			} else { // even a cooperative strategy needs a new name, as its user data is wrapped
+			} else { // even a cooperative strategy needs a new name, because the user data format changes
 				add(strategy.Cooperative(&assignor{strategy: s, static: userData}))
 			}
 		}

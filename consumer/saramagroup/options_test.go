@@ -65,8 +65,8 @@ func TestTheClientStaysOpen(t *testing.T) {
 	}
 }
 
-// A partition that arrives during a cooperative session restarts at its committed
-// offset too.
+// A partition that is assigned during a cooperative session restarts at its
+// committed offset in the next session. Uncommitted marks are discarded.
 func TestUncommittedMarksOfALateClaim(t *testing.T) {
 	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 2)
 	r.adjust = func(c *sarama.Config) {
@@ -125,7 +125,7 @@ func TestOddPlans(t *testing.T) {
 	for _, kind := range []string{"default", "hand-over"} {
 		for want, plan := range map[string]func(string, string) (sarama.BalanceStrategyPlan, error){
 			"setup [1]":   giving(1),
-			"setup [0 1]": giving(7), // invalid, so the last resort assigns
+			"setup [0 1]": giving(7), // partition 7 does not exist, so the fallback assignor is used
 			"broken":      func(string, string) (sarama.BalanceStrategyPlan, error) { return nil, errBroken },
 		} {
 			r := newRig(t, c, kinds[kind], 2)
@@ -142,7 +142,8 @@ func TestOddPlans(t *testing.T) {
 	}
 }
 
-// loner is a cooperative strategy that fails for a second member.
+// loner is a cooperative strategy that fails if the group has more than one
+// member.
 type loner struct{ sarama.BalanceStrategy }
 
 func (loner) SupportedProtocols() []sarama.RebalanceProtocol {

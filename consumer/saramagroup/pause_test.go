@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// A gaps handler notes the longest time between two records of a partition.
+// gaps records the longest time between two consecutive records of each
+// partition.
 type gaps struct {
 	mu      sync.Mutex
 	last    [partitions]time.Time
@@ -44,8 +45,9 @@ func (g *gaps) consume(s session, c claim) error {
 	return nil
 }
 
-// pauseOfClose returns how much longer than for a control group records pause when one
-// of three members closes. Members have Sarama's default heartbeat interval.
+// pauseOfClose measures the longest pause in consumption when one of three
+// members closes. It subtracts the longest pause of a control consumer. Members
+// use Sarama's default heartbeat interval.
 func pauseOfClose(r *rig) time.Duration {
 	r.adjust = func(c *sarama.Config) { c.Consumer.Group.Heartbeat.Interval = 3 * time.Second }
 	config := r.config()
@@ -84,7 +86,7 @@ func pauseOfClose(r *rig) time.Duration {
 		stops = append(stops, r.loop(r.group(id), h))
 		r.await(h, "claim", 1)
 	}
-	time.Sleep(4 * time.Second) // for the last move
+	time.Sleep(4 * time.Second) // let the last rebalance finish
 	measured.reset()
 	control.reset()
 	stops[1]()

@@ -26,13 +26,14 @@ type (
 	claim   = sarama.ConsumerGroupClaim
 )
 
-// kinds are the implementations. Nil is Sarama's own.
+// kinds lists the consumer group implementations to compare. Nil options select
+// Sarama's own implementation.
 var kinds = map[string]*saramagroup.Options{
 	"sarama": nil, "default": {}, "hand-over": {HandOver: true},
 	"consumer": {GroupProtocol: consumer.GroupProtocolConsumer},
 }
 
-// A cluster is an embedded or a real one.
+// A cluster is an in-process or real Kafka cluster.
 type cluster struct {
 	addrs  []string
 	config func() *sarama.Config
@@ -51,7 +52,8 @@ func embeddedCluster(t *testing.T) cluster {
 	}
 }
 
-// A rig is a group and a topic of the same name.
+// A rig is a test fixture with a consumer group and a topic that share one
+// name.
 type rig struct {
 	*testing.T
 	cluster
@@ -102,7 +104,8 @@ func (r *rig) committed() int64 {
 	return response.GetBlock(r.name, 0).Offset
 }
 
-// group returns a member. Range orders members by id.
+// group returns a new member with the given client id. The id determines the
+// member's position for the range assignor.
 func (r *rig) group(id string) sarama.ConsumerGroup {
 	config := r.config()
 	config.ClientID, config.Consumer.Return.Errors = id, true
@@ -130,7 +133,8 @@ func (r *rig) consume(ctx context.Context, g sarama.ConsumerGroup, h *handler) {
 	h.note("returned %v", g.Consume(ctx, []string{r.name}, h))
 }
 
-// loop runs the usual loop around Consume, and returns the function that closes it.
+// loop calls Consume in a loop in the background. The returned function closes
+// the group and waits for the loop.
 func (r *rig) loop(g sarama.ConsumerGroup, h sarama.ConsumerGroupHandler) (stop func()) {
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -181,12 +185,13 @@ func (t *transcript) String() string {
 	return strings.Join(t.notes, "; ")
 }
 
-// A handler notes its calls. Without consume, it reads until its channel closes.
+// A handler records its calls. If its consume field is nil, ConsumeClaim reads
+// until the claim's channel closes.
 type handler struct {
 	transcript
 	setup, cleanup func(session) error
 	consume        func(session, claim) error
-	quiet          bool // about claims, whose order is random
+	quiet          bool // do not record ConsumeClaim calls, whose order is random
 }
 
 func partitionsOf(s session) (list []int32) {
@@ -221,12 +226,12 @@ func (h *handler) ConsumeClaim(s session, c claim) error {
 }
 
 func drain(c claim) error {
-	for range c.Messages() { // until it is closed
+	for range c.Messages() { // discard records until the channel is closed
 	}
 	return nil
 }
 
-// take notes the next record, and returns it.
+// take receives the next record, logs its offset and returns it.
 func (h *handler) take(c claim) *sarama.ConsumerMessage {
 	m := <-c.Messages()
 	h.note("got %d", m.Offset)

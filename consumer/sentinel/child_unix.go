@@ -32,8 +32,8 @@ func child() int {
 		return 2
 	}
 	_ = unix.Close(streamFD)
-	// Standard error is a pipe to the member. A write after the member's death
-	// would end this process before it has left the group.
+	// Standard error is a pipe to the member's process. After that process
+	// dies, a write would kill the sentinel before it sends LeaveGroup.
 	if null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0); err == nil {
 		_ = unix.Dup2(int(null.Fd()), unix.Stderr)
 		_ = null.Close()
@@ -45,8 +45,8 @@ func child() int {
 	return 0
 }
 
-// closeInherited closes descriptors leaked by the parent. It keeps the
-// runtime's own, which are marked close-on-exec.
+// closeInherited closes descriptors leaked by the parent. It keeps the Go
+// runtime's descriptors, which are marked close-on-exec.
 func closeInherited() {
 	dir := "/dev/fd"
 	if _, err := os.Stat("/proc/self/fd"); err == nil {

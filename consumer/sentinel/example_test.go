@@ -13,9 +13,11 @@ import (
 	"github.com/assignkit/assignkit/consumer/sentinel"
 )
 
-// A member runs with a sentinel beside it. examples/takeover kills such a member, and shows how soon others have its partitions.
+// This example runs a member with a sentinel process. examples/takeover kills
+// such a member, and measures how soon another member takes over its
+// partitions.
 func Example() {
-	sentinel.Main() // first in main: in the sentinel's process it does not return
+	sentinel.Main() // call this first in main; it never returns in the sentinel process
 
 	cluster := exampleCluster("apple")
 	defer cluster.Close()
@@ -38,7 +40,8 @@ func Example() {
 	// Output: apple
 }
 
-// exampleCluster stands in for Kafka: a cluster in this process, with records in the topic orders.
+// exampleCluster starts an in-process Kafka cluster, and writes the records to
+// the topic "orders".
 func exampleCluster(records ...string) *kfake.Cluster {
 	cluster := kfake.MustCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
 	producer, err := sarama.NewSyncProducer(cluster.ListenAddrs(), nil)

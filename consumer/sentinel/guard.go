@@ -14,9 +14,9 @@ import (
 )
 
 const (
-	tellTime  = 100 * time.Millisecond // longest that a write to the sentinel blocks the member
+	tellTime  = 100 * time.Millisecond // how long a write to the sentinel may block the member
 	readyTime = 15 * time.Second       // startup timeout
-	endTime   = 2 * time.Second        // exit timeout after Goodbye
+	endTime   = 2 * time.Second        // how long the sentinel has to exit after the Goodbye message
 	tokenTime = time.Minute            // token refresh interval
 
 	// Bounds of the restart backoff.
@@ -121,7 +121,7 @@ func (g *guard) open() (*session, error) {
 	return s, nil
 }
 
-// keep restarts the sentinel as needed, until Goodbye.
+// keep restarts the sentinel process as needed, until Goodbye is called.
 func (g *guard) keep(s *session, err error) {
 	defer close(g.done)
 	for failures := 1; ; failures++ {
@@ -130,7 +130,7 @@ func (g *guard) keep(s *session, err error) {
 			err = g.watch(s)
 		}
 		if err == nil {
-			return // after a goodbye
+			return // Goodbye was called
 		}
 		g.mu.Lock()
 		g.session = nil
@@ -148,8 +148,8 @@ func (g *guard) keep(s *session, err error) {
 	}
 }
 
-// watch waits for a session to end and cleans it up. It returns nil after
-// Goodbye.
+// watch waits for a session to end and cleans it up. It returns nil if Goodbye
+// was called.
 func (g *guard) watch(s *session) error {
 	late := time.NewTimer(readyTime)
 	defer late.Stop()

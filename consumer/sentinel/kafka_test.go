@@ -28,8 +28,9 @@ type realGroup struct {
 	here     *consumer.Consumer
 }
 
-// TestKafka kills guarded processes on real brokers, one case at a time.
-// Sessions outlast every wait, so only the sentinel can cause a takeover.
+// TestKafka kills member processes that have sentinels, on real brokers, one
+// case at a time. The session timeout exceeds every wait in the test, so only
+// the sentinel can cause a takeover.
 func TestKafka(t *testing.T) {
 	needProc(t)
 	cluster := kafkatest.Start(t, kafkatest.Config{Brokers: 3})
@@ -46,7 +47,7 @@ func TestKafka(t *testing.T) {
 		{"late", "", (*realGroup).late},
 		{"consumer-killed", consumer.GroupProtocolConsumer, (*realGroup).killed},
 		{"consumer-static", consumer.GroupProtocolConsumer, (*realGroup).static},
-		{"coordinator", "", (*realGroup).bereft}, // the last: two brokers are left
+		{"coordinator", "", (*realGroup).bereft}, // must run last, because it kills a broker
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			g := &realGroup{t: t, cluster: cluster, client: client, name: test.name, protocol: test.protocol}
@@ -56,7 +57,7 @@ func TestKafka(t *testing.T) {
 	}
 }
 
-// join runs the member of this process, until the test ends.
+// join runs a member in the test process until the test ends.
 func (g *realGroup) join() {
 	g.t.Helper()
 	cfg := config(g.cluster.Addrs(), g.name)
@@ -106,7 +107,8 @@ func (g *realGroup) members() []string {
 	return slices.Sorted(maps.Keys(list[0].Members))
 }
 
-// killed: partitions of a process that is killed go to others, and its sentinel ends.
+// killed checks that another member takes over a killed process's partitions,
+// and that the sentinel then exits.
 func (g *realGroup) killed() {
 	p := spawn(g.t, "member", g.plan())
 	g.owns(2)
@@ -119,8 +121,9 @@ func (g *realGroup) killed() {
 	}
 }
 
-// static: the sentinel removes a static member of the consumer protocol, so that
-// its successor can join. The sentinel of a refused duplicate removes nobody.
+// static checks that the sentinel removes a static member under KIP-848, so
+// that its replacement can join. If a process was rejected for a duplicate
+// instance id, its sentinel must not remove the original member.
 func (g *realGroup) static() {
 	plan := g.plan()
 	plan.Instance = "same"
@@ -142,15 +145,15 @@ func (g *realGroup) static() {
 	spawn(g.t, "member", plan).says("assigned [{orders")
 }
 
-// stopped: a process suspended for less than its session timeout keeps its
-// member id and its sentinel.
+// stopped checks that a process keeps its member id and sentinel if it is
+// suspended for less than its session timeout.
 func (g *realGroup) stopped() {
 	p := spawn(g.t, "member", g.plan())
 	g.owns(2)
 	pid := sentinels(g.t, p.cmd.Process.Pid, 1)[0]
 	before := g.members()
 	p.signal(syscall.SIGSTOP)
-	time.Sleep(time.Second) // twenty heartbeats
+	time.Sleep(time.Second) // twenty heartbeat intervals
 	p.signal(syscall.SIGCONT)
 	if after := g.members(); len(before) != 2 || !slices.Equal(before, after) {
 		g.t.Errorf("members were %q and are %q", before, after)
@@ -161,11 +164,12 @@ func (g *realGroup) stopped() {
 	if now := sentinels(g.t, p.cmd.Process.Pid, 1)[0]; now != pid {
 		g.t.Errorf("its sentinel was %d and is %d", pid, now)
 	}
-	p.kill() // it is guarded still
+	p.kill() // the sentinel must still remove the member
 	g.owns(4)
 }
 
-// two: both members of a process are taken out, each by a sentinel of its own.
+// two kills a process that runs two members. Each member's own sentinel must
+// remove it from the group.
 func (g *realGroup) two() {
 	plan := g.plan()
 	plan.Members = 2
@@ -179,7 +183,8 @@ func (g *realGroup) two() {
 	g.owns(4)
 }
 
-// late: a member is removed even if it dies before its sentinel is ready.
+// late checks that a member is removed even if it dies before its sentinel is
+// ready.
 func (g *realGroup) late() {
 	plan := g.plan()
 	plan.Late = true
@@ -189,8 +194,8 @@ func (g *realGroup) late() {
 	g.owns(4)
 }
 
-// bereft: the coordinator dies with the process, so the sentinel must find the
-// new one.
+// bereft kills the coordinator together with the member, so the sentinel must
+// find the new coordinator.
 func (g *realGroup) bereft() {
 	p := spawn(g.t, "member", g.plan())
 	g.owns(2)

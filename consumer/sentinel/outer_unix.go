@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
-// outer returns the descriptor of the socket to assignctl run. It stays open,
-// so that child processes can use it too.
+// outer returns the descriptor of the socket inherited from the "assignctl run"
+// process. The socket stays open, so that child processes can use it too.
 func outer() (int, error) {
 	text := os.Getenv(Variable)
 	fd, err := strconv.Atoi(text)
@@ -35,8 +35,9 @@ func checkOuter() error {
 	return err
 }
 
-// askOuter sends one end of a new stream to assignctl run. Unlike the inherited
-// socket, the stream is not shared, so it closes when this process dies.
+// askOuter sends one end of a new socket pair to the "assignctl run" process.
+// Unlike the inherited socket, the new socket is not shared, so it closes when
+// this process dies.
 func askOuter() (*session, error) {
 	fd, err := outer()
 	if err != nil {

@@ -30,7 +30,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// planVariable passes a plan to a child process.
+// planVariable is the environment variable that holds a child process's
+// configuration.
 const planVariable = "SENTINEL_TEST_PLAN"
 
 // A plan configures a child process.
@@ -39,14 +40,14 @@ type plan struct {
 	Group    string
 	Instance string
 	Protocol consumer.GroupProtocol
-	Members  int  // how many consumers; 0 is 1
+	Members  int  // number of consumers; 0 means 1
 	Execs    bool // exec another program once assigned
 	Forks    bool // start a child that outlives this process
 	Nudge    bool
 	Late     bool          // start the sentinel once assigned, and die immediately
-	Session  time.Duration // session timeout for die; 0 means the test's timeout
+	Session  time.Duration // session timeout for the die method; 0 means the test's timeout
 	Stays    bool          // ignore EOF on standard input
-	Command  []string      // command for assignctl run; Role applies if it is this binary
+	Command  []string      // command for "assignctl run"; if it starts the test binary, that binary uses Role
 	Role     string
 }
 
@@ -54,7 +55,7 @@ type plan struct {
 // cause a takeover.
 const long = 5 * time.Minute
 
-// play is the process's main.
+// play is the main function of a child process.
 func play(role string) {
 	var p plan
 	_ = json.Unmarshal([]byte(os.Getenv(planVariable)), &p)
@@ -84,7 +85,8 @@ func config(brokers []string, group string) consumer.Config {
 	}
 }
 
-// run is a program that consumes until its standard input ends. It says what it owns, and what goes wrong with the sentinel.
+// run consumes until standard input is closed. It prints assignments and
+// sentinel failures.
 func (p *plan) run() error {
 	fmt.Println("pid", os.Getpid())
 	if p.Forks {
@@ -147,7 +149,7 @@ func (p *plan) run() error {
 	return nil
 }
 
-// A lateSentinel delays guarding until strike is called.
+// A lateSentinel starts no sentinel process until its strike method is called.
 type lateSentinel struct {
 	sentinel.Sentinel
 
@@ -181,7 +183,8 @@ func (s *lateSentinel) strike() {
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 }
 
-// die guards a member and kills this process before the sentinel is ready.
+// die starts a sentinel for a fake member, and kills this process before the
+// sentinel is ready.
 func (p *plan) die() {
 	reports := make(chan error, 8)
 	g := new(sentinel.Sentinel).Guard(consumer.Guarded{
@@ -190,7 +193,7 @@ func (p *plan) die() {
 	})
 	g.Tell(consumer.Will{MemberID: "m-1", Brokers: p.Brokers})
 	if len(reports) > 0 && errors.Is(<-reports, sentinel.ErrStuck) {
-		<-reports // on a busy machine, Tell returns before it has written
+		<-reports // on a busy machine, Tell times out, so wait until the message is written
 	}
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 }
@@ -200,15 +203,15 @@ type process struct {
 	t     *testing.T
 	cmd   *exec.Cmd
 	stdin io.WriteCloser
-	ended chan struct{} // closed when its output has ended and it has been waited for
+	ended chan struct{} // closed when the process has exited and its output has been read
 
 	mu     sync.Mutex
 	lines  []string
-	stderr bytes.Buffer // to be read when it has ended
+	stderr bytes.Buffer // safe to read only after the process has exited
 }
 
-// spawn starts a process. If before is set, it is a wrapper command that gets
-// the binary as its last argument.
+// spawn starts the test binary as a child process. Any trailing arguments form
+// a wrapper command, which gets the binary as its last argument.
 func spawn(t *testing.T, role string, p plan, before ...string) *process {
 	t.Helper()
 	binary := linkBinary(t)
@@ -278,7 +281,8 @@ func (s *process) said() []string {
 	return append([]string(nil), s.lines...)
 }
 
-// says waits for a line with the prefix, and returns it.
+// says waits until the process prints a line with the prefix, and returns that
+// line.
 func (s *process) says(prefix string) (line string) {
 	s.t.Helper()
 	embeddedtest.Eventually(s.t, "the process says "+prefix, func() bool {
@@ -319,7 +323,8 @@ func sentinels(t *testing.T, parent, n int) (pids []int) {
 	return pids
 }
 
-// childrenOf lists sentinels that are children of a process, zombies too. It knows Linux only.
+// childrenOf lists a process's children that are sentinels or zombies. It works
+// only on Linux.
 func childrenOf(parent int) (pids []int) {
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
 	for _, path := range stats {
@@ -336,7 +341,8 @@ func isSentinel(pid int) bool {
 	return bytes.HasSuffix(line, []byte("\x00--assignkit-sentinel\x00"))
 }
 
-// statOf returns a process's parent and state, 0 and "" if there is no such process.
+// statOf returns a process's parent and state. It returns 0 and "" if the
+// process does not exist.
 func statOf(pid int) (parent int, state string) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	_, rest, ok := bytes.Cut(text, []byte(") "))
@@ -362,8 +368,8 @@ func isChild(pid int) bool {
 	return parent == os.Getpid()
 }
 
-// noneLeft waits, at the end of a test, until all sentinels of binary have
-// ended. They need the cluster to leave their groups.
+// noneLeft waits, at the end of a test, until all sentinels of the binary have
+// exited. The cluster must stay up until they have sent LeaveGroup.
 func noneLeft(t *testing.T, binary string) {
 	t.Cleanup(func() {
 		embeddedtest.Eventually(t, "no sentinel is left", func() bool {

@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// inside is a plan for assignctl run with a member as its command.
+// inside returns the configuration for a member that runs under "assignctl
+// run".
 func (g *group) inside(command ...string) plan {
 	p := g.plan()
 	p.Role, p.Command = "member", slices.Concat(command, []string{os.Args[0]})
@@ -31,8 +32,8 @@ func (s *process) pid() int {
 	return pid
 }
 
-// Under assignctl run, a dead member is removed without a separate sentinel
-// process, and the command exits with it.
+// "assignctl run" removes a dead member from the group without a separate
+// sentinel process, and then exits.
 func TestRunTakesOver(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -76,7 +77,8 @@ func TestRunWithAShellBetween(t *testing.T) {
 	p.gone()
 }
 
-// A member that outlives the command stays in its group.
+// A member stays in its group if it outlives the command that "assignctl run"
+// started.
 func TestRunLeavesLiveMembers(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -119,7 +121,8 @@ func TestRunGoodbye(t *testing.T) {
 	}
 }
 
-// A member survives the death of assignctl run, and reports it.
+// If "assignctl run" is killed, the member keeps running and reports the loss
+// of its sentinel.
 func TestRunIsKilled(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -189,7 +192,7 @@ func TestRunAsInit(t *testing.T) {
 	p := spawn(t, "run", inside, unshare...)
 	p.says("assigned")
 	g.owns(here, 2)
-	_ = p.stdin.Close() // the shell ends, and the container with it
+	_ = p.stdin.Close() // the shell exits, which ends the PID namespace
 	g.owns(here, 4)
 	p.gone()
 
@@ -201,7 +204,7 @@ func TestRunAsInit(t *testing.T) {
 	}
 }
 
-// processes lists a process and those below it.
+// processes lists a process and all its descendants.
 func processes(pid int) (list []int) {
 	list = []int{pid}
 	out, _ := exec.Command("sh", "-c", fmt.Sprintf("cat /proc/%d/task/*/children", pid)).Output()

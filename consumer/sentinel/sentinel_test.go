@@ -41,7 +41,7 @@ type group struct {
 	t *testing.T
 
 	mu    sync.Mutex
-	joins []string // member ids, "" too
+	joins []string // the member id of each JoinGroup request, including empty ids
 	left  []string
 }
 
@@ -82,7 +82,8 @@ func (g *group) taken() []string {
 	return slices.Clone(g.left)
 }
 
-// here runs a member of this process without a sentinel, until the test ends.
+// here runs a member in the test process, without a sentinel, until the test
+// ends.
 func (g *group) here(change func(*consumer.Config)) *consumer.Consumer {
 	g.t.Helper()
 	conf := config(g.Addrs(), "g")
@@ -109,7 +110,8 @@ func (g *group) owns(c *consumer.Consumer, n int) {
 	embeddedtest.Eventually(g.t, fmt.Sprintf("%d partitions of this member", n), func() bool { return strategy.Count(c.Owned()) == n })
 }
 
-// A member that is killed is taken out of the group, long before its session ends, and its sentinel ends.
+// The sentinel removes a killed member from the group long before its session
+// times out, and then exits.
 func TestTakeOver(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -173,7 +175,7 @@ func TestStoppedIsNotDead(t *testing.T) {
 	p.says("assigned")
 	sentinels(t, p.cmd.Process.Pid, 1)
 	p.signal(syscall.SIGSTOP)
-	time.Sleep(500 * time.Millisecond) // ten heartbeats
+	time.Sleep(500 * time.Millisecond) // ten heartbeat intervals
 	p.signal(syscall.SIGCONT)
 	_ = p.stdin.Close()
 	p.says("closed")
@@ -191,7 +193,7 @@ func TestDiesBeforeReady(t *testing.T) {
 }
 
 // A member that dies during JoinGroup, after receiving its id, is removed too.
-// Otherwise the group would wait for it.
+// If it stayed, the rebalance would wait for it.
 func TestDiesWhileJoining(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -207,7 +209,7 @@ func TestDiesWhileJoining(t *testing.T) {
 		case id <- member:
 		default:
 		}
-		return nil, nil, true // there is no answer
+		return nil, nil, true // never respond to the request
 	})
 	p := spawn(t, "member", g.plan())
 	member := <-id
@@ -274,7 +276,7 @@ func TestWhatASentinelHas(t *testing.T) {
 	t.Parallel()
 	needProc(t)
 	g := startGroup(t)
-	p := spawn(t, "member", g.plan(), "sh", "-c", `exec 7>/dev/null "$0"`) // a file that nobody closes
+	p := spawn(t, "member", g.plan(), "sh", "-c", `exec 7>/dev/null "$0"`) // leak descriptor 7 to the member
 	p.says("assigned")
 	pid := sentinels(t, p.cmd.Process.Pid, 1)[0]
 	proc := fmt.Sprintf("/proc/%d/", pid)
@@ -294,7 +296,8 @@ func TestWhatASentinelHas(t *testing.T) {
 		to, _ := os.Readlink(proc + "fd/" + fd)
 		switch {
 		case strings.HasPrefix(to, "socket:"):
-		case to != "/dev/null" && !strings.HasPrefix(to, "anon_inode:") && !strings.HasPrefix(to, "/sys/fs/cgroup/"): // the runtime's own
+		// The Go runtime opens anonymous inodes and cgroup files itself.
+		case to != "/dev/null" && !strings.HasPrefix(to, "anon_inode:") && !strings.HasPrefix(to, "/sys/fs/cgroup/"):
 			t.Errorf("file %s is %s", fd, to)
 		}
 	}
@@ -334,8 +337,8 @@ func files(proc string) (list []string) {
 	return list
 }
 
-// A killed sentinel is reported, reaped and replaced by one that knows the
-// member.
+// If a sentinel is killed, the consumer reports it, reaps it and starts a
+// replacement. The replacement can still remove the member.
 func TestSentinelKilled(t *testing.T) {
 	t.Parallel()
 	needProc(t)
@@ -380,7 +383,8 @@ func TestSentinelStopped(t *testing.T) {
 	}
 }
 
-// An unavailable coordinator is retried. An unknown member counts as removed.
+// The sentinel retries while the coordinator is unavailable. It treats
+// UNKNOWN_MEMBER_ID as success.
 func TestCoordinatorAway(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
@@ -482,7 +486,8 @@ func TestByHand(t *testing.T) {
 	}
 }
 
-// The report of a sentinel that exits has the end of its standard error.
+// If a sentinel exits at startup, the reported error includes the end of its
+// standard error output.
 func TestStartFailureShowsStderr(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "program")
 	script := "#!/bin/sh\nprintf '%0100000d\\n' 0 >&2\necho DATABASE_URL is not set >&2\nexit 3\n"

@@ -8,10 +8,11 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
-// A session is the stream to one sentinel. A goroutine writes queued messages
-// in order. Of consecutive member or token updates, only the latest is kept.
-// The sentinel treats EOF as the member's death, so the stream must stay open
-// until the sentinel exits or gets Goodbye.
+// A session is the connection to one sentinel process. A goroutine writes
+// queued messages in order. A member or token update replaces an update of the
+// same kind at the end of the queue. The sentinel treats EOF as the member's
+// death, so the connection must stay open until the sentinel exits or receives
+// Goodbye.
 type session struct {
 	conn  net.Conn
 	kill  func() error  // kills the sentinel and returns its exit error; nil under assignctl run
@@ -22,12 +23,13 @@ type session struct {
 	waiting []*sentinelproto.Message
 	written chan struct{} // closed when the queue is flushed or the stream breaks
 	broken  bool
-	over    bool // nothing is to be written any more
+	over    bool // no more messages may be sent
 	wake    chan struct{}
 }
 
-// newSession returns a session over conn. The caller closes ended when the
-// sentinel exits. If ended is nil, EOF on conn signals the exit.
+// newSession returns a session over conn. The caller closes the ended channel
+// when the sentinel exits. If that channel is nil, EOF on conn signals the
+// exit.
 func newSession(conn net.Conn, ended chan struct{}, kill func() error) *session {
 	s := &session{conn: conn, kill: kill, ready: make(chan error, 1), ended: ended, wake: make(chan struct{}, 1), written: make(chan struct{})}
 	close(s.written)
@@ -46,8 +48,8 @@ func newSession(conn net.Conn, ended chan struct{}, kill func() error) *session 
 	return s
 }
 
-// send queues a message, and reports whether it was written within wait. If
-// wait is 0, it returns true immediately.
+// send queues a message, and reports whether it was written within the given
+// time. If that time is 0, it returns true immediately.
 func (s *session) send(m *sentinelproto.Message, wait time.Duration) bool {
 	s.mu.Lock()
 	if s.broken || s.over {
@@ -136,7 +138,7 @@ func (s *session) closeWritten() {
 	}
 }
 
-// goodbye dismisses the sentinel, and waits briefly for it to exit.
+// goodbye asks the sentinel to exit, and waits briefly until it does.
 func (s *session) goodbye() {
 	heard := s.send(&sentinelproto.Message{Goodbye: true}, endTime)
 	switch {

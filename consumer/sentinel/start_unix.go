@@ -20,7 +20,8 @@ import (
 
 const supported = true
 
-// passed lists the only variables that a sentinel inherits, for DNS and TLS.
+// passed lists the only environment variables that a sentinel inherits. They
+// configure DNS and TLS.
 var passed = []string{"SSL_CERT_FILE", "SSL_CERT_DIR", "GODEBUG", "RES_OPTIONS", "LOCALDOMAIN"}
 
 // environment returns a sentinel's environment, tuned for low CPU and memory
@@ -35,7 +36,7 @@ func environment() []string {
 	return env
 }
 
-// executable identifies the program's file at the time of Main.
+// executable identifies the program's file as it was when Main was called.
 var executable struct {
 	path string
 	info os.FileInfo
@@ -55,8 +56,9 @@ func remember() {
 	}
 }
 
-// program returns the executable for a sentinel. It must not be a replaced
-// file, which might not call Main.
+// program returns the path of the executable to start as a sentinel. It never
+// returns a file that has replaced the running program, because the new program
+// might not call Main.
 func program() (string, error) {
 	if path := *self.Load(); runtime.GOOS == "linux" {
 		if _, err := os.Stat(path); err == nil {

@@ -71,8 +71,8 @@ func call[T any](decode func([]byte) (T, error), b []byte) (v T, err error) {
 	return decode(b)
 }
 
-// apply applies one partition's steps, stopping at one that would exceed
-// MaxKeys.
+// apply applies one partition's updates and deletions. It stops at the first
+// update that would exceed MaxKeys.
 func (t *Table[K, V]) apply(partition int32, steps []step[K, V], next int64) (changes []Change[K, V], err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

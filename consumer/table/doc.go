@@ -35,7 +35,8 @@
 // recreated, the table reads it from the beginning and is not ready until it
 // has caught up.
 //
-// A table stays ready when partitions are added. Avoid that for a compacted
-// topic, because it spreads keys over several partitions. If reading fails or
-// Run has returned, the table keeps its values but is not ready.
+// A table stays ready when partitions are added. Avoid adding partitions to a
+// compacted topic, because a key's records can then end up in several
+// partitions. If reading fails or Run has returned, the table keeps its values
+// but is not ready.
 package table

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/table"
 )
 
-// The last record of a key wins.
+// A table holds the value of the latest record for each key.
 func Example() {
 	cluster := exampleCluster("apple=30", "pear=45", "apple=35")
 	defer cluster.Close()
@@ -38,7 +38,8 @@ func Example() {
 	// 0 false
 }
 
-// exampleCluster stands in for Kafka: a cluster in this process, with records in the topic prices.
+// exampleCluster starts an in-process Kafka cluster, and writes the records to
+// the topic "prices".
 func exampleCluster(records ...string) *kfake.Cluster {
 	cluster := kfake.MustCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "prices"))
 	producer, err := sarama.NewSyncProducer(cluster.ListenAddrs(), nil)

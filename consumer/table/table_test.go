@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// A shop writes prices.
+// A shop is a test cluster with a producer for the topic "prices".
 type shop struct {
 	t        *testing.T
 	cluster  *embedded.Cluster
@@ -42,7 +42,7 @@ type shop struct {
 	admin    sarama.ClusterAdmin
 }
 
-// open starts a cluster with the topic prices.
+// open starts a cluster with the topic "prices".
 func open(t *testing.T, partitions int32) *shop {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "prices", Partitions: partitions})
@@ -56,7 +56,8 @@ func open(t *testing.T, partitions int32) *shop {
 	return &shop{t: t, cluster: c, producer: p, admin: embeddedtest.Admin(t, c)}
 }
 
-// write sets keys: "apple=3", or deletes them: "apple".
+// write produces one record for each argument. "apple=3" sets a key, and
+// "apple" deletes it.
 func (s *shop) write(texts ...string) {
 	s.t.Helper()
 	for _, text := range texts {
@@ -300,8 +301,8 @@ func TestTopicComesAndGoes(t *testing.T) {
 	}
 }
 
-// A topic is recreated with fewer partitions during OnChange for a removed one.
-// The table must become ready afterwards.
+// A topic is recreated with fewer partitions while OnChange is blocked on a
+// partition that disappears. The table must become ready afterwards.
 func TestShrinks(t *testing.T) {
 	t.Parallel()
 	s := open(t, 2)
@@ -368,7 +369,9 @@ func TestSnapshotsAreConsistent(t *testing.T) {
 				next = snap.Next[0]
 				for key, v := range snap.Values {
 					i, _ := strconv.Atoi(key)
-					if want := int(next) - 1 - (int(next)-1-i)%7; v != want { // the last before next that is i modulo 7
+					// Key i was written at every offset that equals i modulo 7.
+					// Expect the last such offset in the snapshot.
+					if want := int(next) - 1 - (int(next)-1-i)%7; v != want {
 						t.Errorf("at %d, %s is %d, wanted %d", next, key, v, want)
 						return
 					}

@@ -51,7 +51,8 @@ func (t *Tracer) callback(ctx context.Context, name string, attrs []attribute.Ke
 	return t.within(ctx, name, f, trace.WithAttributes(attrs...), trace.WithLinks(links...))
 }
 
-// change counts the partitions instead of listing them, as there may be many thousands.
+// change returns the span attributes for an assignment change. It counts the
+// partitions instead of listing them, because there may be many thousands.
 func change(e callbacks.Event, partitions []strategy.TopicPartitions) []attribute.KeyValue {
 	return []attribute.KeyValue{generationKey.Int(int(e.Generation)), memberKey.String(e.Member), partitionsKey.Int(strategy.Count(partitions))}
 }

@@ -26,15 +26,17 @@
 //
 // # Spans
 //
-//   - Each attempt at a record has the consumer span "process TOPIC". The
-//     producer's span, from the headers, is its parent and its link.
-//   - Each attempt at a batch has such a span without a parent. It links to
-//     each record's producer span, with the record's offset.
+//   - Each handler call for a record has a consumer span named "process TOPIC".
+//     It is a child of the producer's span from the headers, and also links to
+//     that span.
+//   - Each handler call for a batch has a "process TOPIC" span without a
+//     parent. It links to each record's producer span, with the record's
+//     offset.
 //   - A callback has an internal span without a parent: "assign", "revoke",
 //     "lost", "prepare" or "discard".
 //   - A commit has the client span "commit TOPIC", or "commit" for several
 //     topics. Its parent is the span in the context of Commit. Automatic
-//     commits and CommitAsync have none.
+//     commits and CommitAsync have no parent.
 //
 // Handlers and callbacks receive their span in the context. Record handlers
 // also receive the producer's baggage, if the propagator reads it. If a header

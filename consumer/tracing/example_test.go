@@ -17,7 +17,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/tracing"
 )
 
-// A consumer with spans for its handler, callbacks and commits, sent to the global tracer provider.
+// This example traces a consumer's handler, callbacks and commits with the
+// global tracer provider.
 func Example() {
 	t := tracing.New(tracing.Config{Group: "billing", Propagator: propagation.TraceContext{}})
 	c, err := consumer.New(consumer.Config{

@@ -19,7 +19,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/tracing"
 )
 
-// A rig is a tracer, the spans that it has ended, and a cluster with the topic orders.
+// A rig holds a tracer, its finished spans, and a cluster with the topic
+// "orders".
 type rig struct {
 	*tracing.Tracer
 	t       *testing.T
@@ -62,7 +63,8 @@ func (r *rig) run(c *consumer.Consumer, h consumer.Handler) (stop func()) {
 	return stop
 }
 
-// await waits for n spans or more that have a name and attributes, given as key=value.
+// await waits for at least n spans with the given name and attributes. Each
+// attribute has the form key=value.
 func (r *rig) await(n int, name string, attrs ...string) (found tracetest.SpanStubs) {
 	r.t.Helper()
 	r.cluster.Wait(r.t, fmt.Sprintf("%d spans %q with %v", n, name, attrs), func() bool {
@@ -77,7 +79,8 @@ func (r *rig) await(n int, name string, attrs ...string) (found tracetest.SpanSt
 	return found
 }
 
-// missing returns those of attrs that a span lacks. "key=" asks for the key to be absent.
+// missing returns the expected attributes that a span lacks. The form "key="
+// means that the key must be absent.
 func missing(s tracetest.SpanStub, attrs []string) (lacks []string) {
 	values := map[string]string{}
 	for _, a := range s.Attributes {
@@ -104,7 +107,8 @@ func check(t *testing.T, s tracetest.SpanStub, kind trace.SpanKind, parent trace
 
 var noParent trace.SpanContext
 
-// remote is span number n of another process.
+// remote returns the context of a span in another process, with ids derived
+// from n.
 func remote(n byte) trace.SpanContext {
 	return trace.NewSpanContext(trace.SpanContextConfig{TraceID: trace.TraceID{n}, SpanID: trace.SpanID{n}, TraceFlags: trace.FlagsSampled, Remote: true})
 }

@@ -14,7 +14,7 @@ import (
 
 const scope = "github.com/assignkit/assignkit/consumer/tracing"
 
-// Attributes for which the conventions have no name.
+// These attributes have no name in OpenTelemetry's semantic conventions.
 const (
 	generationKey = attribute.Key("assignkit.generation")
 	memberKey     = attribute.Key("assignkit.member.id")

@@ -49,7 +49,8 @@ func TestRecords(t *testing.T) {
 	}
 }
 
-// TestRetries has a handler fail, panic and succeed. The consumer has to see the same failures as without tracing.
+// TestRetries uses a handler that first fails, then panics, then succeeds. The
+// consumer must see the same failures as without tracing.
 func TestRetries(t *testing.T) {
 	r := newRig(t, order(traceparent(1)))
 	failures, calls, declined := make(chan error, 2), 0, errors.New("declined")
@@ -87,7 +88,8 @@ func TestRetries(t *testing.T) {
 	check(t, r.await(1, "commit orders")[0], trace.SpanKindClient, noParent, "assignkit.commit.automatic=true", "error.type=")
 }
 
-// TestBatches runs on a reader, which has commits of its own.
+// TestBatches traces a batch handler. It uses a consumer.Reader, whose commit
+// code is separate from the consumer's.
 func TestBatches(t *testing.T) {
 	for _, mode := range []consumer.CommitMode{consumer.CommitAuto, consumer.CommitManual} {
 		r := newRig(t, order(traceparent(1)), order(), order(traceparent(2)))
@@ -114,7 +116,7 @@ func TestBatches(t *testing.T) {
 		linked := map[int64]trace.SpanID{}
 		for i, s := range r.await(len(sizes), "process orders") {
 			check(t, s, trace.SpanKindConsumer, noParent, fmt.Sprint("messaging.batch.message_count=", sizes[i]), "messaging.destination.partition.id=1")
-			for _, link := range s.Links[1:] { // the first link is the ambient span
+			for _, link := range s.Links[1:] { // the first link is to the span around RunBatches
 				linked[link.Attributes[0].Value.AsInt64()] = link.SpanContext.SpanID()
 			}
 		}
@@ -158,7 +160,7 @@ func TestRefusedCommit(t *testing.T) {
 	})})
 	r.run(c, nothing)
 	r.cluster.Settle(t, 1)
-	c.CommitAsync(nil, nil) // no span
+	c.CommitAsync(nil, nil) // an empty commit records no span
 	asked := offsets{{Topic: "orders"}: {}, {Topic: "foreign"}: {}}
 	c.CommitAsync(asked, nil)
 	clear(asked)

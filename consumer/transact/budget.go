@@ -17,8 +17,8 @@ func newBudget(timeout time.Duration) budget {
 	return budget{bytes: math.MaxInt64, timeout: timeout, previous: timeout}
 }
 
-// take returns the leading parts that fit the size limit. It always returns at
-// least one part.
+// take returns the longest prefix of parts that fits the transaction size
+// limit. It always returns at least one element.
 func (b *budget) take(parts []*part) []*part {
 	var sum int64
 	for i, p := range parts {
@@ -29,8 +29,8 @@ func (b *budget) take(parts []*part) []*part {
 	return parts
 }
 
-// committed lets the budget grow after a quick transaction. It grows slowly, as
-// a quota allows bursts.
+// committed raises the size limit after a quick transaction. The limit grows
+// slowly, because a quota allows short bursts above its rate.
 func (b *budget) committed(parts []*part, took time.Duration) {
 	if size := sizeOf(parts); took < b.timeout/4 && b.bytes/2 < size {
 		b.bytes = max(b.bytes, size) / 4 * 5
@@ -39,8 +39,8 @@ func (b *budget) committed(parts []*part, took time.Duration) {
 
 // failed reports whether a failed transaction timed out, and if so lowers the
 // size limit. At the observed write rate, the next transaction then takes half
-// the timeout. A single part cannot be split, so failed doubles the timeout for
-// it.
+// the timeout. The output of a single batch cannot be split, so in that case
+// the timeout is doubled.
 func (b *budget) failed(parts []*part, written int64, took time.Duration, err error) bool {
 	if took < b.timeout {
 		return false

@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// The last transaction does not end within its share of CloseTimeout.
+// Close and Run return a CommitError if the last transaction does not finish in
+// time during shutdown.
 func TestCloseReturnsTheLastTransaction(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		midway, release := make(chan struct{}), make(chan struct{})

@@ -31,7 +31,7 @@ const (
 	doubtful         // the outcome is unknown, and the producer is of no further use
 )
 
-// abortTime bounds how long the end of Run waits for an abort.
+// abortTime limits how long Run waits for a transaction abort during shutdown.
 const abortTime = 5 * time.Second
 
 // commit commits transactions, one after another, until ctx ends.
@@ -93,8 +93,9 @@ func (s *Session) abort(ctx context.Context) {
 	s.disconnect()
 }
 
-// settle commits parts in order, in as many transactions as the budget needs. It
-// retries while the member has their partitions. An error is fatal.
+// settle commits the buffered output in order, split into transactions that fit
+// the size limit. It retries for as long as the member owns the input
+// partitions. Any error that it returns is fatal.
 func (s *Session) settle(ctx context.Context, parts []*part) error {
 	var failure error // error of the last transaction
 	for failures := 0; ; failures++ {
@@ -102,9 +103,11 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 			s.pause(ctx, wait.Backoff(leastWait, mostWait, failures+1))
 		}
 		if parts = s.gathered.living(parts); len(parts) == 0 || ctx.Err() != nil || s.gathered.failure() != nil {
-			return nil //nolint:nilerr // a context that ends is no failure of the session
+			return nil //nolint:nilerr // cancellation is not a session failure
 		}
-		if s.producer != nil && s.producer.gate.Cause() != nil { // disconnected just after its last transaction
+		// The producer may have been disconnected just after its last
+		// transaction.
+		if s.producer != nil && s.producer.gate.Cause() != nil {
 			s.disconnect()
 		}
 		if s.producer == nil {
@@ -146,8 +149,8 @@ func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
 	if became >= broken {
 		s.disconnect()
 	}
-	// Adjust the budget first, because the next producer takes its timeout from
-	// it.
+	// Update s.budget before reconnecting, because the next producer uses
+	// s.budget.timeout.
 	if !p.began.IsZero() && s.budget.failed(parts, p.written, took, err) {
 		s.log.Warn("transaction timed out; adjusting limits", "bytes", s.budget.bytes, "timeout", s.budget.timeout)
 	}
@@ -166,8 +169,8 @@ func (s *Session) pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// offsets returns each partition's offset to commit. The mark in the metadata
-// identifies the transaction.
+// offsets returns each partition's offset to commit. It stores mark, which
+// identifies the transaction, as the commit metadata.
 func offsets(parts []*part, mark string) map[strategy.TopicPartition]callbacks.Offset {
 	next := map[strategy.TopicPartition]callbacks.Offset{}
 	for _, p := range parts {
@@ -177,8 +180,9 @@ func offsets(parts []*part, mark string) map[strategy.TopicPartition]callbacks.O
 }
 
 // try runs one transaction. It reads the member's generation first, so that the
-// coordinator can reject a stale commit. It then rechecks the parts, because a
-// partition may have been revoked and reassigned before that read.
+// coordinator can reject a stale commit. It then checks again that the output
+// may be committed, because a partition may have been revoked and reassigned in
+// the meantime.
 func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, error) {
 	list, group, err := s.consumer.TransactionOffsets(ctx, offsets(parts, mark))
 	if err != nil {
@@ -235,16 +239,17 @@ func (s *Session) dropLost(err error) {
 	s.gathered.drop(gone)
 }
 
-// wasCommitted resolves a transaction with an unknown outcome. A new producer
-// with the same id forces it to end. The mark in the committed offsets then
-// shows the outcome; the offset alone does not, as the application may have
-// rewound. Transactions are atomic, so checking any owned partition is enough.
-// If another member has committed since, the result is false and the retry is
+// wasCommitted resolves a transaction with an unknown outcome. It creates a
+// producer with the same transactional id, which forces the transaction to end.
+// The transaction was committed if the stored offset metadata equals mark. The
+// offset alone proves nothing, because the application may have rewound.
+// Transactions are atomic, so checking any owned partition is enough. If
+// another member has committed since, the result is false and the retry is
 // fenced.
 func (s *Session) wasCommitted(ctx context.Context, parts []*part, mark string) (bool, error) {
 	for attempt := 0; ; attempt++ {
 		if ctx.Err() != nil {
-			return false, nil //nolint:nilerr // the same
+			return false, nil //nolint:nilerr // cancellation is not a session failure
 		}
 		err := s.connect(ctx)
 		if err == nil {
@@ -265,7 +270,7 @@ func (s *Session) wasCommitted(ctx context.Context, parts []*part, mark string) 
 	stored, err := s.consumer.Committed(ctx, list)
 	switch {
 	case err != nil && (ctx.Err() != nil || errors.Is(err, consumer.ErrNotRunning)):
-		return false, nil //nolint:nilerr // then nothing is tried again, either
+		return false, nil //nolint:nilerr // the session is stopping, so the transaction is not retried
 	case err != nil:
 		return false, fmt.Errorf("%w: %w", errUnknownOutcome, err)
 	}

@@ -60,7 +60,8 @@ type Config struct {
 	Timeout time.Duration
 }
 
-// validate applies defaults and reports all errors that consumer.New does not.
+// validate applies defaults, and reports the errors that consumer.New does not
+// check for.
 func (c *Config) validate() error {
 	var errs []error
 	if c.Prefix == "" {

@@ -55,7 +55,7 @@ func BenchmarkCost(b *testing.B) {
 				fillOne(b, client, int32(n%inPartitions))
 				sent := <-results
 				took = append(took, time.Since(sent))
-				time.Sleep(time.Duration(n%13) * time.Millisecond) // so that they do not keep step with the interval
+				time.Sleep(time.Duration(n%13) * time.Millisecond) // avoid synchronizing with the commit interval
 			}
 			read += single
 			stop()
@@ -144,7 +144,8 @@ func fillOne(b *testing.B, client *kafkatest.Client, p int32) {
 	}
 }
 
-// follow returns, for each result that a read_committed reader sees, when its record was made.
+// follow reads a topic with read_committed. For each output record, it sends
+// the time at which the input record was produced.
 func follow(b *testing.B, addrs []string, topic string) <-chan time.Time {
 	b.Helper()
 	conf := sarama.NewConfig()
@@ -156,7 +157,8 @@ func follow(b *testing.B, addrs []string, topic string) <-chan time.Time {
 	results := make(chan time.Time, 2*bulk)
 	for n := range int32(outPartitions) {
 		p, err := c.ConsumePartition(topic, n, sarama.OffsetOldest)
-		for tries := 0; errors.Is(err, sarama.ErrNotLeaderForPartition) && tries < 100; tries++ { // the topic is new
+		// A new topic may not have a leader yet.
+		for tries := 0; errors.Is(err, sarama.ErrNotLeaderForPartition) && tries < 100; tries++ {
 			time.Sleep(20 * time.Millisecond)
 			p, err = c.ConsumePartition(topic, n, sarama.OffsetOldest)
 		}
@@ -208,7 +210,7 @@ func producers(b *testing.B, addrs []string) {
 	}
 }
 
-// counting dials and counts.
+// counting is a dialer that counts its connections.
 type counting struct{ n *atomic.Int64 }
 
 func (c counting) Dial(network, addr string) (net.Conn, error) {

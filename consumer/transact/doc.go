@@ -57,7 +57,7 @@
 //
 // # Fencing
 //
-// Results are not duplicated in these cases either:
+// Output records are not duplicated in any of these cases:
 //
 //   - The group rebalances during a transaction. The old generation is
 //     rejected. The member retries with the partitions that it still owns.

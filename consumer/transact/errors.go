@@ -69,7 +69,7 @@ func isLasting(err error) bool {
 	return isAny(err, lasting) || encoding || configured
 }
 
-// advise converts a coordinator error to one that names the fix.
+// advise adds a suggested fix to an error from the transaction coordinator.
 func advise(err error) error {
 	switch {
 	case errors.Is(err, sarama.ErrInvalidTransactionTimeout):
@@ -84,7 +84,7 @@ func advise(err error) error {
 // transaction's offsets. They precede EndTxn, so nothing was committed.
 var refused = []error{sarama.ErrIllegalGeneration, sarama.ErrUnknownMemberId, sarama.ErrFencedInstancedId}
 
-// Other kinds of errors from brokers.
+// These lists classify the other errors from brokers.
 var (
 	tooLarge    = []error{sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge}
 	timedOut    = []error{sarama.ErrInvalidProducerEpoch, sarama.ErrProducerFenced, sarama.ErrInvalidTxnState}

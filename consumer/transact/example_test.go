@@ -62,7 +62,8 @@ func Example() {
 	// invoice for plum
 }
 
-// exampleCluster stands in for Kafka: a cluster in this process, with records in the topic orders.
+// exampleCluster starts an in-process Kafka cluster, and writes the records to
+// the topic "orders".
 func exampleCluster(records ...string) *kfake.Cluster {
 	cluster := kfake.MustCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders", "invoices"))
 	producer, err := sarama.NewSyncProducer(cluster.ListenAddrs(), nil)

@@ -34,7 +34,7 @@ func newResetFixture(t *testing.T) *resetFixture {
 	return &resetFixture{gathered: g, t: t, reset: a.Resets()}
 }
 
-// addPart adds the result of one record of a partition.
+// addPart buffers the output of one input record for the partition.
 func (f *resetFixture) addPart(partition int32) {
 	f.t.Helper()
 	at := strategy.TopicPartition{Topic: "t", Partition: partition}
@@ -47,7 +47,8 @@ func (f *resetFixture) addPart(partition int32) {
 	}
 }
 
-// startReset resets partition 0, and returns once that has ended or blocks.
+// startReset resets the offset of partition 0 in the background. It returns
+// once the reset has finished or is blocked.
 func (f *resetFixture) startReset(ctx context.Context) <-chan error {
 	done := make(chan error, 1)
 	go func() { done <- f.reset(ctx, callbacks.Reset{Partition: strategy.TopicPartition{Topic: "t"}, Next: 2}) }()

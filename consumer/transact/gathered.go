@@ -30,25 +30,25 @@ type tenure struct {
 	dropped bool // some output could not be committed
 }
 
-// gathered holds the buffered and in-flight parts. It is safe for concurrent
-// use.
+// gathered holds the handlers' output while it is buffered or being committed.
+// It is safe for concurrent use.
 type gathered struct {
 	interval time.Duration
 	records  int
 	bytes    int64
 
 	mu      sync.Mutex
-	changed chan struct{} // closed when anything changes, and replaced
+	changed chan struct{} // closed and replaced on every state change
 	began   bool          // Run was called
 	err     error         // fatal error that ended committing
-	terms   uint64        // the last tenure number (term) issued
+	terms   uint64        // counter that numbers the periods of partition ownership
 	tenures map[strategy.TopicPartition]*tenure
 	waiting []*part
 	since   time.Time // when the oldest waiting part was added
-	held    int       // input records in waiting
-	size    int64     // output bytes in waiting
+	held    int       // number of input records that g.waiting covers
+	size    int64     // total output bytes in g.waiting
 	under   []*part   // parts that are being committed
-	cut     func()    // disconnects that transaction's producer; nil before its first attempt
+	cut     func()    // disconnects the current transaction's producer; nil before the first attempt
 	moved   time.Time // when committing last started or made progress
 	trouble error     // why the last commit attempt failed
 	hurry   int       // number of callers waiting for a commit
@@ -105,8 +105,8 @@ func (g *gathered) await(ctx context.Context, is func() (bool, time.Duration)) e
 // full reports whether the buffer has reached a limit. The caller holds g.mu.
 func (g *gathered) full() bool { return g.held >= g.records || g.size >= g.bytes }
 
-// admit waits for buffer space, and returns the number of the partition's
-// current tenure.
+// admit waits for buffer space. It returns a number that identifies the
+// member's current period of owning the partition.
 func (g *gathered) admit(ctx context.Context, at strategy.TopicPartition) (term uint64, err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -123,7 +123,8 @@ func (g *gathered) admit(ctx context.Context, at strategy.TopicPartition) (term 
 	}
 }
 
-// add buffers a part, unless its tenure has ended.
+// add buffers one batch's output, unless the member has lost the partition
+// since the handler started.
 func (g *gathered) add(p *part) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -155,8 +156,8 @@ func (g *gathered) living(parts []*part) []*part {
 	return slices.DeleteFunc(slices.Clone(parts), func(p *part) bool { return !g.lives(p) })
 }
 
-// attempt reports whether all parts may still be committed, and registers cut
-// to interrupt their transaction.
+// attempt reports whether all of the output may still be committed. It also
+// stores the cut function, which interrupts the transaction.
 func (g *gathered) attempt(parts []*part, cut func()) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -164,8 +165,8 @@ func (g *gathered) attempt(parts []*part, cut func()) bool {
 	return !slices.ContainsFunc(parts, func(p *part) bool { return !g.lives(p) })
 }
 
-// next waits until a transaction is due and returns its parts, or nil if ctx
-// ends.
+// next waits until a transaction is due, and returns the output to commit. It
+// returns nil if ctx ends.
 func (g *gathered) next(ctx context.Context) []*part {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -218,7 +219,7 @@ func (g *gathered) failure() error {
 	return g.err
 }
 
-// enter starts a new tenure for each of the partitions.
+// enter starts a new period of ownership for each partition.
 func (g *gathered) enter(list []strategy.TopicPartitions) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -228,9 +229,10 @@ func (g *gathered) enter(list []strategy.TopicPartitions) {
 	}
 }
 
-// flush waits until a partition's parts are committed. It runs before the
-// consumer follows a truncated log, so that their offsets are committed with
-// their own leader epoch, and the next owner detects the truncation too.
+// flush waits until a partition's buffered output is committed. It runs before
+// the consumer resets its position after a log truncation. The old offsets are
+// thus committed with their original leader epoch, so the next owner detects
+// the truncation too.
 func (g *gathered) flush(ctx context.Context, r callbacks.Reset) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -255,9 +257,9 @@ func (g *gathered) drop(list []strategy.TopicPartition) {
 	g.tell()
 }
 
-// leave waits until the partitions' output is committed or ctx ends, and ends
-// their tenures. It returns the partitions with uncommitted output. Unless
-// begin is set, it waits only for the current transaction.
+// leave waits until the partitions' output is committed or ctx ends, and then
+// marks them as not owned. It returns the partitions with uncommitted output.
+// If the begin argument is false, it waits only for the current transaction.
 //
 // If that transaction is still unfinished, leave disconnects its producer. Then
 // either the coordinator already has the offsets and the next owner waits for

@@ -26,7 +26,7 @@ func TestTerms(t *testing.T) {
 	if err := g.add(p); err != nil {
 		t.Fatal(err)
 	}
-	parts := g.next(t.Context()) // it is full
+	parts := g.next(t.Context()) // returns at once, because the buffer is full
 	if len(parts) != 1 || len(g.living(parts)) != 1 {
 		t.Fatalf("%v are due", parts)
 	}

@@ -21,7 +21,7 @@ const settling = time.Second
 // A guard wraps the application's callbacks.
 type guard struct {
 	*Session
-	callbacks.Funcs // only for the application's OnPrepare
+	callbacks.Funcs // holds only the application's OnPrepare and OnDiscard
 }
 
 func newGuard(s *Session) guard {
@@ -32,8 +32,8 @@ func newGuard(s *Session) guard {
 	return g
 }
 
-// StopConnecting lets the consumer's Stop end the first producer's connection
-// attempt.
+// StopConnecting cancels the first producer's connection attempt. The consumer
+// calls it from Stop.
 func (g guard) StopConnecting() { g.stop() }
 
 func (g guard) Assigned(ctx context.Context, a *callbacks.Assignment) error {
@@ -44,9 +44,9 @@ func (g guard) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	return g.user.Assigned(ctx, a)
 }
 
-// Revoked spends up to three quarters of its time on committing buffered
-// output. It then calls the application's OnRevoke, or OnLost where the commit
-// failed.
+// Revoked spends up to three quarters of its timeout on committing buffered
+// output. It then calls the application's OnRevoke, or OnLost for the
+// partitions whose commit failed.
 func (g guard) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 	bound, cancel := shutdown.Part(ctx, 0.75)
 	failed, err := g.gathered.leave(bound, r.Removed, true)

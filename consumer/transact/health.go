@@ -22,7 +22,8 @@ func (g *gathered) report(err error) {
 	g.trouble = err
 }
 
-// WriteError tells the consumer's Ready why results cannot be committed.
+// WriteError returns the reason why output cannot be committed. The consumer's
+// Ready method reports it.
 func (g guard) WriteError() error {
 	limit := min(g.cfg.Timeout, cmp.Or(g.cfg.Consumer.StalledAfter, partition.DefaultStalledAfter))
 	q := g.gathered
@@ -42,7 +43,8 @@ func (g guard) WriteError() error {
 	return nil
 }
 
-// FirstUncommitted tells the consumer's Lag where pending results begin.
+// FirstUncommitted returns the first input offset whose output is not committed
+// yet. The consumer uses it to compute lag.
 func (g guard) FirstUncommitted(at strategy.TopicPartition) (offset int64, ok bool) {
 	q := g.gathered
 	q.mu.Lock()

@@ -16,10 +16,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestKafkaLimits runs sessions into the limits of one broker. Each case has a
-// group, a client id and an output topic with its name.
+// TestKafkaLimits checks how sessions handle a real broker's quotas, size
+// limits, ACLs and missing topics. Each case uses its own group and client id.
 func TestKafkaLimits(t *testing.T) {
-	embeddedtest.Leave(t) // Sarama sleeps through a throttle, even after Close
+	embeddedtest.Leave(t) // allow leaked goroutines: a throttled Sarama producer sleeps even after Close
 	c := kafkatest.Start(t, kafkatest.Config{Properties: map[string]string{
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms": "200",
 		"quota.window.num":               "2",

@@ -50,7 +50,8 @@ func realConfig(addrs []string, group, client string) transact.Config {
 			Brokers: addrs, Group: group, Topics: []string{in}, Sarama: conf,
 			SessionTimeout: session, RebalanceTimeout: 10 * time.Second, HeartbeatInterval: 500 * time.Millisecond, CloseTimeout: 20 * time.Second,
 		},
-		Prefix: group, Interval: 200 * time.Millisecond, Timeout: 10 * time.Second, // outlasts any suspension
+		// The transaction timeout is longer than any worker is suspended.
+		Prefix: group, Interval: 200 * time.Millisecond, Timeout: 10 * time.Second,
 	}
 }
 
@@ -113,7 +114,7 @@ type chaos struct {
 	c        *kafkatest.Cluster
 	rand     *rand.Rand
 	workers  []*worker
-	protocol consumer.GroupProtocol // of new workers
+	protocol consumer.GroupProtocol // the group protocol that new workers use
 	dead     int                    // the killed broker, or -1
 	counts   map[string]int
 }
@@ -124,7 +125,8 @@ type deed struct {
 	do   func(x *chaos)
 }
 
-// moves is a quick subset of the faults that move partitions.
+// moves lists two faults that move partitions. Short test runs use them instead
+// of the full list.
 var moves = []deed{
 	{"a worker is stopped in a transaction", (*chaos).stopInTransaction},
 	{"all workers are replaced", (*chaos).replaceWorkers},
@@ -190,8 +192,8 @@ func (x *chaos) replaceWorkers() {
 	}
 }
 
-// killBroker kills a broker until the next broker fault. A sole broker restarts
-// immediately.
+// killBroker kills a broker, which stays down until the next broker fault. If
+// the cluster has only one broker, it restarts immediately.
 func (x *chaos) killBroker() {
 	if x.dead >= 0 {
 		x.rest()
@@ -265,7 +267,7 @@ func (w *writer) stop() {
 	<-w.done
 }
 
-// ends returns how many records there are of each partition.
+// ends returns the number of records in each input partition.
 func ends(t *testing.T, client *kafkatest.Client) map[int32]int {
 	t.Helper()
 	records := map[int32]int{}

@@ -20,7 +20,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// copyingTo makes one result of each record, which change may alter.
+// copyingTo returns a handler that produces one output record for each input
+// record. The change function may modify each output record.
 func copyingTo(change func(offset int64, m *sarama.ProducerMessage)) transact.Handler {
 	return func(_ context.Context, b *consumer.Batch, o *transact.Output) error {
 		for i := range b.Messages {
@@ -34,7 +35,7 @@ func copyingTo(change func(offset int64, m *sarama.ProducerMessage)) transact.Ha
 	}
 }
 
-// pad adds a header of that many bytes.
+// pad adds a header of the given size to m.
 func pad(m *sarama.ProducerMessage, bytes int) {
 	m.Headers = []sarama.RecordHeader{{Key: []byte("pad"), Value: make([]byte, bytes)}}
 }
@@ -135,7 +136,7 @@ func testWriteFailsWithoutLeader(t *testing.T) {
 		return resp, nil, true
 	})
 	cfg := config(c, "a")
-	cfg.Consumer.CloseTimeout = time.Second // shutdown waits in vain for a commit
+	cfg.Consumer.CloseTimeout = time.Second // the final commit cannot succeed, so keep the wait short
 	a := start(t, cfg, copyingTo(func(offset int64, m *sarama.ProducerMessage) {
 		m.Key = sarama.ByteEncoder{byte(offset)}
 	}))

@@ -16,9 +16,10 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestLostInTransaction loses a session during a transaction, and rejoins in
-// the same generation. The coordinator would still accept the old transaction,
-// although the member is processing its records again.
+// In TestLostInTransaction, a member's session times out locally during a
+// transaction, and the member rejoins in the same generation. The coordinator
+// would still accept the old transaction, although the member is processing its
+// records again.
 func TestLostInTransaction(t *testing.T) { embeddedtest.Virtual(t, testLostInTransaction) }
 
 func testLostInTransaction(t *testing.T) {
@@ -36,7 +37,7 @@ func testLostInTransaction(t *testing.T) {
 	c.Fake().ControlKey(int16(kmsg.JoinGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		join := r.(*kmsg.JoinGroupRequest)
-		join.SessionTimeoutMillis = 60_000 // the coordinator waits longer than the member thinks
+		join.SessionTimeoutMillis = 60_000 // the coordinator's session timeout exceeds the member's
 		if !away.Swap(false) {
 			return nil, nil, false
 		}

@@ -39,12 +39,13 @@ func config(c *embedded.Cluster, client string) transact.Config {
 	}
 }
 
-// produced returns an output record that names its input.
+// produced returns an output record whose value is the input record's topic,
+// partition and offset.
 func produced(m *consumer.Message) *sarama.ProducerMessage {
 	return &sarama.ProducerMessage{Topic: out, Key: sarama.ByteEncoder(m.Key), Value: sarama.StringEncoder(fmt.Sprintf("%s-%d@%d", m.Topic, m.Partition, m.Offset))}
 }
 
-// copying makes one result of each record.
+// copying produces one output record for each input record.
 func copying(_ context.Context, b *consumer.Batch, o *transact.Output) error {
 	for i := range b.Messages {
 		if err := o.Produce(produced(&b.Messages[i])); err != nil {
@@ -62,7 +63,7 @@ type run struct {
 	err    error
 
 	mu  sync.Mutex
-	log []string // callbacks
+	log []string // the callbacks called so far
 }
 
 // start runs a session until the test ends.
@@ -71,7 +72,8 @@ func start(t *testing.T, cfg transact.Config, h transact.Handler) *run {
 	return startWith(t, cfg, h, func(*transact.Session) {})
 }
 
-// startWith is like start, but first calls before.
+// startWith is like start, but passes the session to the given function before
+// running it.
 func startWith(t *testing.T, cfg transact.Config, h transact.Handler, before func(*transact.Session)) *run {
 	t.Helper()
 	r := &run{t: t, ended: make(chan struct{})}
@@ -162,7 +164,8 @@ func sumCommitted(t *testing.T, admin sarama.ClusterAdmin, partitions int32) (su
 	return sum
 }
 
-// waitCommitted waits until the group has committed so many records.
+// waitCommitted waits until the group has committed the given number of
+// records.
 func waitCommitted(t *testing.T, c *embedded.Cluster, partitions int32, records int64) {
 	t.Helper()
 	admin := embeddedtest.Admin(t, c)
@@ -171,10 +174,12 @@ func waitCommitted(t *testing.T, c *embedded.Cluster, partitions int32, records 
 	})
 }
 
-// last is the prefix of the end marker that follows all results.
+// last is the value prefix of a record that tests append to mark the end of the
+// output.
 const last = "last "
 
-// read returns all results that are visible at an isolation level.
+// read returns the values of all output records that are visible at an
+// isolation level.
 func read(t *testing.T, addrs []string, conf *sarama.Config, level sarama.IsolationLevel) (values []string) {
 	t.Helper()
 	mark := last + rand.Text()
@@ -221,8 +226,8 @@ func read(t *testing.T, addrs []string, conf *sarama.Config, level sarama.Isolat
 	return values
 }
 
-// once checks that each input has exactly one result. records counts the inputs
-// by partition.
+// once checks that each input record has exactly one output record. The records
+// map holds the number of input records in each partition.
 func once(t *testing.T, addrs []string, conf *sarama.Config, records map[int32]int) {
 	t.Helper()
 	got, want := map[string]int{}, 0
@@ -259,8 +264,8 @@ func startCluster(t *testing.T, partitions int32, records int) *embedded.Cluster
 
 var errOnPurpose = errors.New("on purpose")
 
-// asProcess runs a worker and exits if this is a child process. Otherwise it
-// returns.
+// asProcess runs a worker and exits if this is a child process. In the main
+// test process, it does nothing.
 var asProcess = func() {}
 
 func TestMain(m *testing.M) {

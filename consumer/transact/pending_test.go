@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// A partition whose offset is pending starts late, and repeats no result.
+// A partition does not start while its offset is pending in an open
+// transaction. No output is duplicated.
 func TestPendingOffset(t *testing.T) {
 	for _, protocol := range []consumer.GroupProtocol{consumer.GroupProtocolClassic, consumer.GroupProtocolConsumer} {
 		embeddedtest.RunVirtual(t, string(protocol), func(t *testing.T) {

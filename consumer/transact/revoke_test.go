@@ -20,9 +20,9 @@ import (
 )
 
 // TestRevokedInTransaction moves a partition during a transaction. If the
-// transaction ends in time, all is committed. Otherwise the partition is lost,
-// its new owner repeats the work, and only the retained partition's output is
-// committed.
+// transaction ends in time, all output is committed. If it ends too late, the
+// partition is lost and its new owner repeats the work. The old owner then
+// commits only the output of the partition that it keeps.
 func TestRevokedInTransaction(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		embeddedtest.RunVirtual(t, fmt.Sprintf("late=%v", late), func(t *testing.T) {

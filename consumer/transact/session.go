@@ -42,7 +42,7 @@ type Session struct {
 	nameless   bool      // for tests: commit without the member's identity
 	midway     func()    // for tests: runs between writing and committing; may be nil
 
-	stopped context.Context // ends with Stop
+	stopped context.Context // cancelled by Stop
 	stop    context.CancelFunc
 	ended   chan struct{} // closed when Run has returned
 }
@@ -105,7 +105,7 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 	}
 	defer close(s.ended)
 	if err := s.begin(ctx); err != nil || s.producer == nil {
-		s.gathered.fail(err) // for Ready
+		s.gathered.fail(err) // store the error, so that Ready reports it
 		return err
 	}
 	committing, end := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -129,7 +129,7 @@ func (s *Session) begin(ctx context.Context) (err error) {
 	return err
 }
 
-// batches adapts h to the consumer.
+// batches wraps h as a [consumer.BatchHandler].
 func (s *Session) batches(h Handler) consumer.BatchHandler {
 	return func(ctx context.Context, b *consumer.Batch) error {
 		at := b.At()

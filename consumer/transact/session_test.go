@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// TestOnce has members come and go while records are read and written.
+// Each input record produces exactly one output record while members join and
+// leave.
 func TestOnce(t *testing.T) { embeddedtest.Virtual(t, testOnce) }
 
 func testOnce(t *testing.T) {
@@ -99,7 +100,7 @@ func testEndsBehindHandlers(t *testing.T) {
 		return copying(ctx, b, o)
 	})
 	<-done
-	synctest.Wait() // the results are gathered only after the handler has returned
+	synctest.Wait() // the output is buffered only after the handler has returned
 	if n := committed(t, c, 1); n != 0 {
 		t.Errorf("%d records are committed before the interval is over", n)
 	}
@@ -122,7 +123,7 @@ func TestRoom(t *testing.T) { embeddedtest.Virtual(t, testRoom) }
 func testRoom(t *testing.T) {
 	c := startCluster(t, 1, 5000)
 	cfg := config(c, "a")
-	cfg.Records, cfg.Interval = 200, 20*time.Second // less than a batch, so that each makes a transaction full
+	cfg.Records, cfg.Interval = 200, 20*time.Second // a single batch exceeds Records, and so fills the buffer
 	a := start(t, cfg, copying)
 	waitCommitted(t, c, 1, 5000)
 	a.closes()

@@ -34,7 +34,7 @@ const (
 
 func init() { asProcess = workerProcess }
 
-// A worker is a process with a session.
+// A worker is a child process that runs a transact.Session.
 type worker struct {
 	t    *testing.T
 	cmd  *exec.Cmd
@@ -95,7 +95,7 @@ func (w *worker) signal(s os.Signal) {
 	}
 }
 
-// awaitStop waits until the process has stopped itself, as Linux tells.
+// awaitStop waits until /proc shows that the worker has suspended itself.
 func (w *worker) awaitStop() {
 	w.t.Helper()
 	for deadline := time.Now().Add(4 * embeddedtest.Patience); ; time.Sleep(10 * time.Millisecond) {
@@ -129,7 +129,8 @@ func (w *worker) stop() {
 	}
 }
 
-// workerProcess is what workers run. It returns in other processes.
+// workerProcess is the main function of a worker. In any other process, it
+// returns immediately.
 func workerProcess() {
 	brokers := os.Getenv(workerBrokers)
 	if brokers == "" {
@@ -161,18 +162,18 @@ func work(ctx context.Context, brokers []string) error {
 	defer context.AfterFunc(stopping, s.Stop)()
 	asked := make(chan os.Signal, 1)
 	signal.Notify(asked, syscall.SIGUSR1)
-	fmt.Print("!")    // ready for signals
+	fmt.Print("!")    // notify the parent that the signal handlers are installed
 	s.Midway(func() { // from here on, only the group coordinator can fence this worker
 		select {
 		case <-asked:
 			_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)
-			time.Sleep(100 * time.Millisecond) // the signal may come to another thread first
+			time.Sleep(100 * time.Millisecond) // SIGSTOP may not suspend this thread immediately
 		default:
 		}
 	})
 	err = s.Run(ctx, copying)
 	if stopping.Err() != nil && (errors.Is(err, callbacks.ErrNotOwned) || errors.Is(err, consumer.ErrUnclean)) {
-		return nil // a fault during shutdown; the next owner repeats the records
+		return nil // a fault interrupted shutdown; the next owner repeats the records
 	}
 	return err
 }

@@ -13,12 +13,13 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// windows limits the bytes in flight for topics that have refused a record
-// batch as too large. Sarama's own limit is the same for all topics. A record
-// larger than its topic's window is sent alone.
+// windows limits the bytes in flight for each topic whose broker has rejected a
+// record batch as too large. Sarama's own limit is the same for all topics. A
+// record larger than its topic's limit is sent alone.
 type windows map[string]int
 
-// A batchTooLarge is a size error while several records were in flight.
+// A batchTooLarge wraps a size error that occurred while several records were
+// in flight.
 type batchTooLarge struct {
 	error
 	topic    string
@@ -27,7 +28,8 @@ type batchTooLarge struct {
 
 func (e batchTooLarge) Unwrap() error { return e.error }
 
-// narrow halves a topic's window if that can cure err, and reports whether it did.
+// narrow halves the bytes that a topic may have in flight if err is a
+// batchTooLarge. It reports whether it did.
 func (w windows) narrow(err error) bool {
 	e, ok := errors.AsType[batchTooLarge](err)
 	if ok {
@@ -97,8 +99,8 @@ func (p *producer) write(parts []*part, limits windows) (failed *ProduceError) {
 	return failed
 }
 
-// explain finds the denied topic or the leaderless partition behind a failure.
-// Sarama reports these errors for messages to healthy partitions too.
+// explain finds the unauthorized topic or leaderless partition that caused a
+// failure. Sarama reports these errors for messages to healthy partitions too.
 func (p *producer) explain(ctx context.Context, brokers []string, parts []*part, failed *ProduceError) *ProduceError {
 	if !isAny(failed, misattributed) {
 		return failed
@@ -120,7 +122,8 @@ func (p *producer) explain(ctx context.Context, brokers []string, parts []*part,
 			continue
 		}
 		x, code := first[*t.Topic], sarama.KError(t.ErrorCode)
-		// Brokers that do not report operations send a negative number.
+		// The value is negative if the broker does not report authorized
+		// operations.
 		ops := t.AuthorizedOperations
 		denied := code == sarama.ErrNoError && ops > 0 && ops&(1<<sarama.AclOperationWrite) == 0
 		if denied || transport.KindOf(code) == transport.Denied {

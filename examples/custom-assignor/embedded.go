@@ -50,7 +50,7 @@ func showMembers(ctx context.Context, out io.Writer) error {
 	return err
 }
 
-// begin runs a reader until end is called.
+// begin runs the reader until the returned function is called.
 func (r *reader) begin(ctx context.Context) (end func() error) {
 	result := make(chan error, 1)
 	go func() { result <- r.Run(ctx, r.handle) }()

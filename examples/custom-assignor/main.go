@@ -1,6 +1,6 @@
-// Command custom-assignor is assignctl with one extra assignor, pinned, which
-// keeps each topic on one member. pinned.go names the assignor so that it can
-// be simulated and compared. member.go passes it to a consumer:
+// Command custom-assignor is assignctl with an extra assignor named "pinned",
+// which keeps each topic on one member. pinned.go registers the assignor so
+// that it can be simulated and compared. member.go passes it to a consumer:
 //
 //	go run . simulate scenario.yaml
 //	go run . member

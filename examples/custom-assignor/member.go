@@ -17,8 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// member runs a consumer that assigns with pinned. Without brokers, it runs two
-// consumers on an in-process cluster.
+// member runs a consumer that uses the pinned assignor. Without -brokers, it
+// runs two consumers on an in-process cluster.
 func member(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("member", flag.ContinueOnError)
 	brokers := flags.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
@@ -38,13 +38,14 @@ func member(ctx context.Context, args []string, out io.Writer) error {
 	return r.Run(r.CloseOn(signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)), r.handle)
 }
 
-// A reader is a consumer that uses pinned and prints its assignments.
+// A reader is a consumer that uses the pinned assignor and prints its
+// assignments.
 type reader struct {
 	*consumer.Consumer
 	name   string
 	out    *log.Logger
 	topics atomic.Int64 // owned topics
-	read   atomic.Int64 // records
+	read   atomic.Int64 // number of records consumed
 }
 
 func newReader(name string, cfg consumer.Config, out *log.Logger) (*reader, error) {

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// TestMember runs the command. Which topics move is decided by the members' ids, which the broker makes up.
+// TestMember runs the command. Which topics move depends on the member ids,
+// which the broker generates.
 func TestMember(t *testing.T) {
 	var out bytes.Buffer
 	if err := member(t.Context(), nil, &out); err != nil {

@@ -19,7 +19,8 @@ func TestRules(t *testing.T) {
 	strategytest.Run(t, func() strategy.Assignor { return pinned{} })
 }
 
-// TestScenario runs the program on the scenario and compares what it prints.
+// TestScenario simulates scenario.yaml and compares the output with a golden
+// file.
 func TestScenario(t *testing.T) {
 	const golden = "testdata/scenario.txt"
 	var out, errs bytes.Buffer

@@ -1,4 +1,4 @@
-// Package dashboard has a dashboard for Grafana, and this test of it.
+// Package dashboard holds a Grafana dashboard and its tests.
 package dashboard
 
 import (
@@ -46,7 +46,7 @@ type datasource struct {
 type variable struct {
 	Name  string          `json:"name"`
 	Type  string          `json:"type"`
-	Query json.RawMessage `json:"query"` // a text, or an object that has one
+	Query json.RawMessage `json:"query"` // a string, or an object with a "query" field
 }
 
 // query is the text of a variable's query.
@@ -73,7 +73,8 @@ func read(t *testing.T) *dashboard {
 	return d
 }
 
-// described returns the labels of all metrics by the names of their series, and the metric of each series.
+// described returns two maps keyed by series name. The first holds each series'
+// labels, and the second holds the metric that the series belongs to.
 func described(t *testing.T) (labels map[string][]string, metric map[string]string) {
 	t.Helper()
 	m := metrics.New(metrics.Config{Group: "g"})
@@ -103,7 +104,7 @@ func described(t *testing.T) (labels map[string][]string, metric map[string]stri
 		name := f.GetName()
 		labels[name+"_sum"], labels[name+"_count"], labels[name+"_bucket"] = labels[name], labels[name], append(slices.Clone(labels[name]), "le")
 		metric[name+"_sum"], metric[name+"_count"], metric[name+"_bucket"] = name, name, name
-		delete(labels, name) // the bare name is not a series
+		delete(labels, name) // a histogram has no series without a suffix
 	}
 	describePlugins(t, labels, metric)
 	return labels, metric
@@ -122,7 +123,7 @@ func describePlugins(t *testing.T, labels map[string][]string, metric map[string
 			t.Fatalf("what is %s?", d)
 		}
 		names := []string{parts[1]}
-		if strings.HasSuffix(parts[1], "_duration_seconds") { // a summary
+		if strings.HasSuffix(parts[1], "_duration_seconds") { // durations are exported as Prometheus summaries
 			names = []string{parts[1] + "_sum", parts[1] + "_count"}
 		}
 		for _, name := range names {
@@ -141,7 +142,7 @@ var (
 	used     = regexp.MustCompile(`\$\{?([A-Za-z_]+)`)
 )
 
-// first returns what the first group of an expression matches in a text, for each match.
+// first returns the first capture group of every match of re in text.
 func first(re *regexp.Regexp, text string) (found []string) {
 	for _, match := range re.FindAllStringSubmatch(text, -1) {
 		found = append(found, match[1])
@@ -149,7 +150,8 @@ func first(re *regexp.Regexp, text string) (found []string) {
 	return found
 }
 
-// TestQueries checks all metrics and labels that are in queries and legends.
+// TestQueries checks that every metric and label in the dashboard's queries and
+// legends exists.
 func TestQueries(t *testing.T) {
 	d := read(t)
 	labels, metric := described(t)
@@ -244,7 +246,7 @@ func TestVariables(t *testing.T) {
 // Panels must not overlap, and Grafana must be able to tell them apart.
 func TestLayout(t *testing.T) {
 	d := read(t)
-	if d.SchemaVersion < 39 { // that of Grafana 11
+	if d.SchemaVersion < 39 { // Grafana 11 uses schema version 39
 		t.Errorf("schema version %d", d.SchemaVersion)
 	}
 	ids := map[int]bool{}

@@ -26,7 +26,7 @@ func embeddedCluster(takeOver time.Duration) (at cluster, stop func(), err error
 
 var embeddedOptions = embedded.Options{Brokers: 3, Fake: []kfake.Opt{kfake.GroupMinSessionTimeout(time.Millisecond)}}
 
-// killable returns inside as a cluster whose coordinator can be killed.
+// killable wraps an in-process cluster so that its coordinator can be killed.
 func killable(inside *embedded.Cluster, takeOver time.Duration) cluster {
 	fake := inside.Fake()
 	kill := func(context.Context, int32) error {

@@ -22,8 +22,8 @@ func virtualCluster(t *testing.T, takeOver time.Duration) cluster {
 }
 
 // TestShow checks the example's output, except for the times. Whether the two
-// middle members keep their partitions depends on timing. A member that does
-// must keep its generation and repeat no record.
+// middle members keep their partitions depends on timing. A member that keeps
+// its partitions must also keep its generation and repeat no record.
 func TestShow(t *testing.T) { embeddedtest.Virtual(t, testShow) }
 
 func testShow(t *testing.T) {

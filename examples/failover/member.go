@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// A member is the only consumer of its group, with its measurements.
+// A member holds a consumer, which is alone in its group, and the measurements
+// taken of it.
 type member struct {
 	session, heartbeat time.Duration
 	consumer           *consumer.Consumer
@@ -22,7 +23,7 @@ type member struct {
 	twice  int               // repeated records
 
 	killed        time.Time // when the coordinator was killed
-	before, after int32     // the member's generations
+	before, after int32     // the member's generation before and after the failover
 	marks         map[int32]int64
 	silent        time.Duration // the longest gap between a partition's records since the kill
 	away          time.Duration // the time until commits succeeded again
@@ -110,8 +111,8 @@ func (m *member) watch() {
 	m.killed, m.before = time.Now(), before
 }
 
-// mark records the member's positions after the kill. Only a new coordinator
-// can store later offsets.
+// mark records the member's positions after the coordinator was killed. A
+// commit of any later offset proves that a new coordinator is working.
 func (m *member) mark() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -121,7 +122,7 @@ func (m *member) mark() {
 	}
 }
 
-// recovered reports whether a record read after mark has been committed.
+// recovered reports whether the member has committed an offset beyond m.marks.
 func (m *member) recovered() bool {
 	stats := m.consumer.Stats()
 	m.mu.Lock()

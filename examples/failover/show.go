@@ -48,9 +48,9 @@ func show(ctx context.Context, at cluster, out io.Writer) (err error) {
 	return report(out, list)
 }
 
-// bereave starts the members, and kills their coordinator shortly before the
-// next heartbeat of the member named rare. It then waits until every member can
-// commit again.
+// bereave starts the members and kills their coordinator. The kill comes just
+// before the member with the longest heartbeat interval would send its next
+// heartbeat. bereave then waits until every member can commit again.
 func (s *stage) bereave(ctx context.Context, at cluster, list []*member, rare *member, fail context.CancelCauseFunc) error {
 	groups, err := s.groups(ctx, len(list))
 	if err != nil {

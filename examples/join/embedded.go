@@ -81,7 +81,8 @@ func (s *stage) join(ctx context.Context) (j *joiner, end func() error, err erro
 }
 
 // act produces orders and payments, and waits until they are consumed. A
-// payment may come before its order, after it, in the next act, or never.
+// payment may be produced before its order, after it, in the next call, or
+// never.
 func (s *stage) act(ctx context.Context, n int) error {
 	var first, then []*sarama.ProducerMessage
 	paid := s.late

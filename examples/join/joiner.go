@@ -32,10 +32,10 @@ type share struct {
 type joiner struct {
 	dir   string
 	taken *atomic.Int64 // records consumed by all members
-	moved *atomic.Int64 // saved shares loaded by all members
-	held  atomic.Int64  // shares that this member holds
+	moved *atomic.Int64 // how often any member has loaded saved state
+	held  atomic.Int64  // how many partition pairs this member holds
 
-	mu     sync.Mutex // guards the map; Poll's caller and the callbacks never use one share at once
+	mu     sync.Mutex // guards only the map; the poll loop and callbacks never use an entry concurrently
 	shares map[int32]*share
 }
 
@@ -50,10 +50,10 @@ func (j *joiner) config(brokers []string) (consumer.Config, error) {
 	}, nil
 }
 
-// run joins until the consumer is told to stop, or ctx ends.
+// run matches orders with payments until the consumer stops or ctx ends.
 func (j *joiner) run(ctx context.Context, c *consumer.Consumer) error {
 	defer func() { _ = c.Close() }()
-	defer c.GiveBack() // records that an error has left unprocessed
+	defer c.GiveBack() // keeps unprocessed records from being committed after an error
 	for {
 		batches, err := c.Poll(ctx, 100)
 		switch {
@@ -68,8 +68,8 @@ func (j *joiner) run(ctx context.Context, c *consumer.Consumer) error {
 	}
 }
 
-// join matches each record with its counterpart, or stores it until that
-// arrives.
+// join matches each record with its counterpart. If the counterpart has not
+// arrived yet, it stores the record.
 func (j *joiner) join(b *consumer.Batch) {
 	j.mu.Lock()
 	s := j.shares[b.Partition]
@@ -99,8 +99,8 @@ func line(key, order, payment string) string {
 	return fmt.Sprintf("%s: %s, paid by %s", key, order, payment)
 }
 
-// load reads the shares of the added partitions, and starts both topics at the
-// saved offsets.
+// load reads the saved join state of the assigned partitions, and starts both
+// topics at the saved offsets.
 func (j *joiner) load(_ context.Context, a *callbacks.Assignment) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -126,8 +126,8 @@ func (j *joiner) load(_ context.Context, a *callbacks.Assignment) error {
 	return nil
 }
 
-// save writes the shares of the revoked partitions. Both partitions of a share
-// are revoked together, so it cannot change afterwards.
+// save writes the join state of the revoked partitions. Partitions with the
+// same number are revoked together, so their state cannot change afterwards.
 func (j *joiner) save(_ context.Context, r *callbacks.Revocation) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -150,8 +150,8 @@ func (j *joiner) save(_ context.Context, r *callbacks.Revocation) error {
 	return nil
 }
 
-// drop discards the shares of lost partitions. Their new owner resumes from the
-// last save.
+// drop discards the join state of lost partitions. Their new owner resumes from
+// the last saved state.
 func (j *joiner) drop(_ context.Context, l *callbacks.Loss) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -44,14 +44,15 @@ func main() {
 	}
 }
 
-// roll deploys each version to a group of two, a member at a time.
+// roll deploys each version to a group of two members, one member at a time.
 func roll(ctx context.Context, versions []version, out io.Writer) (err error) {
 	g, err := newGroup(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, g.close()) }()
-	// One at a time: Sarama backs off for 2 s if another member interrupts its join.
+	// Start the members one at a time, because Sarama backs off for 2 s if
+	// another member interrupts its join.
 	for _, report := range []io.Writer{io.Discard, out} {
 		g.start(ctx, versions[0])
 		if err := g.settle(ctx, report); err != nil {

@@ -29,7 +29,8 @@ func read(t *testing.T, file string) string {
 
 func guide(t *testing.T, client string) string { return read(t, "../../docs/from-"+client+".md") }
 
-// A live group is rolled over as its guide shows.
+// A rolling deploy of a live group prints the output that the migration guide
+// shows.
 func TestRoll(t *testing.T) {
 	t.Parallel()
 	for client, versions := range migrations {
@@ -46,7 +47,8 @@ func TestRoll(t *testing.T) {
 	}
 }
 
-// Each version resumes exactly where the one before has stopped, and so does the old client after a rollback.
+// Each version resumes exactly where the previous version stopped. This also
+// holds for the old client after a rollback.
 func TestOffsetsCarryOver(t *testing.T) {
 	t.Parallel()
 	for client, versions := range migrations {
@@ -73,7 +75,8 @@ func TestOffsetsCarryOver(t *testing.T) {
 	}
 }
 
-// The Go code of a guide is that of its programs, without their imports.
+// The Go code in each migration guide must match the example files, apart from
+// their imports.
 func TestGuides(t *testing.T) {
 	for client, files := range map[string][]string{
 		"sarama": {"sarama_after.go"}, "franz-go": {"franz_before.go", "franz_after.go"},

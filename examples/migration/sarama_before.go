@@ -8,7 +8,8 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// saramaVersion returns the service. Its versions differ only in their constructor.
+// saramaVersion returns one version of the Sarama-based service. The versions
+// differ only in their consumer group constructor.
 func saramaVersion(name string, newGroup func([]string, string, *sarama.Config) (sarama.ConsumerGroup, error)) version {
 	return version{name, func(ctx context.Context, brokers []string, process func([]byte) error) error {
 		group, err := newGroup(brokers, "billing", saramaConfig())

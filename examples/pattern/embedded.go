@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// topics exist when the example starts.
+// topics lists the topics that exist when the example starts.
 var topics = []embedded.Topic{
 	{Name: "tenant-ant", Partitions: 1, Records: []int{2}},
 	{Name: "tenant-bee-retired", Partitions: 1, Records: []int{2}},

@@ -77,8 +77,8 @@ func (r *reader) config(brokers []string, conf *sarama.Config) consumer.Config {
 	}
 }
 
-// show serves tenants while they come and go. conf has the connection settings;
-// nil means the defaults.
+// show consumes the tenants' topics while they are created and deleted. conf
+// has the connection settings; nil means the defaults.
 func show(ctx context.Context, brokers []string, conf *sarama.Config, out io.Writer) error {
 	r := &reader{out: out, events: make(chan string, 100)}
 	c, err := consumer.New(r.config(brokers, conf))

@@ -63,7 +63,7 @@ func replay(ctx context.Context, brokers []string, topic string, hour time.Time,
 		counts[string(m.Key)]++
 		return nil
 	}); err != nil {
-		return err // consumer.ErrIncomplete, if it was interrupted
+		return err // an interrupted run returns consumer.ErrIncomplete
 	}
 	for _, p := range r.Progress() {
 		fmt.Fprintf(out, "%s-%d: offsets %d to %d\n", p.Partition.Topic, p.Partition.Partition, p.First, p.Last)

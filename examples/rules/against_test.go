@@ -8,17 +8,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The recipe's targets against the reference assignor byLag, for each kind of
-// trace.
+// The lag rules must meet these targets, relative to the reference assignor
+// byLag, for each kind of workload.
 const (
 	seeds     = 16
 	tolerance = 1.01 // the allowed ratio of the two median imbalances
 	worstStep = 1.05 // the allowed ratio at any single rebalance
-	fewer     = 5    // times fewer moves
+	fewer     = 5    // byLag must make at least this many times as many moves
 )
 
-// The recipe balances as well as byLag, with at most a fifth of its moves. Run
-// with -v for the figures.
+// The rules in lag.yaml balance as well as the byLag assignor, with at most a
+// fifth of its moves. Run with -v for the figures.
 func TestAgainst(t *testing.T) {
 	t.Parallel()
 	recipe, err := rules.Load("testdata/lag.yaml")
@@ -55,10 +55,10 @@ func TestAgainst(t *testing.T) {
 	}
 }
 
-// A record is how an assignor did on traces.
+// A record holds an assignor's balance and moves over a series of rebalances.
 type record struct {
-	ratios []float64 // the largest lag of a member over the mean, at each rebalance
-	moved  int       // partitions that changed hands, among them those whose owner has left
+	ratios []float64 // per rebalance, the largest member lag divided by the mean
+	moved  int       // partitions that changed owner, including partitions whose owner left
 }
 
 func (r *record) add(t *testing.T, a strategy.Assignor, tr *trace) {
@@ -87,8 +87,9 @@ func (r *record) join(other *record) {
 func (r *record) median() float64 { return slices.Sorted(slices.Values(r.ratios))[len(r.ratios)/2] }
 func (r *record) worst() float64  { return slices.Max(r.ratios) }
 
-// against returns the shares of rebalances in which r is better and worse than
-// other, and its worst ratio.
+// against returns the percentages of rebalances in which r is better and worse
+// balanced than the other record. It also returns the largest factor by which r
+// is worse.
 func (r *record) against(other *record) (better, worse, most float64) {
 	for i, x := range r.ratios {
 		switch y := other.ratios[i]; {

@@ -9,9 +9,10 @@ import (
 )
 
 // byLag is a commonly used lag-based assignor, for comparison. It assigns each
-// topic's partitions in order of decreasing lag, to the subscriber with the
-// fewest of them. Ties go to the least lag, then to the first member. It
-// ignores current owners and other topics.
+// topic's partitions in order of decreasing lag. Each partition goes to the
+// subscriber with the fewest partitions of that topic. Ties go to the member
+// with the least lag, then to the first member. byLag ignores current owners
+// and other topics.
 type byLag struct{}
 
 func (byLag) Name() string { return "known-by-lag" }

@@ -8,7 +8,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// TestKafkaVersions upgrades the group of TestVersions on a real broker.
+// TestKafkaVersions runs the rolling upgrade of TestVersions on a real broker.
 func TestKafkaVersions(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Config{})
 	cluster.Client().Create(t, "orders", shared)

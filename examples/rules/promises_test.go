@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// promises holds each recipe's invariants that scenario assertions cannot
-// express.
+// promises holds extra checks for the example rule files. They cover invariants
+// that a scenario's assertions cannot express.
 var promises = map[string]func(*view) bool{
 	"standby": func(v *view) bool {
 		members := v.step.Group.Members
@@ -41,7 +41,8 @@ var promises = map[string]func(*view) bool{
 	},
 }
 
-// Every recipe keeps its promise and its scenario's assertions, in one round and in cooperative ones.
+// Every example rule file passes its scenario's assertions and its extra
+// checks, under both eager and cooperative rebalancing.
 func TestPromises(t *testing.T) {
 	for _, name := range recipes(t) {
 		for _, wrap := range []func(strategy.Assignor) strategy.Assignor{strategy.Cooperative, func(a strategy.Assignor) strategy.Assignor { return a }} {
@@ -66,7 +67,7 @@ func TestPromises(t *testing.T) {
 	}
 }
 
-// A view provides queries on one step.
+// A view looks up topics and owners in one step of a simulation.
 type view struct{ step *simulation.Step }
 
 func (v *view) topic(name string) *strategy.Topic {
@@ -85,7 +86,7 @@ func (v *view) owner(topic string, partition int) *strategy.Member {
 	return nil
 }
 
-// each reports whether holds is true for every partition and its owner.
+// each reports whether the predicate is true for every partition and its owner.
 func (v *view) each(holds func(topic string, partition int, owner *strategy.Member) bool) bool {
 	for _, t := range v.step.Group.Topics {
 		for p := range int(t.Partitions) {

@@ -14,8 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Each recipe's scenario matches its golden file, and the README lists the
-// recipe.
+// The simulation of each example rule file matches its golden file, and the
+// README lists the rule file.
 func TestRecipes(t *testing.T) {
 	readme, err := os.ReadFile("README.md")
 	if err != nil {
@@ -32,7 +32,7 @@ func TestRecipes(t *testing.T) {
 	}
 }
 
-// recipes returns the names of all recipes.
+// recipes returns the names of all example rule files.
 func recipes(t *testing.T) (names []string) {
 	t.Helper()
 	files, err := filepath.Glob("*.scenario.yaml")
@@ -45,7 +45,7 @@ func recipes(t *testing.T) (names []string) {
 	return names
 }
 
-// run plays a recipe's scenario.
+// run simulates the scenario of the named rule file.
 func run(t *testing.T, name string, wrap func(strategy.Assignor) strategy.Assignor) (*simulation.Scenario, *simulation.Result) {
 	t.Helper()
 	a, err := rules.Load(name + ".yaml")
@@ -94,7 +94,8 @@ func render(r *simulation.Result) string {
 	return b.String()
 }
 
-// list shows the partitions of a topic: those that are active, if only some are.
+// list formats a topic's partitions. If the topic has SignalActive values, it
+// includes only the active partitions.
 func list(g *strategy.Group, tp strategy.TopicPartitions) string {
 	at := slices.IndexFunc(g.Topics, func(t strategy.Topic) bool { return t.Name == tp.Topic })
 	active, some := g.Topics[at].Signals[strategy.SignalActive]

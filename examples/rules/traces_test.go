@@ -26,7 +26,7 @@ type kind struct {
 	name               string
 	topics, partitions int
 	members            int
-	changes            float64 // the probability that somebody comes or goes before a rebalance
+	changes            float64 // the probability that a member joins or leaves before a rebalance
 	moves              float64 // the allowed fraction of byLag's moves; 0 means a fifth
 	next               func(r *rand.Rand, step, topic, partition int, lag float64) float64
 }
@@ -36,9 +36,9 @@ var kinds = []kind{
 	{"zipf, three topics", 3, 40, 9, 0.3, 0, zipf},
 	{"zipf, coming and going", 2, 48, 8, 1, 0, zipf},
 	{"zipf, nobody comes or goes", 2, 48, 8, 0, 0, zipf},
-	// With two partitions per member, each move has a large effect, so staying
-	// within one percent takes many moves. Without its options, the recipe
-	// makes a tenth of byLag's moves.
+	// With two partitions per member, each move has a large effect. Staying
+	// within 1% of byLag's balance therefore takes many moves. Without the
+	// options in lag.yaml, the rules make a tenth of byLag's moves.
 	{"two partitions a member", 1, 20, 9, 0.3, 0.75, zipf},
 	{"alike within a fifth", 1, 60, 7, 0.3, 0, func(r *rand.Rand, _, _, _ int, _ float64) float64 { return 1000 * (0.8 + 0.4*r.Float64()) }},
 	{"alike, drifting", 1, 60, 7, 0.3, 0, func(r *rand.Rand, step, _, _ int, lag float64) float64 {
@@ -79,7 +79,7 @@ func zipf(r *rand.Rand, step, _, _ int, lag float64) float64 {
 	return lag * math.Exp(0.1*r.NormFloat64())
 }
 
-const rebalances = 24 // of a trace
+const rebalances = 24 // number of rebalances in each trace
 
 // trace generates a trace from a seed.
 func (k *kind) trace(seed uint64) *trace {

@@ -21,7 +21,7 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-const shared = 12 // partitions of the topic orders
+const shared = 12 // number of partitions in the topic "orders"
 
 func TestVersions(t *testing.T) {
 	t.Parallel()
@@ -29,8 +29,8 @@ func TestVersions(t *testing.T) {
 	upgrade(t, cluster.Addrs())
 }
 
-// upgrade rolls a group from a version without the cpu label to one that sends
-// it. The label determines each member's capacity.
+// upgrade replaces members that have no "cpu" label with members that have it,
+// one at a time. The label determines each member's capacity.
 func upgrade(t *testing.T, brokers []string) {
 	t.Helper()
 	var told log
@@ -41,7 +41,7 @@ func upgrade(t *testing.T, brokers []string) {
 	g := &upgraded{t: t, brokers: brokers, assignor: strategy.Cooperative(a), members: map[string]*consumer.Consumer{}, stops: map[string]func(){}}
 	g.join("old-1", nil)
 	g.join("old-2", nil)
-	g.settles(map[string]int{"old-1": 6, "old-2": 6}) // both are taken to have two processors
+	g.settles(map[string]int{"old-1": 6, "old-2": 6}) // members without the label count as having 2 CPUs
 	g.leave("old-1")
 	g.join("new-1", map[string]string{"cpu": "4"})
 	g.settles(map[string]int{"new-1": 8, "old-2": 4})
@@ -53,7 +53,7 @@ func upgrade(t *testing.T, brokers []string) {
 	g.settles(map[string]int{"new-1": 4, "new-2": 8})
 }
 
-// upgraded is a group whose members come and go.
+// upgraded is a consumer group during a rolling upgrade.
 type upgraded struct {
 	t        *testing.T
 	brokers  []string

@@ -1,7 +1,7 @@
-// Command service is a consumer as you would deploy it. It has probes, a status
-// page and metrics, and hands its partitions over on SIGTERM. Orders that fail
-// go to a retry topic, and from there to a dead-letter topic.
-// docs/kubernetes.md has its deployment.
+// Command service is a consumer set up for production. It has health probes, a
+// status page and metrics, and hands its partitions over on SIGTERM. Orders
+// that fail go to a retry topic, and from there to a dead-letter topic.
+// docs/kubernetes.md shows how to deploy it.
 //
 // Without -brokers, it runs on an in-process cluster with five sample orders.
 package main
@@ -57,7 +57,7 @@ func serve(ctx context.Context, brokers []string, listener net.Listener, delay t
 	if err != nil {
 		return err
 	}
-	defer func() { _ = producer.Close() }() // it has nothing unsent
+	defer func() { _ = producer.Close() }() // a synchronous producer has no unsent records
 	s := &service{producer: producer, delay: delay, out: log.New(out, "", 0)}
 
 	collector := metrics.New(metrics.Config{Group: "billing"})
@@ -81,7 +81,7 @@ func serve(ctx context.Context, brokers []string, listener net.Listener, delay t
 	mux.Handle("GET /status", health.Status(c, history))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
-	go func() { _ = server.Serve(listener) }() // if it fails, so do the probes
+	go func() { _ = server.Serve(listener) }() // the health probes detect a failed server
 	defer func() { _ = server.Close() }()
 
 	return c.Run(c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)), s.handle)

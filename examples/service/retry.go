@@ -13,7 +13,8 @@ import (
 
 const ordersTopic, retryTopic, deadTopic = "orders", "orders-retry", "orders-dead"
 
-// A service bills orders, and moves those that fail to the next topic.
+// A service bills orders, and moves failed orders to the retry or dead-letter
+// topic.
 type service struct {
 	producer sarama.SyncProducer
 	delay    time.Duration // how long an order waits in the retry topic
@@ -40,7 +41,7 @@ func (s *service) bill(m *consumer.Message) error {
 	return nil
 }
 
-// forward copies a failed record to the next topic.
+// forward copies a failed record to the retry or dead-letter topic.
 func (s *service) forward(ctx context.Context, m *consumer.Message, cause error) error {
 	topic := retryTopic
 	if _, permanent := errors.AsType[*consumer.PermanentError](cause); permanent || m.Topic == retryTopic {

@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// lines receives what the service prints.
+// lines is a writer that sends each line of the service's output to a channel.
 type lines chan string
 
 func (l lines) Write(line []byte) (int, error) {
@@ -27,7 +27,8 @@ func (l lines) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// expectOrders waits for all that the sample orders lead to.
+// expectOrders waits until the service has printed the outcome of every sample
+// order.
 func (l lines) expectOrders(t *testing.T) {
 	t.Helper()
 	want := []string{
@@ -122,7 +123,7 @@ func TestRecipeWithOtherDeliveries(t *testing.T) {
 				Failure: consumer.FailurePolicy{Retries: 2, DeadLetter: s.forward},
 				Logger:  slog.New(slog.DiscardHandler),
 			}
-			if delivery == "batches" { // the service bills at once, so a batch must not fail halfway
+			if delivery == "batches" { // use one-record batches, because retrying a batch would bill orders twice
 				cfg.Workers, cfg.Batch.MaxRecords = 0, 1
 			}
 			c, err := consumer.New(cfg)

@@ -28,8 +28,8 @@ type counter struct {
 	dir     string
 	say     func(format string, args ...any)
 	tallies *callbacks.PartitionState[*tally]
-	held    atomic.Int64 // partitions
-	counted atomic.Int64 // records
+	held    atomic.Int64 // number of partitions owned
+	counted atomic.Int64 // number of records counted
 }
 
 func newCounter(dir string, say func(format string, args ...any)) *counter {
@@ -43,7 +43,7 @@ func (c *counter) config(brokers []string, topic string) consumer.Config {
 }
 
 // handle counts a record. The tally needs no lock: a partition's handler calls
-// run one at a time, and finish before save.
+// run one at a time, and finish before the tally is saved.
 func (c *counter) handle(_ context.Context, m *consumer.Message) error {
 	t, ok := c.tallies.Get(m.At())
 	if !ok {

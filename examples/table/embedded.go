@@ -11,7 +11,8 @@ import (
 )
 
 // embeddedCluster starts an in-process cluster with a topic of prices. The
-// function change writes more prices. Your own program does not need this file.
+// returned change function writes more prices. Your own program does not need
+// this file.
 func embeddedCluster() (addrs []string, change func(prices ...string), stop func()) {
 	cluster, err := embedded.Start(context.Background(), embedded.Options{})
 	if err != nil {

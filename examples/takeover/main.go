@@ -53,8 +53,8 @@ func play() error {
 	return show(ctx, addrs, timing{session: shortest, heartbeat: time.Second}, os.Stdout)
 }
 
-// member is the part that your own program would have. It prints a line for
-// each record, and stops when its input ends.
+// member runs a consumer, as your own program would. It prints a line for each
+// record, and stops when its input ends.
 func member(args []string, in io.Reader, out io.Writer) error {
 	var cfg consumer.Config
 	f := flag.NewFlagSet("takeover member", flag.ContinueOnError)

@@ -51,7 +51,7 @@ func show(ctx context.Context, brokers []string, t timing, out io.Writer) error 
 }
 
 // crash starts two members and kills one. It returns the longest time for which
-// one of its partitions went unread.
+// any of the killed member's partitions went unread.
 func crash(ctx context.Context, args []string) (gap time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -92,7 +92,7 @@ type process struct {
 	cmd   *exec.Cmd
 	in    io.Closer
 	asked atomic.Bool   // the process was asked to exit
-	ended chan struct{} // closed when it has exited
+	ended chan struct{} // closed when the process has exited
 	err   error         // valid once ended is closed
 
 	mu      sync.Mutex
@@ -142,11 +142,11 @@ func start(args []string, fail func(error)) (*process, error) {
 // kill acts like kill -9. It is safe to call twice.
 func (p *process) kill() {
 	p.asked.Store(true)
-	_ = p.cmd.Process.Kill() // it may have ended
+	_ = p.cmd.Process.Kill() // the process may have exited already
 	<-p.ended
 }
 
-// stop has the member leave its group.
+// stop makes the member leave its group and exit.
 func (p *process) stop() error {
 	p.asked.Store(true)
 	_ = p.in.Close()
@@ -170,8 +170,8 @@ func (p *process) reads() map[int]time.Time {
 	return last
 }
 
-// since returns when the member first read each partition after the time in
-// last.
+// since returns, for each partition p, when the member first read a record
+// after last[p].
 func (p *process) since(last map[int]time.Time) map[int]time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()

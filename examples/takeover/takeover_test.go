@@ -14,12 +14,13 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// quick returns a timing in which only the session takes long.
+// quick returns settings with the given session timeout, and short values for
+// all other intervals.
 func quick(session time.Duration) timing {
 	return timing{session: session, heartbeat: 50 * time.Millisecond, handOver: 50 * time.Millisecond}
 }
 
-// The test program plays the example's members, and their sentinels.
+// The test binary also runs as the example's member and sentinel processes.
 func TestMain(m *testing.M) {
 	sentinel.Main()
 	if len(os.Args) > 1 && os.Args[1] == "member" {
@@ -32,7 +33,7 @@ func TestMain(m *testing.M) {
 // TestShow checks the example's output, except for the times. The example
 // itself fails if a takeover has to wait for the 45 s session timeout.
 func TestShow(t *testing.T) {
-	const session = time.Second // the example waits until it expires
+	const session = time.Second // kept short, because the example waits for one session timeout
 	addrs, stop := embeddedCluster(session)
 	defer stop()
 	var out bytes.Buffer
@@ -53,7 +54,7 @@ func TestShowFails(t *testing.T) {
 	addrs, stop := embeddedCluster(shortest)
 	defer stop()
 	var out bytes.Buffer
-	err := show(t.Context(), addrs, quick(time.Millisecond), &out) // brokers refuse such a session
+	err := show(t.Context(), addrs, quick(time.Millisecond), &out) // brokers reject a 1 ms session timeout
 	if err == nil || !strings.Contains(err.Error(),
 		"no sentinel, 1ms session timeout: waiting until both members consume: a member exited unexpectedly") {
 		t.Errorf("%v; it printed %q", err, &out)

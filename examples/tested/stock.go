@@ -20,10 +20,10 @@ type stock struct {
 	levels *callbacks.PartitionState[*levels]
 }
 
-// levels is a partition's state. It includes the offset, so that no movement is
+// levels is a partition's state. It includes the offset, so that no record is
 // counted twice.
 type levels struct {
-	next int64 // offset of the next movement
+	next int64 // offset of the next record to process
 	of   map[string]int
 }
 
@@ -37,7 +37,7 @@ func (k *stock) config() consumer.Config {
 	return consumer.Config{Group: "stock", Topics: []string{"movements"}, Callbacks: k.levels}
 }
 
-// handle processes a movement.
+// handle applies one record to the stock levels.
 func (k *stock) handle(_ context.Context, m *consumer.Message) error {
 	l, ok := k.levels.Get(m.At())
 	if !ok {
@@ -62,8 +62,8 @@ func (k *stock) save(_ context.Context, _ *callbacks.Revocation, p strategy.Topi
 	return nil
 }
 
-// A store stands in for a database. It keeps a partition's levels between
-// owners.
+// A store stands in for a database. It keeps a partition's stock levels when
+// the partition changes owner.
 type store struct {
 	mu    sync.Mutex
 	saved map[strategy.TopicPartition]levels

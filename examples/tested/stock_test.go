@@ -15,13 +15,14 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// Sarama's metrics share one goroutine for all clients of a process, for ever.
+	// Sarama's metrics library starts one goroutine per process, and never
+	// stops it.
 	goleak.VerifyTestMain(m, goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick"))
 }
 
 // TestCallbacks runs the callbacks through many rebalance sequences, without a
-// cluster. Given the handler and the state, it also checks that each movement
-// is counted once.
+// cluster. Because Handle and State are set, it also checks that each record is
+// counted once.
 func TestCallbacks(t *testing.T) {
 	consumertest.TestCallbacks(t, func(*consumertest.Host) consumertest.Subject {
 		k := newStock(newStore())
@@ -48,7 +49,7 @@ func newCluster(t *testing.T) *consumertest.Cluster {
 	return consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"movements": 4}, Brokers: 3})
 }
 
-// start runs the application as a process does, until stop is called.
+// start runs one instance of the application until stop is called.
 func start(t *testing.T, c *consumertest.Cluster, s *store) (stop func()) {
 	t.Helper()
 	k := newStock(s)
@@ -66,7 +67,7 @@ func start(t *testing.T, c *consumertest.Cluster, s *store) (stop func()) {
 	}
 }
 
-// deliver makes a movement of one bolt in each partition.
+// deliver writes a record to each partition that adds one bolt to the stock.
 func deliver(t *testing.T, c *consumertest.Cluster) {
 	t.Helper()
 	for p := range int32(4) {
@@ -74,7 +75,7 @@ func deliver(t *testing.T, c *consumertest.Cluster) {
 	}
 }
 
-// handled waits until the group has handled n movements of each partition.
+// handled waits until the group has committed n records in each partition.
 func handled(t *testing.T, c *consumertest.Cluster, n int64) {
 	t.Helper()
 	c.Wait(t, fmt.Sprint(n, " movements of each partition are handled"), func() bool {
@@ -88,7 +89,7 @@ func handled(t *testing.T, c *consumertest.Cluster, n int64) {
 	})
 }
 
-// TestDeploy replaces one process with another while movements arrive.
+// TestDeploy replaces one instance with another while records arrive.
 func TestDeploy(t *testing.T) {
 	c, s := newCluster(t), newStore()
 	stopFirst := start(t, c, s)
@@ -108,8 +109,8 @@ func TestDeploy(t *testing.T) {
 	}
 }
 
-// TestExpired expires the member's session. The next owner recounts the unsaved
-// movements.
+// TestExpired expires the member's session. The next owner reprocesses the
+// records whose effect was not saved.
 func TestExpired(t *testing.T) {
 	c, s := newCluster(t), newStore()
 	stop := start(t, c, s)

@@ -63,7 +63,7 @@ func show(ctx context.Context, brokers []string, out io.Writer) error {
 		running.Go(func() { ended[i] = s.Run(ctx, b.bill) })
 	}
 	<-b.half
-	first.Stop() // commits its bills; the second member resumes after them
+	first.Stop() // the first member commits its bills, and the second takes over
 	seen, err := read(brokers)
 	second.Stop()
 	running.Wait()

@@ -66,12 +66,13 @@ func (c *counter) prepare(ctx context.Context, p *callbacks.Preparation) (*tally
 	t := &tally{counts: map[string]int{}}
 	err := c.restore(ctx, "OnPrepare", p.Partition, t)
 	if errors.Is(err, consumer.ErrIncomplete) {
-		return t, nil // catchUp continues where this was interrupted
+		return t, nil // the catchUp method finishes an interrupted restore
 	}
 	return t, err
 }
 
-// catchUp reads what the old owner has written since prepare.
+// catchUp reads the changelog records that the old owner has written since
+// OnPrepare ran.
 func (c *counter) catchUp(
 	ctx context.Context, a *callbacks.Assignment, p strategy.TopicPartition, t *tally,
 ) (*tally, error) {
@@ -81,8 +82,8 @@ func (c *counter) catchUp(
 	return t, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: t.nextOrder})
 }
 
-// load restores a partition that was not prepared, for example because its
-// owner crashed.
+// load restores a partition for which OnPrepare did not run, for example
+// because its previous owner crashed.
 func (c *counter) load(ctx context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
 	return c.catchUp(ctx, a, p, &tally{counts: map[string]int{}})
 }

@@ -34,7 +34,8 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	if err := d.createTopics(); err != nil {
 		return err
 	}
-	// Members stop in the order of joining. If b left first, a would take over.
+	// Stop the members in the order in which they joined. If member b left
+	// first, member a would take the partition back.
 	defer func() {
 		for _, stop := range d.stops {
 			err = errors.Join(err, stop())
@@ -79,7 +80,8 @@ func (d *demo) createTopics() error {
 	return errors.Join(topic(orders, "delete"), topic(changelog, "compact"), admin.Close())
 }
 
-// join creates a counter, lets adjust modify it, and starts its member.
+// join creates a counter, passes it to the adjust function, and starts its
+// member.
 func (d *demo) join(ctx context.Context, logger *log.Logger, adjust func(*counter)) (*consumer.Consumer, error) {
 	app, err := newCounter(d.cluster.Addrs(), logger)
 	if err != nil {

@@ -1,6 +1,7 @@
 // Command warmup counts orders by customer, and keeps the counts in a compacted
-// changelog topic. A partition's next owner restores them in OnPrepare, while
-// the old owner keeps counting. On assignment it reads only what was added since.
+// changelog topic. A partition's next owner restores the counts in OnPrepare,
+// while the old owner keeps counting. In OnAssign, the new owner reads only the
+// changelog records written in the meantime.
 //
 // Without -brokers, it shows one such move on an in-process cluster. With
 // -brokers, it runs a single member until it is interrupted. The topics orders

@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// TestShow checks that the next owner reads the history in OnPrepare, reads only
-// the tail in OnAssign, and counts each of the 309 orders once.
+// TestShow checks that the next owner reads the existing changelog in
+// OnPrepare, and only newer changes in OnAssign. Each of the 309 orders must be
+// counted once.
 func TestShow(t *testing.T) {
 	var out strings.Builder
 	if err := show(t.Context(), &out); err != nil {

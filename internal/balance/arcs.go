@@ -3,14 +3,15 @@ package balance
 // laneCounts holds per-member counters for building one topic's lanes, which
 // are the arcs from its partitions to members.
 type laneCounts struct {
-	topic      []int32 // partitions held of the topic
-	have, mine []int32 // partitions held, and owned, of the current lot
-	ways       []int32 // lanes that lead to the member
-	pair       []int32 // the member's pair node, or 0
+	topic      []int32 // how many partitions of the topic the member holds
+	have, mine []int32 // how many partitions of the current [lot] the member holds now, and owned before
+	ways       []int32 // number of the topic's arcs that lead to the member
+	pair       []int32 // the node in which those arcs merge, or 0
 }
 
 // makeArcs builds all arcs, with flows that match the current assignment. Nodes
-// are numbered in this order: lots, members, hosts, the sink, pair nodes.
+// are numbered in this order: sets of interchangeable partitions (x.lots),
+// members, hosts, the sink, and the nodes that makePairs adds.
 func (b *exchangeBuilder) makeArcs() {
 	p, x := b.problem, b.x
 	member := int32(len(x.lots))
@@ -32,8 +33,8 @@ func (b *exchangeBuilder) makeArcs() {
 	b.makeLoads()
 }
 
-// makeLanes builds the arcs from lot i to the members that may take its
-// partitions.
+// makeLanes builds the arcs from the partition set x.lots[i] to the members
+// that may take its partitions.
 func (b *exchangeBuilder) makeLanes(i int32, c *laneCounts) {
 	x := b.x
 	l, member := &x.lots[i], int32(len(x.lots))
@@ -69,9 +70,10 @@ func (b *exchangeBuilder) makeLanes(i int32, c *laneCounts) {
 	l.lanes, b.laneBuffer = lanes, b.laneBuffer[len(lanes):]
 }
 
-// makePairs adds the spread cost to topic t, whose lanes are arcs[first:]. If a
-// member has one lane, that lane carries the cost. Otherwise its lanes merge in
-// a pair node, whose outgoing arc carries it.
+// makePairs adds the cost of spreading topic t unevenly over members. The
+// topic's arcs are arcs[first:]. If only one of them leads to a member, that
+// arc carries the cost. Several arcs to one member merge in a new node, whose
+// outgoing arc carries the cost.
 func (b *exchangeBuilder) makePairs(t int32, first int, c *laneCounts) {
 	x := b.x
 	member, lanes := int32(len(x.lots)), x.arcs[first:]
@@ -79,7 +81,8 @@ func (b *exchangeBuilder) makePairs(t int32, first int, c *laneCounts) {
 		a := &lanes[k]
 		m := a.to - member
 		if c.ways[m] == 1 {
-			a.square, a.linear = 1, a.linear+2*int64(c.topic[m]-a.flow) // partitions held outside this lane
+			// The cost also counts the member's other partitions of the topic.
+			a.square, a.linear = 1, a.linear+2*int64(c.topic[m]-a.flow)
 			continue
 		}
 		if c.pair[m] == 0 {

@@ -3,7 +3,7 @@ package balance
 import "math/bits"
 
 // balance minimizes the sum of load²/capacity. Draining members are balanced
-// separately, over the classes that have no other subscriber.
+// separately, over the topics that have no other subscriber.
 func (n *network) balance() {
 	capacity := n.problem.Capacity
 	drains := func(m int32) bool { return capacity != nil && capacity[n.caller[m]] == 0 }
@@ -36,8 +36,9 @@ func (n *network) balance() {
 	n.split(drainingOnly, draining)
 }
 
-// keepOwned starts the flow of class c from its current owners. If open is
-// true, the class has a live subscriber, and draining owners keep nothing.
+// keepOwned initially assigns the partitions of topic class c to their previous
+// owners. The open argument is true if the class has a subscriber that is not
+// draining. Draining owners then keep nothing.
 func (n *network) keepOwned(c int32, live []uint64, open bool) {
 	for i := n.rowStart[c]; i < n.rowStart[c+1]; i++ {
 		w := &n.row[i]
@@ -47,7 +48,7 @@ func (n *network) keepOwned(c int32, live []uint64, open bool) {
 		}
 		w.holds |= x
 		w.free &^= x
-		for ; x != 0; x &= x - 1 { // an inlined network.add for each member in the word
+		for ; x != 0; x &= x - 1 { // this loop inlines network.add for each member in the bit set x
 			b := lowest(x)
 			m, pair := w.place*64+b, w.pair(b)
 			n.columnOf(m, c>>6).returns |= bit(c)
@@ -58,14 +59,15 @@ func (n *network) keepOwned(c int32, live []uint64, open bool) {
 	}
 }
 
-// split balances the loads and divides classes and members into blocks.
+// split balances the loads, and divides topic classes and members into
+// independent subproblems, called blocks.
 //
 // It computes the ideal loads, then fills members up to their lower bounds and
-// next up to their upper bounds. If that places all units, the set is a block.
-// If it does not, the members reachable from the unplaced units are a
-// bottleneck, and are solved separately from the rest. No optimal assignment
-// sends them a unit of an unreached class, because that unit has a cheaper
-// place elsewhere.
+// next up to their upper bounds. If that places all partitions, the classes and
+// members form one block. If partitions remain, the members reachable from them
+// are a bottleneck, and are solved separately. No optimal assignment gives
+// those members a partition of an unreached class, because another member can
+// take it at a lower cost.
 func (n *network) split(classes, members []int32) {
 	todo := append(make([]block, 0, 8), block{classes: classes, members: members})
 	for len(todo) > 0 {
@@ -130,7 +132,7 @@ func part(list, buffer []int32, mask []uint64) int {
 }
 
 // flow extends the current flow to a maximum flow within the members' limits.
-// It returns the number of units that remain unplaced.
+// It returns the number of partitions that remain unassigned.
 func (n *network) flow(classes, members []int32) (left int64) {
 	clear(n.room)
 	n.work.spend(n.memWords + len(members))
@@ -165,8 +167,9 @@ func (n *network) flow(classes, members []int32) (left int64) {
 	}
 }
 
-// trim removes units from m until it is at its limit. Units that m does not own
-// go first. Within each kind, classes with more subscribers go first.
+// trim removes partitions from member m until m is at its limit. It first
+// removes partitions that m did not own before. As a second criterion, it
+// prefers topics with more subscribers.
 func (n *network) trim(m int32) {
 	for pass := range 2 {
 		n.work.spend(int(n.columnStart[m+1] - n.columnStart[m]))
@@ -197,7 +200,8 @@ func (n *network) trim(m int32) {
 	}
 }
 
-// keep returns unplaced units to their owners, up to the owners' limits.
+// keep returns unassigned partitions to their previous owners, up to the
+// owners' load limits.
 func (n *network) keep(classes []int32) {
 	for _, c := range classes {
 		if n.left[c] == 0 {
@@ -216,7 +220,8 @@ func (n *network) keep(classes []int32) {
 	}
 }
 
-// give assigns unplaced units of class c to member m. sent is their number.
+// give assigns unassigned partitions of topic class c to member m. The last
+// argument is the number of partitions.
 func (n *network) give(c, m int32, w *classWord, pair, sent int32) {
 	n.add(c, m, w, pair, sent)
 	n.left[c] -= sent
@@ -226,10 +231,10 @@ func (n *network) give(c, m int32, w *classWord, pair, sent int32) {
 	}
 }
 
-// deal spreads unplaced units evenly over the targets that are one arc away,
-// and returns how many it placed. These are shortest paths, so deal may run
-// before any blocking flow. A blocking flow alone would pile a class on few
-// members.
+// deal spreads unassigned partitions evenly over their subscribers in n.target,
+// and returns how many it placed. It uses only paths of one arc, which are
+// shortest paths, so it may run before any blocking flow. A blocking flow alone
+// would concentrate a topic on a few members.
 func (n *network) deal(classes []int32) (got int64) {
 	for _, c := range classes {
 		if n.left[c] == 0 {

@@ -92,7 +92,7 @@ func TestBruteTolerance(t *testing.T) {
 				}
 			}
 		})
-		// Draining members are held to the same bounds among themselves.
+		// The same load bounds also apply to draining members.
 		order := func(s score) [6]int64 {
 			return [6]int64{s[scoreDraining], s[scoreMoves], s[scoreBalance], s[scoreDrained], s[scoreRacks], s[scoreSpread]}
 		}

@@ -6,16 +6,17 @@ const DefaultBudget = 100_000_000
 
 const unlimited = int64(1) << 62
 
-// A Stage is an objective that the solver works on, in this order.
+// A Stage is one of the solver's objectives.
 type Stage uint8
 
-// The stages, preceded by Complete.
+// Complete means that no stage was cut short. The solver runs the other stages
+// in the order listed.
 const (
 	Complete Stage = iota // every stage finished
-	Balance               // least sum of load²/capacity, and of the hosts' loads
-	Moves                 // fewest partitions that a subscribed owner loses
-	Racks                 // fewest partitions at a member of another rack
-	Spread                // each topic's partitions evenly over its members
+	Balance               // minimize the sum of load²/capacity, and even out the hosts' loads
+	Moves                 // minimize the partitions taken from owners that still subscribe
+	Racks                 // minimize the partitions assigned to a member in another rack
+	Spread                // spread each topic's partitions evenly over its subscribers
 )
 
 func (s Stage) String() string {

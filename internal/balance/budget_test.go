@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// plainGreedy gives each partition to the subscriber whose next unit is
-// cheapest. It uses draining members only as a last resort.
+// plainGreedy gives each partition to the subscriber whose load²/capacity rises
+// least. It uses draining members only as a last resort.
 func plainGreedy(p *Problem) []int32 {
 	owner := make([]int32, 0, p.total())
 	load := make([]int64, p.Members)
@@ -92,7 +92,7 @@ func TestBudget(t *testing.T) {
 }
 
 // chain returns a group in which members t and t+1 read topic t, and the last
-// member has just joined. Balancing must pass units along the whole chain.
+// member has just joined. Balancing must move partitions along the whole chain.
 func chain(length int) *Problem {
 	p := &Problem{Members: length + 1, Start: []int32{0}}
 	for t := range length {

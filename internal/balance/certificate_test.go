@@ -6,14 +6,15 @@ import (
 	"testing"
 )
 
-// A ledger counts what each subscriber holds and owns of each topic.
+// A ledger counts each subscriber's partitions of each topic, before and after
+// an assignment.
 type ledger struct {
 	start       []int32
 	member      []int32
 	held, owned []int32
 	topic       []int32
 	load        []int64
-	open        []bool // some live member may take the topic
+	open        []bool // per topic, whether it has a subscriber that is not draining
 }
 
 func (p *Problem) ledger(owner []int32) *ledger {
@@ -51,7 +52,9 @@ func (p *Problem) ledger(owner []int32) *ledger {
 // It checks that the residual network has no negative cycle, with (load, moves)
 // as arc costs. Live and draining members have separate sinks.
 func certified(p *Problem, owner []int32) bool {
-	const multiple, unit = 12, int64(1) << 24 // multiple of all capacities; more than the moves on any path
+	// Every capacity divides the first constant. The second exceeds the number
+	// of moves on any path.
+	const multiple, unit = 12, int64(1) << 24
 	l := p.ledger(owner)
 	T, M := len(p.Partitions), p.Members
 	distance := make([]int64, T+M+2)
@@ -131,7 +134,7 @@ func TestCertificate(t *testing.T) {
 	for n := range 120 {
 		shape := shapes[n%len(shapes)]
 		p := shaped(r, 1+r.IntN(120), 1+r.IntN(60), 2+r.IntN(120), shape, n%2*4).scattered(r)
-		for range 3 { // arbitrary owners, then one member leaves, then another
+		for range 3 { // start with random owners, and then remove two members in turn
 			got := prove(p, shape)
 			if p.Members == 1 {
 				break
@@ -146,7 +149,7 @@ func TestCertificate(t *testing.T) {
 	t.Logf("%d optima certified", count)
 }
 
-// The certificate must reject whatever is not optimal.
+// The certified function must reject every assignment that is not optimal.
 func TestCertificateRejects(t *testing.T) {
 	p := &Problem{Members: 2, Partitions: []int32{4}, Capacity: []int32{1, 3}, Owner: []int32{0, 1, 1, 1}}
 	for x := range 5 {
@@ -158,8 +161,8 @@ func TestCertificateRejects(t *testing.T) {
 	}
 }
 
-// reference is a slow, simple solver that places each unit along a shortest
-// path.
+// reference is a slow, simple solver that assigns one partition at a time along
+// a shortest path.
 func reference(p *Problem) (balance int64, moves int64) {
 	const far = int64(1) << 40
 	l := p.ledger(nil)

@@ -2,11 +2,11 @@ package balance
 
 import "slices"
 
-// classes are sets of topics with equal subscriber sets: their partitions are
-// interchangeable as far as loads and moves go. Class c has
-// topics[start[c]:start[c+1]], ascending; sets.row(c) is its subscribers.
-// Classes ascend by number of subscribers, then by their first topic. Topics
-// without partitions or without subscribers are in no class.
+// classes groups topics that have the same subscribers. The partitions of one
+// class are interchangeable when counting loads and moves. The topics of class
+// c are topics[start[c]:start[c+1]], in ascending order, and its subscribers
+// are sets.row(c). Classes are sorted by number of subscribers, then by first
+// topic. Topics without partitions or without subscribers are in no class.
 type classes struct {
 	count  int
 	start  []int32
@@ -36,7 +36,7 @@ func newClasses(p *Problem) *classes {
 	for size < 2*len(topics) {
 		size *= 2
 	}
-	slots := p.memory.int32s(size) // hash table of class+1; 0 is empty
+	slots := p.memory.int32s(size) // a hash table; each slot holds a class number plus 1, or 0 if empty
 	for i, t := range topics {
 		from := len(words)
 		words = appendRow(words, p.Subscribers[p.Start[t]:p.Start[t+1]])
@@ -112,7 +112,7 @@ func sortedTopics(p *Problem) []int32 {
 	return topics
 }
 
-// appendRow appends the words of a row with these columns set.
+// appendRow appends a row to a sparse bit matrix, with the given columns set.
 func appendRow(words []rowWord, columns []int32) []rowWord {
 	last := int32(-1)
 	var w *rowWord

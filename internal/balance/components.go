@@ -1,6 +1,7 @@
 package balance
 
-// fewestMoves finds the fewest moves in each block, keeping its balance.
+// fewestMoves minimizes partition moves in each independent subproblem, without
+// worsening balance.
 func (n *network) fewestMoves() {
 	for _, j := range n.blocks {
 		if n.work.empty() {
@@ -39,8 +40,9 @@ func (n *network) ranges() {
 	}
 }
 
-// movesAreMinimal reports whether the flow keeps as many owned units as the
-// load bounds allow. The test ignores subscriptions, so false proves nothing.
+// movesAreMinimal reports whether owners keep as many partitions as their load
+// bounds allow. The check ignores subscriptions, so moves may be minimal even
+// if it returns false.
 func (n *network) movesAreMinimal(classes, members []int32) bool {
 	owned := n.ownedBy
 	for _, m := range members {
@@ -79,14 +81,14 @@ func (n *network) movesAreMinimal(classes, members []int32) bool {
 }
 
 // A walker finds the strongly connected components of the residual network with
-// Kosaraju's algorithm. Arcs lead from a class to its subscribers, and from a
-// member to the classes that it holds. They also lead from members below high
-// to the sink, and from the sink to members above low. Nodes are numbered in
-// this order: classes, members, the sink.
+// Kosaraju's algorithm. Arcs lead from a topic class to its subscribers, and
+// from a member to the classes of its partitions. A member has an arc to the
+// sink if its load may rise, and an arc from the sink if its load may fall.
+// Nodes are numbered in this order: classes, members, the sink.
 type walker struct {
 	*network
 	sink         int32
-	up, down     []uint64 // members below high, and members above low
+	up, down     []uint64 // members whose load may rise, and members whose load may fall
 	sinkNew      bool
 	sinkPlace    int
 	componentN   int32
@@ -95,9 +97,10 @@ type walker struct {
 }
 
 // components splits block j into strongly connected components. The caller must
-// have called focus for j. No optimally balanced assignment sends units between
-// components. Loads can vary only in the sink's component, whose tie field is
-// set. For all other members, both load bounds are set to the current load.
+// have called n.focus for j. No optimally balanced assignment sends partitions
+// between components. Loads can vary only in the sink's component, whose tie
+// field is set. For all other members, both load bounds are set to the current
+// load.
 func (n *network) components(j block) []block {
 	w := &walker{network: n, sink: n.classN + n.memberN, up: n.room, down: n.target, sinkAt: -1, order: n.order[:0], stack: n.stack[:0]}
 	clear(w.up)
@@ -115,7 +118,7 @@ func (n *network) components(j block) []block {
 	n.order, n.stack = w.order, w.stack
 	for _, m := range j.members {
 		if n.component[n.classN+m] != w.sinkAt {
-			n.low[m], n.high[m] = n.load[m], n.load[m] // the same in every optimal assignment
+			n.low[m], n.high[m] = n.load[m], n.load[m] // this load is the same in every optimal assignment
 		}
 	}
 	return w.lists(j)

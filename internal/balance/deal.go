@@ -4,14 +4,14 @@ package balance
 // the receivers, which are the members below their quota.
 type dealer struct {
 	*placement
-	before    int32 // the member whose turn was last
+	before    int32 // the member that comes just before the next receiver in the ring
 	receivers int32 // size of the ring
 
 	floor  int32 // every receiver holds at least this many partitions of the current topic
 	looked int32 // receivers scanned since floor was computed
 }
 
-// deal gives out the pooled partitions, topic by topic.
+// deal assigns the unassigned partitions round-robin, topic by topic.
 func (s *placement) deal(topics, members []int32) {
 	if s.ring == nil {
 		s.ring, s.seen = s.problem.memory.int32s(s.problem.Members), s.problem.memory.int32s(s.problem.Members)
@@ -47,7 +47,8 @@ func (s *placement) deal(topics, members []int32) {
 	}
 }
 
-// dealAlone gives a topic's pooled partitions to the only receiver.
+// dealAlone gives a topic's unassigned partitions to the only member that is
+// below its quota.
 func (d *dealer) dealAlone(owner []int32, pooled int32) {
 	d.owned[d.before] += pooled
 	for i := len(owner) - 1; pooled > 0; i-- {
@@ -58,9 +59,9 @@ func (d *dealer) dealAlone(owner []int32, pooled int32) {
 	}
 }
 
-// dealRounds assigns whole round-robin rounds of a topic that has no assigned
-// partition. It stops before any receiver reaches its quota, and returns the
-// part of owner that is still unassigned.
+// dealRounds assigns a completely unassigned topic round-robin, in full rounds
+// only. It stops before any member reaches its quota. It returns the tail of
+// the owner slice that is still unassigned.
 func (d *dealer) dealRounds(owner []int32) []int32 {
 	size := int(d.receivers)
 	if len(owner) < 3*size {
@@ -81,7 +82,8 @@ func (d *dealer) dealRounds(owner []int32) []int32 {
 	return owner[len(dealt):]
 }
 
-// dealAll deals partitions one by one in ring order, ignoring spread.
+// dealAll assigns partitions round-robin, ignoring how many partitions of the
+// topic each member already holds.
 func (d *dealer) dealAll(owner []int32) {
 	ring, before := d.ring, d.before
 	owned, quota := d.owned[:len(ring)], d.quota[:len(ring)]
@@ -98,9 +100,9 @@ func (d *dealer) dealAll(owner []int32) {
 	d.before = before
 }
 
-// dealSome deals a topic's unassigned partitions. It looks at the next few
-// receivers in the ring, and prefers a receiver that is in the partition's rack
-// and holds few partitions of the topic.
+// dealSome assigns a topic's unassigned partitions. For each partition, it
+// compares the next few members in round-robin order. It prefers a member that
+// is in the partition's rack and holds few partitions of the topic.
 func (d *dealer) dealSome(from, to, pooled int32) {
 	owner, seen := d.owner[from:to], d.seen
 	tally(seen, owner)
@@ -129,7 +131,7 @@ func (d *dealer) choose(i int32) int32 {
 	if d.racks {
 		ahead = 64
 	}
-	if d.looked >= d.receivers { // the full scan is amortized over earlier failed scans
+	if d.looked >= d.receivers { // rescan all members only after as many failed lookups, to amortize the cost
 		d.findFloor()
 	}
 	ring, seen := d.ring, d.seen

@@ -33,14 +33,15 @@
 // Remaining ties follow the order of topics, partitions and members.
 //
 // [Options.Tolerance] widens each member's range of optimal loads. Within those
-// ranges the order is 1, 4, 2, 5, 6, and hosts are ignored. [Options.Locality]
-// ranks 5 above 4.
+// ranges, the objectives rank as follows: draining, moves, balance, rack
+// misses, spread. Hosts are then ignored. [Options.Locality] ranks rack misses
+// above moves.
 //
 // # Algorithm
 //
-// Steps 1 to 3 decide how many units of each class a member gets. If all
-// subscriptions are equal and all capacities are 1, a formula replaces them
-// (equal.go). The later steps decide which partitions those are.
+// Steps 1 to 3 decide how many partitions of each class a member gets. If all
+// subscriptions are equal and all capacities are 1, a formula replaces these
+// steps (equal.go). The later steps decide which partitions each member gets.
 //
 //  1. Merge topics into classes (classes.go), and build a flow network from
 //     classes to members (network.go). Its arcs are bit sets, so searches
@@ -59,13 +60,14 @@
 //     (racks.go). Small groups get a second network, the exchange, in which
 //     every objective is a convex arc cost (exchange.go). It is solved by
 //     shortest paths (paths.go) or by cancelling negative cycles (queue.go).
-//     parts.go, polish.go, prices.go and groups.go shrink or avoid it.
+//     parts.go, polish.go, prices.go and groups.go shrink or skip this network.
 //  6. With Locality, trade moves for fewer rack misses (locality.go).
 //
 // For example, let members A, B and C read a topic of 4 partitions, and let A
-// alone read another of 5. The ideal load is 3, but 2 of A's 5 units then stay
-// unplaced. Step 2 splits off A as a block with load 5. B and C form a second
-// block with 2 each, and steps 3 to 5 only choose who gets which.
+// alone read a topic of 5. The ideal load is 3, but 2 of A's 5 partitions then
+// stay unassigned. Step 2 splits off A as a block with load 5. B and C form a
+// second block with a load of 2 each. Steps 3 to 5 only choose which partitions
+// B and C get.
 //
 // The loads of step 2 are an optimal semi-matching with capacities (Harvey,
 // Ladner, Lovász, Tamir). That is a decreasingly minimal element of an M-convex
@@ -86,11 +88,12 @@
 // With hosts and unequal subscriptions or capacities, step 3 minimizes moves
 // for only one of the optimal choices of loads.
 //
-// The exchange removes that exception, and makes objectives 5 and 6 exact. It
-// does the same for balance within a tolerance, unless the capacities have a
-// huge common multiple. It runs for up to refineArcs subscriptions, or for any
-// number if the budget is unlimited, provided that its costs fit an int64.
-// [Result.Proven] reports success.
+// The second flow network of step 5 removes that exception, and makes
+// objectives 5 and 6 exact. It also makes balance within a tolerance exact,
+// unless the capacities have a huge common multiple. That network is used for
+// groups with at most refineArcs subscriptions, or for any group if the budget
+// is unlimited. Its costs must fit an int64. [Result.Proven] reports whether
+// the result is known to be optimal.
 //
 // With Locality, objectives 5 and 4 are exact at any size, unless the budget or
 // LocalityMoves stops the search. Spread and balance within a tolerance are
@@ -98,8 +101,9 @@
 //
 // # Budget
 //
-// Work is counted in steps, never in time. If the budget runs out in step 2,
-// greedy.go completes the assignment. The result is at least as balanced as
-// giving each partition in turn to the subscriber whose next unit is cheapest.
-// That completion, step 4 and building the exchange are not counted.
+// Work is counted in operations, never in time. If the budget runs out in step
+// 2, greedy.go completes the assignment. The result is at least as balanced as
+// giving each partition in turn to the subscriber where it costs least. The
+// budget does not cover this greedy completion, step 4, or building the network
+// of step 5.
 package balance

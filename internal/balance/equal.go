@@ -72,9 +72,10 @@ func quotas(members, owned []int32, total int64, quota []int32) (low, high int32
 }
 
 // tolerantQuotas computes the loads in [low, high] with the fewest moves, and
-// breaks ties by balance. Each member keeps at most high of its partitions, and
-// the rest go to the members with the lowest quotas. If some members then stay
-// below low, they get partitions from the members with the highest quotas.
+// breaks ties by balance. Each member keeps its partitions up to the upper
+// bound, and the rest go to the members with the lowest quotas. Members that
+// are still below the lower bound get partitions from the members with the
+// highest quotas.
 func tolerantQuotas(members, owned []int32, total int64, low, high int32, quota []int32) {
 	free := total
 	for _, m := range members {
@@ -92,8 +93,8 @@ func tolerantQuotas(members, owned []int32, total int64, low, high int32, quota 
 	raiseLowest(members, quota, free)
 }
 
-// lowerHighest lowers the sum of the quotas by units, always taking from the
-// highest quota.
+// lowerHighest lowers the sum of the quotas by the given amount, always taking
+// from the highest quota.
 func lowerHighest(members, quota []int32, units int64) {
 	top := func(cut int32) (above int64) {
 		for _, m := range members {
@@ -122,8 +123,8 @@ func lowerHighest(members, quota []int32, units int64) {
 	}
 }
 
-// raiseLowest raises the sum of the quotas by units, always adding to the
-// lowest quota.
+// raiseLowest raises the sum of the quotas by the given amount, always adding
+// to the lowest quota.
 func raiseLowest(members, quota []int32, units int64) {
 	need := func(to int32) (sum int64) {
 		for _, m := range members {
@@ -149,8 +150,8 @@ func raiseLowest(members, quota []int32, units int64) {
 	}
 }
 
-// hostQuotas is like quotas, but uses the remainder to even out the hosts'
-// loads. The least loaded hosts are filled first, with at most one extra
+// hostQuotas is like [quotas], but uses the leftover partitions to even out the
+// hosts' loads. The least loaded hosts are filled first, with at most one extra
 // partition per member. Ties go to a host where the extra partition saves a
 // move.
 func hostQuotas(members, owned, host []int32, total int64, quota []int32) (low, high int32) {

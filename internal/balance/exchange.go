@@ -2,16 +2,18 @@ package balance
 
 import "math"
 
-// An exchange is the flow network that optimizes the later objectives exactly.
-// Units flow from lots (sets of interchangeable partitions) along arcs called
-// lanes to members, then through hosts to the sink. If a member has several
-// lanes for one topic, they merge in a pair node, which counts the member's
-// partitions of that topic.
+// An exchange is the flow network that optimizes rack locality and topic spread
+// exactly. Its sources are sets of interchangeable partitions, called lots.
+// Partitions flow from lots to members, then through hosts to the sink. An arc
+// from a lot to a member is called a lane. If a member has several lanes for
+// one topic, they merge in a node that counts the member's partitions of that
+// topic.
 //
 // Every objective is a sum of convex arc costs. An assignment is therefore
 // optimal if and only if the residual network has no negative cycle. The
-// objectives share one integer cost, weighted so that each outweighs all lower
-// ones on any cycle. A label is a node's potential.
+// objectives are combined into one integer cost. On any cycle, each objective
+// outweighs all objectives of lower priority. The label field holds the node
+// potentials.
 type exchange struct {
 	memory *memory
 	nodes  int
@@ -20,8 +22,8 @@ type exchange struct {
 	sides
 	lots   []lot
 	label  []int64
-	parent []int32 // side that last lowered each node's label, or -1
-	up     []int32 // tail of that side, or -1; cached to speed up walks
+	parent []int32 // per node, the residual arc that last lowered its potential, or -1
+	up     []int32 // per node, the start node of its parent arc, or -1; cached for speed
 	mark   []int32
 	queue
 	guesser
@@ -39,9 +41,10 @@ type lot struct {
 
 type lane struct{ member, arc int32 }
 
-// An arc carries low ≤ flow ≤ high units. The next unit costs linear +
-// square*(2*flow+1), plus moving if flow ≥ owned. If parts > 1, the arc stands
-// for that many parallel arcs that share the flow evenly.
+// An arc carries a flow in the range [low, high]. One more unit of flow costs
+// linear + square*(2*flow+1). If flow ≥ owned, the cost in the moving field is
+// added. If parts > 1, the arc stands for that many parallel arcs that share
+// the flow evenly.
 type arc struct {
 	from, to               int32
 	flow, low, high, owned int32
@@ -49,15 +52,15 @@ type arc struct {
 	moving, linear, square int64
 }
 
-// sides holds the residual arcs in compact arrays. Side 2i follows arc i, and
-// side 2i+1 runs against it.
+// sides holds the residual arcs in compact arrays. Residual arc 2i has the
+// direction of arc i, and residual arc 2i+1 is its reverse.
 type sides struct {
-	costs []int64 // cost of sending one unit along the side, or infinite
-	tails []int32 // start node of the side; tails[side^1] is its end node
+	costs []int64 // cost of one unit of flow on each residual arc, or [infinite]
+	tails []int32 // start node of each residual arc e; tails[e^1] is its end node
 }
 
-// infinite is the cost of a saturated side. Such a side never lowers a label,
-// because labels stay in (math.MinInt64/2, 0].
+// infinite is the cost of a saturated residual arc. Such an arc never lowers a
+// node potential, because potentials stay in (math.MinInt64/2, 0].
 const infinite = math.MaxInt64 / 2
 
 func (a *arc) next(flow int32) int64 {
@@ -83,7 +86,8 @@ func (x *exchange) update(i int32) {
 	}
 }
 
-// prepare derives sides and links from the arcs, and sets all labels to 0.
+// prepare builds the residual arcs and adjacency lists, and sets all node
+// potentials to 0.
 func (x *exchange) prepare() {
 	x.costs, x.tails = x.memory.int64s(2*len(x.arcs)), x.memory.int32s(2*len(x.arcs))
 	for i := range x.arcs {
@@ -97,8 +101,9 @@ func (x *exchange) prepare() {
 // optimize makes the flow optimal. It returns false if the budget runs out.
 func (x *exchange) optimize(work *meter) bool {
 	x.prepare()
-	// route gains nothing unless it finishes. A small budget is better spent on
-	// cancelling cycles, because each cancelled cycle improves the flow.
+	// x.route improves nothing unless it runs to completion. A small budget is
+	// better spent on cancelling cycles, because each cancelled cycle improves
+	// the flow.
 	if x.near && work.left > routeWork*int64(len(x.arcs)+x.nodes) {
 		if x.guess(); x.route(work, maxPhases) {
 			return true
@@ -108,9 +113,10 @@ func (x *exchange) optimize(work *meter) bool {
 	return x.cancelCycles(work)
 }
 
-// send pushes units around the cycle through v while that lowers the cost. Each
-// unit costs slope more than the one before. It stops early where an arc
-// reaches a bound or its owned count, because the cost jumps there.
+// send pushes flow around the cycle through v while that lowers the cost. The
+// marginal cost rises by the same amount with each unit of flow. send stops
+// early if an arc's flow reaches a bound or arc.owned, because the cost jumps
+// there.
 func (x *exchange) send(v int32, work *meter) {
 	var cost, slope int64
 	most := int64(math.MaxInt32)

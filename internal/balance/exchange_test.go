@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Prices and shortest paths are only optimizations. Results must be as good as
-// plain cycle cancelling, even if the shortcuts give up halfway.
+// The shortcuts in prices.go and paths.go only save time. Results must be as
+// good as with plain cycle cancelling, even if a shortcut stops halfway.
 func TestShortcuts(t *testing.T) {
 	defer func(passes, phases int) { maxPasses, maxPhases = passes, phases }(maxPasses, maxPhases)
 	r := rand.New(rand.NewPCG(71, 72))
@@ -40,8 +40,9 @@ func TestShortcuts(t *testing.T) {
 	}
 }
 
-// If nothing has to move, the exchange holds only the unowned partitions. It is
-// then small enough to solve exactly, even with hosts and racks.
+// If no partition has to move, the flow network holds only the unowned
+// partitions. It is then small enough to solve exactly, even with hosts and
+// racks.
 func TestNoMovesIsProven(t *testing.T) {
 	r := rand.New(rand.NewPCG(79, 80))
 	p := written(30, 40, 25).withRacks(r)

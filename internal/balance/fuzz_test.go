@@ -23,7 +23,7 @@ func problemFrom(data []byte) (*Problem, Options) {
 		return l
 	}
 	flags, wrong := next(), next()
-	off := func(bit int) int { // sometimes a length that does not fit
+	off := func(bit int) int { // occasionally returns ±1, to make a length or value invalid
 		if wrong >= 128 && wrong>>bit&1 != 0 {
 			return next()%3 - 1
 		}

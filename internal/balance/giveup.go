@@ -9,7 +9,8 @@ import (
 // into the class's topics.
 type item struct{ at, topic int32 }
 
-// reserveItems reserves a range of items for each member above its quota.
+// reserveItems reserves space in s.items for the partitions of each member that
+// is above its quota.
 func (s *placement) reserveItems(members []int32, excess int) {
 	if s.end == nil {
 		s.end = s.problem.memory.int32s(s.problem.Members)
@@ -28,9 +29,9 @@ func (s *placement) reserveItems(members []int32, excess int) {
 	}
 }
 
-// A run is the range of a member's items that belong to one topic.
+// A run is the range of a member's partitions that belong to one topic.
 type run struct {
-	topic, from, to int32 // index into the class's topics; range of the member's items
+	topic, from, to int32 // topic indexes the class's topics; [from, to) indexes the member's partitions
 }
 
 // giveUp makes members with more than their quota give up the difference.
@@ -80,9 +81,9 @@ func (s *placement) dropMisses(mine []item, m int32, off *int32) []item {
 	return kept
 }
 
-// dropBest gives up one partition, from the topic of which the member holds the
-// most. It favours topics with few pooled partitions, so that receivers get a
-// mix of topics.
+// dropBest takes one partition from a member, from the topic of which the
+// member holds the most. It favours topics with few unassigned partitions, so
+// that other members receive a mix of topics.
 func (s *placement) dropBest(mine []item, runs []run, receivers int32) {
 	best, value := -1, int64(0)
 	for j := range runs {
@@ -103,12 +104,13 @@ func (s *placement) drop(mine []item, r *run) {
 	s.pooled[r.topic]++
 }
 
-// dropLevel is a bulk form of dropBest. It cuts the longest runs down to a
-// common length, giving up at most off partitions. A large remainder comes from
-// the topics with the fewest pooled partitions. It returns how many partitions
-// are still to be given up.
+// dropLevel is a bulk form of dropBest. The off argument is the number of
+// partitions to give up. dropLevel cuts the member's highest per-topic counts
+// down to a common level. If many partitions remain to be given up, it takes
+// them from the topics with the fewest unassigned partitions. It returns how
+// many partitions are still to be given up.
 func (s *placement) dropLevel(mine []item, runs []run, off int32) int32 {
-	a, b := int32(0), int32(0) // cutting all runs to b gives up at most off partitions
+	a, b := int32(0), int32(0) // binary search for the lowest level b that does not give up too many
 	for _, r := range runs {
 		b = max(b, r.to-r.from)
 	}

@@ -4,8 +4,8 @@ import (
 	"math/big"
 )
 
-// A heap orders the subscribers of one class by the cost of their next unit.
-// Ties go to the lower member number in the Problem.
+// A heap orders the subscribers of one topic class by the cost of giving them
+// one more partition. Ties go to the lower member number in the Problem.
 type heap struct {
 	*network
 	load []int32
@@ -55,8 +55,8 @@ func (h *heap) open(c int32) {
 	}
 }
 
-// take gives a unit to the member at the top of the heap, and returns that
-// member.
+// take gives one partition to the member at the top of the heap, and returns
+// that member.
 func (h *heap) take() int32 {
 	m := h.list[0]
 	h.load[m]++
@@ -65,8 +65,8 @@ func (h *heap) take() int32 {
 }
 
 // finishGreedily completes the assignment after the budget ran out during
-// balancing. It places the remaining units greedily. It also builds a greedy
-// assignment from scratch, and takes that one if it is better balanced.
+// balancing. It places the remaining partitions greedily. It also builds a
+// greedy assignment from scratch, and keeps the better balanced of the two.
 func (n *network) finishGreedily() {
 	h := &heap{network: n, load: n.load}
 	class := make([]int32, len(n.problem.Partitions))

@@ -22,8 +22,9 @@ type grouping struct {
 	x       *exchange
 }
 
-// grouped refines the assignment with a grouping. It returns false, and changes
-// nothing, if the problem cannot be grouped.
+// grouped refines the assignment on a smaller network that merges
+// interchangeable topics and members. It returns false, and changes nothing, if
+// they cannot be merged.
 func (s *placement) grouped(o Options, work *meter, bounds *limits, r *Result) (done bool) {
 	p := s.problem
 	if ungrouped || s.racks || p.Host != nil || o.Tolerance > 0 || p.Start == nil || s.voluntary > 0 || !s.fresh() {
@@ -117,8 +118,8 @@ func (g *grouping) topicsOfMembers() [][]byte {
 	return keys
 }
 
-// takersOf lists the groups of members that may have partitions of a topic,
-// ascending.
+// takersOf lists the member groups that may get partitions of topic t, in
+// ascending order.
 func (g *grouping) takersOf(list []int32, t int32) []int32 {
 	block := g.bounds.block
 	for _, m := range g.problem.subscribers(t, nil) {
@@ -183,7 +184,8 @@ func (g *grouping) divideUp(r *Result) {
 		k := int32(len(topics))
 		for j, t := range topics {
 			at, before := g.bases[t], int32(0)
-			// turn counts this topic's share of the first n units.
+			// turn returns how many of the group's first n partitions belong to
+			// this topic.
 			turn := func(n int32) int32 { return (n + k - 1 - int32(j)) / k }
 			for _, lane := range g.x.lots[i].lanes {
 				after := before + g.x.arcs[lane.arc].flow

@@ -16,7 +16,7 @@ func TestGrouped(t *testing.T) {
 			capacity = 3
 		}
 		p := shaped(r, 2+r.IntN(20), 1+r.IntN(30), 2+r.IntN(12), shapes[n%len(shapes)], capacity)
-		for i := range p.Partitions { // of few sizes, so that some topics are alike
+		for i := range p.Partitions { // use few distinct sizes, so that some topics are interchangeable
 			p.Partitions[i] = min(p.Partitions[i], 1+7*r.Int32N(3))
 		}
 		ungrouped = true

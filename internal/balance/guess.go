@@ -1,20 +1,22 @@
 package balance
 
-// A guesser holds the inputs of guess.
+// A guesser holds the inputs from which [exchange.guess] estimates node
+// potentials.
 type guesser struct {
 	sizes []int32 // partitions of each topic
 	moves int64   // cost of one move
 	tied  bool    // loads have bounds but no cost
-	// near means that the guess is probably close to the optimum. It is set if
-	// racks and spread are the only costs, and the lots of each part share
-	// their takers.
+	// near is true if the estimate is probably close to the optimum. This
+	// requires that rack locality and topic spread are the only costs. Within
+	// each independent set of members, all topics must also have the same
+	// eligible members.
 	near bool
 }
 
-// guess sets the initial labels (node potentials). It assumes that topics are
-// spread evenly and that few partitions move. A lot's label is then minus the
-// marginal cost of an even share. A poor guess slows the search, but does not
-// make it wrong.
+// guess estimates the initial node potentials. It assumes that topics are
+// spread evenly and that few partitions move. The potential of a partition set
+// is then the negated marginal cost at an even share of its topic. A poor
+// estimate slows the search, but does not make it wrong.
 func (x *exchange) guess() {
 	clear(x.label)
 	x.guessMembers()
@@ -31,10 +33,10 @@ func (x *exchange) guess() {
 	}
 }
 
-// guessMembers subtracts the cost of one move from the label of each member
-// that loses partitions. If such a member is below its upper bound and loads
-// have no cost, it does the same for the sink and for all members above their
-// lower bound.
+// guessMembers lowers the potential of each member that loses partitions by the
+// cost of one move. Such a member may be below its upper load bound. If so, and
+// if loads have no cost, the sink and all members above their lower bound are
+// lowered too.
 func (x *exchange) guessMembers() {
 	pass := false
 	for i := range x.lots {

@@ -3,10 +3,10 @@ package balance
 import "math/bits"
 
 // A hostSearch evens out the hosts' total loads while members stay within their
-// bounds. It passes units along paths between members of one block. A host that
-// receives a unit may pass on a different unit, from any block. The result is
-// optimal when no path leads from a host to another host whose load is lower by
-// two or more.
+// bounds. It moves partitions along paths between members of one [block]. A
+// host that receives a partition may pass on a different partition, from any
+// block. The result is optimal when no path leads from a host to another host
+// whose load is lower by two or more.
 type hostSearch struct {
 	*network
 	hostOf  []int32   // per member
@@ -60,7 +60,7 @@ func (n *network) evenHosts() (changed bool) {
 
 const (
 	unreached = -1
-	dead      = -2 // no sufficiently light host is reachable from this node
+	dead      = -2 // no host with a low enough load is reachable from this node
 )
 
 // highest returns the most loaded host that is not done.
@@ -75,10 +75,10 @@ func (h *hostSearch) highest(done []bool) int32 {
 	return int32(best)
 }
 
-// relieve moves one unit from host g to a host whose load is lower by at least
-// two. If there is no path, it marks all visited nodes dead and returns false.
-// They stay dead because hosts are tried by descending load, and later paths
-// never touch them.
+// relieve moves one partition from host g to a host whose load is lower by at
+// least two. If there is no path, it marks all visited nodes as dead ends and
+// returns false. They remain dead ends because hosts are tried by descending
+// load, and later paths never touch them.
 func (h *hostSearch) relieve(g int32) bool {
 	hosts := h.classN + h.memberN
 	if h.from[hosts+g] == dead {
@@ -130,8 +130,9 @@ func (h *hostSearch) reachMember(m, from int32) {
 	h.queue = append(h.queue, h.classN+m)
 }
 
-// fromMember visits m's host, if m can take another unit, and the classes that
-// m holds. It returns the host if its load is at most wanted, else unreached.
+// fromMember visits the topic classes of m's partitions, and also m's host if m
+// can take another partition. It returns the host if the host's load is within
+// the wanted maximum, or else [unreached].
 func (h *hostSearch) fromMember(m int32, wanted int64) int32 {
 	host := h.hostOf[m]
 	if v := h.classN + h.memberN + host; h.load[m] < h.high[m] && h.from[v] == unreached {
@@ -172,7 +173,7 @@ func (h *hostSearch) fromClass(c int32) {
 	}
 }
 
-// pass sends a unit along the path that ends at a node.
+// pass moves one partition along the path that ends at node v.
 func (h *hostSearch) pass(v int32) {
 	hosts := h.classN + h.memberN
 	for h.from[v] != v {

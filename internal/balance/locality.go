@@ -6,23 +6,26 @@ import (
 	"slices"
 )
 
-// A locality is the network that ranks racks above moves. Each partition is a
-// node that sends one unit: straight to its owner, straight to the member that
-// Solve chose, or through a hub. A hub stands for the subscribers of one class
-// in one rack, so the size is linear in partitions plus subscriptions. Members
-// are the first nodes, and their arcs to the sink hold the bounds of balance.
+// A locality is the flow network that gives rack locality priority over
+// avoiding moves. Each partition is a node that sends one unit of flow. The
+// flow goes to the previous owner, to the member that Solve chose, or through a
+// hub node. A hub stands for the subscribers of one topic class in one rack.
+// Hubs keep the network's size linear in partitions plus subscriptions. Members
+// are the first nodes, and their arcs to the sink enforce their load bounds.
 type locality struct {
 	exchange
 	tolls []toll  // cost of each arc
 	node  []int32 // node of each partition; 0 if the partition has no subscriber
 }
 
-// A toll is the cost of one unit on an arc, by objective. changes counts
-// differences from the assignment so far; minimizing it preserves spread.
+// A toll is the cost of one unit of flow on an arc, for each objective. The
+// changes field counts differences from the assignment so far. Minimizing it
+// keeps topics evenly spread.
 type toll struct{ misses, moves, changes int64 }
 
-// localize changes a balanced assignment with the fewest moves into one with
-// the fewest rack misses. If the budget runs out, the assignment stays.
+// localize minimizes the partitions that are assigned outside their racks. It
+// starts from a balanced assignment with the fewest moves. If the budget runs
+// out, the assignment is left unchanged.
 func (s *placement) localize(limit int32, work *meter, bounds *limits, r *Result) {
 	if !s.anyMiss() {
 		return
@@ -31,7 +34,7 @@ func (s *placement) localize(limit int32, work *meter, bounds *limits, r *Result
 		limit = -1
 	}
 	l := s.newLocality(bounds)
-	second := int64(len(s.owner) + 1) // outweighs all changes
+	second := int64(len(s.owner) + 1) // this weight exceeds the cost of reassigning every partition
 	first := second * second
 	var start []arc
 	solved := true
@@ -74,7 +77,7 @@ func (s *placement) newLocality(bounds *limits) *locality {
 		topics := k.of(c)
 		holder := s.owner[s.bases[topics[0]]]
 		inBlock := func(m int32) bool { return bounds.block == nil || bounds.block[m] == bounds.block[holder] }
-		// Members without a rack share the hub -1.
+		// Members without a rack share the node hubs[-1].
 		anywhere, hubs := l.newNode(), map[int32]int32{}
 		for _, m := range p.subscribers(topics[0], all) {
 			if !inBlock(m) {
@@ -100,8 +103,8 @@ func (s *placement) newLocality(bounds *limits) *locality {
 	return l
 }
 
-// addPartition adds the node of partition i and its arcs. keeper is its owner,
-// or None if balance does not let the owner keep it.
+// addPartition adds the node of partition i and its arcs. keeper is the
+// previous owner, or None if no balanced assignment leaves the partition there.
 func (s *placement) addPartition(l *locality, i, keeper, anywhere int32, hubs map[int32]int32) {
 	p := s.problem
 	l.node[i] = l.newNode()
@@ -149,8 +152,9 @@ func (l *locality) minimize(price toll, work *meter) bool {
 	return l.route(work, math.MaxInt)
 }
 
-// relocate follows the flow from each partition to a member. Hubs serve their
-// members in turn, which spreads each topic.
+// relocate follows the flow from each partition to its new owner. A node that
+// leads to several members picks them round-robin, which spreads each topic
+// evenly.
 func (s *placement) relocate(l *locality, r *Result) {
 	out := make([][]*arc, l.nodes)
 	for i := range l.arcs {
@@ -187,9 +191,10 @@ type rotation struct {
 	sides []int32
 }
 
-// ration limits the moves that locality adds. It restores the flow of start,
-// then reapplies rotations worth up to limit moves. Rotations that remove the
-// most rack misses per move come first.
+// ration limits the moves that rack locality adds. It restores the starting
+// flow, and then reapplies improving cycles as long as their moves fit the
+// limit. It prefers the cycles that make the most partitions rack-local per
+// move.
 func (l *locality) ration(start []arc, limit int64) {
 	rotations := slices.DeleteFunc(l.unwind(start), func(r rotation) bool { return r.misses >= 0 })
 	slices.SortStableFunc(rotations, func(a, b rotation) int { return cmp.Compare(a.misses*b.moves, b.misses*a.moves) })
@@ -203,11 +208,11 @@ func (l *locality) ration(start []arc, limit int64) {
 	}
 }
 
-// unwind restores the flow in start, and returns the difference as rotations.
-// Applying any subset of the rotations keeps the balance. Each rotation passes
-// a hub at most once, so rotations are short.
+// unwind restores the starting flow, and returns the undone changes as cycles.
+// Applying any subset of the cycles keeps the balance. Each cycle visits a
+// rack's node at most once, so the cycles are short.
 func (l *locality) unwind(start []arc) (rotations []rotation) {
-	out := make([][]int32, l.nodes) // a side for each unit of difference
+	out := make([][]int32, l.nodes) // per node, an outgoing residual arc for each unit of changed flow
 	for i := range l.arcs {
 		side := int32(2 * i)
 		if l.arcs[i].flow < start[i].flow {
@@ -218,7 +223,7 @@ func (l *locality) unwind(start []arc) (rotations []rotation) {
 		}
 	}
 	var path []int32
-	place := make([]int, l.nodes) // 1 + the index in path of the side that leaves the node
+	place := make([]int, l.nodes) // per node, 1 + the position of its outgoing arc in path
 	for v := range int32(l.nodes) {
 		for len(out[v]) > 0 {
 			side := out[v][0]
@@ -240,5 +245,5 @@ func (l *locality) unwind(start []arc) (rotations []rotation) {
 	return rotations
 }
 
-// direction is 1 for a side that follows its arc, and -1 for one against it.
+// direction returns 1 for a forward residual arc, and -1 for a reverse arc.
 func direction(side int32) int32 { return 1 - 2*(side&1) }

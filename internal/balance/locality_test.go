@@ -18,8 +18,9 @@ func solveFully(t testing.TB, p *Problem, o Options) Result {
 	return r
 }
 
-// bestLocality enumerates the assignments whose loads are optimal, or within a
-// tolerance of that, and returns the least misses and moves.
+// bestLocality enumerates the assignments whose loads are optimal within the
+// tolerance. It returns the best result's number of cross-rack partitions and
+// number of moves.
 func (p *Problem) bestLocality(tolerance int32) (want []int64, allowed func([]int32, score) bool) {
 	best := p.bestScore()
 	low, high := slices.Repeat([]int32{1 << 20}, p.Members), make([]int32, p.Members)
@@ -69,7 +70,8 @@ func TestBruteLocality(t *testing.T) {
 	}
 }
 
-// withhold returns the owners after the first cooperative round toward target.
+// withhold returns the owners after the first round of a cooperative rebalance,
+// when moving partitions have no owner.
 func withhold(p *Problem, target []int32) []int32 {
 	next := slices.Clone(target)
 	for i, m := range p.Owner {
@@ -114,19 +116,20 @@ func TestLocalityRounds(t *testing.T) {
 			if n%5 < 3 {
 				p.Owner = withhold(p, got.Owner)
 			} else {
-				p.Owner = got.Owner // an eager group, or a hand-over's promises
+				p.Owner = got.Owner // partitions reach their new owners in one round, as in an eager group
 			}
 		}
-		// With equal subscriptions a rotation passes each of the 4 racks once.
+		// With equal subscriptions, an improving cycle visits each of the 4
+		// racks at most once. A limit of 4 moves is therefore enough.
 		if (o.LocalityMoves == 0 || c.equal && o.LocalityMoves >= 4) && last != best[scoreRacks] {
 			t.Fatalf("case %d, %+v: ends with %d misses, want %d", n, o, last, best[scoreRacks])
 		}
 	}
 }
 
-// drifted returns a balanced, rack-local group in three racks, after some
-// partitions moved to a random rack. dense is the probability of a
-// subscription.
+// drifted builds a balanced, rack-local group in three racks, and then gives
+// some partitions a random rack. The dense argument is the probability that a
+// member subscribes to a topic.
 func drifted(t testing.TB, members, topics, partitions, every int, dense float64) *Problem {
 	r := rand.New(rand.NewPCG(13, 8))
 	p := &Problem{Members: members, Start: []int32{0}, RackStart: numbers(topics*partitions + 1)}
@@ -160,8 +163,8 @@ func TestLocalityBudget(t *testing.T) {
 	p := drifted(t, 1000, 100, 100, 10, 1)
 	got := solveFully(t, p, Options{Locality: true})
 	check(t, p, got)
-	// Subscriptions are equal, so only partitions beyond a rack's share are
-	// misses.
+	// Subscriptions are equal, so a partition is assigned across racks only if
+	// the members in its own rack are full.
 	excess, want := [3]int64{-3340, -3330, -3330}, int64(0)
 	for _, rack := range p.PartitionRacks {
 		if excess[rack]++; excess[rack] > 0 {

@@ -1,16 +1,17 @@
 package balance
 
-// An exchangeBuilder turns the current assignment into an exchange.
+// An exchangeBuilder builds an [exchange] flow network from the current
+// assignment.
 type exchangeBuilder struct {
 	*division
 	bounds       *limits
 	tolerant     bool
 	prices       *prices // if nil, moves are part of the arc costs
-	most         int     // maximum number of lanes; 0 means no limit
+	most         int     // maximum number of arcs from partitions to members; 0 means no limit
 	x            *exchange
 	lanes, pairs int     // upper bounds, for allocation
-	anyMixed     bool    // some lot belongs to a mixed part
-	laneBuffer   []lane  // memory for the lanes of lots
+	anyMixed     bool    // isMixed is true for at least one topic in the network
+	laneBuffer   []lane  // backing array for the lot.lanes slices
 	hostNode     []int32 // host index of each member
 	hosts        int32
 	weight       weights
@@ -73,8 +74,8 @@ func (b *exchangeBuilder) makeLots() {
 }
 
 // movable appends the partitions of topic t that may be reassigned. It omits
-// parts that are already optimal, and partitions that prices pin to their
-// owner.
+// topics that are known to be assigned optimally. It also omits partitions that
+// must stay with their owner according to b.prices.
 func (b *exchangeBuilder) movable(t int32, list []int32) []int32 {
 	if !b.isOpen(t) || b.gainers(t) == 0 {
 		return list
@@ -97,8 +98,9 @@ func (b *exchangeBuilder) gainers(t int32) (count int) {
 	return count
 }
 
-// addLots adds the lots of a topic, whose partitions are sorted by their racks,
-// and counts how many lanes and pairs they may need.
+// addLots splits a topic's partitions into sets with the same racks. The list
+// must be sorted by racks. addLots also counts the arcs and nodes that the sets
+// may need.
 func (b *exchangeBuilder) addLots(t int32, list []int32) {
 	if len(list) == 0 {
 		return
@@ -146,7 +148,7 @@ func (b *exchangeBuilder) weigh() bool {
 		most = max(most, int64(p.Partitions[b.x.lots[i].topic]))
 	}
 	n := float64(nodes)
-	cycle := n * (2*float64(most) + 1) // change of spread along a cycle
+	cycle := n * (2*float64(most) + 1) // upper bound on the change in topic spread cost along one cycle
 	racks := 2*cycle + 1
 	next := racks * (2*n + 1)
 	total := float64(len(b.owner))

@@ -59,7 +59,7 @@ func (m *memory) release() {
 type arena[T any] struct {
 	block []T
 	used  int
-	asked int // elements requested since the last free
+	asked int // elements requested since the arena was last reset
 	last  int // elements requested by the previous Solve call
 }
 

@@ -6,20 +6,21 @@ import "math"
 type costState struct {
 	priceClass, priceMember []int32
 	classesAt, membersAt    [][]uint64 // nodes by price
-	prices                  int        // prices in use
+	prices                  int        // number of price levels in use
 	sinkPrice               int32
 	ownedBy                 []int32
 	component               []int32
 	order, stack            []int32
-	saved                   []int32 // copy of held, for restore
+	saved                   []int32 // copy of network.held, for the restore method
 	base                    []int32 // lower load bounds before the tolerance widened them, or nil
 }
 
-// minimizeMoves solves the minimum-cost flow for the classes and members
-// selected by focus, with low ≤ load ≤ high. Each member starts with at most
-// low of its own units, which cost nothing. Shortest paths then fill every
-// member to low, and place the remaining units up to high. If the budget runs
-// out, it restores the previous flow.
+// minimizeMoves solves the minimum-cost flow for the topic classes and members
+// passed to n.focus, with low ≤ load ≤ high. Each member first keeps its own
+// partitions up to its lower bound, which costs nothing. Shortest paths then
+// fill every member to its lower bound, and place the remaining partitions
+// within the upper bounds. If the budget runs out, the previous flow is
+// restored.
 func (n *network) minimizeMoves(classes, members []int32) {
 	n.save(classes)
 	need, left := n.startFromOwned(classes, members)
@@ -45,13 +46,14 @@ func (n *network) minimizeMoves(classes, members []int32) {
 	}
 }
 
-// These are sequences of load limits, which ship tries in order before it
-// raises prices. The last limit of a sequence must be the highest.
+// These are sequences of load limits. The ship method tries each limit in order
+// before it accepts paths with more moves. The last limit of a sequence must be
+// the highest.
 var (
 	toLow  = []int32{math.MinInt32}
 	toHigh = []int32{math.MaxInt32}
-	// gradually raises the limits in small steps above base, which fills
-	// members evenly where that costs no move.
+	// This sequence raises the limits in small steps above costState.base. It
+	// fills members evenly where that needs no extra move.
 	gradually = []int32{0, 1, 2, 4, 8, 16, 32, math.MaxInt32}
 )
 
@@ -74,9 +76,10 @@ func (n *network) allow(members []int32, step int32) {
 	}
 }
 
-// startFromOwned resets the flow to owned units only, up to low per member, and
-// all prices to 0. It returns the units needed to lift all members to low, and
-// the total of unplaced units.
+// startFromOwned resets the flow so that members hold only their own
+// partitions, up to their lower load bounds. It sets all dual prices to 0. It
+// returns how many partitions members need to reach their lower bounds, and how
+// many partitions are unassigned.
 func (n *network) startFromOwned(classes, members []int32) (need, left int64) {
 	for _, c := range classes {
 		for i := n.rowStart[c]; i < n.rowStart[c+1]; i++ {
@@ -125,8 +128,8 @@ func (n *network) emptyPrice(p int) {
 	n.emptyLevel(&n.classesAt, p, n.claWords)
 }
 
-// ship places the number of units given by need, along the paths with the
-// fewest moves. The balance stage has shown that the units fit. It returns
+// ship assigns the needed number of partitions, along the paths with the fewest
+// moves. The balance stage has shown that the partitions fit. ship returns
 // false if the budget runs out.
 func (n *network) ship(classes, members []int32, need int64, steps []int32) bool {
 	for need > 0 {
@@ -140,14 +143,15 @@ func (n *network) ship(classes, members []int32, need int64, steps []int32) bool
 			}
 		}
 		if n.prices > int(n.classN+n.memberN)+2 {
-			return false // no path is that long
+			return false // no path can cost more moves than there are nodes
 		}
 		n.raise()
 	}
 	return true
 }
 
-// atThisPrice places as many units as possible without raising a price.
+// atThisPrice assigns as many partitions as possible along paths of zero
+// reduced cost.
 func (n *network) atThisPrice(classes, members []int32, need int64) (got int64) {
 	for got < need && !n.work.empty() {
 		clear(n.target)
@@ -164,7 +168,7 @@ func (n *network) atThisPrice(classes, members []int32, need int64) (got int64) 
 	return got
 }
 
-// raise adds one to the price of everything that the search did not reach.
+// raise adds one to the dual price of every node that the search did not reach.
 func (n *network) raise() {
 	n.sinkPrice++
 	n.prices++
@@ -191,7 +195,8 @@ func (n *network) raise() {
 	}
 }
 
-// lift moves the nodes in mask from one price's set to the next.
+// lift moves the nodes in mask from the bit set of one price level to that of
+// the next level.
 func lift(from, to, mask []uint64) {
 	for i, x := range from {
 		x &= mask[i]
@@ -200,7 +205,8 @@ func lift(from, to, mask []uint64) {
 	}
 }
 
-// pairs returns the range of indexes in held and owned that belong to class c.
+// pairs returns the range of indexes in n.held and n.owned that belong to topic
+// class c.
 func (n *network) pairs(c int32) (from, to int32) {
 	end := int32(len(n.held))
 	if k := n.rowStart[c+1]; int(k) < len(n.row) {

@@ -8,10 +8,10 @@ import (
 // A classWord holds the arcs from one class to 64 members, as bit sets.
 type classWord struct {
 	row   uint64 // subscribers
-	holds uint64 // members with units of the class
-	free  uint64 // members that hold fewer units than they own, so one more unit costs no move
+	holds uint64 // members that hold partitions of the topic class
+	free  uint64 // members that hold fewer partitions than before, so adding one causes no move
 	place int32
-	first int32 // pair index of the lowest bit of row
+	first int32 // index in network.held of this word's first subscriber
 }
 
 func (w *classWord) pair(b int32) int32 {
@@ -21,41 +21,43 @@ func (w *classWord) pair(b int32) int32 {
 // A memberWord holds the arcs from one member to 64 classes, as bit sets.
 type memberWord struct {
 	row     uint64 // subscribed classes
-	returns uint64 // classes with 0 < held ≤ owned: removing a unit saves no move
-	saves   uint64 // classes with held > owned: removing a unit saves a move
+	returns uint64 // classes with 0 < held ≤ owned, where removing a partition saves no move
+	saves   uint64 // classes with held > owned, where removing a partition saves a move
 	place   int32
 }
 
-// A network models the problem as a flow of units from classes to members. It
-// renumbers both by ascending degree. A scan from the lowest bit then meets the
-// least flexible node first, which saves most searches when subscriptions are
-// nested. A pair is a class and one of its subscribers.
+// A network models the problem as a flow of partitions from topic classes to
+// members. A class is a set of topics with the same subscribers. The network
+// renumbers classes and members by ascending degree, so that bit scans find the
+// nodes with the fewest options first. This avoids most searches when
+// subscriptions are nested. A pair is a class and one of its subscribers.
 //
 // Invariants:
 //
 //   - held ≥ 0 for every pair.
-//   - A class's held units plus its left units equal its total units.
-//   - A member's load is the sum of its held units.
-//   - The bit sets holds, free, returns and saves agree with held and owned.
+//   - A class's assigned and unassigned partitions add up to its total.
+//   - A member's load is the number of partitions that it holds.
+//   - The bit sets in classWord and memberWord agree with the held and owned
+//     fields.
 type network struct {
 	*classes
 	work     *meter
 	problem  *Problem
 	classN   int32
 	memberN  int32
-	memWords int // words of a mask over members
-	claWords int // words of a mask over classes
+	memWords int // length in words of a bit set of members
+	claWords int // length in words of a bit set of topic classes
 
-	number []int32 // caller's member -> member here
-	caller []int32 // member here -> caller's member
+	number []int32 // maps the Problem's member numbers to the network's
+	caller []int32 // maps the network's member numbers to the Problem's
 
 	rowStart, columnStart []int32
 	row                   []classWord
 	column                []memberWord
 
 	units       []int32 // partitions in each class
-	left        []int32 // units of a class that are not placed
-	held, owned []int32 // per pair
+	left        []int32 // unassigned partitions in each class
+	held, owned []int32 // per class and subscriber, the partitions held now and owned before
 	load        []int32 // per member
 	limit       []int32 // maximum load of each member in the current phase
 	low, high   []int32 // bounds of a member's load in its block
@@ -181,7 +183,8 @@ func (n *network) setCapacities() {
 	n.raised, n.cheapest = mem.bools.take(j), mem.bools.take(j)
 }
 
-// countOwners fills owned. It ignores owners that do not subscribe.
+// countOwners fills n.owned. It ignores owners that no longer subscribe to the
+// topic.
 func (n *network) countOwners(bases []int32) {
 	owner := n.problem.Owner
 	if owner == nil {
@@ -238,11 +241,11 @@ func (n *network) countOwnersSparse(c int32, bases []int32) {
 	}
 }
 
-// unchanged reports whether every unit stays with its owner.
+// unchanged reports whether every partition stays with its previous owner.
 func (n *network) unchanged() bool { return slices.Equal(n.held, n.owned) }
 
-// wordOf returns the word at place in class c's row, or nil if none of the
-// word's 64 members subscribes to c.
+// wordOf returns the given 64-bit word of class c's subscriber set. It returns
+// nil if none of that word's members subscribes to c.
 func (n *network) wordOf(c, place int32) *classWord {
 	a, b := n.rowStart[c], n.rowStart[c+1]
 	if int(b-a) == n.memWords {
@@ -262,8 +265,8 @@ func (n *network) wordOf(c, place int32) *classWord {
 	return &n.row[a]
 }
 
-// columnOf returns the word at place in member m's column. m must subscribe to
-// one of the word's 64 classes.
+// columnOf returns the given 64-bit word of member m's set of topic classes. m
+// must subscribe to at least one class in that word.
 func (n *network) columnOf(m, place int32) *memberWord {
 	a, b := n.columnStart[m], n.columnStart[m+1]
 	if int(b-a) == n.claWords {
@@ -279,8 +282,8 @@ func (n *network) columnOf(m, place int32) *memberWord {
 	return &n.column[a]
 }
 
-// add adds change to m's units of class c, and updates the bit sets. The caller
-// must update load and left.
+// add adjusts the number of partitions that member m holds of class c, and
+// updates the bit sets. The caller must update n.load and n.left.
 func (n *network) add(c, m int32, w *classWord, pair, change int32) {
 	before, owned := n.held[pair], n.owned[pair]
 	after := before + change
@@ -309,7 +312,8 @@ func (n *network) add(c, m int32, w *classWord, pair, change int32) {
 	}
 }
 
-// voluntary counts the owned units that their owners do not hold.
+// voluntary counts the partitions taken from owners that still subscribe to
+// them.
 func (n *network) voluntary() (count int64) {
 	for e, o := range n.owned {
 		count += int64(max(0, o-n.held[e]))

@@ -237,7 +237,7 @@ func (p *Problem) bestScore() score {
 	return best
 }
 
-// ways is the number of assignments, or limit+1 if there are more.
+// ways returns the number of possible assignments, capped at limit+1.
 func (p *Problem) ways(limit int) int {
 	n := 1
 	for t, count := range p.Partitions {
@@ -253,8 +253,8 @@ func (p *Problem) ways(limit int) int {
 
 // A recipe configures randomProblem.
 type recipe struct {
-	topics, members, partitions int // at most
-	capacity                    int // capacities 0 to this; 0: none given
+	topics, members, partitions int // upper bounds for the random sizes
+	capacity                    int // maximum random capacity; 0 leaves capacities unset
 	equal, racks, hosts         bool
 }
 

@@ -1,7 +1,7 @@
 package balance
 
-// undivided disables the per-part shortcuts and polishing, so that a test can
-// compare the results.
+// undivided disables the shortcuts in this file and polish.go, so that a test
+// can compare the results.
 var undivided bool
 
 // A division splits the members into independent parts with a union-find
@@ -10,15 +10,16 @@ var undivided bool
 type division struct {
 	*placement
 	takers [][]int32 // per topic, the members that may get its partitions
-	free   []int32   // memory for takers
+	free   []int32   // unused backing array for the takers field
 	part   []int32   // per member, its union-find parent
 	size   []int32   // per root, the number of members
-	mixed  []bool    // per root, whether the part's topics differ in their takers
+	mixed  []bool    // per root, whether the part's topics have different eligible members
 	open   []bool    // per root, whether racks or spread might still improve
 }
 
-// findParts builds the division. A topic's takers are its subscribers within
-// its block; giving it to any other member would worsen balance.
+// findParts splits the members into independent parts. Only the subscribers in
+// a topic's [block] are eligible for its partitions. Choosing any other
+// subscriber would worsen balance.
 func (s *placement) findParts(bounds *limits) *division {
 	p := s.problem
 	d := &division{
@@ -41,7 +42,7 @@ func (s *placement) findParts(bounds *limits) *division {
 		if bounds.block != nil {
 			list = d.inBlock(list, bounds.block, bounds.block[s.owner[s.bases[t]]])
 		}
-		if d.takers[t] = list; !sameMembers(list, last) { // consecutive topics often share takers
+		if d.takers[t] = list; !sameMembers(list, last) { // consecutive topics often have the same members
 			d.join(list)
 			last = list
 		}
@@ -110,19 +111,22 @@ func (d *division) openAll() {
 	}
 }
 
-// isOpen reports whether the part of topic t might still improve.
+// isOpen reports whether the subproblem that contains topic t might still
+// improve.
 func (d *division) isOpen(t int32) bool {
 	takers := d.takers[t]
 	return len(takers) > 0 && d.open[d.root(takers[0])]
 }
 
-// isMixed reports whether the topics in t's part differ in their takers.
+// isMixed reports whether the topics in t's subproblem have different eligible
+// members.
 func (d *division) isMixed(t int32) bool {
 	takers := d.takers[t]
 	return len(takers) > 0 && d.mixed[d.root(takers[0])]
 }
 
-// meetsBound reports whether topic t has no rack miss and is spread evenly.
+// meetsBound reports whether topic t is spread evenly, with no partition
+// assigned outside its racks.
 func (d *division) meetsBound(t int32) bool {
 	from, to := d.bases[t], d.bases[t+1]
 	if d.racks {
@@ -135,8 +139,9 @@ func (d *division) meetsBound(t int32) bool {
 	return isEven(d.owner[from:to], d.takers[t], d.seen)
 }
 
-// isEven reports whether the takers' counts of a topic differ by at most one.
-// seen is scratch space, all zero before and after the call.
+// isEven reports whether the eligible members' partition counts for a topic
+// differ by at most one. The seen slice is scratch space, all zero before and
+// after the call.
 func isEven(owners, takers, seen []int32) bool {
 	tally(seen, owners)
 	low, look := int32(len(owners)/len(takers)), takers

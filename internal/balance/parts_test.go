@@ -23,7 +23,7 @@ func (p *Problem) beside(other *Problem) *Problem {
 // numbers returns the integers from 0 to n-1.
 func numbers(n int) []int32 { return new(memory).numbers(n) }
 
-// written is like uniform, but lists the subscriptions explicitly.
+// written is like [uniform], but lists the subscriptions explicitly.
 func written(topics, partitions, members int) *Problem {
 	p := uniform(topics, partitions, members)
 	p.Start = []int32{0}
@@ -34,7 +34,7 @@ func written(topics, partitions, members int) *Problem {
 	return p
 }
 
-// Skipping the parts that meet the lower bound must not worsen the result.
+// Skipping the subproblems that are already optimal must not worsen the result.
 func TestParts(t *testing.T) {
 	defer func() { undivided = false }()
 	r := rand.New(rand.NewPCG(75, 76))

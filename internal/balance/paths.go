@@ -1,16 +1,17 @@
 package balance
 
-// A router solves an exchange by the primal-dual method (Ahuja, Magnanti and
-// Orlin, Network Flows, 9.8 and 14.4). Each arc first gets the flow that is
-// optimal for the guessed labels. That leaves excesses and deficits at nodes,
-// which each phase reduces along shortest paths. With a good guess it needs a
-// few passes over the arcs, whereas cycle cancelling needs one per cycle.
+// A router solves an [exchange] network by the primal-dual method (Ahuja,
+// Magnanti and Orlin, Network Flows, 9.8 and 14.4). Each arc first gets the
+// flow that is optimal for the estimated node potentials. That leaves excesses
+// and deficits at nodes, which each phase reduces along shortest paths. With a
+// good estimate, a few passes over the arcs are enough. Cycle cancelling, in
+// contrast, needs one pass per cycle.
 type router struct {
 	*exchange
 	work     *meter
 	excess   []int32 // per node; negative for a deficit
 	distance []int64
-	resume   []int32 // per node, the next link to try, or closed
+	resume   []int32 // per node, the index of the next arc to try, or [closed]
 	ties     []int32 // nodes at the current distance, which bypass the heap
 	far      frontier
 }
@@ -18,8 +19,9 @@ type router struct {
 // closed marks a node that is on the current path or is a dead end.
 const closed = -1
 
-// maxPhases is the number of phases after which optimize gives up on routing.
-// Each unit of error in an arc's guessed flow takes about one phase.
+// maxPhases is the number of shortest-path phases after which the solver falls
+// back to cycle cancelling. Correcting an arc's estimated flow by one unit
+// takes about one phase.
 var maxPhases = 8
 
 // routeWork estimates the cost of maxPhases phases, per arc and node.
@@ -59,8 +61,8 @@ func (x *exchange) route(work *meter, phases int) bool {
 	return false
 }
 
-// unbalance changes each arc's flow until neither side has a negative reduced
-// cost. It records the resulting excesses.
+// unbalance changes each arc's flow until neither direction has a negative
+// reduced cost. It records the resulting excess at each node.
 func (r *router) unbalance() {
 	label, costs, tails := r.label, r.costs, r.tails
 	for side := range costs {
@@ -75,8 +77,7 @@ func (r *router) unbalance() {
 	r.work.spend(2 * len(costs))
 }
 
-// span returns how many units a side (one direction of an arc) can carry at its
-// current cost.
+// span returns how much flow a residual arc can carry at its current cost.
 func (r *router) span(side int32) int32 {
 	a := &r.arcs[side>>1]
 	switch {
@@ -98,9 +99,9 @@ func (r *router) pass(side, units int32) {
 	r.work.spend(12)
 }
 
-// relabel adds to each label the distance from the nearest excess, using
-// Dijkstra's algorithm. Every deficit is then reachable at zero reduced cost.
-// It returns false if no deficit remains.
+// relabel raises each node's potential by its distance from the nearest node
+// with an excess, using Dijkstra's algorithm. Every deficit is then reachable
+// at zero reduced cost. It returns false if no deficit remains.
 func (r *router) relabel() bool {
 	lacking := 0
 	r.ties, r.far = r.ties[:0], r.far[:0]
@@ -129,8 +130,8 @@ func (r *router) relabel() bool {
 	return true
 }
 
-// nearest pops the next node whose distance is final. One exists while a
-// deficit is unreached, because the original flow was feasible.
+// nearest pops the next node whose distance is final. Such a node exists until
+// all deficits are reached, because the original flow was feasible.
 func (r *router) nearest() int32 {
 	if n := len(r.ties) - 1; n >= 0 {
 		u := r.ties[n]
@@ -145,7 +146,7 @@ func (r *router) nearest() int32 {
 	}
 }
 
-// reach relaxes the links that leave u.
+// reach relaxes the arcs that leave node u.
 func (r *router) reach(u int32) {
 	links, label, costs, distance := r.links[r.start[u]:r.start[u+1]], r.label, r.costs, r.distance
 	r.work.spend(2*len(links) + 4)
@@ -164,8 +165,8 @@ func (r *router) reach(u int32) {
 	}
 }
 
-// carry sends at most units from u to deficits, along sides of zero reduced
-// cost. It returns the number sent.
+// carry sends up to the given amount of flow from u to nodes with a deficit,
+// along arcs of zero reduced cost. It returns the amount sent.
 func (r *router) carry(u, units int32) (carried int32) {
 	if r.excess[u] < 0 {
 		carried = min(units, -r.excess[u])

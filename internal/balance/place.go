@@ -3,22 +3,22 @@ package balance
 import "slices"
 
 // A placement turns per-member counts into an owner for each partition. Owners
-// keep as many partitions as their quota allows. The choice of which partitions
-// move, and where, favours racks first and spread second.
+// keep as many partitions as their quota allows. When partitions must move, it
+// favours rack locality first and an even spread of each topic second.
 type placement struct {
 	problem   *Problem
 	bases     []int32
 	racks     bool
 	rackMasks         // set only if racks is true
-	owner     []int32 // result
-	quota     []int32 // per member, its allotment of the current class; zero between classes
-	owned     []int32 // per member, its count of the current class; zero between classes
-	seen      []int32 // per member, its count of the current topic; zero between topics
+	owner     []int32 // the resulting owner of each partition
+	quota     []int32 // per member, the partitions to get of the current topic class; zero between classes
+	owned     []int32 // per member, the partitions held of the current topic class; zero between classes
+	seen      []int32 // per member, the partitions held of the current topic; zero between topics
 	pooled    []int32 // per topic of the current class, the number of partitions that need an owner
 	member    []uint64
 	ring      []int32 // circular list of the members that receive partitions
 	pool      []int32
-	loads     []int32 // result
+	loads     []int32 // the resulting partition count of each member
 	items     []item  // partitions of members with more than their quota
 	runs      []run   // memory for giveUp
 	highest   []int32 // memory for dropLevel
@@ -84,7 +84,8 @@ func (s *placement) subscribed(row []rowWord) {
 	}
 }
 
-// ownerOf returns the owner of partition i, or None if it does not subscribe.
+// ownerOf returns the previous owner of partition i, or None if that member no
+// longer subscribes to the topic.
 func (s *placement) ownerOf(i int32) int32 {
 	if s.problem.Owner == nil {
 		return None
@@ -169,9 +170,9 @@ func (s *placement) class(topics, members []int32) {
 	}
 }
 
-// inheritOwners copies a topic's current owners into the result. If list is
-// true, it records the items of members above their quota. It returns the
-// number of unowned partitions.
+// inheritOwners copies a topic's current owners into the result. If the list
+// argument is true, it adds the partitions of members above their quota to
+// s.items. It returns the number of unowned partitions.
 func (s *placement) inheritOwners(topic, from, to int32, list bool) (missing int32) {
 	if s.problem.Owner == nil {
 		fill(s.owner[from:to], None)
@@ -223,7 +224,8 @@ func tally(counts, owners []int32) {
 	}
 }
 
-// untally resets counts to zero after tally. All owners must be in range.
+// untally resets the counts that [tally] has incremented. All owners must be
+// valid indexes into counts.
 func untally(counts, owners []int32) {
 	if len(counts) <= 8*len(owners) {
 		clear(counts)
@@ -235,7 +237,7 @@ func untally(counts, owners []int32) {
 }
 
 func fill(list []int32, value int32) {
-	const piece = 1024 // most elements per copy
+	const piece = 1024 // maximum number of elements per call of copy
 	n := min(len(list), 16)
 	for i := range n {
 		list[i] = value

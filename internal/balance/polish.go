@@ -4,9 +4,10 @@ package balance
 // slower, exact optimization unnecessary.
 const polishWork = 300_000
 
-// A polisher improves racks and spread with transfers and swaps between two
-// members. Loads stay within their bounds, and no moves are added. The result
-// is often provably optimal, so that no exchange is needed.
+// A polisher improves rack locality and topic spread with transfers and swaps
+// between two members. Loads stay within their bounds, and no moves are added.
+// The result is often provably optimal, so that the slower exact optimization
+// can be skipped.
 type polisher struct {
 	*division
 	bounds *limits
@@ -14,10 +15,11 @@ type polisher struct {
 	count  []int32   // per topic and member
 	topic  []int32   // per partition, its topic
 	lists  [][]int32 // partitions of each member
-	done   []bool    // per topic, whether all its partitions are settled
+	done   []bool    // per topic, true if none of its partitions needs improvement
 }
 
-// missCost is the cost of a rack miss. It outweighs any change in spread.
+// missCost is the cost of assigning a partition outside its racks. It outweighs
+// any change in topic spread.
 const missCost = int64(1) << 32
 
 // worthPolishing reports whether enough partitions changed owner to make the
@@ -27,8 +29,9 @@ func (s *placement) worthPolishing(r *Result) bool {
 }
 
 // polish applies improving steps until none is left or its budget runs out. It
-// reports whether it ran at all. It skips parts whose topics have different
-// takers, because improvements there usually involve more than two members.
+// reports whether it ran at all. It skips subproblems whose topics have
+// different eligible members, because improvements there usually involve more
+// than two members.
 func (s *division) polish(bounds *limits, work *meter) (begun bool) {
 	topics, members := len(s.problem.Partitions), s.problem.Members
 	var todo []int32
@@ -88,7 +91,8 @@ func (p *polisher) kept(i int32) bool {
 	return p.problem.Owner != nil && p.problem.Owner[i] == p.owner[i]
 }
 
-// fewest returns the lowest count of topic t among its takers.
+// fewest returns the smallest number of topic t's partitions that any of the
+// given members holds.
 func (p *polisher) fewest(t int32, takers []int32) int32 {
 	p.share.spend(len(takers) / 2)
 	least := *p.at(t, takers[0])
@@ -98,14 +102,15 @@ func (p *polisher) fewest(t int32, takers []int32) int32 {
 	return least
 }
 
-// settled reports whether partition i needs no improvement: it is no rack miss,
-// and its member holds at most least+1 partitions of the topic.
+// settled reports whether partition i needs no improvement. Its member must be
+// in a suitable rack, and hold at most least+1 partitions of the topic.
 func (p *polisher) settled(i, least int32) bool {
 	m := p.owner[i]
 	return *p.at(p.topic[i], m) <= least+1 && !p.misses(i, m)
 }
 
-// at returns a pointer to m's count of topic t.
+// at returns a pointer to the number of topic t's partitions that member m
+// holds.
 func (p *polisher) at(t, m int32) *int32 { return &p.count[int(t)*p.problem.Members+int(m)] }
 
 // gain returns the cost saved by moving partition i between two members.
@@ -153,12 +158,12 @@ func (p *polisher) improve(i int32, takers []int32) bool {
 	return false
 }
 
-// swap trades partition i for one of other's partitions, if that lowers the
-// cost.
+// swap trades partition i for one of the other member's partitions, if that
+// lowers the cost.
 func (p *polisher) swap(i, other int32, gain int64) bool {
 	mine, t := p.owner[i], p.topic[i]
-	// Returning i to its owner saves a move, which the other half of the swap
-	// may spend.
+	// Returning i to its previous owner saves a move, so the other half of the
+	// swap may add a move.
 	back := p.problem.Owner != nil && p.problem.Owner[i] == other
 	p.share.spend(8 * len(p.lists[other]))
 	for _, j := range p.lists[other] {

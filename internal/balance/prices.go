@@ -1,17 +1,19 @@
 package balance
 
-// prices prove that the current assignment has the fewest moves. They solve the
-// dual of the flow problem in which a unit away from its owner costs 1. By
-// complementary slackness, every assignment with equally few moves obeys these
-// rules:
+// prices holds dual variables that prove that the current assignment has the
+// fewest moves. They belong to the flow problem in which moving a partition
+// from its owner costs 1. By complementary slackness, every assignment with
+// equally few moves obeys these rules:
 //
-//   - A taker priced one above a topic keeps all that it owns of the topic, and
-//     may gain more.
-//   - A taker priced the same may keep its own partitions, but gains none.
-//   - A taker priced lower holds none of the topic.
+//   - If a member's price is one above a topic's price, the member keeps all
+//     its partitions of the topic, and may gain more.
+//   - If the prices are equal, the member may keep its partitions of the topic,
+//     but gains none.
+//   - If the member's price is lower, it holds no partition of the topic.
 //   - A member's load may change only if its price equals the sink's.
 //
-// An exchange built within these rules is much smaller, and can ignore moves.
+// An [exchange] network that follows these rules is much smaller, and needs no
+// costs for moves.
 type prices struct {
 	topic, member []int32
 	sink          int32
@@ -21,24 +23,26 @@ type prices struct {
 type holding struct {
 	member  int32
 	holds   bool
-	surplus int32 // sign of held minus owned
+	surplus int32 // sign of the change in the member's partition count for the topic
 }
 
 // maxPasses limits the Bellman-Ford passes in findPrices, which needs about one
 // pass per member on the longest chain of transfers.
 var maxPasses = 64
 
-// noMovePrices returns the prices of an assignment without moves. Owners keep
-// all their partitions, and any taker may gain unowned partitions. These prices
-// are also valid if the problem has hosts or a tolerance.
+// noMovePrices returns the dual prices of an assignment without moves. Owners
+// keep all their partitions, and any eligible member may gain unowned
+// partitions. These prices are also valid if the problem has hosts or a
+// tolerance.
 func noMovePrices(p *Problem) *prices {
 	c := &prices{topic: p.memory.int32s(len(p.Partitions)), member: p.memory.int32s(p.Members)}
 	fill(c.topic, -1)
 	return c
 }
 
-// findPrices computes prices for the open parts with the Bellman-Ford
-// algorithm. It returns nil if they do not converge within maxPasses.
+// findPrices computes dual prices for the subproblems that might still improve,
+// with the Bellman-Ford algorithm. It returns nil if the prices do not converge
+// within maxPasses.
 func (d *division) findPrices(bounds *limits) *prices {
 	p := d.problem
 	c := &prices{topic: p.memory.int32s(len(p.Partitions)), member: p.memory.int32s(p.Members)}
@@ -55,7 +59,8 @@ func (d *division) findPrices(bounds *limits) *prices {
 	return nil
 }
 
-// holdings returns all holdings. Topic t has list[start[t]:start[t+1]].
+// holdings lists the current and previous owners of each topic's partitions.
+// The entries for topic t are list[start[t]:start[t+1]].
 func (d *division) holdings() (list []holding, start []int32) {
 	p := d.problem
 	list, start = p.memory.holdings.take(min(d.subscriptions(), 2*len(d.owner)))[:0], p.memory.int32s(len(p.Partitions)+1)
@@ -78,8 +83,9 @@ func (d *division) holdings() (list []holding, start []int32) {
 	return list, start
 }
 
-// lowerAlong relaxes the arcs from topic t's holders to t, then from t to its
-// takers. It reports whether t's price fell.
+// lowerAlong relaxes the arcs into topic t from the members that hold its
+// partitions. It then relaxes the arcs from t to its eligible members. It
+// reports whether t's price fell.
 func (c *prices) lowerAlong(t int, takers []int32, holdings []holding) bool {
 	price := c.topic[t]
 	for _, h := range holdings {

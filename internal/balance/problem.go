@@ -27,8 +27,8 @@ type Problem struct {
 	// Base(t)+p. If it is nil, nothing is owned. An owner that is out of range
 	// or does not subscribe to the topic counts as None.
 	Owner []int32
-	// MemberRack is the rack of each member, negative if unknown. Nil: racks
-	// play no role.
+	// MemberRack holds each member's rack, or a negative value if the rack is
+	// unknown. If MemberRack is nil, racks are ignored.
 	MemberRack []int32
 	// The racks of partition i are PartitionRacks[RackStart[i]:RackStart[i+1]].
 	// An empty list means that they are unknown.
@@ -38,7 +38,7 @@ type Problem struct {
 	// ignored.
 	Host []int32
 
-	memory *memory // scratch space; set only on the copy that borrow returns
+	memory *memory // scratch space; set only on the copy that the borrow method returns
 }
 
 // Base returns the index in Owner of the first partition of topic t.
@@ -70,7 +70,8 @@ type Options struct {
 
 // Result is an assignment.
 type Result struct {
-	// Owner of each partition; None where nobody subscribes to the topic.
+	// Owner holds each partition's new owner, or None if no member subscribes
+	// to the topic.
 	Owner []int32
 	// Loads is the number of partitions of each member.
 	Loads []int32
@@ -84,9 +85,9 @@ type Result struct {
 	Localized []int32
 	// Stopped is the stage at which the budget ran out, or Complete.
 	Stopped Stage
-	// Proven reports whether racks and spread are known to be optimal too.
-	// Large groups get only heuristics for these, so Proven is usually false
-	// for them even if Stopped is Complete.
+	// Proven reports whether rack locality and topic spread are known to be
+	// optimal too. Large groups use heuristics for these objectives, so Proven
+	// is usually false for them even if Stopped is Complete.
 	Proven bool
 }
 
@@ -207,8 +208,8 @@ func ascending(what string, offsets []int32, length int) error {
 	return nil
 }
 
-// subscribers returns the subscribers of topic t. The argument all must be the
-// result of everyone(p).
+// subscribers returns the subscribers of topic t. The second argument must be
+// the result of everyone(p).
 func (p *Problem) subscribers(t int32, all []int32) []int32 {
 	if p.Start == nil {
 		return all

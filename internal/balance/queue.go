@@ -10,7 +10,7 @@ type queue struct {
 	queued      []bool
 	links       []link // node v has links[start[v]:start[v+1]]
 	start       []int32
-	lowest      int64 // lowest label, watched to prevent overflow
+	lowest      int64 // lowest node potential, tracked to prevent overflow
 	cycle       []int32
 }
 
@@ -21,8 +21,9 @@ type link struct{ side, to int32 }
 // cancelCycles sends units around negative cycles until none is left. It
 // returns false if the budget runs out first.
 //
-// It runs Bellman-Ford with a queue. The sides that last lowered each label
-// form a forest, and any cycle that appears in that forest has a negative cost.
+// It runs Bellman-Ford with a queue. Each node's parent is the residual arc
+// that last lowered its potential. These arcs form a forest, and any cycle that
+// appears among them has a negative cost.
 func (x *exchange) cancelCycles(work *meter) bool {
 	x.begin()
 	work.spend(12*len(x.arcs) + 2*x.nodes)
@@ -42,7 +43,8 @@ func (x *exchange) cancelCycles(work *meter) bool {
 	return true
 }
 
-// begin queues the nodes from which a label can be lowered.
+// begin queues the nodes that have an outgoing arc with a negative reduced
+// cost.
 func (x *exchange) begin() {
 	x.ring, x.queued = x.memory.int32s(x.nodes), x.memory.bools.take(x.nodes)
 	x.parent, x.up, x.mark = x.memory.int32s(x.nodes), x.memory.int32s(x.nodes), x.memory.int32s(x.nodes)
@@ -54,13 +56,13 @@ func (x *exchange) begin() {
 	}
 }
 
-// clearParents makes every node a root of the forest.
+// clearParents resets the shortest-path forest, so that every node is a root.
 func (x *exchange) clearParents() {
 	fill(x.parent, -1)
 	fill(x.up, -1)
 }
 
-// restart forgets all labels.
+// restart resets all node potentials and queues every node.
 func (x *exchange) restart() {
 	x.lowest = 0
 	clear(x.label)
@@ -114,7 +116,7 @@ func (x *exchange) link() {
 	}
 }
 
-// scan lowers labels along the links of a node.
+// scan relaxes the arcs that leave node u.
 func (x *exchange) scan(u int32, work *meter) {
 	links := x.links[x.start[u]:x.start[u+1]]
 	work.spend(4*len(links) + 2)
@@ -134,8 +136,8 @@ func (x *exchange) scan(u int32, work *meter) {
 	}
 }
 
-// hasManyLinks selects the nodes at which scan checks for a cycle. Nearly every
-// cycle passes through such a node.
+// hasManyLinks reports whether v has a high degree. The scan method checks for
+// cycles only at such nodes, because nearly every cycle passes through one.
 func (x *exchange) hasManyLinks(v int32) bool { return x.start[v+1]-x.start[v] > 8 }
 
 // nearRoot reports whether v reaches a root within maxWalk steps without
@@ -150,8 +152,8 @@ func (x *exchange) nearRoot(v, u int32, work *meter) bool {
 	return v < 0
 }
 
-// maxWalk bounds walks up the forest. Most cycles are much shorter, and sweep
-// finds the others.
+// maxWalk limits how many parents a cycle check follows. Most cycles are much
+// shorter, and the sweep method finds the longer cycles.
 const maxWalk = 12
 
 // hasAncestor reports whether v is u, or at most maxWalk steps above u.
@@ -165,7 +167,7 @@ func (x *exchange) hasAncestor(u, v int32, work *meter) bool {
 	return u == v
 }
 
-// sweep cancels the cycles in the forest that scan missed.
+// sweep cancels the cycles of parent arcs that the scan method missed.
 func (x *exchange) sweep(work *meter) {
 	clear(x.mark)
 	work.spend(x.nodes)
@@ -181,12 +183,13 @@ func (x *exchange) sweep(work *meter) {
 	}
 }
 
-// cancelCycle sends units around the cycle through v. It then reattaches the
-// cycle's nodes to the forest, because the next cycle usually shares some.
+// cancelCycle sends flow around the cycle through v. It then reattaches the
+// cycle's nodes to the shortest-path forest, because the next cycle usually
+// reuses some of them.
 func (x *exchange) cancelCycle(v int32, work *meter) {
 	x.send(v, work)
 	cycle := x.cycle[:0]
-	for u := v; x.parent[u] >= 0; { // once around
+	for u := v; x.parent[u] >= 0; { // walk once around the cycle
 		before := x.up[u]
 		x.parent[u], x.up[u] = -1, -1
 		x.enqueue(u)
@@ -199,8 +202,8 @@ func (x *exchange) cancelCycle(v int32, work *meter) {
 	}
 }
 
-// attach gives u a parent over a side of zero reduced cost, if it finds one
-// that closes no cycle.
+// attach looks for an arc into u that has zero reduced cost and closes no
+// cycle. It makes that arc u's parent.
 func (x *exchange) attach(u int32, work *meter) {
 	links := x.links[x.start[u]:x.start[u+1]]
 	work.spend(2 * len(links))

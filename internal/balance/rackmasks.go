@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// rackMasks speeds up the test for a rack miss. Each rack is one bit of a word.
-// A member or partition without a known rack has all bits set.
+// rackMasks speeds up checking whether a member is in one of a partition's
+// racks. Each rack is one bit of a word. A member or partition without a known
+// rack has all bits set.
 type rackMasks struct {
 	ofPartition, ofMember []uint64
 	collisions            bool     // some racks may share a bit
@@ -36,7 +37,7 @@ func newRackMasks(p *Problem) rackMasks {
 }
 
 // misses is a faster [Problem.misses]. The slow path is kept in lookUp so that
-// the compiler can inline misses.
+// the compiler can inline this method.
 func (h *rackMasks) misses(i, m int32) bool {
 	return h.ofPartition[i]&h.ofMember[m] == 0 || h.collisions && h.lookUp(i, m)
 }
@@ -45,7 +46,7 @@ func (h *rackMasks) misses(i, m int32) bool {
 func (h *rackMasks) lookUp(i, m int32) bool { return h.listed.misses(i, m) }
 
 // compareRacks orders partitions by their racks. Partitions that compare equal
-// are rack misses for the same members.
+// are rack-local for the same members.
 func (h *rackMasks) compareRacks(i, j int32) int {
 	if p := h.listed; h.collisions {
 		return slices.Compare(p.PartitionRacks[p.RackStart[i]:p.RackStart[i+1]],

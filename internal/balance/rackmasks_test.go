@@ -6,7 +6,7 @@ import (
 )
 
 // Rack masks must agree with the rack lists, even if racks share a bit.
-// Partitions that compare equal must be misses for the same members.
+// Partitions that compare equal must be rack-local for the same members.
 func TestRackMasks(t *testing.T) {
 	r := rand.New(rand.NewPCG(77, 78))
 	const partitions, members = 30, 8
@@ -41,7 +41,8 @@ func TestRackMasks(t *testing.T) {
 	}
 }
 
-// The order of a partition's replicas must not affect its lot.
+// Partitions with the same racks compare equal, whatever the order of their
+// replicas.
 func TestRackMasksInAnyOrder(t *testing.T) {
 	h := newRackMasks(&Problem{
 		RackStart: []int32{0, 2, 5}, PartitionRacks: []int32{0, 1, 1, 0, 1}, memory: new(memory),

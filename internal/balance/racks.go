@@ -2,9 +2,10 @@ package balance
 
 import "slices"
 
-// swapRacks reduces rack misses in groups too large for an exchange. It first
-// swaps partitions within a topic, which preserves loads and spread, and never
-// adds moves. replaceRacks then tries the remaining misses.
+// swapRacks improves rack locality in groups too large for exact optimization.
+// It first swaps partitions within a topic, which preserves loads and topic
+// spread, and never adds moves. It then calls replaceRacks for the partitions
+// that are still in the wrong rack.
 func (s *placement) swapRacks(work *meter, r *Result) {
 	if !s.racks {
 		return
@@ -28,7 +29,8 @@ func (s *placement) swapRacks(work *meter, r *Result) {
 	}
 }
 
-// swapRack tries to fix partition i's rack miss by a swap within topic t.
+// swapRack tries to make partition i rack-local by swapping it with another
+// partition of topic t.
 func (s *placement) swapRack(t, i int32, share *meter, r *Result) bool {
 	a := s.owner[i]
 	for j := s.bases[t]; j < s.bases[t+1] && !share.empty(); j++ {
@@ -58,9 +60,10 @@ func (s *placement) moved(t, i, m int32) int64 {
 	return 1
 }
 
-// replaceRacks returns partitions that moved to the wrong rack to their owners.
-// The owner gives up another partition instead, so loads and moves do not
-// change. It picks the topic of which the receiver holds the fewest.
+// replaceRacks returns a partition to its previous owner if it has moved to the
+// wrong rack. The owner gives up another partition instead, so loads and moves
+// do not change. That partition comes from the topic of which the receiver
+// holds the fewest partitions.
 func (s *placement) replaceRacks(share *meter) {
 	lists := make([][]int32, s.problem.Members)
 	topic := make([]int32, len(s.owner))

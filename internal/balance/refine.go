@@ -2,18 +2,19 @@ package balance
 
 import "slices"
 
-// refineWork is the most budget that optimizing an exchange may use.
+// refineWork limits the work spent on optimizing an [exchange] network.
 const refineWork = 4_000_000
 
-// refineArcs is the most subscriptions that a group may have to be refined
-// exactly. Exact refinement also allows at most 4*refineArcs lanes in the
-// exchange, and 32*refineArcs partitions.
+// refineArcs is the maximum number of subscriptions for which rack locality and
+// topic spread are optimized exactly. The group may also have at most
+// 32*refineArcs partitions, and 4*refineArcs arcs from partitions to members.
 var refineArcs = 2048
 
-// refine optimizes racks and spread. It is exact if the group is small or the
-// budget is unlimited, and uses swaps otherwise.
+// refine optimizes rack locality and the spread of each topic over members. It
+// is exact if the group is small or the budget is unlimited, and uses swaps
+// otherwise.
 func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
-	if r.Voluntary == 0 && r.Placed == 0 { // any other assignment moves something
+	if r.Voluntary == 0 && r.Placed == 0 { // any other assignment would move a partition
 		r.Proven = true
 		return
 	}
@@ -22,7 +23,9 @@ func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
 		return
 	}
 	d := s.findParts(bounds)
-	if undivided || o.Tolerance > 0 || s.problem.Host != nil { // loads may still change, or parts share hosts
+	// With a tolerance, loads may still change. With hosts, the subproblems are
+	// not independent.
+	if undivided || o.Tolerance > 0 || s.problem.Host != nil {
 		d.openAll()
 	} else if !d.markOpen() || s.worthPolishing(r) && d.polish(bounds, work) && !d.markOpen() {
 		r.Proven = true
@@ -55,8 +58,8 @@ func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
 	s.apply(x, r)
 }
 
-// subscriptions is the number of pairs of a topic with partitions and a
-// subscriber.
+// subscriptions counts the (topic, subscriber) pairs, ignoring topics without
+// partitions.
 func (s *placement) subscriptions() int {
 	p := s.problem
 	count := 0
@@ -72,8 +75,8 @@ func (s *placement) subscriptions() int {
 	return count
 }
 
-// apply turns the exchange's flow into owners. Each owner keeps as many of its
-// partitions as its lane carries, lowest partition first.
+// apply turns the flow in x into partition owners. Each previous owner keeps as
+// many of its partitions as the flow to it allows, lowest partition first.
 func (s *placement) apply(x *exchange, r *Result) {
 	quota := s.quota
 	clear(quota)

@@ -10,8 +10,8 @@ func bit(i int32) uint64 { return 1 << uint(i&63) }
 
 func has(mask []uint64, i int32) bool { return mask[i>>6]>>uint(i&63)&1 != 0 }
 
-// rows is a sparse bit matrix: row i has words[start[i]:start[i+1]], ascending
-// by place. Empty words are left out.
+// rows is a sparse bit matrix. Row i consists of words[start[i]:start[i+1]], in
+// column order. Words that are zero are omitted.
 type rows struct {
 	start []int32
 	words []rowWord
@@ -79,7 +79,7 @@ func transpose(a rows, height, width int, m *memory) rows {
 
 func transposeSparse(a rows, height, width int, m *memory) rows {
 	r := rows{start: m.int32s(width + 1)}
-	last := m.int32s(width) // last word of a result row, plus 1
+	last := m.int32s(width) // per result row, 1 + the position of its last word so far
 	for i := range int32(height) {
 		g := i>>6 + 1
 		for _, w := range a.row(i) {

@@ -12,7 +12,7 @@ type searchState struct {
 	newClasses []uint64
 	memberLvl  [][]uint64 // levels of the search: member level k is reached from class level k-1
 	classLvl   [][]uint64
-	lastLvl    int // member level at which the search found enough room, or -1
+	lastLvl    int // search depth at which members had enough spare capacity, or -1
 
 	nextRow, nextColumn       []int32 // per node, the next word to scan for arcs
 	sources                   []int32
@@ -29,8 +29,9 @@ func (n *network) emptyLevel(levels *[][]uint64, k, words int) []uint64 {
 	return level
 }
 
-// fromClass returns the members that a search may enter from class c: those
-// admissible at the cost of a move, and those admissible at no cost.
+// fromClass returns the members that a search may visit from topic class c. The
+// first set applies to arcs that cost a move, and the second to arcs that cost
+// nothing.
 func (n *network) fromClass(c int32) (moving, free []uint64) {
 	if n.costs {
 		price := n.priceClass[c]
@@ -39,8 +40,9 @@ func (n *network) fromClass(c int32) (moving, free []uint64) {
 	return n.inMembers, n.nothing
 }
 
-// fromMember returns the classes that a search may enter from member m: those
-// admissible by removing an owned unit, and those by undoing a move.
+// fromMember returns the topic classes that a search may visit from member m.
+// The first set applies if m gives up a partition that it owned before. The
+// second applies if giving up the partition undoes a move.
 func (n *network) fromMember(m int32) (returning, saving []uint64) {
 	if n.costs {
 		price := n.priceMember[m]
@@ -52,11 +54,11 @@ func (n *network) fromMember(m int32) (returning, saving []uint64) {
 	return n.inClasses, n.inClasses
 }
 
-// search builds the level graph, breadth first from the classes with unplaced
-// units. It continues until the targets found have room for need units, so one
-// blocking flow serves several distances. It returns false if no target is
-// reachable or the budget ran out. The unreached nodes remain in newMembers and
-// newClasses.
+// search builds the level graph, breadth first from the topic classes with
+// unassigned partitions. It continues until the target members have room for
+// the needed number of partitions. One blocking flow can thus use paths of
+// several lengths. search returns false if no target is reachable or the budget
+// ran out. The unreached nodes remain in newMembers and newClasses.
 func (n *network) search(classes []int32, need int64) bool {
 	var room int64
 	n.lastLvl = -1
@@ -88,7 +90,7 @@ func (n *network) search(classes []int32, need int64) bool {
 		if some == 0 {
 			break
 		}
-		if room >= need { // no use going deeper
+		if room >= need { // the members found so far can take all partitions
 			for place := range reached {
 				reached[place] &= n.target[place]
 			}
@@ -148,8 +150,9 @@ func (n *network) membersToClasses(reached, further []uint64) {
 	}
 }
 
-// push sends up to want units of class c to the members of level k and onward.
-// It returns the number placed. Dead ends are removed from their level.
+// push sends up to the wanted number of partitions from class c through the
+// level graph, starting at level k. It returns the number placed. Dead ends are
+// removed from their level.
 func (n *network) push(c int32, k int, want int32) (got int32) {
 	moving, free := n.fromClass(c)
 	level := n.memberLvl[k]
@@ -206,8 +209,9 @@ func (n *network) push(c int32, k int, want int32) (got int32) {
 	return got
 }
 
-// pushOn makes room for up to want units at member m of level k by taking units
-// of other classes from it.
+// pushOn makes room for up to the wanted number of partitions on member m,
+// which is at level k. It moves m's partitions of other topic classes to the
+// next level.
 func (n *network) pushOn(m int32, k int, want int32) (got int32) {
 	returning, saving := n.fromMember(m)
 	level := n.classLvl[k]
@@ -247,7 +251,8 @@ func (n *network) pushOn(m int32, k int, want int32) (got int32) {
 	return got
 }
 
-// blockingFlow pushes along the levels just found and returns the units placed.
+// blockingFlow pushes flow through the level graph of the last search. It
+// returns the number of partitions placed.
 func (n *network) blockingFlow(classes, members []int32) (got int64) {
 	for _, c := range classes {
 		n.nextRow[c] = n.rowStart[c]

@@ -8,8 +8,9 @@ import (
 // shapes are patterns of subscriptions for larger groups.
 var shapes = []string{"half", "nested", "nested tied", "suffix", "random prefix", "interval", "band", "few each", "sets"}
 
-// shaped returns a group without owners, whose subscriptions follow shape. If
-// capacity is positive, members get random capacities up to it.
+// shaped returns a group without owners, with the named pattern of
+// subscriptions. If capacity is positive, it is the maximum for the members'
+// random capacities.
 func shaped(r *rand.Rand, topics, partitions, members int, shape string, capacity int) *Problem {
 	takes := make([][]int32, topics)
 	sets := make([][]int, 0, 8)
@@ -69,7 +70,7 @@ func shaped(r *rand.Rand, topics, partitions, members int, shape string, capacit
 	return p
 }
 
-// uniform makes a group in which everybody subscribes to everything.
+// uniform returns a group in which every member subscribes to every topic.
 func uniform(topics, partitions, members int) *Problem {
 	p := &Problem{Members: members, Partitions: make([]int32, topics)}
 	fill(p.Partitions, int32(partitions))
@@ -96,8 +97,8 @@ func (p *Problem) scattered(r *rand.Rand) *Problem {
 	return p.ownedBy(owner)
 }
 
-// without is the problem after a member left. Topics that nobody subscribes to
-// any more stay.
+// without returns a copy of p without member x. It keeps topics that no longer
+// have a subscriber.
 func (p *Problem) without(x int32) *Problem {
 	q := *p
 	q.Members--

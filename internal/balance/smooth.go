@@ -2,17 +2,18 @@ package balance
 
 import "math/bits"
 
-// A smoother is a cheap heuristic that spreads each class evenly over its
-// subscribers. If a member holds at least two more units of a class than
-// another member, the smoother transfers or swaps one unit. Neither balance nor
-// the number of moves gets worse.
+// A smoother is a cheap heuristic that spreads each topic class evenly over its
+// subscribers. If a member holds at least two more partitions of a class than
+// another member, the smoother transfers or swaps one partition. Neither
+// balance nor the number of moves gets worse.
 type smoother struct {
 	*network
 	share *meter
 }
 
-// smooth improves the spread in every block, with a budget proportional to the
-// group's size. The first pass handles only members above twice an even share.
+// smooth spreads topics more evenly over members, with a budget proportional to
+// the group's size. The first pass handles only members that hold more than
+// twice an even share.
 func (n *network) smooth(partitions int) {
 	share := min(n.work.left, int64(3*partitions+4*len(n.held)))
 	s := &smoother{network: n, share: &meter{left: share}}
@@ -39,7 +40,8 @@ func (n *network) smooth(partitions int) {
 	}
 }
 
-// class moves units of c away from members that hold more than an even share.
+// class moves partitions of topic class c away from members that hold more than
+// an even share.
 func (s *smoother) class(c int32, worst bool) (changed bool) {
 	row := s.row[s.rowStart[c]:s.rowStart[c+1]]
 	able := int32(0)
@@ -71,13 +73,13 @@ func (s *smoother) class(c int32, worst bool) (changed bool) {
 	return changed
 }
 
-// relieve tries to move a unit of class c to a member that holds at least two
-// fewer.
+// relieve tries to move a partition of topic class c to a member that holds at
+// least two fewer partitions of that class.
 func (s *smoother) relieve(c, from int32, w *classWord, pair int32) bool {
 	row := s.row[s.rowStart[c]:s.rowStart[c+1]]
 	most := s.held[pair] - 2
 	cost := s.lessCost(pair)
-	first := int(uint32(from) % uint32(len(row))) // vary the receivers
+	first := int(uint32(from) % uint32(len(row))) // different givers start their search at different members
 	for k := range row {
 		v := &row[(first+k)%len(row)]
 		for x := v.row & s.inMembers[v.place]; x != 0; x &= x - 1 {
@@ -105,8 +107,8 @@ func (s *smoother) relieve(c, from int32, w *classWord, pair int32) bool {
 	return false
 }
 
-// passes reports whether a member may pass a unit to another without harm to
-// balance.
+// passes reports whether a partition can move between the two members without
+// worsening balance.
 func (s *smoother) passes(from, to int32) bool {
 	if s.problem.Host != nil || s.load[from] == s.low[from] || s.load[to] == s.high[to] {
 		return false
@@ -129,9 +131,10 @@ func (s *smoother) moreCost(pair int32) int {
 	return 1
 }
 
-// swap completes a swap by moving one unit back between the two members. It
-// picks a class of which the giver holds more units than the receiver. moves is
-// the cost of the swap's first half; the two halves together must add no move.
+// swap completes a swap by moving one partition back between the two members.
+// It picks a topic class of which the giver holds more partitions than the
+// receiver. The moves argument is the cost of the swap's first half. The two
+// halves together must add no move.
 func (s *smoother) swap(from, to int32, moves int) bool {
 	a, b := s.column[s.columnStart[from]:s.columnStart[from+1]], s.column[s.columnStart[to]:s.columnStart[to+1]]
 	s.share.spend(2 * min(len(a), len(b)))
@@ -147,7 +150,7 @@ func (s *smoother) swap(from, to int32, moves int) bool {
 		}
 		i, j = i+1, j+1
 		hold := u.saves
-		if moves < 2 { // at a higher cost, only units that save a move can compensate
+		if moves < 2 { // If the first half costs 2 or more, the second half must save a move.
 			hold |= u.returns
 		}
 		for x := hold & v.row & s.inClasses[u.place]; x != 0; x &= x - 1 {

@@ -30,7 +30,7 @@ func Solve(p *Problem, o Options) (Result, error) {
 				n.smooth(len(s.owner))
 			}
 			if stopped = n.stopped; stopped == Spread && s.racks {
-				stopped = Racks // racks rank above spread and are not optimized yet
+				stopped = Racks // the Racks stage comes before Spread, and has not run yet
 			}
 		}
 		s.fromNetwork(n)
@@ -120,8 +120,8 @@ func solveNetwork(p *Problem, o Options, work *meter, bases []int32) *network {
 }
 
 // settleHosts evens out the hosts' loads, then minimizes moves with the
-// members' loads fixed. It restores the load bounds afterwards, so that refine
-// can try other loads.
+// members' loads fixed. It restores the load bounds afterwards, so that
+// [placement.refine] can try other loads.
 func (n *network) settleHosts() {
 	if !n.evenHosts() || n.stopped != Complete {
 		return

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// The second round of a cooperative rebalance makes no voluntary move, and a
-// third changes nothing.
+// The second round of a cooperative rebalance takes no partition from its
+// owner. A third round changes nothing.
 func TestTwoRounds(t *testing.T) {
 	r := rand.New(rand.NewPCG(77, 78))
 	for n := range 2000 {
@@ -41,8 +41,9 @@ func TestTwoRounds(t *testing.T) {
 	}
 }
 
-// A member that joins an even group takes floor(P/(n+1)); when one leaves
-// nobody else loses anything.
+// When a member joins a balanced group of n members and P partitions,
+// floor(P/(n+1)) partitions move. When a member leaves, no other member loses a
+// partition.
 func TestChurn(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	joins, leaves := 0, 0
@@ -84,7 +85,8 @@ func topicParts(p *Problem, r Result, t int) []int {
 	return parts
 }
 
-// Kafka's sticky assignors give a newcomer whole topics (KAFKA-16277).
+// A new member gets a share of every topic. Kafka's sticky assignors give it
+// whole topics instead (KAFKA-16277).
 func TestNewcomerGetsOfEveryTopic(t *testing.T) {
 	p := uniform(2, 4, 2).ownedBy(make([]int32, 8))
 	got := mustSolve(t, p, Options{})
@@ -117,11 +119,13 @@ func TestLargeSpread(t *testing.T) {
 	}
 	p = uniform(200, 50, 130)
 	leave := p.ownedBy(mustSolve(t, p, Options{}).Owner).without(33)
-	if s := leave.scoreOf(mustSolve(t, leave, Options{}).Owner)[scoreSpread]; s > 10080 { // at least 10000
+	// No assignment can score below 10000.
+	if s := leave.scoreOf(mustSolve(t, leave, Options{}).Owner)[scoreSpread]; s > 10080 {
 		t.Errorf("spread %d after a leave", s)
 	}
 	half := shaped(rand.New(rand.NewPCG(1, 2)), 100, 100, 100, "half", 0)
-	if s := half.scoreOf(mustSolve(t, half, Options{}).Owner); s[scoreSpread] > 22500 { // at least 20888
+	// No assignment can score below 20888.
+	if s := half.scoreOf(mustSolve(t, half, Options{}).Owner); s[scoreSpread] > 22500 {
 		t.Errorf("spread %d", s[scoreSpread])
 	}
 	joined := half.joined()
@@ -130,9 +134,9 @@ func TestLargeSpread(t *testing.T) {
 	}
 }
 
-// The tolerance applies to each member's own range of optimal loads. Members 0
-// to 2 always have two partitions, although others in their block have one or
-// two.
+// The tolerance applies to each member's own range of optimal loads. In every
+// optimal assignment, members 0 to 2 have exactly two partitions, while members
+// 3 and 4 have one or two.
 func TestToleranceStartsFromRanges(t *testing.T) {
 	p := &Problem{
 		Members: 5, Partitions: []int32{6, 3},
@@ -145,7 +149,8 @@ func TestToleranceStartsFromRanges(t *testing.T) {
 	}
 }
 
-// withRacks puts members in three racks and partitions in two of them.
+// withRacks puts each member in one of three racks, and gives each partition
+// replicas in two racks.
 func (p *Problem) withRacks(r *rand.Rand) *Problem {
 	q := *p
 	q.RackStart, q.MemberRack, q.PartitionRacks = []int32{0}, make([]int32, p.Members), nil
@@ -160,8 +165,8 @@ func (p *Problem) withRacks(r *rand.Rand) *Problem {
 	return &q
 }
 
-// In groups too large for exact work nearly all partitions still find a member
-// in one of their racks.
+// Nearly all partitions are assigned within their racks, even in groups too
+// large for exact optimization.
 func TestLargeRacks(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for name, p := range map[string]*Problem{
@@ -178,8 +183,8 @@ func TestLargeRacks(t *testing.T) {
 	}
 }
 
-// Unowned partitions even out the loads, even if the tolerance allows other
-// places.
+// Unowned partitions are assigned to even out the loads, even if the tolerance
+// would allow an uneven result.
 func TestToleranceFillsEvenly(t *testing.T) {
 	p := shaped(rand.New(rand.NewPCG(1, 2)), 100, 50, 60, "half", 0)
 	best, got := mustSolve(t, p, Options{}), mustSolve(t, p, Options{Tolerance: 20})
@@ -188,8 +193,9 @@ func TestToleranceFillsEvenly(t *testing.T) {
 	}
 }
 
-// Without refinement, only racks, spread and moves under host balancing may be
-// suboptimal. An unlimited budget always refines.
+// Without the exact refinement step, only rack locality and topic spread may be
+// suboptimal. If hosts are balanced, the number of moves may be suboptimal too.
+// With an unlimited budget, the step always runs.
 func TestWithoutRefinement(t *testing.T) {
 	defer func(arcs int) { refineArcs = arcs }(refineArcs)
 	refineArcs = -1
@@ -219,7 +225,7 @@ func TestWithoutRefinement(t *testing.T) {
 	}
 }
 
-// Equal hash values must not change anything.
+// Hash collisions must not change the assignment.
 func TestHashCollisions(t *testing.T) {
 	defer func() { hashMask = ^uint64(0) }()
 	r := rand.New(rand.NewPCG(51, 52))
@@ -251,15 +257,15 @@ func TestEqualWrittenOut(t *testing.T) {
 		if a, b := mustSolve(t, p, Options{}), mustSolve(t, &q, Options{}); !slices.Equal(a.Owner, b.Owner) {
 			t.Fatal(a.Owner, b.Owner)
 		}
-		fill(q.Capacity, 3) // takes the other way to the same loads and moves
+		fill(q.Capacity, 3) // forces the flow solver, which must reach the same loads and moves
 		if a, b := p.scoreOf(mustSolve(t, p, Options{}).Owner), p.scoreOf(mustSolve(t, &q, Options{}).Owner); a != b {
 			t.Fatal(a, b)
 		}
 	}
 }
 
-// A newcomer is not starved by tolerance, and nothing moves while loads are
-// within it.
+// With a tolerance, every member's load stays near its optimum, including the
+// load of a new member. A larger tolerance never causes more moves.
 func TestToleranceLarge(t *testing.T) {
 	for _, p := range []*Problem{
 		uniform(20, 50, 10).joined(),

@@ -2,19 +2,20 @@ package balance
 
 import "cmp"
 
-// thresholdState is scratch space for thresholds, indexed like capacities.
+// thresholdState is scratch space for [network.thresholds]. Its slices have one
+// entry for each distinct member capacity.
 type thresholdState struct {
 	members  []int64 // members with this capacity
-	level    []int64 // units that each member with this capacity is certain to get
-	raised   []bool  // the next unit costs exactly the threshold
+	level    []int64 // partitions that each member with this capacity is certain to get
+	raised   []bool  // such a member's next partition costs exactly the threshold
 	cheapest []bool
 }
 
-// thresholds sets low and high to the ideal loads, ignoring subscriptions. The
-// k-th unit on a member of capacity c costs (2k-1)/c. Units are taken cheapest
-// first, and the cost of the last one is the threshold. If only some members
-// can get a unit at that cost, all candidates have high = low+1, and tie is
-// true.
+// thresholds sets n.low and n.high to the ideal loads, ignoring subscriptions.
+// The k-th partition on a member of capacity c costs (2k-1)/c. Partitions are
+// placed cheapest first, and the cost of the last partition is the threshold.
+// If more members tie at that cost than partitions remain, each of them gets
+// high = low+1, and the result is true.
 func (n *network) thresholds(units int64, members []int32) (tie bool) {
 	count, level := n.members, n.level
 	clear(count)
@@ -28,9 +29,10 @@ func (n *network) thresholds(units int64, members []int32) (tie bool) {
 	var sum int64
 	for j, c := range n.capacities {
 		level[j] = 0
-		// At most (x*capacity+members)/2 units cost x or less, so the threshold
-		// is at least (2*units-members)/capacity. Start with the units up to
-		// that cost, whose number cannot exceed units.
+		// At most (x*capacity+members)/2 partitions cost x or less, so the
+		// threshold is at least (2*units-members)/capacity. Start by filling
+		// every member up to that cost, which cannot place more partitions than
+		// exist.
 		if v := int64(c)*(2*units-int64(len(members))) + capacity; v > 0 {
 			level[j] = v / (2 * capacity)
 		}
@@ -60,8 +62,8 @@ func (n *network) thresholds(units int64, members []int32) (tie bool) {
 	return tie
 }
 
-// cheapestUnits marks the capacities whose next unit costs least and returns
-// the number of members that have them.
+// cheapestUnits marks the capacities for which one more partition costs least.
+// It returns the number of members with those capacities.
 func (n *network) cheapestUnits() (members int64) {
 	best := -1
 	n.work.spend(len(n.capacities))

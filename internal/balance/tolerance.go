@@ -3,8 +3,9 @@ package balance
 import "slices"
 
 // tolerate widens each member's range of optimal loads by the tolerance, and
-// minimizes moves within the new bounds. Units may now cross between blocks.
-// The blocks are therefore merged into two: live members and draining members.
+// minimizes moves within the new bounds. The subproblems in n.blocks are then
+// no longer independent. They are merged into two: one for draining members and
+// one for all other members.
 func (n *network) tolerate(tolerance int32) {
 	n.ranges()
 	if n.work.empty() {

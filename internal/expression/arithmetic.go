@@ -22,14 +22,15 @@ var (
 	errOverflow    = errors.New("a whole number overflows 64 bits")
 )
 
-// arithmetic replaces operators and builtins with checked functions. The
-// versions in expr overflow silently or return Inf and NaN, which a comparison
-// then hides.
+// arithmetic replaces operators and builtins with checked functions. The expr
+// library's versions overflow silently or return Inf and NaN. A later
+// comparison would hide such a result.
 type arithmetic struct {
-	root file.Location // a division here needs no check: the evaluator checks the result
+	root file.Location // the outermost node; a division there is not wrapped, as the evaluator checks it
 }
 
-// arithmeticFunctions declares the functions that arithmetic inserts.
+// arithmeticFunctions declares the checked functions that the [arithmetic]
+// visitor substitutes for operators and builtins.
 func arithmeticFunctions(o Options) []expr.Option {
 	untyped := (func(any, any) any)(nil)
 	return []expr.Option{
@@ -80,20 +81,21 @@ func (a arithmetic) Visit(n *ast.Node) {
 			}
 		}
 	case *ast.ConditionalNode:
-		if isNil(node.Exp1) || isNil(node.Exp2) { // erases the inferred type, as above
+		if isNil(node.Exp1) || isNil(node.Exp2) { // the call erases the type that expr infers
 			*n = call("·finite", node, node)
 		}
 	}
 }
 
-// call returns a call of an inserted function, at the position of a node.
+// call builds a syntax node that calls an internal function. The new node gets
+// the source position of the given node.
 func call(name string, at ast.Node, arguments ...ast.Node) ast.Node {
 	c := &ast.CallNode{Callee: &ast.IdentifierNode{Value: name}, Arguments: slices.Clone(arguments)}
 	c.SetLocation(at.Location())
 	return c
 }
 
-// finite refuses Inf, NaN and the one int that cannot be negated.
+// finite rejects Inf, NaN and math.MinInt, which cannot be negated.
 func finite(x any) (any, error) {
 	switch v := x.(type) {
 	case float64:
@@ -170,7 +172,7 @@ func compare(x ...any) (any, error) {
 }
 
 func parseNumber(text string) (float64, bool) {
-	if text == "" || text[0] > '9' { // a name; ParseFloat would allocate an error
+	if text == "" || text[0] > '9' { // skip ParseFloat for ordinary words, because its error allocates
 		return 0, false
 	}
 	x, err := strconv.ParseFloat(text, 64)
@@ -205,7 +207,8 @@ func (o Options) toFloat(x ...any) (any, error) {
 	return finite(v)
 }
 
-// toString writes a million as 1000000, where expr writes 1e+06.
+// toString formats a value without an exponent. For example, it returns 1000000
+// where the expr library returns 1e+06.
 func toString(x ...any) (any, error) {
 	switch v := x[0].(type) {
 	case nil:

@@ -7,12 +7,13 @@ import (
 	"github.com/expr-lang/expr/parser"
 )
 
-// lowerBooleans rewrites True, FALSE and the like, which YAML and Python
-// allow. Positions do not change. Fields and let variables keep their names.
+// lowerBooleans converts spellings such as True and FALSE, which YAML and
+// Python users expect, to lower case. Source positions do not change. Fields
+// and variables declared with "let" keep their names.
 func lowerBooleans(source string) string {
 	tree, err := parser.Parse(source)
 	if err != nil {
-		return source // the compiler reports it
+		return source // the compiler reports the syntax error
 	}
 	found := identifiers{declared: map[string]bool{}}
 	ast.Walk(&tree.Node, &found)

@@ -23,7 +23,7 @@ const (
 	maxNodes   = 1500
 	maxText    = 4096 // bytes
 	maxRange   = 1000
-	maxPattern = 500 // characters and operators, with repetitions written out
+	maxPattern = 500 // size of a regular expression, with its repetitions expanded
 )
 
 // A Kind is the result type that an expression must have.
@@ -74,8 +74,9 @@ type Options struct {
 	Elsewhere []string // variables available only in other expressions; used in error messages
 	FromText  string   // text-to-number conversion that hints suggest; default "float(...)"
 
-	// Missing reports whether a field of a variable holds a stand-in for an
-	// unknown value, so that ?? and == nil treat it as nil. It may be nil.
+	// Missing reports whether a variable's field holds a placeholder for an
+	// unknown value. The ?? operator and comparisons with nil then treat the
+	// field as nil. Missing is optional.
 	Missing func(env, variable any, field string) bool
 }
 
@@ -90,8 +91,8 @@ type Program struct {
 	env     reflect.Type
 	program *vm.Program
 	looks   map[string]int // reads of each path, such as "member.rack"
-	inner   map[string]int // reads that only select a field
-	through map[string]int // reads through an Entry function
+	inner   map[string]int // per path, the reads that only select one of its fields
+	through map[string]int // per path, the reads by a function with [Function.Entry] set
 
 	optional map[string]bool // paths that are tested for nil
 }
@@ -127,7 +128,7 @@ func Compile(source string, o Options) (p *Program, err error) {
 	var compiled *vm.Program
 	lowered := lowerBooleans(source)
 	checked, err := expr.Compile(lowered, options(o, nil)...)
-	if err == nil { // the types are right, so the guard can rely on them
+	if err == nil { // the second pass relies on the types that the first pass has checked
 		g.root = checked.Node().Location()
 		compiled, err = expr.Compile(lowered, options(o, g)...)
 	}
@@ -185,8 +186,9 @@ func (p *Program) Entries(of string) []string {
 }
 
 // Needs reports whether the expression reads a map entry by name without
-// handling its absence. A test for nil handles it, as does [Function.Entry].
-// Uses of the whole map do not count.
+// handling its absence. An expression handles absence by testing for nil, or by
+// calling a function with [Function.Entry] set. Uses of the whole map do not
+// count.
 func (p *Program) Needs(path string) bool {
 	return p.looks[path] > p.through[path] && !p.Optional(path)
 }

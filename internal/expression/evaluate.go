@@ -73,7 +73,7 @@ func (e *Evaluator) count() error {
 	return nil
 }
 
-// step is called for each element of a loop.
+// step charges one loop iteration to the evaluator's budget.
 func step(arguments ...any) (any, error) {
 	host, ok := arguments[0].(interface{ running() *Evaluator })
 	if !ok || host.running() == nil {

@@ -71,8 +71,8 @@ func explain(message string, o Options) (problem, hint string) {
 	return strings.ReplaceAll(plainTypes(message), "compilation failed: ", ""), ""
 }
 
-// conversion suggests a fix for an operator whose operands do not fit. types
-// names them in the words of plainTypes.
+// conversion suggests a fix for an operator whose operands have the wrong
+// types. The types argument lists those types, as plainTypes formats them.
 func conversion(operator, types, fromText string) string {
 	text, number := strings.Contains(types, "text"), strings.Contains(types, "number")
 	switch {
@@ -99,7 +99,8 @@ func plainTypes(text string) string {
 	return text
 }
 
-// meant suggests the nearest name, or else lists the available names.
+// meant returns a hint for a misspelled name. It suggests the most similar
+// name, or else lists the available names.
 func meant(written string, names, listed []string) string {
 	if best := suggest.Nearest(written, names); best != "" {
 		return fmt.Sprintf("did you mean %q?", best)
@@ -131,8 +132,8 @@ func nameOf(f reflect.StructField) string {
 	return f.Name
 }
 
-// owner searches t for the Go type named wanted. It returns the name of the
-// variable that has this type, and the type.
+// owner searches t for the Go type with the wanted name. It returns that type
+// and the name of the variable that has it.
 func owner(t reflect.Type, name, wanted string, depth int) (string, reflect.Type) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()

@@ -220,7 +220,9 @@ func TestErrors(t *testing.T) {
 }
 
 func TestLooksAt(t *testing.T) {
-	for source, want := range map[string][4]bool{ // member, member.rack, member.load, members
+	// The results are for the paths member, member.rack, member.load and
+	// members.
+	for source, want := range map[string][4]bool{
 		`member.rack == "a"`:                     {true, true, false, false},
 		`member["rack"] == "a"`:                  {true, true, false, false},
 		`member?.rack == "a"`:                    {true, true, false, false},
@@ -267,7 +269,8 @@ func TestLooksAtLabels(t *testing.T) {
 	}
 }
 
-// Entries lists the entries read by name, and Needs selects the required ones.
+// Entries lists the map keys that an expression reads by name. Needs reports
+// which of those keys must be present.
 func TestEntries(t *testing.T) {
 	either := expression.Function{
 		Name: "either", Usage: "either(labels, name, otherwise)", Entry: true,
@@ -385,7 +388,7 @@ func TestOtherType(t *testing.T) {
 // Any source compiles and runs quickly, or fails with an *Error.
 func FuzzExpression(f *testing.F) {
 	for _, s := range hostile {
-		f.Add(s[:min(len(s), 600)]) // long ones make for slow mutations
+		f.Add(s[:min(len(s), 600)]) // long seeds slow down the fuzzer
 	}
 	f.Fuzz(func(t *testing.T, source string) { tryHostile(t, source) })
 }

@@ -20,8 +20,8 @@ var builtins = []string{
 	"trimPrefix", "trimSuffix", "upper",
 }
 
-// Names of the functions that the guard inserts. They are not valid
-// identifiers, so expressions cannot call them.
+// These are the names of internal functions that the [guard] visitor adds to
+// expressions. They are not valid identifiers, so users cannot call them.
 const (
 	stepName = "·step"
 
@@ -35,11 +35,11 @@ type guard struct {
 	hint     string
 	offset   int                 // position of the problem, in characters
 	looks    map[string]int      // reads of each path
-	inner    map[string]int      // reads that only select a field
-	through  map[string]int      // reads through an Entry function
+	inner    map[string]int      // per path, the reads that only select one of its fields
+	through  map[string]int      // per path, the reads by a function with [Function.Entry] set
 	optional map[string]bool     // paths that are tested for nil
 	declared map[string]bool     // names of let variables
-	seen     map[ast.Node]bool   // a < b < c visits the node b twice
+	seen     map[ast.Node]bool   // visited nodes; in a < b < c, the walk reaches b twice
 	root     file.Location       // location of the outermost node
 	fromText string              // see Options
 	hosts    map[string]Function // the caller's functions, by name
@@ -132,7 +132,7 @@ func (g *guard) refuse(n ast.Node, problem, hint string) {
 	}
 }
 
-// hidden builds a call of an inserted function, with the environment as its
+// hidden builds a call of an internal function, with the environment as its
 // first argument.
 func (g *guard) hidden(name string, arguments ...ast.Node) *ast.CallNode {
 	env := &ast.IdentifierNode{Value: "$env"}
@@ -254,8 +254,8 @@ func (g *guard) binary(node *ast.BinaryNode) {
 	}
 }
 
-// mismatch refuses operands of different types that the compiler lets pass,
-// as in (label ?? 1) == 4.
+// mismatch rejects operands of different types in cases that the expr compiler
+// accepts, such as (label ?? 1) == 4.
 func (g *guard) mismatch(n *ast.BinaryNode, left, right ast.Node) {
 	if differ(left, right) {
 		types := typeName(presentType(left)) + " and " + typeName(presentType(right))
@@ -278,8 +278,8 @@ func presentType(n ast.Node) reflect.Type {
 
 const rangeProblem = `a range is allowed only after "in"`
 
-// span refuses a range. If a valid range turns out to follow "in", binary
-// withdraws the refusal.
+// span records an error for a range such as 1..9. The binary method clears that
+// error if the range is valid and follows "in".
 func (g *guard) span(n *ast.BinaryNode) {
 	from, ok := n.Left.(*ast.IntegerNode)
 	to, too := n.Right.(*ast.IntegerNode)

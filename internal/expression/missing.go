@@ -10,15 +10,15 @@ import (
 
 const lookupName = "·lookup"
 
-// missing makes an absent value nil where an expression tests for nil: before
-// ?? and in a comparison with nil. Everywhere else it stays "" or 0.
+// missing is a visitor that makes absent values evaluate to nil on the left of
+// ?? and in comparisons with nil. Everywhere else, an absent value is "" or 0.
 type missing struct {
 	*guard
-	tested map[string]bool // let variables, and "#", that were tested for nil
+	tested map[string]bool // variables that were tested for nil, including the loop variable "#"
 }
 
-// Visit implements [ast.Visitor]. It sees the uses of a variable before the let
-// or the loop that declares it.
+// Visit implements [ast.Visitor]. The walk reaches the uses of a variable
+// before the "let" or loop that declares the variable.
 func (m missing) Visit(n *ast.Node) {
 	switch node := (*n).(type) {
 	case *ast.BinaryNode:
@@ -42,7 +42,9 @@ func (m missing) Visit(n *ast.Node) {
 		if m.take(node.Name) {
 			twin := &ast.VariableDeclaratorNode{Name: "·" + node.Name, Value: node.Value, Expr: node.Expr}
 			if ast.Find(node.Value, is[*ast.VariableDeclaratorNode]) != nil {
-				twin.Value = &ast.IdentifierNode{Value: node.Name} // copying would double nested lets at each level
+				// Copying the value would double the size of the tree for each
+				// nested "let".
+				twin.Value = &ast.IdentifierNode{Value: node.Name}
 			} else {
 				m.nullable(&twin.Value)
 			}
@@ -60,7 +62,9 @@ func (m missing) binary(node *ast.BinaryNode) {
 	switch node.Operator {
 	case "??":
 		text, ok := node.Right.(*ast.StringNode)
-		if !ok || text.Value != "" || !is[*ast.BuiltinNode](node.Left) { // trim(label) ?? "" is right as it is
+		// An expression such as trim(label) ?? "" already gives "" for an
+		// absent label, so it needs no rewrite.
+		if !ok || text.Value != "" || !is[*ast.BuiltinNode](node.Left) {
 			m.nullable(&node.Left)
 		}
 	case "==", "!=":
@@ -126,8 +130,9 @@ func (m missing) nullable(n *ast.Node) {
 	}
 }
 
-// computed refuses a test for nil on the result of a calculation with a map
-// entry: the calculation has already turned an absent entry into "" or 0.
+// computed rejects a nil test on a value that is calculated from a map entry.
+// The calculation has already turned an absent entry into "" or 0, so the
+// result is never nil.
 func (m missing) computed(n ast.Node) {
 	entry := func(n ast.Node) bool {
 		node, ok := n.(*ast.MemberNode)
@@ -156,7 +161,7 @@ func (o Options) lookup(x ...any) (any, error) {
 		absent = o.Missing != nil && o.Missing(x[2], x[0], key.(string))
 	}
 	if absent {
-		return nil, nil //nolint:nilnil // nil is the value
+		return nil, nil //nolint:nilnil // nil represents an absent value
 	}
 	return runtime.Fetch(x[0], key), nil
 }

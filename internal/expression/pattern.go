@@ -22,7 +22,8 @@ func checkPatterns(source string, at Position) error {
 	return fault(source, at, line, column, p.problem, p.hint)
 }
 
-// patterns notes the first pattern that is not allowed.
+// patterns is a visitor that records the first regular expression that is not
+// allowed.
 type patterns struct {
 	problem, hint string
 	offset        int // in characters

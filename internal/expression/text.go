@@ -11,8 +11,8 @@ import (
 	"github.com/expr-lang/expr/vm/runtime"
 )
 
-// characters makes slices, indexOf and lastIndexOf count characters, as len
-// does. The versions built into expr count bytes.
+// characters is a visitor that makes string slicing, indexOf and lastIndexOf
+// count characters, as len does. The expr library's versions count bytes.
 type characters struct{}
 
 // Visit implements [ast.Visitor].
@@ -37,7 +37,8 @@ func (characters) Visit(n *ast.Node) {
 	}
 }
 
-// characterFunctions declares the functions that characters inserts.
+// characterFunctions declares the string functions that count characters
+// instead of bytes.
 func characterFunctions() []expr.Option {
 	index := func(name string, find func(text, part string) int) expr.Option {
 		return expr.Function(name, func(x ...any) (any, error) {

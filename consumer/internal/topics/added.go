@@ -14,37 +14,40 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The configured start is for the partitions that a topic had when the group
-// began to read it. Partitions added later are read from their beginning. A member
-// knows which those are from four sources, and any of them is enough:
+// The configured start position applies to the partitions that a topic had when
+// the group began to read it. Partitions added later are read from their
+// beginning. A topic's baseline is the number of its first added partition. A
+// member treats a partition as added if any of these conditions holds:
 //
-//   - It saw the topic grow.
-//   - The leader says so, along with the assignment.
-//   - The group had offsets for the topic before any present member started, so
-//     this is not its first start. The leader checks that before it assigns the
-//     topic, when no member can have committed yet. The consumer protocol has no
-//     leader, so each member checks before it joins.
-//   - A marker says so. That is the offset -1, which clients take for none,
-//     with the baseline as its metadata. An added partition's first owner
-//     commits it, or a member that shuts down. Without a leader, old partitions
-//     get one too.
+//   - The member saw the topic grow.
+//   - The group leader sent the topic's baseline with the assignment.
+//   - The group had offsets for the topic before any current member started, so
+//     it has read the topic before. The leader checks this before it assigns
+//     the topic, when no member can have committed yet. The KIP-848 protocol
+//     has no leader, so each member checks before it joins.
+//   - A marker records the baseline. A marker is a commit of offset -1, with
+//     the baseline as its metadata. Clients treat -1 as no committed offset. An
+//     added partition's first owner commits the marker, as does a member that
+//     shuts down. In a group without a leader, the original partitions get
+//     markers too.
 
-// markerFormat is the commit metadata of a marker. Brokers store it, so it must
-// stay compatible.
+// markerFormat formats a topic's first added partition as commit metadata.
+// Brokers store this text, so the format must stay compatible.
 const markerFormat = "assignkit:first-added=%d"
 
 // checkTimeout is how long checking offsets may delay a join or a refresh.
 const checkTimeout = 5 * time.Second
 
-// A baseline says which partitions of a topic count as added.
+// A baseline records which partitions were added to a topic after the group
+// began to read it.
 type baseline struct {
 	firstAdded int32
 	checked    bool // the group's offsets were taken into account
-	stored     bool // the group has a marker, or an offset for each partition
+	stored     bool // the group has committed this baseline, or an offset for every partition
 	saved      bool // a new member can infer the added partitions from the group's offsets
 }
 
-// A commitFunc commits offsets, and returns a code for each.
+// A commitFunc commits offsets, and returns a Kafka error code for each offset.
 type commitFunc func(context.Context, []wire.Offset) ([]wire.Code, error)
 
 // StartOf returns where a partition without a committed offset starts.
@@ -64,9 +67,9 @@ func (w *Watcher) isAdded(p strategy.TopicPartition) bool {
 	return w.missing[p.Topic] || ok && p.Partition >= b.firstAdded
 }
 
-// FindAdded determines which of the newly owned partitions count as added, so
-// that StartOf is correct. It also commits markers for the partitions' next
-// owners.
+// FindAdded determines which newly owned partitions were added after the group
+// began to read their topic. StartOf depends on this result. FindAdded also
+// stores the result in commit metadata for the partitions' next owners.
 func (w *Watcher) FindAdded(ctx context.Context, parts []strategy.TopicPartition) error {
 	if w.opts.Start.From == callbacks.FromEarliest {
 		return nil
@@ -95,15 +98,17 @@ func (w *Watcher) warnUnmarked(names []string, err error) {
 		"topics", names, "error", err)
 }
 
-// offsetsShowAge reports whether one committed offset in a topic makes a new
-// member treat the topic's uncommitted partitions as added.
+// offsetsShowAge reports whether a new member takes any committed offset as
+// proof that the group has read a topic before. That member then reads the
+// topic's uncommitted partitions from their beginning.
 func (w *Watcher) offsetsShowAge() bool {
 	return w.opts.Start.From == callbacks.FromLatest || w.opts.StoreBaselines
 }
 
-// readMarkers updates the topics' baselines from their committed markers. It
-// returns the partitions that have no marker and no committed or pending
-// offset.
+// readMarkers updates w.baselines from the topics' markers. A marker is a
+// commit of offset -1 whose metadata holds the topic's first added partition.
+// readMarkers returns the partitions that have no marker and no committed or
+// pending offset.
 func (w *Watcher) readMarkers(ctx context.Context, names []string) (map[strategy.TopicPartition]bool, error) {
 	var parts []strategy.TopicPartition
 	asked := map[string]Topic{}
@@ -156,9 +161,10 @@ func parseMarker(o groupclient.Offset) (firstAdded int32, ok bool) {
 	return firstAdded, o.Offset < 0 && err == nil && firstAdded >= 0
 }
 
-// writeMarkers commits markers and waits for the response, because a delayed
-// marker could overwrite an offset that a transaction has committed. If the
-// coordinator rejects a marker, the error is a [wire.Code].
+// writeMarkers commits a marker for each partition: offset -1, with the topic's
+// first added partition as metadata. It waits for the response, because a
+// delayed marker could overwrite an offset that a transaction has committed. If
+// the coordinator rejects a marker, the error is a [wire.Code].
 func (w *Watcher) writeMarkers(ctx context.Context, commit commitFunc, parts []strategy.TopicPartition) error {
 	var markers []wire.Offset
 	w.mu.Lock()
@@ -191,8 +197,9 @@ func (w *Watcher) writeMarkers(ctx context.Context, commit commitFunc, parts []s
 	return err
 }
 
-// unmarkedLocked returns the subscribed topics that may be newer than the group,
-// although neither this member nor the group's offsets say so.
+// unmarkedLocked returns the subscribed topics that may have been created after
+// the group started. This member did not see their creation, and the group's
+// offsets do not record it.
 func (w *Watcher) unmarkedLocked() []string {
 	if !w.opts.StoreBaselines || w.opts.Start.From == callbacks.FromEarliest {
 		return nil
@@ -202,10 +209,12 @@ func (w *Watcher) unmarkedLocked() []string {
 	})
 }
 
-// CheckOffsets asks whether the group has read topics before, once per topic.
+// CheckOffsets fetches committed offsets to find out whether the group has read
+// the topics before. It checks each topic only once.
 func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
-	// Starts other than FromLatest resolve to the same offset at any time, so
-	// the leader's baselines are enough for them.
+	// Only FromLatest depends on when a partition is first read. Other start
+	// positions need no check, as long as the group leader reports which
+	// partitions were added.
 	if !w.UsesBaselines() || !w.offsetsShowAge() {
 		return nil
 	}
@@ -249,11 +258,11 @@ func (w *Watcher) checkEarly(ctx context.Context) {
 	w.mu.Lock()
 	unmarked := w.unmarkedLocked()
 	w.mu.Unlock()
-	_, _ = w.readMarkers(ctx, unmarked) // FindAdded retries this too
+	_, _ = w.readMarkers(ctx, unmarked) // after a failure, FindAdded reads the markers again
 }
 
-// ShareBaselines adds the leader's baselines to each member's hints, for the
-// topics that the member is assigned.
+// ShareBaselines adds the first added partition of each assigned topic to
+// hints. hints holds the user data that the leader sends to each member.
 func (w *Watcher) ShareBaselines(a *strategy.Assignment, hints map[string]protocol.UserData) {
 	start := w.opts.Start.From
 	if start == callbacks.FromEarliest {
@@ -275,9 +284,10 @@ func (w *Watcher) ShareBaselines(a *strategy.Assignment, hints map[string]protoc
 	}
 }
 
-// AdoptBaselines applies the baselines in an assignment's user data.
+// AdoptBaselines reads each topic's first added partition from an assignment's
+// user data, and updates w.baselines.
 func (w *Watcher) AdoptBaselines(userData []byte) {
-	u, _, _ := protocol.DecodeUserData(userData) // package leader logs an error
+	u, _, _ := protocol.DecodeUserData(userData) // the leader package already logs decoding errors
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for p := range callbacks.Each(u.FirstAdded) {

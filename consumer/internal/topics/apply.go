@@ -34,8 +34,8 @@ func (w *Watcher) Subscribe(s *Subscription) {
 	}
 }
 
-// Subscribed returns the named topics, whether they exist or not, and the
-// existing ones that the pattern matches.
+// Subscribed returns the topics that are subscribed to by name, even if they do
+// not exist. It also returns the existing topics that match the pattern.
 func (w *Watcher) Subscribed() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -46,14 +46,15 @@ func (w *Watcher) subscribedLocked() []string {
 	return sortedSet(slices.AppendSeq(slices.Clone(w.subscription.Names), maps.Keys(w.matched)))
 }
 
-// A View is what the group protocol needs to know about topics. Lists are sorted.
+// A View holds the topic state that the group protocol needs. Its lists are
+// sorted.
 type View struct {
 	Denied     []string // subscribed topics that the user may not describe
 	Subscribed []string
 	Deleted    []string // matched topics deleted since the previous view
 	Matched    []string // subscribed topics that only the pattern selects
-	Unmarked   []string // subscribed topics that may be new to the group but have no marker
-	Created    []string // topics in Matched that were created while the member had the pattern
+	Unmarked   []string // subscribed topics that may be newer than the group; see unmarkedLocked
+	Created    []string // topics in Matched that were created after the member subscribed to the pattern
 	Regex      string   // the pattern to send to the broker; "" if the broker would match other topics
 	Known      []Topic
 }
@@ -97,8 +98,8 @@ func (w *Watcher) Problems() (errs []error) {
 }
 
 // apply updates the cache, and reports whether to refresh again soon. If
-// complete is true, s has all topics that match the pattern. The methods below
-// apply need w.mu held.
+// complete is true, s has all topics that match the pattern. Callers of the
+// remaining methods in this file must hold w.mu.
 func (w *Watcher) apply(s snapshot, complete bool) (again bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -181,8 +182,9 @@ func (w *Watcher) applyFound(topic Topic) {
 	}
 }
 
-// applyDenied drops a matched topic that the user may not see. A named topic
-// stays, as its ACL may come back.
+// applyDenied handles a topic that the user may not describe. It unsubscribes
+// from the topic if only the pattern selects it. A topic subscribed to by name
+// stays, because its ACL may be restored.
 func (w *Watcher) applyDenied(name string) (unsure bool) {
 	if w.isSubscribed(name) {
 		w.setUnavailable(name, ErrUnauthorized)
@@ -258,7 +260,8 @@ func (w *Watcher) reportMatches() {
 	w.reported = names
 }
 
-// without returns the elements of list that the sorted list other lacks.
+// without returns the elements of list that are not in the second argument,
+// which must be sorted.
 func without(list, other []string) (rest []string) {
 	for _, name := range list {
 		if _, ok := slices.BinarySearch(other, name); !ok {

@@ -1,9 +1,10 @@
 // Package topics keeps topic metadata current, and notices topics that are
 // created, grow, are deleted or are recreated.
 //
-// A [Cache] asks the brokers. One of two watchers applies the responses to it:
-// [Watcher] for a group member, whose subscription may change and which waits
-// for topics it may not read, and [Static] for a reader's fixed list.
+// A [Cache] requests metadata from the brokers, and a watcher applies the
+// responses to the cache. [Watcher] serves a group member: it supports
+// subscription changes, and waits for topics that ACLs deny. [Static] serves a
+// reader with a fixed list of topics.
 package topics
 
 import (
@@ -25,8 +26,8 @@ import (
 // ErrUnauthorized is reported for a topic that the user may not read or see.
 var ErrUnauthorized = errors.New("not authorised for the topic; the user needs the READ and DESCRIBE ACLs on it")
 
-// An ID tells a topic from earlier ones of the same name. It is zero with
-// brokers before Kafka 2.8.
+// An ID distinguishes a topic from earlier topics of the same name. It is zero
+// with brokers before Kafka 2.8.
 type ID = [16]byte
 
 // A Topic is the metadata of an existing topic.
@@ -37,7 +38,8 @@ type Topic struct {
 	leaders  []int32 // node ids by partition; -1 where there is no leader
 }
 
-// replaces reports whether t is a recreation of was.
+// replaces reports whether the topic has been deleted and recreated since the
+// given earlier metadata.
 func (t *Topic) replaces(was *Topic) bool { return was.ID != (ID{}) && was.ID != t.ID }
 
 // A Cache holds the latest metadata. It is safe for concurrent use.
@@ -53,8 +55,8 @@ type Cache struct {
 	nodes   map[int32]string   // broker addresses
 }
 
-// NewCache returns an empty cache. It connects to nothing. Until a broker has
-// responded, it calls connectFailed for each attempt that it retries.
+// NewCache returns an empty cache, without opening a connection. Until the
+// first broker responds, the cache calls connectFailed before each retry.
 func NewCache(conf *sarama.Config, brokers *conn.Directory, connectFailed func(error)) *Cache {
 	return &Cache{
 		client: newClient(conf, brokers, connectFailed), soon: wait.NewSignal(),
@@ -76,14 +78,14 @@ func (c *Cache) Exists(p strategy.TopicPartition) bool {
 	return p.Partition < c.known[p.Topic].Partitions
 }
 
-// A Broker is the leader of partitions.
+// A Broker identifies a broker that leads partitions.
 type Broker struct {
 	Node int32
 	Addr string
 }
 
-// ByLeader groups partitions by their leader. Unknown partitions, and those
-// without a leader, are returned apart.
+// ByLeader groups partitions by their leader. The second result lists the
+// partitions that are unknown or have no leader.
 func (c *Cache) ByLeader(
 	parts []strategy.TopicPartition,
 ) (led map[Broker][]strategy.TopicPartition, leaderless []strategy.TopicPartition) {
@@ -115,7 +117,8 @@ func (c *Cache) RefreshElsewhere() {
 // Close closes the cache's connection.
 func (c *Cache) Close() { c.client.cache.Close() }
 
-// Responses returns the brokers' latest responses, which are not verified.
+// Responses returns the latest raw metadata responses. They have not been
+// checked against other brokers, so they may be stale.
 func (c *Cache) Responses() *metadata.Cache { return c.client.cache }
 
 // expectedLocked returns the topics that should exist: the cached topics, and
@@ -131,8 +134,8 @@ func (c *Cache) expectedLocked(named []string) map[string]Topic {
 	return expected
 }
 
-// keepIDLocked fills in the known id of a topic that has none. A broker older
-// than Kafka 2.8 omits it, as happens during an upgrade.
+// keepIDLocked copies the cached topic id into t if t has no id. Brokers older
+// than Kafka 2.8 omit the id, so some responses lack it during an upgrade.
 func (c *Cache) keepIDLocked(t *Topic) {
 	if t.ID == (ID{}) {
 		t.ID = c.known[t.Name].ID

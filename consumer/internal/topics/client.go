@@ -20,8 +20,9 @@ import (
 const RequestTimeout = 10 * time.Second
 
 const (
-	// A failed request is retried after retryFirst, doubling up to retryMost. A
-	// failed refresh doubles up to RequestTimeout.
+	// The retry backoff starts at retryFirst and doubles. It is capped at
+	// retryMost for a single request, and at RequestTimeout for a whole
+	// refresh.
 	retryFirst = 100 * time.Millisecond
 	retryMost  = time.Second
 	// If a response shows a topic as deleted or recreated, up to verifyBrokers
@@ -39,7 +40,7 @@ type client struct {
 
 	connectFailed func(error)
 
-	connectTime atomic.Int64 // nanoseconds that the first request took, with its dial
+	connectTime atomic.Int64 // duration of the first request in nanoseconds, including the dial
 
 	busy chan struct{} // held during a request, so that responses come in order
 }
@@ -51,9 +52,9 @@ func newClient(conf *sarama.Config, brokers *conn.Directory, connectFailed func(
 	}
 }
 
-// fetch requests the named topics, or all that keep selects, until a broker
-// responds. It starts no attempt after RequestTimeout, but waits for a dial that
-// is under way.
+// fetch requests metadata for the named topics, or for all topics that pass the
+// keep filter. It retries until a broker responds. It starts no attempt after
+// RequestTimeout, but waits for a dial that is in progress.
 func (c *client) fetch(ctx context.Context, names []string, keep metadata.Filter) (snapshot, error) {
 	limit := RequestTimeout
 	if timeout := c.conf.Metadata.Timeout; timeout > 0 {
@@ -114,7 +115,7 @@ func (c *client) fetchOnce(ctx context.Context, names []string, keep metadata.Fi
 	c.connectTime.CompareAndSwap(0, max(1, int64(time.Since(began))))
 	s := decode(r, names)
 	if len(s.found) < len(names) {
-		c.cache.Rotate(unconfirmedGrace / 2) // another broker may know more
+		c.cache.Rotate(unconfirmedGrace / 2) // another broker may have the missing topics
 	}
 	return s, nil
 }

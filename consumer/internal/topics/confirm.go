@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// freshFor is how long metadata serves a rebalance without a new request.
+	// freshFor is the maximum age of cached metadata that a rebalance may use.
 	freshFor = time.Second
 	// A confirmation takes at most confirmTimeout and confirmAttempts requests,
 	// because a broker with stale metadata or a missing ACL may never give a
@@ -23,15 +23,16 @@ const (
 // partitions. Another member may have seen a deletion or recreation first, and
 // started this rebalance because of it.
 //
-// Revoked says that the group is revoking the partitions. The leader has then
-// seen the same change, so one broker's response is enough.
+// The revoked argument is true if the group is revoking the partitions. The
+// group leader has then seen the same topic change, so no second broker has to
+// confirm it.
 func (w *Watcher) Confirm(
 	ctx context.Context, parts []strategy.TopicPartition, revoked bool,
 ) (deleted []strategy.TopicPartition) {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
 	names := topicsOf(parts)
-	// An unknown partition may be newer than even fresh metadata.
+	// An unknown partition may have been created just after the last refresh.
 	ask := slices.ContainsFunc(parts, func(p strategy.TopicPartition) bool { return !w.Exists(p) }) ||
 		!w.fresh(names) || w.doubtful(names)
 	for left := confirmAttempts; ask && left > 0; left-- {
@@ -91,8 +92,8 @@ func (w *Watcher) ForAssignment(ctx context.Context, names []string) []strategy.
 	return list
 }
 
-// RefreshLeaders requests the topics of partitions once more. If that fails, the
-// cached leaders stay.
+// RefreshLeaders refreshes the metadata of the partitions' topics. If the
+// request fails, the cached leaders remain in use.
 func (w *Watcher) RefreshLeaders(ctx context.Context, parts []strategy.TopicPartition) {
 	if s, err := w.fetch(ctx, topicsOf(parts)); err == nil {
 		w.apply(s, false)

@@ -12,24 +12,28 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member that shuts down may be the only one that knows about added
-// partitions, so it commits markers for them. Kafka has no conditional commit.
-// The member therefore first ensures that nobody else can commit a partition,
-// and then checks that it has no offset.
+// A member that shuts down may be the only member that saw partitions being
+// added. It records them with markers, which are commits of offset -1 (see
+// added.go). A marker must not overwrite a real offset, but Kafka has no
+// conditional commit. The member therefore first ensures that no other member
+// can commit the partition. It then checks that the partition has no offset.
 
-// departureTimeout is how long shutdown waits for each request about markers.
+// departureTimeout limits each request that shutdown makes to record added
+// partitions.
 const departureTimeout = 2 * time.Second
 
 // A Reserve function returns the partitions whose offsets only this member can
-// commit now. again reports whether a later call may return more.
+// commit now. Its second result reports whether a later call may return more
+// partitions.
 type Reserve func(context.Context, []strategy.TopicPartition) (reserved []strategy.TopicPartition, again bool)
 
 // UsesBaselines reports whether partitions that were added to a topic need a
 // different start than the configured start.
 func (w *Watcher) UsesBaselines() bool { return w.opts.Start.From != callbacks.FromEarliest }
 
-// MarkBeforeLeaving refreshes the metadata once more, and commits markers for
-// added partitions that the group's offsets do not reveal.
+// MarkBeforeLeaving refreshes the metadata one last time. It then records added
+// partitions in commit metadata, unless a new member could infer them from the
+// group's offsets.
 func (w *Watcher) MarkBeforeLeaving(ctx context.Context, reserve Reserve) {
 	refreshing, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()
@@ -59,9 +63,9 @@ func (w *Watcher) MarkBeforeLeaving(ctx context.Context, reserve Reserve) {
 	}
 }
 
-// MarkAfterLeaving commits the markers that MarkBeforeLeaving could not, and
-// logs the topics that stay unmarked. The coordinator accepts this commit only
-// if the group is empty.
+// MarkAfterLeaving records the added partitions that MarkBeforeLeaving could
+// not record. It logs the topics for which this fails. The coordinator accepts
+// this commit only if the group is empty.
 func (w *Watcher) MarkAfterLeaving(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()
@@ -74,7 +78,8 @@ func (w *Watcher) MarkAfterLeaving(ctx context.Context) {
 	}
 }
 
-// vacantUnsaved returns the unsaved partitions that have no marker or offset.
+// vacantUnsaved returns the partitions from w.unsaved for which the group has
+// committed nothing.
 func (w *Watcher) vacantUnsaved(ctx context.Context) ([]strategy.TopicPartition, error) {
 	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()
@@ -82,8 +87,8 @@ func (w *Watcher) vacantUnsaved(ctx context.Context) ([]strategy.TopicPartition,
 	return slices.DeleteFunc(w.unsaved(), func(p strategy.TopicPartition) bool { return !vacant[p] }), err
 }
 
-// unsaved returns the added partitions that a new member could not recognise as
-// added.
+// unsaved returns the added partitions that a new member would mistake for
+// their topic's original partitions.
 func (w *Watcher) unsaved() (parts []strategy.TopicPartition) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -1,7 +1,8 @@
 package topics
 
-// Is returns a topic's metadata.
+// Is builds topic metadata from a name, a partition count and an id.
 var Is = is
 
-// Apply applies a response that has the topics, and reports whether w is unsure.
+// Apply applies a metadata response with the given topics. It reports whether
+// the watcher would refresh again soon.
 func (w *Static) Apply(found ...Topic) bool { return w.apply(snapshot{found: there(found...)}) }

@@ -10,15 +10,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A snapshot is a decoded metadata response. A requested topic that is in none
-// of found, denied and failed does not exist.
+// A snapshot is a decoded metadata response. A requested topic does not exist
+// if it is absent from the found, denied and failed fields.
 type snapshot struct {
 	names       []string // the requested topics
 	found       map[string]Topic
 	denied      []string         // topics that the user may not see, sorted
 	failed      map[string]error // errors that do not say whether the topic exists
 	nodes       map[int32]string // broker addresses
-	unconfirmed bool             // only one broker says that expected topics are missing
+	unconfirmed bool             // expected topics are missing, but no second broker has confirmed it
 }
 
 // namesAndFound returns names together with the found topics, sorted.
@@ -44,8 +44,8 @@ func decode(r *metadata.Response, names []string) snapshot {
 	return s
 }
 
-// describe returns a topic as assignors see it. Racks are set only if brokers
-// have them.
+// describe converts a topic's metadata to the form that assignors receive. It
+// sets racks only if the brokers report them.
 func describe(m *metadata.Topic, racks map[int32]string) strategy.Topic {
 	topic := strategy.Topic{Name: m.Name}
 	for _, p := range m.Partitions {

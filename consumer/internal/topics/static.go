@@ -78,7 +78,7 @@ func (w *Static) Run(ctx context.Context) {
 			return
 		case <-time.After(delay):
 		case <-w.soon:
-			if !wait.Sleep(ctx, minInterval) { // more requests may follow
+			if !wait.Sleep(ctx, minInterval) { // wait, so that several requests share one refresh
 				return
 			}
 		}

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 )
 
-// A reader is a static watcher with a reader's policy, and without brokers.
+// A reader connects a Static watcher to the partition tracking that
+// consumer.Reader uses. It needs no brokers.
 type reader struct {
 	*topics.Static
 	set      *ranges.Set
@@ -41,7 +42,8 @@ func newReader(t *testing.T, waitMissing bool, r ranges.Range) *reader {
 	return reader
 }
 
-// A topic is created, deleted and recreated, and some brokers learn it late.
+// A topic is created, deleted and recreated, while some brokers return stale
+// metadata.
 func TestStaticFollowsATopic(t *testing.T) {
 	seen := func(partitions int32, id byte) []topics.Topic {
 		return []topics.Topic{topics.Is("orders", partitions, id)}
@@ -82,7 +84,7 @@ func TestStaticFollowsATopic(t *testing.T) {
 	}
 }
 
-// A broker that does not know a partition yet does not end its reader.
+// A reader does not fail if stale metadata omits one of its partitions.
 func TestStaticIgnoresAStaleBroker(t *testing.T) {
 	r := newReader(t, false, ranges.Range{Topic: "orders", Partitions: []int32{0, 2}})
 	r.Apply(topics.Is("orders", 3, 1))

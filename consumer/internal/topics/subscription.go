@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// A Subscription is the topics that a member reads. It never changes.
+// A Subscription selects the topics that a member reads. It is immutable.
 type Subscription struct {
 	Names   []string // sorted, without repeats
-	pattern *pattern // nil for none
+	pattern *pattern // nil if the subscription has no pattern
 }
 
 // NewSubscription checks topic names and the expressions of a pattern. It
@@ -50,7 +50,7 @@ func CheckName(name string) error {
 
 type pattern struct {
 	match, exclude []*regexp.Regexp
-	regex          string // selects the same topics on a broker; "" if no regex does
+	regex          string // the equivalent regex to send to a broker, or "" if none exists
 }
 
 // compilePattern returns nil if there are no expressions.
@@ -102,7 +102,8 @@ func brokerRegex(expressions []string) string {
 	return strings.Join(parts, "|")
 }
 
-// mayBeginWith reports whether a program can consume r first, from instruction pc.
+// mayBeginWith reports whether a match of the compiled regexp can begin with r,
+// starting at instruction pc.
 func mayBeginWith(prog *syntax.Prog, pc uint32, r rune, seen map[uint32]bool) bool {
 	if seen[pc] {
 		return false
@@ -130,7 +131,7 @@ func compileAnchored(e string) (*regexp.Regexp, error) {
 	_, err := regexp.Compile(e)
 	if err == nil {
 		var r *regexp.Regexp
-		for _, end := range []string{")", `\E)`} { // the second closes an open \Q
+		for _, end := range []string{")", `\E)`} { // the second ending also closes an unterminated \Q
 			if r, err = regexp.Compile(`\A(?:` + e + end + `\z`); err == nil {
 				return r, nil
 			}

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// [Watcher.Refresh] schedules followUps more refreshes. The delay between
-	// them starts at minInterval and doubles.
+	// followUps is the number of extra refreshes that [Watcher.Refresh]
+	// schedules. The delay between them starts at minInterval and doubles.
 	followUps   = 4
 	minInterval = 100 * time.Millisecond
 )
@@ -38,11 +38,12 @@ type Options struct {
 	// RefreshedForJoin is called when a [Watcher.RefreshForJoin] completes.
 	RefreshedForJoin func()
 
-	// StoreBaselines is true if there may be no leader to tell the member which
-	// partitions were added. Members then commit markers for the original
-	// partitions too.
+	// StoreBaselines is true if the group may have no leader to report which
+	// partitions were added to a topic. Members then store this information in
+	// the commit metadata of the topic's original partitions too.
 	StoreBaselines bool
-	// Commit commits offsets of owned or reserved partitions.
+	// Commit commits offsets for partitions that the member owns, or that a
+	// [Reserve] function has returned.
 	Commit commitFunc
 
 	Events
@@ -58,20 +59,21 @@ type Events struct {
 	Matched     func(topics, added, removed []string)
 }
 
-// A Watcher follows the topics of a member's subscription, and those of the
-// assignments that the member computes. It is safe for concurrent use.
+// A Watcher tracks the metadata of a member's subscribed topics. On the group
+// leader, it also tracks the topics that the member assigns. It is safe for
+// concurrent use.
 type Watcher struct {
 	*Cache
 	opts      Options
-	started   chan struct{} // closed when brokers can be asked
-	joining   wait.Signal   // a join waits for a refresh
+	started   chan struct{} // closed by Start; Refresh sends no request before then
+	joining   wait.Signal   // signals that a group join is waiting for a refresh
 	followUps atomic.Int32  // follow-up refreshes that remain
 
 	// Guarded by Cache.mu.
 	subscription *Subscription
 	matched      map[string]bool      // topics that the pattern selects
 	created      map[string]bool      // matched topics that appeared after the first listing
-	matchDenied  bool                 // a topic of the pattern has lost its ACL, which a broker notices late
+	matchDenied  bool                 // a matched topic has lost its ACL; broker-side matching notices this late
 	deleted      map[string]bool      // matched topics that were deleted since the last View
 	listed       bool                 // all topics were listed once, so later matches are new topics
 	reported     []string             // the matches that were reported last; nil before the first report

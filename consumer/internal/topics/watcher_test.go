@@ -15,11 +15,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A fixture is a watcher without brokers: the test says what they respond.
+// A fixture is a watcher without brokers. The test supplies the metadata
+// responses.
 type fixture struct {
 	*Watcher
 	t      *testing.T
-	events []string // since the last expect
+	events []string // events since the last call of the expect method
 }
 
 func subscription(t *testing.T, names []string, p expressions) *Subscription {
@@ -108,14 +109,15 @@ func TestPatternTopicsComeAndGo(t *testing.T) {
 	f.expect(false, []string{"a1", "named"}, []string{"a2"}, "TopicsMatched{[a1] [] [a2]}")
 	f.expect(false, []string{"a1", "named"}, nil)
 
-	// It is read again as soon as it is back, even with the same id.
+	// A deleted topic is subscribed to again when it reappears, even with the
+	// same id.
 	f.sees(there(is("a1", 3, 1), is("a2", 1, 2), is("named", 1, 9)))
 	f.expect(false, []string{"a1", "a2", "named"}, nil, "TopicsMatched{[a1 a2] [a2] []}")
 	f.sees(there(is("a1", 3, 4), is("a2", 1, 2), is("named", 1, 9)))
 	f.expect(false, []string{"a1", "a2", "named"}, nil, "TopicRecreated{a1 3}")
 
 	// A matched topic that loses its ACL is unsubscribed, but not treated as
-	// deleted. A named topic is reported once.
+	// deleted. For a topic subscribed to by name, the error is reported once.
 	for range 2 {
 		f.sees(there(is("a1", 3, 4)), "a2", "named")
 	}
@@ -144,7 +146,7 @@ func TestSubscribe(t *testing.T) {
 		"TopicsMatched{[a1 a2] [a1 a2] []}")
 	change := func(names []string, p expressions) { f.Subscribe(subscription(t, names, p)) }
 	change([]string{"a2"}, expressions{Match: []string{"a.*|named"}})
-	f.expect(true, []string{"a1", "a2", "named"}, nil) // at once
+	f.expect(true, []string{"a1", "a2", "named"}, nil) // the change applies before any refresh
 	f.sees(there(is("a1", 2, 1), is("a2", 2, 2), is("named", 2, 9), is("a3", 1, 3)))
 	f.expect(true, []string{"a1", "a2", "a3", "named"}, nil, "TopicsMatched{[a1 a3 named] [a1 a3 named] []}")
 	for _, n := range []string{"a1", "a2", "a3", "named"} {
@@ -200,7 +202,8 @@ func TestDecodeAllTopics(t *testing.T) {
 	}
 }
 
-// BenchmarkPatternOfMany looks at a list of topics of which one in a hundred matches.
+// BenchmarkPatternOfMany decodes metadata in which 1% of the topics match the
+// pattern.
 func BenchmarkPatternOfMany(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 100_000} {
 		b.Run(fmt.Sprint("topics=", n), func(b *testing.B) {
@@ -229,8 +232,9 @@ func listedTopic(name string, partitions int32, code sarama.KError) kmsg.Metadat
 	return t
 }
 
-// A broker that has not heard of new partitions yet does not delete them.
-// Without ids, fewer partitions are the only sign of a new topic.
+// Stale metadata with fewer partitions does not shrink the cached topic.
+// Without topic ids, however, fewer partitions are the only sign that a topic
+// was recreated.
 func TestFewerPartitionsSeen(t *testing.T) {
 	for _, test := range []struct {
 		first, then ID

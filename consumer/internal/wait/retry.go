@@ -7,9 +7,10 @@ import (
 	"time"
 )
 
-// Backoff returns the wait before retry number n, from 1. It doubles from first
-// up to most. Jitter of up to a fifth keeps many members from retrying together;
-// it lengthens the first wait, and shortens the others.
+// Backoff returns the delay before retry number n, counting from 1. The delay
+// doubles with each retry, within the range [first, most]. Jitter of up to 20%
+// keeps members from retrying at the same time. It lengthens the first delay
+// and shortens later delays.
 func Backoff(first, most time.Duration, n int) time.Duration {
 	d := first
 	for i := 1; i < n && d < most; i++ {
@@ -34,7 +35,7 @@ type LogLimit struct {
 	logged, omitted int
 }
 
-// Warn logs a warning if that is allowed now.
+// Warn logs a warning, unless the rate limit has been reached.
 func (l *LogLimit) Warn(log *slog.Logger, message string, args ...any) {
 	if omitted, ok := l.Allow(); ok {
 		log.Warn(message, append(args, omitted...)...)

@@ -20,8 +20,8 @@ func Sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// Until polls reached until it returns true. Until returns false if ctx ends
-// first.
+// Until polls the given condition until it is true. It returns false if ctx
+// ends first.
 func Until(ctx context.Context, reached func() bool) bool {
 	for d := time.Millisecond; !reached(); d = min(2*d, 20*time.Millisecond) {
 		if !Sleep(ctx, d) {
@@ -51,14 +51,13 @@ func Closed(c <-chan struct{}) bool {
 	}
 }
 
-// A Signal wakes one goroutine. Notifications that arrive before it receives
-// count as one.
+// A Signal wakes one goroutine. Several pending notifications merge into one.
 type Signal chan struct{}
 
 // NewSignal returns a signal with no notification pending.
 func NewSignal() Signal { return make(Signal, 1) }
 
-// Notify never blocks.
+// Notify wakes the signal's receiver. It never blocks.
 func (s Signal) Notify() {
 	select {
 	case s <- struct{}{}:

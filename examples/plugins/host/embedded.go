@@ -15,8 +15,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// showMembers runs two members, named gold and other, on an in-process cluster.
-// Your own program does not need this file.
+// showMembers runs two members, named "gold" and "other", on an in-process
+// cluster. Your own program does not need this file.
 func showMembers(ctx context.Context, catalog *plugin.Catalog, plugin string, topics []string, out io.Writer) error {
 	cluster, err := embedded.Start(ctx, embedded.Options{})
 	if err != nil {

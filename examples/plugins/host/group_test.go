@@ -22,7 +22,8 @@ const (
 	partitions = 6 // per topic
 )
 
-// A group has members whose plugin pins gold.orders to the gold tier.
+// A group is a consumer group whose plugin assigns the topic gold.orders only
+// to members labelled tier=gold.
 type group struct {
 	t       *testing.T
 	site    *site
@@ -54,7 +55,7 @@ func newGroup(t *testing.T, s *site, brokers []string) *group {
 	return g
 }
 
-// join has a member join, with a tier unless it is "".
+// join starts a member. It sets the member's tier label unless tier is empty.
 func (g *group) join(name, tier string) {
 	g.t.Helper()
 	cfg := g.cfg
@@ -80,7 +81,7 @@ func (g *group) leave(name string) {
 	delete(g.members, name)
 }
 
-// owners says who has each partition of a topic.
+// owners returns the names of the members that own each partition of a topic.
 func (g *group) owners(topic string) map[int32][]string {
 	who := map[int32][]string{}
 	for _, name := range slices.Sorted(maps.Keys(g.members)) {
@@ -122,7 +123,7 @@ func (g *group) settles(topic string, who ...string) {
 	g.t.Log(last)
 }
 
-// answers says how often the plugin has answered.
+// answers returns the number of assignments that the plugin has computed.
 func (g *group) answers() int64 { return g.site.state().Answers }
 
 // rehearse adds members, upgrades the plugin, kills it during rebalances and
@@ -149,8 +150,8 @@ func rehearse(t *testing.T, s *site, brokers []string, kills int) *group {
 		} else {
 			g.leave("gold-3")
 		}
-		time.Sleep(time.Duration(i) * 12 * time.Millisecond) // at another moment of the rebalance each time
-		_ = doomed.Kill()                                    // it may be dead already
+		time.Sleep(time.Duration(i) * 12 * time.Millisecond) // kill at a different point in each rebalance
+		_ = doomed.Kill()                                    // the process may have exited already
 		if i%2 == 0 {
 			g.settles(goldTopic, "gold-1", "gold-2", "gold-3")
 		} else {

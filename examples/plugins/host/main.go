@@ -43,7 +43,7 @@ func host(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	defer catalog.Close() //nolint:errcheck // what is left is a private copy of the plugin
+	defer catalog.Close() //nolint:errcheck // a failure leaves only a private copy of the plugin behind
 	defer reloadOnHangup(ctx, catalog)()
 	list := strings.Split(*topics, ",")
 	if *brokers == "" {

@@ -23,12 +23,12 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// A site is a plugin directory and its catalog. It finds the plugin's processes
-// in the log.
+// A site holds a plugin directory and the catalog opened on it. It parses the
+// catalog's log to find the plugin's process ids.
 type site struct {
 	*plugin.Catalog
 	t       *testing.T
-	dir     string // of the plugins and their lock file
+	dir     string // holds the plugins and their lock file
 	private string // holds the private copies that are executed
 
 	mu        sync.Mutex
@@ -36,8 +36,8 @@ type site struct {
 	processes []*os.Process // in the order in which they were started
 }
 
-// newSite installs and locks the plugin, and opens a catalog. Its cleanup
-// checks for leaked processes and files.
+// newSite installs the plugin, records it in the lock file, and opens a
+// catalog. Its cleanup checks for leaked processes and files.
 func newSite(t *testing.T) *site {
 	t.Helper()
 	s := &site{t: t, dir: filepath.Join(t.TempDir(), "plugins"), private: filepath.Join(t.TempDir(), "private")}
@@ -58,7 +58,8 @@ func newSite(t *testing.T) *site {
 
 func (s *site) lock() string { return filepath.Join(s.dir, plugin.DefaultLock) }
 
-// builds has the executables of the plugin by their versions: each is built once.
+// builds caches the plugin's executables by version, so that each version is
+// built once.
 var (
 	builds   = map[string][]byte{}
 	buildsMu sync.Mutex
@@ -81,7 +82,8 @@ func build(t *testing.T, version string) []byte {
 	return builds[version]
 }
 
-// install puts a version of the plugin into the folder in one step, and locks it.
+// install atomically replaces the plugin with the given version, and updates
+// the lock file.
 func (s *site) install(version string) {
 	s.t.Helper()
 	built, path := filepath.Join(s.dir, "new"), filepath.Join(s.dir, "assignor-labels")
@@ -108,7 +110,8 @@ func (s *site) install(version string) {
 	}
 }
 
-// Write takes what is logged, a line at a time.
+// Write receives one log line, and records the plugin process that the line
+// reports as started, if any.
 func (s *site) Write(line []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

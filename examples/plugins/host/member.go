@@ -19,11 +19,12 @@ type member struct {
 	assignor *plugin.Assignor
 	name     string
 	out      *log.Logger
-	read     atomic.Int64 // records
+	read     atomic.Int64 // number of records consumed
 }
 
-// newMember creates a member. Members of one catalog share the plugin's
-// process, which starts when one of them leads the group.
+// newMember creates a member. Members that use the same plugin catalog share
+// one plugin process. That process starts when one of them becomes the group
+// leader.
 func newMember(catalog *plugin.Catalog, plugin, name string, cfg consumer.Config, out *log.Logger) (*member, error) {
 	assignor, err := catalog.Load(plugin)
 	if err != nil {
@@ -38,7 +39,7 @@ func newMember(catalog *plugin.Catalog, plugin, name string, cfg consumer.Config
 	return m, nil
 }
 
-// run runs the member, and lets go of the plugin afterwards.
+// run runs the member, and then releases the plugin.
 func (m *member) run(ctx context.Context) error {
 	err := m.Run(ctx, func(context.Context, *consumer.Message) error {
 		m.read.Add(1)

@@ -16,7 +16,8 @@ import (
 )
 
 // TestHungPlugin suspends the plugin's process before a rebalance. The fallback
-// assigns, and the log says why. The next call uses the plugin again.
+// assignor takes over, and the reason is logged. The next rebalance uses the
+// plugin again.
 func TestHungPlugin(t *testing.T) {
 	t.Parallel()
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: goldTopic, Partitions: partitions},
@@ -24,7 +25,7 @@ func TestHungPlugin(t *testing.T) {
 	s := newSite(t)
 	g := newGroup(t, s, cluster.Addrs())
 	var trace buffer
-	g.cfg.Trace, g.cfg.AssignTimeout = &trace, 6*time.Second // of which the plugin gets half
+	g.cfg.Trace, g.cfg.AssignTimeout = &trace, 6*time.Second // the plugin gets half of this timeout
 	g.join("gold-1", "gold")
 	g.settles(goldTopic, "gold-1")
 	if err := s.process().Signal(syscall.SIGSTOP); err != nil {
@@ -49,7 +50,8 @@ func TestHungPlugin(t *testing.T) {
 			t.Errorf("it does not say %s: %s", part, said)
 		}
 	}
-	// On a busy machine, the plugin's own error comes later and gets its own line.
+	// On a busy machine, the plugin's timeout error is logged later, on a
+	// separate line.
 	embeddedtest.Eventually(t, "the log has the cause", func() bool { return strings.Contains(s.log(), "in time") })
 	embeddedtest.Eventually(t, "the trace has sticky decide, and then the plugin", func() bool {
 		var sticky bool
@@ -64,9 +66,9 @@ func TestHungPlugin(t *testing.T) {
 	})
 }
 
-// TestHangup upgrades the plugin by a signal to the host.
+// TestHangup upgrades the plugin by sending SIGHUP to the consumer's process.
 func TestHangup(t *testing.T) {
-	t.Parallel() // the other tests' hosts find their lock files unchanged
+	t.Parallel() // SIGHUP does not affect parallel tests, because their lock files are unchanged
 	s := newSite(t)
 	defer reloadOnHangup(t.Context(), s.Catalog)()
 	a, err := s.Load("labels")
@@ -85,7 +87,7 @@ func TestHangup(t *testing.T) {
 	embeddedtest.Eventually(t, "the new version runs", func() bool { return s.state().Version == "1.1.0" })
 }
 
-// A buffer is written to by several goroutines.
+// A buffer collects text, and is safe for concurrent use.
 type buffer struct {
 	mu   sync.Mutex
 	text strings.Builder

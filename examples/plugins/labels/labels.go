@@ -17,8 +17,8 @@ const label = "tier"
 // tier prefix. The same applies if no subscriber has the topic's tier, so that
 // no topic goes unread.
 //
-// It removes the forbidden topics from each member's subscription, and then
-// lets sticky balance the group.
+// The assignor removes the forbidden topics from each member's subscription,
+// and then delegates to the sticky assignor.
 type labels struct{}
 
 func (labels) Name() string { return "labels" }

@@ -15,8 +15,8 @@ func TestRules(t *testing.T) {
 	strategytest.Run(t, func() strategy.Assignor { return strategy.Cooperative(labels{}) })
 }
 
-// TestPins uses a gold topic, a silver topic and one without a tier. Two
-// members are gold, and none is silver.
+// TestPins uses the topics gold.orders, silver.orders and orders. Some members
+// have the label tier=gold, and no member has tier=silver.
 func TestPins(t *testing.T) {
 	list := func(topic string, partitions ...int32) strategy.TopicPartitions {
 		return strategy.TopicPartitions{Topic: topic, Partitions: partitions}

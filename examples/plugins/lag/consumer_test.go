@@ -33,7 +33,7 @@ func TestConsumers(t *testing.T) {
 			c, result := join(t, cluster.Addrs(), a, failures)
 			members, results = append(members, c), append(results, result)
 		}
-		for len(members) > n { // the first leads
+		for len(members) > n { // stop the oldest member, which is the leader
 			members[0].Stop()
 			if err := <-results[0]; err != nil {
 				t.Fatal(err)
@@ -61,7 +61,7 @@ func TestConsumers(t *testing.T) {
 	}
 }
 
-// join starts a member. What its Run returns is sent to result.
+// join starts a member. The returned channel receives the result of its Run.
 func join(t *testing.T, brokers []string, a *plugin.Assignor, failures chan<- strategy.Failure) (c *consumer.Consumer, result chan error) {
 	t.Helper()
 	f := strategy.Fallback(pythontest.Shared{Assignor: a}, sticky.Assignor{})

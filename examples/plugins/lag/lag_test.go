@@ -28,7 +28,8 @@ func TestUnits(t *testing.T) {
 	}
 }
 
-// TestLag asks the plugin about a group of which the lag is known, and about one with weights alone.
+// TestLag checks that the plugin balances by lag if the lag is known, and by
+// partition weights if it is not.
 func TestLag(t *testing.T) {
 	a := pythontest.Open(t, "lag")
 	if got := strategy.SignalsOf(a); !slices.Equal(got, []string{strategy.SignalLag}) {

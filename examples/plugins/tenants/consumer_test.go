@@ -25,7 +25,7 @@ func TestMain(m *testing.M) { embeddedtest.Main(m) }
 // sizes has the partition count of each topic.
 var sizes = map[string]int32{"acme.orders": 6, "acme.payments": 4, "globex.orders": 5}
 
-// TestConsumers has a group on the embedded cluster assigned by the plugin.
+// TestConsumers runs a group that uses the plugin on an in-process cluster.
 func TestConsumers(t *testing.T) {
 	var topics []embedded.Topic
 	for name, n := range sizes {
@@ -126,7 +126,8 @@ func (g *group) handle(_ context.Context, m *consumer.Message) error {
 	return nil
 }
 
-// settled waits until the members have all partitions, each tenant's evenly.
+// settled waits until all partitions are assigned, and each tenant's partitions
+// are spread evenly over the members.
 func (g *group) settled() {
 	g.t.Helper()
 	g.eventually("partitions that are spread evenly", func() (string, bool) {
@@ -151,7 +152,8 @@ func (g *group) settled() {
 	})
 }
 
-// deliver writes some records to each partition, and waits until all that were ever written have been handled.
+// deliver writes records to each partition, and waits until every record
+// written so far has been handled.
 func (g *group) deliver() {
 	g.t.Helper()
 	for topic, n := range sizes {

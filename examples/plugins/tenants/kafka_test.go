@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/pythontest"
 )
 
-// TestKafka has a group on a real broker assigned by the plugin.
+// TestKafka runs a group that uses the plugin on a real broker.
 func TestKafka(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Config{})
 	client := cluster.Client()

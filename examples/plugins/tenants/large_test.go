@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestLarge has 100 members share 10,000 partitions of 100 tenants, and one leave.
+// TestLarge assigns 10,000 partitions of 100 tenants to 100 members, and then
+// removes one member.
 func TestLarge(t *testing.T) {
 	a := pythontest.Open(t, "tenants")
 	g := &strategy.Group{Name: "group", Generation: 1, Leader: "m000"}
@@ -46,12 +47,14 @@ func TestLarge(t *testing.T) {
 	}
 	g.Members = g.Members[:99]
 	after := ask("one has left")
-	if n := moved(&before, &after); n < 100 || n > 250 { // the leaver's partitions, plus moves for balance
+	// The departed member's 100 partitions must move, and balancing may move
+	// more.
+	if n := moved(&before, &after); n < 100 || n > 250 {
 		t.Errorf("%d partitions move where a member with 100 has left", n)
 	}
 }
 
-// moved counts the partitions that have another member in b than in a.
+// moved counts the partitions whose owner differs between the two assignments.
 func moved(a, b *strategy.Assignment) (n int) {
 	was := map[strategy.TopicPartition]string{}
 	each := func(x *strategy.Assignment, f func(p strategy.TopicPartition, member string)) {

@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestLocked locks the plugin, uses what is locked, and changes it.
+// TestLocked records the plugin in a lock file and runs it. It then modifies
+// the plugin's file, which must cause ErrChanged.
 func TestLocked(t *testing.T) {
 	pythontest.Use(t)
 	path := pythontest.Build(t, ".", "tenants")

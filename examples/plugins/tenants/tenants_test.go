@@ -28,7 +28,7 @@ func TestUnits(t *testing.T) {
 	}
 }
 
-// TestReproducible builds the plugin twice.
+// Two builds of the plugin must be identical, even in different time zones.
 func TestReproducible(t *testing.T) {
 	pythontest.Use(t)
 	a, err := os.ReadFile(pythontest.Build(t, ".", "tenants"))

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestBrute compares the strict mode's highest ratio with the brute-force
-// optimum.
+// TestBrute compares the highest load/capacity under Options.Strict with the
+// brute-force optimum.
 func TestBrute(t *testing.T) {
 	t.Parallel()
 	cases := 1000
@@ -39,7 +39,9 @@ func TestBrute(t *testing.T) {
 				for range cases {
 					p := randomProblem(r, c)
 					if p.plain() {
-						continue // internal/balance's, which minimises another sum where capacities differ
+						// Solve delegates this case to package balance, whose
+						// objective differs if capacities are unequal.
+						continue
 					}
 					best, _ := p.best()
 					got := mustSolve(t, p, Options{Strict: true})

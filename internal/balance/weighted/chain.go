@@ -9,15 +9,15 @@ import (
 func lowestBit(mask int) int { return bits.TrailingZeros(uint(mask)) }
 
 // chain lowers member a's load through the shortest chain of members in which
-// each passes an item to the next. Every receiver's ratio must stay below
-// ceiling. The search visits each class once, so its cost is linear in the
-// sizes of the classes. If all items weigh the same, it finds a chain whenever
-// one exists.
+// each passes an item to the next. Every receiver's load/capacity must stay
+// below the ceiling. The search visits each set of eligible members once, so
+// its cost is linear in the sizes of these sets. If all items weigh the same,
+// it finds a chain whenever one exists.
 func (s *solver) chain(a int32, ceiling float64) bool {
 	if s.classes.len() == 1 || s.left < 0 || !s.roomBelow(ceiling) {
 		return false
 	}
-	via := make([]hop, s.p.Members) // the item that reaches a member
+	via := make([]hop, s.p.Members) // per member, the item that it would receive
 	for m := range via {
 		via[m].item = None
 	}
@@ -64,7 +64,7 @@ func (s *solver) chain(a int32, ceiling float64) bool {
 }
 
 // roomBelow reports whether any member could take the lightest item of positive
-// weight and keep its ratio below ceiling.
+// weight and keep its load/capacity below the ceiling.
 func (s *solver) roomBelow(ceiling float64) bool {
 	least := s.leastWeight()
 	for b := range s.load {
@@ -85,8 +85,9 @@ func (s *solver) leastWeight() int64 {
 	return s.item[k].weight
 }
 
-// follow applies the chain from a to end. It returns false if the chain would
-// break a partition limit or a bound on moves, or fails beatsNoise.
+// follow applies the chain of transfers that starts at member a. It returns
+// false if the chain would exceed a partition limit or a bound on moves, or if
+// beatsNoise rejects it.
 func (s *solver) follow(a, end int32, via []hop) bool {
 	hops := s.trial[:0]
 	more := int32(0) // partitions that b passes on
@@ -94,7 +95,7 @@ func (s *solver) follow(a, end int32, via []hop) bool {
 		i := via[b].item
 		giver := s.item[i].owner
 		if x := s.pick(giver, b, float64(s.item[i].weight), true); x != None && s.item[x].weight == s.item[i].weight {
-			i = x // same weight, and no more costly to move
+			i = x // x weighs the same as i, and costs no more to move
 		}
 		hops = append(hops, hop{i, b})
 		if s.count[b] > s.limit[b]-(s.item[i].size-more) {

@@ -7,13 +7,15 @@ import (
 )
 
 // classes holds the distinct sets of eligible members, each as a row of bits.
-// Classes are numbered as they first appear, until order renumbers them.
+// Classes are numbered by first appearance, until the order method renumbers
+// them.
 type classes struct {
 	words  int
 	rows   []uint64 // eligible members
-	usable []uint64 // rows without draining members, unless all of them drain
-	table  []int32  // hash table of class+1, with linear probing
-	// Members of class k that are usable: members[start[k]:start[k+1]].
+	usable []uint64 // eligible members that are not draining; if all are draining, all of them
+	table  []int32  // hash table with linear probing; a slot holds a class number plus 1
+	// The members that may get items of class k are
+	// members[start[k]:start[k+1]].
 	start   []int32
 	members []int32
 }
@@ -66,7 +68,8 @@ func (c *classes) grow() {
 	}
 }
 
-// of finds the class of each partition.
+// of returns each partition's class, which identifies its set of eligible
+// members.
 func (c *classes) of(p *Problem) []int32 {
 	all := make([]uint64, c.words)
 	for m := range p.Members {
@@ -103,8 +106,8 @@ func (c *classes) of(p *Problem) []int32 {
 	return of
 }
 
-// order renumbers the classes, heaviest first, and returns each one's new
-// number. Sweeps in that order then read memory sequentially.
+// order renumbers the classes, heaviest first, and returns the new number of
+// each class. Loops that visit classes by weight then read memory sequentially.
 func (c *classes) order(weight []float64) []int32 {
 	old := make([]int32, c.len())
 	for k := range old {
@@ -120,7 +123,8 @@ func (c *classes) order(weight []float64) []int32 {
 	return number
 }
 
-// close computes the usable members of each class. No class may be added later.
+// close fills c.usable and the member list of each class. No class may be added
+// afterwards.
 func (c *classes) close(capacity []int32) {
 	c.usable = slices.Clone(c.rows)
 	live := make([]uint64, c.words)
@@ -151,10 +155,10 @@ func (c *classes) close(capacity []int32) {
 	}
 }
 
-// list returns the usable members of class k, ascending.
+// list returns the members that may get items of class k, in ascending order.
 func (c *classes) list(k int32) []int32 { return c.members[c.start[k]:c.start[k+1]] }
 
-// has reports whether m is usable in class k.
+// has reports whether member m may get items of class k.
 func (c *classes) has(k, m int32) bool {
 	return c.usable[int(k)*c.words+int(m>>6)]>>(m&63)&1 != 0
 }

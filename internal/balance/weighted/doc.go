@@ -29,25 +29,27 @@
 //   - MaxMoves and MaxWeight bound all moves that are not forced.
 //   - The result depends only on the problem and the options.
 //
-// The last guarantee is why products are wrapped in float64(...). The
-// conversion prevents fused multiply-add, which only some processors use and
-// which rounds differently. Keep those conversions.
+// To keep results deterministic, floating-point products are wrapped in
+// float64(...). The conversion prevents fused multiply-add, which only some
+// processors use and which rounds differently. Keep those conversions.
 //
 // # Objectives
 //
-// Solve first lowers the ratios, starting with the highest. It then minimizes
-// the weight that moves. Preference places unowned items and breaks ties, but
-// never causes a move. Weightless partitions stay where they are; give them a
-// small weight to have them spread.
+// Solve first lowers the members' load/capacity ratios, starting with the
+// highest. It then minimizes the weight that moves. [Problem.Prefer] decides
+// where unowned items go and breaks ties, but never causes a move. Partitions
+// with weight 0 stay where they are. Give them a small weight if they should be
+// balanced.
 //
 // In strict mode, members shed load as long as that lowers the highest ratio.
 //
 // Tolerant mode is for measured weights, which vary between rebalances. A
-// member sheds load only if both its excess and the improvement exceed Gain
-// plus a noise band of 3.5 standard deviations. Noise alone therefore rarely
-// moves anything. Solving a result again, as the second round of a cooperative
-// rebalance does, usually changes nothing. Unlike package balance, this package
-// does not guarantee that.
+// member gives up load only if both its overload and the improvement exceed a
+// threshold. The threshold is [Options.Gain] plus 3.5 standard deviations of
+// the measurement noise. Noise alone therefore rarely moves anything. Solving a
+// result again, as the second round of a cooperative rebalance does, usually
+// changes nothing. Unlike package balance, this package does not guarantee
+// that.
 //
 // # Algorithm
 //

@@ -7,10 +7,10 @@ import (
 )
 
 const (
-	receiverCount = 8    // least loaded members that a step considers
-	leastGain     = 1e-4 // minimum drop in ratio per step, as a fraction of the target ratio
-	maxDivided    = 12   // most items that tryDivisions searches exhaustively
-	equalTries    = 64   // most items of equal weight that pick compares
+	receiverCount = 8    // number of least loaded members that a step tries as receivers
+	leastGain     = 1e-4 // minimum drop in load/capacity per step, as a fraction of its target value
+	maxDivided    = 12   // maximum number of items that tryDivisions searches exhaustively
+	equalTries    = 64   // maximum number of equally heavy items that the pick method compares
 )
 
 // A proposal is the best step found so far.
@@ -19,14 +19,15 @@ type proposal struct {
 	score       float64
 	cost        int64
 	preference  int64
-	ceiling     float64 // ratio that both giver and receiver must stay below
+	ceiling     float64 // upper bound on load/capacity for both the giver and the receiver
 	gainCeiling float64 // see solver.gainCeiling
 	found       bool
 }
 
-// improve applies one step that relieves member a, and reports whether it found
-// one. It tries moves and swaps, then a chain, then divisions. Candidates rank
-// by scoreTransfer, then by weight moved, then by preference.
+// improve applies one step that lowers member a's load, and reports whether it
+// found such a step. It tries moves and swaps, then a chain of moves, then
+// redistributing two members' items. Candidates rank by scoreTransfer, then by
+// weight moved, then by preference.
 func (s *solver) improve(a int32) bool {
 	best := proposal{
 		score: math.Inf(1), gainCeiling: s.gainCeiling(a),
@@ -53,8 +54,9 @@ func (s *solver) improve(a int32) bool {
 	return best.found
 }
 
-// idealTransfer returns the weight that would equalize the ratios of a and b.
-// If a is above its target, the result is capped at a's excess over its goal.
+// idealTransfer returns the weight that would equalize load/capacity between
+// members a and b. If member a is above its target load, the result is at most
+// its excess beyond the tolerance.
 func (s *solver) idealTransfer(a, b int32, excess float64) float64 {
 	x := (float64(float64(s.load[a])*s.capacity[b]) - float64(float64(s.load[b])*s.capacity[a])) / (s.capacity[a] + s.capacity[b])
 	if excess > 0 {
@@ -76,8 +78,9 @@ func (s *solver) tryMoves(best *proposal, a, b int32, excess float64) {
 	}
 }
 
-// trySwaps pairs each item of b with the two items of a that bring the net
-// transfer closest to x, from below and from above.
+// trySwaps proposes swaps between members a and b. For each of b's items, it
+// tries the two swaps whose net weight is closest to x, from below and from
+// above.
 func (s *solver) trySwaps(best *proposal, a, b int32, x float64) {
 	s.given, s.got = s.listMovable(a, b, s.given), s.listMovable(b, a, s.got)
 	s.spend(len(s.held[a]) + len(s.held[b]) + 2*len(s.got))
@@ -108,8 +111,9 @@ func (s *solver) listMovable(a, b int32, list []int32) []int32 {
 	return list
 }
 
-// tryDivisions tries every way to divide the items of a and b, if there are at
-// most maxDivided. Each set bit of mask is an item that changes sides.
+// tryDivisions tries every way to redistribute the items of members a and b, if
+// they have at most maxDivided items. Each set bit of mask is an item that
+// changes owner.
 func (s *solver) tryDivisions(best *proposal, a, b int32) {
 	s.given, s.got = s.listMovable(a, b, s.given), s.listMovable(b, a, s.got)
 	n := len(s.given) + len(s.got)
@@ -143,8 +147,9 @@ func (s *solver) tryDivisions(best *proposal, a, b int32) {
 	}
 }
 
-// scoreTransfer rates moving weight w from a to b by how far that leaves them
-// above their goals. Lower is better, and +Inf rejects the transfer.
+// scoreTransfer rates moving weight w from member a to member b. The score
+// reflects how overloaded both members would be afterwards. Lower is better,
+// and +Inf rejects the transfer.
 func (s *solver) scoreTransfer(best *proposal, a, b int32, w int64) float64 {
 	ra, rb := s.ratioWith(a, -w), s.ratioWith(b, w)
 	if w <= 0 || max(ra, rb) >= best.ceiling {
@@ -152,7 +157,7 @@ func (s *solver) scoreTransfer(best *proposal, a, b int32, w int64) float64 {
 	}
 	above := max(0, rb-s.goal(b)/s.capacity[b])
 	if above > 0 && rb >= best.gainCeiling {
-		return math.Inf(1) // it would only shift the overload to b
+		return math.Inf(1) // the transfer would only shift the overload to b
 	}
 	if goal := s.goal(a) / s.capacity[a]; goal < best.ceiling {
 		return max(ra, goal) + above
@@ -160,8 +165,8 @@ func (s *solver) scoreTransfer(best *proposal, a, b int32, w int64) float64 {
 	return max(ra, rb)
 }
 
-// try keeps the hops if they are better than the best so far. w is the weight
-// that goes from a to b.
+// try records the given transfers if they beat the best proposal so far. w is
+// the net weight that moves from member a to member b.
 func (s *solver) try(best *proposal, why Reason, a, b int32, w int64, hops []hop) {
 	score := s.scoreTransfer(best, a, b, w)
 	if score > best.score || math.IsInf(score, 1) || !s.fits(a, b, hops) ||
@@ -179,15 +184,15 @@ func (s *solver) try(best *proposal, why Reason, a, b int32, w int64, hops []hop
 	}
 }
 
-// gainCeiling returns the ratio that a receiver must stay below if member a's
-// items push the receiver above its goal.
+// gainCeiling returns the limit on load/capacity for a receiver that member a's
+// items would overload.
 func (s *solver) gainCeiling(a int32) float64 {
 	return float64(s.ratio[a] * (1 - max(s.o.tolerance, s.o.gain)))
 }
 
-// beatsNoise reports whether receiver b stays within its goal, or below
-// gainCeiling even with noise added. A transfer that fails this test might only
-// shift the overload to b.
+// beatsNoise reports whether receiver b stays within its tolerated load, or
+// below gainCeiling even with measurement noise added. A transfer that fails
+// this test might only shift the overload to b.
 func (s *solver) beatsNoise(gainCeiling float64, b int32, w int64, hops []hop) bool {
 	if s.o.noise == 0 || s.free || float64(s.load[b]+w) <= s.goal(b) {
 		return true
@@ -205,7 +210,8 @@ func (s *solver) beatsNoise(gainCeiling float64, b int32, w int64, hops []hop) b
 	return s.ratioWith(b, w)+s.noiseBand(s.after)/s.capacity[b] < gainCeiling
 }
 
-// preferenceGain returns how much the hops raise the total preference score.
+// preferenceGain returns how much the transfers raise the total preference
+// score.
 func (s *solver) preferenceGain(hops []hop) (sum int64) {
 	if s.p.Prefer == nil {
 		return 0
@@ -216,7 +222,8 @@ func (s *solver) preferenceGain(hops []hop) (sum int64) {
 	return sum
 }
 
-// fits reports whether a and b stay within their partition limits after hops.
+// fits reports whether members a and b stay within their partition limits after
+// the transfers.
 func (s *solver) fits(a, b int32, hops []hop) bool {
 	if !s.limited {
 		return true
@@ -232,9 +239,10 @@ func (s *solver) fits(a, b int32, hops []hop) bool {
 	return s.count[b] <= s.limit[b]-n && s.count[a] <= s.limit[a]+n
 }
 
-// pick returns the heaviest item of weight at most x that a can give to b, or
-// None. If up is true, it returns the lightest of weight at least x. Ties go to
-// the item that is cheapest to move. Weightless items are never picked.
+// pick returns the heaviest item of weight at most x that member a can give to
+// member b, or None. If the up argument is true, it returns the lightest item
+// of weight at least x. Ties go to the item that is cheapest to move. Items
+// with weight 0 are never picked.
 func (s *solver) pick(a, b int32, x float64, up bool) int32 {
 	held, step := s.held[a], 1
 	k := sort.Search(len(held), func(k int) bool {
@@ -264,8 +272,8 @@ func (s *solver) pick(a, b int32, x float64, up bool) int32 {
 	return best
 }
 
-// lightest returns up to receiverCount members, lowest ratio first. Each has a
-// lower ratio than a and is eligible for one of a's items.
+// lightest returns up to receiverCount members, lowest load/capacity first.
+// Each is less loaded than member a and is eligible for one of a's items.
 func (s *solver) lightest(a int32) []int32 {
 	clear(s.takers)
 	last := int32(-1)

@@ -9,13 +9,13 @@ import (
 // share a Together key.
 type item struct {
 	weight     int64
-	homeWeight int64 // weight of the item's partitions that home owns
+	homeWeight int64 // weight of the item's partitions that its previous owner had
 	class      int32
 	home       int32 // previous owner if it may keep the item, or None
 	owner      int32 // member that holds the item now, or None
 	first      int32 // its partitions are parts[first : first+size]
 	size       int32
-	own        int32 // number of the item's partitions that home owns
+	own        int32 // number of the item's partitions that its previous owner had
 }
 
 // items groups the partitions into items, sorted by ascending weight.
@@ -109,8 +109,9 @@ func (s *solver) intersect(x *item, class []int32, row []uint64) bool {
 	return slices.ContainsFunc(row, func(w uint64) bool { return w != 0 })
 }
 
-// findHomes sets each item's home to the usable member that owns most of its
-// weight. Ties go to the owner of more partitions, then of the earliest one.
+// findHomes sets each item's home field to the member that owned most of its
+// weight and may keep it. Ties go to the owner of more partitions, then to the
+// owner of the earliest partition.
 func (s *solver) findHomes() {
 	for i := range s.item {
 		x := &s.item[i]

@@ -41,7 +41,7 @@ func (p *Problem) may() [][]bool {
 		}
 		for range n {
 			if p.Eligible == nil {
-				may = append(may, subscribed) // nobody changes a row
+				may = append(may, subscribed) // rows are never modified, so partitions can share one
 				continue
 			}
 			row, i := slices.Clone(subscribed), len(may)
@@ -58,7 +58,8 @@ func (p *Problem) may() [][]bool {
 
 func (p *Problem) drained(m int) bool { return p.Capacity != nil && p.Capacity[m] == 0 }
 
-// live removes draining members from every row that has a live member.
+// live removes draining members from each partition's eligible members, unless
+// no member would remain.
 func (p *Problem) live(may [][]bool) [][]bool {
 	if !slices.Contains(p.Capacity, 0) {
 		return may
@@ -77,15 +78,17 @@ func (p *Problem) live(may [][]bool) [][]bool {
 	return live
 }
 
-// A unit is the oracle's own version of an item.
+// A unit is a set of partitions that must stay together, computed independently
+// of the solver.
 type unit struct {
 	parts  []int
-	may    []bool // draining members, too
+	may    []bool // eligible members, including draining members
 	live   []bool
 	weight int64
 }
 
-// units returns the units, and the Together keys that must be split.
+// units returns the sets of partitions that must stay together, and the
+// Together keys that must be split.
 func (p *Problem) units() (list []unit, split []int32) {
 	may := p.may()
 	list = make([]unit, 0, len(may))
@@ -137,7 +140,7 @@ func (p *Problem) capacityOf(m int) float64 {
 	return float64(max(1, p.Capacity[m]))
 }
 
-// worst is the largest load over capacity of members that do not drain.
+// worst returns the highest load/capacity among members that are not draining.
 func (p *Problem) worst(load []int64) (worst float64) {
 	for m, l := range load {
 		if !p.drained(m) {
@@ -196,7 +199,7 @@ func check(t tester, p *Problem, o Options, r Result) {
 	if !slices.Equal(load, r.Loads) || !slices.Equal(count, r.Counts) {
 		fail("loads are %v, counts %v", load, count)
 	}
-	for _, u := range units { // nobody that may have an unassigned partition has room
+	for _, u := range units { // a partition may be unassigned only if no eligible member has room
 		for m, n := range count {
 			if r.Owner[u.parts[0]] == None && u.may[m] && int(n)+len(u.parts) <= p.most(m) {
 				fail("%v are with nobody, %d has room", u.parts, m)
@@ -261,8 +264,8 @@ func checkMoves(p *Problem, o Options, r Result, fail func(string, ...any)) {
 	}
 }
 
-// best returns the optimal highest ratio, and the least weight that must move
-// to reach it.
+// best returns the lowest achievable maximum of load/capacity. It also returns
+// the least weight that must move to reach that value.
 func (p *Problem) best() (ratio float64, moved int64) {
 	units, _ := p.units()
 	slices.SortStableFunc(units, func(a, b unit) int { return int(b.weight - a.weight) })
@@ -309,10 +312,10 @@ func (p *Problem) best() (ratio float64, moved int64) {
 
 // A recipe configures randomProblem.
 type recipe struct {
-	topics, members, partitions int // at most
+	topics, members, partitions int // upper bounds for the random sizes
 	weights                     string
-	restricted, single          bool // subscriptions by topic, rows by partition
-	capacity                    int  // 1 to this; 0: none given
+	restricted, single          bool // randomize eligibility per topic and per partition, respectively
+	capacity                    int  // maximum random capacity; 0 leaves capacities unset
 	draining, together, prefer  bool
 	limit                       int32
 }
@@ -401,7 +404,7 @@ func randomProblem(r *rand.Rand, c recipe) *Problem {
 	return p
 }
 
-// most is how many partitions a member may have.
+// most returns member m's partition limit.
 func (p *Problem) most(m int) int {
 	list, _ := p.limits()
 	return int(list[m])

@@ -2,8 +2,8 @@ package weighted
 
 import "math"
 
-// keep leaves items with the owners that may keep them. An owner with more
-// partitions than the limit allows loses the lightest.
+// keep leaves items with their previous owners where that is allowed. An owner
+// above its partition limit loses its lightest items.
 func (s *solver) keep() {
 	for i := len(s.item) - 1; i >= 0; i-- {
 		x := &s.item[i]
@@ -90,9 +90,9 @@ func (s *solver) placeLate() {
 	}
 }
 
-// choose returns the best member with room for item i, or None. Preference
-// decides first, among members that would stay within their goal. Next come the
-// lowest resulting ratio and the fewest partitions.
+// choose returns the best member with room for item i, or None. Among members
+// that would not be overloaded, the highest preference score wins. Ties go to
+// the lowest resulting load/capacity, and then to the fewest partitions.
 func (s *solver) choose(i int32) int32 {
 	x := &s.item[i]
 	best, ratio, preference := int32(None), 0.0, int64(0)

@@ -50,14 +50,14 @@ const MaxScore = 1 << 20
 // Words is how many words a row of Eligible has.
 func (p *Problem) Words() int { return (p.Members + 63) / 64 }
 
-// Options say how eager Solve is to move partitions and how long it works. The
-// zero value is the tolerant mode with its defaults.
+// Options control how readily Solve moves partitions and how much work it does.
+// The zero value selects the default Tolerance, Gain and Noise.
 type Options struct {
 	// Strict balances as well as possible, regardless of moves. It disables
 	// Tolerance, Gain and Noise.
 	Strict bool
-	// Tolerance is how far a member may exceed its target and still keep
-	// everything, in thousandths. Zero selects DefaultTolerance, and a negative
+	// Tolerance is how far a member may exceed its target load without losing
+	// partitions, in thousandths. Zero selects DefaultTolerance, and a negative
 	// value disables it.
 	Tolerance int32
 	// Gain is the smallest improvement worth a move, in thousandths of the
@@ -69,21 +69,24 @@ type Options struct {
 	// selects DefaultNoise, or no noise if all weights are equal. A negative
 	// value disables it.
 	Noise int32
-	// MaxMoves and MaxWeight bound the moves that are not forced, in partitions
-	// and in weight. 0: no bound; negative: none allowed.
+	// MaxMoves and MaxWeight limit the number and total weight of moves that
+	// are not forced. Zero means no limit, and a negative value allows no such
+	// move.
 	MaxMoves  int32
 	MaxWeight int64
-	// Budget bounds the work in steps (about a nanosecond each), so that it
-	// ends at the same place on every machine. 0: DefaultBudget; negative: no
-	// bound.
+	// Budget limits the work, in steps of about a nanosecond. Counting steps
+	// makes the solver stop at the same point on every machine. Zero selects
+	// DefaultBudget, and a negative value means no limit.
 	Budget int64
 	// Even holds the options used when Solve delegates to package balance.
-	// Even.Locality forces delegation. It works with Eligible, but unequal
-	// weights and all other constraints are then errors.
+	// Setting Even.Locality makes Solve always delegate. Problem.Eligible is
+	// then still allowed, but unequal weights and all other constraints are
+	// errors.
 	Even balance.Options
 }
 
-// Defaults of Options, in thousandths and in steps.
+// These are the defaults for Options. DefaultBudget is in steps, and the other
+// values are in thousandths.
 const (
 	DefaultTolerance = 20
 	DefaultGain      = 50
@@ -97,7 +100,8 @@ type Result struct {
 	Owner []int32
 	// Unassigned lists the partitions left without an owner, ascending.
 	Unassigned []Unassigned
-	// Loads is the weight, Counts the number of partitions of each member.
+	// Loads holds each member's total weight, and Counts holds its number of
+	// partitions.
 	Loads  []int64
 	Counts []int32
 	// Targets is the load that each member would have if partitions were
@@ -109,9 +113,9 @@ type Result struct {
 	// Voluntary and VoluntaryWeight sum up the moves that are not forced.
 	Voluntary       int64
 	VoluntaryWeight int64
-	// Split lists the Together keys for which no member was eligible as a
-	// whole, ordered by first partition. Their partitions were assigned
-	// separately.
+	// Split lists the Together keys for which no single member was eligible for
+	// all partitions. Those partitions were assigned separately. The keys are
+	// ordered by their first partition.
 	Split []int32
 	// Stopped names the stage at which the budget ran out, or is empty.
 	Stopped string
@@ -158,10 +162,12 @@ type Move struct {
 	// and its variants, and the underloaded member for Pulled. For most other
 	// reasons it is the new owner.
 	Member int32
-	// Giver had the partition before that step. It differs from From if the
-	// partition moved more than once; None for Placed.
+	// Giver is the member that had the partition just before the step. It
+	// differs from From if the partition moved more than once. It is None if
+	// Reason is Placed.
 	Giver int32
-	// Loads of Giver and To before and after the step.
+	// GiverLoad and ToLoad hold the two members' loads before and after the
+	// step.
 	GiverLoad, ToLoad [2]int64
 }
 
@@ -173,14 +179,14 @@ const (
 	Placed    Reason = iota + 1 // the partition had no owner that could keep it
 	Joined                      // the partition joined others with the same Together key
 	Made                        // the move made room for a partition that fitted nowhere else
-	Shed                        // Member had more than its share
-	Swapped                     // like Shed, and Member got a lighter item in return
-	Chained                     // like Shed, and the receiver passed another item on
-	Divided                     // like Shed, and two members' items were redistributed
-	Pulled                      // Member had less than its share
+	Shed                        // Move.Member was overloaded
+	Swapped                     // Move.Member was overloaded, and got a lighter item in return
+	Chained                     // Move.Member was overloaded, and the receiver passed another item on
+	Divided                     // Move.Member was overloaded, and two members' items were redistributed
+	Pulled                      // Move.Member was underloaded
 	Returned                    // the move was part of a swap that returned an item to Member
 	Evened                      // package balance evened out the partition counts
-	Localized                   // package balance reduced the rack misses
+	Localized                   // package balance improved rack locality
 )
 
 var reasons = [...]string{

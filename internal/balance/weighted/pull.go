@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// pull fills members that are far below their targets, emptiest first. The
-// tolerant mode needs it because a new member may be idle while nobody is
-// overloaded. A member's transfers are undone unless they exceed Gain plus
-// noise.
+// pull moves items to members that are far below their target loads, least
+// loaded first. With a tolerance, a new member could otherwise stay idle
+// because no member counts as overloaded. A member's transfers are undone
+// unless their weight exceeds Options.Gain plus the measurement noise.
 func (s *solver) pull() {
 	below := max(s.o.tolerance, s.o.gain, s.o.noise)
 	var list []int32
@@ -86,8 +86,9 @@ func (s *solver) pickSpare(a, b int32, room float64) int32 {
 	return s.pick(a, b, min(room, spare), false)
 }
 
-// pickHeavier picks an item that covers a's whole excess, provided that b's
-// ratio does not end up above a's.
+// pickHeavier picks an item heavy enough to bring member a down to its target
+// load. It returns None if member b would then have a higher load/capacity than
+// a.
 func (s *solver) pickHeavier(a, b int32, _ float64) int32 {
 	i := s.pick(a, b, max(1, float64(s.load[a])-s.target[a]), true)
 	if i != None && s.ratioWith(b, s.item[i].weight) > s.ratioWith(a, -s.item[i].weight) {

@@ -1,16 +1,16 @@
 package weighted
 
-// A queue is a heap of members that replaces the linear scan in choose. It is
-// valid only while the members' order does not depend on the item. That rules
-// out limits and preferences.
+// A queue is a heap of members that replaces the linear scan in
+// [solver.choose]. It is valid only while the members' order does not depend on
+// the item. It therefore cannot be used with partition limits or preferences.
 type queue struct {
 	s    *solver
 	heap []int32
-	like *item // if not nil, the order holds only for items of its class and weight
+	like *item // if not nil, the heap is valid only for items with this item's class and weight
 }
 
-// newQueue returns a queue that is valid for all items, or nil. It needs a
-// single class and equal capacities.
+// newQueue returns a queue that is valid for all items, or nil. All items must
+// have the same eligible members, and those members must have equal capacities.
 func newQueue(s *solver) *queue {
 	if s.classes.len() != 1 || s.limited || s.p.Prefer != nil || len(s.classes.members) == 0 {
 		return nil
@@ -24,8 +24,9 @@ func newQueue(s *solver) *queue {
 	return q.ordered()
 }
 
-// runQueue returns a queue for item i and the following items of the same class
-// and weight. It returns nil if they are too few to be worth it.
+// runQueue returns a queue for item i and the following items with the same
+// weight and eligible members. It returns nil if there are too few such items
+// to justify a heap.
 func runQueue(s *solver, i int32) *queue {
 	const shortestRun = 8
 	x := &s.item[i]

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/internal/balance"
 )
 
-// drawProblem makes any problem that is well formed.
+// drawProblem generates a random, valid problem.
 func drawProblem(t *rapid.T) *Problem {
 	p := &Problem{Problem: balance.Problem{Members: rapid.IntRange(0, 9).Draw(t, "members")}}
 	p.Partitions = rapid.SliceOfN(rapid.Int32Range(0, 9), 0, 4).Draw(t, "partitions")

@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// A replay reruns a journal and checks that each step's reason was true at the
-// time. It computes ratios, triggers and noise independently of the solver.
+// A replay reruns the solver's journal and checks that each step's recorded
+// reason was true at the time. It computes loads and thresholds independently
+// of the solver.
 type replay struct {
 	t      *testing.T
 	s      *solver
@@ -142,7 +143,7 @@ func (r *replay) step(step []entry, reason Reason, a int32) {
 			r.t.Fatalf("load before is %v: %+v", r.load[e.to], e)
 		}
 	}
-	was := map[int32]float64{} // others may stay as they are
+	was := map[int32]float64{} // load/capacity of each receiver before the step
 	for i := range step {
 		was[step[i].to] = r.ratio(step[i].to)
 	}
@@ -166,7 +167,8 @@ func (r *replay) step(step []entry, reason Reason, a int32) {
 	r.shape(step, reason, a)
 }
 
-// shape checks that the hops of a step are what its reason says.
+// shape checks that a step's transfers match its recorded reason, such as two
+// transfers for a swap.
 func (r *replay) shape(step []entry, reason Reason, a int32) {
 	ok := true
 	switch reason {
@@ -194,7 +196,7 @@ func (r *replay) shape(step []entry, reason Reason, a int32) {
 }
 
 // placed checks that the item went to the member with the lowest resulting
-// ratio, unless limits or preferences apply.
+// load/capacity, unless limits or preferences apply.
 func (r *replay) placed(e *entry) {
 	s := r.s
 	if e.from != None {

@@ -43,13 +43,13 @@ func (s *solver) goHome(h hop) {
 	s.trial = append(s.trial[:0], h)
 	s.apply(0, h.to, s.trial)
 	if x := &s.item[h.item]; x.own < x.size {
-		s.cause[h.item].reason = Joined // partitions that home did not own still move
+		s.cause[h.item].reason = Joined // the item's partitions that had other owners still move
 	}
 }
 
 // mayReturn reports whether weight w may move from the current owner (now) back
-// to the previous owner (home). The larger of their ratios must not rise,
-// unless both members stay within their goals.
+// to the previous owner (home). The larger of their load/capacity ratios must
+// not rise, unless both members stay within their tolerated loads.
 func (s *solver) mayReturn(home, now int32, w int64) bool {
 	rh, rn := s.ratioWith(home, w), s.ratioWith(now, -w)
 	t := s.o.tolerance

@@ -18,8 +18,8 @@ func (p *Problem) withheld(r Result) *Problem {
 	return p.ownedBy(owner)
 }
 
-// After a join or a leave the second round of a cooperative rebalance takes
-// nothing from anybody, and the next moves nothing.
+// After a member joins or leaves, the second round of a cooperative rebalance
+// takes no partition from its owner. A third round moves nothing.
 func TestSecondRound(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))
@@ -38,9 +38,9 @@ func TestSecondRound(t *testing.T) {
 	}
 }
 
-// Small groups with random owners are almost always stable in the second round.
-// Exceptions arise because the search is heuristic, and withheld partitions are
-// now free to place.
+// Small groups with random owners are almost always stable in the second
+// cooperative round. Exceptions arise because the search is heuristic, and
+// partitions revoked in the first round may now go to any eligible member.
 func TestSecondRoundOfSmallGroups(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(5, 6))

@@ -6,10 +6,10 @@ package weighted
 // members that a failed search has proved full.
 type search struct {
 	s     *solver
-	via   []hop // the item that a member would get; None: not reached
+	via   []hop // per member, the item that it would get, or None if the search has not reached it
 	seen  []bool
 	queue []int32
-	full  []bool // members from which no path leads to free room
+	full  []bool // members from which no path leads to a member below its limit
 }
 
 func newSearch(s *solver) *search {

@@ -50,7 +50,7 @@ func shaped(r *rand.Rand, shape, weights string, partitions, members int) *Probl
 	return p
 }
 
-// subscribe sets who subscribes to each topic.
+// subscribe sets the subscribers of each topic.
 func (p *Problem) subscribe(takes [][]int32) {
 	p.Start, p.Subscribers = []int32{0}, nil
 	for t, list := range takes {
@@ -128,9 +128,10 @@ func (p *Problem) left(m int32) *Problem {
 	return &q
 }
 
-// bound returns a lower bound on the highest ratio, ignoring Together keys. It
-// considers the heaviest partitions, and the weight that only a given set of
-// members may take. The order of the targets selects these sets.
+// bound returns a lower bound on the highest load/capacity, ignoring Together
+// keys. It considers the heaviest partitions, and the weight that only a given
+// set of members may take. The sets are the k members with the highest
+// target/capacity, for each k.
 func (p *Problem) bound(targets []float64) (bound float64) {
 	live := p.live(p.may())
 	var order []int

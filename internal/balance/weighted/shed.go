@@ -8,7 +8,7 @@ import (
 
 const (
 	noiseSigmas = 3.5 // width of the noise band, in standard deviations
-	maxPasses   = 4   // most passes over all members
+	maxPasses   = 4   // maximum number of passes over all members
 )
 
 // noiseBand returns the likely bound on the error of the items' total weight.
@@ -48,7 +48,8 @@ func (s *solver) spreadFree() {
 	}
 }
 
-// above lists the members whose load exceeds bound, highest ratio first.
+// above lists the members whose load exceeds the given bound, highest
+// load/capacity first.
 func (s *solver) above(bound func(int32) float64) (list []int32) {
 	for m := range int32(s.p.Members) {
 		if float64(s.load[m]) > bound(m) {
@@ -59,8 +60,8 @@ func (s *solver) above(bound func(int32) float64) (list []int32) {
 	return list
 }
 
-// descend is the strict mode. It repeatedly relieves the member with the
-// highest ratio that can still improve.
+// descend implements Options.Strict. It repeatedly moves load away from the
+// most loaded member that can still improve.
 func (s *solver) descend() {
 	done := make([]bool, s.p.Members)
 	for pass, more := 0, true; more && pass < maxPasses; pass++ {
@@ -89,9 +90,10 @@ func (s *solver) descend() {
 }
 
 // shed moves items away from overloaded members, most loaded first. A member's
-// steps are undone unless its load falls by more than Gain plus noise. Gain is
-// relative to the target. If it were relative to the load, a member with one
-// hot partition could never shed its light partitions.
+// steps are undone unless its load falls by more than Options.Gain plus the
+// measurement noise. Gain is relative to the target load. If it were relative
+// to the actual load, a member with one hot partition could never shed its
+// light partitions.
 func (s *solver) shed() {
 	for range maxPasses {
 		more := false
@@ -99,7 +101,7 @@ func (s *solver) shed() {
 			if s.mustStop("balance") {
 				return
 			}
-			if float64(s.load[a]) > s.trigger(a) && s.relieve(a) { // earlier steps may have relieved it
+			if float64(s.load[a]) > s.trigger(a) && s.relieve(a) { // earlier steps may have lowered a's load
 				more = true
 			}
 		}

@@ -64,13 +64,14 @@ func (p *Problem) plain() bool {
 	return p.Eligible == nil && p.countable()
 }
 
-// countable is like plain, but ignores Eligible.
+// countable is like [Problem.plain], but ignores p.Eligible.
 func (p *Problem) countable() bool {
 	return p.Together == nil && p.Limit == 0 && p.Limits == nil && p.Prefer == nil && p.uniform()
 }
 
-// subscriptions states eligibility as subscriptions: each run of a topic's
-// partitions with the same eligible members becomes a topic.
+// subscriptions converts per-partition eligibility into topic subscriptions.
+// Consecutive partitions of a topic with the same eligible members become a
+// separate topic.
 func (p *Problem) subscriptions() *balance.Problem {
 	if p.Eligible == nil {
 		return &p.Problem
@@ -105,7 +106,7 @@ func (p *Problem) subscriptions() *balance.Problem {
 }
 
 // solveEven delegates to package balance, which ignores MaxMoves and MaxWeight.
-// decided is false if the assignment exceeds either.
+// The decided result is false if the assignment exceeds either limit.
 func solveEven(p *Problem, o Options) (r Result, decided bool, err error) {
 	got, err := balance.Solve(p.subscriptions(), o.Even)
 	if err != nil {

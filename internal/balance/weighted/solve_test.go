@@ -49,8 +49,8 @@ func TestEvenWeights(t *testing.T) {
 	}
 }
 
-// With equal weights and equal eligibility the weighted solver itself gets as
-// even as internal/balance.
+// With equal weights and eligibility, the local search balances as well as
+// package balance does.
 func TestEvenWeightsWithoutHelp(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 1000 {
@@ -67,8 +67,9 @@ func TestEvenWeightsWithoutHelp(t *testing.T) {
 	}
 }
 
-// The targets minimize the highest ratio for divisible partitions. That minimum
-// is the highest average over any set of classes.
+// The target loads minimize the highest load/capacity for divisible partitions.
+// That minimum is the largest ratio, over all sets of topics, of their weight
+// to their subscribers' capacity.
 func TestTargets(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	for range 500 {
@@ -125,7 +126,8 @@ func (p *Problem) jittered(r *rand.Rand) *Problem {
 	return &q
 }
 
-// Weights that jitter move nothing, whatever their distribution.
+// Random noise in the weights moves no partition, whatever the weights'
+// distribution.
 func TestJitter(t *testing.T) {
 	t.Parallel()
 	for _, shape := range shapes {
@@ -150,7 +152,8 @@ func TestJitter(t *testing.T) {
 	}
 }
 
-// A new member gets roughly its target, and no more weight than that moves.
+// A new member gets roughly its target load, and little additional weight
+// moves.
 func TestJoin(t *testing.T) {
 	for _, shape := range shapes {
 		for _, kind := range []string{"zipf", "uniform", "hot", "lognormal"} {
@@ -170,7 +173,7 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// The queue takes members in the order in which choose does.
+// The heap picks the same members as the linear scan in [solver.choose].
 func TestQueue(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 10))
 	for n := range 300 {
@@ -223,7 +226,7 @@ func TestDraining(t *testing.T) {
 	if got.Counts[3] != 1 || got.Owner[5] != 3 || got.Voluntary != 0 {
 		t.Errorf("it has %d, %d moved", got.Counts[3], got.Voluntary)
 	}
-	clear(p.Capacity) // all of them: then they share
+	clear(p.Capacity) // if all members are draining, they share the load evenly
 	got = mustSolve(t, p, Options{})
 	if float64(slices.Max(got.Loads)) > 1.1*float64(slices.Min(got.Loads)) {
 		t.Errorf("loads %v", got.Loads)
@@ -251,7 +254,7 @@ func TestLimit(t *testing.T) {
 
 // matching returns the most partitions that can be assigned within the limits.
 func (p *Problem) matching() (n int) {
-	var slots []int // a member for each partition that it may have
+	var slots []int // each member appears once for every partition that its limit allows
 	for m := range p.Members {
 		slots = append(slots, slices.Repeat([]int{m}, p.most(m))...)
 	}
@@ -277,7 +280,8 @@ func (p *Problem) matching() (n int) {
 	return n
 }
 
-// Preference decides where partitions are placed, and never moves one.
+// Preferences decide where unowned partitions go, but never move an owned
+// partition.
 func TestPreference(t *testing.T) {
 	p := &Problem{
 		Problem: balance.Problem{Members: 2, Partitions: []int32{10, 10}}, Limit: 100,
@@ -386,7 +390,7 @@ func TestHotOrphans(t *testing.T) {
 		}
 		p.Owner = first.Owner
 		for m := range int32(8) {
-			got, err := Solve(t.Context(), p.left(60*m), Options{}) // the oracle is too slow for so many
+			got, err := Solve(t.Context(), p.left(60*m), Options{}) // mustSolve's checks are too slow at this size
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -403,8 +407,8 @@ func TestHotOrphans(t *testing.T) {
 	}
 }
 
-// With equal weights and unequal eligibility, chains reach the same maximum
-// load as the exact solver.
+// With equal weights and unequal eligibility, chains of moves reach the same
+// maximum load as the exact solver.
 func TestChains(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	above := 0
@@ -425,8 +429,8 @@ func TestChains(t *testing.T) {
 	}
 }
 
-// Partitions with one key go to the owner of most of their weight, then of most
-// partitions.
+// Partitions with the same Together key go to the member that owned most of
+// their weight. Ties go to the member that owned most of the partitions.
 func TestTogether(t *testing.T) {
 	p := &Problem{Problem: balance.Problem{Members: 3, Partitions: []int32{6}, Owner: []int32{0, 1, 1, 2, 0, 0}}, Together: []int32{7, 7, 7, 8, 8, 8}}
 	p.Weight = []int64{0, 0, 0, 5, 2, 2}
@@ -441,8 +445,8 @@ func TestTogether(t *testing.T) {
 	}
 }
 
-// A failed search for a large item must not block a smaller one. Member 0
-// passes on partition 0 to make room for partition 5.
+// A failed search for room for a large item must not prevent placing a smaller
+// item. Member 0 gives up partition 0 to make room for partition 5.
 func TestRoomBehindAGroup(t *testing.T) {
 	p := &Problem{
 		Problem: balance.Problem{Members: 2, Partitions: []int32{6}, Owner: []int32{0, 0, 1, None, None, None}},
@@ -454,7 +458,8 @@ func TestRoomBehindAGroup(t *testing.T) {
 	}
 }
 
-// Jitter rarely causes moves in small groups, although their targets vary too.
+// Noise in the weights rarely causes moves in small groups, although it also
+// changes their target loads.
 func TestJitterOfSmallGroups(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(7, 8))

@@ -14,15 +14,16 @@ type settings struct {
 	maxMoves, maxWeight    int64
 }
 
-// solver is the state of one Solve call. load, ratio, count and held always
-// agree with the items' owners. After keep, owners change only through apply
-// and undo, which also maintain the journal.
+// solver is the state of one Solve call. The load, ratio, count and held fields
+// always agree with the items' owners. After the keep method has run, owners
+// change only through the apply and undo methods, which also maintain the
+// journal.
 type solver struct {
 	ctx     context.Context
 	p       *Problem
 	o       settings
 	classes *classes
-	item    []item // by rising weight
+	item    []item // sorted by ascending weight
 	parts   []int32
 	split   []int32
 	topic   []int32 // per partition; set only if preferences are by topic
@@ -44,7 +45,7 @@ type solver struct {
 	cause       []cause
 	journal     []entry
 	left        int64 // remaining budget
-	nextCheck   int64 // ctx is checked when left falls to this value
+	nextCheck   int64 // ctx is checked when the remaining budget falls to this value
 	stopped     string
 	cancelled   bool
 
@@ -72,13 +73,14 @@ type cause struct {
 	toLoad    [2]int64
 }
 
-// An entry records a hop in the journal, so that undo can revert it.
+// An entry records one transfer in the journal, so that the transfer can be
+// undone.
 type entry struct {
 	hop
 	from   int32
 	before cause
 	cause  cause
-	free   bool // the hop was made by spreadFree
+	free   bool // the transfer was made while rebalancing only items that must move anyway
 }
 
 func newSolver(ctx context.Context, p *Problem, o Options) *solver {
@@ -127,7 +129,8 @@ func newSolver(ctx context.Context, p *Problem, o Options) *solver {
 	return s
 }
 
-// orderClasses numbers the classes of items by their weight.
+// orderClasses renumbers the sets of eligible members by the total weight of
+// their items.
 func (s *solver) orderClasses() {
 	weight := make([]float64, s.classes.len())
 	for i := range s.item {
@@ -221,8 +224,8 @@ func (s *solver) cost(i, m int32) (moves, weight int64) {
 	return 0, 0
 }
 
-// price returns the voluntarily moved weight that hops add, and whether
-// MaxMoves and MaxWeight allow them.
+// price returns how much the transfers add to the weight of unforced moves. It
+// also reports whether MaxMoves and MaxWeight allow the transfers.
 func (s *solver) price(hops []hop) (weight int64, allowed bool) {
 	moves := int64(0)
 	for _, h := range hops {
@@ -244,8 +247,8 @@ func (s *solver) preference(i, m int32) (sum int64) {
 	return sum
 }
 
-// apply performs hops as one step and records them in the journal. No hop may
-// lead to the member that already holds the item.
+// apply performs the transfers as one step and records them in the journal. No
+// transfer may lead to the member that already holds the item.
 func (s *solver) apply(why Reason, member int32, hops []hop) {
 	mark := len(s.journal)
 	for _, h := range hops {

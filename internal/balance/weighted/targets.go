@@ -6,32 +6,33 @@ import (
 )
 
 const (
-	fillRounds  = 24   // most rounds of looking for giants (oversized items; see setTargets)
-	fillSweeps  = 8    // most sweeps over all classes per round
-	innerSweeps = 30   // most sweeps over the changed classes after each full sweep
-	fillCoarse  = 0.05 // precision while giants are still being found
+	fillRounds  = 24   // maximum rounds of looking for oversized items; see setTargets
+	fillSweeps  = 8    // maximum passes over all classes in one round
+	innerSweeps = 30   // maximum passes over the changed classes after each full pass
+	fillCoarse  = 0.05 // precision while oversized items are still being found
 	fillPrecise = 1e-3 // final precision
 )
 
-// A filling computes targets by water-filling. It spreads each class's weight
+// A filling computes target loads by water-filling. A class is a set of members
+// that are eligible for the same items. The filling spreads each class's weight
 // over its members as if partitions were divisible, minimizing the sum of
-// load²/capacity. At the optimum, all members with a share of a class have the
-// same ratio, and its other members have no lower one.
+// load²/capacity. At the optimum, all members that get weight from a class have
+// the same load/capacity. No other member of the class has a lower ratio.
 type filling struct {
 	s       *solver
-	weight  []float64 // total weight of each class, without giants
-	level   []float64 // ratio of the members that a class fills
-	widest  []float64 // per class, the largest member load, not counting giants
+	weight  []float64 // total weight of each class, without oversized items
+	level   []float64 // per class, the load/capacity of the members that get its weight
+	widest  []float64 // per class, the largest member load, not counting oversized items
 	share   []float64 // weight that a class puts on a member; indexed like classes.members
-	base    []float64 // per member, the weight of its giants
-	load    []float64 // per member, base plus shares
+	base    []float64 // per member, the weight of its oversized items
+	load    []float64 // per member, the weight of its oversized items plus its shares of all classes
 	giant   []bool
 	order   []int32 // classes, heaviest first, so that light ones fill the gaps
 	active  []int32 // classes whose shares changed
-	clock   int32   // number of updates so far; the time base of filled and moved
+	clock   int32   // number of updates so far; the next two fields use it as a logical time
 	filled  []int32 // when each class was filled
-	moved   []int32 // when the load of each member last changed by more than precise
-	precise float64 // smaller changes of a share, relative to the level, are ignored
+	moved   []int32 // when each member's load last changed significantly
+	precise float64 // threshold below which a relative change of a share is ignored
 }
 
 // setTargets computes each member's ideal load. A giant is an item heavier than
@@ -73,8 +74,8 @@ func (s *solver) setTargets() {
 	f.finish()
 }
 
-// converge refills the classes until their shares are stable. Between full
-// sweeps it revisits only the classes that just changed.
+// converge redistributes each class's weight until the members' shares are
+// stable. Between full passes, it revisits only the classes that just changed.
 func (f *filling) converge() {
 	for range fillSweeps {
 		active, worst := f.sweep(f.order)
@@ -90,10 +91,10 @@ func (f *filling) converge() {
 	}
 }
 
-// sweep refills the stale classes. It returns those whose shares changed, and
-// the largest change.
+// sweep redistributes the weight of each class that is out of date. It returns
+// the classes whose distribution changed, and the largest change.
 func (f *filling) sweep(classes []int32) (changed []int32, worst float64) {
-	list := f.active[:0] // may alias classes; writes never overtake reads
+	list := f.active[:0] // may share memory with classes, but each element is read before it is overwritten
 	for _, k := range classes {
 		if f.weight[k] <= 0 || !f.stale(k) {
 			continue
@@ -125,8 +126,8 @@ func (f *filling) stale(k int32) bool {
 	return false
 }
 
-// fill spreads a class over its members again and returns the largest change of
-// a share, relative to the level.
+// fill redistributes the weight of class k over its members. It returns the
+// largest change in a member's share, relative to f.level[k].
 func (f *filling) fill(k int32) (change float64) {
 	s := f.s
 	from, to := s.classes.start[k], s.classes.start[k+1]
@@ -153,9 +154,10 @@ func (f *filling) fill(k int32) (change float64) {
 	return change
 }
 
-// waterLevel returns the ratio up to which weight fills the members, on top of
-// their loads. It uses Newton's method, starting at level. The function is
-// convex, so it overshoots at most once.
+// waterLevel returns the load/capacity that the least loaded members reach when
+// the weight is spread over them. It uses Newton's method, starting at the
+// given level. The weight needed is a convex function of the level, so the
+// method overshoots at most once.
 func (f *filling) waterLevel(members []int32, weight, level float64) float64 {
 	c := f.s.capacity
 	for round := range 60 {
@@ -182,7 +184,8 @@ func (f *filling) waterLevel(members []int32, weight, level float64) float64 {
 	return level
 }
 
-// giants pins newly found giants to members, and reports whether it found any.
+// giants finds items that are heavier than any eligible member's ideal load,
+// and pins each to one member. It reports whether it found any.
 func (f *filling) giants() (found bool) {
 	s := f.s
 	least := math.Inf(1)
@@ -227,7 +230,8 @@ func (f *filling) giants() (found bool) {
 	return found
 }
 
-// drop removes the shares of a class that consists only of giants.
+// drop removes class k's weight from its members, after all of its items have
+// proved oversized.
 func (f *filling) drop(k int32) {
 	from, to := f.s.classes.start[k], f.s.classes.start[k+1]
 	for at, m := range f.s.classes.members[from:to] {
@@ -237,8 +241,9 @@ func (f *filling) drop(k int32) {
 	}
 }
 
-// finish sets the targets. A member filled by giants alone gets the highest
-// level of its classes as its target, so that it sheds its other items.
+// finish sets the target loads. For a member that oversized items alone fill,
+// the target comes from the highest f.level among its classes. That member then
+// gives up its other items.
 func (f *filling) finish() {
 	s := f.s
 	for m := range s.target {

@@ -154,8 +154,8 @@ func needsEscape(r rune) bool {
 	return r == 0xfeff || r == 0xfffe || r == 0xffff
 }
 
-// appendKey appends the key of an object's entry i, after a comma unless i is
-// 0.
+// appendKey appends the key of an object's i-th entry. It writes a comma first
+// unless i is 0.
 func appendKey(dst []byte, i int, key string) []byte {
 	if i > 0 {
 		dst = append(dst, ',')

@@ -43,7 +43,7 @@ type decoder struct {
 
 	signalValues int // number of signal values read so far, checked against limit
 
-	warnings map[string]string // keyed by subject; nil disables warnings
+	warnings map[string]string // keyed by the topic or field concerned; nil disables warnings
 
 	// The previous member's subscription, as JSON and decoded. Consecutive
 	// members with the same subscription share one slice.
@@ -165,12 +165,12 @@ func (d *decoder) weights(t *strategy.Topic) error {
 	return err
 }
 
-// floats reads a list of numbers within least..MaxWeight.
+// floats reads a list of numbers in the range [least, MaxWeight].
 func (d *decoder) floats(least float64) ([]float64, error) {
 	return jsonscan.List(d.Reader, func() (float64, error) { return d.boundedFloat(least) })
 }
 
-// boundedFloat reads a number within least..MaxWeight.
+// boundedFloat reads a number in the range [least, MaxWeight].
 func (d *decoder) boundedFloat(least float64) (float64, error) {
 	x, err := d.float()
 	if err == nil && (x < least || x > strategy.MaxWeight) {

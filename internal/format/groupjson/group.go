@@ -12,10 +12,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// AppendGroup appends a group in its own order, without a newline. [Decode] can
-// read the result, unless the group lists a topic or member twice. The format
-// omits the group's name, generation and leader, user data, and the capacity of
-// draining members.
+// AppendGroup appends a group without a newline, and keeps the order of its
+// topics and members. [Decode] can read the result, unless the group lists a
+// topic or member twice. The format omits the group's name, generation and
+// leader. It also omits user data and the capacity of draining members.
 func AppendGroup(dst []byte, g *strategy.Group) []byte {
 	dst = append(dst, `{"topics":{`...)
 	racks, weights, leaders := false, false, false
@@ -64,8 +64,8 @@ func AppendGroup(dst []byte, g *strategy.Group) []byte {
 	return append(dst, '}')
 }
 
-// appendByTopic appends an object that maps each topic t to the list of(t). It
-// omits empty lists.
+// appendByTopic appends an object that maps each topic to a list, which the
+// given function supplies. It omits empty lists.
 func appendByTopic[T any](
 	dst []byte, g *strategy.Group, of func(*strategy.Topic) []T, write func([]byte, T) []byte,
 ) []byte {

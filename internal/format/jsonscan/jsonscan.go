@@ -31,7 +31,7 @@ func (s *Scanner) Peek() byte {
 	}
 }
 
-// Start moves like Peek, and returns the position.
+// Start moves to the next value or closing bracket, and returns its offset.
 func (s *Scanner) Start() int {
 	s.Peek()
 	return s.Pos
@@ -110,8 +110,8 @@ func (s *Scanner) Skip() {
 	}
 }
 
-// Key returns the path step to a map's key, such as ["orders"].
+// Key formats a map key as a segment of an error path, such as ["orders"].
 func Key(key string) string { return "[" + strconv.Quote(key) + "]" }
 
-// Index returns the path step to a list's entry, such as [2].
+// Index formats a list index as a segment of an error path, such as [2].
 func Index(i int) string { return "[" + strconv.Itoa(i) + "]" }

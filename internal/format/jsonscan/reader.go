@@ -28,7 +28,8 @@ func Errorf(offset int, format string, args ...any) error {
 	return &Error{Offset: offset, Problem: fmt.Sprintf(format, args...)}
 }
 
-// Within prepends a step to the path of err if it is an [*Error]. It returns err.
+// Within prepends a segment to the path of err if err is an [*Error]. It
+// returns err.
 func Within(step string, err error) error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		if e.Path != "" && e.Path[0] != '[' {
@@ -53,7 +54,8 @@ type Reader struct {
 // maxName is the length in bytes of the longest string that is interned.
 const maxName = 256
 
-// Expected returns the error for a next value that has the wrong type.
+// Expected returns an error that reports that the next value has the wrong
+// type.
 func (r *Reader) Expected(want string) error {
 	return Errorf(r.Start(), "expected %s, not %s", want, r.Kind())
 }
