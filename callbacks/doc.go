@@ -30,7 +30,8 @@
 //     The context carries the callback's deadline, and is cancelled when the
 //     result is no longer needed.
 //  3. Failures are contained. An error or panic is reported. It does not stop
-//     the other callbacks or the rebalance, and no partition is lost.
+//     the other callbacks or the rebalance, and no partition is lost. Rule 6
+//     says what follows a failed OnAssign.
 //  4. Retained partitions keep running. Partitions that the member keeps are
 //     fetched and processed throughout the rebalance, even while a callback is
 //     slow. Their handlers therefore run concurrently with callbacks. In an

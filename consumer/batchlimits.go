@@ -16,7 +16,7 @@ import (
 // partition is revoked, its next owner gets them.
 type BatchLimits struct {
 	// MaxRecords is the largest batch. Choose a size that the handler finishes
-	// well within RevokeTimeout and half of CloseTimeout, because a cancelled
+	// within RevokeTimeout and a sixth of CloseTimeout, because a cancelled
 	// batch is repeated whole. The default is 400.
 	MaxRecords int
 	// MaxWait is how long a batch waits for more records after its first

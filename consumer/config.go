@@ -148,7 +148,9 @@ type Config struct {
 
 	// Start is where a partition without a committed offset starts. The zero
 	// value is the earliest record. A partition that is added to a topic that
-	// the group already reads always starts at its earliest record.
+	// the group already reads starts at its earliest record. For the limits
+	// under another client's leader, see "Mixed groups" in
+	// docs/from-franz-go.md.
 	Start callbacks.Start
 	// OutOfRange says where to resume when the offset to read is not in the
 	// log. With any value, the consumer reports an [OffsetOutOfRange] event.

@@ -55,9 +55,9 @@ const (
 	// ConversionRefuse keeps the group classic while this member is in it. A
 	// member that uses the consumer protocol fails to join, with
 	// [ErrConversionRefused] if it is a [Consumer]. The group's leader must be
-	// a Consumer or a [BalanceStrategy] from a version that supports
-	// Conversion; the leader's own setting does not matter. ConversionRefuse
-	// does not undo a conversion.
+	// a Consumer, or use a [BalanceStrategy] or package franzbalancer, from a
+	// version that supports Conversion. The leader's own setting does not
+	// matter. ConversionRefuse does not undo a conversion.
 	ConversionRefuse Conversion = "refuse"
 )
 

@@ -35,7 +35,8 @@ func optionsPage(t *testing.T) string {
 			contents.WriteString(row("`"+strings.TrimPrefix(p.ImportPath, module)+"`", strings.Join(links, ", ")))
 		}
 	}
-	return "# Options\n\nThe fields of every public configuration struct. \"0: 45 s\" means that the zero value selects a default of 45 seconds.\n\n" +
+	return "# Options\n\nThe fields of every public configuration struct. " +
+		"The zero value selects the default. \"0: 45 s\" means a default of 45 seconds.\n\n" +
 		"| package | types |\n|---|---|\n" + contents.String() + sections.String()
 }
 
