@@ -201,7 +201,7 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 		Leave: cfg.CloseTimeout, Dial: m.conf.Net.DialTimeout,
 		Request:  min(m.conf.Net.ReadTimeout, cfg.RebalanceTimeout/3),
 		HandOver: !cfg.HandOver.Off, Prepares: m.preparer() != nil, Nudge: nudgeAddr, Gather: gatherTime,
-		Look: min(joinRefreshTime, beforeJoin), UserData: min(leader.HookTimeout, beforeJoin),
+		RefreshWait: min(joinRefreshTime, beforeJoin), UserData: min(leader.HookTimeout, beforeJoin),
 	}
 	if c.Prepares && (cfg.HandOver.Off || isEager(cfg.Assignors)) {
 		m.log.Warn("OnPrepare will not be called; it needs hand-over and cooperative assignors")

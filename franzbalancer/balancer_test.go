@@ -115,7 +115,7 @@ func TestLeaderServesOurConsumer(t *testing.T) {
 		}
 	}
 	u, _, _ := protocol.DecodeUserData(got["static"].UserData)
-	if u.Heard != protocol.Checksum([]string{"t"}, "", &labelled) {
+	if u.Checksum != protocol.Checksum([]string{"t"}, "", &labelled) {
 		t.Errorf("the static member got %+v, without its checksum", u)
 	}
 	if len(got["refusing"].UserData) == 0 || got["warm"].UserData != nil {

@@ -14,14 +14,14 @@ import (
 // are the first nodes, and their arcs to the sink enforce their load bounds.
 type locality struct {
 	exchange
-	tolls []toll  // cost of each arc
-	node  []int32 // node of each partition; 0 if the partition has no subscriber
+	arcCosts []arcCost // cost of each arc
+	node     []int32   // node of each partition; 0 if the partition has no subscriber
 }
 
-// A toll is the cost of one unit of flow on an arc, for each objective. The
+// An arcCost is the cost of one unit of flow on an arc, for each objective. The
 // changes field counts differences from the assignment so far. Minimizing it
 // keeps topics evenly spread.
-type toll struct{ misses, moves, changes int64 }
+type arcCost struct{ misses, moves, changes int64 }
 
 // localize minimizes the partitions that are assigned outside their racks. It
 // starts from a balanced assignment with the fewest moves. If the budget runs
@@ -39,11 +39,11 @@ func (s *placement) localize(limit int32, work *meter, bounds *limits, r *Result
 	var start []arc
 	solved := true
 	if limit != 0 { // start from the best flow that adds no move
-		solved = l.minimize(toll{misses: second, moves: first, changes: 1}, work)
+		solved = l.minimize(arcCost{misses: second, moves: first, changes: 1}, work)
 		start = slices.Clone(l.arcs)
 	}
 	if solved && limit >= 0 {
-		solved = l.minimize(toll{misses: first, moves: second, changes: 1}, work)
+		solved = l.minimize(arcCost{misses: first, moves: second, changes: 1}, work)
 	}
 	if !solved {
 		r.Stopped = Racks
@@ -70,7 +70,7 @@ func (s *placement) newLocality(bounds *limits) *locality {
 	l := &locality{node: p.memory.int32s(len(s.owner))}
 	l.memory, l.sink, l.nodes = p.memory, int32(p.Members), p.Members+1
 	for m, load := range s.loads {
-		l.add(arc{from: int32(m), to: l.sink, flow: load, low: bounds.low[m], high: bounds.high[m]}, toll{})
+		l.add(arc{from: int32(m), to: l.sink, flow: load, low: bounds.low[m], high: bounds.high[m]}, arcCost{})
 	}
 	k, all := newClasses(p), everyone(p)
 	for c := range int32(k.count) {
@@ -86,9 +86,9 @@ func (s *placement) newLocality(bounds *limits) *locality {
 			rack := max(p.MemberRack[m], -1)
 			if hubs[rack] == 0 {
 				hubs[rack] = l.newNode()
-				l.add(arc{from: anywhere, to: hubs[rack], high: math.MaxInt32}, toll{})
+				l.add(arc{from: anywhere, to: hubs[rack], high: math.MaxInt32}, arcCost{})
 			}
-			l.add(arc{from: hubs[rack], to: m, high: math.MaxInt32}, toll{})
+			l.add(arc{from: hubs[rack], to: m, high: math.MaxInt32}, arcCost{})
 		}
 		for _, t := range topics {
 			for i := s.bases[t]; i < s.bases[t+1]; i++ {
@@ -109,7 +109,7 @@ func (s *placement) addPartition(l *locality, i, keeper, anywhere int32, hubs ma
 	p := s.problem
 	l.node[i] = l.newNode()
 	offer := func(to, flow int32, misses bool) {
-		t := toll{changes: int64(1 - flow)}
+		t := arcCost{changes: int64(1 - flow)}
 		if misses {
 			t.misses = 1
 		}
@@ -140,12 +140,14 @@ func (l *locality) newNode() int32 {
 	return int32(l.nodes - 1)
 }
 
-func (l *locality) add(a arc, t toll) { l.arcs, l.tolls = append(l.arcs, a), append(l.tolls, t) }
+func (l *locality) add(a arc, t arcCost) {
+	l.arcs, l.arcCosts = append(l.arcs, a), append(l.arcCosts, t)
+}
 
 // minimize finds the cheapest flow at the given prices.
 // It returns false if the budget runs out.
-func (l *locality) minimize(price toll, work *meter) bool {
-	for i, t := range l.tolls {
+func (l *locality) minimize(price arcCost, work *meter) bool {
+	for i, t := range l.arcCosts {
 		l.arcs[i].linear = t.misses*price.misses + t.moves*price.moves + t.changes*price.changes
 	}
 	l.prepare()
@@ -187,7 +189,7 @@ func (s *placement) relocate(l *locality, r *Result) {
 
 // A rotation is a cycle of residual arcs that carries one unit.
 type rotation struct {
-	toll
+	arcCost
 	sides []int32
 }
 
@@ -236,8 +238,8 @@ func (l *locality) unwind(start []arc) (rotations []rotation) {
 			path = path[:place[v]-1]
 			for _, side := range r.sides {
 				place[l.tails[side]] = 0
-				r.misses += int64(direction(side)) * l.tolls[side>>1].misses
-				r.moves += int64(direction(side)) * l.tolls[side>>1].moves
+				r.misses += int64(direction(side)) * l.arcCosts[side>>1].misses
+				r.moves += int64(direction(side)) * l.arcCosts[side>>1].moves
 			}
 			rotations = append(rotations, r)
 		}

@@ -155,7 +155,7 @@ func (b *builder) order(g *Generation) {
 	switch {
 	case g.Deleted || b.last.Deleted:
 	case g.Generation < b.last.Generation:
-		g.Anew = true
+		g.Recreated = true
 	default:
 		g.Missing = max(0, int(g.Generation-b.last.Generation)-1)
 	}
@@ -194,7 +194,7 @@ func (b *builder) compare(g *Generation, note *Note) {
 		case old == nil:
 			g.Joined = append(g.Joined, Arrival{Member: m})
 		case old.ID != m.ID:
-			g.Joined = append(g.Joined, Arrival{Member: m, Returned: true, Instead: old.ID})
+			g.Joined = append(g.Joined, Arrival{Member: m, Returned: true, PreviousID: old.ID})
 		case old != m:
 			if what := differences(old, m); what != "" {
 				g.Changed = append(g.Changed, Modification{Member: m, What: what})
@@ -339,8 +339,9 @@ func (h *History) Keep(since time.Time, last int) {
 	h.from = from
 }
 
-// Told returns the generations that [History.Keep] selected; by default, all.
-func (h *History) Told() []*Generation { return h.Generations[h.from:] }
+// Selected returns the generations that [History.Keep] selected; by default,
+// all.
+func (h *History) Selected() []*Generation { return h.Generations[h.from:] }
 
 // Walk passes every generation selected by [History.Keep] to the callback, with
 // its moves in partition order. It stops at the first error.

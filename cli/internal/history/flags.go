@@ -44,7 +44,7 @@ const (
 // Flags returns the suspicious patterns in the selected generations. They are
 // grouped by kind, with the most important of each kind first.
 func (h *History) Flags() []Flag {
-	selected := h.Told()
+	selected := h.Selected()
 	return slices.Concat(flapping(selected), storms(selected), idle(selected), avoidable(selected))
 }
 
@@ -176,13 +176,13 @@ type Summary struct {
 	Forced      int
 	Excess      int // avoidable voluntary moves
 	Backwards   int // generations with an earlier timestamp than their predecessor
-	Anew        int // times that the group was recreated
+	Recreated   int // times that the group was recreated
 }
 
 // Summarise returns totals over the selected generations.
 func (h *History) Summarise() Summary {
 	var s Summary
-	for i, g := range h.Told() {
+	for i, g := range h.Selected() {
 		s.Generations++
 		if i > 0 {
 			s.Missing += g.Missing
@@ -196,8 +196,8 @@ func (h *History) Summarise() Summary {
 		if g.Time.After(s.To) {
 			s.To = g.Time
 		}
-		if g.Anew {
-			s.Anew++
+		if g.Recreated {
+			s.Recreated++
 		}
 		if g.Cause != First {
 			s.members(g)

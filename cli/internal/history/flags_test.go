@@ -108,7 +108,8 @@ func TestLinesInAnyOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s := build(t, snapshots, notes...).Summarise(); s.Generations != 3 || s.Anew+s.Backwards+s.Returned != 0 || s.Joined != 2 {
+	if s := build(t, snapshots, notes...).Summarise(); s.Generations != 3 ||
+		s.Recreated+s.Backwards+s.Returned != 0 || s.Joined != 2 {
 		t.Errorf("%+v", s)
 	}
 }

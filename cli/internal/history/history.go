@@ -33,8 +33,9 @@ type Generation struct {
 	// Missing counts the unknown generations just before this one. They were
 	// compacted away, or ended before they had an assignment.
 	Missing int
-	// Anew means that the group was recreated, so generation numbers restarted.
-	Anew bool
+	// Recreated means that the group was recreated, so generation numbers
+	// restarted.
+	Recreated bool
 	// Back is how far the timestamp went backwards since the previous
 	// generation. Clock skew between brokers causes this.
 	Back time.Duration
@@ -75,9 +76,9 @@ type Arrival struct {
 	// Returned means that the member was in the group earlier. Static members
 	// are recognised by instance id, and others by client id and host.
 	Returned bool
-	// The Instead field holds the previous id of a static member that restarted
+	// PreviousID holds the previous id of a static member that restarted
 	// within its session timeout.
-	Instead string
+	PreviousID string
 }
 
 // A Departure is a member that left or was removed since the previous

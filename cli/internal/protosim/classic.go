@@ -174,7 +174,7 @@ func (c *classic) trigger(change *Change) {
 		p := c.members[id]
 		delete(c.members, id) // frees the name for a joining member
 		p.leaving = true
-		p.step(membership.Leave{Reason: "leaving", Farewell: true, Prompt: c.cfg.Protocol != HandOver})
+		p.step(membership.Leave{Reason: "leaving", AlwaysLeave: true, Prompt: c.cfg.Protocol != HandOver})
 	}
 	for i := range change.Set {
 		c.members[change.Set[i].ID].update(change.Set[i])

@@ -15,9 +15,9 @@ import (
 // it as coordinator (broker.session.timeout.ms).
 const DefaultTakeover = 9 * time.Second
 
-// A Story describes a rebalance during which the coordinator crashed. Its times
-// are relative to the start of the change.
-type Story struct {
+// A FailoverResult describes a rebalance during which the coordinator crashed.
+// Its times are relative to the start of the change.
+type FailoverResult struct {
 	Phase Phase
 	Died  time.Duration     // time of the crash
 	State coordinator.State // group state at the crash
@@ -55,7 +55,7 @@ type Message struct {
 // Failover forms a group of members and applies change. The coordinator crashes
 // in the given phase, and a new coordinator starts after the takeover delay.
 func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strategy.Assignor,
-	members []strategy.Member, change Change, phase Phase, takeover time.Duration) (*Story, error) {
+	members []strategy.Member, change Change, phase Phase, takeover time.Duration) (*FailoverResult, error) {
 	if !cfg.Protocol.Classic() {
 		return nil, fmt.Errorf("%w: coordinator failover is not supported for %s; use %s, %s or %s", ErrConfig,
 			cfg.Protocol, Eager, Cooperative, HandOver)
@@ -94,7 +94,7 @@ func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strate
 	if !f.fired {
 		return nil, fmt.Errorf("%w %q", ErrNoPhase, phase)
 	}
-	s := &Story{Phase: phase, Died: f.at - c.began, State: f.state, Read: f.recovered, Cost: cost, Calm: calm,
+	s := &FailoverResult{Phase: phase, Died: f.at - c.began, State: f.state, Read: f.recovered, Cost: cost, Calm: calm,
 		Final: c.broker.generation(), Messages: c.messages}
 	for _, p := range c.order {
 		s.Members = append(s.Members, Witness{Member: p.spec.ID, Seen: p.seen})

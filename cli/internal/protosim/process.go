@@ -65,7 +65,7 @@ func (p *process) update(spec strategy.Member) {
 		p.step(membership.Subscribe{Topics: spec.Topics, Known: p.c.counts})
 		return
 	}
-	p.step(membership.Rejoin{Reason: "the member says something else of itself", Cause: membership.SaysOther})
+	p.step(membership.Rejoin{Reason: "the member says something else of itself", Cause: membership.MemberChanged})
 }
 
 // beats schedules an extra heartbeat, which shifts the timing of later

@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// Many is the number of rows above which a table is summarised.
-const Many = 40
+// MaxRows is the number of rows above which a table is summarised.
+const MaxRows = 40
 
 // EventText describes step i. Step 0 gets a special label if a strategy moves
 // partitions away from their initial owners.

@@ -75,10 +75,10 @@ func selectSteps(steps, strategies int, full bool) []int {
 	for i := range all {
 		all[i] = i
 	}
-	if full || steps*strategies <= Many {
+	if full || steps*strategies <= MaxRows {
 		return all
 	}
-	ends := max(3, Many/(4*strategies))
+	ends := max(3, MaxRows/(4*strategies))
 	if 2*ends+1 >= steps {
 		return all
 	}

@@ -170,7 +170,7 @@ func (m *member) identity() (id string, owned []strategy.TopicPartition, lost in
 // leave leaves the group and waits for completion.
 func (m *member) leave() {
 	m.t.Helper()
-	m.post(func() { m.step(membership.Leave{Reason: "enough", Farewell: true}) })
+	m.post(func() { m.step(membership.Leave{Reason: "enough", AlwaysLeave: true}) })
 	embeddedtest.Eventually(m.t, "the member has left", func() bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()

@@ -101,7 +101,7 @@ func (f *offsetConn) commit(
 		case wire.Moved:
 			moved = true
 			fallthrough
-		case wire.Passing:
+		case wire.Transient:
 			again = append(again, i)
 			err = fmt.Errorf("broker %s: %w", f.conn.Addr(), sarama.KError(code))
 		}

@@ -75,7 +75,7 @@ func (l *Loop) updateTopics() {
 
 // TopicsRefreshed reports that metadata has been refreshed. A JoinGroup request
 // that was waiting for the refresh can now be sent.
-func (l *Loop) TopicsRefreshed() { l.postStep(membership.Looked{}) }
+func (l *Loop) TopicsRefreshed() { l.postStep(membership.PatternRefreshed{}) }
 
 // Rejoin asks for a rebalance.
 func (l *Loop) Rejoin(reason string) { l.postStep(membership.Rejoin{Reason: reason}) }

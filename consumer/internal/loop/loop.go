@@ -324,6 +324,6 @@ func (l *Loop) leave(reason string, prompt bool) {
 	}
 	l.beginShutdown(reason)
 	l.step(membership.Leave{
-		Reason: reason, Farewell: l.opts.AlwaysLeave, Stay: l.opts.NeverLeave, Prompt: prompt, Linger: l.linger(),
+		Reason: reason, AlwaysLeave: l.opts.AlwaysLeave, Stay: l.opts.NeverLeave, Prompt: prompt, Linger: l.linger(),
 	})
 }

@@ -131,7 +131,7 @@ func (n *Nudger) joining(cause membership.Cause) {
 		return
 	}
 	switch cause {
-	case membership.Draining, membership.Parting, membership.TopicsChanged, membership.Subscribed,
+	case membership.Draining, membership.ShuttingDown, membership.TopicsChanged, membership.Subscribed,
 		membership.SignalsChanged, membership.Asked:
 		n.stopTimers()
 		for _, delay := range nudgeDelays {

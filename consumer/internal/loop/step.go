@@ -94,8 +94,8 @@ func (l *Loop) try(in membership.Input) membership.Output {
 		p.Assignments.Received(out.Assigned.Partitions, previous, out.Assigned.Generation)
 		l.requestUserData()
 	}
-	if out.Look && !p.Topics.RefreshForJoin() {
-		l.step(membership.Looked{})
+	if out.RefreshPattern && !p.Topics.RefreshForJoin() {
+		l.step(membership.PatternRefreshed{})
 	}
 	return out
 }

@@ -58,7 +58,7 @@
 //     first, to the member with the lowest resulting ratio (place.go). This is
 //     Graham's longest-processing-time rule. If all eligible members are full,
 //     make room along an augmenting path (search.go).
-//  3. Rebalance the items just placed, which adds no moves (spreadFree).
+//  3. Rebalance the items just placed, which adds no moves (rebalancePlaced).
 //  4. Relieve overloaded members (shed.go). Each step is a move, a swap, a
 //     chain of moves, or a new division of two members' items (improve.go,
 //     chain.go). In tolerant mode, members far below their targets then take

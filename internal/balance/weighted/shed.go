@@ -31,8 +31,9 @@ func (s *solver) trigger(m int32) float64 {
 	return float64(s.target[m]*(1+max(s.o.tolerance, s.o.gain))) + s.noiseBand(s.held[m])
 }
 
-// spreadFree rebalances the items that must move anyway, which adds no moves.
-func (s *solver) spreadFree() {
+// rebalancePlaced rebalances the items that must move anyway, which adds no
+// moves.
+func (s *solver) rebalancePlaced() {
 	s.free = true
 	defer func() { s.free = false }()
 	for range maxPasses {

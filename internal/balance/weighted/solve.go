@@ -38,7 +38,7 @@ func (s *solver) run() {
 	s.setTargets()
 	s.keep()
 	s.place()
-	s.spreadFree()
+	s.rebalancePlaced()
 	for range rounds {
 		mark := len(s.journal)
 		if s.o.strict {

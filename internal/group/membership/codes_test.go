@@ -78,7 +78,8 @@ func TestKindsOfCodes(t *testing.T) {
 			if code == wire.None || kind == wire.OfMember {
 				continue
 			}
-			want := map[wire.Kind]string{wire.Passing: test.passing, wire.Moved: test.moved, wire.Final: test.final, wire.OfRequest: test.ofRequest}[kind]
+			want := map[wire.Kind]string{wire.Transient: test.passing, wire.Moved: test.moved,
+				wire.Final: test.final, wire.OfRequest: test.ofRequest}[kind]
 			if strings.HasSuffix(want, " ") {
 				want += code.String()
 			}

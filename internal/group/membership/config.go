@@ -81,14 +81,14 @@ type Config struct {
 	// of topics, subscription, labels or capacity. The delay starts at the
 	// first change.
 	Gather time.Duration
-	// Look limits how long the member waits for a metadata refresh before it
-	// joins another member's rebalance. Topic changes then need no second
-	// rebalance. If it is not 0, the event loop must answer each [Output.Look]
-	// with [Looked].
+	// RefreshWait limits how long the member waits for a metadata refresh
+	// before it joins another member's rebalance. Topic changes then need no
+	// second rebalance. If it is not 0, the event loop must answer each
+	// [Output.RefreshPattern] with [PatternRefreshed].
 	//
 	// Under the consumer protocol, it limits how long the revocation of a whole
 	// topic waits for [Output.Refresh].
-	Look time.Duration
+	RefreshWait time.Duration
 
 	// The retry backoff doubles from RetryMin (100 ms) to RetryMax (1 s). Seed
 	// determines a jitter of up to 20% either way.
@@ -144,7 +144,7 @@ func (c *Config) setDefaults() error {
 		{"request", &c.Request, 30 * time.Second},
 		{"leave", &c.Leave, 30 * time.Second},
 		{"gather", &c.Gather, 0},
-		{"look", &c.Look, 0},
+		{"look", &c.RefreshWait, 0},
 		{"least retry", &c.RetryMin, 100 * time.Millisecond},
 		{"longest retry", &c.RetryMax, time.Second},
 	} {

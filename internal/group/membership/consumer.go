@@ -167,7 +167,7 @@ func (m *ConsumerMachine) handleInput(in Input) {
 		m.reserve(sorted(slices.Clone(in.Partitions)))
 	case EndLinger:
 		m.endLinger()
-	case Tick, UserData, Looked, Nudged, Prepared: // these inputs need no action under the consumer protocol
+	case Tick, UserData, PatternRefreshed, Nudged, Prepared: // these inputs need no action under the consumer protocol
 	default:
 		panic(fmt.Sprintf("membership: input %T", in))
 	}
@@ -312,7 +312,7 @@ func (m *ConsumerMachine) handleCommit(f *inFlightRequest, codes []wire.Code) {
 		codes = slices.Repeat([]wire.Code{wire.UnknownMemberID}, len(codes))
 	}
 	switch code := m.committed(f, codes); {
-	case code == wire.None, code.Kind() == wire.Passing:
+	case code == wire.None, code.Kind() == wire.Transient:
 	case code == wire.UnknownMemberID:
 		m.rejoin(code, Reason{UnknownMember, "commit refused: the group does not know the member"})
 	case code.Kind() == wire.Moved:

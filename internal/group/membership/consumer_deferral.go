@@ -66,7 +66,7 @@ func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
 	case r.Code.Kind() == wire.Moved:
 		m.loseCoordinator()
 		return
-	case r.Code.Kind() == wire.Passing:
+	case r.Code.Kind() == wire.Transient:
 		m.retry()
 		return
 	case r.Code == wire.None || r.Code == wire.GroupIDNotFound:

@@ -137,7 +137,7 @@ func (m *ConsumerMachine) described(r *wire.ConsumerDescribeReply) {
 	}
 	switch {
 	case m.state == Leaving:
-	case r.Code.Kind() == wire.Moved || r.Code.Kind() == wire.Passing:
+	case r.Code.Kind() == wire.Moved || r.Code.Kind() == wire.Transient:
 		m.describeFailed(r.Code)
 	case r.Code == wire.GroupIDNotFound || r.Code == wire.None && self < 0:
 		m.urgent = true // the member was removed

@@ -108,7 +108,7 @@ func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHe
 	switch {
 	case r.Code.Kind() == wire.Moved:
 		m.loseCoordinator()
-	case r.Code.Kind() == wire.Passing:
+	case r.Code.Kind() == wire.Transient:
 		m.retry()
 	case request.Epoch < wire.JoinEpoch:
 		m.left()
@@ -157,7 +157,8 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 	if r.Epoch != m.generation {
 		// Refresh the metadata in a new epoch, because another member may have
 		// found a new topic.
-		m.out.Look = m.generation != strategy.NoGeneration && m.cfg.Look > 0 && !m.draining && m.state != Leaving
+		m.out.RefreshPattern = m.generation != strategy.NoGeneration && m.cfg.RefreshWait > 0 &&
+			!m.draining && m.state != Leaving
 		m.generation, m.commitAt, m.commitTries = r.Epoch, m.now, 0
 		m.move.wanted, m.move.outdatedAt = true, 0
 	}
@@ -184,7 +185,7 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 // the application must learn. Commits identify topics by name, so a commit
 // could also overwrite the offsets of a recreated topic.
 func (m *ConsumerMachine) suspectDeletion(before set) {
-	if m.cfg.Look == 0 || m.metadataBy > 0 || m.draining || m.state == Leaving {
+	if m.cfg.RefreshWait == 0 || m.metadataBy > 0 || m.draining || m.state == Leaving {
 		return
 	}
 	kept := map[string]bool{}
@@ -193,7 +194,7 @@ func (m *ConsumerMachine) suspectDeletion(before set) {
 	}
 	dropped := func(p strategy.TopicPartition) bool { return !kept[p.Topic] && m.subscribes(p.Topic) }
 	if slices.ContainsFunc(m.byName(before), dropped) {
-		m.out.Refresh, m.metadataBy = true, m.now+m.cfg.Look
+		m.out.Refresh, m.metadataBy = true, m.now+m.cfg.RefreshWait
 	}
 }
 

@@ -219,7 +219,7 @@ func TestConsumerLeaveEpochs(t *testing.T) {
 		{"", membership.Leave{}, "[-1]"},
 		{"", membership.Leave{Stay: true}, "[]"},
 		{"i", membership.Leave{}, "[-2]"},
-		{"i", membership.Leave{Farewell: true}, "[-1]"},
+		{"i", membership.Leave{AlwaysLeave: true}, "[-1]"},
 	} {
 		r := joinedRig(t, membership.Config{InstanceID: c.instance})
 		r.step(c.leave)
@@ -249,7 +249,7 @@ func TestConsumerRevokesAWholeTopicAfterAMetadataRefresh(t *testing.T) {
 		{"no metadata", membership.Tick{}, membership.Revoke, "nothing", time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := joinedRig(t, membership.Config{Look: time.Second})
+			r := joinedRig(t, membership.Config{RefreshWait: time.Second})
 			r.granted = []int32{0}
 			r.run(brokerInterval)
 			r.granted = []int32{0, 1}

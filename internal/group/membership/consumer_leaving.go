@@ -12,7 +12,7 @@ import (
 // the group.
 func (m *ConsumerMachine) beginParting() {
 	m.draining = true
-	m.setReason(Reason{Parting, "leaving"})
+	m.setReason(Reason{ShuttingDown, "leaving"})
 }
 
 // advanceParting starts leaving the group once the hand-over has ended or is

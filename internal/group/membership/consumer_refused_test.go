@@ -45,7 +45,7 @@ func TestRefusedJoinNeedsNoLeave(t *testing.T) {
 	r.refusals = slices.Repeat([]wire.Code{wire.CoordinatorLoading}, 100)
 	r.step(membership.Start{})
 	r.run(5 * time.Second)
-	r.step(membership.Leave{Farewell: true})
+	r.step(membership.Leave{AlwaysLeave: true})
 	if r.ended == nil || r.ended.LeaveCode != wire.None {
 		t.Errorf("end = %+v", r.ended)
 	}

@@ -112,7 +112,7 @@ func TestStaticRestartAndConversion(t *testing.T) {
 	} {
 		r := newRig(t, Config{InstanceID: "i", Conversion: test.own})
 		r.reply(wire.FindCoordinatorReply{Node: 1})
-		u := protocol.UserData{Conversion: test.heard, Heard: protocol.Checksum([]string{"t"}, "", r.m.described())}
+		u := protocol.UserData{Conversion: test.heard, Checksum: protocol.Checksum([]string{"t"}, "", r.m.described())}
 		var a protocol.Assignment
 		a.UserData, _ = u.AppendBinary(nil)
 		data, _ := a.AppendBinary(nil)

@@ -106,7 +106,7 @@ func DescribeOutput(o *Output) []string {
 	for _, r := range o.Requests {
 		add("send %s", wire.Describe(r.Body))
 	}
-	if o.Look {
+	if o.RefreshPattern {
 		add("look")
 	}
 	if o.Refused != nil {

@@ -163,7 +163,7 @@ func (m *Machine) heartbeatDelay() time.Duration {
 func (m *Machine) beginParting() {
 	if !m.draining {
 		m.draining = true
-		m.requestRejoin(Reason{Parting, "leaving"})
+		m.requestRejoin(Reason{ShuttingDown, "leaving"})
 	}
 }
 

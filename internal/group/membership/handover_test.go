@@ -61,7 +61,7 @@ func TestRevokeWhileOthersAreWaitedFor(t *testing.T) {
 func TestStaticLeavesBeforeItIsNamed(t *testing.T) {
 	r := newRig(t, Config{InstanceID: "i"})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
-	r.step(Leave{Farewell: true})
+	r.step(Leave{AlwaysLeave: true})
 	if len(r.out.Requests) != 1 || r.out.Requests[0].Body != (wire.Leave{Group: "g", InstanceID: "i"}) {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}

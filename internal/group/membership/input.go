@@ -46,9 +46,10 @@ type Subscribe struct {
 	Known []TopicCount
 }
 
-// Looked reports that the metadata refresh requested by [Output.Look] has
-// finished or failed. Send the new metadata before this input.
-type Looked struct{}
+// PatternRefreshed reports that the metadata refresh requested by
+// [Output.RefreshPattern] has finished or failed. Send the new metadata before
+// this input.
+type PatternRefreshed struct{}
 
 // Capacity sets [Config.Capacity]. 0 starts a [Drain], and any other value ends
 // it. A value that cannot be encoded is refused with [ErrSticky] or
@@ -129,15 +130,15 @@ type Drain struct{}
 // Leave revokes all partitions and shuts the machine down.
 //
 // A dynamic or draining member sends LeaveGroup. A static member does so only
-// if Farewell is set, and otherwise keeps its assignment for a restart. If Stay
-// is set, no member sends LeaveGroup. Before LeaveGroup, the member tries to
-// hand its partitions over, unless Prompt is set.
+// if AlwaysLeave is set, and otherwise keeps its assignment for a restart. If
+// Stay is set, no member sends LeaveGroup. Before LeaveGroup, the member tries
+// to hand its partitions over, unless Prompt is set.
 type Leave struct {
-	Reason   string
-	Farewell bool
-	Stay     bool
-	Prompt   bool
-	Linger   bool // stay in the group until an [EndLinger] input or the shutdown deadline
+	Reason      string
+	AlwaysLeave bool
+	Stay        bool
+	Prompt      bool
+	Linger      bool // stay in the group until an [EndLinger] input or the shutdown deadline
 }
 
 // Reserve asks for the right to commit these partitions during a shutdown with
@@ -159,23 +160,23 @@ type Prepared struct{ Partition strategy.TopicPartition }
 // Tick says that time has passed.
 type Tick struct{}
 
-func (Start) input()        {}
-func (Subscribe) input()    {}
-func (UserData) input()     {}
-func (Looked) input()       {}
-func (Capacity) input()     {}
-func (Labels) input()       {}
-func (Metadata) input()     {}
-func (Replied) input()      {}
-func (Disconnected) input() {}
-func (CallbackDone) input() {}
-func (Computed) input()     {}
-func (Commit) input()       {}
-func (Rejoin) input()       {}
-func (Drain) input()        {}
-func (Leave) input()        {}
-func (Reserve) input()      {}
-func (EndLinger) input()    {}
-func (Nudged) input()       {}
-func (Prepared) input()     {}
-func (Tick) input()         {}
+func (Start) input()            {}
+func (Subscribe) input()        {}
+func (UserData) input()         {}
+func (PatternRefreshed) input() {}
+func (Capacity) input()         {}
+func (Labels) input()           {}
+func (Metadata) input()         {}
+func (Replied) input()          {}
+func (Disconnected) input()     {}
+func (CallbackDone) input()     {}
+func (Computed) input()         {}
+func (Commit) input()           {}
+func (Rejoin) input()           {}
+func (Drain) input()            {}
+func (Leave) input()            {}
+func (Reserve) input()          {}
+func (EndLinger) input()        {}
+func (Nudged) input()           {}
+func (Prepared) input()         {}
+func (Tick) input()             {}

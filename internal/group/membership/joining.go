@@ -90,7 +90,7 @@ func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
 		// group is classic again, but keeps the broker's assignment. If the
 		// group still uses the consumer protocol, another join affects no other
 		// member.
-		m.requestRejoin(Reason{SaysOther, "the group may have become classic again"})
+		m.requestRejoin(Reason{MemberChanged, "the group may have become classic again"})
 	case m.draining:
 		m.requestRejoin(Reason{Draining, "draining"})
 	}
@@ -102,7 +102,7 @@ func (m *Machine) handleError(code wire.Code, what string) {
 	switch {
 	case code.Kind() == wire.Moved:
 		m.loseCoordinator()
-	case code.Kind() == wire.Passing:
+	case code.Kind() == wire.Transient:
 		m.retry()
 	case code == wire.UnknownMemberID:
 		m.lossCode = code

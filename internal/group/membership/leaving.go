@@ -70,7 +70,7 @@ func (m *Machine) handleLeavingSync(f *inFlightRequest, code wire.Code) bool {
 		m.adopt(m.round)
 		return true
 	}
-	return code == wire.IllegalGeneration || code.Kind() == wire.Passing
+	return code == wire.IllegalGeneration || code.Kind() == wire.Transient
 }
 
 // roundOver handles ILLEGAL_GENERATION during shutdown, and reports whether
@@ -111,7 +111,7 @@ func (m *Machine) handleLeaveGroup(code wire.Code) {
 	switch code.Kind() {
 	case wire.Moved:
 		m.loseCoordinator()
-	case wire.Passing:
+	case wire.Transient:
 		m.retry()
 	default:
 		m.leave.leaveGroup = false // another request would get the same response

@@ -194,7 +194,7 @@ func TestLeftOrStays(t *testing.T) {
 		{leave: Leave{}, left: true},
 		{leave: Leave{Stay: true}},
 		{instance: "i", leave: Leave{}},
-		{instance: "i", leave: Leave{Farewell: true}, left: true},
+		{instance: "i", leave: Leave{AlwaysLeave: true}, left: true},
 		{instance: "i", leave: Leave{}, drain: true, left: true},
 		{instance: "i", leave: Leave{Stay: true}, drain: true},
 	} {

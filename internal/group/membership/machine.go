@@ -94,7 +94,7 @@ func (m *Machine) handleInput(in Input) {
 		m.userData, m.uptime, m.dataBy = in.ByName, in.Uptime, 0
 	case Metadata:
 		m.applyMetadata(in.Topics)
-	case Looked:
+	case PatternRefreshed:
 		m.metadataBy = 0
 	case Capacity:
 		m.setCapacity(in.To)

@@ -58,10 +58,10 @@ type Output struct {
 	// Requests are to be sent, in order.
 	Requests []Request
 
-	// Look asks for a metadata refresh if the member subscribes to a pattern.
-	// Send a [Looked] input even if there is no pattern, because a classic
-	// member's next join waits for that input.
-	Look bool
+	// RefreshPattern asks for a metadata refresh if the member subscribes to a
+	// pattern. Send a [PatternRefreshed] input even if there is no pattern,
+	// because a classic member's next join waits for that input.
+	RefreshPattern bool
 
 	// Refresh asks for a metadata refresh. Report the result with [Metadata] or
 	// [Subscribe].

@@ -21,8 +21,8 @@ const (
 	Subscribed      Cause = "subscription"
 	LeaderRestarted Cause = "leader_restarted"
 	Draining        Cause = "drain"
-	SaysOther       Cause = "description"
-	Parting         Cause = "leaving"
+	MemberChanged   Cause = "description"
+	ShuttingDown    Cause = "leaving"
 	SessionExpired  Cause = "session_expired"
 	UnknownMember   Cause = "unknown_member"
 	OtherGeneration Cause = "other_generation"
@@ -35,5 +35,5 @@ const (
 // Causes lists all causes.
 var Causes = []Cause{
 	FirstJoin, GroupRebalances, FollowUp, Announced, FollowUpMissing, Interrupted, TopicsChanged, Subscribed, LeaderRestarted, Draining,
-	SaysOther, Parting, SessionExpired, UnknownMember, OtherGeneration, SignalsChanged, Preparing, Asked,
+	MemberChanged, ShuttingDown, SessionExpired, UnknownMember, OtherGeneration, SignalsChanged, Preparing, Asked,
 }

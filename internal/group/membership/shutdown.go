@@ -29,7 +29,8 @@ func (m *member) handleLeaveInput(in Leave) {
 		m.becomeEnded()
 	case Leaving, Ended:
 	default:
-		l := leaving{reason: in.Reason, leaveGroup: !in.Stay && (in.Farewell || m.draining || m.cfg.InstanceID == "")}
+		l := leaving{reason: in.Reason,
+			leaveGroup: !in.Stay && (in.AlwaysLeave || m.draining || m.cfg.InstanceID == "")}
 		hands := l.leaveGroup && m.cfg.handsOver()
 		switch {
 		case in.Prompt || m.parting == nil && !hands:

@@ -76,7 +76,7 @@ func (m *Machine) handleHeartbeat(f *inFlightRequest, code wire.Code) {
 	if f.generation != present {
 		return
 	}
-	if m.heartbeatTries++; code.Kind() != wire.Passing {
+	if m.heartbeatTries++; code.Kind() != wire.Transient {
 		m.heartbeatTries = 0
 	}
 	if m.state == Stable && (code == wire.None || code == wire.RebalanceInProgress) {
@@ -88,7 +88,7 @@ func (m *Machine) handleHeartbeat(f *inFlightRequest, code wire.Code) {
 		return
 	case code == wire.RebalanceInProgress:
 		m.contact = max(m.contact, f.sent)
-	case code.Kind() == wire.Passing:
+	case code.Kind() == wire.Transient:
 		m.heartbeatAt = m.now + min(m.cfg.backoff(m.heartbeatTries, m.requests), max(m.cfg.Heartbeat, m.cfg.RetryMin))
 		return
 	case code == wire.IllegalGeneration:

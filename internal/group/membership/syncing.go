@@ -30,7 +30,7 @@ func (m *Machine) handleSync(f *inFlightRequest, r wire.SyncReply) {
 		m.retry()
 		m.becomeRevoking(Reason{Interrupted, "the round is over"}, m.now)
 		return
-	case r.Code.Kind() == wire.Passing:
+	case r.Code.Kind() == wire.Transient:
 		m.retry()
 		m.becomeRevoking(Reason{Interrupted, "the round was interrupted"}, m.now)
 		return
@@ -98,7 +98,7 @@ func (m *Machine) compareWithFormer(given set, a *protocol.Assignment, encoded [
 		m.requestRejoin(Reason{Subscribed, "the former self subscribed to more"})
 	}
 	if m.rejoinReason == (Reason{}) && m.mayHaveChanged(a, encoded) {
-		m.requestRejoin(Reason{SaysOther, "the group knows the member as it was before it was restarted"})
+		m.requestRejoin(Reason{MemberChanged, "the group knows the member as it was before it was restarted"})
 	}
 }
 
@@ -110,11 +110,11 @@ func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 		return false // raw user data carries no checksum
 	}
 	u, _, err := protocol.DecodeUserData(a.UserData)
-	if (err != nil || u.Heard == 0) && m.cfg.OwnAssignors && (len(m.cfg.Labels) > 0 || m.cfg.Capacity > 1) {
+	if (err != nil || u.Checksum == 0) && m.cfg.OwnAssignors && (len(m.cfg.Labels) > 0 || m.cfg.Capacity > 1) {
 		return true // a Sarama leader uses labels and capacities, but may send no checksum
 	}
 	if len(a.UserData) > 0 {
-		return err == nil && (u.Heard != 0 && u.Heard != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||
+		return err == nil && (u.Checksum != 0 && u.Checksum != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||
 			u.Conversion != 0 && u.Conversion != cmp.Or(m.cfg.Conversion, protocol.ConversionUnstated))
 	}
 	if a.Version != protocol.Newest {

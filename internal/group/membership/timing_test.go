@@ -234,7 +234,7 @@ func TestLeavingInTime(t *testing.T) {
 func TestFencedWhileLeaving(t *testing.T) {
 	r := newRig(t, Config{InstanceID: "i"})
 	r.stable()
-	r.step(Leave{Farewell: true})
+	r.step(Leave{AlwaysLeave: true})
 	revoke, deadline := r.out.Callback.ID, r.m.leave.deadline
 	r.beat()
 	r.reply(wire.HeartbeatReply{Code: wire.FencedInstanceID})

@@ -24,8 +24,8 @@ func (m *Machine) gatherFor(r Reason, wait Time) {
 
 // awaitMetadata makes the next join wait for a metadata refresh.
 func (m *Machine) awaitMetadata() {
-	if m.cfg.Look > 0 {
-		m.out.Look, m.metadataBy = true, m.now+m.cfg.Look
+	if m.cfg.RefreshWait > 0 {
+		m.out.RefreshPattern, m.metadataBy = true, m.now+m.cfg.RefreshWait
 	}
 }
 
@@ -48,14 +48,14 @@ func (m *Machine) setCapacity(to int32) {
 		m.drain()
 	case m.describable(m.cfg.Labels, to) && (m.draining || to != max(m.cfg.Capacity, 1)):
 		m.draining, m.cfg.Capacity = false, to
-		m.gather(Reason{SaysOther, "the capacity changed"})
+		m.gather(Reason{MemberChanged, "the capacity changed"})
 	}
 }
 
 func (m *Machine) setLabels(to map[string]string) {
 	if m.describable(to, m.cfg.Capacity) && !maps.Equal(to, m.cfg.Labels) {
 		m.cfg.Labels = maps.Clone(to)
-		m.gather(Reason{SaysOther, "the labels changed"})
+		m.gather(Reason{MemberChanged, "the labels changed"})
 	}
 }
 

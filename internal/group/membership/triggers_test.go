@@ -209,15 +209,15 @@ func TestDescriptionBesideSticky(t *testing.T) {
 }
 
 // A member refreshes metadata before it joins another member's rebalance. It
-// waits at most Config.Look.
+// waits at most Config.RefreshWait.
 func TestJoinWaitsForMetadata(t *testing.T) {
 	const wait = 250 * time.Millisecond
 	for name, looks := range map[string]bool{"looked": true, "too slow": false} {
-		r := newRig(t, Config{Look: wait})
+		r := newRig(t, Config{RefreshWait: wait})
 		r.stable()
 		r.beat()
 		r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress})
-		if said, _ := r.joins(); !r.out.Look || len(said) > 0 || r.out.Wake != r.now+wait {
+		if said, _ := r.joins(); !r.out.RefreshPattern || len(said) > 0 || r.out.Wake != r.now+wait {
 			t.Fatalf("%s: %q, wakes in %v", name, DescribeOutput(&r.out), r.out.Wake-r.now)
 		}
 		want := 1
@@ -227,17 +227,17 @@ func TestJoinWaitsForMetadata(t *testing.T) {
 			if said, _ := r.joins(); len(said) > 0 {
 				t.Fatalf("%s: %q", name, DescribeOutput(&r.out))
 			}
-			r.step(Looked{})
+			r.step(PatternRefreshed{})
 		} else {
 			r.now += wait
 			r.step(Tick{})
 		}
-		if said, _ := r.joins(); len(said) != 1 || len(said[0].Topics) != want || r.out.Look {
+		if said, _ := r.joins(); len(said) != 1 || len(said[0].Topics) != want || r.out.RefreshPattern {
 			t.Fatalf("%s: %q", name, DescribeOutput(&r.out))
 		}
 		r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
 		r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
-		if r.step(Looked{}); r.m.State() != Stable || r.m.rejoinReason != (Reason{}) {
+		if r.step(PatternRefreshed{}); r.m.State() != Stable || r.m.rejoinReason != (Reason{}) {
 			t.Errorf("%s: wants %v: %s", name, r.m.rejoinReason, r.m.Describe())
 		}
 	}
@@ -285,7 +285,7 @@ func TestTopicGoneAndBack(t *testing.T) {
 // With [Leave.Stay], the member sends no LeaveGroup and starts no hand-over.
 func TestLeaveAndStay(t *testing.T) {
 	for _, instance := range []string{"", "i"} {
-		for _, in := range []Leave{{Stay: true}, {Stay: true, Prompt: true}, {Stay: true, Farewell: true}} {
+		for _, in := range []Leave{{Stay: true}, {Stay: true, Prompt: true}, {Stay: true, AlwaysLeave: true}} {
 			r := newRig(t, Config{HandOver: true, InstanceID: instance})
 			r.stable()
 			if r.step(in); r.out.Callback == nil || r.out.Callback.Kind != Revoke {

@@ -52,5 +52,5 @@ func ReceivedData(name string, data []byte) ([]byte, error) {
 // leader sends none unless it can look up instance ids.
 func Unconfirmed(userData []byte, self *protocol.UserData) bool {
 	u, _, err := protocol.DecodeUserData(userData)
-	return (err != nil || u.Heard == 0) && (self.Conversion != 0 || len(self.Labels) > 0 || self.Capacity > 1)
+	return (err != nil || u.Checksum == 0) && (self.Conversion != 0 || len(self.Labels) > 0 || self.Capacity > 1)
 }

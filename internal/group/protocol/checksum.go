@@ -14,7 +14,7 @@ import (
 // It is never 0.
 //
 // A restarted static member gets its old assignment without a rebalance. It
-// requests a rebalance if its checksum differs from [UserData.Heard].
+// requests a rebalance if its checksum differs from [UserData.Checksum].
 func Checksum(topics []string, rack string, u *UserData) uint64 {
 	h := fnv.New64a()
 	var length [4]byte
@@ -40,6 +40,6 @@ func Checksum(topics []string, rack string, u *UserData) uint64 {
 // computed from outdated metadata of this static member.
 func Contradicts(userData []byte, topics []string, rack string, self *UserData) bool {
 	u, _, err := DecodeUserData(userData)
-	return err == nil && (u.Heard != 0 && u.Heard != Checksum(topics, rack, self) ||
+	return err == nil && (u.Checksum != 0 && u.Checksum != Checksum(topics, rack, self) ||
 		u.Conversion != 0 && u.Conversion != cmp.Or(self.Conversion, ConversionUnstated))
 }

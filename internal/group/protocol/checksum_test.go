@@ -90,8 +90,9 @@ func TestHeard(t *testing.T) {
 			if test.want && m.ID == "static" {
 				want = Checksum([]string{"t", "u"}, "r", &said)
 			}
-			if u.Heard != want || test.assignor != StickyName && string(u.Assignor) != string(test.own) {
-				t.Errorf("%s beside %d bytes: %s hears %d, want %d", test.assignor, len(test.own), m.ID, u.Heard, want)
+			if u.Checksum != want || test.assignor != StickyName && string(u.Assignor) != string(test.own) {
+				t.Errorf("%s beside %d bytes: %s hears %d, want %d",
+					test.assignor, len(test.own), m.ID, u.Checksum, want)
 			}
 		}
 	}

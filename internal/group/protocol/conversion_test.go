@@ -48,7 +48,7 @@ func TestConversion(t *testing.T) {
 			data = "null"
 		case len(a.UserData) == 0:
 			data = "empty"
-		case u.Heard == Checksum(s.Topics, "", &test.says):
+		case u.Checksum == Checksum(s.Topics, "", &test.says):
 			data = "checksum"
 		}
 		topics := ListedTopics(encoded)

@@ -307,7 +307,7 @@ func lead(t *testing.T, j *Join) {
 		case j.name == StickyName:
 			want.UserData, _ = AppendSticky(nil, want.Partitions, 9)
 		case heard != 0:
-			u := UserData{Heard: heard}
+			u := UserData{Checksum: heard}
 			want.UserData, _ = u.AppendBinary(nil)
 		}
 		if raw, err := want.AppendBinary(nil); err != nil || !bytes.Equal(raw, out[i].Assignment) {

@@ -88,7 +88,7 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 	u, hinted := hints[m.ID]
 	assignor := a.UserData[m.ID]
 	conversion := j.Conversions[i]
-	if u.Heard = j.checksums[i]; u.Heard != 0 || conversion == ConversionRefused {
+	if u.Checksum = j.checksums[i]; u.Checksum != 0 || conversion == ConversionRefused {
 		u.Conversion = cmp.Or(conversion, ConversionUnstated)
 	}
 	switch {
@@ -112,7 +112,7 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 		part.userSizes, err = part.user.measure()
 	}
 	if err != nil {
-		part.user.Heard = 0 // drop the checksum too; at worst, a change across a restart goes unnoticed
+		part.user.Checksum = 0 // drop the checksum too; at worst, a change across a restart goes unnoticed
 		part.userSizes, err = part.user.measure()
 	}
 	if err != nil {

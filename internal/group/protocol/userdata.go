@@ -88,7 +88,7 @@ type UserData struct {
 	// The leader sends these in assignments.
 	FollowUp *FollowUp                  // the announced second rebalance, or nil
 	Coming   []strategy.TopicPartitions // partitions that the member will get in that rebalance
-	Heard    uint64                     // [Checksum] of the metadata that the leader saw; optional
+	Checksum uint64                     // [Checksum] of the metadata that the leader saw; optional
 	Peers    *Peers                     // the members to notify of a rebalance, or nil
 	// FirstAdded holds one partition number per topic. Partitions from that
 	// number on were added after the group began to read the topic. The
@@ -206,7 +206,7 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 		}
 		s.framework += itemHead + 8
 	}
-	if u.Heard != 0 {
+	if u.Checksum != 0 {
 		s.framework += itemHead + 8
 	}
 	if u.Conversion != 0 {
@@ -341,9 +341,9 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 		item(tagStarted, 8)
 		b = binary.BigEndian.AppendUint64(b, uint64(u.Started.UnixMilli()))
 	}
-	if u.Heard != 0 {
+	if u.Checksum != 0 {
 		item(tagHeard, 8)
-		b = binary.BigEndian.AppendUint64(b, u.Heard)
+		b = binary.BigEndian.AppendUint64(b, u.Checksum)
 	}
 	if size := addrSize(u.Nudge); size > 0 {
 		item(tagNudge, size)
@@ -465,7 +465,7 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		}
 		u.Started = time.UnixMilli(since)
 	case tagHeard:
-		u.Heard = uint64(r.int64("heard"))
+		u.Checksum = uint64(r.int64("heard"))
 	case tagNudge:
 		u.Nudge = r.addr("nudge")
 	case tagPeers:

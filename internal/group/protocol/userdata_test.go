@@ -39,7 +39,7 @@ func TestUserData(t *testing.T) {
 		{"expecting", head + "00000014 08 0000000f 00000001 0001 74 00000001 00000002 ffffffff", UserData{Expecting: []strategy.TopicPartitions{tp("t", 2)}}},
 		{"follows", head + "00000005 09 00000000 ffffffff", UserData{Follows: true}},
 		{"started", head + "0000000d 0a 00000008 0000019800000001 ffffffff", UserData{Started: time.UnixMilli(0x19800000001)}},
-		{"heard", head + "0000000d 0b 00000008 ff00000000000001 ffffffff", UserData{Heard: 0xff00000000000001}},
+		{"heard", head + "0000000d 0b 00000008 ff00000000000001 ffffffff", UserData{Checksum: 0xff00000000000001}},
 		{"nudge", head + "0000000c 0c 00000007 04 0a000007 2631 ffffffff", UserData{Nudge: netip.MustParseAddrPort("10.0.0.7:9777")}},
 		{"nudge at a long address", head + "00000018 0c 00000013 10 00000000000000000000000000000001 0001 ffffffff", UserData{Nudge: netip.MustParseAddrPort("[::1]:1")}},
 		{"peers", head + "00000022 0d 0000001d 0102030405060708 04 7f000001 0001 04 7f000001 0002 04 0a000007 2631 ffffffff", UserData{Peers: &Peers{

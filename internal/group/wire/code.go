@@ -45,13 +45,13 @@ type Kind uint8
 const (
 	OfRequest Kind = iota // affects only the requested item, such as one offset; the default for unknown codes
 	OfMember              // affects the group membership
-	Passing               // transient; retry at the same coordinator
+	Transient             // transient; retry at the same coordinator
 	Moved                 // the coordinator must be looked up again
 	Final                 // permanent; a retry will not help
 )
 
-// codes holds each code's name and kind. For Passing, Moved and Final, the kind
-// alone decides how the code is handled.
+// codes holds each code's name and kind. For Transient, Moved and Final, the
+// kind alone decides how the code is handled.
 var codes = map[Code]struct {
 	name string
 	kind Kind
@@ -59,9 +59,9 @@ var codes = map[Code]struct {
 	UnknownServerError:        {"UNKNOWN_SERVER_ERROR", OfRequest},
 	None:                      {"NONE", OfRequest},
 	UnknownTopicOrPartition:   {"UNKNOWN_TOPIC_OR_PARTITION", OfRequest},
-	RequestTimedOut:           {"REQUEST_TIMED_OUT", Passing},
-	NetworkException:          {"NETWORK_EXCEPTION", Passing},
-	CoordinatorLoading:        {"COORDINATOR_LOAD_IN_PROGRESS", Passing},
+	RequestTimedOut:           {"REQUEST_TIMED_OUT", Transient},
+	NetworkException:          {"NETWORK_EXCEPTION", Transient},
+	CoordinatorLoading:        {"COORDINATOR_LOAD_IN_PROGRESS", Transient},
 	CoordinatorNotAvailable:   {"COORDINATOR_NOT_AVAILABLE", Moved},
 	NotCoordinator:            {"NOT_COORDINATOR", Moved},
 	IllegalGeneration:         {"ILLEGAL_GENERATION", OfMember},

@@ -22,7 +22,7 @@ func TestCodesHaveRows(t *testing.T) {
 func TestRetriableKinds(t *testing.T) {
 	retriable := map[Code]bool{7: true, 13: true, 14: true, 15: true, 16: true}
 	for c := range codes {
-		if again := c.Kind() == Passing || c.Kind() == Moved; again != retriable[c] {
+		if again := c.Kind() == Transient || c.Kind() == Moved; again != retriable[c] {
 			t.Errorf("%v is tried again: %v", c, again)
 		}
 	}

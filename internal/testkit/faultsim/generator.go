@@ -69,7 +69,7 @@ func (d *generator) spec() Spec {
 		s.Slow = map[membership.Kind]time.Duration{membership.Kind(1 + d.below(3)): time.Duration(d.below(most)) * time.Millisecond}
 	}
 	if d.below(4) == 0 {
-		s.Looks = time.Duration(500+d.below(4000)) * time.Millisecond
+		s.TopicInterval = time.Duration(500+d.below(4000)) * time.Millisecond
 	}
 	if d.two && d.below(4) == 0 {
 		s.Topics = []string{d.one("t", "u")}

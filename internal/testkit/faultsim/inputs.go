@@ -56,13 +56,13 @@ func (p *Process) look() {
 // lookFirst refreshes metadata for a join that is waiting for it.
 func (p *Process) lookFirst() {
 	p.look()
-	p.step(membership.Looked{})
+	p.step(membership.PatternRefreshed{})
 }
 
 // refresh refreshes metadata periodically.
 func (p *Process) refresh() {
 	p.look()
-	p.w.at(p.w.now+cmp.Or(p.spec.Looks, 500*time.Millisecond)+p.w.delay(), func() { p.whenAwake(p.refresh) })
+	p.w.at(p.w.now+cmp.Or(p.spec.TopicInterval, 500*time.Millisecond)+p.w.delay(), func() { p.whenAwake(p.refresh) })
 }
 
 // reads returns the process's subscription as the group sees it.

@@ -17,13 +17,13 @@ func (w *World) some(n int) *Process {
 }
 
 // Leave makes a process leave the group.
-func (p *Process) Leave(farewell, promptly bool) {
+func (p *Process) Leave(alwaysLeave, promptly bool) {
 	p.w.note("%s is to leave", p.Name)
 	p.whenAwake(func() {
 		if p.leftAt == 0 {
 			p.leftAt = p.w.now
 		}
-		p.step(membership.Leave{Reason: "asked", Farewell: farewell, Prompt: promptly})
+		p.step(membership.Leave{Reason: "asked", AlwaysLeave: alwaysLeave, Prompt: promptly})
 	})
 }
 

@@ -189,7 +189,7 @@ func (p *Process) step(in membership.Input) {
 		}
 		w.at(w.now+takes, func() { p.whenAwake(func() { p.step(p.plan(&compute)) }) })
 	}
-	if out.Look {
+	if out.RefreshPattern {
 		w.at(w.now+w.delay(), func() { p.whenAwake(p.lookFirst) })
 	}
 	if out.Refresh {

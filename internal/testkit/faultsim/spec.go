@@ -25,7 +25,7 @@ type Spec struct {
 	Drain          bool          // the process drains from the start
 	Plan           time.Duration // how long the assignor's first run takes
 	FailPlan       bool          // the assignor returns an error
-	Looks          time.Duration // the time between metadata refreshes; 500 ms if 0
+	TopicInterval  time.Duration // the time between metadata refreshes; 500 ms if 0
 	Garbage        bool          // the JoinGroup metadata is corrupt
 	HandOver       bool          // the process takes part in hand-overs
 	Prepare        time.Duration // the longest duration of OnPrepare; 0 disables the callback
@@ -54,7 +54,7 @@ func (s *Spec) config() membership.Config {
 		Session: sessionTimeout, Rebalance: rebalanceTimeout,
 		Heartbeat: heartbeatInterval,
 		Request:   2 * time.Second, Leave: leaveTimeout,
-		Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, Look: s.First}
+		Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, RefreshWait: s.First}
 	cfg.Prepares = s.Prepare > 0
 	if s.Rack == "" { // a member that allows conversion gets no checksum, so it could not detect a changed rack
 		cfg.Conversion = []protocol.Conversion{0, protocol.ConversionIfPlain, protocol.ConversionAllowed}[s.Seed%3]
@@ -94,7 +94,7 @@ func (s Spec) String() string {
 	for _, d := range []struct {
 		key   string
 		value time.Duration
-	}{{"callback", s.Callback}, {"plan", s.Plan}, {"looks", s.Looks}, {"gather", s.Gather}, {"first", s.First},
+	}{{"callback", s.Callback}, {"plan", s.Plan}, {"looks", s.TopicInterval}, {"gather", s.Gather}, {"first", s.First},
 		{"prepare", s.Prepare}, {"throttle", s.Throttle}} {
 		if d.value > 0 {
 			add(d.key, d.value.String())
@@ -157,7 +157,7 @@ func parseSpec(f []string) (Spec, error) {
 		case "plan":
 			s.Plan = d
 		case "looks":
-			s.Looks = d
+			s.TopicInterval = d
 		case "seed":
 			s.Seed, err = strconv.ParseUint(value, 10, 64)
 		case "callback":

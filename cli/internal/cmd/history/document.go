@@ -35,7 +35,7 @@ type summaryDoc struct {
 	Forced      int    `json:"forced"`
 	Excess      int    `json:"excess"`
 	Backwards   int    `json:"backwards"`
-	Anew        int    `json:"anew"`
+	Recreated   int    `json:"anew"`
 }
 
 type flagDoc struct {
@@ -68,7 +68,7 @@ type generationDoc struct {
 	Reason     string            `json:"reason,omitempty"`
 	Count      *int              `json:"count"`
 	Missing    int               `json:"missing"`
-	Anew       bool              `json:"anew,omitempty"`
+	Recreated  bool              `json:"anew,omitempty"`
 	BackMS     int64             `json:"back_ms,omitempty"`
 	SettledMS  *int64            `json:"settled_ms,omitempty"`
 	Joined     []arrivalDoc      `json:"joined"`
@@ -92,8 +92,8 @@ type identity struct {
 
 type arrivalDoc struct {
 	identity
-	Returned bool   `json:"returned"`
-	Instead  string `json:"instead,omitempty"`
+	Returned   bool   `json:"returned"`
+	PreviousID string `json:"instead,omitempty"`
 }
 
 type departureDoc struct {
@@ -175,7 +175,7 @@ func document(a *findings) doc {
 	s := a.Summarise()
 	d := doc{Group: a.Group, Flags: []flagDoc{}, Remarks: append([]string{}, a.remarks...), Summary: summaryDoc{
 		Generations: s.Generations, Missing: s.Missing, Joined: s.Joined, Returned: s.Returned, Left: s.Left, Lost: s.Lost, Gone: s.Gone,
-		Voluntary: s.Voluntary, Forced: s.Forced, Excess: s.Excess, Backwards: s.Backwards, Anew: s.Anew,
+		Voluntary: s.Voluntary, Forced: s.Forced, Excess: s.Excess, Backwards: s.Backwards, Recreated: s.Recreated,
 	}}
 	if s.Generations > 0 {
 		d.Summary.From, d.Summary.To = stamp(s.From), stamp(s.To)
@@ -192,7 +192,8 @@ func document(a *findings) doc {
 func generation(g *history.Generation, moves []history.Move) *generationDoc {
 	d := &generationDoc{
 		Generation: g.Generation, Time: stamp(g.Time), Protocol: g.Protocol, Strategy: g.Assignor, Leader: g.Leader, Cause: g.Cause, Reason: g.Reason,
-		Missing: g.Missing, Anew: g.Anew, BackMS: g.Back.Milliseconds(), Placed: g.Placed, Withheld: g.Withheld, Idle: g.Idle,
+		Missing: g.Missing, Recreated: g.Recreated, BackMS: g.Back.Milliseconds(),
+		Placed: g.Placed, Withheld: g.Withheld, Idle: g.Idle,
 		Joined: []arrivalDoc{}, Gone: []departureDoc{}, Changed: []modificationDoc{}, Grown: []growthDoc{}, Members: []memberDoc{}, Moved: []moveDoc{},
 	}
 	if g.Offset >= 0 {
@@ -209,7 +210,8 @@ func generation(g *history.Generation, moves []history.Move) *generationDoc {
 		d.Metrics = &g.Metrics
 	}
 	for _, a := range g.Joined {
-		d.Joined = append(d.Joined, arrivalDoc{identity: identify(a.Member), Returned: a.Returned, Instead: a.Instead})
+		d.Joined = append(d.Joined,
+			arrivalDoc{identity: identify(a.Member), Returned: a.Returned, PreviousID: a.PreviousID})
 	}
 	for _, x := range g.Gone {
 		gone := departureDoc{identity: identify(x.Member), Why: x.Why}

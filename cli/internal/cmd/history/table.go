@@ -25,7 +25,7 @@ func (o *options) print(a *findings) error {
 	if !r.wide {
 		r.term.Width = o.io.Width
 	}
-	r.list = a.Told()
+	r.list = a.Selected()
 	if more := len(r.list) - shown; more > 0 && o.last == 0 && !r.wide {
 		r.list, r.hidden = r.list[more:], more
 	}
@@ -97,7 +97,7 @@ func (r *report) shorten() {
 
 // sentences summarizes the history.
 func sentences(a *findings) []string {
-	told := a.Told()
+	told := a.Selected()
 	name := output.Clean(a.Group)
 	if len(told) == 0 {
 		return []string{fmt.Sprintf("%s had no rebalance in that period; its last known generation is from %s.", name,
@@ -255,7 +255,7 @@ func why(g *history.Generation, names *output.Names) string {
 	if g.Reason != "" {
 		words = append(words, "reason: "+reason(g, names))
 	}
-	if g.Anew {
+	if g.Recreated {
 		words = append(words, "group recreated")
 	}
 	if g.Missing > 0 {

@@ -80,7 +80,7 @@ func run(ctx context.Context, o *options) (err error) {
 // add adds a result. It drops unneeded step details, which could exhaust
 // memory.
 func (r *replayed) add(ctx context.Context, o *options, result *simulation.Result, a strategy.Assignor, failed []simulation.Failure) error {
-	costs, err := o.protocols.Enact(ctx, result, a)
+	costs, err := o.protocols.Simulate(ctx, result, a)
 	if err != nil {
 		return fmt.Errorf("%s: %w", result.Strategy, err)
 	}

@@ -204,7 +204,7 @@ func TestLeader(t *testing.T) {
 	p.expect(q, "[0 4] [0 4]", "4 ineligible")
 	q.Members[1].UserData = data
 	r := p.expect(q, "[0 3] [4 5]", "")
-	if u, _, _ := protocol.DecodeUserData(r.Members[1].UserData); u.Heard == 0 {
+	if u, _, _ := protocol.DecodeUserData(r.Members[1].UserData); u.Checksum == 0 {
 		t.Error("the static member got no checksum")
 	}
 	q.Members[0].Owned, q.Members[0].Generation = allOrders, 1

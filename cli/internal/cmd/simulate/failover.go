@@ -24,7 +24,7 @@ type failover struct {
 	strategy string
 	protocol protosim.Protocol
 	event    string
-	stories  []*protosim.Story
+	stories  []*protosim.FailoverResult
 }
 
 // runFailover runs the simulation for --failover.
@@ -108,7 +108,7 @@ var phaseText = map[protosim.Phase]string{
 }
 
 // recoveredState describes the group state that the new coordinator loads.
-func recoveredState(s *protosim.Story) string {
+func recoveredState(s *protosim.FailoverResult) string {
 	return fmt.Sprintf("generation %d, %s", s.Read.Generation, output.Count(len(s.Read.Members), "member"))
 }
 

@@ -132,7 +132,7 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
-		costs, err := r.protocols.Enact(ctx, s.Recorded, nil)
+		costs, err := r.protocols.Simulate(ctx, s.Recorded, nil)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
@@ -149,7 +149,7 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
-		costs, err := r.protocols.Enact(ctx, result, c.assignor)
+		costs, err := r.protocols.Simulate(ctx, result, c.assignor)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}

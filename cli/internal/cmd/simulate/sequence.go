@@ -30,7 +30,7 @@ const maxLanes = 6
 
 // sequence builds the diagram of a failover. The FindCoordinator retries during
 // the outage collapse into one row.
-func sequence(s *protosim.Story) *diagram {
+func sequence(s *protosim.FailoverResult) *diagram {
 	d := &diagram{}
 	lane := map[string]int{}
 	for _, w := range s.Members {

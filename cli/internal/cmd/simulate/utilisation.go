@@ -129,7 +129,7 @@ func utilisationRows(g *output.Grid, columns []utilisations, names *output.Names
 		}
 		g.Row(cells...)
 	}
-	if full || len(all) <= report.Many {
+	if full || len(all) <= report.MaxRows {
 		for _, id := range slices.SortedFunc(maps.Keys(all), output.CompareNames) {
 			row(names.Show(id), func(u utilisations) output.Cell {
 				if n, ok := u[id]; ok {

@@ -58,7 +58,7 @@ func (v *view) title() string {
 }
 
 // large says whether there are too many members to list them all.
-func (v *view) large() bool { return !v.full && len(v.members[0]) > report.Many }
+func (v *view) large() bool { return !v.full && len(v.members[0]) > report.MaxRows }
 
 // stacked writes the strategies one below the other.
 func (v *view) stacked(dst []byte) []byte {
@@ -82,7 +82,7 @@ func (v *view) stacked(dst []byte) []byte {
 // showPartitions reports whether to list every partition. There must be an
 // earlier assignment to compare with, and a large group also needs --full.
 func (v *view) showPartitions() bool {
-	if !v.full && report.Partitions(report.LastStep(v.results[0])) > report.Many {
+	if !v.full && report.Partitions(report.LastStep(v.results[0])) > report.MaxRows {
 		return false
 	}
 	return !v.fresh && (len(v.results[0].Steps) > 1 || slices.ContainsFunc(v.results, func(r *simulation.Result) bool { return len(r.Steps[0].Moved) > 0 }))

@@ -16,10 +16,10 @@ type Costs struct {
 	Steps    []protosim.Cost
 }
 
-// Enact simulates the steps of r under each protocol and returns their costs.
-// If r was recorded in a trace, the assignor is nil and only classic protocols
-// are simulated.
-func (o *Options) Enact(ctx context.Context, r *simulation.Result, a strategy.Assignor) ([]Costs, error) {
+// Simulate simulates the steps of r under each protocol and returns their
+// costs. If r was recorded in a trace, the assignor is nil and only classic
+// protocols are simulated.
+func (o *Options) Simulate(ctx context.Context, r *simulation.Result, a strategy.Assignor) ([]Costs, error) {
 	var all []Costs
 	for _, p := range o.Protocols {
 		if a == nil && !p.Classic() {

@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-var update = flag.Bool("update", false, "rewrite what the lessons in testdata say that a broker answers")
+var update = flag.Bool("update", false, "rewrite what the scriptFiles in testdata say that a broker answers")
 
 // These are values for broker.probes. If a script's results differ from the
 // recording, the script runs again with moreProbes.
@@ -33,9 +33,9 @@ const atOnce = 12
 
 // A real broker's responses still match the recordings in testdata.
 func TestKafka(t *testing.T) {
-	byBroker := map[string][]lesson{}
-	for _, l := range lessons(t) {
-		key := "lessons " + fmt.Sprint(l.properties) // fmt sorts maps
+	byBroker := map[string][]scriptFile{}
+	for _, l := range scriptFiles(t) {
+		key := "scriptFiles " + fmt.Sprint(l.properties) // fmt sorts maps
 		if restarts(l) {
 			key = "restarts " + fmt.Sprint(l.properties)
 		}
@@ -51,7 +51,7 @@ func TestKafka(t *testing.T) {
 
 // record runs scripts that have the same broker properties on one broker. They
 // run concurrently, except for scripts that restart the broker.
-func record(t *testing.T, list []lesson) {
+func record(t *testing.T, list []scriptFile) {
 	c := kafkatest.Start(t, kafkatest.Config{Properties: list[0].properties})
 	addr := c.Addrs()[0]
 	prepare(t, addr)
@@ -63,7 +63,7 @@ func record(t *testing.T, list []lesson) {
 			continue
 		}
 		g.Go(func() (err error) {
-			got[i], err = recordLesson(l, addr, nil)
+			got[i], err = recordScript(l, addr, nil)
 			return err
 		})
 	}
@@ -73,7 +73,7 @@ func record(t *testing.T, list []lesson) {
 	for i, l := range list {
 		if restarts(l) {
 			var err error
-			got[i], err = recordLesson(l, addr, func() { c.Kill(0); c.Restart(0) })
+			got[i], err = recordScript(l, addr, func() { c.Kill(0); c.Restart(0) })
 			if err != nil {
 				t.Error(err)
 			}
@@ -84,9 +84,9 @@ func record(t *testing.T, list []lesson) {
 	}
 }
 
-func restarts(l lesson) bool { return strings.Contains(l.text, "\nrestart broker") }
+func restarts(l scriptFile) bool { return strings.Contains(l.text, "\nrestart broker") }
 
-func compare(t *testing.T, l lesson, got string) {
+func compare(t *testing.T, l scriptFile, got string) {
 	switch {
 	case got == l.text:
 	case *update:
@@ -98,9 +98,9 @@ func compare(t *testing.T, l lesson, got string) {
 	}
 }
 
-// recordLesson runs a script on a broker. It retries once if the results differ
+// recordScript runs a script on a broker. It retries once if the results differ
 // from the recording.
-func recordLesson(l lesson, addr string, reboot func()) (string, error) {
+func recordScript(l scriptFile, addr string, reboot func()) (string, error) {
 	for i, n := range []int{probes, moreProbes} {
 		b := newBroker(addr, fmt.Sprintf("%s-%d", l.name, i), n)
 		b.reboot = reboot

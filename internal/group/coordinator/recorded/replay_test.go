@@ -7,23 +7,24 @@ import (
 	"testing"
 )
 
-// A lesson is one script file in testdata.
-type lesson struct {
+// A scriptFile is one script file in testdata.
+type scriptFile struct {
 	name, file, text string
 	properties       map[string]string // broker properties
 }
 
-func lessons(t *testing.T) (list []lesson) {
+func scriptFiles(t *testing.T) (list []scriptFile) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
-		t.Fatal("no lessons", err)
+		t.Fatal("no scriptFiles", err)
 	}
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		l := lesson{name: strings.TrimSuffix(filepath.Base(file), ".txt"), file: file, text: string(data), properties: map[string]string{}}
+		l := scriptFile{name: strings.TrimSuffix(filepath.Base(file), ".txt"), file: file, text: string(data),
+			properties: map[string]string{}}
 		for _, line := range strings.Split(l.text, "\n") {
 			if rest, ok := strings.CutPrefix(line, "broker "); ok {
 				for _, f := range strings.Fields(rest) {
@@ -39,7 +40,7 @@ func lessons(t *testing.T) (list []lesson) {
 
 // The model's responses match the recorded responses of a real broker.
 func TestModel(t *testing.T) {
-	for _, l := range lessons(t) {
+	for _, l := range scriptFiles(t) {
 		t.Run(l.name, func(t *testing.T) {
 			m, err := newModel(l.name, l.properties)
 			if err != nil {
