@@ -145,9 +145,10 @@ var essential = strings.Fields(`bootstrap.servers security.protocol sasl.mechani
 	ssl.truststore.location ssl.truststore.password ssl.keystore.location ssl.keystore.password
 	ssl.endpoint.identification.algorithm`)
 
-// misspelled returns the setting that key is probably a typo for, or "". It
-// considers the unset settings in [essential] that differ from key only in
-// case, separators or two adjacent characters.
+// misspelled returns the setting that key is probably a typo for, or "". The
+// candidates are the settings in [essential] that p does not set. A candidate
+// matches if it differs from key only in case, separators or two adjacent
+// characters.
 func (p Properties) misspelled(key string) string {
 	for _, name := range essential {
 		a, b := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key)), name

@@ -19,7 +19,7 @@ func (p Properties) kerberosConfig(options Properties) (sarama.GSSAPIConfig, err
 	c := sarama.GSSAPIConfig{
 		KerberosConfigPath: cmp.Or(os.Getenv("KRB5_CONFIG"), "/etc/krb5.conf"),
 		ServiceName:        cmp.Or(options["serviceName"], p["sasl.kerberos.service.name"]),
-		DisablePAFXFAST:    true, // Java does not use FAST, and Active Directory refuses it
+		DisablePAFXFAST:    true, // Java does not use FAST pre-authentication, and Active Directory refuses it
 	}
 	if c.ServiceName == "" {
 		return c, errors.New("sasl.kerberos.service.name is missing; it is usually kafka")

@@ -19,8 +19,8 @@ import (
 )
 
 // pemBlock matches a PEM block. Package encoding/pem cannot be used, because it
-// needs line breaks, and a property that is continued with backslashes loses
-// them.
+// needs line breaks. A property value loses its line breaks when it is
+// continued with backslashes.
 var pemBlock = lazy.Regexp(`(?s)-----BEGIN ([A-Z ]+)-----(.*?)-----END`)
 
 func (s *store) addPEM(text []byte, keyPassword string, withKeys bool) error {
@@ -72,7 +72,8 @@ func (s *store) addEncryptedKey(der []byte, password string) error {
 
 // decryptTripleDES decrypts a key from "openssl pkcs8 -v1 PBE-SHA1-3DES", or
 // returns nil. Such keys are common, because Kafka on Java 17 cannot read PBES2
-// keys, and the libraries do not export this scheme (RFC 7292, appendix B).
+// keys. The scheme (RFC 7292, appendix B) is implemented here because the Go
+// libraries do not export it.
 func decryptTripleDES(der []byte, password string) []byte {
 	var info struct {
 		Algorithm struct {

@@ -43,7 +43,7 @@ func Read(path string) (Properties, error) {
 	}
 	text = decode(text)
 	if !utf8.Valid(text) {
-		text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // every byte is valid
+		text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // cannot fail: ISO 8859-1 defines every byte
 	}
 	// A space after a backslash would break a continued line.
 	text = keepBackslashes(lineEnd().ReplaceAll(text, []byte("\n")))
@@ -101,7 +101,7 @@ func readFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }() // the file was only read
+	defer func() { _ = f.Close() }() // the error is irrelevant, because the file was only read
 	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if len(data) > maxFile {
 		return nil, errors.New(path + " is larger than 16 MiB")

@@ -61,7 +61,7 @@ func (p Properties) openStore(prefix, inline string, withKeys bool) (*store, err
 		err = s.addJKS(data, password, cmp.Or(keyPassword, password), withKeys)
 	case bytes.Contains(text, []byte("-----BEGIN")):
 		err = s.addPEM(text, keyPassword, withKeys)
-	case bytes.HasPrefix(data, []byte{0x30}): // an ASN.1 sequence
+	case bytes.HasPrefix(data, []byte{0x30}): // a PKCS12 file begins with an ASN.1 sequence tag
 		err = s.addPKCS12(data, password)
 	default:
 		err = errors.New("not a PEM, PKCS12 or JKS store")
@@ -95,9 +95,9 @@ func (s *store) addJKS(data []byte, password, keyPassword string, withKeys bool)
 			errs = append(errs, s.addCert(entry.Certificate.Content))
 			continue
 		}
-		chain, _ := jks.GetPrivateKeyEntryCertificateChain(alias) // JKS has no third kind of entry
+		chain, _ := jks.GetPrivateKeyEntryCertificateChain(alias) // any other JKS entry is a private key
 		for i, cert := range chain {
-			if withKeys || i == 0 { // Java does not trust the issuers of a key entry
+			if withKeys || i == 0 { // in a truststore, Java trusts only the first certificate of a key's chain
 				errs = append(errs, s.addCert(cert.Content))
 			}
 		}

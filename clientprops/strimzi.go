@@ -65,7 +65,7 @@ func strimziProvider(o Properties) (*tokenProvider, error) {
 		ClientID: o["client.id"], ClientSecret: o["client.secret"], Scopes: strings.Fields(o["scope"]),
 		TokenURL: t.endpoint.String(), EndpointParams: form, AuthStyle: oauth2.AuthStyleInHeader,
 	}
-	if t.grant.ClientSecret == "" { // a public client
+	if t.grant.ClientSecret == "" { // a public OAuth client has no secret
 		t.grant.AuthStyle = oauth2.AuthStyleInParams
 	}
 	return t, t.configureTransport(o)

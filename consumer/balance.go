@@ -96,9 +96,10 @@ type BalanceOptions struct {
 	Logger *slog.Logger
 	// Group is the group's name, which is passed to the assignor. If Client is
 	// set too, the leader looks up instance ids. A static member then logs a
-	// warning if it restarts with changed settings. If the leader does not look
-	// up instance ids, a member with labels or a capacity warns at every start,
-	// provided that its Client is configured with the InstanceId.
+	// warning if it restarts with changed settings. Without the leader's
+	// lookup, the member cannot detect such a change. It then warns at every
+	// start, if it has labels or a capacity and its Client is configured with
+	// the InstanceId.
 	Group string
 	// Conversion has the same meaning as [Config.Conversion].
 	Conversion Conversion
@@ -138,7 +139,7 @@ type saramaStrategy struct {
 	timeout time.Duration
 
 	mu   sync.Mutex
-	sent map[string][]byte // the user data of the last plan, by member
+	sent map[string][]byte // the user data of the last assignment, keyed by member ID
 }
 
 // The optional Sarama interfaces that the strategy implements.

@@ -102,7 +102,7 @@ func (d batchDispatcher) advance(messages []Message) {
 // call gives messages to the handler as one batch.
 func (d batchDispatcher) call(messages []Message) error {
 	b, records := newBatch(messages), len(messages)
-	if messages[0].retries > 0 { // the load meter counts a retry's time, but not its records again
+	if messages[0].retries > 0 { // on a retry, measure the time but do not count the records again
 		records = 0
 	}
 	d.watch.Start()
@@ -127,8 +127,9 @@ func (d batchDispatcher) narrow(original []Message, err error) bool {
 	one := original[i : i+1]
 	named, ok := errors.AsType[*RecordError](err)
 	if ok && len(original) > 1 && isPermanent(err) != isPermanent(named) {
-		// Retry the named record alone, because the permanent error may belong
-		// to another record.
+		// Retry the record that the error names in a batch of its own. The
+		// error is marked as permanent, but that mark may concern another
+		// record.
 		return d.try(one) && d.try(original[i+1:])
 	}
 	if !d.begin(one) {

@@ -11,13 +11,15 @@ import (
 // for MaxWait. With the zero value, a batch has up to 400 records of one fetch
 // response. Run, Poll and [SaramaHandler] fail unless BatchLimits is zero.
 //
-// A batch is delivered early if it fills PartitionBuffer, if Buffer is full, or
-// before a log truncation. Waiting records are not processed yet. If their
-// partition is revoked, its next owner gets them.
+// A batch is delivered early if it fills PartitionBuffer or if Buffer is full.
+// It is also delivered before the consumer handles a log truncation. Records
+// that wait in an incomplete batch do not count as processed. If their
+// partition is revoked, the partition's next owner gets them.
 type BatchLimits struct {
-	// MaxRecords is the largest batch. Choose a size that the handler finishes
-	// within RevokeTimeout and a sixth of CloseTimeout, because a cancelled
-	// batch is repeated whole. The default is 400.
+	// MaxRecords is the maximum number of records in a batch. The handler
+	// should finish a batch within RevokeTimeout, and also within a sixth of
+	// CloseTimeout. If the handler is cancelled, the whole batch is delivered
+	// again. The default is 400.
 	MaxRecords int
 	// MaxWait is how long a batch waits for more records after its first
 	// record. The wait begins when the handler is free. If MaxWait is 0, only

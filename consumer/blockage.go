@@ -8,8 +8,8 @@ import (
 )
 
 // A blockage is a period during which a partition cannot pass records to the
-// worker pool, because a limit is reached. Only the watchdog's goroutine
-// accesses it.
+// worker pool, because one of the limits in limitNames is reached. Only the
+// goroutine that calls [workerDispatcher.Check] accesses a blockage.
 type blockage struct {
 	limit    pool.Limit
 	progress uint64
@@ -21,8 +21,9 @@ var limitNames = map[pool.Limit]string{
 	pool.Records: "MaxPending", pool.QueueBytes: "PartitionBuffer", pool.PoolBytes: "Buffer", pool.Workers: "Workers",
 }
 
-// Check reports a partition that stays blocked at a limit. It marks the member
-// as not ready only if records keep failing or handler calls are stuck.
+// Check reports a partition that stays blocked because all workers are busy, or
+// because too many records or bytes are pending. It marks the member as not
+// ready only if records keep failing or handler calls are stuck.
 func (d *workerDispatcher) Check() {
 	b := &d.blockage
 	if limit, progress := d.queue.Blocked(); limit != b.limit || progress != b.progress {

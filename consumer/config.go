@@ -55,9 +55,10 @@ type Config struct {
 	// "range". It needs [GroupProtocolConsumer]. If it is empty, the broker's
 	// default applies.
 	ServerAssignor string
-	// Conversion says whether a member of the consumer protocol may join this
-	// classic member's group. The broker then assigns in place of Assignors.
-	// The default is [ConversionAuto].
+	// Conversion says whether a KIP-848 member may join this member's classic
+	// group. Such a join converts the group: the broker then computes
+	// assignments, and Assignors is no longer used. The default is
+	// [ConversionAuto].
 	Conversion Conversion
 
 	// Assignors lists the assignors that this member offers, in order of
@@ -146,11 +147,11 @@ type Config struct {
 	// CommitInterval is the time between automatic commits. The default is 1 s.
 	CommitInterval time.Duration
 
-	// Start is where a partition without a committed offset starts. The zero
-	// value is the earliest record. A partition that is added to a topic that
-	// the group already reads starts at its earliest record. For the limits
-	// under another client's leader, see "Mixed groups" in
-	// docs/from-franz-go.md.
+	// Start is the position at which to begin reading a partition that has no
+	// committed offset. The zero value is the earliest record. If a topic gains
+	// a partition while the group reads the topic, the new partition starts at
+	// its earliest record. This rule has exceptions if another Kafka client
+	// leads the group; see "Mixed groups" in docs/from-franz-go.md.
 	Start callbacks.Start
 	// OutOfRange says where to resume when the offset to read is not in the
 	// log. With any value, the consumer reports an [OffsetOutOfRange] event.
@@ -161,13 +162,14 @@ type Config struct {
 	// Batch says when RunBatches delivers a batch.
 	Batch BatchLimits
 
-	// Workers makes Run handle records in parallel, in key order. It bounds the
-	// handler calls that run at once, across all partitions. It works only with
-	// Run and [CommitAuto]. See [Parallel], [Message.Defer] and
-	// docs/workers.md. If Workers is 0, each partition's records are handled
-	// one at a time.
+	// Workers makes Run handle records in parallel, while keeping records with
+	// the same key in order. Its value limits the handler calls that run at
+	// once, across all partitions. Workers can be used only with Run and
+	// [CommitAuto]. See [Parallel], [Message.Defer] and docs/workers.md. If
+	// Workers is 0, each partition's records are handled one at a time.
 	Workers int
-	// Parallel sets the order and the number of pending records for Workers.
+	// Parallel applies if Workers is set. It configures which records must stay
+	// in order, and how many records may be pending.
 	Parallel Parallel
 
 	// Failure says what happens when a handler returns an error. It does not
@@ -213,8 +215,8 @@ type Config struct {
 
 	// TopicInterval is the time between metadata refreshes, which find new
 	// topics and partitions. If the coordinator rejects a request for committed
-	// offsets, the consumer retries it at the same interval. The default is 10
-	// s.
+	// offsets, the consumer retries that request at the same interval. The
+	// default is 10 s.
 	TopicInterval time.Duration
 
 	// PartitionBuffer bounds the bytes that are prefetched for one partition,
@@ -229,7 +231,7 @@ type Config struct {
 	// --- Monitoring ---
 
 	Observer Observer     // receives events; may be nil
-	Logger   *slog.Logger // nil: slog.Default()
+	Logger   *slog.Logger // the default is slog.Default()
 	// Trace receives one JSON line per rebalance, in a single Write call. The
 	// lines are the input for assignctl simulate --trace. See docs/history.md
 	// and [Specified]. May be nil.
@@ -340,7 +342,7 @@ func (c *Config) validate() error {
 	errs = append(errs, c.checkProtocol())
 	c.RebalanceTimeout = cmp.Or(c.RebalanceTimeout, defaultRebalanceTimeout)
 	heartbeat := 3 * time.Second
-	if c.checkLoad(); c.usesLoad { // members learn of a rebalance from heartbeats
+	if c.checkLoad(); c.usesLoad { // send heartbeats more often, so that members notice a rebalance sooner
 		heartbeat = min(time.Second, max(cmp.Or(c.SessionTimeout, defaultSessionTimeout)/3, time.Millisecond))
 	}
 	if c.brokerAssigns() { // with KIP-848, this value only caps the interval that the broker sets

@@ -21,7 +21,7 @@ type Decision struct {
 	// Failures lists the assignors that were tried first and failed, in order.
 	Failures []strategy.Failure
 
-	by strategy.Assignor // computed the assignment; nil if the last-resort assignor did
+	by strategy.Assignor // the assignor that computed the assignment; nil for the last-resort assignor
 }
 
 // Explain says why a partition was assigned as it was, like [strategy.Explain].

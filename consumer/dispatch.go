@@ -12,9 +12,9 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/pool"
 )
 
-// chunk is how many messages are allocated at a time. It is small enough that
-// they fit the CPU cache, and that one retained message keeps few others from
-// being garbage collected.
+// chunk is how many messages are allocated at a time. It is small, so that the
+// messages fit the CPU cache. A small size also limits wasted memory, because
+// one retained message keeps its whole allocation from being garbage collected.
 const chunk = 400
 
 // A delivery passes a member's records to the application. There are
@@ -22,8 +22,8 @@ const chunk = 400
 type delivery interface {
 	// dispatcher returns the dispatcher of one partition.
 	dispatcher(s *sink, w *partition.Worker) partition.Dispatcher
-	// late returns the event to report when the application takes too long to
-	// finish a revoked partition's records.
+	// The late method returns the event to report when the application takes
+	// too long to finish a revoked partition's records.
 	late(e HandlerCancelled) Event
 	// end is called once the member has left its group.
 	end(m *member) error
@@ -66,7 +66,7 @@ func (s *sink) Oldest() partition.Call {
 type lease struct {
 	sink  *sink
 	epoch uint64
-	call  *pool.Call // with Workers, the handler call that got the message
+	call  *pool.Call // the handler call that received the message; set only with Config.Workers
 }
 
 func (l *lease) commit(ctx context.Context, next int64) error {
@@ -74,8 +74,9 @@ func (l *lease) commit(ctx context.Context, next int64) error {
 }
 
 // The messages method converts the next records of b into messages, and runs
-// the interceptors. The result is empty if the next record is beyond a reader's
-// range, or if an interceptor has stopped the partition.
+// the interceptors. The result is empty if the next record is past the offset
+// at which a [Reader] must stop. It is also empty if an interceptor has stopped
+// the partition.
 func (s *sink) messages(b *fetch.Batch) []Message {
 	if messages := s.read(b, min(chunk, b.Len())); s.intercept(messages) {
 		return messages
@@ -213,8 +214,8 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 	return !p.Stopped()
 }
 
-// call retries a record. The load meter counts the time, but does not count the
-// record again.
+// The call method passes a failed record to the handler again. Load measurement
+// includes the time of this retry, but does not count the record a second time.
 func (d recordDispatcher) call(one []Message) error {
 	d.watch.Start()
 	defer d.watch.Stop(0)

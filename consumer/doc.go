@@ -4,13 +4,13 @@
 // or lost. Most programs need six names:
 //
 //   - [Config] names the brokers, the group and the topics.
-//   - [New] checks it and returns a consumer.
+//   - [New] checks the Config and returns a consumer.
 //   - [Consumer.Run] joins the group and calls your handler for each record.
-//   - [Message] is that record.
+//   - [Message] is the record that the handler receives.
 //   - [Consumer.CloseOn] shuts the consumer down on a signal.
 //   - [callbacks.Funcs] loads and saves state when partitions move.
 //
-// Together, without error handling:
+// This example uses them together, without error handling:
 //
 //	c, err := consumer.New(consumer.Config{
 //		Brokers:   []string{"localhost:9092"},

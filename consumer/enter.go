@@ -122,8 +122,9 @@ func (e enteringPreparer) Discarded(ctx context.Context, p *callbacks.Preparatio
 	return enterCode(func() error { return e.OnPrepare.Discarded(ctx, p) })
 }
 
-// enterCode returns f's error, its panic, or errExited. It runs f on a goroutine
-// of its own, so that the caller survives runtime.Goexit.
+// enterCode calls f and returns its error. A panic is returned as an error, and
+// a call to runtime.Goexit is returned as errExited. f runs on its own
+// goroutine, so that runtime.Goexit does not end the caller's goroutine.
 func enterCode(f func() error) error { return guard.Call(func() error { return enter(f) }) }
 
 // enter calls f from a stack frame that [calledBack] recognises.

@@ -82,8 +82,8 @@ func mergeEntries(snapshots []*Snapshot, notes []*Note) []*entry {
 }
 
 // absorb merges the departures and rebalance reason of n into the entry's note.
-// The entry already shows these membership changes, so a separate entry for n
-// would repeat them.
+// The entry already includes the membership changes that n reports, so a
+// separate entry for n would repeat them.
 func (e *entry) absorb(n *Note) {
 	both := *cmp.Or(e.note, &Note{})
 	exits := map[string]Exit{}
@@ -105,15 +105,16 @@ func nearest(list []*entry, at time.Time) (best *entry) {
 	return best
 }
 
-// sameGeneration is the maximum time between a note and its snapshot. It is
-// large because a log may have been read in the wrong time zone.
+// sameGeneration is the maximum time between a note and a snapshot that
+// describe the same generation. The limit is large because a log may have been
+// read in the wrong time zone.
 const sameGeneration = 15 * time.Hour
 
 // A builder derives each Generation from an entry and its predecessors.
 type builder struct {
 	tracker *tracker
 	before  *Generation // the latest generation with a snapshot
-	last    *Generation // the latest generation of any kind
+	last    *Generation // the latest generation, with or without a snapshot
 	away    map[string]int
 }
 
@@ -161,7 +162,8 @@ func (b *builder) order(g *Generation) {
 	}
 }
 
-// noted fills in a generation that has a note but no snapshot.
+// The noted method fills in a generation that is known only from a [Note],
+// without a snapshot of the group.
 func (b *builder) noted(g *Generation, n *Note) {
 	g.Cause = Unknown
 	for id, exit := range n.Exits {
@@ -211,9 +213,10 @@ func (b *builder) compare(g *Generation, note *Note) {
 	b.recognise(g)
 }
 
-// recognise marks a joining member as returned if a member with the same
-// [Member.Place] left earlier. It processes departures first, because a member
-// that restarts quickly leaves and joins in the same generation.
+// recognise sets Returned for each joining member that was in the group
+// earlier, as identified by [Member.Place]. It processes departures first,
+// because a member that restarts quickly leaves and joins in the same
+// generation.
 func (b *builder) recognise(g *Generation) {
 	slices.SortFunc(g.Gone, func(a, b Departure) int { return compareMembers(a.Member, b.Member) })
 	for _, d := range g.Gone {

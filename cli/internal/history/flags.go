@@ -10,10 +10,10 @@ import (
 // A Flag reports a suspicious pattern in a group's history.
 type Flag struct {
 	Kind     FlagKind
-	Member   string // [Member.Place] for Flapping, the member id for Idle
+	Member   string // the member's [Member.Place] if Kind is Flapping; its ID if Kind is Idle
 	Times    int    // number of rejoins, generations or moves, depending on Kind
 	From, To *Generation
-	Rate     float64 // generations per minute, for Storm
+	Rate     float64 // generations per minute, if Kind is Storm
 }
 
 // A FlagKind names a suspicious pattern.
@@ -25,11 +25,13 @@ const (
 	// [FlapWindow]. The threshold is multiplied by the number of members that
 	// share its client ID and host.
 	Flapping FlagKind = "flapping"
-	// Storm: at least [StormTimes] generations within [StormWindow].
+	// Storm means that the group had at least [StormTimes] generations within
+	// [StormWindow].
 	Storm FlagKind = "storm"
-	// Idle: a member has no partition in the last generation.
+	// Idle means that a member has no partition in the last generation.
 	Idle FlagKind = "idle"
-	// Avoidable: more partitions moved than the best balance required.
+	// Avoidable means that more partitions moved than the best balance
+	// required.
 	Avoidable FlagKind = "avoidable"
 )
 
@@ -78,7 +80,8 @@ func flapping(selected []*Generation) (flags []Flag) {
 	return flags
 }
 
-// places counts the members at each [Member.Place].
+// places counts the members that share each instance ID, or each client ID and
+// host; see [Member.Place].
 func places(g *Generation) map[string]int {
 	at := make(map[string]int, len(g.Members))
 	for _, m := range g.Members {
@@ -87,9 +90,10 @@ func places(g *Generation) map[string]int {
 	return at
 }
 
-// bursts flags each burst of generations. A burst lasts as long as the given
-// number of consecutive generations fits within the time window. If timestamps
-// go backwards, the elapsed time counts as zero.
+// bursts returns a flag for each burst of rebalances. A burst begins when the
+// given number of consecutive generations occur within the time window, and
+// lasts while that remains true. If timestamps go backwards, the elapsed time
+// counts as zero.
 func bursts(kind FlagKind, list []*Generation, times int, window time.Duration) (flags []Flag) {
 	for i := 0; i+times <= len(list); {
 		if list[i+times-1].Time.Sub(list[i].Time) > window {
@@ -165,8 +169,8 @@ func avoidable(selected []*Generation) []Flag {
 
 // A Summary holds totals over the selected generations.
 type Summary struct {
-	Generations int       // known generations
-	Missing     int       // unknown generations between them
+	Generations int       // the number of generations found
+	Missing     int       // the number of generations missing between the first and the last
 	From, To    time.Time // times of the earliest and the latest generation
 	Joined      int       // first-time joins
 	Returned    int
@@ -174,7 +178,7 @@ type Summary struct {
 	Gone        int // departures of unknown cause
 	Voluntary   int
 	Forced      int
-	Excess      int // avoidable voluntary moves
+	Excess      int // moves beyond the minimum that the best balance required
 	Backwards   int // generations with an earlier timestamp than their predecessor
 	Recreated   int // times that the group was recreated
 }

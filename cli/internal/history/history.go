@@ -25,7 +25,7 @@ type Generation struct {
 	Count int
 
 	Cause   Cause
-	Reason  string // as reported by the broker or a member; "" if unknown
+	Reason  string // the rebalance reason from the broker or a member; "" if unknown
 	Joined  []Arrival
 	Gone    []Departure
 	Changed []Modification
@@ -46,9 +46,10 @@ type Generation struct {
 	Withheld  int // partitions of subscribed topics that have no owner
 	Idle      int // members without a partition
 
-	// Metrics compares the assignment with the previous one, and is valid only
-	// if Measured is set. A cooperative rebalance counts its voluntary moves in
-	// the first round, which revokes the partitions.
+	// Metrics compares the assignment with the previous assignment. It is valid
+	// only if Measured is set. If a cooperative rebalance takes a partition
+	// from a subscribed owner, the move counts in the first round, which
+	// revokes the partition.
 	Metrics  strategy.Metrics
 	Measured bool
 }

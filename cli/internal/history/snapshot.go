@@ -41,7 +41,7 @@ type Snapshot struct {
 // A Member is a group member in one snapshot.
 type Member struct {
 	ID, InstanceID, ClientID, Host, Rack string
-	Topics                               []string // its subscription, sorted
+	Topics                               []string // the subscribed topics, sorted
 	Pattern                              string   // regular expression subscription, under KIP-848
 	Capacity                             int32    // only assignkit members report capacity, draining and labels
 	Draining                             bool
@@ -66,7 +66,7 @@ func (m *Member) Place() string {
 	if m.InstanceID != "" {
 		return m.InstanceID
 	}
-	if m.ClientID == "" && m.Host == "" { // logs and traces have ids only
+	if m.ClientID == "" && m.Host == "" { // logs and traces provide only the member ID
 		return random.ReplaceAllString(m.ID, "")
 	}
 	return m.ClientID + m.Host // no separator is needed, because hosts begin with a slash

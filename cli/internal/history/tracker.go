@@ -13,7 +13,7 @@ import (
 type tracker struct {
 	topics map[string]*trackedTopic
 	number map[string]int32 // member number by [Member.Key]
-	ids    []string         // latest member id by number
+	ids    []string         // each member's latest ID, indexed by member number
 	step   int32
 	room   int // how many more partitions can be tracked within maxTracked
 }
@@ -24,7 +24,7 @@ const maxTracked = 1 << 21
 
 // A trackedTopic holds per-partition state, and grows as partitions appear.
 type trackedTopic struct {
-	owner []int32 // member number, or -1 if unowned
+	owner []int32 // each partition's owner as a member number, or -1 if unowned
 	held  []int32 // the last step in which each partition had an owner
 	reads bool    // the topic has a subscriber in this step
 }
@@ -179,7 +179,8 @@ func (t *tracker) sizes() map[string]int32 {
 }
 
 // growth lists the known topics whose partition count changed. If counts are
-// inferred, a partition's first assignment can look like growth.
+// inferred from assignments, an existing partition can look new when it is
+// first assigned.
 func (t *tracker) growth(before map[string]int32) (list []Growth) {
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		if topic := t.topics[name]; topic != nil && len(topic.owner) != int(before[name]) {

@@ -68,7 +68,8 @@ func (s *Source) expandsPastLimit() bool {
 	text := gunzip(s.Name, packed)
 	n, _ := io.CopyN(io.Discard, text, sample) // ignore errors, because Source.Read reports corrupt data later
 	used, _ := packed.Seek(0, io.SeekCurrent)
-	// At the sample's compression ratio, the whole file fits within the limit.
+	// Skip the rest of the check if the sample's compression ratio suggests
+	// that the whole file fits within the limit.
 	if float64(n)*float64(s.Size) <= float64(s.limit.left)*float64(used) {
 		return false
 	}
@@ -113,8 +114,9 @@ func gunzip(name string, r io.Reader) io.Reader {
 	})
 }
 
-// escapeStripper drops terminal escape sequences. Unlike [ansi.Strip] it works
-// on a stream, and an unfinished sequence ends with its line.
+// escapeStripper drops terminal escape sequences. Unlike [ansi.Strip], it works
+// on a stream. If an escape sequence is never terminated, it drops only the
+// rest of that line.
 type escapeStripper struct {
 	transform.NopResetter
 	state parser.State

@@ -23,7 +23,8 @@ type Objects struct {
 	inArray bool
 }
 
-// NewObjects returns the objects of r, each of at most limit bytes.
+// NewObjects returns a reader for the JSON objects in r. Each object may have
+// at most limit bytes.
 func NewObjects(r io.Reader, limit int) *Objects { return &Objects{lines: NewLines(r, limit)} }
 
 // Idle reports whether reading the next object may block.

@@ -25,8 +25,8 @@ type Source struct {
 	Size int64  // size in bytes, or -1 if unknown
 
 	raw      io.Reader
-	text     io.Reader // decodes the raw reader; nil before the first Read
-	limit    *limited  // nil without a limit
+	text     io.Reader // provides the decoded text of the input; nil before the first Read
+	limit    *limited  // enforces the size limit; nil if there is no limit
 	closer   io.Closer
 	consumed atomic.Int64 // bytes read from the raw reader
 }

@@ -14,7 +14,7 @@ func Until(ctx context.Context, r io.Reader) io.Reader {
 type interruptible struct {
 	ctx    context.Context //nolint:containedctx // io.Reader has no place for it
 	in     io.Reader
-	buf    []byte // owned by the pending read
+	buf    []byte // buffer for the background read; must not be used while that read is pending
 	result chan read
 }
 

@@ -2,8 +2,8 @@ package iostreams
 
 import "strings"
 
-// Command returns the shell-quoted command line. It has no passwords, as those
-// come from files or the environment.
+// Command returns the shell-quoted command line. The result contains no
+// passwords, because passwords are read from files or the environment.
 func (s *Streams) Command() string {
 	words := []string{quote(s.Name)}
 	for _, arg := range s.Args {

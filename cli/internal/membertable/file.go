@@ -62,7 +62,7 @@ func read(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = in.Close() }() // the file was only read
+	defer func() { _ = in.Close() }() // the error is irrelevant, because the file was only read
 	text, err := io.ReadAll(io.LimitReader(in, maxFile+1))
 	if len(text) > maxFile {
 		return nil, fmt.Errorf("%s is larger than %d MiB", path, maxFile>>20)

@@ -17,7 +17,7 @@ type Column struct {
 	Title string
 	Right bool   // right-align, for numbers
 	Fold  bool   // wrap long text; for the last column only
-	Group string // a title over this column and its neighbours of the same group
+	Group string // a shared title, printed above adjacent columns that have the same Group
 }
 
 // A Cell is a piece of styled text.

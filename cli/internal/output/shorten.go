@@ -11,8 +11,9 @@ import (
 // ellipsis replaces the omitted part of a shortened name.
 const ellipsis = "…"
 
-// Names maps names to printable forms, eliding the middle of long ones. Each
-// name has one form, and different names stay distinct.
+// Names maps each name to the form in which it is displayed. Long names are
+// shortened in the middle. A name is always displayed the same way, and
+// different names stay distinct.
 type Names struct {
 	shown  map[string]string
 	within *strings.Replacer // nil if no name is shortened
@@ -44,9 +45,10 @@ func ShortNames(names []string, columns int) *Names {
 	return FullNames()
 }
 
-// Prefixed takes a map from member IDs to readable names. The returned Names
-// show each such member as its name followed by the first characters of its ID.
-// They keep the suffix, such as ~2, that a simulated deploy adds to an ID.
+// Prefixed takes a map from member IDs to readable names. The result displays
+// each member in the map as its readable name, followed by the first characters
+// of its ID. A suffix that a simulated deploy added to the ID, such as ~2, is
+// kept.
 func (n *Names) Prefixed(names map[string]string) *Names {
 	if len(names) == 0 {
 		return n

@@ -20,9 +20,10 @@ func (c *classic) processesByID() map[string]*process {
 	return byID
 }
 
-// decide runs the assignor. Members have their names and metadata from the
-// scenario, and their owned partitions from the JoinGroup requests. In the
-// result, decide translates the names back to the coordinator's member IDs.
+// decide runs the assignor. In the assignor's input, member names and metadata
+// come from the scenario, and owned partitions come from the JoinGroup
+// requests. In the result, decide translates the names back to the
+// coordinator's member IDs.
 func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 	byID := c.processesByID()
 	asked := *group
@@ -67,8 +68,9 @@ func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 	return &named, nil
 }
 
-// runAssignor returns a validated assignment. During bootstrap, it returns the
-// partitions that the members own in the scenario instead.
+// runAssignor returns a validated assignment. While [classic.bootstrap] sets up
+// the initial group, it returns the partitions that the members own in the
+// scenario instead.
 func (c *classic) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 	if c.owners != nil {
 		return claimed(c.owners, g), nil
@@ -80,7 +82,8 @@ func (c *classic) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 	return answer, err
 }
 
-// claimed assigns every partition to its current owner in t.
+// The claimed function returns an assignment that leaves every partition with
+// its current owner in t.
 func claimed(t *strategy.Table, g *strategy.Group) strategy.Assignment {
 	lists := map[string][]strategy.TopicPartition{}
 	for i := range t.Group.Topics {

@@ -23,13 +23,13 @@ type classic struct {
 	cfg      Config
 	assignor strategy.Assignor
 	rng      *rand.Rand
-	ctx      context.Context // for the current change
+	ctx      context.Context // the context of the change being simulated
 
 	broker  *broker
 	topics  []strategy.Topic
 	counts  []membership.TopicCount
 	members map[string]*process
-	order   []*process // in join order
+	order   []*process // the member processes, in the order in which they joined
 	ledger  *ledger
 	unread  map[string]bool // topics with no remaining subscriber
 
@@ -37,7 +37,7 @@ type classic struct {
 	refreshes int             // metadata updates in flight
 	owners    *strategy.Table // initial partition owners; nil except during bootstrap
 	withheld  bool            // the last assignment needs a follow-up cooperative rebalance
-	err       error           // stops the simulation
+	err       error           // if not nil, the error that stops the simulation
 
 	beforeChange func()        // if not nil, called before a change starts
 	began        time.Duration // when message recording began
@@ -51,7 +51,8 @@ func newClassic(cfg Config, topics []strategy.Topic, a strategy.Assignor) *class
 	return c
 }
 
-// setTopics updates the topics in the ledger and the coordinator.
+// setTopics passes the new list of topics to the coordinator and to the
+// [ledger], which measures partition downtime.
 func (c *classic) setTopics(topics []strategy.Topic) {
 	c.ledger.setTopics(c.topics, topics, c.now)
 	c.topics, c.counts = topics, nil
@@ -80,8 +81,9 @@ func (c *classic) apply(ctx context.Context, change *Change) (Cost, error) {
 	return c.simulate(func() { c.trigger(change) })
 }
 
-// bootstrap recreates a running group. A first rebalance gives members the
-// partitions that they own in the scenario. Only the second rebalance counts
+// bootstrap sets up a group that is already running when the scenario starts. A
+// first rebalance gives members the partitions that they own in the scenario. A
+// second rebalance then runs the assignor, and only that rebalance counts
 // towards the cost.
 func (c *classic) bootstrap(change *Change) (Cost, error) {
 	owners, err := change.owners(c.topics)
@@ -185,9 +187,9 @@ func (c *classic) trigger(change *Change) {
 	c.subscribed()
 }
 
-// subscribed records in the [ledger] which topics lost or gained subscribers.
-// markWanted cannot do this, because it sees only the assignment, which omits
-// topics without subscribers.
+// The subscribed method records in the [ledger] which topics lost or gained
+// subscribers. markWanted cannot record this, because its input is the
+// assignment, which omits topics without subscribers.
 func (c *classic) subscribed() {
 	unread := make(map[string]bool, len(c.topics))
 	for i := range c.topics {

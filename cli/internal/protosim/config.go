@@ -11,7 +11,7 @@ type Protocol string
 
 // The protocols, oldest first.
 const (
-	ZooKeeper   Protocol = "zookeeper"   // Kafka 0.8: each member computes and claims its own share
+	ZooKeeper   Protocol = "zookeeper"   // Kafka 0.8: each member computes and claims its own partitions
 	Eager       Protocol = "eager"       // members revoke all partitions before they rejoin
 	Cooperative Protocol = "cooperative" // KIP-429: moving partitions are revoked, then assigned in round two
 	HandOver    Protocol = "handover"    // like Cooperative, but the old owner consumes until the new one is ready
@@ -25,19 +25,19 @@ func Protocols() []Protocol { return []Protocol{ZooKeeper, Eager, Cooperative, H
 // protocols have built-in assignors.
 func (p Protocol) Classic() bool { return p == Eager || p == Cooperative || p == HandOver }
 
-// Config holds the simulated timings. A zero field takes the default shown in
-// parentheses, which is Kafka's default where one exists.
+// Config holds the simulated timings. A zero field takes its default, which
+// matches Kafka's default where Kafka has one.
 type Config struct {
 	Protocol Protocol
-	// Seed determines all random timings, such as the members' heartbeat
-	// phases.
+	// Seed determines all random timings, such as when each member sends its
+	// heartbeats.
 	Seed uint64
 
-	RoundTrip time.Duration // network latency of a request and its response (2 ms)
-	Revoke    time.Duration // time for the final commit and the revoke callback (100 ms)
-	Assign    time.Duration // time for the assign callback, excluding the offset fetch (0)
-	Plan      time.Duration // time for the leader's assignor (0)
-	Start     time.Duration // time to fetch a partition's first records, unless prefetched (5 ms)
+	RoundTrip time.Duration // network latency of a request and its response; the default is 2 ms
+	Revoke    time.Duration // duration of the final commit and the revoke callback; the default is 100 ms
+	Assign    time.Duration // duration of the assign callback, excluding the offset fetch; the default is 0
+	Plan      time.Duration // time that the leader's assignor takes; the default is 0
+	Start     time.Duration // time to fetch a partition's first records, unless prefetched; the default is 5 ms
 	// Poll is the poll interval of clients that rebalance only inside poll, as
 	// Java's does. Zero models a client that rebalances in the background.
 	Poll time.Duration
@@ -51,14 +51,14 @@ type Config struct {
 	// randomly.
 	Aligned bool
 
-	Heartbeat time.Duration // heartbeat interval (3 s; 5 s for [Consumer])
-	Session   time.Duration // session timeout (45 s; 6 s for [ZooKeeper])
-	Rebalance time.Duration // rebalance timeout (60 s)
+	Heartbeat time.Duration // heartbeat interval; the default is 3 s, or 5 s for [Consumer]
+	Session   time.Duration // session timeout; the default is 45 s, or 6 s for [ZooKeeper]
+	Rebalance time.Duration // rebalance timeout; the default is 60 s
 
-	Watch   time.Duration // [ZooKeeper]: mean delay of a watch notification (500 ms)
-	Stale   time.Duration // [ZooKeeper]: maximum staleness of a read (0)
-	Backoff time.Duration // [ZooKeeper]: retry delay if another member still owns a partition (2 s)
-	Retries int           // [ZooKeeper]: attempts before a member gives up (4)
+	Watch   time.Duration // mean delay of a ZooKeeper watch notification; the default is 500 ms
+	Stale   time.Duration // how far out of date a ZooKeeper read can be; the default is 0
+	Backoff time.Duration // retry delay after a failed partition claim in ZooKeeper; the default is 2 s
+	Retries int           // rebalance attempts before a [ZooKeeper] member gives up; the default is 4
 }
 
 // ErrConfig means that a configuration cannot be simulated.

@@ -42,7 +42,7 @@ type server struct {
 	computed time.Duration
 	due      bool // a target computation is scheduled
 	holders  map[strategy.TopicPartition]*client
-	owners   *strategy.Table // initial partition owners; nil except during bootstrap
+	owners   *strategy.Table // the scenario's partition owners; set only during the initial setup
 
 	requests int
 	events   int // pending events that keep the group unstable
@@ -61,10 +61,10 @@ type client struct {
 	wanted     []strategy.TopicPartition // target assignment
 	assigned   map[strategy.TopicPartition]bool
 	revoking   map[strategy.TopicPartition]bool // revocations awaiting acknowledgement
-	unreleased bool                             // other members still hold part of the target
+	unreleased bool                             // other members still own some of the target partitions
 
 	owned     map[strategy.TopicPartition]bool // the member's own view of its partitions
-	received  map[strategy.TopicPartition]bool // assignment awaiting reconciliation, or nil
+	received  map[strategy.TopicPartition]bool // an assignment received but not yet applied, or nil
 	busy      bool                             // a revoke or assign is in progress
 	beats     int                              // sequence number of the scheduled heartbeat
 	pollPhase time.Duration
@@ -283,8 +283,9 @@ func (s *server) compute() {
 	}
 }
 
-// runAssignor returns the target assignment. During bootstrap, it returns the
-// partitions that the members own in the scenario instead.
+// runAssignor returns the target assignment. During the initial setup of a
+// running group, it returns the partitions that the members own in the scenario
+// instead.
 func (s *server) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 	if s.owners != nil {
 		return claimed(s.owners, g), nil

@@ -34,8 +34,9 @@ func (c *client) acknowledge() {
 	c.beat()
 }
 
-// handleHeartbeat runs on the coordinator. It moves the member one step towards
-// the target, and sends the assignment if it changed.
+// handleHeartbeat simulates the coordinator's handling of a heartbeat. It moves
+// the member one step towards its target assignment, and sends the member's
+// assignment if that changed.
 func (c *client) handleHeartbeat() {
 	s := c.s
 	if len(c.revoking) > 0 {

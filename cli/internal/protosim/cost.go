@@ -14,7 +14,7 @@ type Cost struct {
 	Settle time.Duration // time until the group was stable and processing again
 
 	LongestGap time.Duration           // longest time that a partition went unprocessed
-	Longest    strategy.TopicPartition // the partition with that gap; in a tie, the first in sort order
+	Longest    strategy.TopicPartition // the partition with LongestGap; in a tie, the first in sort order
 	Unowned    time.Duration           // unprocessed time, summed over partitions
 	Double     time.Duration           // time with two active owners, summed over partitions
 
@@ -22,6 +22,7 @@ type Cost struct {
 	Requests  int // requests or ZooKeeper operations, except routine heartbeats
 
 	// GaveUp counts members that ran out of retries. Orphaned counts subscribed
-	// partitions that end without an owner. Only [ZooKeeper] sets them.
+	// partitions that end without an owner. Both fields are set only under the
+	// [ZooKeeper] protocol.
 	GaveUp, Orphaned int
 }

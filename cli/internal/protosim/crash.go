@@ -39,9 +39,9 @@ type crashPlan struct {
 	recovered coordinator.GroupRecord // the record that the new coordinator loads
 }
 
-// dies crashes the coordinator if the rebalance has reached the phase in
-// crashPlan, and returns true if so. It runs before the responses in out are
-// sent.
+// The dies method crashes the coordinator and returns true if the rebalance has
+// reached the phase chosen in crashPlan. It runs before the coordinator's
+// responses (out) are sent.
 func (b *broker) dies(in coordinator.Input, out *coordinator.Output) bool {
 	f := b.crashPlan
 	if f == nil || f.fired {

@@ -27,8 +27,8 @@ type FailoverResult struct {
 	Cost     Cost
 	Calm     Cost      // cost of the same change without a crash
 	Final    int32     // final generation
-	Members  []Witness // in join order
-	Messages []Message // excludes routine heartbeats and offset requests
+	Members  []Witness // the events that each member saw, with members in join order
+	Messages []Message // all messages except routine heartbeats and offset requests
 }
 
 // A Witness lists the events that one member saw during a failover.
@@ -43,8 +43,8 @@ type Observation struct {
 	Text string
 }
 
-// A Message is a request or a response. If To is empty, it is a local event at
-// the sender.
+// A Message is a request or a response. If To is empty, the Message instead
+// describes a local event at the sender.
 type Message struct {
 	Sent, Arrives time.Duration
 	From, To      string

@@ -14,8 +14,8 @@ type Group struct {
 	simulator simulator
 }
 
-// A simulator applies changes to a group under one protocol. Its first change
-// is the start, in which all members join a new group.
+// A simulator applies changes to a group under one protocol. In the first
+// change, all members join a new group.
 type simulator interface {
 	// apply starts a change and advances the clock until the group is stable.
 	apply(ctx context.Context, c *Change) (Cost, error)

@@ -57,8 +57,8 @@ func (l *ledger) setTopics(before, after []strategy.Topic, now time.Duration) {
 	}
 }
 
-// read records which topics have subscribers. Unowned time is counted only for
-// those topics.
+// The read method records which topics have subscribers. Time without an owner
+// is counted only for partitions of subscribed topics.
 func (l *ledger) read(topics []strategy.Topic, by func(topic string) bool, now time.Duration) {
 	for i := range topics {
 		for p := range topics[i].Partitions {
@@ -98,8 +98,8 @@ func (l *ledger) want(tp strategy.TopicPartition, wanted bool, now time.Duration
 	e.since = now
 }
 
-// count adds a partition to l.ownerless or l.surplus if sign is 1, and removes
-// it if sign is -1.
+// The count method updates l.ownerless or l.surplus for one partition. A sign
+// of 1 adds the partition's contribution, and -1 subtracts it.
 func (l *ledger) count(e *entry, sign int) {
 	switch {
 	case e.idle:
@@ -147,8 +147,8 @@ func (l *ledger) advance(now time.Duration) {
 	l.last = now
 }
 
-// account writes the totals to c and resets them. A partition that is still
-// unowned counts as unowned until now.
+// The account method copies the totals to c and resets them. For a partition
+// that still has no owner, it includes the time up to now.
 func (l *ledger) account(c *Cost, now time.Duration) {
 	l.advance(now)
 	c.Unowned, c.Double, c.Disturbed = l.unowned, l.double, len(l.stopped)

@@ -20,7 +20,7 @@ type process struct {
 	machine   *membership.Machine
 	serials   [3]int // a counter per connection; closing increments it, so that late responses are discarded
 	wakeAt    time.Duration
-	pollPhase time.Duration // phase of the poll loop
+	pollPhase time.Duration // offset of the member's poll calls within the poll interval
 
 	prefetched []strategy.TopicPartition
 	inCallback bool // a callback is running
@@ -68,8 +68,8 @@ func (p *process) update(spec strategy.Member) {
 	p.step(membership.Rejoin{Reason: "the member says something else of itself", Cause: membership.MemberChanged})
 }
 
-// beats schedules an extra heartbeat, which shifts the timing of later
-// heartbeats.
+// The beats method schedules an extra heartbeat, which shifts the timing of
+// later heartbeats.
 func (p *process) beats(at time.Duration) { p.c.at(at, func() { p.step(membership.Nudged{}) }) }
 
 // crash ends the process without sending LeaveGroup.
@@ -174,7 +174,7 @@ func (p *process) send(r membership.Request) {
 	p.c.at(arrives, func() {
 		b := p.c.broker
 		switch _, finds := body.(wire.FindCoordinator); {
-		case p.gone && r.Lane != membership.Offsets: // after an exit, only offset requests still arrive
+		case p.gone && r.Lane != membership.Offsets: // drop an exited process's requests, except offset requests
 		case finds:
 			p.c.requests++
 			p.deliver(o, p.c.find())

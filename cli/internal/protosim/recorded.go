@@ -22,7 +22,7 @@ func (r *recorded) Assign(_ context.Context, g *strategy.Group) (strategy.Assign
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	left := map[strategy.TopicPartition]bool{} // deliberately unassigned
+	left := map[strategy.TopicPartition]bool{} // partitions that the recorded assignment leaves unassigned
 	for _, u := range r.goal.Unassigned {
 		left[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = u.Reason != strategy.ReasonWithheld
 	}

@@ -40,7 +40,7 @@ type registry struct {
 // A version is a past state of the registry, kept to simulate stale reads.
 type version struct {
 	since   time.Duration
-	members []strategy.Member // in order of their ids
+	members []strategy.Member // sorted by member ID
 	topics  []strategy.Topic
 }
 
@@ -54,7 +54,7 @@ type watcher struct {
 	busy, dirty bool          // busy: a rebalance is running; dirty: another rebalance must follow
 	attempts    int           // attempts in the current rebalance
 	most        int           // most attempts in any rebalance since the change
-	failed      bool          // ran out of retries
+	failed      bool          // the member ran out of retries
 	gone        bool
 	nodes       []strategy.TopicPartition // owned partitions
 }
@@ -116,7 +116,8 @@ func (r *registry) simulate(ctx context.Context, change *Change) (Cost, error) {
 	return cost, nil
 }
 
-// idleTime separates two changes, so that no member still has a stale view.
+// idleTime is the pause between two changes. It ensures that no member still
+// reads stale data from ZooKeeper.
 const idleTime = time.Minute
 
 // trigger starts all events of a change at the current time.
@@ -203,8 +204,8 @@ func (r *registry) changed() {
 	}
 }
 
-// read returns the version that w sees. It may be stale, but never predates w's
-// own registration.
+// read returns the ZooKeeper state as member w sees it. The state may be stale,
+// but is never older than w's own registration.
 func (r *registry) read(w *watcher) version {
 	at := r.now
 	if r.cfg.Stale > 0 {
@@ -230,7 +231,8 @@ func (w *watcher) notice() {
 	}
 }
 
-// attempt reads the registry, releases all partitions and claims the new share.
+// attempt makes one rebalance attempt. The member reads the member list,
+// releases all its partitions, and claims its new partitions.
 func (w *watcher) attempt() {
 	r := w.r
 	w.attempts++
@@ -348,8 +350,8 @@ func (v *version) share(m *strategy.Member) []strategy.TopicPartition {
 	return all
 }
 
-// unwanted stops the ledger from counting unowned time for topics without
-// subscribers.
+// The unwanted method excludes topics without subscribers from the measurement
+// of partition downtime.
 func (r *registry) unwanted() {
 	read := map[string]bool{}
 	for _, w := range r.order {

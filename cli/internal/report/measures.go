@@ -23,7 +23,7 @@ const (
 // A measure is a column of the table of steps.
 type measure struct {
 	title string
-	help  string // one line, for the legend and the help
+	help  string // a one-line explanation for the legend and the help text
 	about aspect
 	wide  bool // shown only in wide output, and only if some value is not 0
 	cell  func(*simulation.Step) output.Cell
@@ -107,7 +107,7 @@ func shownMeasures(results []*simulation.Result, titles []string, wide bool) []m
 	return columns
 }
 
-// absent says whether a measure is 0 in all steps.
+// absent reports whether the column's value is 0 in all steps.
 func (m *measure) absent(results []*simulation.Result) bool {
 	for _, r := range results {
 		for i := range r.Steps {
@@ -130,7 +130,8 @@ func count(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 	return func(s *simulation.Step) output.Cell { return output.Cell{Text: strconv.Itoa(f(s))} }
 }
 
-// badCount returns a count that is highlighted unless it is 0.
+// badCount returns a function that formats a count, and highlights the count
+// unless it is 0.
 func badCount(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 	return func(s *simulation.Step) output.Cell {
 		c := count(f)(s)

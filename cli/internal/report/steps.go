@@ -65,7 +65,8 @@ func (t *StepTable) appendRows(dst []byte, columns []measure, term output.Termin
 	return dst
 }
 
-// skipped stands for steps that are not shown.
+// skipped is the placeholder in a list of step indexes for steps that are not
+// shown.
 const skipped = -1
 
 // selectSteps returns the steps to show. For a long simulation, it returns only
@@ -140,8 +141,8 @@ func (t *StepTable) intro(i, k int, above bool) []output.Cell {
 	return row
 }
 
-// unread describes the partitions without subscribers. It returns "" if there
-// are none or the group is empty.
+// The unread function describes the partitions of topics without subscribers.
+// It returns "" if there are no such partitions or the group is empty.
 func unread(s *simulation.Step) string {
 	n := Partitions(s) - s.Metrics.Partitions
 	if n == 0 || s.Metrics.Members == 0 {

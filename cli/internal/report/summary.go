@@ -49,7 +49,8 @@ func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byt
 	return append(term.Wrap(dst, pieces...), '\n')
 }
 
-// stopped describes the steps in which the strategy's work budget ran out.
+// The stopped function describes the steps in which the assignor stopped early
+// because it reached its work limit.
 func stopped(steps []simulation.Step) string {
 	n, at := 0, ""
 	for i := range steps {
@@ -134,7 +135,7 @@ func balance(s *simulation.Step) []output.Cell {
 	switch {
 	case m.Regret == 0 && unassigned(s) > 0:
 		return []output.Cell{{Text: "skew " + output.Number(m.Skew)}}
-	case m.Regret == 0: // the balance is optimal, even if regret was measured against a lower bound
+	case m.Regret == 0: // zero regret proves that the balance is optimal, even if only a lower bound is known
 		out = append(out, output.Cell{Text: "optimal", Style: output.Good})
 	case m.Bound:
 		out = append(out, output.Cell{Text: fmt.Sprintf("regret %s against a lower bound (%s%% above it)", regret, above), Style: output.Changed})

@@ -18,8 +18,8 @@ import (
 // imported file. Everything parsed from these files stays in memory.
 const maxInput = 64 << 20
 
-// maxTrace limits the bytes read from a trace. Most of them are not kept in
-// memory.
+// maxTrace limits the bytes read from a trace file. It can be large because
+// most of a trace's content is not kept in memory.
 const maxTrace = 1 << 30
 
 // A Case is a loaded scenario, with the name that identifies it when the input
@@ -27,7 +27,7 @@ const maxTrace = 1 << 30
 type Case struct {
 	Name     string
 	Scenario simulation.Scenario
-	Recorded *simulation.Result // the recorded result, or nil if unknown
+	Recorded *simulation.Result // the assignments recorded in a trace, or nil if unknown
 	// Past is the group's history if the case comes from a trace, or else nil.
 	// Past.Scenario does not include the events that flags add.
 	Past      *replay.Past
@@ -127,7 +127,7 @@ func (o *Options) read(name string, most int64, f func(file string, in *bufio.Re
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = src.Close() }() // the file was only read
+	defer func() { _ = src.Close() }() // the error is irrelevant, because the file was only read
 	limited, err := src.Limit(most)
 	if err != nil {
 		return nil, err

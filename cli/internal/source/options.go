@@ -31,8 +31,8 @@ type Options struct {
 	Trace         string // path of a trace to replay; may be "-" or ""
 	Connect       connect.Options
 	Group         string // the group in the input or cluster; "" if there is only one
-	Subscriptions string // the assumed subscriptions: all or owned
-	Weights       string // the source of partition weights: lag or none
+	Subscriptions string // the topics that members are assumed to subscribe to: "all" or "owned"
+	Weights       string // the source of partition weights: "lag" or "none"
 	Anonymise     bool   // anonymise the names in the trace
 
 	MemberTable string // the path of a member table, or ""

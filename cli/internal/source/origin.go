@@ -29,7 +29,7 @@ type Origin struct {
 	// LoadErr says why a live group's load reports could not be fetched.
 	LoadErr error
 
-	clientIDs map[string]string // by member id
+	clientIDs map[string]string // client IDs, keyed by member ID
 }
 
 func (origin *Origin) addClient(member, instance, client string) {

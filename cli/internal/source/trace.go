@@ -24,8 +24,8 @@ import (
 // assignments.
 const RecordedName = "recorded"
 
-// traceLine is more lenient than [trace.Is]: it accepts other versions, other
-// kinds of lines, and keys in any order.
+// traceLine matches a line of a trace file. Unlike [trace.Is], it accepts other
+// format versions, other kinds of lines, and keys in any order.
 var traceLine = regexp.MustCompile(`^\s*\{\s*"v"\s*:\s*-?\d|"kind"\s*:\s*"rebalance"`)
 
 func isTrace(in *bufio.Reader) bool {

@@ -29,7 +29,7 @@ func usage(a strategy.Assignor, err error) (strategy.Assignor, error) {
 }
 
 // OfScenario parses one of a scenario's strategies. A scenario may name a
-// plugin from the default lock file. It may not choose another lock file,
+// plugin from the default lock file. Naming another lock file is an error,
 // because an untrusted scenario could then run any program.
 func OfScenario(s *simulation.Scenario, i int) (strategy.Assignor, error) {
 	head, parameters, _ := strings.Cut(s.Strategies[i], "?")

@@ -26,7 +26,7 @@ const keyPoll = 50 * time.Millisecond
 type terminal struct {
 	io     *iostreams.Streams
 	fd     uintptr     // standard input
-	before *term.State // settings to restore; nil without a keyboard
+	before *term.State // the terminal settings to restore; nil if there is no keyboard
 	stop   context.CancelFunc
 	read   chan struct{} // closed when no more keys are read
 	typed  chan byte
@@ -58,7 +58,7 @@ func (t *terminal) listen(ctx context.Context) {
 	for ctx.Err() == nil {
 		ready, err := readable(t.fd, keyPoll)
 		if err != nil {
-			return // continue without a keyboard
+			return // the demo continues without keyboard input
 		}
 		if !ready {
 			continue
@@ -77,7 +77,8 @@ func (t *terminal) listen(ctx context.Context) {
 	}
 }
 
-// pressed cuts the input at the first escape sequence, such as an arrow key.
+// The pressed function returns the bytes of b that precede the first escape
+// sequence, such as an arrow key.
 func pressed(b []byte) []byte {
 	if i := bytes.IndexByte(b, '\x1b'); i >= 0 {
 		return b[:i]

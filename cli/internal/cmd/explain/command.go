@@ -136,8 +136,9 @@ func run(ctx context.Context, o *options) (err error) {
 		return fmt.Errorf("explain accepts only one case, but the input has %d", len(inputs))
 	}
 	scenario := &inputs[0].Scenario
-	// Text output explains a real group with the group's current strategy. JSON
-	// and YAML output use the default strategy, because scripts rely on it.
+	// For a live or imported group, text output uses the group's current
+	// strategy. JSON and YAML output use the default strategy, because scripts
+	// rely on that behaviour.
 	if s := &inputs[0]; s.Origin != nil && s.Origin.Protocol != "" && o.strategy == "" &&
 		o.format != output.JSON && o.format != output.YAML {
 		var reproduces bool

@@ -138,7 +138,8 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 
 // readSettled reads the group, waiting for any rebalance to end. Table output
 // shows the members during the wait. JSON and YAML output must be a single
-// document, so it shows a rebalancing group only if the wait times out.
+// document, so those formats show a rebalancing group only if the wait times
+// out.
 func (o *describeOptions) readSettled(ctx context.Context, client *connect.Client) (*live.Group, error) {
 	options, shown := live.Options{Wait: cmp.Or(o.wait, -1), Moving: true, Load: true}, false
 	if o.format != output.JSON && o.format != output.YAML {

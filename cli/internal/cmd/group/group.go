@@ -43,7 +43,7 @@ func withClient(
 	if err != nil {
 		return err
 	}
-	defer func() { _ = client.Close() }() // no request is pending
+	defer func() { _ = client.Close() }() // the error is irrelevant, because no request is pending
 	defer context.AfterFunc(ctx, client.Cut)()
 	err = work(client)
 	if ctx.Err() != nil {

@@ -18,7 +18,7 @@ var memberColumns = []struct {
 	output.Column
 	cell   func(r *report, i int) output.Cell
 	show   func(m *live.Member) bool // if nil, the column is always shown
-	wide   bool                      // only with -o wide
+	wide   bool                      // the column is shown only with -o wide
 	repeat func(m *live.Member) bool // reports whether the cell only repeats the start of the member id
 }{
 	{Column: output.Column{Title: "CONSUMER-ID"}, cell: func(r *report, i int) output.Cell { return output.Cell{Text: r.names.Show(r.group.Members[i].ID)} }},
@@ -68,9 +68,9 @@ var memberColumns = []struct {
 	{Column: output.Column{Title: "ASSIGNMENT", Fold: true}, cell: assignmentCell},
 }
 
-// memberGrid lists the members; for a large group, only the members with the
-// most lag. If the table is wider than the terminal, it drops columns that only
-// repeat the start of the member ID.
+// memberGrid returns the table of members. For a large group, it lists only the
+// members with the most lag. If the table is wider than the terminal,
+// memberGrid drops columns that only repeat the start of the member ID.
 func (r *report) memberGrid() *output.Grid {
 	g := r.membersWith(true)
 	if r.term.Width > 0 && g.Width() > r.term.Width {

@@ -247,7 +247,7 @@ func (o *removeOptions) confirm(ctx context.Context, g *live.Group, chosen []liv
 // An outcome is the result of the command for one member.
 type outcome struct {
 	member live.Member
-	what   string // "" if the member was only listed
+	what   string // the result to display; "" if the member was only listed
 	err    error
 }
 

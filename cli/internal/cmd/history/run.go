@@ -29,7 +29,7 @@ import (
 // findings holds everything that the command prints.
 type findings struct {
 	*history.History
-	log     *logRead // nil without a cluster
+	log     *logRead // nil if the command did not read from a cluster
 	remarks []string
 
 	snapshots []*history.Snapshot
@@ -80,7 +80,7 @@ func (o *options) ask(ctx context.Context, a *findings) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = client.Close() }() // no request is pending
+	defer func() { _ = client.Close() }() // the error is irrelevant, because no request is pending
 	defer context.AfterFunc(ctx, client.Cut)()
 	if err = o.askOf(ctx, client, a); ctx.Err() != nil {
 		return ctx.Err()
@@ -238,7 +238,7 @@ func (o *options) read(ctx context.Context, name string, with func(name string, 
 	if err != nil {
 		return err
 	}
-	defer func() { _ = s.Close() }() // the file was only read
+	defer func() { _ = s.Close() }() // the error is irrelevant, because the file was only read
 	in, err := s.Limit(maxFile)
 	if err != nil {
 		return err

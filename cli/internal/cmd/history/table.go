@@ -137,7 +137,7 @@ func protocols(told []*history.Generation) string {
 	return string(first)
 }
 
-// maxFlags limits the anomalies shown per kind by default.
+// maxFlags is how many anomalies of each kind are shown by default.
 const maxFlags = 5
 
 // flags describes the anomalies in the history.

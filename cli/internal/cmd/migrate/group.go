@@ -23,7 +23,7 @@ type member struct {
 	list     []strategyName
 	instance string // "" for a dynamic member
 	id       string
-	joining  uint64 // id of its pending JoinGroup, or 0
+	joining  uint64 // the ID of the member's pending JoinGroup request, or 0
 	in       bool   // the member is running and has joined the group
 	joined   wire.JoinReply
 }

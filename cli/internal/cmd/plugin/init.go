@@ -37,7 +37,7 @@ type initOptions struct {
 	io       *iostreams.Streams
 	name     string
 	language string
-	dir      string // "" for assignor-NAME
+	dir      string // the project directory; the default is assignor-NAME
 	replace  string
 }
 

@@ -21,7 +21,8 @@ const ending = 3 * time.Second
 var current atomic.Pointer[iostreams.Streams]
 
 // Register registers the strategy "plugin", unless that name is already taken.
-// Plugin failures are logged to the standard error of the most recent caller.
+// Plugin failures are logged to the standard error stream that was last passed
+// to Register.
 func Register(io *iostreams.Streams) {
 	current.Store(io)
 	register()

@@ -126,7 +126,8 @@ func runTest(ctx context.Context, o *testOptions) error {
 		if len(faults) > 0 {
 			broken++
 		}
-		_, _ = o.io.Out.Write(o.appendRule(nil, name, demand, faults)) // Out keeps any error for later
+		// o.io.Out stores any write error, which is reported later
+		_, _ = o.io.Out.Write(o.appendRule(nil, name, demand, faults))
 		_ = o.io.Out.Flush()
 	})
 	switch {
@@ -142,11 +143,11 @@ func runTest(ctx context.Context, o *testOptions) error {
 	return nil
 }
 
-// mostShown is the length in bytes at which an output line is truncated. It is
-// enough for most example groups.
+// mostShown is the length in bytes at which an output line is truncated. Most
+// of the example groups that a failed check prints fit within this length.
 const mostShown = 1000
 
-// appendRule formats one rule's result.
+// appendRule formats the result of one strategytest check.
 func (o *testOptions) appendRule(dst []byte, name, demand string, faults []*strategytest.Fault) []byte {
 	if len(faults) == 0 {
 		return fmt.Appendf(dst, "ok    %s\n", name)
@@ -184,7 +185,7 @@ func (o *testOptions) start(ctx context.Context) (strategy.Assignor, error) {
 	}
 	a, err := catalog.Load(o.what)
 	if err != nil {
-		_ = catalog.Close() // nothing was started
+		_ = catalog.Close() // the error is irrelevant, because no plugin was started
 		return nil, err
 	}
 	if err := a.Start(ctx); startTimedOut(err) { // other start failures are reported by the checks that follow
@@ -205,8 +206,9 @@ func (t tested) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	// A previously cancelled call kills the plugin process. Restart it here, so
-	// that the restart does not count against --timeout.
+	// Cancelling a call kills the plugin process. If that happened earlier,
+	// restart the process here, so that the restart does not count against
+	// --timeout.
 	if err := t.Start(ctx); err != nil {
 		return strategy.Assignment{}, hint(err, "", nil)
 	}

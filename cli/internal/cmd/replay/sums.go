@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// titles lists the step columns that are always shown.
+// titles lists the columns that the table of steps always shows.
 var titles = []string{"SKEW", "REGRET", "VOLUNTARY", "EXCESS", "FORCED", "ROUNDS"}
 
 // sums holds the total cost of all steps after the first, in JSON form.
@@ -25,7 +25,8 @@ type sums struct {
 	Skew      float64 `json:"skew"` // skew in the last step in which the group had members
 }
 
-// sum totals a result. The skew figures include the first step.
+// sum adds up the costs of a result's steps. Only the skew figures include the
+// first step.
 func sum(r *simulation.Result) sums {
 	s := sums{Totals: report.Sum(r.Steps[1:])}
 	s.Moved = s.Moves()
@@ -105,7 +106,8 @@ func sumTable(r *replayed) *output.Grid {
 	return g
 }
 
-// cell formats a value as "6", or as "4 (-2)" when compared with the recording.
+// cell formats a value, such as "6". A difference from the trace's recorded
+// result follows in parentheses, as in "4 (-2)".
 func (c *sumColumn) cell(s, recorded *sums) output.Cell {
 	if c.exact && s.Bound {
 		return output.Cell{Text: "-", Style: output.Faint}

@@ -32,8 +32,9 @@ var forwarded = []os.Signal{
 	unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH,
 }
 
-// run runs the program until it exits. The program decides how to react to an
-// interrupt, so run sets an unlimited Linger to keep cli.Main from returning.
+// run runs the user's program until it exits. The program decides how to react
+// to an interrupt, so cli.Main must keep waiting. For that purpose, run makes
+// the grace period after an interrupt (Linger) unlimited.
 func run(o *options) error {
 	o.io.Linger.Store(math.MaxInt64)
 	signals := make(chan os.Signal, 64)
@@ -104,8 +105,9 @@ func wait(cmd *exec.Cmd, signals <-chan os.Signal, w *witness) int {
 }
 
 // reached reports whether sig was also delivered directly to the program, so
-// that forwarding would duplicate it. Without a working [witness], it detects
-// only the signals that a terminal sends.
+// that forwarding would duplicate it. The helper process w detects signals sent
+// to the whole process group. If w is unavailable, only signals from a terminal
+// are detected.
 func reached(sig os.Signal, program int, w *witness) bool {
 	time.Sleep(signalSpread)
 	if w.update() {
@@ -156,7 +158,7 @@ type sentinels struct {
 
 	mu      sync.Mutex
 	streams map[net.Conn]bool // the open connections from members
-	over    time.Time         // read deadline for those connections; zero while the program runs
+	over    time.Time         // read deadline for the members' connections; zero while the program runs
 }
 
 // take accepts connections from members until the socket closes.

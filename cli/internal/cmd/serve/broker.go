@@ -30,9 +30,9 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 	s.table.ApplyAll(g.Members)
 	defer s.warnMissing(g) // deferred, because Assign may reload the rules file
 	assignors := chain(s.assignor)
-	// A plugin may withhold partitions, as a cooperative assignor does. Run all
-	// of its rounds here, because the broker never asks again for withheld
-	// partitions.
+	// A plugin may leave a moving partition unassigned until the next round, as
+	// a cooperative assignor does. Run all rounds here, because the broker does
+	// not request a second assignment.
 	for range simulation.MaxRounds {
 		f := strategy.Fallback(assignors[0], assignors[1:]...)
 		if slices.ContainsFunc(f.Then, isCooperative) {
@@ -57,7 +57,7 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 			}
 			return assignments(q, &a, nil), nil
 		}
-		g = g.Clone() // a group must not change once an assignor has seen it
+		g = g.Clone() // a group must not be modified after it was passed to an assignor
 		for i := range g.Members {
 			g.Members[i].Owned = a.Members[g.Members[i].ID]
 		}

@@ -110,8 +110,8 @@ func (s *server) notify(q *pipe.MemberRequest) {
 // metadata that the leader used. This can happen because a restarted static
 // member gets its old assignment back without a rebalance.
 func mayHaveChanged(q *pipe.MemberRequest, self *protocol.UserData) bool {
-	// Empty user data means that the leader omitted the metadata checksum; see
-	// protocol.Conversion.
+	// Empty user data means that the leader omitted the checksum of the
+	// member's metadata from the assignment; see protocol.Conversion.
 	dropped := q.UserData != nil && len(q.UserData) == 0
 	return dropped || hostpolicy.Unconfirmed(q.UserData, self) ||
 		protocol.Contradicts(q.UserData, q.Topics, q.Rack, self)

@@ -21,7 +21,7 @@ import (
 // A server responds to one request at a time.
 type server struct {
 	assignor strategy.Assignor
-	host     *adapter.Host     // runs assignor for classic groups
+	host     *adapter.Host     // runs the assignor for groups that use the classic protocol
 	inputs   hostpolicy.Inputs // tracks warnings about inputs that the broker does not provide
 	table    *membertable.File
 	names    *topicNames // nil without --brokers
@@ -46,8 +46,8 @@ func (s *server) start(ctx context.Context, labels map[string]string, capacity i
 		return nil, err
 	}
 	if f, ok := strategy.As[*strategy.FallbackAssignor](s.assignor); ok && f.OnFailure == nil {
-		// Record failures through this hook, because they are not visible to
-		// the caller if another assignor wraps f.
+		// Record failures through OnFailure. If another assignor wraps f, the
+		// server has no other way to detect them.
 		f.OnFailure = func(strategy.Failure) { s.degraded.Store(true) }
 	}
 	var err error

@@ -13,7 +13,7 @@ import (
 // A change holds the partitions that one member gained and lost.
 type change struct {
 	member        string
-	before, after int // partition counts; the constant absent means not in the group
+	before, after int // partition counts, or the constant absent if the member is not in the group
 	gained, lost  []strategy.TopicPartitions
 }
 

@@ -7,9 +7,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// In a real group, each partition is weighted by its lag. JSON and assertions
-// use those weights. Tables count partitions, as Kafka's strategies do, and
-// show lag in separate columns.
+// In a live or imported group, each partition is weighted by its lag. JSON
+// output and assertions use those weights. Table output ignores the weights and
+// counts partitions, as Kafka's strategies do. It shows lag in separate
+// columns.
 
 // byCounts returns r with its metrics recomputed from partition counts,
 // ignoring weights.
@@ -29,8 +30,9 @@ func byCounts(r *simulation.Result) (*simulation.Result, error) {
 		if err != nil {
 			return nil, err
 		}
-		// Keep these two counts from the simulation, because only it knows
-		// which partitions belonged to members that left.
+		// Copy Forced and Placed from the simulation. They depend on which
+		// partitions belonged to members that left, so they cannot be
+		// recomputed here.
 		m.Forced, m.Placed = s.Metrics.Forced, s.Metrics.Placed
 		s.Group, s.Metrics = &g, m
 	}

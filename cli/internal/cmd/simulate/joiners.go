@@ -88,7 +88,7 @@ func joinerNote(ctx context.Context, c *candidate, of *source.Case) (string, err
 		return "Under KIP-848 new members get random ids, and range orders members by id. " +
 			"Expect these loads, but other owners and another number of moves.", nil
 	}
-	const budget = 200_000 // partitions times steps, summed over all trials
+	const budget = 200_000 // limit on the work of all trial simulations, measured as partitions times steps
 	size, err := s.Size()
 	if err != nil || placeJoiners(c, s, 0) == nil {
 		return "", err

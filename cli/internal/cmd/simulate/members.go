@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// memberGrid lists the members under strategy k.
+// memberGrid returns the table of members for the strategy with index k.
 func (v *view) memberGrid(k int) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "MEMBER"}, {Title: "BEFORE", Right: true}, {Title: "AFTER", Right: true},
 		{Title: "GAINED", Right: true}, {Title: "LOST", Right: true}, {Title: "PARTITIONS", Fold: true}}}

@@ -13,14 +13,15 @@ import (
 type partitionRow struct {
 	name          string
 	before, after string
-	reason        string // why it is unassigned
-	note          string // how it moved
+	reason        string // why the partition is unassigned
+	note          string // how the partition moved
 }
 
 // moved reports whether the owner changed.
 func (p *partitionRow) moved() bool { return p.before != p.after }
 
-// partitionRows lists all partitions of the group for each strategy, in the order of topics and numbers.
+// partitionRows lists all partitions of the group for each strategy, sorted by
+// topic and partition number.
 func partitionRows(results []*simulation.Result) [][]partitionRow {
 	rows := make([][]partitionRow, len(results))
 	for k, r := range results {

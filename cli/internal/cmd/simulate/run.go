@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A runner runs each case under all the strategies being compared.
+// A runner simulates each input scenario (a [source.Case]) with every strategy
+// being compared.
 type runner struct {
 	strategies []candidate
 	verdicts   verdict.Verdicts
@@ -26,7 +27,7 @@ type runner struct {
 	protocols  *protocols.Options
 	htmlReport htmlReport
 
-	// For a live or imported group:
+	// The next two fields apply only to a live or imported group.
 	counts bool     // tables show partition counts and ignore lag weights
 	notes  []string // caveats about the accuracy of the preview
 
@@ -47,7 +48,7 @@ func (r *runner) note(text string) {
 type candidate struct {
 	spec     string
 	assignor strategy.Assignor
-	own      *ownStrategy // nil unless it models the strategy of a real group
+	own      *ownStrategy // nil unless the candidate models a real group's current strategy
 }
 
 // newRunner parses the strategies. Flags override the scenario's list.
@@ -111,12 +112,12 @@ func (r *runner) checkSize(inputs []source.Case) error {
 	return nil
 }
 
-// outcomes holds one case's results: the recorded result, if any, and then one
-// for each strategy.
+// outcomes holds the results for one scenario. The result recorded in a trace
+// comes first, if there is one. A result for each strategy follows.
 type outcomes struct {
-	name    string // "" if it is the only case
+	name    string // the scenario's name; "" if there is only one scenario
 	results []*simulation.Result
-	failed  [][]simulation.Failure // per result; nil without assertions
+	failed  [][]simulation.Failure // each result's failed assertions; nil if there are no assertions
 	// explained holds each result's --explain output, or nil.
 	explained []*explanation.Account
 	// costs holds each result's --protocol output, if any.

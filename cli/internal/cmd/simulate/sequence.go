@@ -13,12 +13,13 @@ import (
 
 // A diagram is a sequence diagram of a failover.
 type diagram struct {
-	lanes  []string // one lane per member, then one for the coordinator
-	hidden int      // members beyond maxLanes
+	lanes  []string // the diagram's columns: the members, then the coordinator
+	hidden int      // the number of members omitted because of maxLanes
 	rows   []diagramRow
 }
 
-// A diagramRow is a message, or a local event if to equals from.
+// A diagramRow is a message between two participants. If its from and to fields
+// are equal, it is an event within one participant.
 type diagramRow struct {
 	at       time.Duration
 	from, to int

@@ -20,8 +20,9 @@ type utilisations map[string]float64
 // A measuredLoad is the JSON form of a result's utilisation, as computed from
 // load signals.
 type measuredLoad struct {
-	Now           utilisations       `json:"now,omitempty"`    // under the input's assignment
-	Before        utilisations       `json:"before,omitempty"` // after step 0; set only if more steps follow
+	Now utilisations `json:"now,omitempty"` // utilisation with the assignment given in the input
+	// utilisation after step 0; set only if more steps follow
+	Before        utilisations       `json:"before,omitempty"`
 	After         utilisations       `json:"after"`
 	MembersNeeded float64            `json:"members_needed"`
 	TooHot        map[string][]int32 `json:"too_hot"`
@@ -153,8 +154,8 @@ func utilisationRows(g *output.Grid, columns []utilisations, names *output.Names
 	g.Heading(fmt.Sprintf("--full shows all %d members", len(all)))
 }
 
-// noteWhatIf warns that --what-if ignores utilisation, and notes missing
-// inputs.
+// noteWhatIf warns that --what-if ignores utilisation. It also warns of inputs
+// that a strategy reads but the scenario does not provide.
 func (r *runner) noteWhatIf(s *source.Case) {
 	g := &s.Scenario.Group
 	if _, model := source.Measured(g); model != nil {

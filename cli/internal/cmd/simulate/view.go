@@ -36,8 +36,8 @@ func (o *options) appendChanges(dst []byte, results []*simulation.Result, names 
 // A view compares the final assignment with the baseline that [before] returns.
 type view struct {
 	results    []*simulation.Result
-	members    [][]change       // per strategy
-	partitions [][]partitionRow // per strategy; nil for large groups
+	members    [][]change       // the members' changes, indexed by strategy
+	partitions [][]partitionRow // the partitions' owners, indexed by strategy; nil for large groups
 	names      *output.Names
 	fresh      bool // no member owned a partition before
 	full       bool // do not abbreviate large groups

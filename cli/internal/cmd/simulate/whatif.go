@@ -54,7 +54,7 @@ type outcome struct {
 	Idle       int     `json:"idle"` // members without partitions
 	Skew       float64 `json:"skew"`
 	Regret     float64 `json:"regret"`
-	Unassigned int     `json:"unassigned"` // includes topics without subscribers
+	Unassigned int     `json:"unassigned"` // unassigned partitions, including those of topics without subscribers
 	Helps      bool    `json:"helps"`      // this size does better than every smaller size tried
 }
 
@@ -115,8 +115,9 @@ func (r *runner) whatIf(ctx context.Context, of *simulation.Scenario, c counts) 
 	return out, nil
 }
 
-// checkWhatIfSize rejects a range that would take too long. It estimates that a
-// member costs as much as twenty partitions.
+// checkWhatIfSize rejects a range of group sizes that would take too long to
+// simulate. Its estimate assumes that one member takes as much time as twenty
+// partitions.
 func (r *runner) checkWhatIfSize(group *strategy.Group, c counts) error {
 	partitions := int64(0)
 	for i := range group.Topics {

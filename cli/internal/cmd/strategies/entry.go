@@ -8,8 +8,8 @@ import (
 // entry is the JSON description of one strategy.
 type entry struct {
 	Name       string      `json:"name"`
-	Wire       string      `json:"wire,omitempty"`     // protocol name in JoinGroup; omitted if Argument decides it
-	Protocol   string      `json:"protocol,omitempty"` // rebalance protocol; omitted if Argument decides it
+	Wire       string      `json:"wire,omitempty"`     // protocol name in JoinGroup; omitted if it depends on Argument
+	Protocol   string      `json:"protocol,omitempty"` // rebalance protocol; omitted if it depends on Argument
 	Summary    string      `json:"summary"`
 	Argument   string      `json:"argument,omitempty"`
 	Parameters []parameter `json:"parameters"`
@@ -39,7 +39,7 @@ func describe(name string) entry {
 		return e
 	}
 	e.Wire, e.Protocol = a.Name(), strategy.ProtocolOf(a).String()
-	_ = strategy.Close(a) // the assignor was never used
+	_ = strategy.Close(a) // the error is irrelevant, because the assignor was never used
 	return e
 }
 

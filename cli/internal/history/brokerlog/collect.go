@@ -17,7 +17,7 @@ type collector struct {
 	reasons []string
 	any     bool
 
-	target   map[string]bool // the members as of notes[targetAt]; nil if unknown
+	target   map[string]bool // the member IDs in the generation of notes[targetAt]; nil if unknown
 	targetAt int
 }
 
@@ -105,8 +105,8 @@ func (c *collector) amendExit(e *event) bool {
 	n := c.notes[len(c.notes)-1]
 	_, repeated := n.Exits[e.members]
 	trails := c.pending.Generation == 0 && e.at.Sub(n.Time) <= maxTrail && (e.kind == wasGone || n.Count == 0)
-	// Skip KIP-848 groups: their members rejoin with the same id, so a repeated
-	// departure may be a new one.
+	// Skip KIP-848 groups. Their members keep the same ID when they rejoin, so
+	// a second log line may mean that the member left a second time.
 	if n.Protocol != history.Classic || !repeated && !trails {
 		return false
 	}

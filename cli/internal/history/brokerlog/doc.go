@@ -3,5 +3,5 @@
 // messages of Kafka 0.10 to 4.3, for both group protocols. Any log layout works
 // if each message has a date and a time.
 //
-// It only parses lines; package history interprets them.
+// This package only parses log lines; package history interprets them.
 package brokerlog

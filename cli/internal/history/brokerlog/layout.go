@@ -20,13 +20,16 @@ import (
 // object may hold an entire log export.
 const maxRecord = 64 << 20
 
-// records passes each line of the input to a callback, joining an indented JSON
-// object into one line. It calls the check function after every line and stops
-// at the first error. It returns the number of the last line read.
+// The records function passes each line of the input to a callback. It joins a
+// multi-line JSON object into one line. It calls the check function after every
+// line and stops at the first error. It returns the number of the last line
+// read.
 func records(in io.Reader, each func(number int, text string), check func() error) (number int, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxRecord)
-	searched := 0 // bytes already searched; ScanLines would rescan a long line after every read
+	// searched counts the bytes already searched for a newline. Without it,
+	// ScanLines would rescan a long line after every read.
+	searched := 0
 	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 		if !atEOF && bytes.IndexByte(data[searched:], '\n') < 0 {
 			searched = len(data)
@@ -136,7 +139,8 @@ func walk(value any, outer []string, each func(text string, outer []string)) {
 		keys := slices.Sorted(maps.Keys(v))
 		var times []string
 		for _, key := range keys {
-			if instant, ok := v[key].(map[string]any); ok && key == "instant" { // Log4j 2
+			// Log4j 2 writes the timestamp as an object named "instant".
+			if instant, ok := v[key].(map[string]any); ok && key == "instant" {
 				nanos, _ := strconv.Atoi(fmt.Sprint(instant["nanoOfSecond"]))
 				times = append(times, fmt.Sprintf("%v.%09d", instant["epochSecond"], nanos))
 			} else if timeKey().MatchString(key) && !arrivalKey().MatchString(key) {

@@ -23,7 +23,7 @@ const (
 	synced                        // the coordinator received the leader's assignment
 	joined                        // a member joined
 	gone                          // a member left or was removed
-	wasGone                       // a member's departure that is logged after its rebalance
+	wasGone                       // a member left, but the broker logged this only after the rebalance
 	returned                      // a static member rejoined with a new id
 	resubscribed                  // a member changed its subscription
 )
@@ -34,10 +34,10 @@ type event struct {
 	at         time.Time
 	generation int32
 	count      int    // number of members, or -1 if unknown
-	members    string // separated by ", "; a string keeps events comparable
+	members    string // member IDs joined by ", "; a slice would make events non-comparable
 	reason     string
 	exit       history.Exit
-	name       string // the assignor, or the old id of a member that returned
+	name       string // the assignor's name, or the old ID of a static member that rejoined
 	target     string // member IDs in the target assignment, separated by ", "
 }
 
@@ -67,8 +67,9 @@ var (
 	neverJoined = history.Exit{How: history.Lost, Why: "it never came back with its id"}
 )
 
-// messages are from GroupCoordinator.scala of Kafka 0.10 to 3.9, and from
-// GroupMetadataManager.java of 3.7 to 4.3.
+// messages lists the log messages to recognize. They come from
+// GroupCoordinator.scala in Kafka 0.10 to 3.9, and from
+// GroupMetadataManager.java in Kafka 3.7 to 4.3.
 var messages = []message{
 	{kind: preparing, pattern: `Preparing to re(?:balance|stabilize) group GROUP ` +
 		`(?:in state \w+ )?with old generation ` +

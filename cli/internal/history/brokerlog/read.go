@@ -52,7 +52,7 @@ type Log struct {
 	messages []matcher
 	zone     *time.Location
 	events   []event
-	taken    int // messages about the group
+	taken    int // the number of messages about the group so far
 
 	Lines       int    // lines with a log level or a message about the group
 	Understood  int    // lines about the group
@@ -99,7 +99,9 @@ var (
 func (l *Log) Read(name string, in io.Reader) error {
 	var first *Error
 	lines, events := l.Lines, len(l.events)
-	broker, client := false, 0 // whether a broker line was seen; the number of the first client line
+	// broker becomes true once a line from a broker is found. client is the
+	// line number of the first line from a client.
+	broker, client := false, 0
 	previous, size, sampled := "", 0, 0
 	number, err := records(in, func(number int, text string) {
 		var outer []string

@@ -17,7 +17,7 @@ import (
 // An Account explains a partition's assignment after one step of a simulation.
 type Account struct {
 	Strategy string `json:"strategy"` // the strategy specification, as the user gave it
-	Step     int    `json:"step"`     // 0 is the start
+	Step     int    `json:"step"`     // the step number; 0 is the initial assignment
 	Event    string `json:"event"`
 	Rounds   int    `json:"rounds"` // number of rebalances
 	// The Since field is set if the partition did not move in this step. It
@@ -152,8 +152,9 @@ func has(list []strategy.TopicPartitions, of strategy.TopicPartition) bool {
 	})
 }
 
-// Ask selects a member to explain, by id, instance id or unique id prefix. An
-// empty string selects none.
+// Ask selects a member for the explanation to focus on. The argument is a
+// member ID, an instance ID or a unique prefix of a member ID. An empty string
+// selects no member.
 func (x *Account) Ask(member string) error {
 	if member == "" {
 		return nil

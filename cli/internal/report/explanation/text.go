@@ -18,7 +18,7 @@ const largeGroup, shownMembers = 40, 10
 // A View holds the display options for an Account.
 type View struct {
 	Terminal output.Terminal
-	Wide     bool // all columns, names in full
+	Wide     bool // show all columns, and do not shorten names
 	Full     bool // list all members, even in a large group
 	Steps    bool // the command has a --step flag
 }

@@ -16,7 +16,7 @@ type chart struct {
 	Columns int
 	Height  int
 	Top     string // the number at the upper end of the scale
-	Ticks   string // the number of the last step, "" if there is only the start
+	Ticks   string // the number of the last step; "" if step 0 is the only step
 	Bars    []path
 	Lines   []path
 }
@@ -123,8 +123,8 @@ func skewChart(columns []column, s *scale) *chart {
 	return c
 }
 
-// level draws a horizontal line across a column. If connect is set, it joins
-// the previous segment.
+// The level method draws a horizontal line across a chart column. If connect is
+// set, the line is joined to the previous column's line.
 func (a *canvas) level(class string, column int, y float64, connect bool) {
 	a.add(class, func(d []byte) []byte {
 		if connect {

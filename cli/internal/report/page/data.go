@@ -74,7 +74,7 @@ type Load struct {
 
 // An Owner records a partition's owner after a step.
 type Owner struct {
-	Partition int32 // index across all topics
+	Partition int32 // the partition's index among the partitions of all topics
 	Member    int32 // index into Members, [Nobody] or [Gone]
 }
 
@@ -126,8 +126,9 @@ func Unknown() Cell { return Text(unknown) }
 const unknown = "–"
 
 // Add appends a case and discards details that will not fit on the page. If the
-// page has more than maxMapped series, Add drops all heatmaps. If it has more
-// than maxSeries, Add also drops the charts of new cases.
+// page has more than maxMapped strategy results ([Series]), Add drops all
+// heatmaps. If the page has more than maxSeries results, Add also drops the
+// charts of new cases.
 func (d *Data) Add(c Case) {
 	n := len(c.Series)
 	for i := range d.Cases {

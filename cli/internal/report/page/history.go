@@ -38,8 +38,8 @@ func optimum(c *Case, step int) float64 {
 	return c.Optimum[step]
 }
 
-// add merges a step into the column. Metrics that are not aggregated take the
-// step's value.
+// add merges a step into the chart column. Move counts are summed, and the
+// worst balance is kept. Other metrics take the value of the latest step.
 func (c *column) add(s *Step, optimum float64, first bool) {
 	c.rounds += s.Rounds
 	sum, m := s.Metrics, &c.metrics
@@ -62,7 +62,8 @@ func (c *column) add(s *Step, optimum float64, first bool) {
 	c.metrics = sum
 }
 
-// A history holds the loads and owners at the end of each column.
+// A history holds the member loads and partition owners after the last step of
+// each chart column.
 type history struct {
 	columns int
 	loads   []Load  // indexed by member*columns + column

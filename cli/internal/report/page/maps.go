@@ -11,7 +11,7 @@ import (
 
 // Palette sizes, which must match style.css.
 const (
-	loadColours  = 8 // zero load has an additional colour
+	loadColours  = 8 // shades for nonzero loads; a load of zero has its own colour
 	ownerColours = 18
 )
 
@@ -25,7 +25,7 @@ type heatmap struct {
 	RowHeight     int
 	Paths         []path
 	Labels        []label // nil if the rows are too thin for text
-	Strip         []path  // the members' own colours beside their rows
+	Strip         []path  // a strip beside the rows that shows each member's colour
 	First, Last   label   // labels of the first and last row, used if Labels is nil
 }
 

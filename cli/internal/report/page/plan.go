@@ -3,8 +3,8 @@ package page
 // Limits that keep a page quick to open and small enough to email.
 const (
 	maxCells      = 240_000 // cells in all heatmaps together
-	maxSeries     = 120     // series with charts; the rest appear only in summaries
-	maxMapped     = 24      // a page with more series has no heatmaps
+	maxSeries     = 120     // strategy results with charts; further results appear only in summaries
+	maxMapped     = 24      // a page with more strategy results than this has no heatmaps
 	maxColumns    = 240     // columns in one chart
 	maxTableRows  = 2_000   // rows in all summary tables
 	maxTabled     = 2_500   // chart columns in all series together; each column also adds a table row
@@ -14,7 +14,7 @@ const (
 	fewPartitions = 40 // most rows that a heatmap can label
 )
 
-// A plan divides the page's size limits among the series.
+// A plan divides the page's size limits among the strategy results ([Series]).
 type plan struct {
 	series int  // number of series to draw
 	mapped bool // whether to draw heatmaps
@@ -40,7 +40,8 @@ func (p *plan) columns(steps int) (at []int) {
 	return split(steps, min(maxColumns, max(p.tabled, maxColumns/8)))
 }
 
-// rows divides a series' cell budget between its two heatmaps.
+// rows returns the row counts of the member heatmap and the partition heatmap,
+// which share the limit of p.cells cells.
 func (p *plan) rows(columns, members, partitions int) (memberRows, partitionRows int) {
 	most := max(2*fewPartitions, p.cells/max(1, columns))
 	partitionRows = min(partitions, maxPartitions, most/2)

@@ -41,8 +41,9 @@ func OfResults(name string, results []*simulation.Result) (Case, error) {
 	return c, nil
 }
 
-// optimalSkew returns the skew of an optimal assignment. It returns NaN for
-// weighted partitions, an empty group or an exhausted work budget.
+// optimalSkew returns the skew of an optimal assignment. It returns NaN if
+// partitions have weights, the group is empty, or the solver reaches its work
+// limit.
 func optimalSkew(t *strategy.Table, m *strategy.Metrics) float64 {
 	if m.Bound || m.Members == 0 {
 		return math.NaN()
@@ -76,7 +77,7 @@ type collector struct {
 	topic   map[string]int   // index into topics
 	base    []int32          // number of the first partition of each topic
 
-	loads  []Load // state after the previous step
+	loads  []Load // the members' loads after the previous step
 	owners []int32
 }
 
@@ -114,7 +115,7 @@ func (c *collector) number() {
 	c.loads, c.owners = make([]Load, len(c.members)), make([]int32, c.base[len(c.topics)])
 }
 
-// forget resets the state for the next series.
+// forget resets the collector before it processes the next strategy's steps.
 func (c *collector) forget() {
 	for i := range c.loads {
 		c.loads[i] = Load{Member: int32(i), Partitions: Gone}

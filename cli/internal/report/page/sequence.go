@@ -12,11 +12,11 @@ type Sequence struct {
 	Note    string // optional text below the diagram
 }
 
-// A SequenceRow is a message between two lanes, or a local event if To equals
-// From.
+// A SequenceRow is a message between two participants of the diagram. If To
+// equals From, the row is an event within one participant.
 type SequenceRow struct {
 	At       string
-	From, To int // indexes of lanes
+	From, To int // indexes of the sender and the receiver
 	Text     string
 }
 

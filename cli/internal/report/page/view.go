@@ -35,7 +35,7 @@ type legend struct {
 	Optimum, Needed, Excess, Voluntary, Maps, Draining bool
 	Low, High                                          string
 	Loads                                              []string
-	Many                                               bool // more members than there are colours
+	Many                                               bool // true if there are more members than colours
 	Owners                                             []string
 }
 
@@ -65,7 +65,7 @@ type scriptData struct {
 type scriptCase struct {
 	Steps   []scriptStep   `json:"steps"`
 	Last    string         `json:"last"`              // number of the last step
-	Members []string       `json:"members,omitempty"` // a name for each row of loads
+	Members []string       `json:"members,omitempty"` // the row names of the load heatmap
 	Owners  []string       `json:"owners,omitempty"`  // a name for each member
 	Series  []scriptSeries `json:"series"`
 }
@@ -76,10 +76,16 @@ type scriptStep struct {
 }
 
 type scriptSeries struct {
-	Loads  [][]int64 `json:"loads,omitempty"`  // per row, runs of (partitions, load in thousandths, columns)
-	Rows   []string  `json:"rows,omitempty"`   // row names of the owner heatmap
-	Sizes  []int     `json:"sizes,omitempty"`  // partitions per row; omitted if always 1
-	Owners [][]int64 `json:"owners,omitempty"` // per row, runs of (owner, partitions owned, columns)
+	// Loads holds each row of the load heatmap, run-length encoded. A run is
+	// three numbers: the partition count, the load in thousandths, and the
+	// number of columns.
+	Loads [][]int64 `json:"loads,omitempty"`
+	Rows  []string  `json:"rows,omitempty"`  // row names of the owner heatmap
+	Sizes []int     `json:"sizes,omitempty"` // partitions per row; omitted if always 1
+	// Owners holds each row of the owner heatmap, run-length encoded. A run is
+	// three numbers: the owner, how many of the row's partitions it owns, and
+	// the number of columns.
+	Owners [][]int64 `json:"owners,omitempty"`
 }
 
 // A builder converts Data to a pageView within the size limits.
@@ -87,10 +93,10 @@ type builder struct {
 	page *pageView
 	data *scriptData
 	room plan
-	rows int // remaining budget of table rows
+	rows int // how many more table rows the page may have
 
 	terms         [][]Column
-	undrawn, left int // cases without charts; cases omitted entirely
+	undrawn, left int // undrawn counts cases without charts; left counts cases omitted entirely
 }
 
 func build(d *Data) (*pageView, *scriptData, error) {
@@ -122,7 +128,7 @@ func build(d *Data) (*pageView, *scriptData, error) {
 	return b.page, b.data, nil
 }
 
-// table formats t within the remaining row budget.
+// table formats t, truncating it if the page reaches its limit on table rows.
 func (b *builder) table(t *Table) *tableView {
 	b.terms = append(b.terms, t.Columns)
 	v := view(cut(t, &b.rows))
@@ -157,7 +163,8 @@ func (b *builder) add(c *Case) {
 	b.data.Cases, b.page.Cases = append(b.data.Cases, drawn), append(b.page.Cases, v)
 }
 
-// cut truncates t to the row budget, and deducts the rows that it keeps.
+// cut truncates t to at most *rows rows, and subtracts the number of kept rows
+// from *rows.
 func cut(t *Table, rows *int) *Table {
 	short := *t
 	short.Rows = t.Rows[:min(len(t.Rows), max(0, *rows))]

@@ -20,8 +20,8 @@ import (
 
 // Options holds the protocol flags.
 type Options struct {
-	Protocols []protosim.Protocol // empty disables the simulation
-	Config    protosim.Config     // its Protocol field is ignored
+	Protocols []protosim.Protocol // the protocols to simulate; if empty, no costs are computed
+	Config    protosim.Config     // the timings; Config.Protocol is ignored
 	Takeover  time.Duration       // delay before a new coordinator starts
 	Crash     bool                // departing members send no LeaveGroup
 	set       []string            // flags that were given

@@ -50,7 +50,7 @@ func cells(c *protosim.Cost) []output.Cell {
 	return row
 }
 
-// Append writes each protocol's total cost over the steps after the start. Wide
+// Append writes each protocol's total cost over all steps after step 0. Wide
 // output adds a table for each step.
 func Append(dst []byte, all []Costs, events []string, wide bool, term output.Terminal) []byte {
 	if len(all) == 0 {

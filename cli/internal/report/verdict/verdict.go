@@ -15,12 +15,13 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// maxListed limits the failures listed in an error. JUnit and JSON list all.
+// maxListed limits the failures listed in an error message. JUnit and JSON
+// output list all failures.
 const maxListed = 50
 
 // Verdicts collects the assertion results of all cases.
 type Verdicts struct {
-	Keep bool // retain results for Write
+	Keep bool // if true, results are retained for the Write method
 
 	suites           []junit.Suite
 	checks, failures int
@@ -36,7 +37,8 @@ type failure struct {
 
 // Check evaluates assertions on one strategy's result, and returns the
 // failures. The subject string is prepended to messages and to the JUnit suite
-// name. If the error is nil, the slice is nil only if there are no assertions.
+// name. If all assertions pass, the slice is empty but not nil. If there are no
+// assertions, it is nil.
 func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Result,
 	assertions []*simulation.Assertion) ([]simulation.Failure, error) {
 	if len(assertions) == 0 {

@@ -37,7 +37,8 @@ func (p *parser) finish() ([]Group, error) {
 	return groups, nil
 }
 
-// A merger builds one group from its sections.
+// A merger builds one group from the rows that all tables have about that
+// group.
 type merger struct {
 	*parser
 	Group
@@ -107,9 +108,10 @@ func hasClassicID(m Member) bool {
 	return !base64UUID().MatchString(m.ID) || strings.HasPrefix(m.ID, m.ClientID) || m.ID == strings.ToLower(m.ID)
 }
 
-// latest returns the index of the section at which the group's last description
-// begins. It scans backwards, and stops at a table that shares a partition or
-// member with a later table of the same kind.
+// latest returns the index of the first table in the newest output about the
+// group. The input may hold the output of several runs of a tool. latest scans
+// backwards, and stops at a table that shares a partition or member with a
+// later table of the same kind.
 func latest(sections []*section) int {
 	type key struct {
 		kind kind

@@ -25,7 +25,7 @@ const (
 // An Error says which line of the input cannot be parsed.
 type Error struct {
 	File    string
-	Line    int // from 1; 0 for the text as a whole
+	Line    int // the line number, counted from 1; 0 if the error concerns the whole input
 	Problem string
 }
 
@@ -87,7 +87,7 @@ func repair(data []byte) string {
 		}
 	}
 	text := htmlSpaces.Replace(string(data))
-	if m := dashedHeader().FindStringSubmatch(text); m != nil { // replace only a dash that occurs in a header
+	if m := dashedHeader().FindStringSubmatch(text); m != nil { // replace only the kind of dash found in a header
 		text = strings.ReplaceAll(text, m[1], "-")
 	}
 	return text

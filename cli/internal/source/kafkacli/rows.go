@@ -15,12 +15,12 @@ type kind uint8
 
 const (
 	noKind         kind = iota
-	stateRows           // the group
-	lagRows             // a partition
-	ownerRows           // a partition with its owner, or an idle member
-	clientRows          // one topic of a member, in a table without member ids
-	countRows           // a member, without its partitions
-	assignmentRows      // a member with its partitions
+	stateRows           // each row is a group
+	lagRows             // each row is a partition
+	ownerRows           // each row is a partition with its owner, or an idle member
+	clientRows          // each row is one topic of a member, and has no member ID
+	countRows           // each row is a member, without its partitions
+	assignmentRows      // each row is a member with its partitions
 	kinds
 )
 

@@ -42,7 +42,7 @@ type cells [fields]string
 type column struct {
 	field   field
 	pattern string // regular expression for the values; "" accepts any name
-	blank   string // "?" if a cell may be blank, "??" if it is usually blank
+	blank   string // a regexp quantifier: "?" if a cell may be blank, "??" if it is usually blank
 }
 
 const (

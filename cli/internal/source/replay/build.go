@@ -103,7 +103,8 @@ func renamedAnswer(a *strategy.Assignment, g *strategy.Group, names map[string]s
 	return c
 }
 
-// after returns the group after an assignment has been applied.
+// The after function returns the group's state once an assignment has been
+// applied.
 func after(g *strategy.Group, recorded, answer *strategy.Assignment) strategy.Group {
 	c := strategy.Group{Name: g.Name, Generation: g.Generation, Leader: g.Leader, Topics: g.Topics, Members: slices.Clone(g.Members)}
 	if recorded == nil {
@@ -145,8 +146,8 @@ func compare(before, after *strategy.Group, load bool) (e simulation.Change, cha
 	return e, len(e.Leave)+len(e.Set)+len(e.Join) > 0 || e.Topics != nil
 }
 
-// newcomer clears a joining member's owned partitions, which are meaningless
-// under another strategy.
+// newcomer clears a joining member's owned partitions. They result from the
+// recorded strategy, and do not apply when another strategy is replayed.
 func newcomer(m strategy.Member) strategy.Member {
 	m.Owned, m.Generation = nil, strategy.NoGeneration
 	return m
@@ -168,7 +169,8 @@ func sameSpeed(a, b *strategy.Member) bool {
 	return true
 }
 
-// sameWork compares the load signals of topics, in any order.
+// sameWork reports whether two lists of topics have the same load signals,
+// ignoring the order of topics.
 func sameWork(a, b []strategy.Topic) bool {
 	was := make(map[string]map[string][]float64, len(a))
 	for i := range a {
@@ -184,7 +186,7 @@ func sameWork(a, b []strategy.Topic) bool {
 	return true
 }
 
-// sameSet compares names in any order.
+// sameSet reports whether a and b hold the same names, ignoring order.
 func sameSet(a, b []string) bool {
 	if slices.Equal(a, b) {
 		return true
@@ -193,8 +195,9 @@ func sameSet(a, b []string) bool {
 	return slices.Equal(sorted(a), sorted(b))
 }
 
-// sameTopics compares topics in any order. It ignores weights, signals and
-// leader racks, which change with every measurement.
+// sameTopics reports whether two lists of topics are equal, ignoring order. It
+// also ignores weights, signals and leader racks, which change with every
+// measurement.
 func sameTopics(a, b []strategy.Topic) bool {
 	was := make(map[string]*strategy.Topic, len(a))
 	for i := range a {

@@ -27,9 +27,9 @@ type Generations struct {
 	members, partitions int64
 }
 
-// sameLife is the tolerated clock skew. A line that is more than sameLife newer
-// than the last line, yet has a lower generation, shows that the group was
-// recreated.
+// sameLife is the tolerated clock skew between trace lines. Suppose that a line
+// has a lower generation than the last line, but a later timestamp. If the time
+// difference exceeds sameLife, the group is assumed to have been recreated.
 const sameLife = time.Hour
 
 // List returns the trace lines. Each line has the leader's id, the time, the

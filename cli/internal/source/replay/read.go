@@ -25,20 +25,20 @@ import (
 type Past struct {
 	Group       string
 	Generations int      // number of generations for which the leader wrote a trace line
-	Missing     int      // number of generations between First and Last without such a line
+	Missing     int      // number of generations between First and Last that lack a leader's line
 	Backwards   int      // generations dated before their predecessor, due to clock skew
 	First, Last int32    // the first and last generation
 	Assignors   []string // protocol names, in order of first use
-	Sources     []string // the Source fields of the lines, in order of first use; "" means a consumer
+	Sources     []string // the lines' Source values, in order of first use; "" if a consumer wrote the line
 	From, To    time.Time
-	Cut         error // the position at which the last line is truncated; nil if it is complete
+	Cut         error // an error that says where the last line is truncated; nil if the line is complete
 
 	// Scenario starts with the group's state in the first traced generation.
 	Scenario simulation.Scenario
 	// Moments has the first generation of each step of Scenario.
 	Moments []Moment
 	// Answers holds the recorded assignments, one or more for each step of
-	// Scenario. It is nil if any is missing.
+	// Scenario. Answers is nil if the trace lacks any of these assignments.
 	Answers [][]strategy.Assignment
 	// The Now field holds the group after the last generation's assignment has
 	// been applied.
