@@ -14,7 +14,7 @@ type division struct {
 	part   []int32   // per member, its union-find parent
 	size   []int32   // per root, the number of members
 	mixed  []bool    // per root, whether the part's topics have different eligible members
-	open   []bool    // per root, whether racks or spread might still improve
+	open   []bool    // per root, whether the part's rack locality or topic spread might still improve
 }
 
 // findParts splits the members into independent parts. Only the subscribers in

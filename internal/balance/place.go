@@ -11,17 +11,17 @@ type placement struct {
 	racks     bool
 	rackMasks         // set only if racks is true
 	owner     []int32 // the resulting owner of each partition
-	quota     []int32 // per member, the partitions to get of the current topic class; zero between classes
-	owned     []int32 // per member, the partitions held of the current topic class; zero between classes
-	seen      []int32 // per member, the partitions held of the current topic; zero between topics
+	quota     []int32 // per member, how many partitions of the current topic class it must get; 0 between classes
+	owned     []int32 // per member, how many partitions of the current topic class it holds; 0 between classes
+	seen      []int32 // per member, how many partitions of the current topic it holds; 0 between topics
 	pooled    []int32 // per topic of the current class, the number of partitions that need an owner
 	member    []uint64
 	ring      []int32 // circular list of the members that receive partitions
 	pool      []int32
 	loads     []int32 // the resulting partition count of each member
 	items     []item  // partitions of members with more than their quota
-	runs      []run   // memory for giveUp
-	highest   []int32 // memory for dropLevel
+	runs      []run   // scratch space for the giveUp method
+	highest   []int32 // scratch space for dropLevel
 	end       []int32 // per member, the end of its range in items, or -1; all -1 between classes
 
 	voluntary, placed int64
@@ -73,7 +73,7 @@ func (s *placement) unassigned(all []int32) {
 	}
 }
 
-// subscribed sets the subscribers of the current class.
+// subscribed records which members subscribe to the topics being placed.
 func (s *placement) subscribed(row []rowWord) {
 	if s.member == nil {
 		s.member = s.problem.memory.uint64s((s.problem.Members + 63) / 64)
@@ -200,7 +200,9 @@ func (p *Problem) copyOwners(to, from []int32, subscribers []uint64) (missing in
 	to = to[:len(from)]
 	if p.Start == nil {
 		for i, o := range from {
-			none := int32((int64(members) - 1 - int64(uint32(o))) >> 63) // -1 or 0; avoids an unpredictable branch
+			// The mask is -1 if the owner is out of range, and 0 if not.
+			// Masking avoids an unpredictable branch.
+			none := int32((int64(members) - 1 - int64(uint32(o))) >> 63)
 			to[i], missing = o|none, missing-none
 		}
 		return missing
@@ -254,7 +256,8 @@ func (s *placement) keep(topics []int32) {
 	}
 }
 
-// fromNetwork turns the network's flow into owners, class by class.
+// fromNetwork turns the network's flow into partition owners. It handles one
+// class (topics with the same subscribers) at a time.
 func (s *placement) fromNetwork(n *network) {
 	s.loads = make([]int32, n.memberN)
 	for m, load := range n.load {

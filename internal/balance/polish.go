@@ -12,7 +12,7 @@ type polisher struct {
 	*division
 	bounds *limits
 	share  *meter
-	count  []int32   // per topic and member
+	count  []int32   // number of partitions that each member holds of each topic
 	topic  []int32   // per partition, its topic
 	lists  [][]int32 // partitions of each member
 	done   []bool    // per topic, true if none of its partitions needs improvement

@@ -108,8 +108,8 @@ func (c *prices) lowerAlong(t int, takers []int32, holdings []holding) bool {
 	return true
 }
 
-// lowerOverSink relaxes the arcs into the sink, then those out of it. It
-// reports whether the sink's price fell.
+// lowerOverSink relaxes the arcs into the sink, then the arcs out of the sink.
+// It reports whether the sink's price fell.
 func (c *prices) lowerOverSink(loads []int32, bounds *limits) bool {
 	price := c.sink
 	for m, load := range loads {

@@ -62,9 +62,9 @@ type Options struct {
 	// combined with Problem.Host.
 	Locality bool
 	// LocalityMoves limits the moves that Locality adds. Zero means no limit,
-	// and a negative value allows none. A positive limit also allows none if
-	// any partition needs an owner, as in the second round of a cooperative
-	// rebalance.
+	// and a negative value allows no such move. With a positive limit, Locality
+	// adds no moves while any partition needs an owner, as in the second round
+	// of a cooperative rebalance.
 	LocalityMoves int32
 }
 

@@ -136,8 +136,9 @@ func (x *exchange) scan(u int32, work *meter) {
 	}
 }
 
-// hasManyLinks reports whether v has a high degree. The scan method checks for
-// cycles only at such nodes, because nearly every cycle passes through one.
+// hasManyLinks reports whether node v has a high degree. The scan method checks
+// for cycles only at high-degree nodes, because nearly every cycle includes
+// such a node.
 func (x *exchange) hasManyLinks(v int32) bool { return x.start[v+1]-x.start[v] > 8 }
 
 // nearRoot reports whether v reaches a root within maxWalk steps without

@@ -11,7 +11,7 @@ import (
 type rackMasks struct {
 	ofPartition, ofMember []uint64
 	collisions            bool     // some racks may share a bit
-	listed                *Problem // has the full rack lists, which resolve collisions
+	listed                *Problem // the problem, whose rack lists are checked when racks share a bit
 }
 
 func newRackMasks(p *Problem) rackMasks {

@@ -60,10 +60,10 @@ func (s *placement) moved(t, i, m int32) int64 {
 	return 1
 }
 
-// replaceRacks returns a partition to its previous owner if it has moved to the
-// wrong rack. The owner gives up another partition instead, so loads and moves
-// do not change. That partition comes from the topic of which the receiver
-// holds the fewest partitions.
+// replaceRacks returns each partition that has moved to the wrong rack to its
+// previous owner. That owner gives up another partition instead, so loads and
+// moves do not change. The replacement comes from the topic of which the
+// receiver holds the fewest partitions.
 func (s *placement) replaceRacks(share *meter) {
 	lists := make([][]int32, s.problem.Members)
 	topic := make([]int32, len(s.owner))

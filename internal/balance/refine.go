@@ -23,8 +23,8 @@ func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
 		return
 	}
 	d := s.findParts(bounds)
-	// With a tolerance, loads may still change. With hosts, the subproblems are
-	// not independent.
+	// Every subproblem must be optimized in these cases. A tolerance lets loads
+	// change, and balancing across hosts makes the subproblems interdependent.
 	if undivided || o.Tolerance > 0 || s.problem.Host != nil {
 		d.openAll()
 	} else if !d.markOpen() || s.worthPolishing(r) && d.polish(bounds, work) && !d.markOpen() {

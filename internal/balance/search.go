@@ -2,17 +2,19 @@ package balance
 
 // searchState is the state of the breadth-first searches and blocking flows.
 type searchState struct {
-	costs      bool     // follow only arcs of reduced cost 0
-	inMembers  []uint64 // members of the current block or component
+	costs      bool     // if true, searches follow only arcs of reduced cost 0
+	inMembers  []uint64 // bit set of the members in the current subproblem
 	inClasses  []uint64
 	room       []uint64 // members below their limit
 	target     []uint64 // members a search may end at
 	nothing    []uint64
 	newMembers []uint64 // members that the search has not reached
 	newClasses []uint64
-	memberLvl  [][]uint64 // levels of the search: member level k is reached from class level k-1
-	classLvl   [][]uint64
-	lastLvl    int // search depth at which members had enough spare capacity, or -1
+	// memberLvl[k] holds the members at search depth k, which are reached from
+	// the topic classes in classLvl[k-1].
+	memberLvl [][]uint64
+	classLvl  [][]uint64
+	lastLvl   int // search depth at which members had enough spare capacity, or -1
 
 	nextRow, nextColumn       []int32 // per node, the next word to scan for arcs
 	sources                   []int32

@@ -88,9 +88,10 @@ func everyone(p *Problem) []int32 {
 	return p.memory.numbers(p.Members)
 }
 
-// limits are the constraints that preserve balance in later stages. Member m's
-// load stays in [low[m], high[m]], and partitions stay within their block. If
-// block is nil, all members are in one block.
+// limits holds the constraints that preserve balance in later stages. Member
+// m's load stays in [low[m], high[m]], and partitions stay within their block
+// (an independent subproblem). If the block field is nil, all members are in
+// one block.
 type limits struct {
 	low, high []int32
 	block     []int32

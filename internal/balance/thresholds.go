@@ -5,9 +5,9 @@ import "cmp"
 // thresholdState is scratch space for [network.thresholds]. Its slices have one
 // entry for each distinct member capacity.
 type thresholdState struct {
-	members  []int64 // members with this capacity
+	members  []int64 // number of members with this capacity
 	level    []int64 // partitions that each member with this capacity is certain to get
-	raised   []bool  // such a member's next partition costs exactly the threshold
+	raised   []bool  // whether one more partition on a member with this capacity costs exactly the threshold
 	cheapest []bool
 }
 

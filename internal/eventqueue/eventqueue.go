@@ -6,14 +6,15 @@ import (
 	"time"
 )
 
-// A Queue returns events by time, and those of equal time in the order of
-// insertion, which keeps simulations deterministic. The zero value is empty.
+// A Queue returns events in time order. Events with equal times come in
+// insertion order, which keeps simulations deterministic. The zero value is an
+// empty queue.
 type Queue struct {
 	events events
 	seq    int
 }
 
-// Push schedules do for the given time.
+// Push schedules a function to run at the given time.
 func (q *Queue) Push(at time.Duration, do func()) {
 	q.seq++
 	heap.Push(&q.events, event{at, q.seq, do})

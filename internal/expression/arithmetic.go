@@ -26,7 +26,9 @@ var (
 // library's versions overflow silently or return Inf and NaN. A later
 // comparison would hide such a result.
 type arithmetic struct {
-	root file.Location // the outermost node; a division there is not wrapped, as the evaluator checks it
+	// root locates the outermost node. A division at the root needs no added
+	// check, because the evaluator checks the final result.
+	root file.Location
 }
 
 // arithmeticFunctions declares the checked functions that the [arithmetic]
@@ -74,14 +76,15 @@ func (a arithmetic) Visit(n *ast.Node) {
 			}
 			*n = call("·sum", node, list)
 		case "mean", "median", "min", "max", "first", "last", "find":
-			// The call also erases the type that expr infers. The inferred type
-			// is wrong for max(1, 2.5) or first([]), which would make == panic.
+			// Wrapping the node in a call also erases the type that expr
+			// infers. That type is wrong for max(1, 2.5) or first([]), which
+			// would make == panic.
 			if t := node.Type(); isScalar(t) || t.Kind() == reflect.Interface {
 				*n = call("·finite", node, node)
 			}
 		}
 	case *ast.ConditionalNode:
-		if isNil(node.Exp1) || isNil(node.Exp2) { // the call erases the type that expr infers
+		if isNil(node.Exp1) || isNil(node.Exp2) { // wrapping the node in a call erases its inferred type
 			*n = call("·finite", node, node)
 		}
 	}
@@ -95,7 +98,8 @@ func call(name string, at ast.Node, arguments ...ast.Node) ast.Node {
 	return c
 }
 
-// finite rejects Inf, NaN and math.MinInt, which cannot be negated.
+// finite rejects Inf and NaN. It also rejects math.MinInt, because negating
+// that value overflows.
 func finite(x any) (any, error) {
 	switch v := x.(type) {
 	case float64:

@@ -17,11 +17,11 @@ import (
 
 // Limits on an expression; see the package comment.
 const (
-	MaxSource  = 4096 // bytes
+	MaxSource  = 4096 // length of the expression, in bytes
 	MaxNesting = 64   // depth of brackets
 
 	maxNodes   = 1500
-	maxText    = 4096 // bytes
+	maxText    = 4096 // length of a concatenated string, in bytes
 	maxRange   = 1000
 	maxPattern = 500 // size of a regular expression, with its repetitions expanded
 )
@@ -72,7 +72,9 @@ type Options struct {
 	At        Position
 	Functions []Function
 	Elsewhere []string // variables available only in other expressions; used in error messages
-	FromText  string   // text-to-number conversion that hints suggest; default "float(...)"
+	// FromText is the syntax that error hints suggest for converting text to a
+	// number. The default is "float(...)".
+	FromText string
 
 	// Missing reports whether a variable's field holds a placeholder for an
 	// unknown value. The ?? operator and comparisons with nil then treat the
@@ -90,15 +92,15 @@ type Program struct {
 	want    Kind
 	env     reflect.Type
 	program *vm.Program
-	looks   map[string]int // reads of each path, such as "member.rack"
-	inner   map[string]int // per path, the reads that only select one of its fields
-	through map[string]int // per path, the reads by a function with [Function.Entry] set
+	looks   map[string]int // number of reads of each path, such as "member.rack"
+	inner   map[string]int // per path, the number of reads that only select one of its fields
+	through map[string]int // per path, the number of reads by a function with [Function.Entry] set
 
 	optional map[string]bool // paths that are tested for nil
 }
 
-// Compile checks and compiles source. Any error is an [*Error]. It takes at
-// most milliseconds for any input.
+// Compile checks and compiles an expression. Any error is an [*Error].
+// Compilation finishes within milliseconds, whatever the input.
 func Compile(source string, o Options) (p *Program, err error) {
 	if len(source) > MaxSource {
 		problem := fmt.Sprintf("the expression is %d bytes long; the limit is %d", len(source), MaxSource)

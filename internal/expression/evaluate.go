@@ -126,8 +126,8 @@ func (p *Program) wrong(what string) error {
 	return fault(p.source, p.at, 1, 0, fmt.Sprintf("expected %s, got %s", p.want, what), "")
 }
 
-// Unfit returns the error for a result x that the caller rejects. wanted
-// describes the acceptable values.
+// Unfit returns the error for a result x that the caller rejects. The wanted
+// argument describes the acceptable values.
 func (p *Program) Unfit(x float64, wanted string) error {
 	return fault(p.source, p.at, 1, 0, fmt.Sprintf("expected %s, got %v", wanted, x), "")
 }

@@ -34,9 +34,9 @@ type guard struct {
 	problem  string // the first problem found, or ""
 	hint     string
 	offset   int                 // position of the problem, in characters
-	looks    map[string]int      // reads of each path
-	inner    map[string]int      // per path, the reads that only select one of its fields
-	through  map[string]int      // per path, the reads by a function with [Function.Entry] set
+	looks    map[string]int      // number of reads of each path, such as "member.rack"
+	inner    map[string]int      // per path, the number of reads that only select one of its fields
+	through  map[string]int      // per path, the number of reads by a function with [Function.Entry] set
 	optional map[string]bool     // paths that are tested for nil
 	declared map[string]bool     // names of let variables
 	seen     map[ast.Node]bool   // visited nodes; in a < b < c, the walk reaches b twice
@@ -278,8 +278,8 @@ func presentType(n ast.Node) reflect.Type {
 
 const rangeProblem = `a range is allowed only after "in"`
 
-// span records an error for a range such as 1..9. The binary method clears that
-// error if the range is valid and follows "in".
+// span records an error for a range such as 1..9. [guard.binary] later clears
+// that error if the range is valid and follows "in".
 func (g *guard) span(n *ast.BinaryNode) {
 	from, ok := n.Left.(*ast.IntegerNode)
 	to, too := n.Right.(*ast.IntegerNode)

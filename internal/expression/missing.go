@@ -86,7 +86,8 @@ func (m missing) binary(node *ast.BinaryNode) {
 }
 
 // nullable replaces *n with a node that yields nil for an absent value. It does
-// not modify the original node, because a let declaration uses both versions.
+// not modify the original node, because a "let" declaration uses both the
+// original and the replacement.
 func (m missing) nullable(n *ast.Node) {
 	switch node := (*n).(type) {
 	case *ast.MemberNode:

@@ -26,7 +26,7 @@ func checkPatterns(source string, at Position) error {
 // allowed.
 type patterns struct {
 	problem, hint string
-	offset        int // in characters
+	offset        int // position of the problem, in characters
 }
 
 // Visit implements [ast.Visitor].

@@ -50,7 +50,7 @@ type limitKey struct{}
 
 type limit struct {
 	context.Context
-	outer *limit // may be nil
+	outer *limit // the enclosing WithLimit context, or nil
 	// done is separate from the inner context's Done channel. That makes
 	// derived contexts call this type's Err method.
 	done  chan struct{}

@@ -90,7 +90,7 @@ func (s *solver) leastWeight() int64 {
 // beatsNoise rejects it.
 func (s *solver) follow(a, end int32, via []hop) bool {
 	hops := s.trial[:0]
-	more := int32(0) // partitions that b passes on
+	more := int32(0) // number of partitions that member b passes to the next member
 	for b := end; b != a; {
 		i := via[b].item
 		giver := s.item[i].owner

@@ -11,8 +11,8 @@ import (
 // them.
 type classes struct {
 	words  int
-	rows   []uint64 // eligible members
-	usable []uint64 // eligible members that are not draining; if all are draining, all of them
+	rows   []uint64 // per class, the bit set of eligible members
+	usable []uint64 // usable is like rows, but omits draining members unless every member of the class is draining.
 	table  []int32  // hash table with linear probing; a slot holds a class number plus 1
 	// The members that may get items of class k are
 	// members[start[k]:start[k+1]].
@@ -30,7 +30,8 @@ func (c *classes) row(k int32) []uint64 {
 	return c.rows[int(k)*c.words : (int(k)+1)*c.words]
 }
 
-// number returns the class of a row, and adds the class if it is new.
+// number returns the class number for a bit set of eligible members. It adds
+// the class if the set is new.
 func (c *classes) number(row []uint64) int32 {
 	if 2*c.len() >= len(c.table) {
 		c.grow()

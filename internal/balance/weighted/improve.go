@@ -55,8 +55,8 @@ func (s *solver) improve(a int32) bool {
 }
 
 // idealTransfer returns the weight that would equalize load/capacity between
-// members a and b. If member a is above its target load, the result is at most
-// its excess beyond the tolerance.
+// members a and b. If member a is above its target load, the result is capped
+// at the weight by which that member exceeds the tolerance.
 func (s *solver) idealTransfer(a, b int32, excess float64) float64 {
 	x := (float64(float64(s.load[a])*s.capacity[b]) - float64(float64(s.load[b])*s.capacity[a])) / (s.capacity[a] + s.capacity[b])
 	if excess > 0 {
@@ -184,8 +184,8 @@ func (s *solver) try(best *proposal, why Reason, a, b int32, w int64, hops []hop
 	}
 }
 
-// gainCeiling returns the limit on load/capacity for a receiver that member a's
-// items would overload.
+// gainCeiling returns the highest load/capacity that a receiver may reach if
+// taking member a's items puts the receiver above its tolerated load.
 func (s *solver) gainCeiling(a int32) float64 {
 	return float64(s.ratio[a] * (1 - max(s.o.tolerance, s.o.gain)))
 }

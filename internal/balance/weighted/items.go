@@ -13,7 +13,7 @@ type item struct {
 	class      int32
 	home       int32 // previous owner if it may keep the item, or None
 	owner      int32 // member that holds the item now, or None
-	first      int32 // its partitions are parts[first : first+size]
+	first      int32 // the item's partitions are parts[first : first+size]
 	size       int32
 	own        int32 // number of the item's partitions that its previous owner had
 }
@@ -46,7 +46,7 @@ func (s *solver) items(class []int32) {
 func (s *solver) partitions(i *item) []int32 { return s.parts[i.first : i.first+i.size] }
 
 // gather makes one item per Together key. If no member is eligible for all of a
-// key's partitions, each becomes its own item.
+// key's partitions, each partition becomes a separate item.
 func (s *solver) gather(class []int32, list []item) []item {
 	total := int32(len(class))
 	number := map[int32]int32{} // key -> group; never iterated, for determinism
@@ -92,8 +92,8 @@ func (s *solver) gather(class []int32, list []item) []item {
 	return list
 }
 
-// intersect sets x's class to the members eligible for all of its partitions.
-// It reports whether there are any.
+// intersect sets item x's class to the set of members that are eligible for all
+// of x's partitions. It reports whether any such member exists.
 func (s *solver) intersect(x *item, class []int32, row []uint64) bool {
 	copy(row, s.classes.row(x.class))
 	last := x.class

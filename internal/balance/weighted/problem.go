@@ -23,11 +23,12 @@ type Problem struct {
 	// racks and hosts apply only when Solve delegates to package balance.
 	balance.Problem
 	// Weight holds each partition's non-negative weight. The sum must be below
-	// MaxWeight. If it is nil or all zero, every partition weighs 1.
+	// MaxWeight. If Weight is nil or all zero, every partition weighs 1.
 	Weight []int64
-	// Eligible holds a bit set of Words() words per partition. Subscriber m may
-	// get the partition if bit m%64 of word m/64 is set. Surplus bits are
-	// ignored. If it is nil, every subscriber is eligible.
+	// Eligible holds one bit set per partition, each Words() elements long.
+	// Subscriber m may get the partition if bit m%64 of word m/64 is set.
+	// Surplus bits are ignored. If Eligible is nil, every subscriber is
+	// eligible.
 	Eligible []uint64
 	// Together holds an optional key per partition. Partitions with the same
 	// non-negative key go to the same member.
@@ -37,9 +38,10 @@ type Problem struct {
 	// Limits, if not nil, replaces Limit with one value per member. Here zero
 	// means that the member gets no partitions.
 	Limits []int32
-	// Prefer optionally holds one row of Members scores per preference class.
-	// Scores lie within ±MaxScore, and higher is better. PreferClass gives each
-	// partition's row; if it is nil, the topic number does.
+	// Prefer is an optional matrix of preference scores with one column per
+	// member. Scores lie within ±MaxScore, and higher is better. PreferClass
+	// holds the row number for each partition. If PreferClass is nil, the topic
+	// number selects the row.
 	Prefer      []int32
 	PreferClass []int32
 }
@@ -311,8 +313,8 @@ func (p *Problem) limits() (list []int32, limited bool) {
 	return slices.Repeat([]int32{each}, p.Members), each < math.MaxInt32
 }
 
-// shares returns the capacities, with 0 for members whose limit is 0. Nil means
-// that all are 1.
+// shares returns the members' capacities, with 0 for members whose partition
+// limit is 0. A nil result means that every capacity is 1.
 func (p *Problem) shares() []int32 {
 	if !slices.Contains(p.Limits, 0) {
 		return p.Capacity

@@ -49,8 +49,8 @@ func (s *solver) pull() {
 	}
 }
 
-// fill moves items to b, one from each giver in turn, until b is near its
-// target or no giver has a suitable item.
+// fill moves items to member b, taking one item from each giver in turn. It
+// stops when b is near its target load or no giver has a suitable item.
 func (s *solver) fill(b int32, givers []int32, choose func(a, b int32, room float64) int32) {
 	for more := true; more; {
 		more = false

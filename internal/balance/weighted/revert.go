@@ -1,8 +1,8 @@
 package weighted
 
-// revertNeedless undoes moves that proved unnecessary, heaviest first. If
-// mayReturn allows it, an item returns to its previous owner, either alone or
-// in a swap for an item that this owner has gained.
+// revertNeedless undoes moves that proved unnecessary, heaviest first. An item
+// returns to its previous owner if mayReturn allows that. The owner may give up
+// a newly gained item in exchange.
 func (s *solver) revertNeedless() {
 	for i := int32(len(s.item)) - 1; i >= 0; i-- {
 		x := &s.item[i]

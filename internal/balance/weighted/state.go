@@ -15,9 +15,9 @@ type settings struct {
 }
 
 // solver is the state of one Solve call. The load, ratio, count and held fields
-// always agree with the items' owners. After the keep method has run, owners
-// change only through the apply and undo methods, which also maintain the
-// journal.
+// always agree with the items' owners. Once [solver.keep] has run, only
+// [solver.apply] and [solver.undo] change owners. Both update the journal of
+// transfers.
 type solver struct {
 	ctx     context.Context
 	p       *Problem
@@ -28,7 +28,9 @@ type solver struct {
 	split   []int32
 	topic   []int32 // per partition; set only if preferences are by topic
 
-	capacity []float64 // draining members get the largest capacity, to balance among themselves
+	// capacity holds each member's capacity. Draining members get the largest
+	// capacity instead of 0, so that their loads can be compared.
+	capacity []float64
 	drains   []bool
 	load     []int64
 	ratio    []float64 // load over capacity
@@ -38,7 +40,7 @@ type solver struct {
 	limit    []int32   // most partitions per member; math.MaxInt32 if unlimited
 	limited  bool      // some member has a limit
 
-	free        bool // items that are still with their previous owner must not move
+	free        bool // if true, items that are still with their previous owner must not move
 	moved       int64
 	movedWeight int64
 	step        int32

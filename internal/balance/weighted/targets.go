@@ -27,10 +27,10 @@ type filling struct {
 	base    []float64 // per member, the weight of its oversized items
 	load    []float64 // per member, the weight of its oversized items plus its shares of all classes
 	giant   []bool
-	order   []int32 // classes, heaviest first, so that light ones fill the gaps
+	order   []int32 // classes, heaviest first, so that light classes even out the loads last
 	active  []int32 // classes whose shares changed
 	clock   int32   // number of updates so far; the next two fields use it as a logical time
-	filled  []int32 // when each class was filled
+	filled  []int32 // per class, the logical time at which its weight was last distributed
 	moved   []int32 // when each member's load last changed significantly
 	precise float64 // threshold below which a relative change of a share is ignored
 }
@@ -111,8 +111,8 @@ func (f *filling) sweep(classes []int32) (changed []int32, worst float64) {
 	return list, worst
 }
 
-// stale reports whether class k's weight, or the load of one of its members,
-// has changed since k was filled.
+// stale reports whether class k's weight must be distributed again, because
+// that weight or the load of one of its members has changed.
 func (f *filling) stale(k int32) bool {
 	at := f.filled[k]
 	if at == 0 {
@@ -241,9 +241,9 @@ func (f *filling) drop(k int32) {
 	}
 }
 
-// finish sets the target loads. For a member that oversized items alone fill,
-// the target comes from the highest f.level among its classes. That member then
-// gives up its other items.
+// finish sets the target loads. A member may be fully loaded by oversized items
+// alone. Its target then comes from the highest load/capacity (f.level) among
+// its classes, which makes the member give up its other items.
 func (f *filling) finish() {
 	s := f.s
 	for m := range s.target {

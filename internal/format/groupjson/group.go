@@ -94,7 +94,7 @@ func appendMember(dst []byte, m *strategy.Member) []byte {
 	if len(m.Owned) > 0 {
 		dst = append(dst, `,"owned":`...)
 		dst = append(dst, '{')
-		for i, tp := range m.Owned { // keep the member's order
+		for i, tp := range m.Owned { // write the topics in the order in which the member listed them
 			dst = appendNumbers(appendKey(dst, i, tp.Topic), tp.Partitions)
 		}
 		dst = append(dst, '}')
@@ -151,7 +151,7 @@ func appendSeconds(dst []byte, d time.Duration) []byte {
 }
 
 func appendFloat(dst []byte, f float64) []byte {
-	if math.IsNaN(f) || math.IsInf(f, 0) { // Group.Check rejects these
+	if math.IsNaN(f) || math.IsInf(f, 0) { // Group.Check rejects NaN and infinite values
 		return append(dst, "null"...)
 	}
 	return strconv.AppendFloat(dst, f, 'g', -1, 64)

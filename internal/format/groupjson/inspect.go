@@ -11,7 +11,9 @@ import (
 )
 
 var (
-	groupKeys  = append([]string{"topics", "members", "events", "assert"}, topicFields...) // includes scenario fields
+	// groupKeys lists the known top-level fields, including the fields that
+	// only scenario files use.
+	groupKeys  = append([]string{"topics", "members", "events", "assert"}, topicFields...)
 	memberKeys = []string{
 		"id", "instance", "rack", "topics", "owned", "labels", "generation", "capacity", "uptime", "signals",
 	}

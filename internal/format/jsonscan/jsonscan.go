@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// number is the Kind of a number.
+// number is the text that [Scanner.Kind] returns for a JSON number.
 const number = "a number"
 
 // A Scanner is a position in JSON text. It checks no syntax, and panics on text

@@ -143,8 +143,8 @@ func (r *Reader) ReadString() (string, error) {
 	return s, nil
 }
 
-// Numeral reads a number and returns it as written. want names the expected
-// type in an error.
+// Numeral reads a number and returns it as written. Error messages use the want
+// argument as the name of the expected type.
 func (r *Reader) Numeral(want string) ([]byte, error) {
 	if r.Kind() != number {
 		return nil, r.Expected(want)

@@ -9,22 +9,24 @@ import (
 
 // The kinds of [MemberRequest].
 const (
-	Describe Kind = 3 // asks for the member's user data, without the strategy's part
+	Describe Kind = 3 // asks for the member's user data, without the data that the strategy adds
 	Join     Kind = 4 // asks for all of the user data
 	Assigned Kind = 5 // reports an assignment
 )
 
 // A MemberRequest comes from any member of a classic group. Each request
 // describes the member in full. Members can therefore share one assignctl
-// process, and lose no state if it restarts.
+// process, and lose no state if that process restarts.
 type MemberRequest struct {
 	Kind       Kind
 	Timeout    time.Duration
 	Labels     []string // KEY=VALUE
 	Capacity   int32
 	Conversion string // "auto", "allow" or "refuse"
-	Rack       string // the rack to put in the user data; for Assigned, the subscription's rack
-	Topics     []string
+	// Rack is the rack to put in the user data. If Kind is Assigned, it is the
+	// rack from the member's subscription.
+	Rack   string
+	Topics []string
 
 	// The remaining fields are set only if Kind is Assigned.
 	Group, Member string

@@ -10,7 +10,8 @@ const (
 	version = 1
 )
 
-// A Greeting says that the process is ready, and describes its strategy.
+// A Greeting is the first message from "assignctl serve". It signals that the
+// process is ready, and describes its strategy.
 type Greeting struct {
 	Protocol    string
 	Cooperative bool

@@ -47,8 +47,9 @@ func Unfence(text []byte) []byte {
 	return append(blank, text[at[0][1]:at[1][0]]...)
 }
 
-// UTF16 returns the byte order of a text that begins with start, or nil if it
-// is not UTF-16. Without a byte order mark, the text must be mostly ASCII.
+// UTF16 detects a text's byte order from its first bytes. It returns nil if the
+// text is not UTF-16. Without a byte order mark, detection works only for text
+// that is mostly ASCII.
 func UTF16(start []byte) binary.ByteOrder {
 	start = start[:min(len(start), 512)]
 	var zeros [2]int // counts of zero bytes at even and at odd offsets
@@ -66,18 +67,18 @@ func UTF16(start []byte) binary.ByteOrder {
 	return nil
 }
 
-// A Cleaner turns CRLF and CR into LF, turns Unicode spaces into ASCII spaces,
-// and drops byte order marks and other invisible characters. Spaces and
-// invisible characters inside quotes belong to a name, so they stay.
+// A Cleaner turns CRLF and CR into LF, and Unicode spaces into ASCII spaces. It
+// drops byte order marks and other invisible characters. Inside quotes it keeps
+// spaces and invisible characters, because they may be part of a name.
 type Cleaner struct {
 	previous rune
 	quote    rune // opening quote of the current string; 0 outside strings
 	escaped  bool // the previous character began a backslash escape
 }
 
-// Append cleans src and appends the result, which is never longer, to dst. It
-// also returns the number of bytes consumed. Only an incomplete last character
-// is left unconsumed.
+// Append cleans src and appends the result to dst. The cleaned text is never
+// longer than src. Append also returns the number of bytes consumed. Only an
+// incomplete last character is left unconsumed.
 func (c *Cleaner) Append(dst, src []byte, atEOF bool) (out []byte, used int) {
 	if c.skipPlain(src) {
 		return append(dst, src...), len(src)

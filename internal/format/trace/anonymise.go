@@ -31,7 +31,7 @@ func Anonymise(out io.Writer, file string, text []byte, group string) error {
 }
 
 // pseudonyms holds the replacement for each name, by kind of name, such as
-// "topic". Each name maps to itself until the number method is called.
+// "topic". Each name maps to itself until [pseudonyms.number] is called.
 type pseudonyms map[string]map[string]string
 
 // public lists the built-in names, which reveal nothing private and are kept.

@@ -4,8 +4,8 @@
 // Each member writes one line per generation that it joins. The leader's line
 // also holds the assignor's input and result in the format of package
 // groupjson, so the assignment can be replayed. Labels are recorded, but user
-// data is not. Lines with a group can also be built from a broker's stored
-// group metadata.
+// data is not. A line like the leader's can also be built from the group
+// metadata that a broker stores.
 //
 // Package replay combines the lines into a group's history.
 package trace
@@ -23,15 +23,16 @@ import (
 // reader would misinterpret a change.
 const Version = 1
 
-// Sources of lines that are built from a broker's data. Such lines have no
-// durations or callbacks.
+// These are the values of Rebalance.Source for lines that are built from a
+// broker's data. Such lines have no durations or callbacks.
 const (
 	SourceRecords = "records" // the topic __consumer_offsets
 	SourceLog     = "log"     // a broker's log
 )
 
-// ProtocolConsumer marks the lines of a group whose broker assigns (KIP-848). Such
-// a group has no leader, and a member may write several lines for one epoch.
+// ProtocolConsumer marks the lines of a KIP-848 group, in which the broker
+// assigns the partitions. Such a group has no leader, and a member may write
+// several lines for one epoch.
 const ProtocolConsumer = "consumer"
 
 // kind is the value of Rebalance.Kind.
@@ -60,8 +61,8 @@ type Rebalance struct {
 
 	Assigned  Partitions `json:"assigned"`
 	Added     Partitions `json:"added"`
-	Removed   Partitions `json:"removed"` // revoked and lost
-	Kept      Partitions `json:"kept"`    // set by Writer: assigned and not added
+	Removed   Partitions `json:"removed"` // partitions that were revoked or lost
+	Kept      Partitions `json:"kept"`    // partitions in Assigned but not in Added; set by Writer
 	Lost      Partitions `json:"lost"`    // set by Writer from the "lost" callbacks
 	Callbacks []Callback `json:"callbacks,omitempty"`
 
@@ -72,7 +73,7 @@ type Rebalance struct {
 	Failures []Failure `json:"failures,omitempty"`
 
 	// Asked is the assignor's input, without user data, or nil in a follower's
-	// line. Answer is the assignor's result, or nil if it failed.
+	// line. Answer is the assignor's result, or nil if the assignor failed.
 	Asked  *strategy.Group      `json:"-"`
 	Answer *strategy.Assignment `json:"-"`
 }

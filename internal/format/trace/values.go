@@ -32,7 +32,8 @@ func withColumn(err error) *Error {
 	return &Error{Err: err}
 }
 
-// pathStep formats a key for an error path, quoted unless it looks like a field.
+// pathStep formats a key for the JSON path in an error. It quotes the key
+// unless the key looks like a field name.
 func pathStep(key string) string {
 	for _, c := range key {
 		if (c < 'a' || c > 'z') && c != '_' {

@@ -44,7 +44,8 @@ type Options struct {
 	// Timeout limits an assignment, fallbacks included, and each assignor hook.
 	// If it is 0, [strategy.FallbackAssignor.Timeout] applies to assignments.
 	Timeout time.Duration
-	// Logger defaults to the FallbackAssignor's, and then to slog.Default().
+	// Logger receives the host's log messages. The default is the
+	// FallbackAssignor's logger, or slog.Default() if that is not set.
 	Logger *slog.Logger
 	// If Minimal is set, the host sends user data only when the assignor
 	// provides some, and logs only warnings.
@@ -56,10 +57,10 @@ type Options struct {
 	// when the host cannot. It is empty if the caller starts such rebalances
 	// itself.
 	Fix string
-	// MayBeEager says that the client may use the eager protocol even if the
-	// assignor is cooperative.
+	// MayBeEager is true if the client may use the eager protocol even with a
+	// cooperative assignor.
 	MayBeEager bool
-	// Static says that the member is known to have an instance id.
+	// Static is true if the member is known to have an instance id.
 	Static bool
 }
 
@@ -78,14 +79,17 @@ type Host struct {
 	recovery policy.Recovery
 	client   atomic.Pointer[Client]
 	restart  sync.Once
-	led      atomic.Bool // this host has assigned as leader, so its current settings were applied
+	// led is true once this member has computed an assignment as leader, which
+	// means that its current settings have been applied.
+	led atomic.Bool
 
 	mu       sync.Mutex
 	topics   []string          // subscribed topics at the last join, sorted
 	previous protocol.Previous // the member's last assignment
 }
 
-// New returns a host for a, which it wraps in [strategy.Fallback] if needed.
+// New returns a host for the assignor. It wraps the assignor in
+// [strategy.Fallback] if needed.
 func New(a strategy.Assignor, o Options) (*Host, error) {
 	switch conversion, known := conversions[o.Conversion]; {
 	case a == nil:

@@ -71,7 +71,7 @@ type Result struct {
 	Failures   []strategy.Failure // failures of the assignors that were tried first
 	Took       time.Duration
 
-	missing []string // missing assignor inputs that no earlier warning has named
+	missing []string // inputs that the assignor needs but lacks, except those already warned about
 	host    *Host
 	join    *protocol.Join
 }

@@ -16,8 +16,8 @@ func (m *Machine) State(name string) (s State, generation int32, members int) {
 	return Empty, 0, 0
 }
 
-// MayCommit says whether a commit by this member in this generation would be
-// stored now. It changes nothing.
+// MayCommit reports whether the coordinator would now accept a commit by this
+// member in this generation. It changes no state.
 func (m *Machine) MayCommit(name, id, instance string, generation int32) bool {
 	g := m.groups[name]
 	if m.phase != Ready || g == nil {

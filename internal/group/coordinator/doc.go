@@ -8,10 +8,10 @@
 //  1. Call [Machine.Step] with each input and the time, never concurrently.
 //  2. Durably append [Output.Append] to the log.
 //  3. Only then send [Output.Replies].
-//  4. Step with [Tick] at [Output.Wake].
+//  4. Call Step with a [Tick] input at the time given in [Output.Wake].
 //
 // A newly elected machine must read the whole log before it serves requests.
-// Step it with [Elected], read the log, and then step it with [Replayed]. As in
-// Kafka, a failover loses all state that is not in the log: pending joins,
-// unused member IDs and a generation that has no assignment yet.
+// Pass [Elected] to Step, read the log, and then pass [Replayed]. As in Kafka,
+// a failover loses all state that is not in the log: pending joins, unused
+// member IDs and a generation that has no assignment yet.
 package coordinator

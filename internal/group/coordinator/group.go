@@ -22,7 +22,7 @@ type group struct {
 	pending    []pendingMember // issued ids that have not joined yet; a rebalance waits for them
 	deadline   Time            // end of the join phase, and afterwards of the sync phase
 	initial    bool            // the group was empty, so the join phase lasts until the deadline
-	grew       bool            // a member joined during the initial delay, which extends it
+	grew       bool            // a member joined during the initial delay, so the delay will be extended
 	latest     Time            // the initial delay is never extended beyond this time
 	offsets    map[strategy.TopicPartition]wire.Offset
 }
@@ -127,8 +127,9 @@ func (g *group) candidates() (names []string) {
 	return names
 }
 
-// supports reports whether offers include an assignor that all members offer. A
-// rejoining member's old offers count too, even if it is the only member.
+// supports reports whether a joining member offers an assignor that all current
+// members support. A rejoining member's previous assignors are part of this
+// check, even if it is the only member.
 func (g *group) supports(offers []wire.Offer) bool {
 	if len(g.members) == 0 {
 		return len(offers) > 0

@@ -9,7 +9,7 @@ import (
 // Time is monotonic time since an origin that the event loop chooses.
 type Time = time.Duration
 
-// An Input is an event for [Machine.Step]. This file defines all of them.
+// An Input is an event for [Machine.Step]. This file defines all input types.
 type Input interface{ input() }
 
 // Received is a client's request. The event loop chooses a unique, nonzero ID,
@@ -39,7 +39,7 @@ type Metadata struct{ Partitions map[string]int32 }
 // Delete removes a group and its offsets, unless it has members.
 type Delete struct{ Group string }
 
-// Tick says that time has passed.
+// Tick is the input to use when only the time has changed.
 type Tick struct{}
 
 func (Received) input() {}

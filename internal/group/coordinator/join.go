@@ -2,8 +2,8 @@ package coordinator
 
 import "github.com/assignkit/assignkit/internal/group/wire"
 
-// join handles JoinGroup. A rejected or redundant join gets its response at
-// once. Any other waits until the join phase completes.
+// join handles JoinGroup. A rejected or redundant request gets its response at
+// once. Every other request waits until the join phase completes.
 func (m *Machine) join(id uint64, r *wire.Join) {
 	refuse := func(code wire.Code) { m.reply(id, wire.JoinReply{Code: code, MemberID: r.MemberID}) }
 	if r.Session < m.cfg.SessionMin || r.Session > m.cfg.SessionMax {
@@ -101,8 +101,8 @@ func (m *Machine) joinAgain(id uint64, r *wire.Join, g *group, x *member) {
 	m.prepare(g)
 }
 
-// update stores a member's new metadata. Its earlier pending join, if any,
-// never gets a response.
+// update stores a member's new metadata. If the member has an earlier JoinGroup
+// request pending, that request never gets a response.
 func (m *Machine) update(x *member, id uint64, r *wire.Join) {
 	x.offers, x.client, x.session, x.rebalance = r.Offers, r.ClientID, r.Session, r.Rebalance
 	x.joining = id

@@ -27,7 +27,7 @@ type GroupRecord struct {
 type MemberRecord struct {
 	ID, InstanceID, ClientID string
 	Session, Rebalance       time.Duration
-	Metadata                 []byte // subscription for the chosen assignor; the others are not stored
+	Metadata                 []byte // subscription for the chosen assignor only, not for the member's other assignors
 	Assignment               []byte
 }
 

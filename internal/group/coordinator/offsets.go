@@ -8,7 +8,7 @@ import (
 // mayCommit returns the error code for a commit by this member and generation.
 func (m *Machine) mayCommit(g *group, id, instance string, generation int32) wire.Code {
 	if generation < 0 && g.state == Empty {
-		return wire.None // an admin tool, or a consumer with manual assignment
+		return wire.None // the commit is from an admin tool or a consumer with manual assignment
 	}
 	_, code := g.find(id, instance)
 	switch {

@@ -9,10 +9,11 @@ const Never Time = 1<<63 - 1
 type Output struct {
 	// Append must be written durably to the log before any reply is sent.
 	Append []Record
-	// Replies holds responses to this step's request or earlier ones. A request
-	// gets at most one; a superseded join or sync gets none.
+	// Replies holds responses to this step's request or to earlier requests.
+	// Each request gets at most one response. A JoinGroup or SyncGroup request
+	// that a newer request has replaced gets no response.
 	Replies []Reply
-	// Wake is when to step next if nothing else happens, or [Never].
+	// Wake is the time at which to call Step if no input arrives, or [Never].
 	Wake Time
 }
 

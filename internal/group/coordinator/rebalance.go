@@ -27,7 +27,7 @@ func (m *Machine) prepare(g *group) {
 }
 
 // endJoin completes the join phase at its deadline. If a member joined during
-// the initial delay, it extends the delay instead.
+// the initial delay, endJoin extends the delay instead.
 func (m *Machine) endJoin(g *group) {
 	if g.initial && g.grew && m.now < g.latest {
 		g.grew = false
@@ -87,8 +87,8 @@ func (m *Machine) becomeEmpty(g *group) {
 	m.persist(g)
 }
 
-// remove removes a member. As in Kafka, its pending join gets a response, but
-// its pending sync does not. Call afterRemoval to rebalance.
+// remove removes a member. As in Kafka, the member's pending JoinGroup gets a
+// response, but its pending SyncGroup does not. Call afterRemoval to rebalance.
 func (m *Machine) remove(g *group, x *member) {
 	m.answerJoin(x, wire.JoinReply{Code: wire.UnknownMemberID, MemberID: x.id})
 	g.members = slices.DeleteFunc(g.members, func(y *member) bool { return y == x })

@@ -2,7 +2,7 @@ package coordinator
 
 import "fmt"
 
-// A Phase says whether the machine is the active coordinator.
+// A Phase indicates whether the machine is the active coordinator.
 type Phase uint8
 
 // The phases of a machine.

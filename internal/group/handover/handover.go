@@ -68,10 +68,11 @@ func (t *Timing) fill() {
 // if no partition waits for a second rebalance. The arguments must describe the
 // same rebalance.
 //
-// The second rebalance is left unscheduled in two cases. A member that ignores
-// hints may lose a partition, which it revokes immediately. Or all withheld
-// partitions may already be in revocation, after which their owners rejoin.
-// Other members then learn of the rebalance from heartbeats.
+// Announce does not schedule the second rebalance in two cases. In the first, a
+// member that ignores hints loses a partition, and so revokes it immediately.
+// In the second, all moving partitions are already being revoked, and their
+// owners rejoin afterwards. In both cases, the other members learn of the
+// rebalance from heartbeats.
 func Announce(j *protocol.Join, g *strategy.Group, a *strategy.Assignment, timing Timing) map[string]protocol.UserData {
 	if !a.Withholds() {
 		return nil
@@ -103,8 +104,10 @@ type withheldPartitions struct {
 	releasing map[strategy.TopicPartition]bool     // partitions already being revoked
 	coming    map[string][]strategy.TopicPartition // incoming partitions, by member
 
-	fresh  bool // this assignment starts at least one new revocation
-	atOnce bool // the owner in a new revocation ignores hints, so it revokes immediately
+	fresh bool // this assignment starts at least one new revocation
+	// atOnce is true if a member that ignores hints is about to lose a
+	// partition. Such a member revokes the partition immediately.
+	atOnce bool
 }
 
 // members records which members support hints, and which partitions they are
@@ -154,7 +157,8 @@ func (s *withheldPartitions) hints(a *strategy.Assignment) map[string]protocol.U
 	}
 	hints := map[string]protocol.UserData{}
 	for id, follows := range s.follows {
-		// If no hint fits, the member behaves like one that ignores hints.
+		// Skip a member whose user data has no room for hints. It then behaves
+		// like a member that ignores hints.
 		if room := protocol.HintRoom(a.UserData[id]); follows && room >= 0 {
 			slices.SortFunc(s.coming[id], strategy.TopicPartition.Compare)
 			hints[id] = protocol.UserData{FollowUp: f, Coming: protocol.Fit(strategy.ByTopic(s.coming[id]), room)}

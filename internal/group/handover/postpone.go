@@ -43,8 +43,8 @@ func newPostponer(j *protocol.Join, t *strategy.Table, units strategy.UnitProvid
 }
 
 // postpone selects the partitions whose move must wait for the new owner to
-// prepare. It maps each to its current owner, which keeps the partition for
-// now.
+// prepare. The result maps each such partition to its current owner, which
+// keeps the partition for now.
 func (p *postponer) postpone(a *strategy.Assignment) map[strategy.TopicPartition]string {
 	t := p.table
 	moves, unprepared, begun := map[move][]strategy.TopicPartition{}, map[move]bool{}, map[move]bool{}

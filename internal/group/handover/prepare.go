@@ -9,10 +9,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Pin returns the group to pass to the assignor. It marks each partition that a
-// member is preparing as expected by that member and released by its owner. A
-// sticky assignor then confirms those moves instead of choosing others. If no
-// member is preparing, Pin returns g.
+// Pin returns the group to pass to the assignor. If a member is preparing to
+// take over a partition, Pin marks the partition as expected by that member and
+// released by its owner. A sticky assignor then confirms that move instead of
+// choosing another. If no member is preparing, Pin returns g.
 func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 	preparing := func(p protocol.Preparation) bool { return len(p.Running)+len(p.Done) > 0 }
 	if !slices.ContainsFunc(j.Preparations, preparing) {
@@ -129,8 +129,8 @@ func flatten(lists ...[]strategy.TopicPartitions) (flat []strategy.TopicPartitio
 	return flat
 }
 
-// plus returns the sorted union of list and more, or list itself if more is
-// empty. It changes neither argument.
+// plus returns the sorted union of two partition lists. If the second list is
+// empty, it returns the first list itself. It changes neither argument.
 func plus(list []strategy.TopicPartitions, more []strategy.TopicPartition) []strategy.TopicPartitions {
 	if len(more) == 0 {
 		return list

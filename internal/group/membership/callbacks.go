@@ -29,7 +29,8 @@ func (m *member) loseSome(s set, in int32) {
 	if m.running != nil {
 		touched := s.and(m.running.Partitions)
 		whole := len(touched) == len(m.running.Partitions) && m.running.Kind != Lost
-		// Other members may already own partitions of the running Revoke.
+		// Other members may already own partitions that the running Revoke
+		// callback is handling.
 		others := m.running.Kind == Revoke && len(touched.minus(m.replaced)) > 0
 		if whole || others {
 			m.cancel()
@@ -51,8 +52,9 @@ func (m *member) cancel() {
 	m.out.Cancel, m.cancelled = m.running.ID, true
 }
 
-// stop ends delivery of s. It also removes s from this step's Output.Start,
-// which the event loop applies after Output.Stop.
+// stop ends the delivery of records from the partitions in s. It also removes
+// them from this step's Output.Start, because the event loop applies
+// Output.Start after Output.Stop.
 func (m *member) stop(s set) {
 	if s = s.and(m.started); len(s) > 0 {
 		m.started = m.started.minus(s)
@@ -64,8 +66,9 @@ func (m *member) stop(s set) {
 }
 
 // reconcile brings the application's partitions in line with the assignment. If
-// no callback is running, it starts the next: Lost first, then Revoke, then
-// Assign. It also starts delivery of partitions whose Assign has returned.
+// no callback is running, reconcile starts the next callback: Lost first, then
+// Revoke, then Assign. It also starts delivering records from partitions whose
+// Assign callback has returned.
 func (m *member) reconcile() {
 	if !m.unsettled {
 		return

@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A commit tracks one [Commit] input. An offset is open until it has a result.
-// The application gets its [Answer] when no offset is open.
+// A commit tracks one [Commit] input. The application gets an [Answer] once
+// every offset in the commit has succeeded or failed.
 type commit struct {
 	id      uint64
 	number  uint64 // sequence number
@@ -135,9 +135,9 @@ type dueOffset struct {
 	since  uint64 // sequence number of the partition's oldest pending commit
 }
 
-// due returns each partition's highest pending offset since the last
-// [Commit.Rewind]. An offset that is not above the stored offset succeeds at
-// once.
+// due returns each partition's highest pending offset since the last commit
+// with [Commit.Rewind] set. An offset that does not exceed the committed offset
+// succeeds at once, without a request.
 func (m *member) due() map[strategy.TopicPartition]dueOffset {
 	most := 0
 	for _, c := range m.commits {

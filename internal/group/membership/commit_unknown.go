@@ -10,10 +10,10 @@ import (
 // connection. The broker rejects the late commit only if the generation has
 // changed.
 //
-// To repair the offset, the member commits its latest offset again. It does so
-// once the request timeout has passed, or at once in a new classic generation.
-// The repair also helps if a commit for a deleted topic has overwritten the
-// recreated topic's offset.
+// To repair the offset, the member commits its latest offset again once the
+// request timeout has passed. Under the classic protocol, a new generation
+// triggers the repair at once. The repair also helps if a commit for a deleted
+// topic has overwritten the recreated topic's offset.
 //
 // Revocation does not wait for the repair. At worst, the next owner processes
 // some records again.
@@ -42,8 +42,8 @@ func (m *member) markInDoubt(f *inFlightRequest) {
 // response.
 func (m *member) repairDue() bool { return len(m.doubtful) > 0 && m.now >= m.repairAt }
 
-// addRepairs adds to due the offsets that a late commit from a broken
-// connection may have overwritten.
+// addRepairs adds an entry to the given map for each offset that a late commit
+// from a broken connection may have overwritten.
 func (m *member) addRepairs(due map[strategy.TopicPartition]dueOffset) {
 	for p, abandoned := range m.doubtful {
 		high, stored := m.high[p]

@@ -27,14 +27,15 @@ type Config struct {
 	Labels   map[string]string
 	Capacity int32
 
-	// Started is the member's start time on the wall clock. It is sent only to
-	// the assignors in [UserData.Uptime], because it makes each restart of a
-	// static member cause a rebalance.
+	// Started is the member's start time on the wall clock. Including it in the
+	// user data makes each restart of a static member cause a rebalance. It is
+	// therefore sent only for the assignors listed in [UserData.Uptime].
 	Started time.Time
 
-	// HandOver makes the member process outgoing partitions until the last
-	// moment, prefetch incoming ones, and move its partitions away before it
-	// leaves. It applies only if all assignors are cooperative.
+	// HandOver shortens the pause when a partition moves. The member processes
+	// outgoing partitions as long as possible, prefetches incoming partitions,
+	// and hands its partitions to other members before it leaves. HandOver
+	// applies only if all assignors are cooperative.
 	HandOver bool
 	// Prepares asks the leader to postpone moves to this member until the
 	// member has prepared for the partitions. It needs HandOver. See
@@ -55,16 +56,16 @@ type Config struct {
 	ServerAssignor     string
 	HoldAfter, MaxHold time.Duration
 
-	Session   time.Duration // session timeout; 45 s
-	Rebalance time.Duration // rebalance timeout; 60 s
-	Heartbeat time.Duration // heartbeat interval; 3 s
-	Request   time.Duration // timeout of requests other than join and sync; 30 s
+	Session   time.Duration // session timeout; the default is 45 s
+	Rebalance time.Duration // rebalance timeout; the default is 60 s
+	Heartbeat time.Duration // heartbeat interval; the default is 3 s
+	Request   time.Duration // timeout of requests other than JoinGroup and SyncGroup; the default is 30 s
 	Dial      time.Duration // extra timeout for requests that may have to connect first
-	Leave     time.Duration // limit for shutdown: callbacks, last commits and LeaveGroup; 30 s
+	Leave     time.Duration // time limit for shutdown (callbacks, last commits, LeaveGroup); the default is 30 s
 
-	// Steady sends the first heartbeat a full interval after an assignment, as
-	// other clients do. By default it is up to half an interval earlier, to
-	// spread out the members' heartbeats.
+	// Steady makes the member send its first heartbeat a full interval after an
+	// assignment, as other clients do. By default, that heartbeat comes up to
+	// half an interval earlier, to spread out the members' heartbeats.
 	Steady bool
 
 	// Nudge is the address at which other members can notify this one of a
@@ -86,8 +87,9 @@ type Config struct {
 	// second rebalance. If it is not 0, the event loop must answer each
 	// [Output.RefreshPattern] with [PatternRefreshed].
 	//
-	// Under the consumer protocol, it limits how long the revocation of a whole
-	// topic waits for [Output.Refresh].
+	// Under the consumer protocol, the member requests a metadata refresh
+	// ([Output.Refresh]) before it revokes all its partitions of a topic.
+	// RefreshWait limits the wait for that refresh.
 	RefreshWait time.Duration
 
 	// The retry backoff doubles from RetryMin (100 ms) to RetryMax (1 s). Seed
@@ -169,7 +171,8 @@ func (c *Config) sticky() bool {
 	return slices.ContainsFunc(c.Offers, func(o Offer) bool { return o.Name == protocol.StickyName || o.Raw })
 }
 
-// protocol is cooperative only if every offered assignor is.
+// protocol returns the member's rebalance protocol, which is cooperative only
+// if all of its assignors are cooperative.
 func (c *Config) protocol() strategy.Protocol {
 	if slices.ContainsFunc(c.Offers, func(o Offer) bool { return o.Protocol != strategy.ProtocolCooperative }) {
 		return strategy.ProtocolEager

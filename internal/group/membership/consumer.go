@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ErrBrokerAssigns refuses an input that is meant for a client-side assignor.
+// ErrBrokerAssigns is the error for an input that needs a client-side assignor.
 var ErrBrokerAssigns = errors.New("membership: the broker assigns the partitions")
 
 // A ConsumerMachine is a member of the consumer protocol (KIP-848). Its epoch
@@ -22,25 +22,25 @@ var ErrBrokerAssigns = errors.New("membership: the broker assigns the partitions
 type ConsumerMachine struct {
 	member
 
-	// The broker names topics by id, and so do these sets; see byID.
+	// The next two sets identify topics by id, as the broker does; see byID.
 	granted    set // partitions that the broker allows the member to own
 	unreleased set // partitions that the broker has revoked and the member has yet to release
 
 	denied     []string          // subscribed topics that the user may not describe
 	matched    []string          // subscribed topics that only a pattern selects
 	acked      *wire.MemberState // the state sent in the last successful heartbeat
-	unacked    bool              // a heartbeat may have been applied without a response
+	unacked    bool              // the broker may have applied a heartbeat whose response has not arrived
 	askedAt    Time              // earliest time at which a heartbeat may have started the rebalance timeout
-	repeated   bool              // unacked was already set when the last heartbeat was sent
+	repeated   bool              // the unacked field was already true when the last heartbeat was sent
 	beatAt     Time              // time of the last successful heartbeat response
 	urgent     bool              // the next heartbeat does not wait for its interval
 	interval   Time              // the broker's heartbeat interval
 	inGroup    bool              // the broker may know the member id
 	evict      int32             // if not 0, the member must leave with this epoch before it joins
 	fullUntil  Time              // until this time, the broker may still apply an abandoned heartbeat
-	mutedUntil Time              // the broker throttles the member until then
+	mutedUntil Time              // time until which the broker throttles the member
 	refusedAt  Time              // when the broker began to refuse joins, or 0
-	refreshAt  Time              // no metadata refresh is requested before then
+	refreshAt  Time              // earliest time for the next metadata refresh
 	metadataBy Time              // deadline for the metadata that the assignment waits for, or 0
 
 	reported *Assigned // the last Output.Assigned
@@ -289,8 +289,8 @@ func (m *ConsumerMachine) checkUnread() {
 	}
 }
 
-// reportAssignment notifies observers of a new epoch or assignment. If the
-// first assignment is empty, it waits until the member knows its target
+// reportAssignment notifies observers of a new epoch or assignment. An empty
+// first assignment is not reported until the member knows its target
 // assignment.
 func (m *ConsumerMachine) reportAssignment() {
 	last := m.reported

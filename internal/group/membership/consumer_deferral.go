@@ -10,12 +10,13 @@ import (
 // maxDeferral is the longest that a new member delays subscribing to a topic.
 const maxDeferral = regexPatience
 
-// A deferral delays a new member's subscription to [Subscribe.Unmarked] topics.
-// Only a running member can know whether such a topic was created after the
-// group started. The delay lets that member get the topic's partitions and
-// record the fact in the group's committed offsets.
+// A deferral delays a new member's subscription to the topics in
+// [Subscribe.Unmarked]. Only an existing member can know whether such a topic
+// was created after the group started. The delay lets an existing member get
+// the topic's partitions first, and mark the topic as new in the group's
+// committed offsets.
 type deferral struct {
-	topics     []string // sorted
+	topics     []string // the topics whose subscription is delayed, sorted
 	describing bool     // a describe request is checking for running members
 	until      Time     // when the delay ends; 0 until the group is described
 	wakeAt     Time

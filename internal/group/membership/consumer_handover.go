@@ -69,10 +69,10 @@ const (
 // A move holds the member's state for pending hand-overs.
 type move struct {
 	wanted      bool // describe the group as soon as possible
-	describeAt  Time // when to describe it next, or 0
+	describeAt  Time // when to describe the group next, or 0
 	hasTurn     bool // the last request was a heartbeat
 	failed      bool // the last describe request failed
-	pausedUntil Time // no describe request is sent before then
+	pausedUntil Time // earliest time for the next describe request
 	outdatedAt  Time // when the member began to wait for a new target assignment, or 0
 
 	holdUntil Time  // when the member revokes its outgoing partitions
@@ -80,7 +80,7 @@ type move struct {
 
 	incoming       set  // partitions expected from other members, by topic id
 	due, until     Time // the period in which incoming partitions should arrive
-	heartbeatDelay Time // heartbeat interval in that period
+	heartbeatDelay Time // heartbeat interval while incoming partitions are expected
 }
 
 // newMemberID returns a UUID in Kafka's usual form.
@@ -164,8 +164,9 @@ func (m *ConsumerMachine) abandonDescribe(code wire.Code) {
 	}
 }
 
-// describeFailed sends a heartbeat to check the coordinator, then retries.
-// After a second failure, the member pauses its hand-overs.
+// describeFailed handles a failed describe request. The member checks the
+// coordinator with a heartbeat, then retries the request. After a second
+// failure, the member pauses its hand-overs.
 func (m *ConsumerMachine) describeFailed(code wire.Code) {
 	if m.urgent = true; m.move.failed {
 		m.usePlain(describeRetry, Plain{Code: code})
@@ -228,8 +229,8 @@ func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.Descr
 	switch {
 	case len(m.retained) == 0:
 		return
-	// waiting would not help, and the broker assigns nothing until the member
-	// has revoked
+	// Revoke now if a delay would not help, because the broker assigns this
+	// member nothing new until it has revoked.
 	case free, peers == 0, next == 0 && !outdated:
 		v.holdUntil = m.now
 	case unaware == 0 && !outdated:

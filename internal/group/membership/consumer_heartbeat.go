@@ -35,7 +35,8 @@ func (m *ConsumerMachine) maybeHeartbeat() {
 		return
 	}
 	// The broker reassigns a revoked partition as soon as a heartbeat omits it.
-	// So the list includes partitions whose Assign has not begun.
+	// The list of owned partitions therefore includes partitions whose Assign
+	// callback has not begun.
 	owned := m.granted
 	if !releases {
 		owned = owned.plus(m.unreleased)
@@ -181,9 +182,9 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 }
 
 // suspectDeletion delays a revocation until a metadata refresh, if the member
-// loses all its partitions of a topic. The topic may have been deleted, which
-// the application must learn. Commits identify topics by name, so a commit
-// could also overwrite the offsets of a recreated topic.
+// loses all its partitions of a topic. The topic may have been deleted, and the
+// callback must report that to the application. Commits identify topics by
+// name, so a commit could also overwrite the offsets of a recreated topic.
 func (m *ConsumerMachine) suspectDeletion(before set) {
 	if m.cfg.RefreshWait == 0 || m.metadataBy > 0 || m.draining || m.state == Leaving {
 		return
@@ -237,7 +238,9 @@ func (m *ConsumerMachine) heartbeatRefused(r *wire.ConsumerHeartbeatReply, joini
 		m.refresh()
 	case code.Kind() == wire.Final || code == wire.UnsupportedAssignor || code == wire.InvalidRequest:
 		m.fail(err)
-	default: // such as UNKNOWN_SERVER_ERROR, which another coordinator may not return
+	// Rediscover the coordinator after other errors, such as
+	// UNKNOWN_SERVER_ERROR. A different coordinator may succeed.
+	default:
 		m.out.Unexpected = code
 		m.loseCoordinator()
 	}
@@ -254,7 +257,8 @@ func (r *Refusal) Error() string { return fmt.Sprintf("%v: %s", r.Code, r.Messag
 // Unwrap returns the code.
 func (r *Refusal) Unwrap() error { return r.Code }
 
-// retryJoin fails with err once joins have been refused for a while.
+// retryJoin handles a rejected join that the member may retry. Once rejections
+// have lasted for the given time, the member fails with err.
 func (m *ConsumerMachine) retryJoin(err error, patience Time) {
 	m.unacked, m.inGroup = false, false
 	switch {
@@ -278,7 +282,7 @@ func (m *ConsumerMachine) expireMembership() {
 	}
 }
 
-// rejoin loses all partitions, and joins again under the same member id.
+// rejoin marks all partitions as lost, and joins again with the same member id.
 func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
 	m.lossCode, m.reason = code, why
 	if code == wire.UnknownMemberID {

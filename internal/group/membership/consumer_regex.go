@@ -18,11 +18,13 @@ const regexPatience = 30 * time.Second
 // matches nothing until the broker has resolved it.
 type regexSubscription struct {
 	text    string
-	dropped string          // a regex that the member has stopped using after an error
-	implied map[string]Time // topics subscribed only through the regex, each with a deadline
+	dropped string // a regex that the member has stopped using after an error
+	// implied maps each topic that is subscribed only through the regex to the
+	// deadline for subscribing to it by name.
+	implied map[string]Time
 }
 
-// activeRegex returns the regex to state in heartbeats.
+// activeRegex returns the regex to send in heartbeats.
 func (m *ConsumerMachine) activeRegex() string {
 	if m.draining || len(m.deferred.topics) > 0 || m.regex.text == m.regex.dropped {
 		return ""
@@ -48,11 +50,11 @@ func (m *ConsumerMachine) setRegex(in *Subscribe) {
 	m.regex.text, m.regex.implied = in.Regex, implied
 }
 
-// followRegex subscribes to a topic by name if the regex has brought the member
-// none of its partitions for regexPatience. The broker may have missed the
-// topic, because it resolves a regex with one member's ACLs and ignores ACL
-// changes. If the broker did match the topic, adding the name moves no
-// partition.
+// followRegex subscribes to a topic by name if the regex matches it, but the
+// member has had none of its partitions for the duration regexPatience. The
+// broker may have missed the topic, because it resolves a regex with one
+// member's ACLs and ignores ACL changes. If the broker did match the topic,
+// adding the name moves no partition.
 func (m *ConsumerMachine) followRegex() {
 	implied := m.regex.implied
 	if m.activeRegex() == "" || !m.regexStated() {

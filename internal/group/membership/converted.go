@@ -3,11 +3,11 @@ package membership
 import "github.com/assignkit/assignkit/strategy"
 
 // When a member of the consumer protocol joins a classic group, the broker
-// converts the group. It then translates for the classic members: it answers
-// each join at once, names no leader, and gives the member's own epoch as the
-// generation. When the last member of the consumer protocol leaves, the broker
-// downgrades the group to the classic protocol. The group's epoch then becomes
-// its generation.
+// converts the group and emulates the classic protocol for the other members.
+// It responds to each JoinGroup at once, names no leader, and returns the
+// member's own epoch as the generation. When the last member of the consumer
+// protocol leaves, the broker downgrades the group to the classic protocol. The
+// group's epoch then becomes its generation.
 
 // converted reports whether the last JoinGroup response showed that the group
 // now uses the consumer protocol.

@@ -17,7 +17,7 @@
 //     [Disconnected], which fails all requests on it.
 //  4. Run callbacks one at a time on a separate goroutine, and keep stepping
 //     meanwhile. Report each with [CallbackDone], even if it panics.
-//  5. Step with [Tick] at [Output.Wake].
+//  5. Call Step with a [Tick] input at the time given in [Output.Wake].
 //  6. Stop when [Output.Ended] is set.
 //
 // # Guarantees
@@ -26,7 +26,7 @@
 //
 //   - Callbacks are serial. The next one starts only after [CallbackDone].
 //   - Each partition of an Assign appears in exactly one later Revoke or Lost,
-//     even at shutdown. No other partition appears in one.
+//     even at shutdown. Those callbacks include no other partitions.
 //   - No callback is empty or includes a partition that stays with the member.
 //   - A Revoke and its commits finish before any join or heartbeat that no
 //     longer claims its partitions.

@@ -61,8 +61,8 @@ func (m *Machine) follow(given set, userData []byte) {
 	}
 }
 
-// announcement decodes the leader's hints. It returns none if they are
-// malformed or hand-overs are off.
+// announcement decodes the leader's hand-over hints. It returns the zero value
+// if the hints are malformed or hand-overs are disabled.
 func (m *Machine) announcement(userData []byte) protocol.UserData {
 	if !m.cfg.handsOver() {
 		return protocol.UserData{}
@@ -112,8 +112,9 @@ const (
 	maxRoundCost = 2 * time.Second
 )
 
-// revokeWait returns how long a Revoke may delay a join while other members
-// wait. It estimates that from the last Revoke and recent commits.
+// revokeWait returns how long a Revoke callback may delay a join while other
+// members wait. The result is based on the durations of the last Revoke
+// callback and of recent commits.
 func (m *Machine) revokeWait() time.Duration {
 	long, wait := longRevoke, min(max(m.revokeTook, m.commitTook), longRevoke)+shortRevoke
 	if m.foreign() {

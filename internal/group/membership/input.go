@@ -11,7 +11,7 @@ import (
 // Time is monotonic time since an origin that the event loop chooses.
 type Time = time.Duration
 
-// An Input is an event for Step. This file defines all of them.
+// An Input is an event for Step. This file defines all input types.
 type Input interface{ input() }
 
 // Start makes the member join the group. Subscribe and Metadata inputs may
@@ -51,9 +51,9 @@ type Subscribe struct {
 // this input.
 type PatternRefreshed struct{}
 
-// Capacity sets [Config.Capacity]. 0 starts a [Drain], and any other value ends
-// it. A value that cannot be encoded is refused with [ErrSticky] or
-// [protocol.ErrLimit].
+// Capacity sets [Config.Capacity]. A value of 0 starts draining the member, as
+// [Drain] does, and any other value stops the draining. A value that cannot be
+// encoded is refused with [ErrSticky] or [protocol.ErrLimit].
 type Capacity struct{ To int32 }
 
 // Labels sets [Config.Labels]. Labels that cannot be encoded are refused with
@@ -61,10 +61,10 @@ type Capacity struct{ To int32 }
 type Labels struct{ To map[string]string }
 
 // UserData sets the user data for the next join, by assignor name. It does not
-// start a rebalance. [Config.UserData] says when to send it.
+// start a rebalance. See [Config.UserData] for when to send this input.
 type UserData struct {
 	ByName map[string][]byte
-	Uptime []string // assignors that also receive [Config.Started]
+	Uptime []string // names of the assignors whose user data must include the member's start time
 }
 
 // Metadata lists the subscribed topics and, on the leader, all topics of the
@@ -92,8 +92,10 @@ type Disconnected struct{ Lane Lane }
 
 // CallbackDone reports that a callback has returned.
 type CallbackDone struct {
-	ID  uint64
-	Err error // an error from an Assign that was not cancelled makes the member leave
+	ID uint64
+	// Err is the callback's error. A failed Assign callback makes the member
+	// leave the group, unless the callback was cancelled.
+	Err error
 }
 
 // Computed is the result of [Compute]. Topics is the metadata that the assignor
@@ -107,9 +109,9 @@ type Computed struct {
 	Err         error
 }
 
-// Commit asks to store offsets. Its [Answer] has the same ID. An offset that is
-// not above the stored one succeeds without a request. A higher queued offset
-// supersedes a lower one.
+// Commit requests an offset commit. Its [Answer] has the same ID. An offset
+// that does not exceed the committed offset succeeds without a request. If
+// several offsets are queued for a partition, only the highest is sent.
 type Commit struct {
 	ID      uint64
 	Offsets []wire.Offset
@@ -123,8 +125,8 @@ type Rejoin struct {
 }
 
 // Drain moves the member's partitions to other members. [Output.Drained]
-// reports completion. It is refused with [ErrSticky] if an offer's user data
-// cannot carry the request.
+// reports completion. Drain is refused with [ErrSticky] if an assignor's user
+// data format cannot carry the draining flag.
 type Drain struct{}
 
 // Leave revokes all partitions and shuts the machine down.
@@ -157,7 +159,7 @@ type Nudged struct{}
 // [Output.Prepare].
 type Prepared struct{ Partition strategy.TopicPartition }
 
-// Tick says that time has passed.
+// Tick is the input to use when only the time has changed.
 type Tick struct{}
 
 func (Start) input()            {}

@@ -115,7 +115,9 @@ func (m *Machine) handleError(code wire.Code, what string) {
 		m.startOver(Reason{OtherGeneration, what + ": the group is in another generation"})
 	case code.Kind() == wire.Final:
 		m.fail(code)
-	default: // such as UNKNOWN_SERVER_ERROR, which another coordinator may not return
+	// Rediscover the coordinator after other errors, such as
+	// UNKNOWN_SERVER_ERROR. A different coordinator may succeed.
+	default:
 		m.out.Unexpected = code
 		m.loseCoordinator()
 	}

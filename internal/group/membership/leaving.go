@@ -7,8 +7,8 @@ import (
 
 // A member that shuts down during a rebalance still owns its partitions, so it
 // revokes and commits them. The coordinator accepts commits of the old
-// generation until it responds to the joins. It then accepts none until the
-// leader has sent the assignment.
+// generation until it sends the JoinGroup responses. It then rejects all
+// commits until the leader has sent the assignment.
 //
 // The member therefore takes part in the rebalance while it has anything to
 // revoke or commit. A follower syncs, and a leader computes the assignment. The
@@ -18,8 +18,9 @@ import (
 // After an interrupted rebalance, the group may be in either generation. The
 // member tries to commit in the old generation, then in the new one.
 
-// advanceLeaving waits for revocation and commits, sends LeaveGroup and ends.
-// After the deadline it waits only for callbacks.
+// advanceLeaving waits for revocation and commits, sends LeaveGroup, and
+// completes the shutdown. After the shutdown deadline, it waits only for
+// callbacks.
 func (m *Machine) advanceLeaving() {
 	late := m.now >= m.leave.deadline
 	if late && m.generation != strategy.NoGeneration {

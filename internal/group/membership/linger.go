@@ -30,8 +30,8 @@ func (m *member) lingering() bool {
 }
 
 // mayReserve reports whether a leaving member has revoked and committed all its
-// partitions. Until it has, mayReserve asks the event loop to repeat the
-// [Reserve] input.
+// partitions. While that work is unfinished, mayReserve asks the event loop to
+// repeat the [Reserve] input.
 func (m *member) mayReserve() bool {
 	if m.state != Leaving {
 		m.out.ReserveAgain = true
@@ -84,8 +84,8 @@ type appliedRound struct {
 }
 
 // reserve lets a leaving member commit the wanted partitions that were in its
-// last assignment. A leader may also commit partitions that were missing from
-// its metadata when it assigned, because they have no owner.
+// last assignment. A leader may also commit partitions that it did not know of
+// when it computed the assignment, because those partitions have no owner.
 func (m *Machine) reserve(wanted set) {
 	if !m.mayReserve() || m.applied.generation != m.generation {
 		return

@@ -14,7 +14,7 @@ import (
 type Machine struct {
 	member
 
-	// The member's position in the group.
+	// The member's view of the group and its generations.
 	joinedWithoutID bool   // a static member sent JoinGroup without a member id, and has no response yet
 	lostGeneration  int32  // last generation in which this member id lost its partitions, or NoGeneration
 	round           int32  // generation of the last join response
@@ -32,8 +32,8 @@ type Machine struct {
 
 	// The contents and timing of the next join.
 	userData      map[string][]byte
-	uptime        []string        // assignors that receive Config.Started
-	dataBy        Time            // deadline for user data
+	uptime        []string        // assignors whose user data includes the member's start time
+	dataBy        Time            // time until which the next join waits for the assignors' user data
 	drainReported bool            // the last join reported draining
 	rejoinReason  Reason          // set if the member needs a rebalance
 	gatherBy      Time            // when to start the rebalance for rejoinReason
@@ -44,7 +44,7 @@ type Machine struct {
 	plan          []assignedTopic // the topics that this member assigned as leader
 
 	nudge   bool // another member has signalled a rebalance since the last heartbeat
-	nudgeAt Time // earliest time at which such a signal may cause another heartbeat
+	nudgeAt Time // earliest time at which another member's rebalance signal may trigger a heartbeat
 	bounces int
 }
 
@@ -215,7 +215,7 @@ func (m *Machine) bounce() {
 
 func (m *Machine) resetRetries() { m.attempt, m.bounces, m.retryAt = 0, 0, 0 }
 
-// expireSession loses all partitions once the session may have expired.
+// expireSession marks all partitions as lost once the session may have expired.
 func (m *Machine) expireSession() {
 	if m.sessionOver() {
 		m.lossCode = wire.None

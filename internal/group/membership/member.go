@@ -7,9 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member is the part of a machine that both protocols share. It sequences
-// callbacks and commits, follows topics, and tracks requests and the coordinator.
-// The protocol tells it which partitions are assigned.
+// A member is the part of a state machine that both protocols share. It
+// sequences callbacks and commits, and tracks topics, requests and the
+// coordinator. The protocol-specific code sets the assigned partitions.
 type member struct {
 	cfg     Config
 	machine machine // the machine that embeds this member
@@ -19,7 +19,7 @@ type member struct {
 
 	memberID   string
 	generation int32  // generation or member epoch for commits, or NoGeneration
-	completing bool   // between a join response and the assignment, when the group takes no commits
+	completing bool   // true from the JoinGroup response until the assignment; commits are rejected meanwhile
 	node       int32  // the coordinator's node id, or -1
 	reason     Reason // why the member is joining
 	draining   bool
@@ -27,16 +27,16 @@ type member struct {
 	// Callbacks run one at a time, so these partition sets differ until the
 	// callbacks have caught up with the assignment.
 	assigned      set // the group's current assignment for this member
-	announced     set // the Assign callback has begun, and no Revoke or Lost callback has returned since
-	started       set // records are being delivered; a subset of m.announced
+	announced     set // partitions passed to an Assign callback, until their Revoke or Lost callback returns
+	started       set // partitions whose records are being delivered; a subset of m.announced
 	lost          set // lost partitions whose Lost callback has not returned yet
-	replaced      set // partitions in m.announced whose topic was recreated
+	replaced      set // partitions whose topic was recreated after their Assign callback began
 	refused       set // partitions that were lost during their Revoke callback
-	retained      set // no longer assigned, but processed until the hand-over
-	coming        set // being handed over to this member
-	prefetching   set // the last Output.Coming
+	retained      set // partitions that are no longer assigned, but are processed until their hand-over
+	coming        set // partitions that are being handed over to this member
+	prefetching   set // partitions that the event loop was last asked to prefetch
 	prefetchStale bool
-	unsettled     bool // the reconcile method has work to do
+	unsettled     bool // true if a callback may be due; see [member.reconcile]
 	running       *Callback
 	runSince      Time
 	cancelled     bool      // the running callback was cancelled

@@ -69,8 +69,8 @@ func (m *Machine) described() *protocol.UserData {
 	return &protocol.UserData{Labels: m.cfg.Labels, Capacity: m.cfg.Capacity, Draining: m.draining}
 }
 
-// userDataOf encodes a [protocol.UserData] for an assignor. Its partition lists
-// are only hints, so they are truncated to fit.
+// userDataOf encodes a [protocol.UserData] for an assignor. The partition lists
+// in the user data are only hints, so they are truncated to fit the size limit.
 func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u := m.described()
 	u.Follows, u.Nudge, u.Assignor = m.cfg.handsOver(), m.cfg.Nudge, m.userData[o.Name]

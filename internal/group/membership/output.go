@@ -16,15 +16,17 @@ type Output struct {
 	// not report Disconnected.
 	Close []Lane
 
-	// Stop ends delivery of these partitions. A running handler may finish its
-	// record, and Revoke waits for it.
+	// Stop lists partitions whose records must no longer be delivered. A
+	// running handler may finish its record, and the Revoke callback waits for
+	// that handler.
 	Stop []strategy.TopicPartition
 
 	// Cancel is the ID of a running callback to cancel, or 0. The event loop
 	// must still send [CallbackDone] for it.
 	Cancel uint64
 
-	// Answers holds commit results. Each commit gets exactly one.
+	// Answers holds commit results. Each [Commit] input gets exactly one
+	// result.
 	Answers []Answer
 
 	// Assigned reports a new assignment to observers. Only callbacks change the
@@ -42,9 +44,10 @@ type Output struct {
 	// output's Assign callback includes them.
 	Coming *[]strategy.TopicPartition
 
-	// Prepare, if set, replaces the list of partitions to prepare. Send a
-	// [Prepared] input when each is ready. Cancel the preparation of unlisted
-	// partitions, unless this output's Assign callback includes them.
+	// Prepare, if set, replaces the list of incoming partitions that the
+	// application should prepare for. Send a [Prepared] input for each
+	// partition that is ready. Cancel the preparation of unlisted partitions,
+	// unless this output's Assign callback includes them.
 	Prepare *[]strategy.TopicPartition
 
 	// Start begins the delivery of records of these partitions, whose Assign
@@ -55,7 +58,7 @@ type Output struct {
 	// to send a [Computed] input. It supersedes any unfinished Compute.
 	Compute *Compute
 
-	// Requests are to be sent, in order.
+	// Requests lists the requests to send, in order.
 	Requests []Request
 
 	// RefreshPattern asks for a metadata refresh if the member subscribes to a
@@ -86,8 +89,8 @@ type Output struct {
 	// Plain is set when the member stops handing partitions over for a while.
 	Plain *Plain
 
-	// Refused says why the input, such as [Drain], [Capacity] or [Labels], was
-	// rejected.
+	// Refused is the error for a rejected input, such as [Drain], [Capacity] or
+	// [Labels].
 	Refused error
 
 	// Unexpected is an error code without a handler. The member rediscovers its
@@ -105,14 +108,15 @@ type Output struct {
 	// no partitions.
 	Drained bool
 
-	// Wake is when to step next if nothing else happens, or Never.
+	// Wake is the time at which to call Step if no input arrives, or [Never].
 	Wake Time
 
 	// Ended is set once, when shutdown is complete.
 	Ended *End
 }
 
-// Plain says why a member of the consumer protocol cannot describe its group.
+// Plain holds the reason why a member of the consumer protocol has paused its
+// hand-overs: ConsumerGroupDescribe failed, or its response is too large.
 type Plain struct {
 	Code    wire.Code // [wire.None] if the group is too large
 	Members int
@@ -159,12 +163,16 @@ type Callback struct {
 	Kind       Kind
 	Partitions []strategy.TopicPartition // sorted, never empty
 	Deadline   Time                      // when the group stops waiting for the member; Never for Lost
-	Generation int32                     // generation when the callback began; for Lost, before the loss
+	// Generation is the generation in which the callback began. For a Lost
+	// callback, it is the last generation in which the member owned the
+	// partitions.
+	Generation int32
 
-	// Gone lists the partitions of a Revoke or Lost whose topic was deleted or
-	// recreated. Their commits fail with [wire.UnknownTopicOrPartition]. It
-	// omits topics that the application unsubscribed from, and partitions newer
-	// than the latest Metadata.
+	// Gone lists the partitions of a Revoke or Lost callback whose topic was
+	// deleted or recreated. Their commits fail with
+	// [wire.UnknownTopicOrPartition]. The list omits topics that the
+	// application unsubscribed from, and partitions created after the latest
+	// [Metadata] input.
 	Gone []strategy.TopicPartition
 }
 
@@ -193,7 +201,7 @@ type Answer struct {
 	Codes []wire.Code
 }
 
-// An End says how membership ended.
+// An End describes how the membership ended.
 type End struct {
 	Err  error // nil after [Leave]
 	Left bool  // the member sent a request to leave the group

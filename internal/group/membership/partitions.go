@@ -75,8 +75,9 @@ func (s set) plus(t set) set {
 	return s.merge(t, func(out set, _ int, p strategy.TopicPartition) set { return append(out, p) })
 }
 
-// merge walks both sets in order and calls take for each partition. c is
-// negative if it is only in s, 0 if in both, and positive if only in t.
+// merge walks both sets in order and calls the take function for each
+// partition. The argument c is negative if the partition is only in s, 0 if it
+// is in both sets, and positive if it is only in t.
 func (s set) merge(t set, take func(out set, c int, p strategy.TopicPartition) set) set {
 	var out set
 	i, k := 0, 0

@@ -17,9 +17,9 @@ type preparation struct {
 	incoming set  // partitions of postponed moves to this member
 
 	wanted   set // partitions to prepare; kept until assigned or cancelled
-	running  set // the last Output.Prepare
+	running  set // partitions that the event loop was last asked to prepare
 	done     set // partitions that are prepared, or cannot be prepared
-	reported set // a copy of the done field at the last join
+	reported set // partitions that the last join reported as prepared
 }
 
 const (
@@ -87,8 +87,8 @@ func (m *member) emitPrepare() {
 	}
 }
 
-// describePreparation returns the preparation state for a join. Its lists take
-// at most room bytes.
+// describePreparation returns the preparation state for a join. The room
+// argument limits the size of its partition lists, in bytes.
 func (m *Machine) describePreparation(room int) protocol.Preparation {
 	p := &m.preparation
 	return protocol.Preparation{

@@ -1,6 +1,6 @@
 package membership
 
-// A Reason says why a member rejoins. The zero value means no reason.
+// A Reason describes why a member rejoins. The zero value means no reason.
 type Reason struct {
 	Cause Cause
 	Text  string // sent to the coordinator, and logged

@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An inFlightRequest is a request that awaits its response. Each of the slots
-// below holds at most one.
+// An inFlightRequest is a request that awaits its response. Each slot of
+// member.inFlight holds at most one request.
 type inFlightRequest struct {
 	id         uint64
 	lane       Lane

@@ -6,8 +6,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// LeaveShare reserves the last 1/LeaveShare of [Config.Leave] for leaving the
-// group. The event loop must end callbacks before then.
+// LeaveShare sets the fraction (1/LeaveShare) of the shutdown timeout that is
+// reserved for leaving the group. The event loop must end callbacks before this
+// last part of [Config.Leave] begins.
 const LeaveShare = 6
 
 // leaving is the state of a shutdown.
@@ -15,7 +16,7 @@ type leaving struct {
 	reason     string
 	leaveGroup bool // LeaveGroup is required and has no final response yet
 	requested  bool // LeaveGroup was sent
-	deadline   Time // for the whole shutdown
+	deadline   Time // deadline for the whole shutdown
 	err        error
 
 	hurried bool      // the member has stopped waiting for commits, and has failed them

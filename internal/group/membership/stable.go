@@ -13,8 +13,9 @@ func (m *Machine) advanceStable() {
 	switch {
 	case m.overdue == 0 || m.now < m.overdue:
 	case m.preparation.since > 0:
-		// A static member may have restarted with an older release that never
-		// reports its preparations.
+		// Do not wait forever for a new owner to report that it is prepared. A
+		// static member may have restarted with an older release that sends no
+		// such report.
 		m.requestRejoin(Reason{Preparing, "checking on postponed moves"})
 	default:
 		// The member that should have revoked and rejoined may be a static one
@@ -60,8 +61,8 @@ func (m *Machine) maybeHeartbeat() {
 const nudgePause = 200 * time.Millisecond
 
 // nudged schedules a heartbeat after another member's notification of a
-// rebalance. A joining member needs no heartbeat. A syncing member does,
-// because the notification may have overtaken its assignment.
+// rebalance. A joining member needs no heartbeat. A member that waits for
+// SyncGroup does, because the notification may concern a newer rebalance.
 func (m *Machine) nudged() {
 	m.nudge = m.state == Stable || m.state == Syncing
 }

@@ -111,7 +111,7 @@ func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 	}
 	u, _, err := protocol.DecodeUserData(a.UserData)
 	if (err != nil || u.Checksum == 0) && m.cfg.OwnAssignors && (len(m.cfg.Labels) > 0 || m.cfg.Capacity > 1) {
-		return true // a Sarama leader uses labels and capacities, but may send no checksum
+		return true // a leader that runs Sarama may use labels and capacities, yet send no checksum
 	}
 	if len(a.UserData) > 0 {
 		return err == nil && (u.Checksum != 0 && u.Checksum != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||

@@ -83,9 +83,9 @@ func (m *member) noticeRecreated() {
 	}
 }
 
-// gone reports whether the member has seen p deleted. Absence from the metadata
-// is not enough: the leader may assign a new partition before this member
-// refreshes.
+// gone reports whether the member has observed the deletion of partition p.
+// Absence from the metadata is not enough: the leader may assign a new
+// partition before this member refreshes its metadata.
 func (m *member) gone(p strategy.TopicPartition) bool {
 	return m.ended[p.Topic] || m.subscribes(p.Topic) && m.vanished.has(p)
 }

@@ -67,7 +67,7 @@ func (m *Machine) lose() {
 	m.loseAll()
 }
 
-// forget loses all partitions and rejoins without a member id.
+// forget marks all partitions as lost, and rejoins without a member id.
 func (m *Machine) forget(reason Reason) {
 	m.lose()
 	m.memberID, m.lostGeneration = "", strategy.NoGeneration

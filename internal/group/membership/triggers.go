@@ -59,8 +59,8 @@ func (m *Machine) setLabels(to map[string]string) {
 	}
 }
 
-// describable reports whether every offer can encode these labels and capacity.
-// If not, it sets Output.Refused.
+// describable reports whether every assignor's user data can carry these labels
+// and this capacity. If not, it sets Output.Refused.
 func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 	if m.cfg.sticky() && (len(labels) > 0 || capacity > 1) {
 		m.out.Refused = ErrSticky
@@ -99,9 +99,9 @@ func (m *Machine) applyMetadata(topics []TopicCount) {
 }
 
 // checkTopics requests a rebalance if topics have changed since the assignment.
-// Every member compares with its metadata at the last join. The leader also
-// compares with the assignor's input, skipping topics that Metadata has not
-// listed yet.
+// Every member compares the current metadata with its metadata at the last
+// join. The leader also compares the current metadata with the assignor's
+// input, skipping topics that no [Metadata] input has listed yet.
 func (m *Machine) checkTopics() {
 	if !slices.Equal(m.subscribed(), m.baseline) {
 		m.gather(Reason{TopicsChanged, "topics changed"})

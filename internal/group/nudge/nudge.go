@@ -1,8 +1,8 @@
 // Package nudge lets group members notify each other of a rebalance, so that
 // they need not wait for their next heartbeat. A nudge is a datagram that only
-// asks the receiver to send a heartbeat. It may be lost, late or forged. A
-// shared key filters out strangers, and the receiver limits how often it
-// reacts.
+// asks the receiver to send a heartbeat. A nudge may be lost, late or forged.
+// The receiver ignores datagrams without the group's key, and rate-limits the
+// resulting heartbeats.
 package nudge
 
 import (

@@ -10,11 +10,11 @@ import (
 type partitionSet = map[strategy.TopicPartition]bool
 
 // WithEager lets a cooperative assignor serve eager members too. A member is
-// eager if any of its assignors is. An eager member owns nothing when it joins,
-// so WithEager presents its last assignment as owned. Such a member would not
-// start a second rebalance for partitions that the assignor withholds from it.
-// WithEager therefore marks those partitions as unowned and calls assign again,
-// until none is withheld.
+// eager if any of its assignors is eager. Such a member owns nothing when it
+// joins, so WithEager presents the member's last assignment as owned. The
+// assignor may hold some of those partitions back for a second rebalance, which
+// an eager member would never start. WithEager therefore marks them as unowned
+// and reruns the assignor, until no such partition is held back.
 func WithEager(
 	p strategy.Protocol, join *protocol.Join, g *strategy.Group,
 	assign func(*strategy.Group) (*strategy.Assignment, error),

@@ -51,8 +51,9 @@ type Retry struct {
 	Rebalance func() // called once the assignor succeeds, if its result differs from Used
 }
 
-// Start retries in the background until success, Stop or the end of ctx.
-// Attempts do not overlap, so an assignor that hangs costs one goroutine.
+// Start retries the assignor in the background until it succeeds, Stop is
+// called or ctx is done. Attempts do not overlap, so an assignor that hangs
+// blocks only one goroutine.
 func (r *Recovery) Start(ctx context.Context, retry Retry) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -34,7 +34,7 @@ func JoinData(a strategy.Assignor, topics []string) ([]byte, error) {
 }
 
 // ReceivedData returns a copy of the assignor's part of an assignment's user
-// data, under the given protocol name.
+// data. The protocol name determines the format of the data.
 func ReceivedData(name string, data []byte) ([]byte, error) {
 	switch u, ours, err := protocol.DecodeUserData(data); {
 	case name == protocol.StickyName:
@@ -48,8 +48,8 @@ func ReceivedData(name string, data []byte) ([]byte, error) {
 }
 
 // Unconfirmed reports whether a static member has settings that the leader may
-// not have seen, because the assignment's user data has no checksum. A Sarama
-// leader sends none unless it can look up instance ids.
+// not have seen, because the assignment's user data has no checksum. A leader
+// that runs Sarama sends checksums only if it can look up instance ids.
 func Unconfirmed(userData []byte, self *protocol.UserData) bool {
 	u, _, err := protocol.DecodeUserData(userData)
 	return (err != nil || u.Checksum == 0) && (self.Conversion != 0 || len(self.Labels) > 0 || self.Capacity > 1)

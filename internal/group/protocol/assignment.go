@@ -18,9 +18,10 @@ type Assignment struct {
 	UserData   []byte // nil is encoded as null, which differs from an empty slice
 }
 
-// AppendBinary appends a to b. Like Java, it keeps the order of topics and
-// partitions. It omits topics without partitions. For an unknown version or an
-// overlong name, it returns b unchanged and an error.
+// AppendBinary appends the encoded assignment to b. Like the Java client, it
+// keeps the order of topics and partitions. It omits topics without partitions.
+// For an unknown version or an overlong name, it returns b unchanged and an
+// error.
 func (a *Assignment) AppendBinary(b []byte) ([]byte, error) {
 	if a.Version < 0 || a.Version > Newest {
 		return b, fmt.Errorf("assignment: version %d is not within 0..%d", a.Version, Newest)
@@ -35,7 +36,8 @@ func (a *Assignment) AppendBinary(b []byte) ([]byte, error) {
 	return appendBytes(b, a.UserData), nil
 }
 
-// DecodeAssignment decodes an assignment. Only UserData aliases data.
+// DecodeAssignment decodes an assignment. Only the result's UserData field
+// shares memory with the input.
 //
 // It reads later versions as [Newest] and ignores trailing bytes. Empty data is
 // an empty assignment, which brokers send to members that the leader omitted.

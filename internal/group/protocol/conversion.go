@@ -6,12 +6,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Conversion says whether a member lets the broker convert its group to the
+// A Conversion states whether a member lets the broker convert its group to the
 // consumer protocol of KIP-848. The broker refuses to convert while any
 // assignment has user data, so a static member may ask the leader to omit its
-// [Checksum]. The member's assignment then lists every subscribed topic, even
-// topics without partitions. The assignment's user data is null if the member
-// was [Plain], and empty if it was not.
+// [Checksum]. In place of the checksum, the assignment lists every subscribed
+// topic, even topics without assigned partitions. Its user data is null if the
+// member had default settings (see [Plain]), and empty otherwise.
 type Conversion uint8
 
 // Values of [UserData.Conversion]. The zero value is omitted from the encoding.
@@ -24,7 +24,7 @@ const (
 	// Conversion. It shows that the leader supports the field.
 	ConversionUnstated Conversion = 3
 	// ConversionIfPlain asks the leader to omit the checksum while the member
-	// is [Plain].
+	// has default settings (see [Plain]).
 	ConversionIfPlain Conversion = 4
 )
 
@@ -38,7 +38,7 @@ func (c Conversion) DropsChecksum(m *strategy.Member) bool {
 	return c == ConversionAllowed || c == ConversionIfPlain && Plain(m)
 }
 
-// idleTopics returns the topics that have no partition in assigned.
+// idleTopics returns the topics of which no partition is assigned.
 func idleTopics(topics []string, assigned []strategy.TopicPartitions) []string {
 	busy := make(map[string]bool, len(assigned))
 	for _, tp := range assigned {

@@ -28,7 +28,8 @@ type Join struct {
 	Members []strategy.Member
 	// Topics has every topic that a member subscribes to, sorted.
 	Topics []string
-	// Follows says whether each member obeys a [FollowUp].
+	// Follows holds, for each member, whether it rejoins at the time that the
+	// leader announces in a [FollowUp].
 	Follows []bool
 	// Started has each member's start time by its own clock, or zero.
 	Started []time.Time
@@ -47,7 +48,7 @@ type Join struct {
 	checksums []uint64 // by member index; 0 unless the member is static and sent a UserData
 	name      string   // the assignor's wire name
 	raw       bool     // see [IsRaw]
-	claims    [][]byte // each member's encoded Owned, if an assignment can reuse the bytes
+	claims    [][]byte // each member's encoded list of owned partitions, if an assignment can reuse the bytes
 }
 
 // A Remark is a problem with one member's metadata.
@@ -72,10 +73,11 @@ func (r Remark) String() string {
 // name. It never fails: malformed metadata yields a [Remark] and affects only
 // that member.
 //
-// Claims come from [Subscription.Claims], or from [UserData.Previous] for an
-// eager member that claims nothing. A [UserData] is unpacked into the member's
-// fields, with the assignor's part as its UserData. Other user data is passed
-// on unchanged.
+// A member's owned partitions come from [Subscription.Claims], or from
+// [UserData.Previous] for an eager member that lists no partitions. User data
+// in the [UserData] format is unpacked into the member's fields, and the
+// assignor's part becomes Member.UserData. Other user data is passed on
+// unchanged.
 func DecodeJoin(name string, members []JoinMember) *Join { return decodeJoin(name, members, false) }
 
 func decodeJoin(name string, members []JoinMember, raw bool) *Join {

@@ -4,9 +4,9 @@ import "unicode/utf8"
 
 // names interns topic names and numbers them in order of first appearance.
 //
-// Members usually send sorted subsets of the group's topics. So the names also
-// form a roughly sorted linked list, in which the next name is usually a few
-// links ahead.
+// Members usually send sorted subsets of the group's topics. The names
+// therefore also form a roughly sorted linked list. A lookup usually finds its
+// name a few links after the result of the previous lookup.
 type names struct {
 	list   []string
 	number map[string]int32

@@ -11,8 +11,8 @@ import (
 // MaxPeers limits the addresses in [Peers]. Larger groups get no peer list.
 const MaxPeers = 64
 
-// Peers holds the members' addresses for nudges, which notify them of a
-// rebalance, and the key that identifies the group's nudges.
+// Peers holds the addresses at which members notify each other of a rebalance,
+// and the group's key for those notifications.
 type Peers struct {
 	Key   nudge.Key
 	Addrs []netip.AddrPort

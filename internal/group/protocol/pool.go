@@ -59,7 +59,8 @@ func (p *pool) numbers(n int) []int32 {
 	return p.spare[:n]
 }
 
-// consume marks space as used. The rest is handed out again.
+// consume marks the given amounts of space as used. Later allocations reuse the
+// remaining space.
 func (p *pool) consume(entries, numbers int) {
 	p.free, p.spare = p.free[entries:], p.spare[numbers:]
 }
@@ -99,8 +100,8 @@ type topicList struct {
 	next     int32   // another list with the same hash, or -1
 }
 
-// topics reads an array of topics. A group's pool also sorts it and removes
-// duplicates.
+// topics reads an array of topics. If the pool is shared by a whole group, the
+// result is sorted and has no duplicates.
 func (p *pool) topics(r *reader, field string) []string {
 	if p.byRaw != nil {
 		return p.shared(r, field)
@@ -114,8 +115,8 @@ func (p *pool) topics(r *reader, field string) []string {
 func (p *pool) shared(r *reader, field string) []string {
 	rest := r.data[r.at:]
 	if p.last < len(p.lists) {
-		// An array encodes its own length, so a matching prefix is the same
-		// array.
+		// An encoded array starts with its length. If the input starts with the
+		// cached array's bytes, the two arrays are therefore equal.
 		if l := &p.lists[p.last]; bytes.HasPrefix(rest, l.raw) {
 			r.at += len(l.raw)
 			return l.topics

@@ -16,8 +16,9 @@ type Preparation struct {
 	Running, Done []strategy.TopicPartitions
 }
 
-// Postponed tells a member that some of the group's moves wait until the new
-// owners have prepared. A rebalance follows when a new owner is ready.
+// Postponed notifies a member that the leader is delaying some partition moves
+// until the new owners have prepared. A rebalance follows when a new owner is
+// ready.
 type Postponed struct {
 	Outgoing bool                       // a postponed move will take a partition from the member
 	Incoming []strategy.TopicPartitions // partitions that the member should prepare

@@ -5,9 +5,9 @@
 //	cooperative-sticky  V0  int32 generation, -1 before the first assignment
 //
 // Neither format has a version field. An eager member revokes everything before
-// it joins, so its user data lists its previous partitions. That is null before
-// the first assignment. A cooperative member lists its partitions in the
-// subscription.
+// it joins, so its user data lists its previous partitions. The user data is
+// null before the first assignment. A cooperative member lists its partitions
+// in the subscription.
 
 package protocol
 
@@ -31,8 +31,8 @@ const (
 const cooperativePrefix = "cooperative-"
 
 // AppendSticky appends an eager sticky member's user data. It keeps the order
-// of owned and omits topics without partitions. For an overlong name, it
-// returns b unchanged and an error.
+// of the owned partitions and omits topics without partitions. For an overlong
+// name, it returns b unchanged and an error.
 func AppendSticky(b []byte, owned []strategy.TopicPartitions, generation int32) ([]byte, error) {
 	size, topics, err := sizePartitions(owned)
 	if err != nil {

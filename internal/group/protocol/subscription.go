@@ -26,13 +26,14 @@ type Subscription struct {
 	Topics   []string
 	UserData []byte // nil is encoded as null, which differs from an empty slice
 
-	// Owned lists the claimed partitions, from version 1. It is not validated,
-	// so partitions may be negative or repeated.
+	// Owned lists the partitions that the member reports as owned (version 1
+	// and later). The list is not validated, so partitions may be negative or
+	// repeated.
 	Owned []strategy.TopicPartitions
-	// Generation is the generation of Owned, from version 2, or
-	// [strategy.NoGeneration].
+	// Generation is the generation in which the member got the owned
+	// partitions, or [strategy.NoGeneration]. The field exists since version 2.
 	Generation int32
-	// Rack is the member's rack, from version 3, or "".
+	// Rack is the member's rack, or "". The field exists since version 3.
 	Rack string
 }
 
@@ -74,7 +75,8 @@ func (s *Subscription) AppendBinary(b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// DecodeSubscription decodes a subscription. Only UserData aliases data.
+// DecodeSubscription decodes a subscription. Only the result's UserData field
+// shares memory with the input.
 //
 // It reads later versions as [Newest] and ignores trailing bytes. Version 1 may
 // end after the user data, as some clients write it. Empty data, null arrays

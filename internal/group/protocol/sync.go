@@ -17,8 +17,9 @@ type MemberAssignment struct {
 }
 
 // EncodeAssignments encodes an assignment for each of j.Members, in order. It
-// ignores unknown members in a, which [strategy.Validate] reports. The results
-// share one allocation, but appending to one is safe.
+// ignores assignments to unknown members, which [strategy.Validate] reports.
+// The encoded slices share one allocation, but appending to any of them is
+// safe.
 //
 // A member's user data is a [UserData] that combines its hand-over hints with
 // the assignor's data from a.UserData. It is null if the member has neither. A
@@ -59,7 +60,7 @@ type memberPart struct {
 	written    []byte // the member's encoded owned partitions, reused if its assignment is unchanged
 	list       int    // encoded size of the partitions
 	sticky     bool
-	user       *UserData // nil for null
+	user       *UserData // the user data to encode, or nil if there is none
 	userSizes  userDataSizes
 	idle       []string // topics to list without partitions
 	empty      []byte   // the bytes to send as user data if the user field is nil

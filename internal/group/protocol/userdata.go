@@ -59,18 +59,19 @@ const (
 //	18   rack       int16 length | rack
 //
 // Decoders ignore unknown tags, extra bytes after a value, and bytes after the
-// assignor's part. So version 1 can grow in all three places. Labels and peers
-// are exceptions: they fill their whole value.
+// assignor's part. Fields can therefore be added in all three places without a
+// new version. The values for labels and peers cannot be extended, because
+// decoders read them to the end.
 type UserData struct {
-	// Members send these in subscriptions.
+	// Members send the following fields in subscriptions.
 	Labels    map[string]string          // the member's labels, which the assignor reads
 	Capacity  int32                      // the member's relative share; 0 means 1, and is not encoded
 	Draining  bool                       // the member wants its partitions moved away
-	Releasing []strategy.TopicPartitions // still owned, but being revoked
+	Releasing []strategy.TopicPartitions // partitions that the member still owns, but is revoking
 	Previous  *Previous                  // an eager member's last assignment, or nil
 	Expecting []strategy.TopicPartitions // incoming partitions that the member is prefetching
-	Follows   bool                       // the member obeys FollowUp
-	Started   time.Time                  // start time by its own clock, in whole milliseconds; optional
+	Follows   bool                       // the member rejoins at the time announced in a FollowUp
+	Started   time.Time                  // the member's start time by its own clock, in whole ms; optional
 
 	Nudge netip.AddrPort // address for rebalance notifications; optional
 
@@ -85,9 +86,9 @@ type UserData struct {
 	// refuse conversion.
 	Conversion Conversion
 
-	// The leader sends these in assignments.
+	// The leader sends the following fields in assignments.
 	FollowUp *FollowUp                  // the announced second rebalance, or nil
-	Coming   []strategy.TopicPartitions // partitions that the member will get in that rebalance
+	Coming   []strategy.TopicPartitions // partitions that the member will get in the second rebalance
 	Checksum uint64                     // [Checksum] of the metadata that the leader saw; optional
 	Peers    *Peers                     // the members to notify of a rebalance, or nil
 	// FirstAdded holds one partition number per topic. Partitions from that
@@ -110,7 +111,7 @@ type Previous struct {
 // FollowUp announces the second rebalance of a cooperative move, which assigns
 // the revoked partitions. Durations are truncated to milliseconds.
 type FollowUp struct {
-	After time.Duration // from receiving the assignment until rejoining
+	After time.Duration // time from receiving the assignment until rejoining
 	Grace time.Duration // extra time for members with partitions to revoke
 }
 
@@ -158,7 +159,7 @@ type userDataSizes struct {
 	keys                                               []string // label keys, sorted
 	labels                                             int
 	coming, releasing, previous, expecting, firstAdded listSize
-	preparation                                        []byte // the encoded items
+	preparation                                        []byte // the encoded Preparation and Postponed fields
 	framework, assignor                                int
 }
 
@@ -366,7 +367,8 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 	return appendBytes(b, u.Assignor)
 }
 
-// DecodeUserData decodes user data. Only Assignor aliases data.
+// DecodeUserData decodes user data. Only the result's Assignor field shares
+// memory with the input.
 //
 // ok is false for another format or an unknown version; pass such data to the
 // assignor unchanged. Malformed data gives a [*DecodeError] and a zero u.

@@ -2,7 +2,7 @@ package wire
 
 import "time"
 
-// Member epochs with a meaning of their own in the consumer protocol (KIP-848).
+// Member epochs with a special meaning in the consumer protocol (KIP-848).
 const (
 	JoinEpoch        int32 = 0
 	LeaveEpoch       int32 = -1

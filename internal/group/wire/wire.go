@@ -41,8 +41,9 @@ type Offer struct {
 	Metadata []byte // a [protocol.Subscription]
 }
 
-// Sync is the SyncGroup request. The leader's request carries all assignments,
-// and the coordinator responds once it has arrived.
+// Sync is the SyncGroup request. The leader's request carries all assignments.
+// The coordinator responds to each member once the leader's request has
+// arrived.
 type Sync struct {
 	Group, MemberID, InstanceID string
 	Generation                  int32

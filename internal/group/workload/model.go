@@ -18,9 +18,9 @@ const HotAdvice = "use (more) Workers, or a key that spreads its records over mo
 // A Member holds a member's load signals.
 type Member struct{ Speed, PartitionSpeed, Slowdown float64 }
 
-// Utilisation returns the fraction of the member's speed that a partition's
-// work uses. A partition cannot use more than PartitionSpeed, however much work
-// it has.
+// Utilisation returns the fraction of the member's processing capacity that a
+// partition with the given work uses. The work is capped at PartitionSpeed, the
+// rate at which the member can process a single partition.
 func (m Member) Utilisation(work float64) float64 { return min(work, m.PartitionSpeed) / m.Speed }
 
 // times returns a copy of m with its speeds multiplied by n.
@@ -125,7 +125,7 @@ func typical(members []Member) Member {
 	}
 }
 
-// Typical returns the median member.
+// Typical returns a Member that holds the median of each load signal.
 func (m *Model) Typical() Member { return typical(m.Members) }
 
 // Utilisation returns each member's incoming work as a fraction of its speed.

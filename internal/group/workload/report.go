@@ -27,16 +27,17 @@ const NoOffset = -1
 const (
 	prefix  = "assignkit-load:"
 	version = "1"
-	// maxValue caps a report's numbers, so that their products are valid
-	// signals.
+	// maxValue caps a report's numbers, so that multiplying them cannot exceed
+	// the range allowed for load signals.
 	maxValue = 1e12
 )
 
 // A Writer is a hash that identifies a member.
 type Writer uint64
 
-// WriterOf returns the writer of a member's reports. It prefers the instance id, as
-// a static member's restart changes its member id without telling the leader.
+// WriterOf returns the hash that identifies a member in its reports. It prefers
+// the instance id, because a restarted static member gets a new member id that
+// the leader does not know.
 func WriterOf(memberID, instanceID string) Writer {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(cmp.Or(instanceID, memberID))) // never fails
@@ -48,7 +49,7 @@ type Report struct {
 	Writer Writer
 	At     time.Time
 
-	Arrivals float64 // records per second
+	Arrivals float64 // incoming records per second
 	Cost     float64 // handler seconds per record, on a member of normal speed
 	Waiting  float64 // records that wait for the handler
 

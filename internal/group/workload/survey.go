@@ -43,9 +43,9 @@ type Survey struct {
 	Members map[Writer]Member
 }
 
-// NewSurvey drops expired reports. If a report's writer is one of the given
-// members, its age is relative to that writer's newest report. This tolerates
-// clock skew.
+// NewSurvey builds a survey from the reports that have not expired. If one of
+// the given members wrote a report, the report's age is measured against that
+// member's newest report. This tolerates clock skew.
 func NewSurvey(reports Reports, members []strategy.Member, now time.Time) *Survey {
 	newest, present := map[Writer]Report{}, map[Writer]bool{}
 	for i := range members {

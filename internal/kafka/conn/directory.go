@@ -14,8 +14,9 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// SaramaDefaults returns Sarama's default configuration, to tell which settings a
-// user has chosen. Do not change it.
+// SaramaDefaults returns Sarama's default configuration, which callers compare
+// with a user's configuration to find changed settings. Do not modify the
+// result.
 var SaramaDefaults = sync.OnceValue(sarama.NewConfig)
 
 // A Directory holds the bootstrap addresses and the last known address of each
@@ -29,7 +30,9 @@ type Directory struct {
 	mu    sync.Mutex
 	seeds []string
 	nodes map[int32]string
-	named map[int32]string // addresses passed to Set; they survive Replace, as stale metadata may lack a coordinator
+	// named holds the addresses passed to Set. Replace keeps these addresses,
+	// because stale metadata may omit a coordinator.
+	named map[int32]string
 	turn  int
 }
 
@@ -90,8 +93,9 @@ func (d *Directory) Brokers() []string {
 }
 
 // Addrs returns all addresses in the order in which to try them. Each call
-// starts at the next broker. Bootstrap addresses alternate with brokers, so
-// one is tried early even if every broker has moved.
+// starts at the next broker. Bootstrap addresses alternate with broker
+// addresses, so a bootstrap address is tried early even if every broker has
+// moved.
 func (d *Directory) Addrs() []string {
 	brokers := d.Brokers()
 	d.mu.Lock()
@@ -110,7 +114,8 @@ func (d *Directory) Addrs() []string {
 }
 
 // Canonical replaces each bootstrap address by the canonical names of its
-// hosts, if conf asks for that. Kerberos needs it behind a DNS alias.
+// hosts, if conf enables that. Kerberos needs canonical names when the brokers
+// are behind a DNS alias.
 func Canonical(ctx context.Context, conf *sarama.Config, seeds []string) ([]string, error) {
 	if !conf.Net.ResolveCanonicalBootstrapServers {
 		return seeds, nil

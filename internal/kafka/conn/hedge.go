@@ -32,12 +32,13 @@ type Hedger[C Closer] struct {
 	opened time.Time
 }
 
-// Hedge returns the first successful result of send. It starts with the kept
-// connection, and also tries the next address whenever an attempt fails or is
-// slow. So send may run concurrently, and must return when its context ends. An
-// authentication failure stops further attempts, which could lock the user out.
+// Hedge returns the first successful result of the send function. It starts
+// with the cached connection, and also tries the next address whenever an
+// attempt fails or is slow. The function may therefore run concurrently, and
+// must return when its context ends. Hedge stops after an authentication
+// failure, because more attempts could lock the user out.
 //
-// The returned error omits the kept connection's failure, as that connection
+// The returned error omits the cached connection's failure, as that connection
 // may just have been stale.
 func Hedge[C Closer, T any](
 	ctx context.Context, h *Hedger[C], addrs []string, send func(context.Context, C) (T, error),

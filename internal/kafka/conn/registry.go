@@ -6,9 +6,9 @@ import (
 	"github.com/rcrowley/go-metrics"
 )
 
-// A Registry keeps Sarama's metrics registered until Release. Each
-// sarama.Broker unregisters them when it closes, although all connections
-// share them.
+// A Registry keeps Sarama's metrics registered until Release is called. Without
+// this wrapper, closing one sarama.Broker would unregister metrics that all
+// connections share.
 type Registry struct {
 	metrics.Registry
 	names sync.Map

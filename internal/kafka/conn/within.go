@@ -25,11 +25,11 @@ var grace atomic.Int64
 // return after its connection is closed. Zero restores the default.
 func SetGrace(d time.Duration) { grace.Store(int64(d)) }
 
-// Within calls send and returns its result. If the channel is closed and send
-// does not return soon afterwards, Within returns [ErrCut]. This is needed
-// because Sarama sleeps for the broker's whole throttle time, and cannot be
-// interrupted. An abandoned send keeps running, so it must not write to
-// anything that is used again.
+// Within calls the send function and returns its result. If the channel is
+// closed and the function does not return soon afterwards, Within returns
+// [ErrCut]. This is needed because Sarama sleeps for the broker's whole
+// throttle time, and cannot be interrupted. An abandoned function keeps
+// running, so it must not write to memory that the caller reuses.
 func Within[T any](gone <-chan struct{}, send func() (T, error)) (answer T, err error) {
 	type result struct {
 		answer T
