@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// The variables that [FromEnvironment] looks at.
+// The environment variables that [FromEnvironment] reads.
 const (
 	rackVariable     = "ASSIGNKIT_RACK"
 	labelsVariable   = "ASSIGNKIT_LABELS"

@@ -104,7 +104,7 @@ func (e *HandlerError) Unwrap() error { return e.Err }
 type StuckError struct {
 	Partition strategy.TopicPartition
 	Offset    int64         // the offset of the record, or of a batch's first record
-	For       time.Duration // it has been stuck for at least this long
+	For       time.Duration // how long the handler or application has been stuck, at least
 	polled    bool
 }
 

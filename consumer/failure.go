@@ -32,10 +32,10 @@ import (
 // begun, only permanent errors lead to DeadLetter or ThenSkip. A record that
 // fails with any other error is left for the partition's next owner.
 type FailurePolicy struct {
-	// Retries is how many times a failed record is retried. If it is negative,
-	// retries continue until the record succeeds or the partition is revoked.
-	// In that case, the fields DeadLetter and Then apply only to [Permanent]
-	// errors.
+	// Retries is how many times a failed record is retried. If Retries is
+	// negative, retries continue until the record succeeds or the partition is
+	// revoked. In that case, the fields DeadLetter and Then apply only to
+	// [Permanent] errors.
 	Retries int
 	// Backoff is the wait before the first retry. It doubles each time, with a
 	// jitter of up to a fifth. The default is 100 ms.
@@ -43,14 +43,15 @@ type FailurePolicy struct {
 	// MaxBackoff is the longest wait between retries. The default is 10 s.
 	MaxBackoff time.Duration
 
-	// DeadLetter stores a failed record elsewhere. It runs on the partition's
-	// goroutine or on a worker, with the handler's context. See [DeadLetterTo].
-	// May be nil.
+	// DeadLetter stores a failed record elsewhere. The function runs on the
+	// partition's goroutine or on a worker, with the handler's context. See
+	// [DeadLetterTo]. DeadLetter may be nil.
 	DeadLetter func(ctx context.Context, m *Message, err error) error
 	Then       Then // the action for a record that still fails; by default Run ends
 }
 
-// Then is the last step of a [FailurePolicy].
+// Then is the action that a [FailurePolicy] takes last, if a record still
+// fails.
 type Then uint8
 
 // Actions for a record that still fails after retries and dead-lettering.

@@ -37,27 +37,29 @@ type Conversion string
 // Values of [Config.Conversion].
 const (
 	// ConversionAuto lets the broker convert the group, unless the group would
-	// lose a feature. Setting Nudge, or a Start other than the earliest record,
-	// blocks conversion. A static member also blocks it if the member has
-	// Assignors, Labels or a Capacity, or is draining. To migrate such a group,
-	// first deploy ConversionAllow on all its classic members.
+	// lose a feature. A member blocks conversion if it sets [Config.Nudge], or
+	// a [Config.Start] other than the earliest record. A static member also
+	// blocks conversion if it has Assignors, Labels or a Capacity, or is
+	// draining. To migrate such a group, first deploy ConversionAllow on all
+	// its classic members.
 	ConversionAuto Conversion = "auto"
 	// ConversionAllow lets the broker convert the group, but has drawbacks. The
-	// member does not use [Nudge]. If it is static and has Assignors, Labels or
-	// a Capacity, each restart causes a rebalance. The leader no longer tells
-	// members which partitions are new, so members mark partitions by
-	// committing the offset -1. A topic that was created just before its first
-	// owner started has no such marker. It is read from Start, which can skip
-	// records. The broker still refuses to convert the group during a
-	// hand-over, and while an assignor sends data to members, as the eager
-	// "sticky" assignor does.
+	// member does not use [Nudge]. If the member is static and has Assignors,
+	// Labels or a Capacity, each restart causes a rebalance. The leader no
+	// longer tells members which partitions are new, so members mark partitions
+	// by committing the offset -1. A topic that was created just before its
+	// first owner started has no such marker. That topic is read from
+	// [Config.Start], which can skip records. The broker still refuses to
+	// convert the group during a hand-over, and while an assignor sends data to
+	// members, as the eager "sticky" assignor does.
 	ConversionAllow Conversion = "allow"
 	// ConversionRefuse keeps the group classic while this member is in it. A
-	// member that uses the consumer protocol fails to join, with
-	// [ErrConversionRefused] if it is a [Consumer]. The group's leader must be
-	// a Consumer, or use a [BalanceStrategy] or package franzbalancer, from a
-	// version that supports Conversion. The leader's own setting does not
-	// matter. ConversionRefuse does not undo a conversion.
+	// member that uses the consumer protocol fails to join. If that member is a
+	// [Consumer], its error is [ErrConversionRefused]. The group's leader must
+	// be a Consumer, or use a [BalanceStrategy] or package franzbalancer. The
+	// leader must also run an assignkit version that supports Conversion. The
+	// leader's own setting does not matter. ConversionRefuse does not undo a
+	// conversion.
 	ConversionRefuse Conversion = "refuse"
 )
 
@@ -103,7 +105,7 @@ func isEager(assignors []strategy.Assignor) bool {
 func (c *Config) checkConversion() error {
 	c.Conversion = cmp.Or(c.Conversion, ConversionAuto)
 	c.ownAssignors = slices.ContainsFunc(c.Assignors, func(a strategy.Assignor) bool {
-		s, ok := strategy.As[sticky.Assignor](a) // assignctl passes the default explicitly
+		s, ok := strategy.As[sticky.Assignor](a) // assignctl sets the default assignor explicitly
 		return !ok || s != sticky.Assignor{} || a.Name() != protocol.CooperativeStickyName
 	})
 	switch _, ok := conversions[c.Conversion]; {

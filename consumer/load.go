@@ -20,8 +20,8 @@ type LoadStats struct {
 	// Slowdown is how many times slower than usual the member's handler is now.
 	Slowdown float64
 	// MembersNeeded is how many members the group needs for a utilisation of
-	// 0.8. Only the owner of the first topic's partition 0 computes it. On
-	// other members it is 0.
+	// 0.8. Only the owner of the first topic's partition 0 computes this
+	// number. Other members report 0.
 	MembersNeeded float64
 	Partitions    []PartitionLoad // sorted
 }
@@ -45,8 +45,8 @@ const loadTrouble = "load"
 func (c *Config) measuresLoad() bool { return c.MeasureLoad || c.usesLoad }
 
 // checkLoad records whether any assignor uses a load signal. It ignores an
-// assignor's panic, which recurs and is reported when the member leads the
-// group.
+// assignor's panic. The same panic occurs again when the member leads the
+// group, and is reported then.
 func (c *Config) checkLoad() {
 	replaced := func(name string) bool {
 		return slices.ContainsFunc(c.Signals.Measure, func(s Signal) bool { return s.Name == name })

@@ -153,7 +153,7 @@ func (m *member) wirePartitions() {
 	m.watchdog.Stuck = func(p strategy.TopicPartition, offset int64, since time.Duration) {
 		stuck := m.stuckError(p, offset, since)
 		if m.observe(HandlerStuck{Err: stuck}); m.cfg.LeaveWhenStuck {
-			go m.fail(stuck) // fail may block on the event loop
+			go m.fail(stuck) // m.fail may block while it waits for the event loop
 		}
 	}
 }

@@ -31,8 +31,9 @@ type BatchHandler func(ctx context.Context, b *Batch) error
 // A Message is a record. You may keep it after the handler returns. Only messages
 // from a consumer or from [MessageOf] have a [Place].
 //
-// Changing a message does not change what is committed. A retry, DeadLetter and a
-// Poll after GiveBack get the record as it was read.
+// Changing a message does not change what is committed. Retries and
+// [FailurePolicy.DeadLetter] receive the unchanged record. So does Poll when it
+// redelivers a record after GiveBack.
 type Message struct {
 	*Place
 	Offset     int64

@@ -9,11 +9,11 @@ import (
 
 // Nudge lets the members of a group notify each other of a rebalance by UDP.
 // Such a notification is called a nudge. A member sends nudges when it starts a
-// rebalance or has left the group. The sentinel of a crashed member sends them
-// too. A member that receives a nudge sends its next heartbeat at once. Lost
-// datagrams do no harm: a member that gets no nudge learns of the rebalance at
-// its next regular heartbeat. The same applies to members that use other Kafka
-// clients.
+// rebalance or has left the group. If a member crashes, its [Sentinel] process
+// sends the nudges. A member that receives a nudge sends its next heartbeat at
+// once. Lost datagrams do no harm: a member that gets no nudge learns of the
+// rebalance at its next regular heartbeat. The same applies to members that use
+// other Kafka clients.
 //
 // The leader sends the members each other's addresses, and a key that changes
 // in each generation. If more than 64 members listen for nudges, the leader

@@ -54,7 +54,7 @@ type RebalanceEnded struct {
 	Generation int32
 	MemberID   string
 	Assignor   string // the assignor's protocol name
-	Leader     bool   // this member computed the assignment
+	Leader     bool   // true if this member computed the assignment
 	LeaderID   string // the member id of the leader
 	// Cause and Reason are the same as in [RebalanceBegan].
 	Cause    string
@@ -64,7 +64,7 @@ type RebalanceEnded struct {
 	Took     time.Duration // time from Began until the callbacks had returned
 	Assigned []strategy.TopicPartitions
 	Added    []strategy.TopicPartitions
-	Removed  []strategy.TopicPartitions // revoked and lost
+	Removed  []strategy.TopicPartitions // the partitions that were revoked or lost
 	// Decision is the assignment that this member computed, or nil if another
 	// member is the leader.
 	Decision *Decision
@@ -105,7 +105,8 @@ type CommitReturned struct {
 	// Automatic is true if the consumer made the commit; see [CommitAuto].
 	Automatic bool
 	Began     time.Time
-	// Took includes retries and any wait for a rebalance or a coordinator.
+	// Took is the duration of the commit, including retries and any wait for a
+	// rebalance or a coordinator.
 	Took time.Duration
 	Err  error // a [*callbacks.CommitError] if partitions were refused
 }
@@ -152,15 +153,15 @@ type PollerSlow struct {
 }
 
 // PartitionBlocked says that a partition cannot pass more records to the
-// workers, because a limit is reached. It is reported after 10 s, or after
-// StuckAfter if that is shorter. It occurs only with [Config.Workers].
+// workers, because a limit is reached. The event is reported after 10 s, or
+// after StuckAfter if that is shorter. It occurs only with [Config.Workers].
 type PartitionBlocked struct {
 	Partition strategy.TopicPartition
 	// Limit is the setting that was reached: "MaxPending", "PartitionBuffer",
 	// "Buffer" or "Workers".
 	Limit   string
 	Offset  int64 // the offset of the first unfinished record
-	Pending int   // unfinished records
+	Pending int   // the number of unfinished records
 }
 
 // HandlerReturned says that a handler that was stuck has returned.
@@ -245,8 +246,9 @@ type TopicFound struct {
 // member without topics stays in its group and waits. The lists are sorted.
 type TopicsMatched struct{ Topics, Added, Removed []string }
 
-// TopicRecreated says that a subscribed topic was deleted and created again. The
-// old topic's partitions are lost, and the new one is read from its beginning.
+// TopicRecreated says that a subscribed topic was deleted and created again.
+// The old topic's partitions are lost, and the new topic is read from its
+// beginning.
 type TopicRecreated struct {
 	Topic      string
 	Partitions int32
@@ -266,9 +268,9 @@ type AssignorFailed struct{ Failure strategy.Failure }
 // them. Partitions withheld for one cooperative round do not count.
 type PartitionsUnassigned struct {
 	Generation int32
-	Assignor   string // as in [Decision]
+	Assignor   string // the assignor's name, as in [Decision]
 	Partitions []strategy.TopicPartitions
-	Reasons    map[strategy.Reason]int // how many partitions for each reason
+	Reasons    map[strategy.Reason]int // the number of unassigned partitions for each reason
 }
 
 // AssignorReplaced says that the broker has started or stopped computing the

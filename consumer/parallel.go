@@ -16,14 +16,16 @@ import (
 // with the same partition and key are handled one at a time, in offset order.
 // Records with a nil key have no order. See docs/workers.md.
 type Parallel struct {
-	// Key returns the ordering key of a record, or nil if it needs no order. It
-	// runs on the partition's goroutine, and must return the same key on every
-	// member. A panic ends Run. The default is the record's key.
+	// Key returns the ordering key of a record, or nil if the record needs no
+	// ordering. Key runs on the partition's goroutine, and must return the same
+	// key on every member. A panic ends Run. The default is the record's key.
 	Key func(m *Message) []byte
-	// Unordered lets any records be handled at the same time.
+	// Unordered turns off ordering, so that even records with the same key may
+	// be handled concurrently.
 	Unordered bool
-	// MaxPending bounds each partition's unfinished records: waiting, in a
-	// handler, or deferred. [Config.PartitionBuffer] bounds their bytes. If
+	// MaxPending limits the number of unfinished records in each partition. A
+	// record is unfinished while it is queued, in a handler, or deferred with
+	// [Message.Defer]. [Config.PartitionBuffer] bounds their bytes. If
 	// MaxPending exceeds 1,000, the list of finished offsets may not fit in a
 	// commit's metadata. The partition's next owner may then repeat records.
 	// The default is 1,000, or Workers if that is more.
@@ -31,8 +33,8 @@ type Parallel struct {
 }
 
 const (
-	// defaultMaxPending is about as many unfinished records as a commit's metadata
-	// can describe.
+	// defaultMaxPending is the default of [Parallel.MaxPending]. A commit's
+	// metadata has room to describe about this many unfinished records.
 	defaultMaxPending = 1000
 	// defaultPendingBytes is the default of [Config.PartitionBuffer].
 	defaultPendingBytes = 4 << 20
@@ -117,8 +119,8 @@ func (p *Parallel) keyOf(s *sink, m, original *Message) (key []byte, err error) 
 // as failed or as not processed. A second call of ack is logged and ignored.
 //
 // Call Defer before the handler returns, and set [Config.Workers]. Otherwise
-// Defer panics; in a handler, that ends Run whatever the FailurePolicy says. For
-// a message from [MessageOf], ack does nothing.
+// Defer panics. If that panic occurs in a handler, it ends Run regardless of
+// the FailurePolicy. For a message from [MessageOf], ack does nothing.
 func (m *Message) Defer() (ack func(error)) {
 	if !m.leased() {
 		return func(error) {}

@@ -13,13 +13,13 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// A poller is the [delivery] for Poll. Each partition's worker goroutine makes
-// a batch available, and waits until the application has polled and processed
-// it. Draining, seeking and losing a partition therefore work as they do with
-// handlers.
+// A poller implements the [delivery] interface for applications that call Poll.
+// Each partition's worker goroutine makes a batch available, and waits until
+// the application has polled and processed it. Draining, seeking and losing a
+// partition therefore work as they do with handlers.
 type poller struct {
 	consumer *Consumer
-	wake     wait.Signal   // records may be available
+	wake     wait.Signal   // signals a waiting Poll that records may be available
 	ended    chan struct{} // closed when workers are to stop waiting for held records
 
 	mu       sync.Mutex
@@ -40,12 +40,16 @@ type offer struct {
 	worker *partition.Worker
 
 	givenBack []Message
-	batch     *fetch.Batch // Poll reads it once givenBack is empty; nil outside Dispatch
-	held      []Message    // records of the last Poll, copied so that the application cannot change them
-	spare     *copier      // owns the memory of the held field's messages
-	withdrawn bool         // Poll gets no more records; the worker waits for held ones to be released
-	refilling bool         // the worker is looking for its next buffered batch
-	listed    bool         // the offer is in poller.ready
+	// batch is the fetched batch, or nil outside Dispatch. Poll takes records
+	// from it only when givenBack is empty.
+	batch *fetch.Batch
+	held  []Message // records of the last Poll, copied so that the application cannot change them
+	spare *copier   // spare owns the memory that the messages in the held field use.
+	// withdrawn is true if Poll may take no more records. The worker then waits
+	// until the application releases its records.
+	withdrawn bool
+	refilling bool // the worker is looking for its next buffered batch
+	listed    bool // the offer is in poller.ready
 	done      chan struct{}
 }
 
@@ -248,8 +252,8 @@ func (p *poller) releaseLocked(processed bool) {
 }
 
 // Dispatch makes a batch available to Poll, and returns when all its records
-// are processed. If the worker is stopped or repositioned, Dispatch returns as
-// soon as the application holds none of the records.
+// are processed. If the worker is stopped, or Seek repositions its partition,
+// Dispatch returns as soon as the application holds none of the records.
 func (o *offer) Dispatch(b *fetch.Batch) bool {
 	o.poller.mu.Lock()
 	o.batch = b
@@ -332,7 +336,7 @@ func (o *offer) Oldest() partition.Call {
 	return call
 }
 
-// available returns how many records can be taken at once.
+// available returns how many records Poll can take without waiting.
 func (o *offer) available() int {
 	if len(o.givenBack) > 0 || o.batch == nil {
 		return len(o.givenBack)

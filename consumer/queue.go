@@ -6,13 +6,15 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// maxQueued bounds the backlog of a slow observer.
+// maxQueued limits how many events may be queued for a slow observer.
 const maxQueued = 10_000
 
-// A queue calls functions in order on its own goroutine, so that adding one never
-// blocks.
+// A queue calls functions in order on its own goroutine, so that adding a
+// function never blocks.
 type queue struct {
-	failed func(error) // reports a panic or Goexit; set it before queueing a function that may cause either
+	// failed is called when a queued function panics or calls runtime.Goexit.
+	// Set it before queueing a function that may do so.
+	failed func(error)
 
 	mu      sync.Mutex
 	waiting []func()

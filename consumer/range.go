@@ -19,9 +19,10 @@ type Range struct {
 	// Partitions is nil and the range has no end, partitions that are added
 	// later are read too, from their beginning.
 	Partitions []int32
-	// From is where to begin. The zero value is the committed offset of
-	// [ReaderConfig.Group], or else the earliest record. An offset beyond the end
-	// of the log fails with [ErrRange].
+	// From is the position at which reading begins. The zero value means the
+	// committed offset of [ReaderConfig.Group], or the earliest record if there
+	// is no committed offset. An offset beyond the end of the log fails with
+	// [ErrRange].
 	From callbacks.Start
 	// To is where to stop. With the zero value, the range has no end.
 	To End
@@ -31,8 +32,8 @@ type Range struct {
 type End struct {
 	To     To    // the kind of end
 	Offset int64 // for ToOffset: the first offset that is not read
-	// Time is for ToTimestamp. Reading ends before the first record with this
-	// timestamp or a later one.
+	// Time applies only if the To field is ToTimestamp. Reading ends before the
+	// first record with this timestamp or a later one.
 	Time time.Time
 }
 
@@ -42,9 +43,9 @@ type To int
 // Kinds of [End].
 const (
 	ToNever To = iota // keep reading new records
-	// ToNow ends the range where the log ends when the reader starts. With
-	// read-committed isolation, the range ends before the first record of any
-	// open transaction.
+	// ToNow ends the range at the log end offset that the reader finds at
+	// startup. With read-committed isolation, the range ends before the first
+	// record of any open transaction.
 	ToNow
 	// ToTimestamp ends the range at End.Time, which may be in the future. The
 	// range then ends before the first record with that timestamp or a later

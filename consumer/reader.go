@@ -32,7 +32,7 @@ var (
 // failing partition does not hold up the others.
 type Reader struct {
 	cfg  ReaderConfig
-	base *Config // the settings shared with a group member
+	base *Config // the settings that a Reader has in common with a Consumer
 
 	mu      sync.Mutex
 	run     *readerRun // set once Run has started
@@ -136,7 +136,7 @@ func (r *Reader) Close() error {
 
 // Progress is a snapshot of a reader's progress in one partition.
 type Progress struct {
-	PartitionStats       // Position is -1 while the start is unknown
+	PartitionStats       // Position is -1 while the start offset is unknown
 	First          int64 // the first offset of the range; -1 while unknown
 	// Last is the offset after the range. It is -1 if the range has no end or
 	// the end is not known yet.
@@ -177,10 +177,10 @@ func (r *Reader) Progress() []Progress {
 // StateReading is the value of [Stats.State] while a [Reader] is running.
 const StateReading = "reading"
 
-// Stats returns the reader's current state, in the same form as a member's.
-// Owned and Topics list the partitions and topics that are not yet read to
-// their end. There is no member id or generation. Stats sends no request and
-// returns at once, so it suits metrics.
+// Stats returns the reader's current state, in the same form as
+// [Consumer.Stats]. Owned and Topics list the partitions and topics that are
+// not yet read to their end. There is no member id or generation. Stats sends
+// no request and returns at once, so it suits metrics.
 func (r *Reader) Stats() Stats {
 	s := Stats{Group: r.cfg.Group, Generation: strategy.NoGeneration, State: membership.Down.String()}
 	r.mu.Lock()

@@ -51,12 +51,12 @@ type ReaderConfig struct {
 	Failure FailurePolicy
 
 	// OnCaughtUp is called when the reader has handled all records that a
-	// partition had when reading began. It is not called if the range ends
-	// earlier. It runs on the partition's goroutine. May be nil.
+	// partition had when reading began. OnCaughtUp is not called if the range
+	// ends earlier. It runs on the partition's goroutine, and may be nil.
 	OnCaughtUp func(at strategy.TopicPartition)
-	// OnDeleted is called on a partition's goroutine when its topic was deleted or
-	// recreated. The records handled so far belong to the old topic. Reading then
-	// starts over, and OnCaughtUp is called again. May be nil.
+	// OnDeleted is called on a partition's goroutine when its topic was deleted
+	// or recreated. The records handled so far belong to the old topic. Reading
+	// then starts over, and OnCaughtUp is called again. OnDeleted may be nil.
 	OnDeleted func(at strategy.TopicPartition)
 
 	// StuckAfter is how long a handler call may take before it is reported as
@@ -75,14 +75,14 @@ type ReaderConfig struct {
 	Buffer          int64 // bytes prefetched for all partitions together; the default is 256 MiB
 
 	Observer Observer     // receives events; may be nil
-	Logger   *slog.Logger // nil: slog.Default()
+	Logger   *slog.Logger // the default is slog.Default()
 
 	// Sarama has the settings for connections and for fetching.
 	// Consumer.Fetch.Default is how many bytes of a partition one fetch asks
 	// for. The reader copies the settings. [SaramaError] lists which fields are
 	// used and which are rejected. In Consumer.Group, only ResetInvalidOffsets
 	// applies. If the field is nil, Sarama's defaults apply, with the newest
-	// version.
+	// Kafka version.
 	Sarama *sarama.Config
 }
 
@@ -113,7 +113,8 @@ func (c *ReaderConfig) validate() (*Config, error) {
 	return base, errors.Join(errs...)
 }
 
-// withoutGroup copies s and resets its membership settings.
+// withoutGroup returns a copy of s with default values for the group membership
+// settings.
 func withoutGroup(s *sarama.Config) *sarama.Config {
 	if s == nil {
 		return nil

@@ -24,15 +24,17 @@ type readerRun struct {
 	runner
 	topics  *topics.Static
 	ranges  *ranges.Set
-	commits *commit.Standalone // nil without a group
+	commits *commit.Standalone // commits offsets; nil if the reader has no Group
 
-	handlers       context.Context // ends with Run's context, or when shutdown takes too long
+	// handlers is the context passed to handlers. It ends with Run's context,
+	// or when shutdown takes too long.
+	handlers       context.Context
 	cancelHandlers context.CancelCauseFunc
 	reading        context.Context // ends when no new records may be delivered
 	stopReading    context.CancelFunc
 
 	mu      sync.Mutex
-	failure error // why Run ends
+	failure error // the error that ends Run
 }
 
 // newReaderRun builds a [readerRun] without connecting to a broker. If it

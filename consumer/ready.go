@@ -82,10 +82,12 @@ func (e *StuckError) problem() error {
 // A resultWriter is a Config.Callbacks that commits after handlers have
 // returned. Package transact implements it.
 type resultWriter interface {
-	// WriteError returns why results cannot be committed, or nil.
+	// WriteError returns the error that prevents the handlers' results from
+	// being committed, or nil.
 	WriteError() error
 	// StopConnecting ends the connection attempt that precedes Run.
 	StopConnecting()
-	// FirstUncommitted returns the first offset whose results are pending.
+	// FirstUncommitted returns the offset of p's first record whose handler
+	// results are not committed yet.
 	FirstUncommitted(p strategy.TopicPartition) (offset int64, ok bool)
 }

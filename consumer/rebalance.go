@@ -15,11 +15,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A rebalanceReporter turns the loop's rebalances into events and trace lines.
+// A rebalanceReporter turns the event loop's rebalances into events and trace
+// lines.
 type rebalanceReporter struct {
-	member   *member
-	trace    *trace.Writer // nil if Config.Trace is not set
-	byBroker bool          // the broker assigned in the last rebalance; used only by the event loop
+	member *member
+	trace  *trace.Writer // nil if Config.Trace is not set
+	// byBroker is true if the broker computed the last assignment. Only the
+	// event loop uses the field.
+	byBroker bool
 
 	mu        sync.Mutex
 	callbacks []trace.Callback // callbacks that returned since the last rebalance ended

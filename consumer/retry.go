@@ -79,8 +79,8 @@ func announcesSeek(err error) bool {
 
 // settle applies the failure policy to a handler's error, and reports whether
 // the messages count as processed. If they do not, the partition's goroutine
-// must stop. original must be a copy that the application has not seen; each
-// retry passes a new copy to call.
+// must stop. The argument original must be a copy of the messages that the
+// application has not seen. Each retry passes a new copy to the call function.
 func (s *sink) settle(err error, original []Message, call func([]Message) error) bool {
 	return s.retry(err, original, call, s.cfg.Failure.Retries,
 		func(err error, attempts int) bool { return s.giveUp(err, attempts, original) })
@@ -167,10 +167,10 @@ func (s *sink) callReset(f callbacks.ResetFunc, r callbacks.Reset) bool {
 	}
 }
 
-// retryOrStop applies the failure policy where no record can be skipped. If the
-// policy allows another attempt, it returns the delay and true. Otherwise it
-// ends Run. It increments *attempt for a retry, but not for a call postponed by
-// NotBefore.
+// retryOrStop applies the failure policy to a failure that cannot be resolved
+// by skipping a record. If the policy allows another attempt, it returns the
+// delay and true. Otherwise it ends Run. It increments *attempt for a retry,
+// but not for a call postponed by NotBefore.
 func (r *runner) retryOrStop(key any, err *HandlerError, attempt *int) (delay time.Duration, again bool) {
 	next, delay := r.cfg.Failure.next(err, *attempt, r.cfg.Failure.Retries)
 	switch next {

@@ -33,12 +33,14 @@ type runner struct {
 	cfg    *Config
 	log    *slog.Logger
 	events *queue      // calls the observer
-	fail   func(error) // ends Run
+	fail   func(error) // ends Run with the given error
 
 	runContext context.Context // the context passed to Run; it ends before the contexts derived from it
 	closing    func() bool     // reports whether shutdown was asked for
 
-	conf     *sarama.Config // dials through the gate field, and records metrics in the registry field
+	// conf is Sarama's configuration. It uses r.gate to dial brokers, and
+	// r.registry to record metrics.
+	conf     *sarama.Config
 	gate     *conn.Gate
 	registry *conn.Registry
 	brokers  *conn.Directory
@@ -51,7 +53,7 @@ type runner struct {
 	watchdog  partition.Watchdog
 
 	connectWarning sync.Once
-	logLimits      sync.Map // maps a message to its *wait.LogLimit
+	logLimits      sync.Map // maps a log message to its rate limiter, a *wait.LogLimit
 }
 
 // init sets up the runner without connecting to a broker. If it succeeds, the
@@ -101,7 +103,8 @@ func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
 		Buffer:          cfg.Buffer,
 		OutOfRange:      fetch.OutOfRange(cfg.OutOfRange),
 		ReplicaRefresh:  cfg.TopicInterval,
-		// Replace a silent connection well before the partition counts as stalled.
+		// Replace an unresponsive connection well before its partitions count
+		// as stalled.
 		Timeout: min(max(cfg.StalledAfter/3, time.Second), 5*time.Second),
 	}
 	if cfg.Workers > 0 {
@@ -130,8 +133,8 @@ func (r *runner) clientConfig() groupclient.Config {
 	}
 }
 
-// connect calls fetchMetadata for the first contact with the brokers. It ends
-// when ctx does.
+// connect calls fetchMetadata for the first contact with the brokers. It gives
+// up when ctx is done.
 func (r *runner) connect(ctx context.Context, fetchMetadata func(context.Context) error) error {
 	seeds, err := conn.Canonical(ctx, r.conf, r.cfg.Brokers)
 	if err != nil {

@@ -41,8 +41,8 @@ type SaramaError struct{ Fields []SaramaField }
 
 // A SaramaField is an unsupported field that a [SaramaError] reports.
 type SaramaField struct {
-	Name    string // as in "Consumer.Return.Errors"
-	Instead string // what to do instead
+	Name    string // the field's path, such as "Consumer.Return.Errors"
+	Instead string // advice on what to use instead of the field
 }
 
 func (e *SaramaError) Error() string {
@@ -158,7 +158,7 @@ func (c *Config) saramaConfig() *sarama.Config {
 	if c.Rack != "" {
 		conf.RackID = c.Rack
 	}
-	conf.Metadata.Full = false // the cluster may have many topics
+	conf.Metadata.Full = false // do not fetch metadata for all topics, as the cluster may have many
 	conf.Metadata.AllowAutoTopicCreation = false
 	conf.Net.MaxOpenRequests = 1
 	return conf

@@ -20,8 +20,10 @@ import (
 // A SaramaGroup runs a handler that was written for a sarama.ConsumerGroup.
 // Create one with [SaramaHandler].
 type SaramaGroup struct {
-	handler    sarama.ConsumerGroupHandler
-	between    *func() // a pointer keeps the type comparable
+	handler sarama.ConsumerGroupHandler
+	// between is the function passed to BetweenSessions. It is a pointer so
+	// that SaramaGroup stays comparable.
+	between    *func()
 	lateClaims bool
 }
 
@@ -47,8 +49,8 @@ type SaramaGroup struct {
 // ResetOffset in Setup to set where a claim starts. Setup has no deadline. Its
 // context ends with the session, and when shutdown begins during Setup. Cleanup
 // runs when all calls of ConsumeClaim have returned, before the partitions are
-// revoked and the last marks are committed. Config.Callbacks are called as well,
-// before Setup and after Cleanup.
+// revoked and the last marked offsets are committed. Config.Callbacks are
+// called as well, before Setup and after Cleanup.
 //
 // Setup does not run for partitions that a cooperative session gains later. Any
 // state that Setup loads is therefore missing for a new partition, and stale
@@ -66,7 +68,8 @@ type SaramaGroup struct {
 // The Messages channel is unbuffered. InitialOffset is where the partition
 // starts: the offset that OnAssign set, the committed offset, or
 // [Config.Start]. As with Sarama, it may be sarama.OffsetOldest or
-// OffsetNewest. A start by time also appears as OffsetOldest.
+// OffsetNewest. A start position given as a timestamp also appears as
+// OffsetOldest.
 //
 // # Commits
 //
@@ -99,7 +102,8 @@ type SaramaGroup struct {
 func SaramaHandler(h sarama.ConsumerGroupHandler) *SaramaGroup { return &SaramaGroup{handler: h} }
 
 // BetweenSessions returns a group that calls f after one session's Cleanup and
-// before the next one's Setup. The handler of Sarama's example needs it:
+// before the next one's Setup. The handler in Sarama's consumer group example
+// needs this hook:
 //
 //	group := consumer.SaramaHandler(h).BetweenSessions(func() { h.ready = make(chan bool) })
 func (g *SaramaGroup) BetweenSessions(f func()) *SaramaGroup {

@@ -20,8 +20,9 @@ type Sentinel interface {
 	// Check returns an error if the sentinel cannot guard a member with these
 	// connection settings. [New] calls it, and fails with that error.
 	Check(conf *sarama.Config) error
-	// Guard starts to guard a member, before it joins its group. If guarding
-	// fails, the failure is reported but does not keep the member from joining.
+	// Guard starts watching for the death of a member's process. It is called
+	// before the member joins its group. If guarding fails, the failure is
+	// reported but does not keep the member from joining.
 	Guard(m Guarded) Guard
 }
 
@@ -57,7 +58,7 @@ type Guard interface {
 type Will struct {
 	MemberID    string   // the member to remove; "" for none
 	Coordinator string   // the coordinator's last known host:port; "" if unknown
-	Brokers     []string // where to look for the coordinator, host:port
+	Brokers     []string // host:port addresses of brokers to ask for the coordinator
 	// Peers are the UDP addresses of the members to notify of the rebalance.
 	// PeerKey is the key that those members expect in the notification. See
 	// [Config.Nudge].

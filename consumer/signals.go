@@ -21,11 +21,12 @@ import (
 //     [Config.Start]. With read-committed isolation, open transactions do not
 //     count.
 //   - [strategy.SignalRate] is the number of new offsets per second since the
-//     previous measurement. The first one counts the records whose timestamps are
+//     previous measurement. The first rate counts the records whose timestamps are
 //     within the last Interval.
 //
 // Members report [strategy.SignalUptime] themselves, if one of their assignors
-// uses it. The same goes for the load signals, such as [strategy.SignalLoadWork].
+// uses that signal. Members likewise report the load signals, such as
+// [strategy.SignalLoadWork].
 //
 // An assignment waits at most Timeout for a measurement. The assignor then runs
 // without the missing values, which is reported as [SignalMissing]. All rounds of
@@ -51,13 +52,13 @@ type Signals struct {
 	// Interval, or 10 s with the default Interval for load signals.
 	MaxAge time.Duration
 	// HoldDown is the minimum time between two rebalances that signals trigger.
-	// The time doubles after each such rebalance that does not settle the
-	// group, up to 64 times HoldDown. The doubling does not apply once the
-	// worst member's lag has grown by half. If a member's measured utilisation
-	// is 1.3 or more, the wait is only 2 s, up to four times in a row. If
-	// HoldDown is negative, signals never trigger a rebalance, but other
-	// rebalances still use them. The default is 5 min, or 3 s if an assignor
-	// uses load signals.
+	// The time doubles after each such rebalance that does not stabilize the
+	// assignment, up to 64 times HoldDown. The doubling does not apply once the
+	// highest lag of any member has grown by 50%. If a member's measured
+	// utilisation is 1.3 or more, the wait is only 2 s, up to four times in a
+	// row. If HoldDown is negative, signals never trigger a rebalance, but
+	// other rebalances still use them. The default is 5 min, or 3 s if an
+	// assignor uses load signals.
 	HoldDown time.Duration
 }
 

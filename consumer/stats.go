@@ -20,7 +20,7 @@ type Stats struct {
 	// "reading" or "ended".
 	State string
 
-	Owned      []strategy.TopicPartitions // as [Consumer.Owned] returns it
+	Owned      []strategy.TopicPartitions // the owned partitions, as returned by [Consumer.Owned]
 	Partitions []PartitionStats           // the owned partitions that are being read, sorted
 	Load       *LoadStats                 // nil unless the member measures its load
 }

@@ -23,7 +23,8 @@ type Pattern struct {
 	Exclude []string // a topic is never selected if one of these matches
 }
 
-// subscription checks the pattern together with topic names.
+// subscription validates the pattern and the topic names, and combines them
+// into a subscription.
 func (p Pattern) subscription(names []string) (*topics.Subscription, error) {
 	return topics.NewSubscription(names, p.Match, p.Exclude)
 }
@@ -40,8 +41,8 @@ func (p Pattern) subscription(names []string) (*topics.Subscription, error) {
 //
 // An invalid topic name or expression, or an empty subscription, is an error
 // and changes nothing. The member waits for topics that do not exist. An
-// existing topic starts at [Config.Start]. A topic that is created later starts
-// at its earliest record.
+// existing topic is read from [Config.Start]. A topic that is created later is
+// read from its earliest record.
 func (c *Consumer) Subscribe(topics []string, p Pattern) error {
 	s, err := p.subscription(topics)
 	if err != nil {

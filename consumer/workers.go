@@ -84,8 +84,8 @@ func (d *workerDispatcher) Dispatch(b *fetch.Batch) bool {
 	return true
 }
 
-// await blocks until the function reached returns true. It returns false if the
-// partition is repositioned or stopped first.
+// await blocks until reached() returns true. await returns false if the
+// partition is stopped, or repositioned by Seek, before then.
 func (d *workerDispatcher) await(reached func() bool) bool {
 	for d.reading() && !d.Repositioned() {
 		if reached() {
@@ -131,7 +131,7 @@ func (d *workerDispatcher) Drain() {
 	if seek := d.Target(); seek != nil { // limit the wait, as a deferred record may never be acknowledged
 		timeout := d.cfg.RevokeTimeout
 		if seek.From == callbacks.FromLatest || offsetOf(seek) >= max(0, d.Progress.Delivered()) {
-			timeout = min(timeout, shutdown.Grace) // the seek redelivers none of these records
+			timeout = min(timeout, shutdown.Grace) // wait only briefly, as the seek skips the unfinished records
 		}
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, timeout)
@@ -167,7 +167,7 @@ func (d *workerDispatcher) Oldest() partition.Call {
 	return call
 }
 
-// A job is the [pool.Job] of one record.
+// A job implements [pool.Job]. It is the work of handling one record.
 type job struct {
 	*workerDispatcher
 	original []Message // a private copy of the job's single record
@@ -182,7 +182,7 @@ type job struct {
 // attempt.
 func (j *job) Handle(c *pool.Call) error {
 	records := 1
-	if j.called { // the load meter counts a retry's time, but not the record again
+	if j.called { // for a retry, the load meter adds the time but does not count another record
 		j.original[0].retries, records = j.original[0].retries+1, 0
 	}
 	m := &j.lend(j.original)[0]

@@ -17,18 +17,18 @@ type Subject struct {
 	Callbacks callbacks.Callbacks
 
 	// State reports whether the application holds state for p, such as a map
-	// entry or an open file. The text must be equal for equal states, and may
-	// be "" if the state is hard to describe. State is called between
-	// callbacks, but a callback that was abandoned after its context ended may
-	// still be running. State may include what OnPrepare has loaded; the test
-	// then checks that OnDiscard drops it. If State is nil, the state checks are
-	// skipped.
+	// entry or an open file. The text result describes that state. The text
+	// must be equal for equal states, and may be "" if the state is hard to
+	// describe. State is called between callbacks, but a callback that was
+	// abandoned after its context ended may still be running. State may include
+	// what OnPrepare has loaded; the test then checks that OnDiscard drops that
+	// data. If State is nil, the state checks are skipped.
 	State func(p strategy.TopicPartition) (text string, kept bool)
 	// Handle processes the record at offset, like the application's handler. It
 	// is called in offset order for each owned partition, and may run during a
 	// callback for other partitions. A reassigned partition resumes at its
-	// committed offset, or at the start set by OnAssign, so offsets may repeat.
-	// If Handle is nil, all records count as handled.
+	// committed offset, or at the start position set by OnAssign, so offsets
+	// may repeat. If Handle is nil, all records count as handled.
 	Handle func(p strategy.TopicPartition, offset int64) error
 	// Close, if set, is called at the end of each sequence of callbacks. An
 	// error from Close is reported as a [Fault].

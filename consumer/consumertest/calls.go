@@ -55,12 +55,13 @@ func origin() string {
 	}
 }
 
-// moment is how long a call runs before it is interrupted.
+// The constant moment is how long a callback runs before the test ends its
+// context.
 const moment = 50 * time.Microsecond
 
-// callback calls f with a context that ends as s.ends specifies. Meanwhile, it
-// handles records of the other partitions. It returns f's error, a
-// [*panicError], errHung, or errReported if the handler failed.
+// The callback method calls f. The field s.ends specifies when f's context
+// ends. Meanwhile, it handles records of the other partitions. It returns f's
+// error, a [*panicError], errHung, or errReported if the handler failed.
 func (h *history) callback(s *step, f func(context.Context) error) error {
 	// Read the clock before WithTimeout, so that the deadline is never earlier
 	// than began + timeout.
@@ -109,7 +110,7 @@ func (h *history) await(result <-chan error, began time.Time, s *step) error {
 	case err := <-result:
 		if s.ends == lives && time.Since(began) >= h.patience {
 			h.fault(ruleReturns, "%s returned only after its %v deadline", s.kind, h.patience)
-			h.hang() // do not repeat the slow call
+			h.hang() // count the slow call as hung, so that no further calls are made
 			return errHung
 		}
 		return err

@@ -21,8 +21,10 @@ import (
 // Config configures a [Cluster]. The zero value starts one broker with no
 // topics.
 type Config struct {
-	Topics  map[string]int32 // topics to create, with their partition counts
-	Brokers int              // the default is 1; with several, KillCoordinator moves the coordinator
+	Topics map[string]int32 // topics to create, with their partition counts
+	// Brokers is the number of brokers. The default is 1. With several brokers,
+	// KillCoordinator moves the coordinator to another broker.
+	Brokers int
 
 	// Group is the group under test. The default is the group of the first
 	// configuration passed to [Cluster.Prepare].
@@ -34,7 +36,7 @@ type Config struct {
 	// GroupProtocol is used by members that [Cluster.Join] adds. The default
 	// comes from the first configuration passed to [Cluster.Prepare]. The
 	// cluster cannot convert a group, so all members need the same protocol.
-	// Set it here if Join comes before Prepare.
+	// Set this field if you call Join before Prepare.
 	GroupProtocol consumer.GroupProtocol
 	// ServerAssignor is the broker-side assignor that members added by
 	// [Cluster.Join] request.
@@ -52,9 +54,9 @@ type Config struct {
 // Most methods wait until the group is settled. This means that every member
 // has its assignment for the latest generation, and every partition has an
 // owner or was deliberately left unassigned. If the application uses
-// [Cluster.Prepare], they also wait for its callbacks to return, and for moves
-// that its OnPrepare postpones. Use Prepare for all of the application's
-// members or for none.
+// [Cluster.Prepare], the methods also wait for its callbacks to return. They
+// then wait for any partition move that OnPrepare postpones. Use Prepare for
+// all of the application's members or for none.
 //
 // All methods work with [consumer.GroupProtocolConsumer] too, where the group's
 // epoch takes the place of the generation.
@@ -68,7 +70,7 @@ type Cluster struct {
 	mu       sync.Mutex
 	group    string
 	prepared bool // Prepare was called
-	mixed    bool // members were configured with both group protocols
+	mixed    bool // true if members were configured with different group protocols
 	diary    *diary
 	members  []*Member
 }
@@ -141,7 +143,8 @@ func (c *Cluster) Prepare(cfg consumer.Config) consumer.Config {
 	return c.tuned(cfg, c.diary)
 }
 
-// tuned adapts cfg to this cluster, and sends the member's trace to d.
+// The tuned method adapts cfg to this cluster, and sends the member's rebalance
+// trace to d.
 func (c *Cluster) tuned(cfg consumer.Config, d *diary) consumer.Config {
 	cfg.Brokers = c.Addrs()
 	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, 50*time.Millisecond)

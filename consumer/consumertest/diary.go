@@ -26,7 +26,7 @@ type page struct {
 // Write parses and stores one trace line.
 func (p *page) Write(line []byte) (n int, err error) {
 	n = len(line)
-	if p.also != nil { // write here first, so that the application has the line when Settle returns
+	if p.also != nil { // write to the application's writer first, so that it has the line when Settle returns
 		n, err = p.also.Write(line)
 	}
 	for r, err := range trace.Read("trace", bytes.NewReader(line)) {
@@ -48,7 +48,7 @@ func (d *diary) of(group string, generation int32) []*trace.Rebalance {
 	return slices.DeleteFunc(slices.Clone(d.entries), func(r *trace.Rebalance) bool { return r.Group != group || r.Generation != generation })
 }
 
-// last returns the latest entry, or nil.
+// last returns the latest trace entry, or nil if there is none.
 func (d *diary) last() *trace.Rebalance {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -136,7 +136,8 @@ func (c *Cluster) remove(t testing.TB, group string, members []kfake.GroupMember
 }
 
 // notLost returns a message that lists the members' partitions for which OnLost
-// has not run. It checks only the trace entries from index mark on.
+// has not run. It checks only the trace entries whose index is at least the
+// mark argument.
 func (c *Cluster) notLost(group string, members []kfake.GroupMember, mark int) (missing string) {
 	c.mu.Lock()
 	prepared := c.prepared

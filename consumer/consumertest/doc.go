@@ -4,8 +4,8 @@
 // [TestCallbacks] checks the application's callbacks against the contract of
 // package callbacks, as testing/fstest does for file systems. It stands in for
 // the consumer and runs a few hundred sequences of assignments, revocations and
-// losses. Callbacks with an OnPrepare also get sequences with preparations. It
-// needs no cluster and does not wait for rebalances.
+// losses. If the application has an OnPrepare, further sequences call it too.
+// TestCallbacks needs no cluster and does not wait for rebalances.
 //
 //	func TestCallbacks(t *testing.T) {
 //		consumertest.TestCallbacks(t, func(*consumertest.Host) consumertest.Subject {
@@ -53,9 +53,10 @@
 //
 // The same rules apply, except that a prepared partition may already have
 // state. Let [Subject.State] report that state too, so that the test finds
-// leaks. The sequences find an OnAssign that works only after OnPrepare, an
-// OnPrepare that commits or ignores an interruption, and prepared state that is
-// reused by a later assignment or survives OnDiscard.
+// leaks. The test detects an OnAssign that works only after OnPrepare. It also
+// detects an OnPrepare that commits or ignores an interruption. Finally, it
+// detects prepared state that is reused by a later assignment or survives
+// OnDiscard.
 //
 // An OnPrepare is interrupted by ErrAssigned, by ErrCalledOff or by its
 // deadline. Calls for different partitions run concurrently with each other and

@@ -19,9 +19,9 @@ type checker struct {
 	CallbackOptions
 	newSubject func(h *Host) Subject
 	hangs      int
-	prepares   bool                // a subject had an OnPrepare
+	prepares   bool                // true if any Subject so far implemented OnPrepare
 	found      map[string][]*Fault // the first maxFaults faults of each rule
-	more       map[string]int      // number of further faults, by rule
+	more       map[string]int      // number of faults that are not in the found map, by rule
 }
 
 const (
@@ -39,7 +39,8 @@ func newChecker(o CallbackOptions, newSubject func(h *Host) Subject) *checker {
 	return &checker{CallbackOptions: o, newSubject: newSubject, found: map[string][]*Fault{}, more: map[string]int{}}
 }
 
-// all runs every sequence and returns the faults by rule.
+// The all method runs every sequence of callbacks and returns the faults by
+// rule.
 func (c *checker) all() map[string][]*Fault {
 	c.playAll(sequences(c.Topics, c.Seed))
 	if c.prepares && c.hangs < maxHangs {
@@ -107,8 +108,10 @@ type history struct {
 	generation int32
 	arguments  []argument
 
-	preparer callbacks.OnPrepare                                // the subject's OnPrepare; may be nil
-	prepared map[strategy.TopicPartition]*callbacks.Preparation // not yet assigned or discarded
+	preparer callbacks.OnPrepare // the subject's OnPrepare; may be nil
+	// prepared holds the partitions that were passed to OnPrepare, and are not
+	// yet assigned or discarded.
+	prepared map[strategy.TopicPartition]*callbacks.Preparation
 
 	kept map[strategy.TopicPartition]bool // partitions that had state right after OnAssign
 	past map[strategy.TopicPartition]past // state after the latest handled record
@@ -181,7 +184,8 @@ func (h *history) hangs() bool {
 	return h.hung
 }
 
-// taken marks the sequence as ended, and returns the faults that were found.
+// The taken method marks the sequence as ended, and returns the faults that
+// were found.
 func (h *history) taken() []*Fault {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -227,8 +231,8 @@ func (h *history) step(s *step) bool {
 	return h.clean()
 }
 
-// again retries a failed OnAssign as RetryAssign does, revoking the partitions
-// first. A second failure ends the sequence.
+// The again method retries a failed OnAssign as RetryAssign does, revoking the
+// partitions first. A second failure ends the sequence.
 func (h *history) again(s *step) bool {
 	if !h.clean() || !h.step(&step{kind: revoke, parts: s.parts}) {
 		return false
@@ -294,7 +298,8 @@ type handed struct {
 	Offsets             any
 }
 
-// hand records a callback's argument.
+// The hand method stores a callback's argument and a copy of it, so that a
+// later check can detect modification.
 func (h *history) hand(s *step, e callbacks.Event, parts []strategy.TopicPartitions, offsets any) {
 	given := handed{Current: e.Current, Partitions: parts, Offsets: offsets}
 	h.arguments = append(h.arguments, argument{step: s, given: given, copy: given.clone()})

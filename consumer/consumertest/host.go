@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// errRefused fails commits during a simulated coordinator outage.
+// errRefused is the error that commits return during a simulated coordinator
+// outage.
 var errRefused = errors.New("the coordinator is not available")
 
 // A Host stands in for the [consumer.Consumer] during [TestCallbacks]. It
@@ -27,17 +28,21 @@ type Host struct {
 	committed map[strategy.TopicPartition]int64
 	losing    []strategy.TopicPartition // partitions of the running OnLost
 	refusing  bool
-	denied    map[strategy.TopicPartition]bool // a commit failed after state may have been saved; records may repeat
-	notes     []note                           // invalid commits
+	// denied marks partitions whose commit failed after the application may
+	// have saved its state. Their records may be delivered again.
+	denied map[strategy.TopicPartition]bool
+	notes  []note // rule violations found in commits
 }
 
 // A share is the progress of an owned partition.
 type share struct {
-	floor    int64 // a lower commit would rewind the group
-	start    int64 // the offset at which the member started
-	next     int64 // offset of the next record to handle
-	ceiling  int64 // highest commit that loses no record; counts the record in flight as handled
-	delivers bool  // OnAssign has succeeded
+	floor int64 // the lowest offset that can be committed without rewinding the group
+	start int64 // the offset at which the member started
+	next  int64 // offset of the next record to handle
+	// ceiling is the highest offset that can be committed without losing a
+	// record. The record in flight counts as handled.
+	ceiling  int64
+	delivers bool // true once OnAssign has succeeded, so records may be handled
 }
 
 // A note names a violated rule and describes the violation.
@@ -104,7 +109,7 @@ func (h *Host) note(rule, format string, args ...any) {
 	h.notes = append(h.notes, note{rule, fmt.Sprintf(format, args...)})
 }
 
-// taken returns the recorded rule violations, and clears them.
+// The taken method returns the recorded rule violations, and clears them.
 func (h *Host) taken() []note {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -50,7 +50,8 @@ func (h *history) judge(s *step, err error) {
 	}
 }
 
-// keeping returns the partitions that have state. ok is false if State failed.
+// The keeping method returns the partitions for which the application holds
+// state. ok is false if [Subject.State] failed.
 func (h *history) keeping() (kept map[strategy.TopicPartition]bool, ok bool) {
 	kept = map[strategy.TopicPartition]bool{}
 	if h.subject.State == nil {
@@ -131,7 +132,7 @@ func (h *history) wrongly(s *step, before, after map[strategy.TopicPartition]boo
 // past is the application's state for a partition after its latest record was
 // handled.
 type past struct {
-	next int64 // offset after that record
+	next int64 // the offset after the latest handled record
 	text string
 }
 
@@ -145,7 +146,8 @@ func (h *history) resume(parts []strategy.TopicPartition) {
 	for _, p := range parts {
 		at, known := h.past[p]
 		from, denied := h.next(p), h.host.wasDenied(p)
-		// Lazily created state does not exist before the first record.
+		// An application that creates its state lazily has none before the
+		// first record.
 		if !known || denied || from > at.next || from == at.next && !h.kept[p] {
 			h.remember(p)
 			continue

@@ -43,7 +43,8 @@ func reports(r *trace.Rebalance, m *kfake.GroupMember) bool {
 		slices.Equal(slices.SortedFunc(callbacks.Each(r.Assigned), strategy.TopicPartition.Compare), assigned(m))
 }
 
-// purpose returns the classic protocol's equivalent of request r.
+// purpose returns the type of the classic protocol's request that does the same
+// job as r.
 func purpose(r kmsg.Request) Request {
 	switch beat, ok := r.(*kmsg.ConsumerGroupHeartbeatRequest); {
 	case !ok:

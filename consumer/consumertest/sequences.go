@@ -108,9 +108,9 @@ func exactly(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 	}
 }
 
-// choices counts a member's possible next steps. The has parameter lists the
-// member's partitions. A step assigns a subset of the unowned partitions, or
-// revokes or loses a subset of the owned partitions.
+// The choices function counts a member's possible next steps. The has parameter
+// lists the member's partitions. A step assigns a subset of the unowned
+// partitions, or revokes or loses a subset of the owned partitions.
 func choices(has, all []strategy.TopicPartition) int {
 	return subsets(without(all, has)) + 2*subsets(has)
 }
@@ -151,7 +151,8 @@ func subset(list []strategy.TopicPartition, i int) (set []strategy.TopicPartitio
 	return set
 }
 
-// oddities yields variants of a sequence with a fault in one step.
+// oddities yields variants of a callback sequence. In each variant, one step
+// has its context ended or its commits rejected.
 func oddities(steps []step) iter.Seq[[]step] {
 	return func(yield func([]step) bool) {
 		for i, s := range steps {
@@ -174,9 +175,9 @@ func odd(s step) []step {
 	return []step{before, meanwhile}
 }
 
-// after returns a step and any steps that must follow it. A cancelled
-// assignment implies a loss; the partitions are then reassigned so the sequence
-// can continue.
+// The after function returns step s and any steps that must follow it. A
+// cancelled OnAssign is followed by OnLost. The partitions are then reassigned
+// so the sequence can continue.
 func after(s step, has []strategy.TopicPartition) []step {
 	if s.kind != assign || s.ends == lives {
 		return []step{s}
@@ -184,7 +185,7 @@ func after(s step, has []strategy.TopicPartition) []step {
 	return []step{s, {kind: lose, parts: s.parts, reason: reason(s.parts, append(slices.Clone(s.parts), has...))}, {kind: assign, parts: s.parts}}
 }
 
-// draw returns a random sequence.
+// draw returns a random sequence of callbacks.
 func draw(rng *rand.Rand, all []strategy.TopicPartition) (steps []step) {
 	for len(steps) < longHistory {
 		has := owned(steps)
@@ -197,8 +198,8 @@ func draw(rng *rand.Rand, all []strategy.TopicPartition) (steps []step) {
 	return steps
 }
 
-// finished appends steps that assign all partitions and revoke them at
-// shutdown.
+// The finished function appends steps that assign all partitions and revoke
+// them at shutdown.
 func finished(steps []step, all []strategy.TopicPartition) []step {
 	if missing := without(all, owned(steps)); len(missing) > 0 {
 		steps = append(steps, step{kind: assign, parts: missing})

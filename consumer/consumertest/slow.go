@@ -14,32 +14,33 @@ type Request int16
 
 // Request types that consumers send.
 const (
-	Fetch           Request = 1  // records
-	ListOffsets     Request = 2  // start and end offsets of a partition
-	Metadata        Request = 3  // brokers, topics, partitions
-	OffsetCommit    Request = 8  // commits
-	OffsetFetch     Request = 9  // committed offsets, when partitions are assigned
-	FindCoordinator Request = 10 // the group's coordinator
-	JoinGroup       Request = 11 // joining, or rejoining in a rebalance
+	Fetch           Request = 1  // reads records
+	ListOffsets     Request = 2  // looks up a partition's start and end offsets
+	Metadata        Request = 3  // lists brokers, topics and partitions
+	OffsetCommit    Request = 8  // commits offsets
+	OffsetFetch     Request = 9  // reads committed offsets when partitions are assigned
+	FindCoordinator Request = 10 // finds the group's coordinator
+	JoinGroup       Request = 11 // joins the group, or rejoins it in a rebalance
 	Heartbeat       Request = 12
 	LeaveGroup      Request = 13
-	SyncGroup       Request = 14 // the member's assignment
+	SyncGroup       Request = 14 // gets the member's assignment
 
 	// Requests of [consumer.GroupProtocolConsumer].
-	ConsumerGroupHeartbeat Request = 68 // joining, assignments and leaving
-	ConsumerGroupDescribe  Request = 69 // the state of a hand-over
+	ConsumerGroupHeartbeat Request = 68 // joins the group, gets assignments and leaves
+	ConsumerGroupDescribe  Request = 69 // checks the progress of partitions that move between members
 )
 
 func (r Request) String() string { return kmsg.NameForKey(int16(r)) }
 
-// Slow delays the responses to the given request types until end is called or
-// the test ends. Calling end releases all delayed responses immediately, so a
-// test can use a long delay to control when they arrive. Requests queued behind
-// a delayed one on the same connection also wait.
+// Slow delays the responses to the given request types until the returned end
+// function is called or the test ends. Calling end releases all delayed
+// responses immediately, so a test can use a long delay to control when they
+// arrive. Requests queued behind a delayed one on the same connection also
+// wait.
 //
 // Under the consumer protocol, JoinGroup, Heartbeat and LeaveGroup select the
 // ConsumerGroupHeartbeat requests with that purpose. SyncGroup has no
-// counterpart there, and fails the test.
+// counterpart in that protocol, so passing it fails the test.
 func (c *Cluster) Slow(t testing.TB, delay time.Duration, requests ...Request) (end func()) {
 	t.Helper()
 	if len(requests) == 0 {

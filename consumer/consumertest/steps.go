@@ -18,7 +18,7 @@ type step struct {
 	reason callbacks.LossReason
 
 	cause      error                     // why the context is cancelled; may be nil
-	unprepared []strategy.TopicPartition // assigned without a call of the OnPrepare under test
+	unprepared []strategy.TopicPartition // partitions that are assigned without an earlier OnPrepare
 }
 
 type kind uint8
@@ -41,7 +41,7 @@ type ending uint8
 const (
 	lives       ending = iota // the context ends only at the normal timeout
 	endedBefore               // the context ends before the call
-	endsInCall                // cancelled during the call, unless the call returns first
+	endsInCall                // the context is cancelled during the call, unless the call returns first
 	timesOut                  // the deadline passes during the call
 )
 

@@ -14,17 +14,17 @@ var pageText string
 
 var page = sync.OnceValue(func() *template.Template { return template.Must(template.New("status").Parse(pageText)) })
 
-// Status returns a handler that shows the member's state, its partitions with
-// their lag and pending records, its load if it measures that, and the
-// rebalances in h, which may be nil.
+// Status returns a handler that shows the member's state, and each partition's
+// lag and pending records. The handler also shows the member's load, if
+// measured, and the rebalances in h. The history h may be nil.
 //
-// It responds with HTML if the request accepts text/html, as a browser's does,
-// and otherwise with JSON. The code is 200 even if the member is not ready.
-// The package comment lists the JSON fields.
+// The handler responds with HTML if the request accepts text/html, as a
+// browser's does, and otherwise with JSON. The status code is 200 even if the
+// member is not ready. The package comment lists the JSON fields.
 func Status(s Source, h *History) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Add("Vary", "Accept")
-		// Writing fails only if the client has gone.
+		// Writing fails only if the client has disconnected.
 		if strings.Contains(r.Header.Get("Accept"), "text/html") {
 			setHeaders(w, "text/html; charset=utf-8")
 			_ = page().Execute(w, newStatus(s, h))

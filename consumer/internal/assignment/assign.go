@@ -56,7 +56,8 @@ func (m *Manager) Assign(ctx context.Context, c Change) error {
 
 var errNoOffsets = errors.New("consumer: the group's committed offsets cannot be fetched")
 
-// startTimeout is how long other changes may wait while Assign fetches offsets.
+// startTimeout is how long other assignment changes may wait while Assign
+// fetches offsets.
 func (m *Manager) startTimeout() time.Duration { return min(m.opts.RebalanceTimeout/4, 10*time.Second) }
 
 // findStarts fetches the offsets that determine where partitions start. It
@@ -64,8 +65,9 @@ func (m *Manager) startTimeout() time.Duration { return min(m.opts.RebalanceTime
 func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, error) {
 	offsets, err := m.opts.Table.FetchOffsets(ctx, t.Partitions, t.patience)
 	// Partitions without a committed offset may be newly added. On the first
-	// attempt, check for that even if an offset is pending in a transaction,
-	// because other members may have committed by the next attempt.
+	// attempt, check whether they are new, even if an offset is pending in a
+	// transaction. By the next attempt, other members may have committed
+	// offsets.
 	known := len(offsets.Committed) + len(offsets.Refused)
 	if t.polls > 0 {
 		known += len(offsets.Pending)
@@ -161,8 +163,8 @@ func (m *Manager) withCallbackDeadline(ctx context.Context, deadline time.Time) 
 	return context.WithTimeout(ctx, max(time.Until(deadline), m.opts.RebalanceTimeout/2))
 }
 
-// takeDeleted returns and clears the partitions that were lost to a topic
-// deletion since the last Assign, with their topic ids.
+// takeDeleted returns the partitions that were lost to a topic deletion since
+// the last Assign, with their topic ids. It clears that set.
 func (m *Manager) takeDeleted(generation int32) map[strategy.TopicPartition]topics.ID {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -22,10 +22,10 @@ import (
 // application learns of the partition only when OnAssign is called.
 type task struct {
 	Change
-	deleted  map[strategy.TopicPartition]topics.ID // see dropOutdated
+	deleted  map[strategy.TopicPartition]topics.ID // partitions lost to a topic deletion; see dropOutdated
 	patience time.Duration                         // how long to wait for offsets in an open transaction
-	polls    int                                   // consecutive times that the offsets were unknown
-	failures int                                   // failed OnAssign calls
+	polls    int                                   // consecutive fetches that left the committed offsets unknown
+	failures int                                   // number of failed OnAssign calls
 }
 
 // with returns a copy of the task for the given partitions.
@@ -38,8 +38,10 @@ func (t task) with(parts []strategy.TopicPartition) task {
 // Assign, Revoke and Lose, so that callbacks still run one at a time.
 type deferrals struct {
 	// The lock of [deferrals.turn] guards these fields.
-	waiting  map[strategy.TopicPartition]*deferral
-	prepared map[strategy.TopicPartition]*preparation // kept until OnAssign, a revocation or a loss
+	waiting map[strategy.TopicPartition]*deferral
+	// prepared tracks each partition's OnPrepare call until the partition is
+	// passed to OnAssign, revoked or lost.
+	prepared map[strategy.TopicPartition]*preparation
 
 	mu      sync.Mutex
 	last    chan struct{}             // closed when the last caller in the lock's queue unlocks; may be nil
@@ -49,16 +51,17 @@ type deferrals struct {
 
 // A deferral tracks a deferred task while it waits to run.
 type deferral struct {
-	left int // partitions that still wait
+	left int // number of the task's partitions that are still waiting
 	stop context.CancelFunc
 }
 
-// waitKey is the key under which a deferred partition fails the readiness
-// check.
+// A waitKey identifies the readiness error that is recorded for a partition
+// whose assignment is deferred.
 type waitKey strategy.TopicPartition
 
-// turn acquires the turn lock, a FIFO lock that serialises assignment changes.
-// It returns the function that releases the lock.
+// The turn method acquires a FIFO lock that serialises assignment changes.
+// Other comments call this lock the turn lock. It returns the function that
+// releases the lock.
 func (d *deferrals) turn() (end func()) {
 	mine := make(chan struct{})
 	d.mu.Lock()

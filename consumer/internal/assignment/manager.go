@@ -67,14 +67,16 @@ type Events struct {
 	HandlerReturned  func(p strategy.TopicPartition)
 }
 
-// Blocked has the fields of consumer.CallbackBlocked.
+// Blocked describes a callback that is taking too long. It has the same fields
+// as consumer.CallbackBlocked.
 type Blocked struct {
 	Callback   string
 	Partitions []strategy.TopicPartitions
 	For, Left  time.Duration
 }
 
-// Returned has the fields of consumer.CallbackReturned.
+// Returned describes a finished callback. It has the same fields as
+// consumer.CallbackReturned.
 type Returned struct {
 	Callback   string
 	Partitions []strategy.TopicPartitions
@@ -87,16 +89,18 @@ type Change struct {
 	Generation int32 // generation of the change; the member may be in a later one by now
 	Partitions []strategy.TopicPartition
 	Deleted    []strategy.TopicPartition // the subset of Partitions whose topics were deleted
-	Deadline   time.Time                 // zero for a loss
-	Prepared   *Claim                    // set only for an assignment
+	Deadline   time.Time                 // when the change must be complete; zero for lost partitions
+	Prepared   *Claim                    // the partitions' OnPrepare calls; set only when partitions are gained
 }
 
-// A Manager applies changes. Call Assign, Revoke and Lose one at a time, outside
-// the event loop.
+// A Manager applies changes of a member's assignment. Call Assign, Revoke and
+// Lose one at a time, outside the event loop.
 type Manager struct {
 	opts Options
 
-	preparations map[strategy.TopicPartition]*preparation // latest per partition; event loop only
+	// preparations holds each partition's latest OnPrepare call. Only the event
+	// loop uses the map.
+	preparations map[strategy.TopicPartition]*preparation
 	preparing    sync.WaitGroup
 	deferrals    deferrals
 
@@ -111,12 +115,13 @@ func New(opts Options) *Manager {
 	return &Manager{opts: opts, preparations: map[strategy.TopicPartition]*preparation{}}
 }
 
-// watched wraps the callbacks so that a slow one fails the readiness check,
-// even after the manager has stopped waiting for it. If Lost is called without
-// partitions, it only returns the result of the last OnRevoke.
+// The watched function wraps the callbacks so that a slow one fails the
+// readiness check, even after the manager has stopped waiting for it. If Lost
+// is called without partitions, it only returns the result of the last
+// OnRevoke.
 func watched(opts *Options) callbacks.Callbacks {
 	inner := opts.Callbacks
-	var revoked error // callbacks run one at a time
+	var revoked error // the last OnRevoke's result; no lock is needed, as callbacks run one at a time
 	watch := func(callback string, parts []strategy.TopicPartitions, f func() error) error {
 		return opts.Problems.Call(callback+" of "+partition.Names(parts), opts.SlowCallback, f)
 	}

@@ -24,7 +24,9 @@ type preparation struct {
 	assigned chan bool     // receives true if the partition is assigned, or false to discard it
 	returned chan struct{} // closed when OnPrepare has returned, or is skipped
 	ended    chan struct{}
-	wanted   bool // accessed only on the event loop
+	// wanted is true until the preparation is cancelled or its partition is
+	// assigned. Only the event loop uses the field.
+	wanted bool
 }
 
 // Prepare starts OnPrepare for parts, which must be sorted, and cancels all
@@ -73,7 +75,7 @@ func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, rea
 // or times out.
 func (m *Manager) prepare(ctx context.Context, p, previous *preparation, arg *callbacks.Preparation, ready func()) {
 	defer close(p.ended)
-	at, event := arg.Partition, arg.Event // the application may change arg
+	at, event := arg.Partition, arg.Event // copy these fields now, because the application may change arg
 	list := strategy.ByTopic([]strategy.TopicPartition{at})
 	ctx, cancel := guard.WithLimit(ctx, m.opts.PrepareTimeout,
 		fmt.Errorf("OnPrepare exceeded PrepareTimeout, %v: %w", m.opts.PrepareTimeout, context.DeadlineExceeded))
@@ -115,7 +117,8 @@ func (m *Manager) callPreparer(kind string, parts []strategy.TopicPartitions, f 
 	m.opts.PreparerReturned(Returned{kind, parts, time.Since(began), err})
 }
 
-// A Claim holds the preparations of partitions that are about to be assigned.
+// A Claim tracks the OnPrepare calls for partitions that are about to be
+// assigned.
 type Claim struct {
 	taken map[strategy.TopicPartition]*preparation
 	busy  []<-chan struct{} // closed when a partition's callbacks have returned
@@ -155,8 +158,8 @@ func (c *Claim) await(ctx context.Context) {
 	}
 }
 
-// keepPrepared stores a claim's preparations until settle is called. The caller
-// must hold the turn lock.
+// keepPrepared stores c's [preparation] values until [Manager.settle] is
+// called. The caller must hold the lock of [deferrals.turn].
 func (m *Manager) keepPrepared(c *Claim) {
 	maps.Copy(c.taken, m.deferrals.prepared)
 	m.deferrals.prepared = c.taken

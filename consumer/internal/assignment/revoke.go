@@ -16,8 +16,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Revoke drains and commits partitions, and calls OnRevoke. A partition is lost
-// instead if its handler does not return or its topic was deleted.
+// Revoke waits for the partitions' handlers, commits their offsets, and calls
+// OnRevoke. A partition is lost instead if its handler does not return or its
+// topic was deleted.
 func (m *Manager) Revoke(ctx context.Context, c Change) {
 	defer release(m.opts.Table.WorkersOf(c.Partitions))
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
@@ -40,7 +41,8 @@ func (m *Manager) Revoke(ctx context.Context, c Change) {
 	m.callRevoke(ctx, c.Generation, drained, workers)
 }
 
-// commit commits drained partitions, and returns their workers.
+// commit commits the offsets of partitions whose handlers have finished, and
+// returns the partitions' workers.
 func (m *Manager) commit(ctx context.Context, parts []strategy.TopicPartition) []*partition.Worker {
 	ctx, done := m.CommitContext(ctx)
 	defer done()
@@ -52,8 +54,8 @@ func (m *Manager) commit(ctx context.Context, parts []strategy.TopicPartition) [
 }
 
 // CommitContext returns the context for the commit that precedes OnRevoke. The
-// commit gets half of the remaining time. Call done afterwards; it logs a
-// timeout. CommitContext is safe for concurrent use.
+// commit gets half of the remaining time. Call done after the commit; done logs
+// a message if the commit timed out. CommitContext is safe for concurrent use.
 func (m *Manager) CommitContext(parent context.Context) (ctx context.Context, done func()) {
 	began := time.Now()
 	ctx, cancel := shutdown.Part(parent, 0.5)
@@ -80,9 +82,9 @@ func release(workers []*partition.Worker) {
 }
 
 // confirmDeletions checks in the background whether revoked partitions still
-// exist, as another member may have started this rebalance because of a
-// deletion. It checks only fully revoked topics, so that an ordinary move does
-// not wait. During shutdown it sends no requests.
+// exist. Another member may have started this rebalance because a topic was
+// deleted. The method checks only fully revoked topics, so that an ordinary
+// move does not wait. During shutdown it sends no requests.
 func (m *Manager) confirmDeletions(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) <-chan []strategy.TopicPartition {
@@ -197,11 +199,13 @@ func (m *Manager) callRevoke(
 		if !errors.Is(err, callbacks.ErrTimeout) || !WasLost(ctx) || !m.opts.Shutdown.HasBegun() {
 			return err
 		}
-		// A loss has interrupted OnRevoke. Wait for the callback, so that it
-		// does not outlive Run.
+		// The partitions were lost while OnRevoke was running. Wait for the
+		// callback, so that it does not outlive Run.
 		ctx, cancel := m.opts.Shutdown.Step(m.opts.Shutdown.Callbacks, len(r.Current) == 0)
 		defer cancel()
-		return m.opts.Callbacks.Lost(ctx, &callbacks.Loss{}) // an empty loss returns OnRevoke's result; see [watched]
+		// Lost, called without partitions, only returns OnRevoke's result; see
+		// [watched].
+		return m.opts.Callbacks.Lost(ctx, &callbacks.Loss{})
 	})
 	r.End()
 }

@@ -61,9 +61,11 @@ type Cluster struct {
 	options Options
 	servers sync.WaitGroup
 
-	mu          sync.Mutex
-	state       *state
-	changed     chan struct{} // closed and replaced to wake delayed fetches
+	mu    sync.Mutex
+	state *state
+	// The changed channel is closed and replaced to wake the fetches that are
+	// waiting for records.
+	changed     chan struct{}
 	brokers     []*broker
 	groups      groups
 	connections map[*connection]bool
@@ -72,13 +74,14 @@ type Cluster struct {
 	commitCode  int16 // if not 0, the error code for all commits
 	closed      bool
 
-	// Counters for unique names.
+	// These counters generate unique ids and addresses, and rotate the
+	// bootstrap broker.
 	records, topics, addrs, bootstraps int
 }
 
 // A state holds the cluster's metadata and logs at one point in time.
 type state struct {
-	addrs  []string // by broker id
+	addrs  []string // broker addresses, indexed by broker id
 	topics map[string]*topic
 }
 
@@ -95,14 +98,14 @@ type partition struct {
 	replicas []int32
 	lagging  map[int32]int64 // log ends of the followers that are out of sync
 
-	localStart    int64 // earlier offsets are in remote storage
+	localStart    int64 // first offset in local storage; earlier offsets are in remote storage
 	remoteLatency time.Duration
 }
 
 type broker struct {
 	cluster     *Cluster
 	id          int32
-	stale       *state // nil if the broker's metadata is current
+	stale       *state // the broker's outdated view of the cluster; nil if its metadata is current
 	silent      bool
 	sessions    map[int32]*session
 	lastSession int32
@@ -149,8 +152,8 @@ func (c *Cluster) lock() func() {
 	return c.mu.Unlock
 }
 
-// change takes the mutex. The returned function releases the mutex and wakes
-// the fetches that are waiting for records.
+// The change method takes the mutex. The returned function releases the mutex
+// and wakes the fetches that are waiting for records.
 func (c *Cluster) change() func() {
 	c.mu.Lock()
 	return func() {
@@ -160,7 +163,7 @@ func (c *Cluster) change() func() {
 	}
 }
 
-// unlocked releases the mutex while it runs a blocking function.
+// The unlocked method releases the mutex while it runs a blocking function.
 func (c *Cluster) unlocked(wait func()) {
 	c.mu.Unlock()
 	defer c.mu.Lock()
@@ -183,7 +186,8 @@ func (b *broker) view() *state {
 	return b.cluster.state
 }
 
-// partition returns nil if there is no such partition.
+// partition looks up a partition by topic name and index. It returns nil if
+// there is no such partition.
 func (s *state) partition(name string, index int32) *partition {
 	t := s.topics[name]
 	if t == nil || index < 0 || int(index) >= len(t.partitions) {
@@ -221,7 +225,7 @@ func (c *Cluster) replicas(leader int32) []int32 {
 }
 
 // CreateTopic creates a topic with a new id. Partition n is led by broker n,
-// modulo the number of brokers, and followed by the next broker.
+// modulo the number of brokers, and the next broker is its follower.
 func (c *Cluster) CreateTopic(name string, partitions int) {
 	defer c.change()()
 	c.topics++

@@ -34,7 +34,7 @@ func (c *Cluster) elect(at strategy.TopicPartition, leader int32, end int64) *pa
 
 // StopReplication takes a partition's follower out of the in-sync set until the
 // next election. The follower keeps serving the records that it has. The leader
-// epoch stays, as it does in Kafka.
+// epoch does not change, as in Kafka.
 func (c *Cluster) StopReplication(at strategy.TopicPartition) {
 	defer c.change()()
 	if p := c.partition(at); p.lagging == nil && len(p.replicas) > 1 {
@@ -50,8 +50,9 @@ func (c *Cluster) Offload(at strategy.TopicPartition, latency time.Duration) {
 	p.localStart, p.remoteLatency = p.End(), latency
 }
 
-// FreezeMetadata stops metadata updates to a broker until [Cluster.Refresh]. It
-// keeps serving the partitions that it believes it has, under their old epochs.
+// FreezeMetadata stops metadata updates to a broker until [Cluster.Refresh].
+// The broker keeps serving the partitions in its stale metadata, under their
+// old leader epochs.
 func (c *Cluster) FreezeMetadata(broker int32) {
 	defer c.change()()
 	b := c.brokers[broker]
@@ -59,7 +60,7 @@ func (c *Cluster) FreezeMetadata(broker int32) {
 }
 
 // ForgetTopics makes a broker report every topic as unknown until
-// [Cluster.Refresh], like one that has restarted and has no metadata yet.
+// [Cluster.Refresh], like a broker that has restarted and has no metadata yet.
 func (c *Cluster) ForgetTopics(broker int32) {
 	defer c.change()()
 	b := c.brokers[broker]
@@ -90,8 +91,8 @@ func (c *Cluster) Sessions() (n int) {
 
 // Retire makes the open connections respond to Metadata with
 // REBOOTSTRAP_REQUIRED (KIP-1102), like a proxy that moves its clients
-// elsewhere. They still serve other requests. The returned function counts the
-// retired connections that are still open.
+// elsewhere. The connections still serve other requests. The returned function
+// counts the retired connections that are still open.
 func (c *Cluster) Retire() (open func() int) {
 	defer c.lock()()
 	for conn := range c.connections {
@@ -155,7 +156,7 @@ func (c *Cluster) RefuseCommits(code int16) {
 }
 
 // Ignore makes a connection stop responding once it receives a request with one
-// of the API keys. It replaces the keys of the previous call.
+// of the API keys. Each call replaces the keys of the previous call.
 func (c *Cluster) Ignore(keys ...kmsg.Key) {
 	defer c.lock()()
 	c.ignored = keys

@@ -10,7 +10,8 @@ import (
 
 // fetchLatency is the time that a fetch request takes to reach the broker.
 // Other requests have no latency, because Sarama holds a mutex while it waits
-// for them, which can stop virtual time.
+// for their responses. A goroutine that blocks on that mutex would stop virtual
+// time.
 const fetchLatency = time.Millisecond
 
 // leaderHintVersion is the first version of Fetch whose errors name the leader.

@@ -18,7 +18,7 @@ const coordinatorID = 0
 // is the default of group.initial.rebalance.delay.ms.
 const InitialRebalanceDelay = 3 * time.Second
 
-// groups drives the coordinator's state machine.
+// The groups type runs the group coordinator's state machine.
 type groups struct {
 	machine *coordinator.Machine
 	began   time.Time

@@ -36,7 +36,7 @@ func ID(value []byte) RecordID {
 // A Log is a partition's records and leader epochs. It starts at offset 0. A
 // copy is a snapshot: elements of its slices are never overwritten.
 type Log struct {
-	Records []RecordID // by offset
+	Records []RecordID // record ids, indexed by offset
 
 	batches []batch
 	epochs  []epochStart // ascending by epoch and offset; the last is the current epoch
@@ -94,7 +94,8 @@ func (l *Log) beginEpoch(epoch int32) {
 	l.epochs = slices.Concat(kept, []epochStart{{epoch, l.End()}})
 }
 
-// from returns the batch that contains an offset, and all later ones.
+// The from method returns the batch that contains an offset, and all later
+// ones.
 func (l Log) from(offset int64) []batch {
 	return l.batches[sort.Search(len(l.batches), func(i int) bool { return l.batches[i].end > offset }):]
 }
@@ -132,7 +133,7 @@ func (l Log) read(offset, end int64, limit int, atLeastOne bool) []byte {
 	return bytes.Join(parts, nil)
 }
 
-// Positions in an encoded batch.
+// Byte positions of the header fields in an encoded record batch.
 const (
 	lengthAt   = 8
 	checksumAt = 17
@@ -163,7 +164,8 @@ func (l *Log) appendRecords(ids []RecordID, o Options) {
 	l.appendBatch(header, ids)
 }
 
-// appendMarker appends the marker of a committed transaction. Its id is 0.
+// appendMarker appends the marker of a committed transaction. The marker's
+// RecordID is 0.
 func (l *Log) appendMarker() {
 	marker := appendRecord(nil, kmsg.Record{Key: []byte{0, 0, 0, 1}, Value: make([]byte, 6)})
 	l.appendBatch(kmsg.RecordBatch{Attributes: transactional | control, ProducerID: 1, Records: marker}, []RecordID{0})

@@ -28,7 +28,7 @@ type Client struct {
 	cut      bool
 	traffic  Traffic
 	instant  time.Time // the time of the last request
-	requests int       // the number of requests received at that time
+	requests int       // the number of requests received at the same virtual time as the last request
 }
 
 // Traffic counts what a client has sent to the brokers.
@@ -55,8 +55,8 @@ func (cl *Client) DialContext(ctx context.Context, network, addr string) (net.Co
 	return cl.Dial(network, addr)
 }
 
-// Dial connects to a broker. An address that no broker has any more accepts the
-// connection and never responds.
+// Dial connects to a broker. If no broker has the address any more, the dial
+// succeeds but requests get no response.
 func (cl *Client) Dial(network, addr string) (net.Conn, error) {
 	c := cl.cluster
 	defer c.lock()()

@@ -14,7 +14,7 @@ const (
 )
 
 // replica returns the broker's replica of a partition, or an error code. The
-// epoch is the leader epoch that the client believes in, or -1.
+// epoch parameter is the leader epoch from the client's request, or -1.
 func (b *broker) replica(name string, index, epoch int32, leaderOnly bool) (*partition, int16) {
 	p := b.view().partition(name, index)
 	switch {

@@ -135,7 +135,8 @@ func (c *Cluster) respond(conn *connection, key kmsg.Key, version int16, r *kbin
 	return response
 }
 
-// handle runs under the cluster's mutex. Handlers release it while they wait.
+// handle passes a request to the handler for its type. The caller must hold the
+// cluster's mutex. Handlers release the mutex while they wait.
 func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 	switch r := request.(type) {
 	case *kmsg.ApiVersionsRequest:

@@ -31,8 +31,10 @@ type entryKey struct {
 }
 
 type entry struct {
-	key   entryKey
-	topic string // "" until the broker knows the id; kept after a deletion
+	key entryKey
+	// topic is the topic's name, or "" until the broker can resolve the topic
+	// id. The name stays after the topic is deleted.
+	topic string
 	asked kmsg.FetchRequestTopicPartition
 
 	// The offsets that were last reported to the client.
@@ -102,9 +104,10 @@ func (r *result) isNews() bool {
 		r.HighWatermark != r.entry.highWatermark || r.LogStartOffset != r.entry.logStart
 }
 
-// sent records the high watermarks and log start offsets in a response. After
-// an incremental fetch, it moves partitions that returned records to the end,
-// so that they cannot starve the others.
+// The sent method records the high watermarks and log start offsets in a
+// response. After an incremental fetch, it moves partitions that returned
+// records to the end of the session's list, so that they cannot starve the
+// others.
 func (s *session) sent(results []result, incremental bool) {
 	var served []*entry
 	for i := range results {

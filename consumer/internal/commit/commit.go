@@ -36,7 +36,8 @@ func (f Failures) Err() error {
 	return &callbacks.CommitError{Failed: f}
 }
 
-// A Result has the fields of consumer.CommitReturned.
+// A Result describes a finished commit. It has the same fields as
+// consumer.CommitReturned.
 type Result struct {
 	Context   context.Context
 	Offsets   map[strategy.TopicPartition]callbacks.Offset
@@ -59,8 +60,8 @@ type Reporter struct {
 	Failed func(*callbacks.CommitError)
 }
 
-// timed starts the clock for the application's commit, and returns the function
-// that reports its result.
+// The timed method starts timing a manual commit, and returns the function that
+// reports its result.
 func (r *Reporter) timed(ctx context.Context, offsets Offsets) func(error) {
 	return r.start(Result{Context: ctx, Offsets: maps.Clone(offsets)}) // the caller may reuse its map
 }
@@ -84,17 +85,19 @@ func (r *Reporter) start(result Result) func(error) {
 	}
 }
 
-// pending records an in-flight commit until the returned function is called.
+// The pending method tracks an in-flight commit until the returned function is
+// called.
 func (r *Reporter) pending() (responded func()) {
 	return r.Problems.During(r.StalledAfter, fmt.Errorf("%w for %v", ErrPending, r.StalledAfter))
 }
 
-// failureOf is the key under which a partition's failed commit fails the
-// readiness check.
+// A failureOf value identifies the readiness error that is recorded when a
+// partition's commit fails.
 type failureOf strategy.TopicPartition
 
-// responded updates readiness from the coordinator's response. It ignores
-// ownership errors, and errors that apply only to this one commit.
+// The responded method sets or clears a partition's readiness error, based on
+// the commit's error code. It ignores ownership errors, and errors that apply
+// only to this one commit.
 func (r *Reporter) responded(p strategy.TopicPartition, code wire.Code, err error) {
 	if code == wire.None {
 		r.Forget(p)

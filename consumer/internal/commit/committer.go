@@ -51,8 +51,9 @@ func (c *Committer) Commit(ctx context.Context, offsets Offsets) error {
 	return c.CommitInEpochs(ctx, offsets, c.table.Epochs(offsets))
 }
 
-// CommitInEpochs is like Commit, but rejects a partition's offset if a seek has
-// happened since the caller read the seek counters in epochs.
+// CommitInEpochs is like Commit, but rejects the offset of a partition that
+// Seek has repositioned. The epochs parameter holds each partition's seek
+// count, as the caller last saw it.
 func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs partition.Epochs) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -167,7 +168,7 @@ func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(a
 }
 
 // send sends commits, and calls done when all have a response. Commits that
-// must overwrite the stored offset go in a separate request. It runs on the
+// must overwrite the stored offset go in a separate request. send runs on the
 // event loop.
 func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 	var forward, back []partition.Commit

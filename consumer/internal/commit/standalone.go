@@ -32,7 +32,7 @@ type Partitions interface {
 // StandaloneOptions configure a [Standalone].
 type StandaloneOptions struct {
 	Manual      bool
-	Interval    time.Duration // between automatic commits
+	Interval    time.Duration // the time between automatic commits
 	DialTimeout time.Duration
 
 	Client     *groupclient.Client
@@ -111,9 +111,10 @@ func (s *Standalone) Flush(ctx context.Context) error {
 	})
 }
 
-// due returns the offsets to commit automatically. With manual commits, it only
-// advances the application's commits past offsets without records, such as
-// transaction markers.
+// The due method returns the offsets to commit automatically. With manual
+// commits, it returns an offset only if a gap without records, such as a
+// transaction marker, follows the application's last commit. The returned
+// offset is the end of that gap.
 func (s *Standalone) due() (list []wire.Offset) {
 	for _, p := range s.Partitions.All() {
 		if s.Manual {
@@ -198,7 +199,8 @@ func (s *Standalone) recommit(ctx context.Context) error {
 	for i, p := range parts {
 		list[i] = p.At
 	}
-	// do not wait for open transactions, which renew their offsets themselves
+	// Do not wait for open transactions, because committing a transaction
+	// renews its offsets anyway.
 	stored, err := s.Client.CommittedWithin(ctx, list, 0)
 	refused, err := groupclient.SplitRefusal(err)
 	if err != nil {

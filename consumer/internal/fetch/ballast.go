@@ -12,14 +12,15 @@ const maxBallast = 32 << 20
 // buffers empty, so a small program would collect every few megabytes. It would
 // also keep returning pages to the system and faulting them in again.
 type ballast struct {
-	block    []byte // counts towards Config.Buffer
+	block    []byte // the unused memory; its size counts towards Config.Buffer
 	turnover int64  // bytes handled since reviewBallast last ran
-	watched  bool   // reviewBallast is scheduled
+	watched  bool   // true while a call of reviewBallast is scheduled
 }
 
 func (f *Fetcher) ballastSize() int64 { return min(f.cfg.Buffer/8, maxBallast) }
 
-// handled notes bytes that a reader has finished with.
+// The handled method counts the bytes of records that a partition's reader has
+// processed.
 func (f *Fetcher) handled(bytes int64) {
 	b := &f.ballast
 	if b.turnover += bytes; b.block == nil && b.turnover >= f.ballastSize() {

@@ -4,9 +4,10 @@ import "github.com/assignkit/assignkit/consumer/internal/fetch/records"
 
 // A Batch holds records of one partition and one leader epoch. It is empty if
 // its offsets hold only transaction markers, aborted records or compaction
-// gaps. An empty batch also reports the position after a start offset is
-// resolved, after a reset, or if the first fetch finds no records. A Batch is
-// not safe for concurrent use.
+// gaps. The fetcher also uses an empty batch to report the partition's
+// position. It does so after resolving a start offset, after an offset reset,
+// and if the first fetch finds no records. A Batch is not safe for concurrent
+// use.
 type Batch struct {
 	Next          int64 // the offset after the batch
 	LeaderEpoch   int32 // the leader epoch of the record before Next; -1 if unknown

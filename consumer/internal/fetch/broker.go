@@ -9,10 +9,12 @@ type broker struct {
 	offsets, backlog, poll, bridge *requestLoop
 	spare                          []*link
 
-	down        bool      // reported as unreachable
-	brokeAt     time.Time // when a connection last failed
-	mutedUntil  time.Time // no fetch is sent before then
-	noRackUntil time.Time // fetches omit the rack until then, because a preferred replica failed
+	down       bool      // true if the broker has been reported as unreachable
+	brokeAt    time.Time // when a connection last failed
+	mutedUntil time.Time // no fetch is sent to the broker before this time
+	// noRackUntil is the time until which fetches omit the client's rack,
+	// because a preferred read replica failed.
+	noRackUntil time.Time
 }
 
 func (f *Fetcher) broker(node int32) *broker {
@@ -30,8 +32,8 @@ func (f *Fetcher) broker(node int32) *broker {
 
 func (b *broker) addr() string { return b.fetcher.cfg.Brokers.Addr(b.node) }
 
-// reached records a request's result, and reports when the broker goes down or
-// recovers.
+// The reached method records a request's result, and reports when the broker
+// goes down or recovers.
 func (b *broker) reached(err error) {
 	if down := err != nil; down != b.down {
 		b.down = down
@@ -39,8 +41,9 @@ func (b *broker) reached(err error) {
 	}
 }
 
-// broke records a failed connection. After repeated failures, fetching backs
-// off, even if each connection delivered a response before it failed.
+// The broke method records a failed connection. After repeated failures,
+// fetching backs off, even if each connection delivered a response before it
+// failed.
 func (b *broker) broke() {
 	b.closeSpare() // the idle connections may be dead too
 	cfg, now := &b.fetcher.cfg, time.Now()

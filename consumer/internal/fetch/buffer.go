@@ -15,7 +15,7 @@ func (f *Fetcher) share() int64 { return max(1, f.cfg.Buffer/8/int64(max(1, len(
 
 // maxBytes returns the size limit for the next response.
 func (f *Fetcher) maxBytes() int32 {
-	// Leave room for the responses to other loops' requests.
+	// Leave room for the responses to the other fetch requests in flight.
 	return int32(min(int64(f.cfg.MaxBytes), max(f.free()/int64(max(4, f.loops)), f.share())))
 }
 

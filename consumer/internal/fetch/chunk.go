@@ -22,23 +22,25 @@ const (
 // compressed. Once it is queued, only the partition's reader uses it.
 type chunk struct {
 	raw              []byte   // whole batches with valid checksums
-	size             int64    // charged to the buffer
+	size             int64    // bytes that the chunk counts towards the buffer limits
 	next             Position // position after the decoded records
 	highWatermark    int64
-	rewind, diverged bool // see Batch
+	rewind, diverged bool // values for [Batch.Rewind] and [Batch.Diverged]
 
 	end    Position     // position after the last batch
 	epochs []epochStart // leader epochs of the batches
 
-	aborted  []kmsg.FetchResponseTopicPartitionAbortedTransaction // not reached yet; sorted by first offset
-	aborting map[int64]bool                                       // producers in an aborted transaction
+	// aborted lists the aborted transactions that decoding has not reached yet,
+	// sorted by first offset.
+	aborted  []kmsg.FetchResponseTopicPartitionAbortedTransaction
+	aborting map[int64]bool // producers in an aborted transaction
 }
 
 // A recordSet is the record batches of one partition in a response.
 type recordSet struct {
 	raw     []byte
 	valid   int   // bytes of whole batches with valid checksums
-	count   int64 // records in the valid batches
+	count   int64 // number of records in the valid batches
 	corrupt error // why the next batch is invalid, or nil
 }
 
@@ -109,7 +111,8 @@ func (c *chunk) decode(budget int64) (*Batch, error) {
 	return out, nil
 }
 
-// add appends a record batch's visible records.
+// add appends the records of b to out, except for transaction markers and
+// aborted records.
 func (c *chunk) add(out *Batch, b records.Batch) error {
 	last := b.LastOffset()
 	if last < c.next.Offset {

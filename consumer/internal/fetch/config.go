@@ -16,13 +16,14 @@ import (
 // Config configures a [Fetcher]. Zero values select the defaults. Negative
 // values are invalid.
 type Config struct {
-	Sarama  *sarama.Config // how to connect
+	Sarama  *sarama.Config // settings for connections to brokers
 	Brokers *conn.Directory
-	// Metadata is the consumer's cache, which the fetcher watches. If it is
-	// nil, the fetcher creates its own.
+	// Metadata is the consumer's metadata cache, which the fetcher watches for
+	// changes. If it is nil, the fetcher creates its own.
 	Metadata *metadata.Cache
 	// TopicID returns the id of the topic to read, or zero if it is unknown.
-	// Open calls it. A partition never reads a topic with another id. May be nil.
+	// Open calls TopicID, and the opened partition never reads a topic with
+	// another id. TopicID may be nil.
 	TopicID func(topic string) [16]byte
 
 	Rack          string // client.rack, for fetching from the closest replica
@@ -46,14 +47,14 @@ type Config struct {
 	Timeout        time.Duration // initial request timeout, on top of MaxWait; default 5 s
 
 	Backoff    time.Duration // first retry delay, which then doubles; default 100 ms
-	MaxBackoff time.Duration // default 1 s
+	MaxBackoff time.Duration // longest retry delay; default 1 s
 
 	OutOfRange OutOfRange
 	// Report receives partition and broker events in order, on one of the
-	// fetcher's goroutines. Events queue in memory while it blocks. It may be
-	// nil.
+	// fetcher's goroutines. Events queue in memory while Report blocks. Report
+	// may be nil.
 	Report func(Report)
-	Logger *slog.Logger // nil: slog.Default()
+	Logger *slog.Logger // the default is slog.Default()
 }
 
 // OutOfRange says where to resume when an offset is not in the log.
@@ -88,7 +89,8 @@ func (c *Config) validate() error {
 	c.MaxWait = max(c.MaxWait, time.Millisecond) // brokers count in milliseconds
 	// Leave 10% of the maximum response size for fields other than records.
 	c.MaxBytes = min(c.MaxBytes, sarama.MaxResponseSize/10*9)
-	// Half a buffer can be fetched while the other half is handled.
+	// Limit each fetch to half of the partition's buffer, so that fetching
+	// continues while the application handles the other half.
 	c.PartitionBytes = int32(min(int64(c.PartitionBytes), max(1, c.PartitionBuffer/2)))
 	c.ReplicaRefresh = min(cmp.Or(c.ReplicaRefresh, c.Refresh), c.Refresh)
 	c.MaxBackoff = max(c.MaxBackoff, c.Backoff)

@@ -28,9 +28,11 @@ var (
 	// ErrTruncated stops a partition under the [Fail] policy if the log has
 	// lost records that were already read.
 	ErrTruncated = errors.New("the log was truncated")
-	// ErrCorrupt ends a partition whose next records cannot be decoded.
+	// ErrCorrupt stops the reading of a partition whose next records cannot be
+	// decoded.
 	ErrCorrupt = records.ErrCorrupt
-	// ErrTooLarge ends a partition whose next record batch exceeds a limit.
+	// ErrTooLarge stops the reading of a partition whose next record batch
+	// exceeds a limit.
 	ErrTooLarge = records.ErrTooLarge
 	// ErrUnauthorized is the transient error for a partition that the user may
 	// not read.

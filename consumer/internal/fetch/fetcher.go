@@ -16,7 +16,7 @@ type Fetcher struct {
 	cfg     Config
 	ended   context.Context
 	end     context.CancelFunc
-	running sync.WaitGroup // no goroutine is added after the fetcher is closed
+	running sync.WaitGroup // tracks the fetcher's goroutines; none is added after Close
 
 	mu       sync.Mutex
 	closed   bool
@@ -25,7 +25,7 @@ type Fetcher struct {
 	lost     map[*Partition]bool // partitions whose leader must be looked up
 	find     wait.Signal         // signalled when a partition needs a leader lookup
 	loops    int                 // running request loops, across all brokers
-	buffered int64               // bytes of all partitions
+	buffered int64               // total bytes buffered for all partitions
 	starved  []*Partition        // partitions that wait for other partitions to free buffer space
 	ballast  ballast
 	reports  []Report
@@ -37,8 +37,8 @@ func New(cfg Config) (*Fetcher, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	// The jitter is drawn once, so that partitions that failed together are still
-	// retried in one request.
+	// Choose the backoff's random jitter only once, so that partitions that
+	// failed together are still retried in one request.
 	cfg.Backoff = wait.Backoff(cfg.Backoff, cfg.Backoff, 1)
 	cfg.MaxBackoff = max(cfg.Backoff, wait.Backoff(cfg.MaxBackoff, cfg.MaxBackoff, 1))
 	f := &Fetcher{

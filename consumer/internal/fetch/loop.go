@@ -11,31 +11,33 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// gather is a short delay that lets partitions opened together share a request.
+// The constant gather is a short delay that lets partitions opened together
+// share a request.
 const gather = 500 * time.Microsecond
 
 // A requestLoop sends one kind of request to a broker, one at a time. Its
 // goroutine runs only while there is work.
 type requestLoop struct {
 	broker *broker
-	// send does one round of work. It is called without the mutex.
+	// send sends the loop's next request and handles the response. It is called
+	// without the mutex.
 	send func(*requestLoop)
 
 	queue    []queueEntry
-	session  *session // nil except in the poll loop
+	session  *session // the incremental fetch session; nil except in the loop that long-polls
 	running  bool
 	inFlight bool
 	link     *link // the borrowed connection, or nil; only the loop's goroutine changes it
 
 	timeout    conn.Timeout
 	quotaLimit quotaLimit
-	// Counts consecutive empty responses that arrived well before MaxWait. Only
-	// the loop's goroutine uses this field.
+	// The early field counts consecutive empty responses that arrived well
+	// before MaxWait. Only the loop's goroutine uses this field.
 	early int
 }
 
 // A queueEntry is a partition's place in a loop's queue. The next call of
-// [Fetcher.route] for the partition invalidates it.
+// [Fetcher.route] for the partition invalidates the entry.
 type queueEntry struct {
 	*Partition
 	issued uint64
@@ -59,8 +61,8 @@ func (l *requestLoop) add(p *Partition) {
 		f.running.Go(l.run)
 	}
 	// The long poll in flight does not include p, so fetch p with short polls
-	// until it returns. Skip this if MinBytes is above 1, because the user has
-	// then accepted a delay.
+	// until the long poll returns. Skip this if MinBytes is above 1, because
+	// the user has then accepted a delay.
 	if l == b.poll && l.inFlight && f.cfg.MinBytes == 1 {
 		b.bridge.add(p)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// A topicID is zero with brokers before Kafka 2.8.
+// A topicID is a topic's UUID. It is zero with brokers before Kafka 2.8.
 type topicID = [16]byte
 
 // replacedBy reports whether t has a different topic id than the topic that p
@@ -28,9 +28,9 @@ func (p *Partition) replacedBy(t *metadata.Topic) bool {
 func address(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
 
 // refreshMetadata runs until the fetcher is closed. It looks up unknown leaders
-// immediately, and refreshes other partitions when their metadata gets old.
-// That is needed because a broker that is cut off from the cluster returns
-// empty responses, not errors.
+// immediately, and refreshes other partitions when their metadata gets old. The
+// periodic refresh is needed because a broker that is cut off from the cluster
+// returns empty responses, not errors.
 func (f *Fetcher) refreshMetadata() {
 	ticker := time.NewTicker(f.cfg.ReplicaRefresh / refreshChecks)
 	defer ticker.Stop()
@@ -59,12 +59,13 @@ func (f *Fetcher) refreshMetadata() {
 	}
 }
 
-// refreshChecks is how often the age of metadata is checked in one interval.
+// refreshChecks is how many times per refresh interval the fetcher checks the
+// age of its metadata.
 const refreshChecks = 4
 
-// wanted returns the topics of partitions that need a leader, and the highest
-// failure count among those partitions. If periodic is set, it adds the topics
-// whose metadata is old.
+// The wanted method returns the topics of partitions that need a leader, and
+// the highest failure count among those partitions. If periodic is set, it adds
+// the topics whose metadata is old.
 func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -103,8 +104,8 @@ func (f *Fetcher) sorted(pick func(*Partition) bool) (parts []*Partition) {
 	return parts
 }
 
-// updated applies a new metadata response to the partitions whose leader is
-// already known.
+// The updated method applies a new metadata response to the partitions whose
+// leader is already known.
 func (f *Fetcher) updated(r *metadata.Response) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -194,7 +195,8 @@ func (f *Fetcher) lead(p *Partition, node, epoch int32) {
 }
 
 // review updates a partition's leader from new metadata. It also stops reading
-// from a follower that is out of sync or whose lease has expired.
+// from a follower that is out of sync or that has been used for longer than
+// [replicaLease].
 func (f *Fetcher) review(p *Partition, t *metadata.Topic) {
 	m := t.Partition(p.at.Partition)
 	switch {

@@ -20,7 +20,7 @@ import (
 type query struct {
 	queueEntry
 	leaderEpoch, positionEpoch int32
-	timestamp                  int64      // the start, as a ListOffsets timestamp
+	timestamp                  int64      // the partition's start position, as a ListOffsets timestamp
 	found                      []Position // the result of each request
 	err                        error
 }
@@ -58,7 +58,7 @@ func (l *requestLoop) findOffsets() {
 	}
 	for _, list := range []struct {
 		queries   []*query
-		timestamp int64 // 0: each partition's start
+		timestamp int64 // the timestamp to look up; 0 means use each query's own timestamp
 		committed bool
 	}{
 		// Look up the log end before the timestamp, or records written between
@@ -121,12 +121,12 @@ func timestamp(s callbacks.Start) int64 {
 	}
 }
 
-// record adds a request's result, and keeps the first error.
+// record stores the result of one request in q. Only the first error is kept.
 func (q *query) record(at Position, err error) {
 	q.found, q.err = append(q.found, at), cmp.Or(q.err, err)
 }
 
-// epochEnds asks where the epoch of each position ends in the leader's log. It
+// epochEnds asks the leader for the end offset of each query's leader epoch. It
 // is called without the mutex.
 func (l *requestLoop) epochEnds(queries []*query) error {
 	r := kmsg.NewPtrOffsetForLeaderEpochRequest()

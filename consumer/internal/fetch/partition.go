@@ -45,15 +45,17 @@ type Partition struct {
 	wasReset   bool         // p.next has been reset at least once
 
 	topicID      topicID
-	pinned       bool // the caller chose topicID
+	pinned       bool // true if topicID came from Config.TopicID, not from metadata
 	leader, last int32
 	leaderEpoch  int32     // the highest leader epoch seen
 	doubts       int       // metadata responses in a row that contradicted topicID or leaderEpoch
 	replica      int32     // follower to read from instead of the leader
 	replicaUntil time.Time // when to ask the leader for a replica again
 
-	caughtUp bool  // the next fetch may wait for records
-	missed   int   // consecutive responses that lacked records although the log has some
+	caughtUp bool // true if fetching has reached the log end, so the next fetch may long-poll
+	// missed counts consecutive responses that had no records for the
+	// partition, although its log has unread records.
+	missed   int
 	alone    bool  // the partition gets its own request, because it may be making responses too large
 	needs    int32 // fetch size needed for a batch that arrived incomplete
 	failures int   // consecutive failures
@@ -61,10 +63,10 @@ type Partition struct {
 	err      error // the permanent error that ended reading
 
 	queue   []*chunk
-	bytes   int64 // bytes that are queued or handed out
-	held    int64 // bytes of the last batch handed out
+	bytes   int64 // size of the records that are queued or that the reader is handling
+	held    int64 // size in bytes of the last batch returned to the reader
 	full    bool
-	starved bool // listed in Fetcher.starved
+	starved bool // true while the partition is in Fetcher.starved, waiting for buffer space
 
 	highWatermark, logStart int64
 	readable                int64 // the high watermark, or the last stable offset
@@ -120,7 +122,7 @@ func (p *Partition) TryNext() (*Batch, bool) {
 }
 
 // Close ends reading and drops the prefetched records. It may be called more
-// than once, and while Next waits, which then returns [ErrClosed].
+// than once. If a call of Next is waiting, that call returns [ErrClosed].
 func (p *Partition) Close() {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
@@ -128,7 +130,7 @@ func (p *Partition) Close() {
 }
 
 // Abandon is like Close, but for a partition that has stalled. It also breaks
-// the connections to its broker, so that the next fetch uses a new one.
+// the connections to its broker, so that the next fetch uses a new connection.
 func (p *Partition) Abandon() {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
@@ -140,7 +142,7 @@ func (p *Partition) Abandon() {
 
 // A State is a snapshot of a partition's fetch progress.
 type State struct {
-	Next          int64     // offset to fetch; -1 while it is being found
+	Next          int64     // the next offset to fetch; -1 while the fetcher looks it up
 	HighWatermark int64     // -1 before the first response
 	End           int64     // HighWatermark, or with ReadCommitted the last stable offset
 	LogStart      int64     // -1 before the first response

@@ -54,9 +54,9 @@ func (p *Partition) announce(empty *chunk) {
 	p.push(empty)
 }
 
-// unchecked reports whether a leader was elected since the position was last
-// known to be in the log. No election goes unnoticed, because brokers reject a
-// fetch with an old leader epoch.
+// The unchecked method reports whether a new leader was elected since the fetch
+// position was last checked for log truncation. No election goes unnoticed,
+// because brokers reject a fetch with an old leader epoch.
 func (p *Partition) unchecked() bool {
 	return p.next.Epoch != unknown && p.next.Epoch < p.leaderEpoch && p.checked != p.leaderEpoch
 }
@@ -129,9 +129,9 @@ func (p *Partition) reset(to Position) {
 	p.announce(news)
 }
 
-// Covers reports whether this fetch can be reused to read from a later
-// position. The position must already have been fetched, from the same log,
-// without a reset.
+// Covers reports whether p's prefetched records can be reused when reading
+// moves forward to the given position. The position must already have been
+// fetched, from the same log, without a reset.
 func (p *Partition) Covers(at Position) bool {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()

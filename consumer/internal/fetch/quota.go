@@ -8,20 +8,20 @@ import (
 // throttle pauses fetching, as the broker asks (KIP-219).
 func (b *broker) throttle(d time.Duration) {
 	until := time.Now().Add(d)
-	// Several loops may be throttled at once. Report overlapping time only
-	// once.
+	// The broker may throttle several concurrent requests. Where their throttle
+	// times overlap, report the overlap only once.
 	if extra := min(d, until.Sub(b.mutedUntil)); extra > 0 {
 		b.mutedUntil = until
 		b.fetcher.report(Throttled{Broker: b.node, Addr: b.addr(), For: extra})
 	}
 }
 
-// A quotaLimit shrinks a loop's responses until they fit the client's quota. A
-// broker withholds a response that would exceed the quota. A response of the
-// maximum size needs nearly the whole quota, so the client's other traffic
-// could block it forever.
+// A quotaLimit lowers the MaxBytes of a [requestLoop]'s fetches until the
+// responses fit the client's quota. A broker withholds a response that would
+// exceed the quota. A response of the maximum size needs nearly the whole
+// quota, so the client's other traffic could block that response forever.
 type quotaLimit struct {
-	limit     int64 // bytes; 0 for none
+	limit     int64 // the cap on MaxBytes; 0 means no cap
 	last      int64 // size of the last response with records
 	throttled bool  // the previous response was throttled
 }

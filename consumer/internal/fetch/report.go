@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Report is one of the types below.
+// A Report is an event that the fetcher passes to [Config.Report]. The types
+// below implement it.
 type Report interface{ report() }
 
 // An OutOfRangeReport says that the offset to read, Wanted, was not in the log.
@@ -36,9 +37,10 @@ type Throttled struct {
 	For    time.Duration
 }
 
-// A Trouble reports that a partition cannot be read, or with a nil Err that it
-// has recovered. Of consecutive transient errors, the first is reported. A
-// permanent error is a [*PartitionError], and is always reported.
+// A Trouble reports that a partition cannot be read. A nil Err means that the
+// partition has recovered. If several transient errors occur in a row, only the
+// first is reported. A permanent error is a [*PartitionError], and is always
+// reported.
 type Trouble struct {
 	Partition strategy.TopicPartition
 	Err       error
@@ -51,8 +53,8 @@ type LeaderMoved struct {
 	Epoch     int32 // the new leader epoch; -1 if unknown
 }
 
-// A BrokerTrouble reports that a broker is unreachable, or with a nil Err that
-// it has recovered. Only the first error is reported.
+// A BrokerTrouble reports that a broker is unreachable. A nil Err means that
+// the broker has recovered. Only the first error is reported.
 type BrokerTrouble struct {
 	Broker int32
 	Addr   string

@@ -11,11 +11,13 @@ import (
 
 const (
 	firstWithTopicIDs = 13 // the first Fetch version with topic ids
-	// The bridge loop sends short polls while a long poll is in flight. Each
-	// short poll waits for about MaxWait / bridgeRounds.
+	// While a long poll is in flight, partitions that it does not include are
+	// fetched with short polls. Each short poll waits for about MaxWait /
+	// bridgeRounds.
 	bridgeRounds = 25
-	// expected is the assumed minimum response size of a lagging partition. It
-	// keeps requests from naming far more partitions than fit in a response.
+	// The constant expected is the minimum number of bytes that a lagging
+	// partition is assumed to add to a response. This estimate keeps requests
+	// from naming far more partitions than fit in a response.
 	expected = 16 << 10
 )
 
@@ -101,9 +103,9 @@ func (l *requestLoop) collect() *round {
 		l.release(false)
 		return nil
 	}
-	// Only the bridge loop shortens MaxWait. A lagging partition may be in
-	// tiered storage, and Kafka 3.6 and 3.7 cancel a remote read when MaxWait
-	// expires.
+	// Shorten MaxWait only for the short polls of caught-up partitions. A
+	// lagging partition may be in tiered storage, and Kafka 3.6 and 3.7 cancel
+	// a remote read when MaxWait expires.
 	if r.wait = f.cfg.MaxWait; l == l.broker.bridge {
 		r.wait = min(r.wait, max(r.wait/bridgeRounds, time.Duration(1+len(list)/10)*time.Millisecond))
 	}

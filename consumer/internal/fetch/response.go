@@ -13,18 +13,18 @@ import (
 )
 
 const (
-	// steady is a size in bytes. If a response has this much data for a
-	// partition, more records are probably arriving.
+	// The constant steady is a threshold in bytes. If a response has this much
+	// data for a partition, more records are probably arriving.
 	steady = 64 << 10
 	// maxMissed is how many consecutive responses may lack a lagging
 	// partition's records before the fetcher reports an error.
 	maxMissed = 3
 
-	replicaLease   = 5 * time.Minute  // time until the leader chooses a replica again
+	replicaLease   = 5 * time.Minute  // how long to read from a follower before asking the leader again
 	replicaPenalty = 10 * time.Second // how long to read from the leader after a replica fails
 )
 
-// failed handles a request that got no response.
+// The failed method handles a request that got no response.
 func (l *requestLoop) failed(list []queueEntry, err error) {
 	f := l.broker.fetcher
 	f.mu.Lock()
@@ -54,8 +54,8 @@ func (l *requestLoop) failed(list []queueEntry, err error) {
 	}
 }
 
-// answered handles a response. It returns false if the response was empty and
-// nothing else will delay the next request.
+// The answered method handles a fetch response. It returns false if the
+// response was empty and nothing else will delay the next request.
 func (l *requestLoop) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 	f := l.broker.fetcher
 	named := l.match(r, response)
@@ -116,7 +116,7 @@ func (l *requestLoop) match(r *round, response *kmsg.FetchResponse) (named []*pa
 	return named
 }
 
-// rejected handles an error of the whole request.
+// The rejected method handles a fetch response's top-level error code.
 func (l *requestLoop) rejected(r *round, code sarama.KError) {
 	list := entriesOf(r.asks)
 	if s := l.session; s != nil {
@@ -135,8 +135,8 @@ func (l *requestLoop) rejected(r *round, code sarama.KError) {
 
 // settle schedules the next fetch for each partition of a response. Partitions
 // that got records are queued last, so that the others come first in the next
-// request. Set excused if the response is throttled or may be full; it may then
-// omit partitions.
+// request. The excused parameter is true if the response may omit partitions,
+// because it is throttled or may have reached MaxBytes.
 func (l *requestLoop) settle(asks []*partitionRequest, excused bool) {
 	f, now := l.broker.fetcher, time.Now()
 	var served []*Partition
@@ -167,7 +167,7 @@ func (l *requestLoop) settle(asks []*partitionRequest, excused bool) {
 	}
 }
 
-// keep leaves a partition in the loop for the next request.
+// keep includes a partition in this loop's next request too.
 func (l *requestLoop) keep(p *Partition) {
 	if l.session == nil {
 		l.add(p)
@@ -186,9 +186,9 @@ func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 	}
 }
 
-// empty handles a partition that got no records. The owed flag means that no
-// earlier partition in the response got records either. In that case the broker
-// should have sent this partition's records, if it had any.
+// The empty method handles a partition that got no records. The owed flag means
+// that no earlier partition in the response got records either. In that case
+// the broker should have sent this partition's records, if it had any.
 func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 	f, p := l.broker.fetcher, a.Partition
 	was := p.caughtUp
@@ -214,8 +214,8 @@ func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 	}
 }
 
-// withheld handles a response that lacks a partition's records although the log
-// has some.
+// The withheld method handles a response that lacks a partition's records
+// although the log has some.
 func (l *requestLoop) withheld(a *partitionRequest, cutOff bool) {
 	f, p := l.broker.fetcher, a.Partition
 	switch p.missed++; {
@@ -239,7 +239,7 @@ func (l *requestLoop) partitionError(a *partitionRequest) {
 	err := fmt.Errorf("broker %d: %w", l.broker.node, code)
 	switch {
 	case hint.LeaderID >= 0 && hint.LeaderEpoch > p.leaderEpoch && f.cfg.Brokers.Addr(hint.LeaderID) != "":
-		f.lead(p, hint.LeaderID, hint.LeaderEpoch) // KIP-951
+		f.lead(p, hint.LeaderID, hint.LeaderEpoch) // the response names the new leader (KIP-951)
 		f.route(p)
 	case code == sarama.ErrOffsetOutOfRange && p.replica == nobody:
 		p.outOfRange = true
@@ -251,8 +251,8 @@ func (l *requestLoop) partitionError(a *partitionRequest) {
 	}
 }
 
-// damaged handles corrupt records. It fetches them again a few times, because
-// they may have been corrupted in transit.
+// The damaged method handles corrupt records. It fetches them again a few
+// times, because they may have been corrupted in transit.
 func (l *requestLoop) damaged(p *Partition, err error) {
 	if p.replica == nobody && p.failures >= patience && errors.Is(p.trouble, ErrCorrupt) {
 		p.fail(p.next.Offset, err)
@@ -261,7 +261,8 @@ func (l *requestLoop) damaged(p *Partition, err error) {
 	l.refused(p, err)
 }
 
-// refused handles an error that may clear on retry or at another broker.
+// The refused method handles an error that a retry or another broker may
+// resolve.
 func (l *requestLoop) refused(p *Partition, err error) {
 	f := l.broker.fetcher
 	if p.replica == nobody {

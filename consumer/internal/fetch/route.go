@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// patience is how many times in a row a suspect response must occur before the
-// fetcher trusts it.
+// The constant patience is how many times in a row the fetcher retries after a
+// response that looks stale or corrupt. After that, it treats the response as
+// final.
 const patience = 8
 
 // route decides what a partition does next: wait for metadata, wait for buffer
@@ -41,7 +42,8 @@ func (f *Fetcher) route(p *Partition) {
 }
 
 // move invalidates the partition's pending requests. It also removes the
-// partition from its fetch session, unless it stays in the same loop.
+// partition from its fetch session, unless the partition stays in the same
+// [requestLoop].
 func (p *Partition) move(to *requestLoop) {
 	p.turn++
 	p.full = false
@@ -81,8 +83,8 @@ func (f *Fetcher) retry(p *Partition) {
 	})
 }
 
-// again retries the partition after an error. The first failure is retried at
-// once and not reported, because leaders move routinely.
+// The again method retries the partition after an error. The first failure is
+// retried at once and not reported, because leaders move routinely.
 func (f *Fetcher) again(p *Partition, err error) {
 	if p.failures > 0 {
 		f.setback(p, err)
@@ -102,8 +104,8 @@ func (f *Fetcher) relead(p *Partition, err error) {
 	f.again(p, err)
 }
 
-// troubled records a transient error. It reports the first error since the last
-// successful fetch, and any change to ErrMissing.
+// The troubled method records a transient error. It reports the first error
+// since the last successful fetch, and any change to ErrMissing.
 func (p *Partition) troubled(err error) {
 	// A missing topic is reported even after another error, because the caller
 	// then checks whether it was deleted.
@@ -113,7 +115,7 @@ func (p *Partition) troubled(err error) {
 	p.trouble = err
 }
 
-// recovered notes a successful fetch.
+// The recovered method records a successful fetch.
 func (p *Partition) recovered() {
 	p.failures, p.missed, p.needs, p.alone = 0, 0, 0, false
 	if p.trouble != nil {

@@ -72,15 +72,15 @@ func (s *session) entries() []queueEntry {
 func (s *session) prepare(changed []queueEntry, version int16) []queueEntry {
 	hasIDs := version >= firstWithTopicIDs
 	if s.byID && (!hasIDs || slices.ContainsFunc(changed, lacksID)) {
-		s.epoch = 0 // a session cannot mix ids and names
+		s.epoch = 0 // start a new session, as one session cannot mix topic ids and topic names
 	}
 	if s.epoch != 0 {
 		return changed
 	}
 	all := append(s.entries(), changed...)
 	// Sorting by topic keeps the request small. The fixed order causes no
-	// starvation, because a lagging partition that gets no records moves to the
-	// backlog loop.
+	// starvation, because a lagging partition that gets no records leaves the
+	// session and is fetched in a separate request.
 	slices.SortFunc(all, func(a, b queueEntry) int { return a.at.Compare(b.at) })
 	s.byID = hasIDs && !slices.ContainsFunc(all, lacksID)
 	return all

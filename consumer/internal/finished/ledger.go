@@ -48,8 +48,8 @@ type Ticket struct{ element *list.Element }
 // offset to the advance function, while holding its own lock.
 func NewLedger(advance func(next int64)) *Ledger { return &Ledger{advance: advance, through: -1} }
 
-// Reset forgets all records. The inherited ranges were finished by an earlier
-// owner, so their records are skipped.
+// Reset forgets all records. The inherited parameter lists the ranges that an
+// earlier owner of the partition finished. Records in those ranges are skipped.
 func (l *Ledger) Reset(inherited []Range) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,7 +57,8 @@ func (l *Ledger) Reset(inherited []Range) {
 	l.pending, l.end, l.through, l.inherited = 0, 0, -1, inherited
 }
 
-// Add adds the next record. It returns false if an earlier owner finished it.
+// Add adds the next record. It returns false if an earlier owner of the
+// partition already finished that record.
 func (l *Ledger) Add(offset int64, epoch int32) (t Ticket, unfinished bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -21,8 +21,8 @@ const (
 	idBytes  = 4 // how many bytes of the topic id are stored
 )
 
-// envelope matches the encoded set in any format version, so that every member
-// can find the application's metadata that follows.
+// envelope matches an encoded [Set] in commit metadata, in any format version,
+// so that every member can find the application's metadata that follows.
 var envelope = regexp.MustCompile(`^assignkit:([0-9]+):([^;]*);`)
 
 var errCorrupt = errors.New("the data is corrupt")
@@ -64,8 +64,9 @@ func (s Set) Encode(application string, limit int) (metadata string, complete bo
 // Application returns the application's part of commit metadata.
 func Application(metadata string) string { return metadata[len(envelope.FindString(metadata)):] }
 
-// Decode returns the ranges in the metadata of a committed offset, if it has
-// any. It fails if they are unreadable, or belong to another offset or topic.
+// Decode returns the finished ranges stored in the metadata of a committed
+// offset, if it has any. It fails if the ranges are unreadable, or belong to
+// another offset or topic.
 func Decode(metadata string, topicID [16]byte, offset int64) ([]Range, error) {
 	match := envelope.FindStringSubmatch(metadata)
 	if match == nil {

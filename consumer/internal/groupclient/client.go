@@ -37,7 +37,7 @@ var errClosed = errors.New("group client: closed")
 
 // Config configures a [Client]. Logger and the fields below it are optional.
 type Config struct {
-	Sarama    *sarama.Config // how to connect; Version is 2.4 or newer
+	Sarama    *sarama.Config // connection settings; Version must be Kafka 2.4 or newer
 	Brokers   *conn.Directory
 	Group     string
 	Rebalance time.Duration // how long a join or sync may take
@@ -59,15 +59,15 @@ type Client struct {
 	cfg     Config
 	deliver func(Delivery)
 	conns   [3]*connection
-	offsets *offsetConn // for Committed
-	lags    *offsetConn // for CommittedSoFar
-	outside *offsetConn // for CommitOutside
+	offsets *offsetConn // the connection that Committed uses
+	lags    *offsetConn // the connection that CommittedSoFar uses
+	outside *offsetConn // the connection that CommitOutside uses
 	ended   context.Context
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
 
 	byID         atomic.Bool      // the latest coordinator accepts commits by topic id
-	outsideLimit wire.CommitLimit // guarded by outside.turn
+	outsideLimit wire.CommitLimit // limits the size of CommitOutside's requests; guarded by outside.turn
 
 	mu     sync.Mutex
 	errs   [3]error        // each connection's last error; nil once it recovers
@@ -116,14 +116,14 @@ func (l *Client) CommitsByID() bool { return l.byID.Load() }
 // Send queues a request on its connection. It does not block.
 func (l *Client) Send(r membership.Request) { l.conns[r.Lane].add(r) }
 
-// Warm opens the connection for commits early, so that the first commit need not
-// wait for it. It does not block, and delivers nothing.
+// Warm opens the connection for commits early, so that the first commit need
+// not wait for it. It does not block, and produces no [Delivery].
 func (l *Client) Warm(node int32) {
 	l.conns[membership.Offsets].add(membership.Request{Lane: membership.Offsets, Node: node})
 }
 
 // Break closes a connection and drops its requests, without waiting. It
-// invalidates that connection's earlier deliveries.
+// invalidates every earlier [Delivery] from that connection.
 func (l *Client) Break(lane membership.Lane) { l.conns[lane].cut() }
 
 // Current reports whether d is still valid, which means that Break has not

@@ -166,7 +166,7 @@ func isPermanent(err error) bool {
 	return ok && wire.Code(code).Kind() == wire.Final
 }
 
-// advise adds the missing ACL to an authorisation error.
+// advise adds a hint about the missing ACL to an authorisation error.
 func advise(err error, group string) error {
 	switch {
 	case errors.Is(err, sarama.ErrGroupAuthorizationFailed):
@@ -240,8 +240,8 @@ const idleTimeout = time.Second
 // errSilent means that a reused connection did not respond within idleTimeout.
 var errSilent = errors.New("no response")
 
-// first makes the first attempt at an OffsetFetch request. It uses a short
-// timeout if it reuses an idle connection.
+// The method named first makes the first attempt at an OffsetFetch request. It
+// uses a short timeout if it reuses an idle connection.
 func (f *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition) (*fetchedOffsets, error) {
 	if f.conn.Conn != nil {
 		var cancel context.CancelFunc

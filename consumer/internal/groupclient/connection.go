@@ -41,7 +41,7 @@ func (a *connection) add(r membership.Request) {
 	a.wake.Notify()
 }
 
-// cut breaks the connection without waiting.
+// The cut method closes the connection without waiting for its requests.
 func (a *connection) cut() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -83,7 +83,8 @@ func (a *connection) run() {
 	}
 }
 
-// next sends one request and delivers its result. It returns false if none is queued.
+// next sends one request and delivers its result. It returns false if no
+// request is queued.
 func (a *connection) next() bool {
 	a.mu.Lock()
 	if len(a.queue) == 0 || a.client.ended.Err() != nil {
@@ -192,8 +193,8 @@ func (a *connection) exchangeHeld(
 }
 
 // waitsForMembers reports whether the response to a request waits for other
-// members. A join without a member id must not be repeated, because each one
-// makes a new member.
+// members. A join without a member id must not be repeated, because each such
+// request creates a new member.
 func waitsForMembers(r wire.Request) (waits, repeatable bool) {
 	switch r := r.(type) {
 	case wire.Join:

@@ -115,7 +115,8 @@ func (s socket) leave(ctx context.Context, r *wire.Leave, timeout time.Duration)
 	return wire.LeaveReply{Code: wire.Code(code)}, nil
 }
 
-// reasonSize limits a reason, in bytes. Java's client has the same limit.
+// reasonSize limits the reason string of a JoinGroup or LeaveGroup request, in
+// bytes. Java's client has the same limit.
 const reasonSize = 255
 
 func short(reason string) string {

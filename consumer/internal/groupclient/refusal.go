@@ -38,7 +38,7 @@ func (r *Refusal) Error() string {
 		r.Group, len(list), list[0].Topic, list[0].Partition, r.Partitions[list[0]])
 }
 
-// Unwrap returns the reasons, in the order of partitions.
+// Unwrap returns each partition's error, sorted by partition.
 func (r *Refusal) Unwrap() []error {
 	var errs []error
 	for _, p := range r.list() {

@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// SignalOptions are consumer.Signals, with defaults filled in.
+// SignalOptions holds the settings of consumer.Signals, with defaults filled
+// in.
 type SignalOptions struct {
 	Custom                              []Signal
 	Interval, Timeout, MaxAge, HoldDown time.Duration
@@ -48,12 +49,12 @@ type collector struct {
 
 	sightings map[workload.Writer]sighting
 
-	begun, ended int                // counts of measurements
+	begun, ended int                // how many measurements have begun and ended
 	measuring    *signals.Scope     // scope of the running measurement, or nil
 	cancel       context.CancelFunc // cancels the running measurement
 
 	stable      *Plan           // the assignment in effect while the group is stable
-	lastRound   *signalSnapshot // values to reuse in the rebalance's next round
+	lastRound   *signalSnapshot // signal values to reuse in the rebalance's next round
 	trigger     signals.Trigger
 	cancelTrial context.CancelFunc
 }
@@ -79,8 +80,8 @@ func (c *collector) lead() {
 	c.leads = true
 }
 
-// follow stops measuring and forgets all values. Call it when the member is not
-// the leader.
+// The follow method stops measuring and discards all signal values. Call it
+// when the member is not the leader.
 func (c *collector) follow() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -89,9 +90,10 @@ func (c *collector) follow() {
 	c.stopLocked()
 }
 
-// joining is called when a rebalance begins. It starts a measurement, because
-// the member may have to compute the next assignment. It also cancels any trial
-// run of the assignor, which would delay that measurement.
+// The joining method is called when a rebalance begins. It starts a
+// measurement, because the member may have to compute the next assignment. It
+// also cancels any trial run of the assignor, which would delay that
+// measurement.
 func (c *collector) joining() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,8 +104,9 @@ func (c *collector) joining() {
 	}
 }
 
-// assigned records the plan that the group now follows. If the plan withholds
-// partitions, its signal values are kept for the next rebalance round.
+// The assigned method records the [Plan] whose assignment is now in effect. If
+// the plan withholds partitions, its signal values are kept for the next
+// rebalance round.
 func (c *collector) assigned(p *Plan) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -201,8 +204,8 @@ func (c *collector) run(ctx context.Context, wake wait.Signal) {
 	}
 }
 
-// measure measures the whole scope once. Each value is stored as it arrives, so
-// one slow source delays no other.
+// measure measures every signal in c.scope once. Each value is stored as it
+// arrives, so one slow source does not delay the other sources.
 func (c *collector) measure(ctx context.Context, brokers brokerConns) {
 	timeout := c.opts.Signals.measureTimeout()
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Signal has the fields of consumer.Signal.
+// A Signal is a value that the application measures for assignors. It has the
+// same fields as consumer.Signal.
 type Signal struct {
 	Name       string
 	Partitions func(ctx context.Context, topics []strategy.Topic) (map[string][]float64, error)

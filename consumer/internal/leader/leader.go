@@ -34,7 +34,7 @@ type Options struct {
 	Group          string
 	Assignors      []strategy.Assignor
 	AssignTimeout  time.Duration
-	AssignorLogger *slog.Logger     // for fallback assignors without a logger
+	AssignorLogger *slog.Logger     // the logger for fallback assignors that have none of their own
 	HandOver       *handover.Timing // nil if hand-over is off
 	Signals        SignalOptions
 
@@ -51,7 +51,8 @@ type Options struct {
 	Call func(func() error) error
 	// SpecOf names an assignor for events and traces.
 	SpecOf func(strategy.Assignor) string
-	// Rebalance asks for a rebalance if the group is still in that generation.
+	// Rebalance asks for a rebalance if the group is still in the given
+	// generation.
 	Rebalance func(generation int32, reason string)
 	// Recovered is like Rebalance, but is called when a failed assignor has
 	// recovered.
@@ -74,14 +75,15 @@ type Planner struct {
 	opts      *Options
 	assignors map[string]*strategy.FallbackAssignor // by protocol name
 	names     []string                              // the protocol names of opts.Assignors
-	raw       map[string]bool                       // by protocol name; see [protocol.IsRaw]
+	// the result of [protocol.IsRaw] for each assignor, by protocol name
+	raw       map[string]bool
 	hooks     *policy.HookQueue
 	recovery  policy.Recovery
 	collector *collector
 	inputs    policy.Inputs
 }
 
-// New returns a planner whose measurements end with ctx.
+// New returns a planner that stops measuring signals when ctx is done.
 func New(ctx context.Context, opts Options) *Planner {
 	opts.failures = &wait.LogLimit{}
 	p := &Planner{
@@ -117,8 +119,8 @@ func (p *Planner) Joining() {
 	p.collector.joining()
 }
 
-// Assigned records the plan that the group now follows. Pass nil if another
-// member computed the assignment.
+// Assigned records the [Plan] whose assignment is now in effect. Pass nil if
+// another member computed the assignment.
 func (p *Planner) Assigned(plan *Plan) {
 	switch p.collector.assigned(plan); {
 	case plan == nil:
@@ -196,7 +198,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		return result
 	}
 	result.Plan = plan
-	// missing signals are reported separately, by addSignals
+	// The addSignals method reports missing signals separately.
 	o.guard("listing an assignor's inputs", req.Protocol, func() error {
 		if names := p.inputs.Missing(strategy.InputsOf(assignor), plan.Group); len(names) > 0 {
 			o.Log.Warn(policy.MissingMessage, "assignor", req.Protocol, "inputs", names)
@@ -221,10 +223,11 @@ func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 	return all
 }
 
-// UserData collects each assignor's user data for the next JoinGroup, and the
-// names of the assignors that use uptime. It passes both to the done callback,
-// on another goroutine. If an earlier hook is stuck, UserData returns false and
-// never runs the callback.
+// UserData collects each assignor's user data for the next JoinGroup. It also
+// lists the assignors that use [strategy.SignalUptime]. It passes both results
+// to the done callback, on another goroutine. If an earlier call of an
+// assignor's UserData or OnAssignment method is stuck, this method returns
+// false and never calls done.
 func (p *Planner) UserData(done func(byAssignor map[string][]byte, useUptime []string)) bool {
 	_, ok := p.hooks.Add("UserData", func() {
 		data, useUptime := map[string][]byte{}, []string(nil)

@@ -89,8 +89,8 @@ func (c *collector) storeLoad(g *strategy.Group, names []string) error {
 	return errors.Join(errs...)
 }
 
-// strainOf returns the worst member's utilisation and lag under the current
-// assignment.
+// strainOf returns the highest utilisation and the highest lag of any member
+// under the current assignment.
 func strainOf(g *strategy.Group) (s signals.Strain) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {

@@ -43,8 +43,10 @@ type offsetSurvey struct {
 
 	results sync.Mutex
 	moved   []strategy.TopicPartition // partitions whose leader must be looked up again
-	failed  map[string]int            // counts of partitions, by error
-	recent  partitionOffsets          // records produced in the last Interval, for partitions without a rate
+	failed  map[string]int            // the number of failed partitions for each error message
+	// recent counts the records produced in the last Interval, for partitions
+	// whose produce rate is not known yet.
+	recent partitionOffsets
 }
 
 // measureOffsets measures lag, rate or both. If a broker does not respond, only
@@ -156,7 +158,7 @@ func (s *offsetSurvey) storeFirstRates() {
 // storeLags waits for the committed offsets, and stores the lags of the
 // partitions that one broker leads.
 func (s *offsetSurvey) storeLags(ctx context.Context, a *transport.Asker, addr string, ends partitionOffsets) {
-	<-s.fetched // this wait ends with ctx at the latest
+	<-s.fetched // the channel is closed at the latest when ctx ends
 	if s.fetchErr != nil && s.refused == nil {
 		return
 	}
@@ -192,8 +194,8 @@ func (s *offsetSurvey) storeLags(ctx context.Context, a *transport.Asker, addr s
 	})
 }
 
-// listOffsets asks a leader for one offset per partition. It leaves out and
-// counts the partitions that fail.
+// listOffsets asks a leader for one offset per partition. Partitions that fail
+// are counted and omitted from the result.
 func (s *offsetSurvey) listOffsets(
 	ctx context.Context, a *transport.Asker, addr string, queries partitionOffsets,
 ) partitionOffsets {

@@ -114,9 +114,9 @@ func (p *Plan) withoutUptime() (ids []string) {
 }
 
 // arrange returns the assignment to send, in which partitions with postponed
-// moves stay with their owners. It also returns each member's user data:
-// upcoming and postponed moves, newly added partitions, and the addresses of
-// peers to notify of rebalances.
+// moves stay with their owners. It also returns each member's user data. That
+// data lists upcoming and postponed moves, newly added partitions, and the
+// addresses of peers to notify of rebalances.
 func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment, map[string]protocol.UserData) {
 	sent, hints := &plan.Assignment, map[string]protocol.UserData(nil)
 	if timing := p.opts.HandOver; timing != nil {

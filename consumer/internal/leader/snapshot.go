@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A MissingSignal has the fields of consumer.SignalMissing.
+// A MissingSignal describes a signal that was not measured in time for an
+// assignment. It has the same fields as consumer.SignalMissing.
 type MissingSignal struct {
 	Generation int32
 	Signal     string
@@ -74,8 +75,9 @@ func (c *collector) addSignals(ctx context.Context, p *Plan) {
 	}
 }
 
-// request sets the scope of future measurements. If values are missing, it
-// returns the sequence number of the measurement to wait for.
+// The request method sets the signals, topics and members that future
+// measurements cover. If values are missing, it returns the sequence number of
+// the measurement to wait for.
 func (c *collector) request(scope signals.Scope, p *Plan) (number int, needed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -13,9 +13,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// trial runs the assignor on a stable group with the latest signals, and asks for
-// a rebalance if that would move partitions. It does nothing while more signals
-// are missing than at the last assignment, as the result would mean nothing.
+// trial runs the assignor on a stable group with the latest signals, and asks
+// for a rebalance if the result would move partitions. It does nothing while
+// more signals are missing than at the last assignment, as the result would be
+// unreliable.
 func (c *collector) trial(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.AssignTimeout)
 	defer cancel()
@@ -48,8 +49,8 @@ func (c *collector) trial(ctx context.Context) {
 }
 
 // assignQuietly does a trial run of the assignor, without reporting failures.
-// It returns true only if the assignor that succeeds is the same assignor of
-// the fallback chain that produced the last plan.
+// It returns true only if the trial's result and the last plan come from the
+// same assignor in the fallback chain.
 func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Group) (strategy.Assignment, bool) {
 	failures, hung := 0, false
 	quiet := *was.assignor

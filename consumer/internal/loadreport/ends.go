@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// endTimeout keeps a silent broker from delaying the reports of other partitions.
+// endTimeout keeps an unresponsive broker from delaying the load reports of
+// other partitions.
 const endTimeout = Interval
 
 // read fills in each partition's log end offset and lag, normally from fetch

@@ -17,10 +17,11 @@ const (
 	// Beyond it, the slowdown probably has a common cause, such as a slow
 	// database.
 	sharedSlowdown = 1.5
-	// maxRise is the factor by which the members needed per unit of traffic may
-	// grow from one estimate to the next. The limit gives members a few seconds
-	// to distinguish a slowdown from costlier records. firstCounts is the
-	// number of initial estimates that have no such limit.
+	// maxRise limits how fast the estimated number of needed members may grow.
+	// At the same traffic, an estimate is at most maxRise times the higher of
+	// two recent estimates. The limit gives members a few seconds to
+	// distinguish a slowdown from records that take more work. firstCounts is
+	// the number of initial estimates that have no such limit.
 	firstCounts, maxRise = 4, 1.1
 )
 
@@ -28,9 +29,10 @@ const (
 type census struct {
 	needed float64
 	at     time.Time
-	// perRecord holds the last two estimates made without a slowdown, each
-	// divided by the arrival rate. Two are kept because the start of a slowdown
-	// may already have inflated the later estimate.
+	// perRecord holds the last two estimates of the members needed, each
+	// divided by the record arrival rate. Estimates made while handlers are
+	// slowed down are left out. Two values are kept because the start of a
+	// slowdown may already have inflated the later estimate.
 	perRecord [2]float64
 	counts    int
 }

@@ -38,8 +38,8 @@ type Options struct {
 	Log        *slog.Logger
 	MemberID   func() string
 	InstanceID string
-	// Trouble is called when sharing reports fails, and with nil when it
-	// recovers.
+	// Trouble is called with an error when reading or writing load reports
+	// fails, and with nil after recovery.
 	Trouble func(error)
 }
 
@@ -160,8 +160,9 @@ func (r *Reporter) write(ctx context.Context, workers []*partition.Worker, resul
 }
 
 // differs reports whether a load report has changed or aged enough to be stored
-// again. The first flag means that no other report is due yet. A change in the
-// member's speed counts only then, because one report is enough to publish it.
+// again. The parameter named first is true if no other partition's report is
+// due yet. A change in the member's speed counts only in that case, because one
+// report is enough to publish the speed.
 func differs(now, stored *workload.Report, partitions int, first bool) bool {
 	far := func(a, b, least float64) bool { return math.Abs(a-b) > tolerance*max(a, b, least) }
 	speed := now.Member().Speed

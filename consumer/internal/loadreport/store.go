@@ -38,8 +38,8 @@ type seenReport struct {
 // NewStore returns the store of the group in cfg. It connects on demand.
 func NewStore(cfg groupclient.Config) *Store {
 	cfg.Group += workload.GroupSuffix
-	// topic ids are not needed, because a stale report for a recreated topic is
-	// harmless
+	// Topic ids are not needed, because a stale load report for a recreated
+	// topic is harmless.
 	cfg.TopicID, cfg.UnknownID = nil, nil
 	return &Store{
 		group: cfg.Group, client: groupclient.New(cfg, func(groupclient.Delivery) {}),
@@ -50,9 +50,9 @@ func NewStore(cfg groupclient.Config) *Store {
 // Close ends all requests.
 func (s *Store) Close() { s.client.Close() }
 
-// ReadAll returns all the group's reports. Each stays valid for MaxAge after it
-// was first read. Reports therefore survive the deletion of their group, but
-// expire if their member stops writing.
+// ReadAll returns all the group's load reports. Each report stays valid for
+// MaxAge after it was first read. Reports therefore survive the deletion of
+// their group, but expire if their member stops writing.
 func (s *Store) ReadAll(ctx context.Context) (workload.Reports, error) {
 	reports, err := s.Read(ctx, nil)
 	if reports == nil {

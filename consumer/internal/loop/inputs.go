@@ -80,7 +80,7 @@ func (l *Loop) TopicsRefreshed() { l.postStep(membership.PatternRefreshed{}) }
 // Rejoin asks for a rebalance.
 func (l *Loop) Rejoin(reason string) { l.postStep(membership.Rejoin{Reason: reason}) }
 
-// SignalsChanged asks for a rebalance if the group is still stable in that
+// SignalsChanged asks for a rebalance if the group is still stable in the given
 // generation.
 func (l *Loop) SignalsChanged(generation int32, reason string) {
 	l.rejoinIfStable(generation, membership.SignalsChanged, reason)

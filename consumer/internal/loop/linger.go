@@ -7,10 +7,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// linger runs during shutdown. It starts to commit markers for newly added
-// partitions, so that their next owners know that the partitions are new. It
-// returns true if this call started the commits. The state machine must then
-// wait for them before leaving the group.
+// The linger method runs during shutdown. It starts to commit marker offsets
+// for newly added partitions, so that their next owners know that the
+// partitions are new. It returns true if this call started the commits. The
+// state machine must then wait for the commits before leaving the group.
 func (l *Loop) linger() bool {
 	if l.stopMarking != nil || !l.parts.Topics.UsesBaselines() {
 		return false

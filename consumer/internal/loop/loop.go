@@ -79,7 +79,7 @@ type Identity struct {
 }
 
 // Parts are the components that a loop drives. They are created after the loop,
-// because they call it.
+// because they call the loop's methods.
 type Parts struct {
 	Machine     Machine
 	Client      *groupclient.Client
@@ -128,7 +128,8 @@ type Loop struct {
 	unexpected     wait.LogLimit
 }
 
-// New returns a loop that is not running yet. Posted functions wait until Run.
+// New returns a loop that is not running yet. Functions passed to Post do not
+// run until Run is called.
 func New(opts Options) *Loop {
 	l := &Loop{
 		opts: opts, inbox: make(chan func(), 64), done: make(chan struct{}),
@@ -261,7 +262,8 @@ func (l *Loop) await(ctx context.Context, result <-chan error) error {
 
 func (l *Loop) postStep(in membership.Input) { l.Post(func() { l.step(in) }) }
 
-// Stop begins shutdown. Partitions are handed over first.
+// Stop begins shutdown. The member hands its partitions over to other members
+// before it leaves.
 func (l *Loop) Stop() {
 	l.stop()
 	l.Post(func() { l.leave("closed", false) })
@@ -317,7 +319,8 @@ func (l *Loop) beginShutdown(reason string) {
 	}
 }
 
-// leave begins shutdown. If prompt is false, partitions are handed over first.
+// leave begins shutdown. If prompt is false, the member first hands its
+// partitions over to other members.
 func (l *Loop) leave(reason string, prompt bool) {
 	if l.end != nil {
 		return

@@ -33,16 +33,16 @@ type Rebalance struct {
 // rebalances tracks the member's unfinished rebalances.
 type rebalances struct {
 	current *Rebalance
-	// later holds the rebalances that began during a callback of the current
-	// rebalance. Only the last entry may still lack its assignment.
+	// The later field holds the rebalances that began during a callback of the
+	// current rebalance. Only the last entry may still lack its assignment.
 	later     []*Rebalance
 	plan      *leader.Plan
 	callbacks []*membership.Callback // callbacks started since the last rebalance ended
 	expecting bool
 }
 
-// planned stores a plan that this member computed, unless a newer plan is
-// already stored.
+// The planned method stores a plan that this member computed, unless a newer
+// plan is already stored.
 func (r *rebalances) planned(p *leader.Plan) {
 	if p != nil && (r.plan == nil || r.plan.Group.Generation < p.Group.Generation) {
 		r.plan = p

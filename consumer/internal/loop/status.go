@@ -15,7 +15,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Status returns the machine's status as of the last step. Do not change it.
+// Status returns the state machine's status after its latest input. The caller
+// must not modify the result.
 func (l *Loop) Status() *membership.Status { return l.status.Load() }
 
 // State returns the name of the member's state after the state machine's last
@@ -37,7 +38,8 @@ func (l *Loop) LossReason() callbacks.LossReason {
 	return callbacks.LossFailed
 }
 
-// Identity returns the member's id and generation, as of the last step.
+// Identity returns the member's id and generation, as of the state machine's
+// latest input.
 func (l *Loop) Identity() (memberID string, generation int32) {
 	status := l.Status()
 	return status.MemberID, status.Generation
@@ -83,9 +85,9 @@ var (
 )
 
 // trackCoordinator reports when the coordinator becomes unavailable or
-// recovers. It has recovered only once it responds or keeps a JoinGroup request
-// waiting. A FindCoordinator response is not enough, because brokers keep
-// naming a dead coordinator for a while.
+// recovers. The coordinator has recovered only once it responds or keeps a
+// JoinGroup request waiting. A FindCoordinator response is not enough, because
+// brokers keep naming a dead coordinator for a while.
 func (l *Loop) trackCoordinator(in membership.Input) {
 	o, state := &l.outage, l.Status().State
 	if r, ok := in.(membership.Replied); ok {

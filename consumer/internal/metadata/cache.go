@@ -52,10 +52,11 @@ func (t *Topic) Partition(n int32) *Partition {
 // A Response is one broker's metadata.
 type Response struct {
 	Topics       map[string]*Topic
-	Addrs, Racks map[int32]string // by node id
+	Addrs, Racks map[int32]string // the brokers' addresses and racks, by node id
 }
 
-// A Filter selects topics from a response that lists all of them.
+// A Filter selects topics from a response that lists all of the cluster's
+// topics.
 type Filter func(name string, internal bool) bool
 
 // A Cache holds topic metadata, and is safe for concurrent use. It keeps one
@@ -110,7 +111,9 @@ func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Resp
 	r, err := conn.Hedge(ctx, asker, addrs, func(ctx context.Context, to *transport.Conn) (*Response, error) {
 		r, err := c.ask(ctx, to, names, keep)
 		if errors.Is(err, errRebootstrap) {
-			cancel(err) // stop asking, because another old broker's response would restore the old addresses
+			// Stop asking brokers. A response from another broker of the old
+			// cluster would restore the outdated addresses.
+			cancel(err)
 		}
 		return r, err
 	})

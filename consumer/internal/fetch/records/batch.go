@@ -24,8 +24,8 @@ var (
 // message, which may wrap a compressed set of messages.
 type Batch []byte
 
-// Positions of a batch's fields. Older formats have the magic byte at the same
-// place.
+// Byte positions of a record batch's header fields. Older formats have the
+// magic byte at the same place.
 const (
 	lengthAt     = 8
 	epochAt      = 12
@@ -89,8 +89,8 @@ func (b Batch) legacy() bool { return b[magicAt] < 2 }
 
 func (b Batch) has(bit byte) bool { return !b.legacy() && b[attributesAt+1]&bit != 0 }
 
-// LastOffset returns the batch's last offset. Compaction may have removed its
-// record.
+// LastOffset returns the batch's last offset. Compaction may have removed the
+// record at that offset.
 func (b Batch) LastOffset() int64 {
 	if b.legacy() {
 		return int64At(b, 0)
@@ -107,7 +107,7 @@ func (b Batch) LeaderEpoch() int32 {
 }
 
 // Count returns how many records the batch declares. A message of format 0 or 1
-// counts as one, even if it has others compressed in it.
+// counts as one, even if it wraps a compressed message set.
 func (b Batch) Count() int {
 	if b.legacy() {
 		return 1

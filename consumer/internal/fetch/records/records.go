@@ -11,7 +11,7 @@ const smallRecord = 512
 // Records iterates over a batch's unread records. It is not safe for concurrent
 // use.
 type Records struct {
-	raw      []byte // already validated
+	raw      []byte // the encoded records, which are already validated
 	left     int
 	offset   int64 // base for the records' offset deltas
 	time     int64 // base for the timestamp deltas, or the log append time
@@ -19,8 +19,8 @@ type Records struct {
 }
 
 // A Record is a decoded Kafka record. Callers may keep it, but must not modify
-// it. Keeping it retains the memory of its partition's other records from the
-// same response.
+// it. A Record shares memory with its partition's other records from the same
+// response, so keeping it prevents their garbage collection.
 type Record struct {
 	Key, Value []byte // nil if the record has none
 	Headers    []*sarama.RecordHeader
@@ -28,8 +28,8 @@ type Record struct {
 	Timestamp  int64 // in milliseconds since 1970; -1 if there is none
 }
 
-// right reports whether the record count and all lengths are valid. Next relies
-// on this and checks nothing.
+// The method named right reports whether the record count and all lengths are
+// valid. [Records.Next] relies on this check and does none of its own.
 func (r *Records) right() bool {
 	rest := r.raw
 	if len(rest) < r.left*smallRecord {
@@ -94,7 +94,7 @@ func varint(raw []byte, at int) (int64, int) {
 	return 0, -1
 }
 
-// Len returns how many records there are.
+// Len returns the number of unread records.
 func (r *Records) Len() int { return r.left }
 
 // Next decodes the next record into record. Len must be positive.

@@ -17,7 +17,8 @@ type Rates struct {
 	topics map[string][]ends
 }
 
-// ends holds two samples of a log end offset, taken at least Rates.span apart.
+// The ends type holds two samples of a log end offset, taken at least
+// Rates.span apart.
 type ends struct{ old, recent end }
 
 type end struct {

@@ -8,7 +8,7 @@ import (
 
 // A Scope lists the signals, topics and members to measure.
 type Scope struct {
-	OfPartitions []string // names of signals, sorted
+	OfPartitions []string // names of partition signals, sorted
 	OfMembers    []string // names of member signals, sorted; disjoint from OfPartitions
 	Topics       []strategy.Topic
 	Members      []strategy.Member

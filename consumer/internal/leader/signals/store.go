@@ -17,8 +17,8 @@ type Store struct {
 	scope      Scope
 	counts     map[string]int32                // partition counts of the scope's topics
 	ids        map[string]bool                 // ids of the scope's members
-	partitions map[string]map[string][]reading // by signal and topic
-	members    map[string]map[string]reading   // by signal and member
+	partitions map[string]map[string][]reading // partitions' values, by signal name and then topic
+	members    map[string]map[string]reading   // members' values, by signal name and then member id
 }
 
 // A reading is a value and the time of its measurement. The zero value means
@@ -205,8 +205,8 @@ func (s *Store) PutMembers(now Time, signal string, answer map[string]float64) e
 	return errors.Join(few(errs)...)
 }
 
-// few truncates a list of errors, which may cover thousands of topics or
-// members.
+// The few function truncates a list of errors, which may cover thousands of
+// topics or members.
 func few(errs []error) []error {
 	const most = 3
 	if n := len(errs); n > most {
@@ -215,7 +215,7 @@ func few(errs []error) []error {
 	return errs
 }
 
-// fresh reports that a reading is known and not too old.
+// The fresh method reports whether r has a value that is not too old.
 func (s *Store) fresh(now Time, r reading) bool { return r.known && now-r.at <= s.maxAge }
 
 // Covers reports whether every value in the scope is known and fresh.

@@ -12,33 +12,35 @@ const (
 	// keepsUp is the highest utilisation at which a member does not count as
 	// overloaded.
 	keepsUp = 0.97
-	// severe is the utilisation at which a rebalance does not wait for
-	// HoldDown.
+	// The constant severe is the utilisation at which a rebalance does not wait
+	// for HoldDown.
 	severe = 1.3
 	// maxUrgent is how many consecutive rebalances may skip the wait for
 	// HoldDown.
 	maxUrgent = 4
-	// settleTime is how long measurements take to show the effect of a move.
+	// settleTime is how long measurements take to show the effect of moving a
+	// partition.
 	settleTime = 2 * time.Second
-	// worsening is a growth factor for the worst lag. If lag has grown this
-	// much since the last rebalance, the next rebalance waits only for the
-	// initial HoldDown.
+	// The constant worsening is a threshold for lag growth. If the highest lag
+	// of any member has grown by this factor since the last rebalance, the next
+	// rebalance waits only for the initial HoldDown.
 	worsening = 1.5
 )
 
 // A Trigger decides when measurements justify a rebalance. It enforces a
 // minimum time between rebalances, the hold-down. The hold-down doubles after
-// each rebalance, because an assignor may propose moves in every [Trial]. It
-// resets when a trial finds nothing to move. While a member is overloaded, the
-// reset also waits for twice the hold-down, and at least a minute.
+// each rebalance, because an assignor may propose moves in every [Trial]. The
+// hold-down resets when a trial finds nothing to move. While a member is
+// overloaded, the reset is delayed. It then requires that twice the hold-down,
+// and at least a minute, has passed since the last rebalance.
 type Trigger struct {
 	HoldDown time.Duration // the minimum time between rebalances; a negative value disables them
 
 	asked   bool
 	last    Time    // time of the last rebalance
-	lastLag float64 // worst lag at the last rebalance
-	showing int     // consecutive trials that would move partitions
-	vain    int     // rebalances since the hold-down was reset
+	lastLag float64 // the highest lag of any member at the last rebalance
+	showing int     // number of consecutive assignor trial runs that would move partitions
+	vain    int     // number of rebalances since the wait was last reset to HoldDown
 }
 
 // A Trial is the result of running the assignor on a stable group.
@@ -48,8 +50,8 @@ type Trial struct {
 	Strain
 }
 
-// A Strain holds the worst member's utilisation and lag. Unmeasured values are
-// 0.
+// A Strain holds the highest utilisation and the highest lag of any member.
+// Unmeasured values are 0.
 type Strain struct{ Utilisation, Lag float64 }
 
 // Tried records a trial run of the assignor, and reports whether to request a
