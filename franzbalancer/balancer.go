@@ -8,13 +8,14 @@
 //
 // # Limits
 //
-// The assignor gets no signals, such as lag. The group uses the classic
-// protocol, because under KIP-848 only the broker assigns.
+// The assignor gets no measurements, such as lag. The group uses the classic
+// protocol, because under KIP-848 only the broker assigns partitions.
 //
-// If you pass the balancer to [kgo.WithHooks], it starts a rebalance when a
-// static member restarts with other settings, and when a failed assignor works
-// again. Without the hook it only logs a warning, and a [strategy.Notifier]
-// gets no group, member id or generation.
+// If you pass the balancer to [kgo.WithHooks], the balancer can start
+// rebalances. It does so when a static member restarts with different settings,
+// and when a failed assignor works again. Without the hook, the balancer only
+// logs a warning in these cases, and a [strategy.Notifier] gets no group,
+// member id or generation.
 package franzbalancer
 
 import (
@@ -33,7 +34,8 @@ import (
 type Options struct {
 	// Labels describe this member to the leader's assignor.
 	Labels map[string]string
-	// Capacity is this member's share relative to others; 0 means 1.
+	// Capacity is this member's share of the work, relative to other members.
+	// The default is 1.
 	Capacity int32
 	// Timeout limits the time for an assignment, fallbacks included. If it is
 	// 0, each assignor gets 5 s, or the Timeout of its
@@ -44,7 +46,8 @@ type Options struct {
 	// The default is the FallbackAssignor's logger, or else slog.Default().
 	Logger *slog.Logger
 	// OnReport, if not nil, is called on the leader after each assignment. The
-	// group waits for it. It must not modify the report.
+	// rebalance waits until OnReport returns. OnReport must not modify the
+	// report.
 	OnReport func(Report)
 	// Conversion controls whether the broker may convert the group to KIP-848.
 	// The values are "allow", "refuse" and the default, "auto". With "auto",

@@ -25,8 +25,9 @@ func (b *balancer) MemberBalancer(
 		}
 	}
 	join := b.host.Decode(list)
-	// Give franz-go re-encoded subscriptions. With the originals, one malformed
-	// subscription would make it fail the assignment of the whole group.
+	// Give franz-go re-encoded subscriptions. Given the originals, franz-go
+	// would fail the whole group's assignment if one subscription were
+	// malformed.
 	clean := make([]kmsg.JoinGroupResponseMember, len(join.Members))
 	for i, m := range join.Members {
 		s := protocol.Subscription{Version: protocol.Newest, Topics: m.Topics, Owned: m.Owned, Rack: m.Rack}

@@ -63,8 +63,8 @@ func New(cfg Config) *Collector {
 	return &Collector{cfg: cfg, events: newEvents(labels), gauges: newGauges(labels), load: newLoadGauges(labels)}
 }
 
-// Watch sets the consumer or reader whose state the collector exports, and
-// replaces any previous one. It returns an error if the previous one is still
+// Watch sets the consumer or reader whose state the collector exports. It
+// returns an error if the previously watched consumer or reader is still
 // running, or if c's group differs from [Config.Group]. A reader without a
 // group matches any collector.
 func (m *Collector) Watch(c Watched) error {
@@ -124,7 +124,8 @@ func (m *Collector) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// show collects the gauges for s. states lists the possible state labels.
+// show collects the gauges for s. The states parameter lists the possible
+// values of the state label.
 func (m *Collector) show(out chan<- prometheus.Metric, s *consumer.Stats, states []string, now time.Time) {
 	m.mu.Lock()
 	m.progress = follow(m.progress, s, now)

@@ -27,8 +27,8 @@ const (
 	lost  = "lost"
 )
 
-// seconds holds the buckets of the duration histograms. They range from a
-// callback that does nothing to a stalled rebalance.
+// seconds holds the buckets of the duration histograms. They cover durations
+// from that of an empty callback to that of a stalled rebalance.
 var seconds = []float64{0.001, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 60, 300}
 
 // events holds the metrics that events update. It is safe for concurrent use.
@@ -51,7 +51,7 @@ type events struct {
 	assignorFailures, coordinatorLosses                      prometheus.Counter
 	signalFailures, signalsMissing, sentinelFailures         prometheus.Counter
 
-	unassigned, replaced prometheus.Gauge // as of the last rebalance
+	unassigned, replaced prometheus.Gauge // these gauges describe the last rebalance
 }
 
 func newEvents(labels prometheus.Labels) events {

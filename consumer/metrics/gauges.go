@@ -99,8 +99,8 @@ func allStates() (list []string) {
 	return list
 }
 
-// perTopic counts owned partitions. It includes zeros, so that alerts can
-// detect a topic that no member consumes.
+// perTopic counts the owned partitions of each topic. It includes counts of
+// zero, so that alerts can detect a topic that no member consumes.
 func perTopic(s *consumer.Stats) map[string]int {
 	assigned := map[string]int{}
 	for _, topic := range s.Topics {

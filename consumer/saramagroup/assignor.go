@@ -127,9 +127,10 @@ func (a *assignor) Assign(_ context.Context, g *strategy.Group) (strategy.Assign
 	return out, nil
 }
 
-// describe returns the arguments of Plan. Sarama's strategies do not support
-// draining, so describe unsubscribes a draining member from the topics that
-// other members can read.
+// describe builds the arguments of the Sarama strategy's Plan method. Sarama's
+// strategies do not support draining members, which are giving up their
+// partitions. So describe unsubscribes such a member from the topics that other
+// members can read.
 func (a *assignor) describe(g *strategy.Group) (map[string]sarama.ConsumerGroupMemberMetadata, map[string][]int32) {
 	staying := map[string]bool{}
 	for _, m := range g.Members {

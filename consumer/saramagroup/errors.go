@@ -17,13 +17,14 @@ var errNeedsBridge = errors.New("saramagroup: the group still uses another strat
 // An errorChannel holds the channel that a group's Errors method returns.
 type errorChannel struct {
 	c      chan error
-	wanted bool // Consumer.Return.Errors
+	wanted bool // the value of Sarama's Consumer.Return.Errors setting
 
 	mu     sync.Mutex
 	closed bool
 }
 
-// send never blocks, as in Sarama. It reports whether the channel took the error.
+// send puts err on the channel without blocking, as Sarama does. It reports
+// whether the error was sent.
 func (e *errorChannel) send(err error) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

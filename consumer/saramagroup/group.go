@@ -64,7 +64,7 @@ type group struct {
 	client  sarama.Client
 	seeds   []string // bootstrap addresses; nil if the application supplied the client
 	config  consumer.Config
-	restart bool // each change of ownership ends the session
+	restart bool // end the session whenever the member's partitions change
 
 	closing   context.Context
 	close     context.CancelFunc
@@ -73,8 +73,9 @@ type group struct {
 	pauses    session.Pauses
 	run       atomic.Pointer[session.Run] // runs the sessions of the latest member
 
-	// turn is a lock that Consume holds. It guards the fields below. It is a
-	// channel because waiting for a mutex would stop a test's virtual clock.
+	// turn is a lock that Consume holds, and guards the fields below. The lock
+	// is a channel because waiting for a mutex would stop a test's virtual
+	// clock.
 	turn     chan struct{}
 	member   *member  // nil if no member is running
 	topics   []string // the latest member's topics
@@ -129,7 +130,7 @@ func (g *group) Consume(ctx context.Context, topics []string, handler sarama.Con
 	switch g.leave(); {
 	case failed && (!began || !g.fenced): // Sarama reports fencing in the next call of Consume
 		if err == nil {
-			err = saramaError(g.leaveErr) // unwrapped, as programs compare it with ==
+			err = saramaError(g.leaveErr) // return the bare error code, because programs compare it with ==
 		} else {
 			err = errors.Join(err, g.leaveErr)
 		}
@@ -190,7 +191,7 @@ func (g *group) runSession(ctx context.Context, m *member, h sarama.ConsumerGrou
 	defer cancel()
 	stop := func() {
 		if g.opts.handsOver() && m.run.InSession() {
-			m.consumer.Stop() // the last revocation ends the session
+			m.consumer.Stop() // the final revocation during shutdown ends the session
 		} else {
 			cancel()
 		}

@@ -14,11 +14,11 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// leavePatience is how long leaving waits for an unreachable coordinator. The session
-// timeout removes the member anyway.
+// leavePatience is how long a leaving member waits for an unreachable
+// coordinator. The session timeout removes the member anyway.
 const leavePatience = 3 * time.Second
 
-// A member is one run of a consumer.
+// A member holds a consumer for the duration of its Run call.
 type member struct {
 	consumer *consumer.Consumer
 	run      *session.Run
@@ -26,7 +26,7 @@ type member struct {
 	ended    context.Context    // cancelled when Run has returned
 	err      error              // Run's result
 
-	idle    *time.Timer // runs between calls of Consume
+	idle    *time.Timer // stops the member if Consume is not called again within the session timeout
 	expired atomic.Bool
 }
 

@@ -32,10 +32,10 @@ type Options struct {
 	// Assignors replace the configured strategies, and imply HandOver. They need
 	// not be wrapped in [strategy.Cooperative].
 	Assignors []strategy.Assignor
-	// Bridge also offers the configured strategies, so that the member can join
-	// a group that still uses them. Use it with HandOver or Assignors for one
-	// deploy. Until the next deploy removes it, partitions move as they did
-	// before.
+	// Bridge makes the member offer the configured Sarama strategies too, so
+	// that it can join a group that still uses them. Set Bridge together with
+	// HandOver or Assignors for one deploy. Until the next deploy removes
+	// Bridge, partitions move as they did before.
 	Bridge bool
 	// HandOverOnCancel makes cancelling Consume's context behave like Close:
 	// the session continues until other members have taken over the partitions.
@@ -53,7 +53,7 @@ type Options struct {
 	// runs after its Cleanup.
 	Callbacks callbacks.Callbacks
 	Observer  consumer.Observer // receives the consumer's events; may be nil
-	Logger    *slog.Logger      // nil: slog.Default()
+	Logger    *slog.Logger      // defaults to slog.Default()
 	// Configure may change other settings, such as Labels, Capacity or Nudge. It is
 	// called once. Brokers, Topics, Failure, Workers and Batch cannot be changed.
 	Configure func(*consumer.Config)
@@ -142,6 +142,6 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	}
 	trial := c
 	trial.Brokers, trial.Topics = []string{"localhost:9092"}, []string{"topic"}
-	_, err := consumer.New(trial) // only validates; New opens no connection
+	_, err := consumer.New(trial) // this call only validates the configuration, and opens no connection
 	return c, err
 }

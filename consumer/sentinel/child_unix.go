@@ -33,7 +33,8 @@ func child() int {
 	}
 	_ = unix.Close(streamFD)
 	// Standard error is a pipe to the member's process. After that process
-	// dies, a write would kill the sentinel before it sends LeaveGroup.
+	// dies, writing to the pipe would kill the sentinel before it sends
+	// LeaveGroup.
 	if null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0); err == nil {
 		_ = unix.Dup2(int(null.Fd()), unix.Stderr)
 		_ = null.Close()

@@ -21,7 +21,8 @@ const (
 
 	// Bounds of the restart backoff.
 	leastPause, mostPause = 100 * time.Millisecond, 30 * time.Second
-	// steady is the uptime after which the backoff resets.
+	// If a sentinel process runs at least this long, the restart backoff
+	// resets.
 	steady = time.Minute
 )
 
@@ -70,7 +71,7 @@ func (g *guard) Tell(w consumer.Will) {
 	}
 	g.mu.Unlock()
 	if s == nil {
-		return // the next sentinel gets the update
+		return // the next sentinel process gets this update when it starts
 	}
 	heard := s.send(&sentinelproto.Message{Member: m}, timeout)
 	g.mu.Lock()
@@ -102,7 +103,7 @@ func (g *guard) Goodbye() {
 	<-g.done
 }
 
-// open starts a session and sends it the current state.
+// open connects to a new sentinel and sends it the member's current state.
 func (g *guard) open() (*session, error) {
 	s, err := g.begin()
 	if err != nil {
@@ -148,8 +149,8 @@ func (g *guard) keep(s *session, err error) {
 	}
 }
 
-// watch waits for a session to end and cleans it up. It returns nil if Goodbye
-// was called.
+// watch waits for the connection to a sentinel to end, and then releases the
+// connection. It returns nil if Goodbye was called.
 func (g *guard) watch(s *session) error {
 	late := time.NewTimer(readyTime)
 	defer late.Stop()

@@ -47,7 +47,7 @@ func askOuter() (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
 	}
-	defer func() { _ = far.Close() }() // the receiver gets a copy
+	defer func() { _ = far.Close() }() // the receiving process gets its own copy of the descriptor
 	if err := sentinelproto.Give(fd, far); err != nil {
 		_ = conn.Close()
 		return nil, fmt.Errorf("%w: sending the socket to assignctl run failed: %w", ErrStart, err)

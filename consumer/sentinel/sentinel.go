@@ -19,10 +19,10 @@ const Variable = "ASSIGNKIT_SENTINEL_FD"
 // for concurrent use. Several consumers can share a Sentinel, and each gets its
 // own process.
 type Sentinel struct {
-	// Roots holds the PEM form of the certificates in Net.TLS.Config.RootCAs of
-	// the consumer's [sarama.Config]. It is needed because certificates cannot
-	// be read back from a pool. If RootCAs is nil, leave Roots empty to use the
-	// system's roots.
+	// Roots holds the root certificates from the consumer's [sarama.Config]
+	// (Net.TLS.Config.RootCAs), in PEM form. The field is needed because
+	// certificates cannot be read back from an x509.CertPool. If RootCAs is
+	// nil, leave Roots empty to use the system's roots.
 	Roots []byte
 }
 
@@ -32,7 +32,7 @@ var _ consumer.Sentinel = (*Sentinel)(nil)
 // that does not call Main will probably reject it as an unknown flag.
 const marker = "--assignkit-sentinel"
 
-// hooked is set by Main.
+// hooked is true once the program has called Main.
 var hooked atomic.Bool
 
 // Main must be called at the start of main, before flags are parsed. In a

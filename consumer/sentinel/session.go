@@ -9,10 +9,10 @@ import (
 )
 
 // A session is the connection to one sentinel process. A goroutine writes
-// queued messages in order. A member or token update replaces an update of the
-// same kind at the end of the queue. The sentinel treats EOF as the member's
-// death, so the connection must stay open until the sentinel exits or receives
-// Goodbye.
+// queued messages in order. An update of the member's state or OAuth token
+// replaces the last queued message if that message is of the same kind. The
+// sentinel treats EOF as the member's death, so the connection must stay open
+// until the sentinel exits or receives Goodbye.
 type session struct {
 	conn  net.Conn
 	kill  func() error  // kills the sentinel and returns its exit error; nil under assignctl run

@@ -76,8 +76,8 @@ func program() (string, error) {
 	return e.path, err
 }
 
-// startChild starts a sentinel process. It gets its own Unix session, so that
-// signals from a terminal or supervisor do not reach it.
+// startChild starts a sentinel process. The process gets its own Unix session,
+// so that signals from a terminal or supervisor do not reach it.
 func startChild() (*session, error) {
 	path, err := program()
 	if err != nil {
@@ -87,7 +87,7 @@ func startChild() (*session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrStart, err)
 	}
-	defer func() { _ = far.Close() }() // the child has its own copy
+	defer func() { _ = far.Close() }() // the child has its own copy of the descriptor
 	cmd := exec.Command(path, marker)
 	cmd.Args[0] = os.Args[0]
 	cmd.Dir, cmd.Env, cmd.ExtraFiles = "/", environment(), []*os.File{far}
@@ -105,7 +105,7 @@ func startChild() (*session, error) {
 		close(ended)
 	}()
 	return newSession(conn, ended, func() error {
-		_ = cmd.Process.Kill() // it may have exited already
+		_ = cmd.Process.Kill() // the process may have exited already
 		<-ended
 		if how == nil || errors.Is(how, exec.ErrWaitDelay) {
 			how = errors.New("exit status 0")
@@ -117,7 +117,8 @@ func startChild() (*session, error) {
 	}), nil
 }
 
-// maxTail is enough for a panic's message and stack.
+// maxTail is how many bytes of the sentinel's standard error are kept. It is
+// enough for a panic's message and stack.
 const maxTail = 4096
 
 // A tail keeps the last maxTail bytes that were written to it.
@@ -136,7 +137,7 @@ func pair() (net.Conn, *os.File, error) {
 		return nil, nil, err
 	}
 	conn, err := net.FileConn(near)
-	_ = near.Close() // conn has a copy
+	_ = near.Close() // conn has its own copy of the descriptor
 	if err != nil {
 		_ = far.Close()
 		return nil, nil, err

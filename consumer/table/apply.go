@@ -35,7 +35,8 @@ func (t *Table[K, V]) handle(_ context.Context, b *consumer.Batch) error {
 	return err
 }
 
-// decode converts a record to a step. wanted is false if it should be ignored.
+// decode converts a record to an update or a deletion. The second result is
+// false if the record should be ignored.
 func (t *Table[K, V]) decode(m *consumer.Message) (s step[K, V], wanted bool, err error) {
 	s.offset, s.delete = m.Offset, m.Value == nil
 	part := "key"

@@ -17,8 +17,8 @@ import (
 // Config configures a [Table]. Brokers, Topic, Key and Value are required.
 type Config[K comparable, V any] struct {
 	Brokers    []string // bootstrap brokers, as host:port
-	Topic      string   // required
-	Partitions []int32  // nil means all, including partitions added later
+	Topic      string   // the topic to read; required
+	Partitions []int32  // the partitions to read; nil means all, including partitions added later
 
 	// Key and Value decode a record. Value is not called for tombstones. Both
 	// run concurrently, on one goroutine per partition.
@@ -28,7 +28,7 @@ type Config[K comparable, V any] struct {
 	// records in memory. Return [ErrSkip] to ignore a record. If Value returns
 	// ErrSkip, the key is also removed from the table.
 	Key   func([]byte) (K, error)
-	Value func([]byte) (V, error) // see Key
+	Value func([]byte) (V, error) // decodes a record's value, under the same rules as Key
 	// OnDecodeError is called for a record that has no key or cannot be
 	// decoded. Return nil to skip the record and keep the key's previous value,
 	// or an error to stop Run. It runs concurrently, like Key and Value. If
@@ -59,8 +59,8 @@ type Config[K comparable, V any] struct {
 // A Change describes the insertion, update or deletion of one key.
 type Change[K comparable, V any] struct {
 	Key      K
-	Old, New V    // the values before and after; zero if there is none
-	Had, Has bool // whether the key had a value before, and has one after
+	Old, New V    // the key's values before and after the change; zero if absent
+	Had, Has bool // whether the key exists before and after the change
 	// Partition and Offset identify the record that caused the change. Offset
 	// is -1 if the topic was deleted.
 	Partition int32

@@ -136,11 +136,13 @@ func (t *Table[K, V]) Len() int {
 // A Snapshot is a point-in-time copy of a table. The caller owns its maps.
 type Snapshot[K comparable, V any] struct {
 	Values map[K]V
-	Next   map[int32]int64 // per partition: Values reflects exactly the records before this offset
+	// Next holds each partition's next offset to read. Values reflects exactly
+	// the records before these offsets.
+	Next map[int32]int64
 }
 
-// Snapshot copies the table. It blocks updates while it runs, and reads wait
-// behind a blocked update.
+// Snapshot copies the table. Updates wait until the copy is complete. While an
+// update is waiting, reads such as Get wait too.
 func (t *Table[K, V]) Snapshot() Snapshot[K, V] {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -167,8 +169,9 @@ func (t *Table[K, V]) caughtUp(strategy.TopicPartition) {
 	}
 }
 
-// deleted removes the keys of a deleted partition. The topic may have been
-// recreated with fewer partitions, which may all have caught up already.
+// deleted removes the keys of a deleted partition. It then checks again whether
+// the table is fully loaded. The topic may have been recreated with fewer
+// partitions, which may all have caught up already.
 func (t *Table[K, V]) deleted(at strategy.TopicPartition) {
 	var changes []Change[K, V]
 	t.mu.Lock()

@@ -16,9 +16,10 @@
 // OpenTelemetry. The conventions are not stable yet, but the compatibility
 // promises in docs/releases.md cover this package.
 //
-// Each wrapper works on its own. The handler and observer wrappers also work
-// with a [consumer.Reader]. Shut the provider down after Run returns, so that
-// it exports the last commit. To build against a clone, replace both modules:
+// Each wrapper can be used without the others. The handler and observer
+// wrappers also work with a [consumer.Reader]. Shut the tracer provider down
+// after Run returns, so that it exports the last commit's span. To build
+// against a local clone of assignkit, replace both modules:
 //
 //	go mod edit -replace github.com/assignkit/assignkit=CLONE \
 //	  -replace github.com/assignkit/assignkit/consumer/tracing=CLONE/consumer/tracing

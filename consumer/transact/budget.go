@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A budget sizes transactions so that they end within their timeout, for
-// example under a producer quota.
+// A budget limits the size of transactions so that they end within their
+// timeout even if writes are slow, for example under a producer quota.
 type budget struct {
 	bytes    int64         // size limit of one transaction
 	timeout  time.Duration // transaction timeout for the next producer
@@ -38,9 +38,9 @@ func (b *budget) committed(parts []*part, took time.Duration) {
 }
 
 // failed reports whether a failed transaction timed out, and if so lowers the
-// size limit. At the observed write rate, the next transaction then takes half
-// the timeout. The output of a single batch cannot be split, so in that case
-// the timeout is doubled.
+// size limit. The new limit is the amount that can be written in half the
+// timeout at the observed rate. If the transaction held the output of a single
+// input batch, it cannot be split, so the timeout is doubled instead.
 func (b *budget) failed(parts []*part, written int64, took time.Duration, err error) bool {
 	if took < b.timeout {
 		return false

@@ -26,9 +26,11 @@ type result uint8
 
 const (
 	committed result = iota
-	refusedBy        // rejected by the group coordinator and aborted; the producer is usable
-	broken           // not committed, and the producer is of no further use
-	doubtful         // the outcome is unknown, and the producer is of no further use
+	// the group coordinator rejected the offsets; the transaction is aborted,
+	// and the producer is usable
+	refusedBy
+	broken   // the transaction was not committed, and the producer must be replaced
+	doubtful // the outcome is unknown, and the producer must be replaced
 )
 
 // abortTime limits how long Run waits for a transaction abort during shutdown.
@@ -50,8 +52,9 @@ func (s *Session) commit(ctx context.Context) {
 		}
 		s.gathered.settled()
 		if s.producer == nil && s.gathered.failure() == nil {
-			// Reconnect now, to abort the open transaction that blocks readers.
-			// If this fails, the next transaction retries it.
+			// Reconnect now, to abort the open transaction that blocks
+			// read_committed consumers. If reconnecting fails, the next
+			// transaction tries again.
 			_ = s.connect(ctx)
 		}
 	}
@@ -169,8 +172,8 @@ func (s *Session) pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// offsets returns each partition's offset to commit. It stores mark, which
-// identifies the transaction, as the commit metadata.
+// offsets returns each partition's offset to commit. The mark argument
+// identifies the transaction, and becomes the commit metadata.
 func offsets(parts []*part, mark string) map[strategy.TopicPartition]callbacks.Offset {
 	next := map[strategy.TopicPartition]callbacks.Offset{}
 	for _, p := range parts {
@@ -241,11 +244,11 @@ func (s *Session) dropLost(err error) {
 
 // wasCommitted resolves a transaction with an unknown outcome. It creates a
 // producer with the same transactional id, which forces the transaction to end.
-// The transaction was committed if the stored offset metadata equals mark. The
-// offset alone proves nothing, because the application may have rewound.
-// Transactions are atomic, so checking any owned partition is enough. If
-// another member has committed since, the result is false and the retry is
-// fenced.
+// The transaction was committed if the stored offset metadata equals the mark
+// argument. The offset alone proves nothing, because the application may have
+// rewound. Transactions are atomic, so checking any owned partition is enough.
+// If another member has committed in the meantime, the result is false, but the
+// coordinator then rejects the retried transaction.
 func (s *Session) wasCommitted(ctx context.Context, parts []*part, mark string) (bool, error) {
 	for attempt := 0; ; attempt++ {
 		if ctx.Err() != nil {

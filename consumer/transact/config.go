@@ -35,21 +35,21 @@ type Config struct {
 	Prefix string
 
 	// Interval is how long the session buffers output before it starts a
-	// transaction. It also waits for the previous transaction to finish. A
-	// short interval increases broker load, and a long one increases latency.
-	// If negative, each transaction starts as soon as the previous one ends.
-	// The default is 100 ms.
+	// transaction. A transaction never starts before the previous transaction
+	// has finished. A short interval increases broker load, and a long interval
+	// increases latency. If Interval is negative, each transaction starts as
+	// soon as the previous one ends. The default is 100 ms.
 	Interval time.Duration
-	// Records and Bytes start a transaction before Interval has passed. Records
-	// counts input records, and Bytes counts output bytes. Handlers block if
-	// the buffer reaches either limit again while a transaction is in flight.
-	// The defaults are 20,000 records and 32 MiB.
+	// Records and Bytes are buffer limits. Reaching either limit starts a
+	// transaction before Interval has passed. Records counts input records, and
+	// Bytes counts output bytes. Handlers block if the buffer fills again while
+	// a transaction is in flight. The defaults are 20,000 records and 32 MiB.
 	Records int
-	Bytes   int64 // see Records
+	Bytes   int64 // the limit on buffered output bytes; see Records
 	// Timeout is the transaction timeout, after which brokers abort the open
 	// transaction of a dead or stalled process. Until then, that transaction
 	// blocks read_committed consumers of the output, and may block the next
-	// owner of its partitions. By default, brokers check for expired
+	// owner of the input partitions. By default, brokers check for expired
 	// transactions every 10 s.
 	//
 	// A transaction normally takes milliseconds. If a transaction exceeds

@@ -61,8 +61,8 @@
 //
 //   - The group rebalances during a transaction. The old generation is
 //     rejected. The member retries with the partitions that it still owns.
-//   - A member times out its own session. It forces a new generation when it
-//     rejoins.
+//   - A member detects that its session timeout has passed. It forces a new
+//     generation when it rejoins.
 //   - A partition is lost during a transaction. The member disconnects the
 //     producer and drops that partition's results. Its next producer aborts the
 //     transaction.
@@ -82,8 +82,9 @@
 //   - If an output topic, its leader or enough replicas are unavailable, the
 //     session retries. No partition commits meanwhile.
 //   - If a transaction exceeds [Config.Timeout], as under a quota, the session
-//     uses smaller ones until they are fast again. If a single batch exceeds
-//     it, the session warns and doubles the timeout, up to the brokers' limit.
+//     uses smaller transactions until writes are fast again. If the output of a
+//     single batch takes too long, the session warns and doubles the timeout, up
+//     to the brokers' limit.
 //   - If a record batch exceeds max.message.bytes, the session sends smaller
 //     batches to that topic.
 //   - If a record is too large or invalid, or ACLs deny its topic, Run ends

@@ -27,7 +27,9 @@ var (
 
 	// errGone means that a partition was lost while its handler ran.
 	errGone = errors.New("transact: the member no longer owns the partition")
-	// errUnknownOutcome ends Run, as writing again could duplicate results.
+	// errUnknownOutcome makes Run fail if a transaction's outcome cannot be
+	// determined, because retrying the transaction could duplicate output
+	// records.
 	errUnknownOutcome = errors.New("transact: checking whether a transaction was committed failed")
 	// errOver cancels pending work when Run ends.
 	errOver = errors.New("transact: the session has ended")
@@ -81,7 +83,8 @@ func advise(err error) error {
 }
 
 // refused lists the errors with which the group coordinator rejects a
-// transaction's offsets. They precede EndTxn, so nothing was committed.
+// transaction's offsets. These errors occur before the EndTxn request, so
+// nothing was committed.
 var refused = []error{sarama.ErrIllegalGeneration, sarama.ErrUnknownMemberId, sarama.ErrFencedInstancedId}
 
 // These lists classify the other errors from brokers.

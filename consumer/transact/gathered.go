@@ -12,12 +12,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A part is the output of one batch. It is committed atomically.
+// A part holds the records that the handler produced for one input batch. They
+// are committed atomically.
 type part struct {
 	at          strategy.TopicPartition
 	term        uint64
 	first, next int64 // the batch's first offset, and the offset to commit
-	records     int   // input records
+	records     int   // number of input records
 	messages    []*sarama.ProducerMessage
 	bytes       int64
 }
@@ -44,10 +45,10 @@ type gathered struct {
 	terms   uint64        // counter that numbers the periods of partition ownership
 	tenures map[strategy.TopicPartition]*tenure
 	waiting []*part
-	since   time.Time // when the oldest waiting part was added
-	held    int       // number of input records that g.waiting covers
+	since   time.Time // when the oldest entry of g.waiting was added
+	held    int       // number of input records whose output is in g.waiting
 	size    int64     // total output bytes in g.waiting
-	under   []*part   // parts that are being committed
+	under   []*part   // the handler output that is being committed
 	cut     func()    // disconnects the current transaction's producer; nil before the first attempt
 	moved   time.Time // when committing last started or made progress
 	trouble error     // why the last commit attempt failed
@@ -143,21 +144,24 @@ func (g *gathered) add(p *part) error {
 	return nil
 }
 
-// lives reports whether a part may still be committed. The caller holds g.mu.
+// lives reports whether the records in p may still be committed. The caller
+// holds g.mu.
 func (g *gathered) lives(p *part) bool {
 	t := g.tenures[p.at]
 	return t != nil && t.term == p.term && !t.dropped
 }
 
-// living returns the parts that may still be committed.
+// living returns a copy of parts without the output that may no longer be
+// committed.
 func (g *gathered) living(parts []*part) []*part {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(parts), func(p *part) bool { return !g.lives(p) })
 }
 
-// attempt reports whether all of the output may still be committed. It also
-// stores the cut function, which interrupts the transaction.
+// attempt reports whether every element of parts may still be committed. It
+// stores the function argument, which interrupts the transaction if the member
+// has to give up an input partition.
 func (g *gathered) attempt(parts []*part, cut func()) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -186,8 +190,8 @@ func (g *gathered) next(ctx context.Context) []*part {
 	return g.under
 }
 
-// advance records a successful commit. rest holds the parts that remain to be
-// committed.
+// advance records a successful commit. Its argument is the buffered output that
+// remains to be committed.
 func (g *gathered) advance(rest []*part) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -261,10 +265,11 @@ func (g *gathered) drop(list []strategy.TopicPartition) {
 // marks them as not owned. It returns the partitions with uncommitted output.
 // If the begin argument is false, it waits only for the current transaction.
 //
-// If that transaction is still unfinished, leave disconnects its producer. Then
-// either the coordinator already has the offsets and the next owner waits for
-// them, or the transaction never commits. Fencing is not enough, as this member
-// may regain the partitions in the same generation.
+// If the current transaction is still unfinished after the wait, leave
+// disconnects the producer. If the coordinator already has the offsets, the
+// next owner waits for the outcome. If it does not, the transaction never
+// commits. Fencing by generation is not enough, as this member may regain the
+// partitions in the same generation.
 func (g *gathered) leave(ctx context.Context, list []strategy.TopicPartitions, begin bool) (failed map[strategy.TopicPartition]bool, err error) {
 	going := map[strategy.TopicPartition]bool{}
 	for p := range callbacks.Each(list) {

@@ -15,7 +15,7 @@ import (
 )
 
 // settling is how long OnLost waits for a running transaction before
-// disconnecting it.
+// disconnecting the producer.
 const settling = time.Second
 
 // A guard wraps the application's callbacks.
@@ -74,7 +74,8 @@ func (g guard) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 func (g guard) Lost(ctx context.Context, l *callbacks.Loss) error {
 	closing := shutdown.Of(ctx).HasBegun()
 	bound, cancel := context.WithTimeout(ctx, assignment.DrainTimeout(ctx, settling))
-	failed, _ := g.gathered.leave(bound, l.Removed, false) // the loss is reported instead of this error
+	// the loss of the partitions is reported instead of this error
+	failed, _ := g.gathered.leave(bound, l.Removed, false)
 	cancel()
 	if closing && l.Reason != callbacks.LossDeleted {
 		reportUncommitted(ctx, failed, nil)

@@ -89,7 +89,8 @@ func (o *Output) check(m *sarama.ProducerMessage) (*sarama.ProducerMessage, erro
 	return own, nil
 }
 
-// end closes the output and returns its messages and size.
+// end makes later Produce calls fail. It returns the buffered messages and
+// their total size.
 func (o *Output) end() ([]*sarama.ProducerMessage, int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -13,9 +13,9 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// A producer wraps a Sarama producer and its own client. Sarama takes no
-// contexts, so cancelling closes the connections. It is not safe for concurrent
-// use.
+// A producer wraps a Sarama producer with a dedicated client. Sarama takes no
+// contexts, so an operation is cancelled by closing the connections. A producer
+// is not safe for concurrent use.
 type producer struct {
 	sarama.AsyncProducer
 	gate   *conn.Gate
@@ -52,8 +52,8 @@ func open(ctx context.Context, cfg *Config, id string) (*producer, error) {
 	m, w, t := &conf.Metadata.Retry, &conf.Producer.Retry, &conf.Producer.Transaction.Retry
 	m.BackoffFunc = pausing(m.BackoffFunc, always(m.Backoff))
 	w.BackoffFunc = pausing(w.BackoffFunc, always(w.Backoff))
-	// Most transactions need a retry, as the coordinator is still completing
-	// the last one.
+	// Most transactions need a retry, because the coordinator is still
+	// completing the previous transaction.
 	t.BackoffFunc = pausing(t.BackoffFunc, func(retries int) time.Duration { return min(leastPause<<min(max(retries, 0), 10), mostPause) })
 
 	defer context.AfterFunc(ctx, func() { p.gate.Shut(context.Cause(ctx)) })()

@@ -17,10 +17,11 @@ import (
 // results to out. It is called under the same rules as a
 // [consumer.BatchHandler].
 //
-// If it returns nil, the session later commits the output and the batch's
-// offset in one transaction. If the member loses the partition before that, the
-// next owner processes the batch again. If the handler returns an error, the
-// session discards the output and applies Consumer.Failure.
+// If the handler returns nil, the session later commits the output and the
+// batch's offset in one transaction. If the member loses the partition before
+// that commit, the next owner processes the batch again. If the handler returns
+// an error, the session discards the output and applies the failure policy in
+// Consumer.Failure.
 type Handler func(ctx context.Context, b *consumer.Batch, out *Output) error
 
 // A Session is a group member that consumes, transforms and produces records.
@@ -37,8 +38,8 @@ type Session struct {
 	producer   *producer // nil while disconnected; owned by the commit goroutine
 	unfinished bool      // a transaction may be open; owned by the commit goroutine
 	unaborted  error     // why the final abort failed; owned by the commit goroutine
-	budget     budget    // owned by the commit goroutine
-	windows    windows   // owned by the commit goroutine
+	budget     budget    // transaction size limit and timeout; owned by the commit goroutine
+	windows    windows   // per-topic limits on bytes in flight; owned by the commit goroutine
 	nameless   bool      // for tests: commit without the member's identity
 	midway     func()    // for tests: runs between writing and committing; may be nil
 
@@ -66,9 +67,9 @@ func New(cfg Config) (*Session, error) {
 	return s, nil
 }
 
-// Consumer returns the underlying consumer. Use it to read the status, or to
-// stop, drain or close it, which also ends Run. Do not commit the session's
-// offsets through it.
+// Consumer returns the underlying consumer, for example to read its status.
+// Stopping, draining or closing that consumer also ends Run. Do not use it to
+// commit the session's offsets.
 func (s *Session) Consumer() *consumer.Consumer { return s.consumer }
 
 // Stop starts a graceful shutdown. It does not wait for Run to return.
@@ -118,7 +119,7 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 }
 
 // begin creates the first producer, so that a member that cannot write never
-// joins. It creates none if the session is stopped first.
+// joins the group. It creates no producer if the session is stopped first.
 func (s *Session) begin(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

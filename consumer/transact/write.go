@@ -23,7 +23,7 @@ type windows map[string]int
 type batchTooLarge struct {
 	error
 	topic    string
-	inFlight int // bytes
+	inFlight int // bytes that were in flight for the topic
 }
 
 func (e batchTooLarge) Unwrap() error { return e.error }
@@ -87,7 +87,7 @@ func (p *producer) write(parts []*part, limits windows) (failed *ProduceError) {
 			failed = &ProduceError{Topic: e.Msg.Topic, From: o.at, First: o.first, Err: e.Err}
 			switch {
 			case errors.Is(e.Err, sarama.ErrTransactionNotReady):
-				continue // the real cause arrives with another message
+				continue // the error of another message will give the real cause
 			case isAny(e.Err, tooLarge) && inFlight[o.topic] > o.bytes:
 				failed.Err = batchTooLarge{e.Err, o.topic, inFlight[o.topic]}
 			case isAny(e.Err, unavailable):
@@ -122,8 +122,7 @@ func (p *producer) explain(ctx context.Context, brokers []string, parts []*part,
 			continue
 		}
 		x, code := first[*t.Topic], sarama.KError(t.ErrorCode)
-		// The value is negative if the broker does not report authorized
-		// operations.
+		// AuthorizedOperations is negative if the broker does not report it.
 		ops := t.AuthorizedOperations
 		denied := code == sarama.ErrNoError && ops > 0 && ops&(1<<sarama.AclOperationWrite) == 0
 		if denied || transport.KindOf(code) == transport.Denied {
@@ -139,7 +138,8 @@ func (p *producer) explain(ctx context.Context, brokers []string, parts []*part,
 	return failed
 }
 
-// firstByTopic returns the first part that writes to each topic.
+// firstByTopic returns, for each output topic, the first element of parts that
+// has a message for that topic.
 func firstByTopic(parts []*part) map[string]*part {
 	first := map[string]*part{}
 	for _, x := range slices.Backward(parts) {

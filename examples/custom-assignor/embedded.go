@@ -42,7 +42,7 @@ func showMembers(ctx context.Context, out io.Writer) error {
 		return errors.Join(err, endFirst())
 	}
 	endSecond := second.begin(ctx)
-	err = embedded.Wait(ctx, func() bool { // until both members own at least one topic
+	err = embedded.Wait(ctx, func() bool { // wait until both members own at least one topic
 		return second.topics.Load() > 0 && first.topics.Load()+second.topics.Load() == int64(len(topics))
 	})
 	err = errors.Join(err, endSecond(), endFirst())

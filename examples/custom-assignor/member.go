@@ -44,7 +44,7 @@ type reader struct {
 	*consumer.Consumer
 	name   string
 	out    *log.Logger
-	topics atomic.Int64 // owned topics
+	topics atomic.Int64 // number of topics that the member owns
 	read   atomic.Int64 // number of records consumed
 }
 

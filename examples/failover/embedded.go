@@ -13,9 +13,9 @@ import (
 )
 
 // embeddedCluster starts three in-process brokers, so that the example needs no
-// Kafka. After a simulated kill, coordinator requests lose their connection and
-// FindCoordinator fails. After takeOver, a coordinator is available again with
-// the groups' state.
+// Kafka. After a simulated broker kill, coordinator requests lose their
+// connection and FindCoordinator fails. Once the takeOver delay has passed, a
+// coordinator is available again with the groups' state.
 func embeddedCluster(takeOver time.Duration) (at cluster, stop func(), err error) {
 	inside, err := embedded.Start(context.Background(), embeddedOptions)
 	if err != nil {

@@ -18,14 +18,14 @@ type member struct {
 
 	mu     sync.Mutex
 	joined time.Time         // when the member got its partitions
-	reads  map[int32]reading // by partition
-	lost   int               // lost partitions
-	twice  int               // repeated records
+	reads  map[int32]reading // the read position in each partition
+	lost   int               // number of lost partitions
+	twice  int               // number of records that were delivered again
 
 	killed        time.Time // when the coordinator was killed
 	before, after int32     // the member's generation before and after the failover
 	marks         map[int32]int64
-	silent        time.Duration // the longest gap between a partition's records since the kill
+	silent        time.Duration // the longest gap between a partition's records since the coordinator was killed
 	away          time.Duration // the time until commits succeeded again
 }
 
@@ -122,7 +122,8 @@ func (m *member) mark() {
 	}
 }
 
-// recovered reports whether the member has committed an offset beyond m.marks.
+// recovered reports whether the member has committed an offset beyond the
+// positions that it had when the coordinator was killed.
 func (m *member) recovered() bool {
 	stats := m.consumer.Stats()
 	m.mu.Lock()

@@ -9,10 +9,11 @@ import (
 	"time"
 )
 
-// members returns the experiment's members. With default broker settings,
-// failover takes nine seconds. The first member then has the default timeouts,
-// and the last has the shortest allowed session. The middle two share a session
-// timeout, but one sends heartbeats as rarely as allowed.
+// members returns the experiment's four members. Their timeouts depend on the
+// failover time, which is nine seconds with default broker settings. With those
+// settings, the first member has the default timeouts. The last member has the
+// shortest allowed session timeout. The middle two have the same session
+// timeout, but one of them sends heartbeats as rarely as allowed.
 func members(at cluster) (list []*member, rare *member) {
 	session := func(d time.Duration) time.Duration { return max(d, at.shortest) }
 	rare = &member{session: session(at.takeOver * 7 / 4), heartbeat: at.takeOver * 33 / 20}
@@ -89,7 +90,7 @@ func all(list []*member, is func(*member) bool) bool {
 	return so
 }
 
-// report prints a table.
+// report prints a table of the members' results.
 func report(out io.Writer, list []*member) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "SESSION\tHEARTBEATS\tPARTITIONS\tGENERATION\tSILENT\tTWICE\tCOMMITS AGAIN AFTER")

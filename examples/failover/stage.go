@@ -22,19 +22,19 @@ type cluster struct {
 // partitions is the size of the experiment's topic.
 const partitions = 4
 
-// A stage holds the experiment's topic, its producer, and a victim broker that
-// leads none of its partitions.
+// A stage holds the experiment's topic and producer, and the id of the broker
+// to kill. That broker leads none of the topic's partitions.
 type stage struct {
 	client   sarama.Client
 	admin    sarama.ClusterAdmin
 	producer sarama.AsyncProducer
-	topic    string // also the prefix of the group names
+	topic    string // the topic's name, which is also the prefix of the group names
 	victim   int32
 	written  chan struct{} // closed when the producer has stopped
 }
 
-// openStage creates a stage with a new topic of the given name. The caller
-// closes it after ctx has ended.
+// openStage sets up the experiment with a new topic of the given name. The
+// caller must close the result after ctx has ended.
 func openStage(ctx context.Context, at cluster, name string) (s *stage, err error) {
 	conf := sarama.NewConfig()
 	if at.config != nil {

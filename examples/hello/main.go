@@ -43,7 +43,7 @@ func hello(ctx context.Context, brokers []string, out io.Writer) error {
 	var seen atomic.Int32 // atomic, because each partition has its own goroutine
 	return c.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
 		if ctx.Err() != nil {
-			return ctx.Err() // not processed: the next owner starts at this record
+			return ctx.Err() // this record is not processed, so the partition's next owner starts at it
 		}
 		fmt.Fprintf(out, "%s-%d@%d: %s\n", m.Topic, m.Partition, m.Offset, m.Value)
 		if seen.Add(1) == 3 {

@@ -49,7 +49,7 @@ type stage struct {
 	cluster          *embedded.Cluster
 	taken, moved     atomic.Int64
 	orders, payments map[string]string // all produced records, by key
-	late             []string          // keys of orders that are paid in the next call of act
+	late             []string          // keys of orders whose payments the next s.act call produces
 }
 
 // play runs the demo with two rebalances: a second member joins, and then the

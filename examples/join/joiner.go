@@ -19,10 +19,11 @@ import (
 
 const orders, payments = "orders", "payments"
 
-// A share is the join state of one partition number. It holds the unmatched
-// records, the results, and the offsets to resume from.
+// A share is the join state for one pair of partitions: partition n of orders
+// and partition n of payments. It holds the unmatched records, the results, and
+// the offsets to resume from.
 type share struct {
-	Next     map[string]int64  `json:"next"`     // by topic
+	Next     map[string]int64  `json:"next"`     // next offset to read, by topic
 	Orders   map[string]string `json:"orders"`   // unpaid orders, by key
 	Payments map[string]string `json:"payments"` // payments without an order yet, by key
 	Joined   []string          `json:"joined"`

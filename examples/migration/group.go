@@ -19,10 +19,10 @@ const partitions = 4
 // own program does not need this file.
 type group struct {
 	cluster  *embedded.Cluster
-	members  []*member // the oldest first
+	members  []*member // the running instances, oldest first
 	produced int64
 
-	seen               sync.Map // values of records, which are all different
+	seen               sync.Map // set of the processed records' values; each record has a unique value
 	distinct, repeated atomic.Int64
 }
 
@@ -72,8 +72,9 @@ func (g *group) stopOldest() error {
 	return nil
 }
 
-// settle produces records until every member has processed one, checking the
-// newest member first. It then waits until all produced records are processed.
+// settle produces records until every member has processed at least one record.
+// It checks the newest member first. It then waits until all produced records
+// are processed.
 func (g *group) settle(ctx context.Context, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

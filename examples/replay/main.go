@@ -55,7 +55,7 @@ func replay(ctx context.Context, brokers []string, topic string, hour time.Time,
 	if err != nil {
 		return err
 	}
-	var mu sync.Mutex // each partition has its own goroutine
+	var mu sync.Mutex // guards counts, because each partition has its own goroutine
 	counts := map[string]int{}
 	if err := r.Run(ctx, func(_ context.Context, m *consumer.Message) error {
 		mu.Lock()

@@ -31,8 +31,8 @@ func (s *service) handle(_ context.Context, m *consumer.Message) error {
 	return s.bill(m)
 }
 
-// bill stands in for your work. A "flaky" order succeeds from the retry topic,
-// and a "broken" one never does.
+// bill is a placeholder for your own processing. A "flaky" order succeeds when
+// it is read from the retry topic. A "broken" order always fails.
 func (s *service) bill(m *consumer.Message) error {
 	if order := string(m.Value); order == "broken" || order == "flaky" && m.Topic == ordersTopic {
 		return errors.New("payment declined")

@@ -18,15 +18,16 @@ import (
 // shortest is the brokers' default minimum session timeout.
 const shortest = 6 * time.Second
 
-// patience bounds each wait. It is below the default session timeout, so a
-// takeover within it shows that the sentinel worked.
+// patience is the timeout for each wait in the demo. It is shorter than the
+// default session timeout, so a takeover within this time shows that the
+// sentinel worked.
 const patience = 30 * time.Second
 
 // A timing has the members' time settings.
 type timing struct {
 	session   time.Duration // session timeout without a sentinel; other setups use the default, 45 s
 	heartbeat time.Duration
-	handOver  time.Duration // 0 is the default
+	handOver  time.Duration // the hand-over delay; 0 selects the consumer's default
 }
 
 // show kills a member in each of the three setups, and prints how long the
@@ -93,7 +94,7 @@ type process struct {
 	in    io.Closer
 	asked atomic.Bool   // the process was asked to exit
 	ended chan struct{} // closed when the process has exited
-	err   error         // valid once ended is closed
+	err   error         // the process's exit error; valid once p.ended is closed
 
 	mu      sync.Mutex
 	records []record

@@ -120,8 +120,8 @@ func (b *biller) bill(_ context.Context, batch *consumer.Batch, out *transact.Ou
 	return nil
 }
 
-// read counts the bills of each order, until there are as many as orders. It
-// uses read-committed isolation to skip aborted bills.
+// read counts the bills for each order, until it has seen as many bills as
+// there are orders. It uses read-committed isolation to skip aborted bills.
 func read(brokers []string) (map[string]int, error) {
 	conf := sarama.NewConfig()
 	conf.Version = sarama.V2_5_0_0

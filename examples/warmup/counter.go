@@ -29,7 +29,7 @@ type change struct {
 type tally struct {
 	counts     map[string]int
 	nextOrder  int64 // offset of the first order that is not counted
-	nextChange int64 // offset at which restoring continues
+	nextChange int64 // changelog offset at which restoring continues
 }
 
 // A counter is one instance of the application.
@@ -115,9 +115,9 @@ func (c *counter) restore(ctx context.Context, callback string, p strategy.Topic
 	return err
 }
 
-// handle counts an order. It writes the change first, so there is nothing to
-// save on revocation. A member whose session has expired can still write a
-// change; use package transact to fence such writes.
+// handle counts an order. It writes the new count to the changelog first, so
+// there is nothing to save on revocation. A member whose session has expired
+// can still write to the changelog; use package transact to fence such writes.
 func (c *counter) handle(_ context.Context, m *consumer.Message) error {
 	t, ok := c.state.Get(m.At())
 	if !ok {

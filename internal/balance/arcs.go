@@ -3,10 +3,12 @@ package balance
 // laneCounts holds per-member counters for building one topic's lanes, which
 // are the arcs from its partitions to members.
 type laneCounts struct {
-	topic      []int32 // how many partitions of the topic the member holds
-	have, mine []int32 // how many partitions of the current [lot] the member holds now, and owned before
+	topic []int32 // how many partitions of the topic the member holds
+	// have and mine count the partitions that the member holds now and owned
+	// before. They cover only the current set of interchangeable partitions.
+	have, mine []int32
 	ways       []int32 // number of the topic's arcs that lead to the member
-	pair       []int32 // the node in which those arcs merge, or 0
+	pair       []int32 // the node in which the topic's arcs to the member merge, or 0
 }
 
 // makeArcs builds all arcs, with flows that match the current assignment. Nodes

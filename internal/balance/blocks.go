@@ -37,8 +37,8 @@ func (n *network) balance() {
 }
 
 // keepOwned initially assigns the partitions of topic class c to their previous
-// owners. The open argument is true if the class has a subscriber that is not
-// draining. Draining owners then keep nothing.
+// owners. The argument named open is true if the class has a subscriber that is
+// not draining. In that case, draining owners keep no partitions.
 func (n *network) keepOwned(c int32, live []uint64, open bool) {
 	for i := n.rowStart[c]; i < n.rowStart[c+1]; i++ {
 		w := &n.row[i]
@@ -62,12 +62,13 @@ func (n *network) keepOwned(c int32, live []uint64, open bool) {
 // split balances the loads, and divides topic classes and members into
 // independent subproblems, called blocks.
 //
-// It computes the ideal loads, then fills members up to their lower bounds and
-// next up to their upper bounds. If that places all partitions, the classes and
-// members form one block. If partitions remain, the members reachable from them
-// are a bottleneck, and are solved separately. No optimal assignment gives
-// those members a partition of an unreached class, because another member can
-// take it at a lower cost.
+// split computes the ideal loads. It fills members up to their lower load
+// bounds, and then up to their upper bounds. If that places all partitions, the
+// classes and members form one block. If partitions remain, the members
+// reachable from those partitions in the residual network are a bottleneck, and
+// are solved separately. No optimal assignment gives those members a partition
+// of an unreached class, because another member can take that partition at a
+// lower cost.
 func (n *network) split(classes, members []int32) {
 	todo := append(make([]block, 0, 8), block{classes: classes, members: members})
 	for len(todo) > 0 {
@@ -167,7 +168,7 @@ func (n *network) flow(classes, members []int32) (left int64) {
 	}
 }
 
-// trim removes partitions from member m until m is at its limit. It first
+// trim removes partitions from member m until m is at its load limit. It first
 // removes partitions that m did not own before. As a second criterion, it
 // prefers topics with more subscribers.
 func (n *network) trim(m int32) {
@@ -232,9 +233,10 @@ func (n *network) give(c, m int32, w *classWord, pair, sent int32) {
 }
 
 // deal spreads unassigned partitions evenly over their subscribers in n.target,
-// and returns how many it placed. It uses only paths of one arc, which are
-// shortest paths, so it may run before any blocking flow. A blocking flow alone
-// would concentrate a topic on a few members.
+// and returns how many it placed. It assigns directly, without displacing other
+// partitions. These are the shortest augmenting paths, so deal may run before
+// any phase of the maximum-flow search. That search alone would concentrate a
+// topic on a few members.
 func (n *network) deal(classes []int32) (got int64) {
 	for _, c := range classes {
 		if n.left[c] == 0 {

@@ -1,7 +1,7 @@
 package balance
 
-// DefaultBudget is the work allowed if Options.Budget is 0: about a tenth of a
-// second.
+// DefaultBudget is the number of solver steps allowed if Options.Budget is 0.
+// That many steps take about a tenth of a second.
 const DefaultBudget = 100_000_000
 
 const unlimited = int64(1) << 62

@@ -12,7 +12,7 @@ type classes struct {
 	start  []int32
 	topics []int32
 	sets   rows
-	full   int // words in a dense bit set of members
+	full   int // number of 64-bit words in a bit set of all members
 }
 
 var hashMask = ^uint64(0) // tests change this to make every hash collide

@@ -19,7 +19,7 @@ func (n *network) fewestMoves() {
 				return
 			}
 			if len(part.members) < 2 || len(part.classes) == 0 || len(part.classes) == 1 && !part.tie {
-				continue // only one flow is possible
+				continue // only one distribution is possible, so there is nothing to optimize
 			}
 			if len(parts) == 1 || !n.movesAreMinimal(part.classes, part.members) {
 				n.focus(part.classes, part.members)
@@ -96,11 +96,12 @@ type walker struct {
 	order, stack []int32
 }
 
-// components splits block j into strongly connected components. The caller must
-// have called n.focus for j. No optimally balanced assignment sends partitions
-// between components. Loads can vary only in the sink's component, whose tie
-// field is set. For all other members, both load bounds are set to the current
-// load.
+// components splits the subproblem j into the strongly connected components of
+// its residual network. The caller must have called n.focus for j. No optimally
+// balanced assignment sends partitions between components. Member loads can
+// vary only in the component that contains the sink, which is marked by
+// block.tie. For members of other components, both load bounds are set to the
+// current load.
 func (n *network) components(j block) []block {
 	w := &walker{network: n, sink: n.classN + n.memberN, up: n.room, down: n.target, sinkAt: -1, order: n.order[:0], stack: n.stack[:0]}
 	clear(w.up)

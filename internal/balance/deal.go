@@ -1,14 +1,14 @@
 package balance
 
-// A dealer assigns pooled (unassigned) partitions round-robin. Its ring holds
-// the receivers, which are the members below their quota.
+// A dealer assigns unassigned partitions round-robin. It keeps a circular list
+// of the receivers, which are the members below their target partition count.
 type dealer struct {
 	*placement
-	before    int32 // the member that comes just before the next receiver in the ring
-	receivers int32 // size of the ring
+	before    int32 // the member just before the next receiver in the circular list
+	receivers int32 // number of members that can still receive partitions
 
 	floor  int32 // every receiver holds at least this many partitions of the current topic
-	looked int32 // receivers scanned since floor was computed
+	looked int32 // number of members scanned since d.floor was computed
 }
 
 // deal assigns the unassigned partitions round-robin, topic by topic.
@@ -124,14 +124,16 @@ func (d *dealer) dealSome(from, to, pooled int32) {
 	untally(seen, owner)
 }
 
-// choose picks the receiver of partition i. It returns the receiver's
-// predecessor in the ring, so that the caller can unlink the receiver.
+// choose picks the member that receives partition i. It returns that member's
+// predecessor in the circular list, so that the caller can unlink the member.
 func (d *dealer) choose(i int32) int32 {
 	ahead := int32(16)
 	if d.racks {
 		ahead = 64
 	}
-	if d.looked >= d.receivers { // rescan all members only after as many failed lookups, to amortize the cost
+	// findFloor scans every receiving member. To amortize that cost, call it
+	// only after one failed lookup per member.
+	if d.looked >= d.receivers {
 		d.findFloor()
 	}
 	ring, seen := d.ring, d.seen
@@ -155,8 +157,8 @@ func (d *dealer) choose(i int32) int32 {
 	return best
 }
 
-// findFloor sets floor to the fewest partitions of the current topic that any
-// receiver holds.
+// findFloor sets d.floor to the smallest number of the current topic's
+// partitions held by any member that is below its quota.
 func (d *dealer) findFloor() {
 	m, floor := d.before, int32(1<<30)
 	for range d.receivers {

@@ -11,7 +11,7 @@
 //   - A move takes a partition from an owner that still subscribes to it.
 //   - A rack miss is a partition held by a member outside its racks.
 //   - A class is a set of topics with the same subscribers.
-//   - A unit is one partition of a class, where it does not matter which.
+//   - A unit of flow stands for any one of a class's partitions.
 //   - A block is a set of classes and members. Every optimally balanced
 //     assignment keeps a block's units among the block's members.
 //   - A topic's takers are its subscribers within its block.
@@ -69,9 +69,10 @@
 // second block with a load of 2 each. Steps 3 to 5 only choose which partitions
 // B and C get.
 //
-// The loads of step 2 are an optimal semi-matching with capacities (Harvey,
-// Ladner, Lovász, Tamir). That is a decreasingly minimal element of an M-convex
-// set (Frank, Murota).
+// In the literature, step 2 is known as finding an optimal semi-matching with
+// capacities (Harvey, Ladner, Lovász, Tamir). With equal capacities, it
+// minimizes the highest load, then the second highest, and so on. Frank and
+// Murota call such loads a decreasingly minimal element of an M-convex set.
 //
 // # Invariants
 //

@@ -42,9 +42,9 @@ func sameMembers(a, b []int32) bool {
 }
 
 // quotas computes each member's load when all subscriptions are equal. Every
-// member gets total/len(members) partitions, and the remainder is handed out
-// one each. Members that own more than the quotient come first, since each of
-// them then loses one partition fewer.
+// member gets total/len(members) partitions, and each leftover partition goes
+// to a different member. Members that already own more than the even share get
+// the leftovers first, because that saves one move each.
 func quotas(members, owned []int32, total int64, quota []int32) (low, high int32) {
 	low = int32(total / int64(len(members)))
 	rest := total % int64(len(members))

@@ -22,7 +22,7 @@ type exchange struct {
 	sides
 	lots   []lot
 	label  []int64
-	parent []int32 // per node, the residual arc that last lowered its potential, or -1
+	parent []int32 // per node, the residual arc that last lowered the node's potential, or -1
 	up     []int32 // per node, the start node of its parent arc, or -1; cached for speed
 	mark   []int32
 	queue
@@ -30,8 +30,8 @@ type exchange struct {
 	loads int32 // member m's outgoing arc is arcs[loads+m]
 }
 
-// A lot is a set of partitions with the same topic and racks. Its lanes are its
-// arcs to members.
+// A lot is a set of partitions with the same topic and racks. Its lanes field
+// lists the arcs from this set to members.
 type lot struct {
 	topic      int32
 	partitions []int32
@@ -42,9 +42,9 @@ type lot struct {
 type lane struct{ member, arc int32 }
 
 // An arc carries a flow in the range [low, high]. One more unit of flow costs
-// linear + square*(2*flow+1). If flow ≥ owned, the cost in the moving field is
-// added. If parts > 1, the arc stands for that many parallel arcs that share
-// the flow evenly.
+// linear + square*(2*flow+1). If flow ≥ owned, that unit moves a partition and
+// also costs arc.moving. If parts > 1, the arc stands for that many parallel
+// arcs that share the flow evenly.
 type arc struct {
 	from, to               int32
 	flow, low, high, owned int32

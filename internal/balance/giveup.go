@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// An item is a partition that its owner may have to give up. topic is an index
-// into the class's topics.
+// An item is a partition that its owner may have to give up. Its topic field is
+// an index into the list of topics being placed.
 type item struct{ at, topic int32 }
 
 // reserveItems reserves space in s.items for the partitions of each member that
@@ -34,7 +34,8 @@ type run struct {
 	topic, from, to int32 // topic indexes the class's topics; [from, to) indexes the member's partitions
 }
 
-// giveUp makes members with more than their quota give up the difference.
+// giveUp unassigns the excess partitions of each member that is above its
+// quota.
 func (s *placement) giveUp(members []int32, receivers int32) {
 	runs := s.runs
 	for _, m := range members {
@@ -65,8 +66,9 @@ func (s *placement) giveUp(members []int32, receivers int32) {
 	}
 }
 
-// dropMisses gives up at most *off partitions that are in the wrong rack, and
-// subtracts them from *off. It returns the remaining items.
+// dropMisses unassigns at most *off of member m's partitions that have no
+// replica in m's rack. It subtracts their number from *off, and returns the
+// partitions that m keeps.
 func (s *placement) dropMisses(mine []item, m int32, off *int32) []item {
 	kept := mine[:0]
 	for _, it := range mine {
@@ -110,7 +112,7 @@ func (s *placement) drop(mine []item, r *run) {
 // them from the topics with the fewest unassigned partitions. It returns how
 // many partitions are still to be given up.
 func (s *placement) dropLevel(mine []item, runs []run, off int32) int32 {
-	a, b := int32(0), int32(0) // binary search for the lowest level b that does not give up too many
+	a, b := int32(0), int32(0) // binary search for the lowest per-topic cap b that does not remove too many partitions
 	for _, r := range runs {
 		b = max(b, r.to-r.from)
 	}

@@ -7,11 +7,12 @@ import (
 // ungrouped disables grouping, so that a test can compare the results.
 var ungrouped bool
 
-// A grouping shrinks the exchange when there are no owners, racks or hosts.
-// Topics with the same partition count and eligible members are then
-// interchangeable. So are members with the same topics and load limits. Each
-// such group becomes one node. Any flow between groups can be split evenly
-// inside them, which is optimal for spread.
+// A grouping shrinks the [exchange] flow network when the problem has no
+// previous owners, racks or hosts. Topics with the same partition count and
+// eligible members are then interchangeable. So are members with the same
+// topics and load limits. Each such group becomes one node. Any flow between
+// groups can be split evenly inside the groups, which spreads each topic
+// optimally.
 type grouping struct {
 	*placement
 	bounds  *limits
@@ -134,7 +135,8 @@ func append32(key []byte, n int32) []byte {
 	return append(key, byte(n), byte(n>>8), byte(n>>16), byte(n>>24))
 }
 
-// build builds the network of groups, with the flow of the current assignment.
+// build builds a flow network with one node for each group of interchangeable
+// topics or members. Its flow matches the current assignment.
 func (g *grouping) build() {
 	p := g.problem
 	lots, groups := len(g.topics), len(g.members)
@@ -174,9 +176,10 @@ func (g *grouping) build() {
 	g.x = x
 }
 
-// divideUp turns the flow between groups into owners. It splits each flow
-// round-robin over the group's topics, then over the group's members. Within a
-// group, both loads and per-topic counts differ by at most one.
+// divideUp assigns each partition to a member, according to the flows from
+// topic groups to member groups. It splits each flow round-robin over the
+// topics, and then over the members. Within a group, both loads and per-topic
+// counts differ by at most one.
 func (g *grouping) divideUp(r *Result) {
 	next := g.problem.memory.int32s(len(g.members))
 	clear(r.Loads)

@@ -3,9 +3,9 @@ package balance
 // A guesser holds the inputs from which [exchange.guess] estimates node
 // potentials.
 type guesser struct {
-	sizes []int32 // partitions of each topic
+	sizes []int32 // number of partitions of each topic
 	moves int64   // cost of one move
-	tied  bool    // loads have bounds but no cost
+	tied  bool    // any member load within its bounds costs the same
 	// near is true if the estimate is probably close to the optimum. This
 	// requires that rack locality and topic spread are the only costs. Within
 	// each independent set of members, all topics must also have the same
@@ -13,10 +13,11 @@ type guesser struct {
 	near bool
 }
 
-// guess estimates the initial node potentials. It assumes that topics are
-// spread evenly and that few partitions move. The potential of a partition set
-// is then the negated marginal cost at an even share of its topic. A poor
-// estimate slows the search, but does not make it wrong.
+// guess estimates the initial node potentials for the minimum-cost flow search.
+// It assumes that topics are spread evenly and that few partitions move. For a
+// set of partitions, it uses the negated cost of giving one more partition to a
+// member that has an even share of the topic. A poor estimate slows the search,
+// but does not make the result wrong.
 func (x *exchange) guess() {
 	clear(x.label)
 	x.guessMembers()
@@ -33,10 +34,10 @@ func (x *exchange) guess() {
 	}
 }
 
-// guessMembers lowers the potential of each member that loses partitions by the
-// cost of one move. Such a member may be below its upper load bound. If so, and
-// if loads have no cost, the sink and all members above their lower bound are
-// lowered too.
+// guessMembers subtracts the cost of one move from the node potential of each
+// member that loses partitions. If x.tied is set and such a member is below its
+// upper load bound, more potentials are lowered. These are the potentials of
+// the sink and of all members above their lower bound.
 func (x *exchange) guessMembers() {
 	pass := false
 	for i := range x.lots {

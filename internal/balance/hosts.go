@@ -9,11 +9,11 @@ import "math/bits"
 // whose load is lower by two or more.
 type hostSearch struct {
 	*network
-	hostOf  []int32   // per member
-	members [][]int32 // per host
+	hostOf  []int32   // host of each member
+	members [][]int32 // members on each host
 	sum     []int64
-	blockAt []int32 // block of each class
-	from    []int32 // predecessor of each node: classes, members, then hosts
+	blockAt []int32 // index of the subproblem that contains each topic class
+	from    []int32 // predecessor of each node in the search; nodes are topic classes, then members, then hosts
 	queue   []int32
 }
 
@@ -63,7 +63,7 @@ const (
 	dead      = -2 // no host with a low enough load is reachable from this node
 )
 
-// highest returns the most loaded host that is not done.
+// highest returns the most loaded host for which done[host] is false.
 func (h *hostSearch) highest(done []bool) int32 {
 	best := -1
 	h.work.spend(len(done))
@@ -157,7 +157,8 @@ func (h *hostSearch) fromMember(m int32, wanted int64) int32 {
 	return unreached
 }
 
-// fromClass visits the subscribers of c that are in its block.
+// fromClass visits the subscribers of topic class c that are in the same
+// subproblem as c.
 func (h *hostSearch) fromClass(c int32) {
 	row := h.row[h.rowStart[c]:h.rowStart[c+1]]
 	h.work.spend(2*len(row) + 4)

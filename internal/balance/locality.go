@@ -19,8 +19,8 @@ type locality struct {
 }
 
 // An arcCost is the cost of one unit of flow on an arc, for each objective. The
-// changes field counts differences from the assignment so far. Minimizing it
-// keeps topics evenly spread.
+// changes field counts differences from the assignment so far. Minimizing those
+// differences keeps topics evenly spread.
 type arcCost struct{ misses, moves, changes int64 }
 
 // localize minimizes the partitions that are assigned outside their racks. It
@@ -103,8 +103,9 @@ func (s *placement) newLocality(bounds *limits) *locality {
 	return l
 }
 
-// addPartition adds the node of partition i and its arcs. keeper is the
-// previous owner, or None if no balanced assignment leaves the partition there.
+// addPartition adds the node of partition i and its arcs. The keeper argument
+// is the previous owner, or None if no balanced assignment lets that owner keep
+// the partition.
 func (s *placement) addPartition(l *locality, i, keeper, anywhere int32, hubs map[int32]int32) {
 	p := s.problem
 	l.node[i] = l.newNode()
@@ -144,8 +145,8 @@ func (l *locality) add(a arc, t arcCost) {
 	l.arcs, l.arcCosts = append(l.arcs, a), append(l.arcCosts, t)
 }
 
-// minimize finds the cheapest flow at the given prices.
-// It returns false if the budget runs out.
+// minimize finds the cheapest flow, weighting each objective by its field in
+// price. It returns false if the budget runs out.
 func (l *locality) minimize(price arcCost, work *meter) bool {
 	for i, t := range l.arcCosts {
 		l.arcs[i].linear = t.misses*price.misses + t.moves*price.moves + t.changes*price.changes
@@ -187,7 +188,7 @@ func (s *placement) relocate(l *locality, r *Result) {
 	r.Proven = false
 }
 
-// A rotation is a cycle of residual arcs that carries one unit.
+// A rotation is a cycle of residual arcs that carries one unit of flow.
 type rotation struct {
 	arcCost
 	sides []int32

@@ -6,10 +6,10 @@ type exchangeBuilder struct {
 	*division
 	bounds       *limits
 	tolerant     bool
-	prices       *prices // if nil, moves are part of the arc costs
+	prices       *prices // limits the network to changes that add no move; if nil, moves are arc costs instead
 	most         int     // maximum number of arcs from partitions to members; 0 means no limit
 	x            *exchange
-	lanes, pairs int     // upper bounds, for allocation
+	lanes, pairs int     // upper bounds on the numbers of arcs to members and of merge nodes, for preallocation
 	anyMixed     bool    // isMixed is true for at least one topic in the network
 	laneBuffer   []lane  // backing array for the lot.lanes slices
 	hostNode     []int32 // host index of each member
@@ -20,7 +20,7 @@ type exchangeBuilder struct {
 // weights are the factors that combine the objectives into one integer cost.
 type weights struct {
 	hosts, moves, racks int64
-	balance             []int64 // per member, the weight of load²; nil if only bounds apply
+	balance             []int64 // per member, the weight of load²; nil if all loads within the bounds cost the same
 }
 
 func (b *exchangeBuilder) build() *exchange {

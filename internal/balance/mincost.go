@@ -2,17 +2,19 @@ package balance
 
 import "math"
 
-// costState holds the prices (dual variables) of the search for fewest moves.
+// costState is the state of the primal-dual minimum-cost flow algorithm, which
+// minimizes partition moves. A node's price is its dual variable, also called
+// its potential.
 type costState struct {
 	priceClass, priceMember []int32
-	classesAt, membersAt    [][]uint64 // nodes by price
+	classesAt, membersAt    [][]uint64 // for each price, bit sets of the topic classes and members with that price
 	prices                  int        // number of price levels in use
 	sinkPrice               int32
 	ownedBy                 []int32
 	component               []int32
 	order, stack            []int32
 	saved                   []int32 // copy of network.held, for the restore method
-	base                    []int32 // lower load bounds before the tolerance widened them, or nil
+	base                    []int32 // each member's lower load bound before Options.Tolerance was applied, or nil
 }
 
 // minimizeMoves solves the minimum-cost flow for the topic classes and members
@@ -150,8 +152,8 @@ func (n *network) ship(classes, members []int32, need int64, steps []int32) bool
 	return true
 }
 
-// atThisPrice assigns as many partitions as possible along paths of zero
-// reduced cost.
+// atThisPrice assigns as many partitions as possible along the currently
+// cheapest paths, whose reduced cost is zero.
 func (n *network) atThisPrice(classes, members []int32, need int64) (got int64) {
 	for got < need && !n.work.empty() {
 		clear(n.target)
@@ -168,7 +170,8 @@ func (n *network) atThisPrice(classes, members []int32, need int64) (got int64) 
 	return got
 }
 
-// raise adds one to the dual price of every node that the search did not reach.
+// raise adds one to the potential (dual variable) of every node that the last
+// path search did not reach.
 func (n *network) raise() {
 	n.sinkPrice++
 	n.prices++
@@ -195,8 +198,8 @@ func (n *network) raise() {
 	}
 }
 
-// lift moves the nodes in mask from the bit set of one price level to that of
-// the next level.
+// lift moves the nodes in mask from the first bit set to the second. The two
+// sets hold the nodes with potentials p and p+1.
 func lift(from, to, mask []uint64) {
 	for i, x := range from {
 		x &= mask[i]
@@ -215,7 +218,8 @@ func (n *network) pairs(c int32) (from, to int32) {
 	return n.row[n.rowStart[c]].first, end
 }
 
-// save records the current flow of the classes.
+// save copies the current flow of the given topic classes, for
+// [network.restore].
 func (n *network) save(classes []int32) {
 	if n.saved == nil {
 		n.saved = n.problem.memory.int32s(len(n.held))
@@ -227,7 +231,8 @@ func (n *network) save(classes []int32) {
 	}
 }
 
-// restore reverts to the saved flow and records that the Moves stage stopped.
+// restore reverts to the saved flow, and records that the solver stopped before
+// it had minimized moves.
 func (n *network) restore(classes []int32) {
 	for _, c := range classes {
 		for i := n.rowStart[c]; i < n.rowStart[c+1]; i++ {

@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// A classWord holds the arcs from one class to 64 members, as bit sets.
+// A classWord holds the arcs from one topic class to 64 members, as bit sets. A
+// topic class is a set of topics with the same subscribers.
 type classWord struct {
-	row   uint64 // subscribers
+	row   uint64 // members that subscribe to the topic class
 	holds uint64 // members that hold partitions of the topic class
 	free  uint64 // members that hold fewer partitions than before, so adding one causes no move
 	place int32
@@ -18,12 +19,17 @@ func (w *classWord) pair(b int32) int32 {
 	return w.first + int32(bits.OnesCount64(w.row&(1<<uint(b)-1)))
 }
 
-// A memberWord holds the arcs from one member to 64 classes, as bit sets.
+// A memberWord holds the arcs from one member to 64 topic classes, as bit sets.
 type memberWord struct {
-	row     uint64 // subscribed classes
-	returns uint64 // classes with 0 < held ≤ owned, where removing a partition saves no move
-	saves   uint64 // classes with held > owned, where removing a partition saves a move
-	place   int32
+	row uint64 // topic classes that the member subscribes to
+	// returns marks the topic classes of which the member holds some
+	// partitions, but no more than it owned before. Removing such a partition
+	// saves no move.
+	returns uint64
+	// saves marks the topic classes of which the member holds more partitions
+	// than it owned before. Removing such a partition saves a move.
+	saves uint64
+	place int32
 }
 
 // A network models the problem as a flow of partitions from topic classes to
@@ -55,17 +61,17 @@ type network struct {
 	row                   []classWord
 	column                []memberWord
 
-	units       []int32 // partitions in each class
-	left        []int32 // unassigned partitions in each class
+	units       []int32 // number of partitions in each topic class
+	left        []int32 // number of unassigned partitions in each topic class
 	held, owned []int32 // per class and subscriber, the partitions held now and owned before
-	load        []int32 // per member
+	load        []int32 // number of partitions that each member holds
 	limit       []int32 // maximum load of each member in the current phase
-	low, high   []int32 // bounds of a member's load in its block
+	low, high   []int32 // lower and upper bound on each member's load
 
 	capacities []int32 // the members' distinct capacities, ascending; 0 counts as 1
-	capacity   []int32 // per member, index in capacities
+	capacity   []int32 // index in n.capacities of each member's capacity
 	blocks     []block
-	blockOf    []int32 // per member, index in blocks
+	blockOf    []int32 // index in n.blocks of each member's subproblem
 	stopped    Stage
 
 	thresholdState
@@ -73,8 +79,9 @@ type network struct {
 	costState
 }
 
-// A block is a set of classes and members that can be solved on its own. If tie
-// is set, some members may have either of two loads.
+// A block is a subproblem: a set of topic classes and members that can be
+// solved independently. If its tie field is set, some members have two possible
+// loads that are equally balanced.
 type block struct {
 	classes, members []int32
 	tie              bool

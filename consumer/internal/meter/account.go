@@ -6,8 +6,9 @@ import (
 )
 
 const (
-	// The windows of the moving averages, in seconds, and the minimum number of
-	// samples that they keep regardless of age.
+	// The first three constants are the windows of the moving averages, in
+	// seconds. The next two are the minimum numbers of samples that the
+	// averages keep, regardless of age.
 	arrivalMemory, costMemory, densityMemory = 6, 3, 30
 	fewestArrivals, fewestCalls              = 30, 10
 	// surprise is the distance, in standard deviations, at which a sample
@@ -27,23 +28,25 @@ type Account struct {
 	next             int64        // next offset to read; accessed only by the reader
 	epoch            uint64
 
-	// The meter's lock guards the rest.
+	// Meter.mu guards the remaining fields.
 	tick     usage
 	service  serviceTime
 	expected float64 // relative cost per record; used to split a Poll result's time among partitions
 	batches  batchFit
 
-	last         usage // the usage in the latest update interval
-	end          int64
-	unseen       float64 // seconds since the log end offset was last read
-	density      ratio   // records per offset
-	arrivals     ratio   // offsets per second
-	surprises    float64 // number of recent sudden changes in the arrival rate
-	finished     ratio   // records per second
-	cost         ratio   // seconds per record
-	costs        int     // number of updates averaged into cost
-	unfinished   float64 // seconds since a record was last finished
-	needed       float64 // the fraction of the cost that would remain with full batches
+	last       usage // the usage in the latest update interval
+	end        int64
+	unseen     float64 // seconds since the log end offset was last read
+	density    ratio   // records per offset
+	arrivals   ratio   // offsets per second
+	surprises  float64 // number of recent sudden changes in the arrival rate
+	finished   ratio   // records per second
+	cost       ratio   // seconds per record
+	costs      int     // number of updates averaged into cost
+	unfinished float64 // seconds since a record was last finished
+	// needed is the fraction of the time per record that the handler would
+	// still need if every batch were full.
+	needed       float64
 	age, idleFor float64
 	inherited    inheritance
 	normal       float64 // seconds per record on a member of normal speed; 0 until it is known
@@ -57,7 +60,7 @@ type usage struct{ seconds, inFlight, records float64 }
 // An inheritance holds the measurements of the partition's previous owner.
 type inheritance struct {
 	arrivals, cost float64
-	compared       bool // cost was already used to compare the old and new owners' speeds
+	compared       bool // the inherited cost was already used to compare the old and new owners' speeds
 }
 
 // NewAccount returns an account, or nil for a nil meter.
@@ -68,7 +71,8 @@ func (m *Meter) NewAccount() *Account {
 	return &Account{meter: m, next: -1, end: -1, expected: 1, needed: 1}
 }
 
-// Inherit starts the account from an earlier owner's report.
+// Inherit initialises the account with the arrival rate and the cost per record
+// that the partition's previous owner reported.
 func (a *Account) Inherit(arrivals, cost float64) {
 	a.meter.mu.Lock()
 	defer a.meter.mu.Unlock()
@@ -149,8 +153,9 @@ func isJump(records, seconds, expected float64) bool {
 	return records >= 3 && (seconds > 2*expected || seconds < expected/2)
 }
 
-// measuredCost returns the seconds per record on this member. It includes a
-// running call once that call exceeds the expected time for a full batch.
+// measuredCost returns the handler time per record on this member, in seconds.
+// An unfinished call counts too, once it has run longer than a full batch is
+// expected to take.
 func (a *Account) measuredCost() float64 {
 	largest := float64(max(1, a.meter.opts.MaxBatch))
 	if a.unfinished <= largest*a.cost.value() {

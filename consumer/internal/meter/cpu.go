@@ -11,9 +11,9 @@ import (
 // saturated is the CPU utilisation at which a process counts as CPU-bound.
 const saturated = 0.8
 
-// A cpuLimit detects a CPU-bound handler. [limit] cannot detect this, because
-// most calls finish within one scheduler time slice and so do not appear to
-// wait.
+// A cpuLimit detects a CPU-bound handler. The [limit] estimator cannot detect
+// such a handler, because most calls finish within one scheduler time slice and
+// so do not appear to wait.
 type cpuLimit struct {
 	quota     float64       // the container's CPU limit; 0 if there is none
 	used      time.Duration // the process's CPU time

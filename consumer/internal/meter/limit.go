@@ -7,8 +7,8 @@ import (
 
 const (
 	unlimited = math.MaxInt
-	// limitMemory is the estimator's window, in calls. It samples at most
-	// maxSamples calls per update.
+	// limitMemory is the estimator's window, in calls. The estimator samples at
+	// most maxSamples calls per update.
 	limitMemory, maxSamples = 2000, 200
 	// maxError caps a sample's squared error, so that one outlier cannot
 	// dominate.
@@ -18,8 +18,9 @@ const (
 	// A candidate limit replaces the current estimate only if it fits clearly
 	// better: candidate's error + leastEvidence < betterFit * current error.
 	betterFit, leastEvidence = 0.85, 1
-	// sharingHandicap penalises the time-sharing model, because dividing by the
-	// calls in flight makes any timings look more regular.
+	// sharingHandicap multiplies the error of the model in which calls share a
+	// resource instead of queueing for it. That model divides durations by the
+	// number of calls in flight, which makes any timings look more regular.
 	sharingHandicap = 1.15
 	// rarely is the fraction of calls that may finish out of order merely
 	// because of goroutine scheduling.
@@ -37,13 +38,15 @@ var candidates = func() (list []int) {
 	return list
 }()
 
-// A limit estimates how many handler calls a member can serve at once, its
-// number of slots. For each candidate number, it computes each call's service
-// time under two models: calls queue for the slots, or time-share them. It
-// picks the candidate whose service times vary least.
+// A limit estimates a member's slots: the number of handler calls that can make
+// progress at once. For each candidate number, it computes each call's service
+// time, which excludes waiting. It does so under two models: calls either queue
+// for the slots or time-share them. It picks the candidate whose service times
+// vary least.
 //
-// The slices are indexed like candidates. Their last entry stands for unlimited
-// concurrency, and for all candidates above the observed concurrency.
+// The slices have the same indexes as the [candidates] list. Their last entry
+// stands for unlimited concurrency, and for all candidates above the observed
+// concurrency.
 type limit struct {
 	ends  [512]time.Duration // ring buffer of the latest calls' end times
 	ended int
@@ -58,11 +61,13 @@ type limit struct {
 	peakAt        time.Duration
 }
 
-// disciplines holds one value for the queueing model and one for the
-// time-sharing model.
+// disciplines holds a statistic, such as a mean or an error, computed under two
+// assumptions. Index 0 assumes that handler calls queue for a limited resource.
+// Index 1 assumes that they time-share the resource.
 type disciplines [2]float64
 
-// A serviceTime is a partition's mean logarithm of the time per record.
+// A serviceTime holds the mean of log(handler time per record) for one
+// partition, under each candidate concurrency limit.
 type serviceTime struct {
 	means   []disciplines
 	samples float64
@@ -127,10 +132,10 @@ func extend[T any](list []T, n int) []T {
 // The second result is 1 if the call ended before a slot could have been free
 // for it.
 func (l *limit) service(s *Span, now time.Duration, slots int) (took time.Duration, overtook float64) {
-	freeing := s.endedBefore + s.others - slots // the call that freed a slot for s
+	freeing := s.endedBefore + s.others - slots // index of the call whose end let s start to run
 	if freeing >= l.ended {
 		overtook = 1
-	} else if slots > 1 { // with one slot, the order does not matter
+	} else if slots > 1 { // with a concurrency of one, the order of the calls does not matter
 		return now - l.ends[max(freeing, l.ended-len(l.ends))%len(l.ends)], 0
 	}
 	if l.ended == s.endedBefore {

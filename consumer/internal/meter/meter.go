@@ -29,25 +29,25 @@ type Meter struct {
 	sharing bool  // calls share the slots equally instead of queueing
 	limit   limit
 
-	// Two virtual clocks, in seconds, last updated at clocksAt. With n spans in
-	// flight, callTime advances at 1/n of real time, and shareTime at min(1,
-	// serves/n).
+	// callTime and shareTime are virtual clocks, in seconds, last updated at
+	// clocksAt. With n calls in flight, callTime advances at 1/n of real time.
+	// shareTime advances at min(1, serves/n) of real time.
 	callTime, shareTime float64
 	clocksAt            time.Duration
 
 	// The remaining fields are used by Update.
 	updated    time.Duration
-	slots      int     // the slot count in load reports
-	usualSlots int     // the slot count before any slowdown
-	owned      int     // partitions at the last update
+	slots      int     // the concurrency limit that load reports state
+	usualSlots int     // the concurrency limit before the member slowed down
+	owned      int     // number of owned partitions at the last update
 	calls      float64 // mean calls in flight during the last update interval
-	active     float64 // total seconds of the intervals with handler calls
+	active     float64 // total length, in seconds, of the update intervals that had handler calls
 	cpu        cpuLimit
 	speed      speed
 	polls      batchFit
 }
 
-// Options say how records are delivered.
+// Options describe how the consumer delivers records to the handler.
 type Options struct {
 	// MaxSlots is the maximum number of concurrent handler calls, which may all
 	// be for one partition. It is 0 if each partition has one goroutine.

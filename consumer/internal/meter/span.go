@@ -13,14 +13,16 @@ type Span struct {
 	account        *Account // nil if the span times the records of one Poll
 	parts          []Part   // set only if the span times the records of one Poll
 
-	began               time.Duration
-	served              time.Duration // start of the processing time that is not yet added to an account
-	charged             time.Duration
-	callTime            float64 // Meter.callTime when the span began
-	shareTime           float64 // Meter.shareTime when the span was last charged
-	hasSlot             bool
-	tied                bool // began together with the previous span, so their order is unknown
-	others, endedBefore int  // numbers of running and of ended spans when this span began
+	began     time.Duration
+	served    time.Duration // start of the processing time that is not yet added to an account
+	charged   time.Duration
+	callTime  float64 // Meter.callTime when the span began
+	shareTime float64 // Meter.shareTime when the span's time was last added to an account
+	hasSlot   bool
+	// tied is true if this span and the previous span began at almost the same
+	// time, so that their order is unknown.
+	tied                bool
+	others, endedBefore int // numbers of running and of ended spans when this span began
 }
 
 // A Part describes one partition's records in the result of a Poll call.

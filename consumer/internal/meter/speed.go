@@ -6,18 +6,19 @@ import (
 )
 
 const (
-	// normalMemory is the time constant, in seconds, with which a partition's
-	// normal cost adapts to a change that affects only that partition.
+	// normalMemory is the time constant, in seconds, of a partition's normal
+	// cost: its time per record on a member of normal speed. It applies when
+	// the cost of only that partition changes.
 	normalMemory = 20
-	// slownessMemory is the time constant, in seconds, with which slowness
-	// decays to 1 while the member keeps up. The decay stops measurement errors
-	// from accumulating.
+	// slownessMemory is the time constant, in seconds, with which
+	// speed.slowness decays to 1 while the member keeps up. The decay stops
+	// measurement errors from accumulating.
 	slownessMemory = 1800
 	// recent is how many seconds a partition may be idle and still count
 	// towards the member's speed.
 	recent = 5
-	// A partition's cost is known after enoughCalls calls, and its normal cost
-	// after enoughUpdates updates.
+	// A partition's time per record counts as known after enoughCalls handler
+	// calls. Account.normal is set after enoughUpdates updates.
 	enoughCalls, enoughUpdates = 5, 3
 	// slowerThanExpected is the ratio of measured to expected cost above which
 	// the difference is not treated as noise.
@@ -69,10 +70,11 @@ func (s *speed) update(dt float64, accounts []*Account, keepsUp bool) {
 	}
 }
 
-// calibrate updates the member's slowness after comparing it with the previous
-// owners of newly assigned partitions. If the member has already measured other
-// partitions, calibrate accepts only a clear increase, and applies only half of
-// it. This is because a previous owner may have been unusually fast.
+// calibrate updates the member's slowness after comparing the member with the
+// previous owners of newly assigned partitions. If the member has already
+// measured other partitions, calibrate accepts only a clear increase, and
+// applies half of that increase. The reason is that a previous owner may have
+// been unusually fast.
 func (s *speed) calibrate(shown float64, known bool, accounts []*Account) {
 	switch {
 	case !known && s.slowness == s.usual: // the member is new

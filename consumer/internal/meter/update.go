@@ -30,8 +30,8 @@ type Reading struct {
 
 // A Result is the measured load of one partition.
 type Result struct {
-	workload.Report      // without Writer and At
-	Known           bool // the report may be stored
+	workload.Report      // the report's Writer and At fields are not set
+	Known           bool // enough has been measured for the report to be stored
 	TooHot          bool // the member could not keep up with the partition even at its usual speed
 }
 
@@ -86,7 +86,8 @@ func (m *Meter) Update(readings []Reading) []Result {
 
 // recount drops the costs that were measured under the old concurrency limit.
 // If the member is past its warm-up and is now busy, a slowdown probably
-// changed the limit. In that case recount keeps the partitions' normal costs.
+// changed the limit. In that case recount keeps Account.normal, each
+// partition's cost at normal speed.
 func (m *Meter) recount(accounts []*Account, busy bool) {
 	slowed := m.active > settled && !m.cpu.limits &&
 		(busy || m.speed.slowness > slowerThanExpected*m.speed.usual)

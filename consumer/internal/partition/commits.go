@@ -13,10 +13,10 @@ type Commit struct {
 	wire.Offset
 	Rewind bool // the commit follows a seek, so it may lower the committed offset
 	// Amend means that the metadata has changed, so the commit must be sent
-	// even if its offset is already stored. It is set only if no higher offset
-	// was requested earlier.
+	// even if its offset is already stored. Amend is never set if a commit of a
+	// higher offset was requested earlier.
 	Amend  bool
-	Worker *Worker // set for an automatic commit
+	Worker *Worker // the partition's worker; set only for an automatic commit
 }
 
 // Epochs holds each partition's seek epoch, a counter of its seeks, at the time

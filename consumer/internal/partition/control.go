@@ -14,7 +14,7 @@ import (
 // To deliver a record, call Progress.Begin first and check Interrupted after it.
 // Then Pause and Seek either stop the record or see it as in flight.
 type control struct {
-	interrupted atomic.Bool // paused, or a seek is pending
+	interrupted atomic.Bool // the partition is paused, or a seek is pending
 	changed     wait.Signal
 
 	mu          sync.Mutex

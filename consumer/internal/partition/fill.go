@@ -7,10 +7,11 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 )
 
-// Fill extends b, the batch being dispatched, until it has the given number of
-// records or maxWait has passed. It returns early when reading ends, after a
-// seek, before a truncation, at the end of a range, and if the buffer is full.
-// The dispatcher must deliver that many records before it calls Fill again.
+// Fill extends b, the batch being dispatched, until b has the given number of
+// records or maxWait has passed. Fill returns early when reading ends, after a
+// seek, before a log truncation, at the end of a range, and if the buffer is
+// full. The dispatcher must deliver the requested number of records before it
+// calls Fill again.
 //
 // The records stay in the fetcher's buffer and in b, so they count towards the
 // lag and are neither in flight nor committable.
@@ -26,8 +27,8 @@ func (p *Partition) Fill(b *fetch.Batch, records int, maxWait time.Duration) {
 	}
 }
 
-// Fill calls [Partition.Fill]. It also moves the offset at which a stalled
-// fetch is reopened.
+// Fill calls [Partition.Fill], and then advances the worker's position to the
+// end of b. If the fetch stalls, the worker reopens it at that position.
 func (w *Worker) Fill(b *fetch.Batch, records int, maxWait time.Duration) {
 	w.Partition.Fill(b, records, maxWait)
 	w.position = b.Next

@@ -6,8 +6,8 @@ import (
 )
 
 // A ParallelDispatcher finishes records in any order, after Dispatch has
-// returned. It records them in its ledger, which advances the partition's
-// [Progress]. The partition's goroutine calls Flush and Drain.
+// returned. It tracks the finished offsets in its Ledger, which advances the
+// partition's [Progress]. The partition's goroutine calls Flush and Drain.
 type ParallelDispatcher interface {
 	Dispatcher
 	Ledger() *finished.Ledger
@@ -76,9 +76,10 @@ func (w *Worker) inherit() {
 	w.parallel.Ledger().Reset(ranges)
 }
 
-// finishedSet returns the finished offsets. It reads the offset and the ranges
-// atomically; otherwise the next owner could repeat one record of a key but
-// skip the next. The caller must hold w.mu.
+// finishedSet returns the committable offset and the offset ranges that are
+// finished beyond it. It reads both atomically. If they did not match, the next
+// owner could repeat one record of a key but skip the following record. The
+// caller must hold w.mu.
 func (w *Worker) finishedSet(next int64) finished.Set {
 	if w.parallel != nil && w.target == nil {
 		if first, ranges := w.parallel.Ledger().Snapshot(); first != NoOffset {
@@ -103,13 +104,17 @@ func (w *Worker) limitCommit(offset int64) (int64, error) {
 	return offset, nil
 }
 
-// commitHistory records earlier commits of a partition, for automatic commits
-// that carry finished ranges. It stores each offset plus one, so that 0 means
-// none.
+// commitHistory records a partition's earlier commits. Automatic commits need
+// it when their metadata lists records that finished out of order. Each offset
+// is stored plus one, so that 0 means no offset.
 type commitHistory struct {
-	requested, stored int64  // the highest offsets since the last rewind
+	// requested and stored are the highest offsets sent and committed since a
+	// commit last moved the offset backwards.
+	requested, stored int64
 	metadata          string // the application's commit metadata
-	inheritedAt       int64  // the offset at which a previous owner committed metadata; 0 if this member did
+	// inheritedAt is the offset at which a previous owner committed the
+	// metadata. It is 0 if this member committed the metadata.
+	inheritedAt int64
 }
 
 // metadataFor returns the application's metadata for an automatic commit.

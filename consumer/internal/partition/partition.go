@@ -41,7 +41,7 @@ type Dispatcher interface {
 // A Call identifies a call of the application's code.
 type Call struct {
 	Offset  int64  // NoOffset if no call is in flight
-	Attempt uint64 // tells calls at the same offset apart
+	Attempt uint64 // distinguishes repeated calls for the same offset
 	// Began is the call's start time. Only dispatchers with concurrent calls
 	// set it. The watchdog cannot time such calls itself, because it sees only
 	// the oldest call.
@@ -56,8 +56,8 @@ type Partition struct {
 	Dispatcher Dispatcher
 	// Account measures the partition's load. It is nil if load is not measured.
 	Account *meter.Account
-	// Limit is the end of a reader's range, and nil for a group member. Only
-	// the partition's goroutine uses it.
+	// Limit is the end of the offset range that a consumer.Reader reads. It is
+	// nil for a group member. Only the partition's goroutine uses it.
 	Limit *Limit
 
 	// Handlers is the context passed to the application's code. The Reading
@@ -93,7 +93,7 @@ func (p *Partition) Stop() {
 	p.stopReading()
 }
 
-// StopDelivery is like Stop, but without ending the Reading context.
+// StopDelivery is like Stop, but does not cancel the p.Reading context.
 func (p *Partition) StopDelivery() { p.stopped.Store(true) }
 
 // Stopped reports whether no further record may be delivered.

@@ -27,8 +27,9 @@ type Positions struct {
 
 // A position describes one partition. Offsets are NoOffset if unknown.
 type position struct {
-	// spans has the leader epochs of the records read. Commits carry them, so
-	// that the next reader can detect a truncated log.
+	// spans holds the leader epochs of the records that were read. Each commit
+	// includes a leader epoch, so that the next reader can detect a truncated
+	// log.
 	spans []epochSpan
 	// The delivered field is the offset after the last delivered record. The
 	// range [delivered, through) holds only transaction markers, aborted
@@ -83,7 +84,8 @@ func (s *Positions) topicID(p strategy.TopicPartition) [16]byte {
 	return s.topicIDs[p]
 }
 
-// with calls f with a partition's position, if it has one.
+// The with method calls f with a partition's position. It does nothing if the
+// partition is not tracked.
 func (s *Positions) with(p strategy.TopicPartition, f func(*position)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,7 +24,7 @@ type prefetcher struct {
 type prefetch struct {
 	*fetch.Partition
 	start       callbacks.Start
-	leaderEpoch int32 // leader epoch of the record before start
+	leaderEpoch int32 // leader epoch of the record before the start position
 	topicID     topics.ID
 }
 
@@ -65,9 +65,9 @@ func (f *prefetcher) open(parts []strategy.TopicPartition) {
 	ctx := f.opts.Shutdown.Handlers
 	offsets, err := f.opts.fetchOffsets(ctx, parts, 0)
 	if err == nil && len(offsets.Pending) > 0 {
-		// Use the offset from before the open transaction. A stale offset is
-		// safe, because [prefetcher.take] checks it against the worker's start
-		// offset.
+		// An open transaction is committing offsets, so use the offsets that
+		// were committed before it. A stale offset is safe, because
+		// [prefetcher.take] checks it against the worker's start offset.
 		offsets.Committed, err = f.opts.Client.CommittedSoFar(ctx, parts)
 		offsets.Refused, err = groupclient.SplitRefusal(err)
 	}
@@ -115,7 +115,8 @@ func (f *prefetcher) take(p strategy.TopicPartition, start callbacks.Start, lead
 	return got.Partition
 }
 
-// drop closes the prefetches of partitions, unless they are still wanted.
+// drop closes the given partitions' prefetches, except for partitions that are
+// still about to move to the member.
 func (f *prefetcher) drop(parts []strategy.TopicPartition) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

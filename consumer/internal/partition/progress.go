@@ -37,8 +37,8 @@ func (p *Progress) BeginBatch(first, last int64) {
 	p.inFlight.Store(first)
 }
 
-// Retry records that a new call begins at the same offset. Without it, many
-// short calls would look like one that is stuck.
+// Retry records that a new handler call begins at the same offset. This keeps
+// the watchdog from mistaking many short calls for one stuck call.
 func (p *Progress) Retry() { p.retries.Add(1) }
 
 // Idle records that nothing is in flight.

@@ -12,9 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Seek repositions an owned partition, or sets its start if it has no worker
-// yet. It rejects a partition that is being revoked, because the final commit
-// may be under way.
+// Seek repositions an owned partition. If the partition has no worker yet, Seek
+// sets its start position instead. Seek rejects a partition that is being
+// revoked, because the final commit may be under way.
 func (t *Table) Seek(p strategy.TopicPartition, to callbacks.Start) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -180,7 +180,8 @@ func (t *Table) ResolveSeeks(
 	return workers
 }
 
-// resolveSeek turns a stopped worker's seek into a seek to an offset.
+// resolveSeek looks up the offset that a stopped worker's pending seek refers
+// to, and makes that offset the seek's target.
 func (w *Worker) resolveSeek(ctx context.Context) error {
 	w.mu.Lock()
 	to := w.start.Start

@@ -83,9 +83,9 @@ func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {
 	}
 }
 
-// SetStarts records where partitions will start, once OnAssign has returned. If
-// the coordinator refused a partition's committed offset, the partition waits
-// for that offset unless OnAssign set a start.
+// SetStarts records the partitions' start positions, once OnAssign has
+// returned. If a partition's committed offset could not be fetched, the
+// partition waits for that offset unless OnAssign set a start position.
 func (t *Table) SetStarts(
 	parts []strategy.TopicPartition, offsets Offsets,
 	set map[strategy.TopicPartition]callbacks.Start, onReset callbacks.ResetFunc,
@@ -125,15 +125,16 @@ func (t *Table) SetStarts(
 	}
 }
 
-// skipsUnfinished reports whether the application has set a start just after
-// the highest record that was finished out of order. Such an application
+// skipsUnfinished reports whether the application's start position is just
+// after the highest record that finished out of order. Such an application
 // assumes that records finish in offset order, and would lose the unfinished
-// records before its start.
+// records before that position.
 func (o *Options) skipsUnfinished(p strategy.TopicPartition, set callbacks.Start, committed groupclient.Offset) bool {
 	if set.From != callbacks.FromOffset {
 		return false
 	}
-	// Unreadable metadata counts as having no finished ranges.
+	// If the metadata cannot be decoded, assume that no record finished out of
+	// order.
 	ranges, _ := finished.Decode(committed.Metadata, o.Topics.ID(p.Topic), committed.Offset)
 	if len(ranges) == 0 || ranges[len(ranges)-1].To != set.Offset {
 		return false
@@ -172,8 +173,8 @@ type resolvedStart struct {
 	leaderEpoch int32
 }
 
-// awaitStart waits until the coordinator returns a committed offset that it
-// refused earlier, or until a seek sets the start. It returns false if the
+// awaitStart waits until a failed fetch of the committed offset succeeds on a
+// retry, or until a seek sets the start position. It returns false if the
 // worker must stop.
 func (w *Worker) awaitStart() bool {
 	why, opts := w.refusal.Load(), &w.table.opts

@@ -48,17 +48,20 @@ type Options struct {
 }
 
 // A Table holds a member's partitions and their workers. It is safe for
-// concurrent use. Its one lock orders seeks and commits. While it is held, the
-// locks of workers, dispatchers, the prefetcher and the topic cache may be taken.
+// concurrent use. A single mutex serialises seeks and commits. Code that holds
+// this mutex may take the locks of workers, dispatchers, the prefetcher and the
+// topic cache.
 type Table struct {
 	opts       Options
 	prefetcher *prefetcher
 	retries    *offsetRetries
 
-	mu            sync.Mutex
-	entries       map[strategy.TopicPartition]*entry
-	unordered     map[strategy.TopicPartition]*Worker // workers with a ParallelDispatcher, until OnRevoke returns
-	metadataLimit int                                 // for automatic commits, in bytes
+	mu      sync.Mutex
+	entries map[strategy.TopicPartition]*entry
+	// unordered holds the workers that have a ParallelDispatcher. A worker
+	// stays in the map until OnRevoke returns.
+	unordered     map[strategy.TopicPartition]*Worker
+	metadataLimit int // maximum size of an automatic commit's metadata, in bytes
 }
 
 type entry struct {
@@ -191,7 +194,8 @@ func (t *Table) Owned() []strategy.TopicPartitions {
 // Workers returns the workers of the owned partitions, sorted.
 func (t *Table) Workers() []*Worker { return t.collect(func(e *entry) *Worker { return e.worker }) }
 
-// Abandoned returns the abandoned workers that have not ended, sorted.
+// Abandoned returns the workers that were passed to [Table.Abandon] and are
+// still running, sorted.
 func (t *Table) Abandoned() []*Worker {
 	return t.collect(func(e *entry) *Worker { return e.abandoned })
 }

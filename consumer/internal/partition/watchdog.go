@@ -38,7 +38,7 @@ type Watchdog struct {
 // An observation is a partition's state at the previous check.
 type observation struct {
 	call      Call
-	callSince time.Time // zero before the first check
+	callSince time.Time // when the current handler call was first seen; zero before the first check
 	stuck     bool
 
 	fetch        *fetch.Partition
@@ -70,7 +70,7 @@ func (d *Watchdog) Run(ctx context.Context) {
 }
 
 // check checks every partition once. Time during which the whole process was
-// suspended does not count towards the limits.
+// suspended does not count towards the timeouts.
 func (d *Watchdog) check(now time.Time, suspended time.Duration) {
 	parts := d.Partitions()
 	d.mu.Lock()
@@ -127,8 +127,8 @@ func (d *Watchdog) checkFetch(now time.Time, p *Partition, o *observation) {
 	switch s := f.State(); {
 	case isClosed(s.Err): // the fetch is reopened when the handler returns
 		o.healthySince = now
-	// This is no stall: the buffer is full, the broker is throttling, or an
-	// error has already been reported.
+	// The fetch does not count as stalled if the buffer is full, the broker is
+	// throttling, or an error has already been reported.
 	case s.Full, s.Throttled, s.Err != nil:
 		o.healthySince, o.stalled = now, false
 	case s.Answered.After(o.healthySince):

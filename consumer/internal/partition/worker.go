@@ -30,17 +30,17 @@ type Worker struct {
 	autoMetadata  string // metadata of the last automatic commit
 
 	table    *Table
-	cancel   context.CancelCauseFunc // cancels Handlers
+	cancel   context.CancelCauseFunc // cancels the Handlers context
 	done     chan struct{}           // closed when the goroutine has ended
 	released atomic.Bool             // OnRevoke or OnLost has returned
 	onReset  callbacks.ResetFunc     // may be nil
 	parallel ParallelDispatcher      // nil if records finish in order
 
 	refusal  atomic.Pointer[error]           // why the committed offset is still unknown, or nil
-	resolved chan resolvedStart              // receives the start once the offset is known
+	resolved chan resolvedStart              // receives the start position once the committed offset is known
 	first    atomic.Pointer[fetch.Partition] // the fetch that resolves the start offset
 
-	start Start // written with control.mu held, by the worker's goroutine
+	start Start // the start position; the worker's goroutine writes it with control.mu held
 
 	// Only the worker's goroutine uses these fields.
 	position int64 // the offset after the last batch, or NoOffset
@@ -50,7 +50,7 @@ type Worker struct {
 // A Start is the position at which a worker begins to read.
 type Start struct {
 	callbacks.Start
-	Resumed  bool   // the start is the committed offset
+	Resumed  bool   // reading starts at the committed offset
 	Metadata string // metadata of the committed offset
 }
 
@@ -136,7 +136,8 @@ func (w *Worker) run(previous *Worker) {
 	}
 }
 
-// Fail ends Run with a read error, unless the worker is already stopped.
+// Fail makes the consumer's Run return a read error, unless the worker is
+// already stopped.
 func (w *Worker) Fail(err error) {
 	if w.Reading.Err() == nil {
 		w.table.opts.ReadFailed(w.At, err)
@@ -158,7 +159,8 @@ func (w *Worker) begin() error {
 	return nil
 }
 
-// leaderEpochAt returns the leader epoch of the record before a start, or -1.
+// leaderEpochAt returns the leader epoch of the record before the given start
+// position, or -1.
 func (w *Worker) leaderEpochAt(from callbacks.Start) int32 {
 	if from.From != callbacks.FromOffset {
 		return NoOffset
@@ -179,7 +181,7 @@ func (w *Worker) open(from callbacks.Start) error {
 	return nil
 }
 
-// AtOffset returns a start at an offset.
+// AtOffset returns the start position for the given offset.
 func AtOffset(offset int64) callbacks.Start {
 	return callbacks.Start{From: callbacks.FromOffset, Offset: offset}
 }
@@ -266,9 +268,9 @@ func (w *Worker) processedLocked() int64 {
 
 // due returns the offset to commit automatically, if any. This is the processed
 // offset, or the start offset if that is not committed yet. With manual
-// commits, due only advances the application's last commit past offsets without
-// records. The second result holds the records that finished out of order
-// beyond the offset.
+// commits, an offset is due only if the application's last commit is followed
+// by offsets without records, such as transaction markers. The second result
+// holds the later records that finished out of order.
 func (w *Worker) due() (o wire.Offset, set finished.Set, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -304,8 +306,8 @@ func (w *Worker) Stats() Stats {
 		s.Err = state.Err
 	}
 	if w.parallel != nil {
-		// Read this after the fetch state, so that a record moving from the
-		// buffer to the dispatcher is not missed.
+		// Read the pending count after the fetch state, so that a record moving
+		// from the buffer to the dispatcher is not missed.
 		s.Pending = w.parallel.Ledger().Pending()
 	}
 	if w.target != nil {
@@ -314,7 +316,7 @@ func (w *Worker) Stats() Stats {
 	offered := w.Progress.InFlight()
 	switch first, known := w.first.Load().Start(); {
 	case state.Bytes == 0 && s.Pending == 0 && state.Next != NoOffset && !isClosed(state.Err):
-		s.Position = state.Next // nothing is buffered or in flight, so gaps count as processed
+		s.Position = state.Next // nothing is buffered or in flight, so offsets without records count as processed
 	case s.Position != NoOffset:
 	case offered != NoOffset:
 		s.Position = offered // A Sarama handler reports progress only by marking offsets, so use the offset in flight.

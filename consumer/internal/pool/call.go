@@ -6,14 +6,14 @@ import (
 )
 
 // A Call is one attempt to handle a record. It is in flight until its handler
-// returns. A deferred call stays in flight until its acknowledgement has been
-// processed as well.
+// returns. If the handler calls Defer, the call stays in flight until its
+// acknowledgement has been processed as well.
 type Call struct {
 	queue     *Queue
 	task      *task         // nil once the call has ended
-	element   *list.Element // in queue.inFlight
+	element   *list.Element // this call's entry in Queue.inFlight
 	began     time.Time
-	goroutine string // id of the worker goroutine, while the call runs on one
+	goroutine string // id of the worker goroutine that is running the call, if any
 
 	returned, deferred, acknowledged bool
 	err                              error
@@ -80,8 +80,9 @@ func (c *Call) run() {
 	c.conclude(verdict, delay)
 }
 
-// conclude ends the call, and applies the verdict unless a seek overrides it.
-// The caller must find a worker for any task that becomes ready.
+// conclude ends the call. It finishes, retries or leaves the record according
+// to v, unless a seek overrides v. The caller must find a worker for any task
+// that becomes ready.
 func (c *Call) conclude(v Verdict, delay time.Duration) {
 	switch q, t := c.queue, c.end(); {
 	case t.skipped:
@@ -89,8 +90,9 @@ func (c *Call) conclude(v Verdict, delay time.Duration) {
 	case c.repeat:
 		q.retry(t, max(delay, q.opts.RepeatAfter))
 	case v == Finish:
-		// Giving up on a record after retries counts as a success here, so that
-		// bad records cannot keep the queue suspended.
+		// Giving up on a record after retries counts as a success here. If it
+		// did not, bad records could keep the queue throttled as if in an
+		// outage.
 		if c.err == nil || t.failed {
 			q.noteSuccess()
 		}

@@ -10,8 +10,8 @@ type Limit uint8
 // Values of [Limit].
 const (
 	NoLimit    Limit = iota
-	Records          // Options.MaxRecords
-	QueueBytes       // Options.MaxBytes
+	Records          // the queue has reached Options.MaxRecords
+	QueueBytes       // the queue has reached Options.MaxBytes
 	PoolBytes
 	Workers
 )

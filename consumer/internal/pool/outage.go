@@ -28,7 +28,7 @@ const (
 type outage struct {
 	failures  int // records of all queues that failed since the last success
 	suspended []*Queue
-	probes    int // probe calls left in this round
+	probes    int // how many more calls may test for recovery in this backoff round
 	round     int
 	timer     *time.Timer // starts the next round; nil while the current round has probe calls left
 }
@@ -52,8 +52,8 @@ func (q *Queue) noteFailure(t *task) {
 	}
 }
 
-// noteSuccess ends the outage if the queue was suspended. Queues that still fail
-// are soon suspended again.
+// noteSuccess records a successful call. If the queue was suspended, the outage
+// ends for all queues. Queues that still fail are soon suspended again.
 func (q *Queue) noteSuccess() {
 	o := &q.pool.outage
 	if q.failures, o.failures = 0, 0; !q.suspended {

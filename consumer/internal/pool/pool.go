@@ -15,14 +15,14 @@ import (
 // A Pool shares workers and memory between queues. It is safe for concurrent use.
 type Pool struct {
 	size     int
-	reserve  int // workers that are kept for queues without a running call
+	reserve  int // number of workers reserved for queues without a running call
 	maxBytes int64
 
-	mu       sync.Mutex // also guards the queues and their calls
+	mu       sync.Mutex // guards the pool, its queues and their calls
 	queues   int
-	unserved int       // queues without a running call
+	unserved int       // number of queues without a running call
 	turns    list.List // round-robin list of *Queue; holds every queue with work, and may hold idle queues
-	running  int       // calls that occupy a worker
+	running  int       // number of calls that occupy a worker
 	returned uint64    // count of calls that have freed their worker
 
 	idle     sync.Cond // goroutines without work wait here
@@ -30,7 +30,7 @@ type Pool struct {
 	starting bool // a worker was woken or started, and has not looked for work yet
 
 	bytes   int64           // memory of all unfinished records
-	starved map[*Queue]bool // queues that wait for others to free memory
+	starved map[*Queue]bool // queues that wait for other queues to free memory
 	outage  outage
 }
 
@@ -130,8 +130,9 @@ func (p *Pool) work() {
 	}
 }
 
-// runNext runs a queue's next call. It also frees the worker if the application
-// ends the goroutine with runtime.Goexit. The record then stays unfinished.
+// runNext runs a queue's next call. It frees the worker even if the application
+// ends the goroutine with runtime.Goexit. In that case the record stays
+// unfinished.
 func (p *Pool) runNext(q *Queue, goroutine string) {
 	c, returned := q.take(), false
 	c.goroutine = goroutine

@@ -9,9 +9,10 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// Options configure a [Queue]. The functions run with the pool's lock held.
+// Options configure a [Queue]. The callbacks in Options run with the pool's
+// lock held.
 type Options struct {
-	// MaxRecords and MaxBytes bound the unfinished records.
+	// MaxRecords and MaxBytes limit the number and size of unfinished records.
 	MaxRecords int
 	MaxBytes   int64
 	// Handlers is the context of the application's code. Acknowledgements are
@@ -22,15 +23,16 @@ type Options struct {
 	// delay before the redelivery.
 	AckTimeout, RepeatAfter time.Duration
 
-	// Open reports whether calls may begin. Call [Queue.Wake] when it turns true.
+	// Open reports whether handler calls may begin. Call [Queue.Wake] when its
+	// result changes to true.
 	Open func() bool
 	// InFlight receives two offsets. The first belongs to the oldest call in
 	// flight, or is -1 if no call is in flight. The second is the highest
 	// offset of any call since the last Drain.
 	InFlight func(oldest, highest int64)
-	// Probing is called with true when the pool starts to throttle calls
-	// because all records fail, and with false when it stops. The two calls may
-	// go to different queues.
+	// Probing is called with true when the pool starts to throttle handlers
+	// because all records fail, and with false when the throttling stops. The
+	// start and the stop may be reported to different queues.
 	Probing func(bool)
 }
 
@@ -70,7 +72,7 @@ const (
 // records with its key.
 type task struct {
 	Record
-	element   *list.Element // in queue.tasks
+	element   *list.Element // this task's entry in Queue.tasks
 	next      *task         // the next task with the same key
 	awaitsKey bool
 	call      *Call       // the call in flight, or nil
@@ -95,18 +97,18 @@ type Queue struct {
 	pool    *Pool
 	opts    Options
 	changed wait.Signal
-	turn    *list.Element // in pool.turns, or nil
+	turn    *list.Element // this queue's entry in Pool.turns, or nil
 	left    bool          // the queue has left the pool
 
 	tasks    list.List // tasks in offset order
 	bytes    int64
 	end      int64            // the offset after the last record added
-	full     Limit            // the limit that the last HasRoom found
+	full     Limit            // the limit that was reached at the last HasRoom call, if any
 	released uint64           // number of tasks removed so far
 	last     map[string]*task // the newest task of each key
 	ready    byOffset         // tasks that wait only for a worker
-	inFlight list.List        // of *Call: running or deferred, oldest first
-	rejected []*Call          // acknowledged with an error, and waiting for a worker
+	inFlight list.List        // holds each *Call that is running or awaits its acknowledgement, oldest first
+	rejected []*Call          // calls that were acknowledged with an error and now wait for a worker
 	running  int
 	highest  int64
 	draining bool

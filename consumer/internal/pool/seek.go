@@ -16,21 +16,22 @@ const noBarrier = math.MaxInt64
 
 // A Seek asks for a new position.
 type Seek struct {
-	Offset int64 // negative if the position is not an offset
+	Offset int64 // the target offset; negative for other targets, such as a timestamp
 	// Pending reports that an earlier seek, to PendingOffset, has not been
 	// applied yet.
 	Pending       bool
 	PendingOffset int64
-	// Later repositions the partition. It runs on a goroutine of its own.
+	// Later performs the seek if the queue postpones it. Later runs on its own
+	// goroutine.
 	Later func()
 }
 
-// A SeekResult says how a queue handled a [Seek].
+// A SeekResult describes how a queue handled a [Seek].
 type SeekResult struct {
 	// If Reposition is true, the caller must reposition the partition now, and
 	// then drain the queue. If it is false, the queue has handled the seek.
 	Reposition bool
-	Skipped    int  // unfinished records that now count as finished
+	Skipped    int  // number of unfinished records that the seek skipped
 	Kept       bool // the unfinished records before the new position will still be handled
 }
 
@@ -122,7 +123,8 @@ func (c *Call) repeatRecord() {
 }
 
 // skip marks the records in [from, to) as finished, and returns their number. A
-// record in flight blocks its key until its call has ended.
+// skipped record that is in flight still blocks later records with its key
+// until its call has ended.
 func (q *Queue) skip(from, to int64) (n int) {
 	var free []*task
 	for e := q.tasks.Front(); e != nil && taskOf(e).Offset < to; e = e.Next() {

@@ -30,15 +30,16 @@ var errNoLeader = errors.New("the partition has no leader")
 
 type committedOffsets = map[strategy.TopicPartition]groupclient.Offset
 
-// A finder looks up the offsets of ranges, over connections of its own.
+// A finder looks up the start and end offsets of the ranges to read. It uses
+// its own broker connections.
 type finder struct {
 	opts *Options
 	wake wait.Signal
 	done chan *lookup // receives each lookup when it has ended
 
 	// Only the finder's goroutine uses these fields.
-	askers  map[int32]*transport.Asker // by node id
-	running map[int32]*lookup          // by node id
+	askers  map[int32]*transport.Asker // broker connections, by node id
+	running map[int32]*lookup          // lookups in flight, by node id
 
 	mu     sync.Mutex
 	wanted map[*incarnation]bool
@@ -53,9 +54,9 @@ func newFinder(opts *Options) *finder {
 
 func (f *finder) timeout() time.Duration { return f.opts.Sarama.Net.ReadTimeout }
 
-// want queues a lookup of a partition's start and end offsets. If they were
-// already looked up, it only resolves an end timestamp that was in the future
-// then.
+// want queues a lookup of a partition's start and end offsets. A second lookup
+// of the same partition only resolves an end timestamp that was still in the
+// future during the first lookup.
 func (f *finder) want(inc *incarnation) {
 	inc.wanted.CompareAndSwap(nil, new(time.Now()))
 	f.mu.Lock()
@@ -184,14 +185,14 @@ func (f *finder) round(ctx context.Context) (failed map[*incarnation]error) {
 	return failed
 }
 
-// report reports why lookups failed. A missing ACL ends Run.
+// report reports why lookups failed. A missing ACL makes Run return an error.
 func (f *finder) report(failed map[*incarnation]error) {
 	for inc, err := range failed {
 		if transport.KindOf(err) == transport.Denied {
 			f.opts.failRange(inc.reader.At, topics.ErrUnauthorized)
 		}
-		// Unless WaitMissing is set, a missing partition ends Run at the next
-		// metadata refresh.
+		// Unless WaitMissing is set, a missing partition makes Run fail at the
+		// next metadata refresh.
 		if f.opts.WaitMissing || !errors.Is(err, ErrNoPartition) {
 			inc.reader.setTrouble(err)
 		}
@@ -199,8 +200,8 @@ func (f *finder) report(failed map[*incarnation]error) {
 }
 
 // committed fetches the group's offsets for the partitions that start at their
-// committed offset. held lists the partitions whose offsets are pending in an
-// open transaction.
+// committed offset. The result named held lists the partitions whose offsets
+// are pending in an open transaction.
 func (f *finder) committed(
 	ctx context.Context, parts []strategy.TopicPartition, pending map[strategy.TopicPartition]*incarnation,
 ) (found committedOffsets, held map[strategy.TopicPartition]error, err error) {
@@ -240,7 +241,9 @@ type lookup struct {
 	list   []*incarnation
 	failed map[*incarnation]error
 
-	overtaken bool // more partitions wait for this leader; only the finder's goroutine uses this field
+	// overtaken is true if more partitions are waiting for a lookup at this
+	// leader. Only the finder's goroutine uses this field.
+	overtaken bool
 }
 
 // logOffsets holds a log's start and end offsets.

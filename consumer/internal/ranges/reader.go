@@ -43,7 +43,7 @@ type incarnation struct {
 	lateEnd  atomic.Int64 // end offset of a range whose end time was in the future
 	endAsked bool         // lateEnd has been requested; only the reader's goroutine uses this field
 
-	waiting   context.Context // ends when the reader must check its state; guarded by reader.mu
+	waiting   context.Context // cancelled to wake the reader's goroutine; guarded by reader.mu
 	interrupt context.CancelFunc
 
 	caughtUp    atomic.Bool
@@ -81,7 +81,7 @@ func (r *reader) current() *incarnation {
 	return r.incarnation
 }
 
-// reincarnate starts over at the beginning of a new topic of the same name.
+// reincarnate restarts reading at the beginning of a recreated topic.
 func (r *reader) reincarnate() *incarnation {
 	next := r.newIncarnation(callbacks.Start{From: callbacks.FromEarliest})
 	next.recreated = true
@@ -148,7 +148,9 @@ func (r *reader) run() {
 func (r *reader) read(inc *incarnation) {
 	opts, b := &r.set.opts, inc.bounds
 	r.begin(inc)
-	checked := b.leaderEpoch == none // until a fetch validates the epoch, a truncation may move the start back
+	// Until a fetch validates the leader epoch, a log truncation may still
+	// lower the start offset.
+	checked := b.leaderEpoch == none
 	for rewound := false; ; {
 		compactedTo := inc.compactedTo.Load()
 		checked = checked || compactedTo != none
@@ -201,7 +203,8 @@ func (r *reader) begin(inc *incarnation) {
 		r.Limit.Time = max(0, r.end.Time.UnixMilli())
 	}
 	if inc.recreated && r.set.opts.ManualCommits && r.Committed.Load() != none {
-		// A late commit for the old topic may have been stored for the new one.
+		// A late commit for the deleted topic may have been stored for the
+		// recreated topic.
 		if err := r.set.commits.Commit(r.Reading, commit.Offsets{r.At: {Offset: b.begin}}); err != nil {
 			r.set.opts.Log.Warn("resetting the offset of a recreated topic failed",
 				"partition", partition.Name(r.At), "error", err)

@@ -29,7 +29,7 @@ const none = partition.NoOffset
 // Range mirrors consumer.Range.
 type Range struct {
 	Topic      string
-	Partitions []int32 // nil for all
+	Partitions []int32 // nil means all partitions of the topic
 	From       callbacks.Start
 	End        End
 }
@@ -65,7 +65,7 @@ type Options struct {
 
 	Sarama    *sarama.Config
 	Fetcher   *fetch.Fetcher
-	Client    *groupclient.Client // nil without a group
+	Client    *groupclient.Client // nil if no consumer group is configured
 	Topics    *topics.Cache
 	Positions *partition.Positions
 	Log       *slog.Logger
@@ -95,7 +95,7 @@ type Events struct {
 // A Set reads the partitions of a reader's ranges. It is safe for concurrent use.
 type Set struct {
 	opts     Options
-	commits  *commit.Standalone // nil without a group; set by Start
+	commits  *commit.Standalone // set by Start; nil if no consumer group is configured
 	finder   *finder
 	resumer  *finder // a separate finder for committed offsets, so that other lookups do not wait for the coordinator
 	complete chan struct{}
@@ -103,11 +103,11 @@ type Set struct {
 
 	// Only the topic watcher's goroutine uses these fields.
 	expanded []bool         // for each range, whether its partitions were added
-	lacking  map[string]int // consecutive responses in which a topic lacked wanted partitions
+	lacking  map[string]int // per topic, the number of consecutive metadata responses that lacked requested partitions
 
 	mu         sync.Mutex
 	readers    map[strategy.TopicPartition]*reader
-	unfinished int // readers whose goroutine has not ended
+	unfinished int // number of partition readers that are still running
 	unexpanded int // number of whole-topic ranges whose partitions are not known yet
 	started    bool
 }
@@ -150,7 +150,8 @@ func (s *Set) find(inc *incarnation) {
 	}
 }
 
-// Start starts to read. The committer is nil without a group.
+// Start starts to read the ranges. Pass a nil committer if no consumer group is
+// configured.
 func (s *Set) Start(commits *commit.Standalone) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -214,7 +215,7 @@ func (s *Set) All() (list []*partition.Partition) {
 	return list
 }
 
-// Get returns a partition, or nil if it is not read.
+// Get returns a partition, or nil if the set does not read that partition.
 func (s *Set) Get(p strategy.TopicPartition) *partition.Partition {
 	if r := s.reader(p); r != nil {
 		return &r.Partition
@@ -245,8 +246,8 @@ func (s *Set) Problems() (errs []error) {
 	return errs
 }
 
-// CheckCompaction wakes the partitions whose remaining offsets have no records.
-// Call it at intervals.
+// CheckCompaction wakes the reader of each partition whose remaining records
+// were compacted away. Call it periodically.
 func (s *Set) CheckCompaction() {
 	for _, r := range s.list() {
 		r.checkCompaction()
@@ -288,7 +289,7 @@ func (o *Options) failRange(p strategy.TopicPartition, err error) {
 }
 
 // add starts to read a partition, unless it is already being read. A partition
-// that was added to its topic later is read from its beginning.
+// that was created after reading began is read from its beginning.
 func (s *Set) add(p strategy.TopicPartition, of *Range, added bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

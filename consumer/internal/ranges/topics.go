@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Errors about a range, which package consumer exports.
+// These errors explain why a range cannot be read. Package consumer exports
+// them.
 var (
 	ErrInvalid     = errors.New("the range cannot be read")
 	ErrNoPartition = errors.New("it does not exist")
@@ -18,8 +19,9 @@ var (
 
 var _ topics.Listener = (*Set)(nil)
 
-// Exists starts to read a topic's new partitions, and starts over if the topic
-// was recreated.
+// Exists handles a topic that a metadata response lists. It starts to read the
+// topic's new partitions, and restarts from the beginning if the topic was
+// recreated.
 func (s *Set) Exists(topic string, partitions int32, change topics.Change) (complete bool) {
 	switch change {
 	case topics.Recreated:
@@ -81,8 +83,8 @@ func (s *Set) Refreshed(settled bool) {
 
 func (s *Set) failTopic(topic string, err error) { s.opts.Fail(s.opts.RangeError(topic, -1, err)) }
 
-// restart reads a deleted or recreated topic from its beginning. A bounded
-// range can no longer be completed, which ends Run.
+// restart reads a deleted or recreated topic from its beginning. If a range of
+// that topic has an end, the range can no longer be completed, so Run fails.
 func (s *Set) restart(topic string) {
 	for _, r := range s.list() {
 		if r.At.Topic != topic {

@@ -65,8 +65,8 @@ const (
 )
 
 // Errors returns the problems whose grace period is over, sorted and without
-// duplicates. An outage can cause thousands, so it lists only a few of each
-// kind, and shortens them.
+// duplicates. An outage can cause thousands of problems, so Errors lists only a
+// few of each kind and truncates long messages.
 func (p *Problems) Errors() (errs []error) {
 	p.mu.Lock()
 	all := maps.Clone(p.all) // work on a copy without the lock, because Error methods may be application code

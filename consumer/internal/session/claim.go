@@ -24,8 +24,10 @@ type claim struct {
 	cancel   context.CancelFunc
 	returned chan struct{} // closed with Run.mu held, after the last ConsumeClaim call has returned
 
-	abandoned bool                  // guarded by Run.mu
-	failedAt  atomic.Pointer[int64] // the offset of the last failure, until a later record is taken
+	abandoned bool // guarded by Run.mu
+	// offset of the last failed record; cleared when ConsumeClaim receives a
+	// later record
+	failedAt atomic.Pointer[int64]
 }
 
 // startClaimsLocked starts ConsumeClaim for each partition that has no claim
@@ -47,8 +49,8 @@ func (s *session) startClaimsLocked() {
 	}
 }
 
-// run runs the claim. It first waits for the partition's previous claim, if
-// that claim was abandoned.
+// run is the claim's goroutine. If the partition's previous claim timed out and
+// is still running, run first waits for that claim to end.
 func (c *claim) run(first *attempt, before *claim) {
 	defer c.finish()
 	if before != nil {
@@ -108,7 +110,7 @@ func (c *claim) supervise(a *attempt) {
 	for tries := 1; ; {
 		marked, offers := r.markOf(f), f.offers.Load()
 		recovered := time.AfterFunc(m.FailingTime, func() {
-			if f.offers.Load() == offers { // a claim without new records counts as recovered
+			if f.offers.Load() == offers { // a failed claim counts as recovered if it was sent no new records
 				m.Problems.Clear(c)
 			}
 		})

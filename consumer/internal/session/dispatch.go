@@ -22,7 +22,9 @@ type Dispatcher struct {
 	read   func(*fetch.Batch) []Record
 	watch  *meter.Stopwatch // nil if load is not measured
 
-	feed       *feed // looked up on first use, because the partition table is locked while a worker is created
+	// feed is the partition's state. It is looked up on first use, because the
+	// partition table is locked while a worker is created.
+	feed       *feed
 	dispatched bool
 }
 

@@ -17,20 +17,22 @@ type feed struct {
 	at strategy.TopicPartition
 
 	// Run.mu guards these fields.
-	mark      mark
-	start     callbacks.Start // where to read if no offset is marked; changing it also requires f.handing
-	committed int64           // the committed offset when the start position was chosen, or -1
-	session   *session        // the latest session that claimed the partition, or nil
-	claim     *claim          // the latest claim, or nil
-	leaving   bool            // the partition is being released, and gets no new claim
-	used      bool            // a session started by Run.Consume has claimed the partition
+	mark mark
+	// start is the position to read from if no offset is marked. To change it,
+	// hold the f.handing mutex as well as Run.mu.
+	start     callbacks.Start
+	committed int64    // the committed offset when the start position was chosen, or -1
+	session   *session // the latest session that claimed the partition, or nil
+	claim     *claim   // the latest claim, or nil
+	leaving   bool     // the partition is being released, and gets no new claim
+	used      bool     // a session started by Run.Consume has claimed the partition
 
 	attempt   atomic.Pointer[attempt] // the latest ConsumeClaim call, or nil
 	attempted wait.Signal
 	gone      atomic.Bool  // the member no longer owns the partition
 	taken     atomic.Int64 // the last offset that ConsumeClaim received; initially the start offset
 	offered   atomic.Int64 // the last offset that was offered on the messages channel
-	offers    atomic.Int64 // how many records were offered
+	offers    atomic.Int64 // number of records offered on the messages channel
 	highWater atomic.Int64
 	timer     claimTimer
 
@@ -44,7 +46,7 @@ type feed struct {
 func newFeed(p strategy.TopicPartition, from partition.Start, metadata string) *feed {
 	f := &feed{at: p, start: from.Start, position: from.Start, first: none, attempted: wait.NewSignal()}
 	if f.mark.offset = none; from.From == callbacks.FromOffset {
-		f.mark.offset = from.Offset // ignore attempts to mark an offset below the start
+		f.mark.offset = from.Offset // ignore attempts to mark an offset below the start offset
 	}
 	if from.Resumed {
 		f.mark.metadata = metadata
@@ -53,7 +55,7 @@ func newFeed(p strategy.TopicPartition, from partition.Start, metadata string) *
 	return f
 }
 
-// initialOffset converts a start to a Sarama initial offset.
+// initialOffset converts a start position to a Sarama initial offset.
 func initialOffset(s callbacks.Start) int64 {
 	switch s.From {
 	case callbacks.FromOffset:
@@ -65,9 +67,9 @@ func initialOffset(s callbacks.Start) int64 {
 	return sarama.OffsetOldest
 }
 
-// moveToMarkLocked seeks to the marked offset, and returns the attempt's
-// InitialOffset. Prefetched records are kept if every delivered record was
-// marked.
+// moveToMarkLocked seeks to the marked offset, and returns the InitialOffset
+// for the next ConsumeClaim call. Prefetched records are kept if every
+// delivered record was marked.
 func (f *feed) moveToMarkLocked(m *Member) int64 {
 	f.handing.Lock()
 	defer f.handing.Unlock()
@@ -78,7 +80,7 @@ func (f *feed) moveToMarkLocked(m *Member) int64 {
 	to, initial := f.start, initialOffset(f.start)
 	if f.mark.moved {
 		to, initial = partition.AtOffset(f.mark.offset), f.mark.offset
-	} else if f.first != none { // resolving the start again could give a later offset
+	} else if f.first != none { // looking up the start position again could give a later offset
 		to = partition.AtOffset(f.first)
 	}
 	if to != f.position {

@@ -37,13 +37,14 @@ func (r *Run) mark(s *session, p strategy.TopicPartition, offset int64, metadata
 	defer r.mu.Unlock()
 	f := r.claimedLocked(s, p)
 	// After a log truncation, ignore an offset beyond the records delivered
-	// since then. It refers to a record that no longer exists.
+	// since the truncation. Such an offset refers to a record that no longer
+	// exists.
 	if f == nil || offset <= f.mark.offset || f.mark.truncated && offset > f.offered.Load()+1 {
 		return
 	}
 	m := &f.mark
 	m.offset, m.metadata, m.moved, m.dirty = offset, metadata, true, true
-	r.member.Problems.Clear(f.claim) // a new mark shows that a failed ConsumeClaim has recovered
+	r.member.Problems.Clear(f.claim) // a newly marked offset shows that a failed ConsumeClaim has recovered
 	f.timer.marked(offset)
 }
 
@@ -109,7 +110,7 @@ func (r *Run) adoptCommitted(s *session, parts []strategy.TopicPartition, offset
 		m := &f.mark
 		o, ok := offsets.Committed[p]
 		switch {
-		case !ok || f.committed == o.Offset: // nothing was committed since the start was chosen
+		case !ok || f.committed == o.Offset: // nothing was committed since the start position was chosen
 			m.offset, m.moved = max(none, initialOffset(f.start)), false
 		case o.Offset != m.offset:
 			m.offset, m.moved, m.truncated = o.Offset, true, false
@@ -183,7 +184,7 @@ func (r *Run) commit(ctx context.Context, feeds []*feed) {
 	}
 	r.mu.Unlock()
 	maps.DeleteFunc(failed, func(_ strategy.TopicPartition, err error) bool {
-		return errors.Is(err, partition.ErrSeeked) // a later commit sends the mark
+		return errors.Is(err, partition.ErrSeeked) // a later commit sends the marked offset
 	})
 	m.Committer.ReportFailures(failed)
 }

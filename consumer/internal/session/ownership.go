@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	// setupPatience is how long OnAssign waits for Setup, in order to return
-	// its error.
+	// setupPatience is how long OnAssign waits for the handler's Setup, so that
+	// OnAssign can return Setup's error.
 	setupPatience = time.Second
-	// sessionShare is the fraction of a revocation's timeout in which a session
-	// started by Run.Consume must end. It is high because Sarama allows the
-	// whole rebalance timeout.
+	// sessionShare is the fraction of the revocation timeout that a session
+	// started by Run.Consume may take to end. The fraction is high because
+	// Sarama allows the whole rebalance timeout.
 	sessionShare = 0.9
 )
 
@@ -247,7 +247,7 @@ func (r *Run) lost(ctx context.Context, l *callbacks.Loss) error {
 	}
 	grace := shutdown.Grace
 	if l.Reason == callbacks.LossUndrained {
-		grace = 0 // the claim has already used its drain timeout
+		grace = 0 // ConsumeClaim has already used up its time to finish
 	}
 	waiting, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
@@ -327,7 +327,7 @@ func (r *Run) awaitSession(ctx context.Context, s *session, last bool) error {
 		s.windDownLocked()
 	}
 	if !last || r.supervised() && r.keepsFeedsLocked() {
-		s.listClaimsLocked() // an ending session keeps its old claims for Cleanup
+		s.listClaimsLocked() // update the result of Claims; an ending session normally keeps the old result for Cleanup
 	}
 	s.awaited = s.over.Err() != nil
 	awaited, inSetup := s.awaited, !s.open

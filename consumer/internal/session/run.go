@@ -1,20 +1,21 @@
 // Package session runs a sarama.ConsumerGroupHandler on a group member. Both
 // consumer.SaramaHandler and package saramagroup use it.
 //
-// A feed holds a partition's state, including its mark (the marked offset),
-// while the member owns the partition. A session lasts from Setup to Cleanup,
-// and has a claim on each feed. Sessions run on their own goroutine, so no
-// callback's deadline limits Setup. The member's callbacks add and remove
-// feeds, end sessions, and wait for them.
+// A [feed] holds a partition's state, including its marked offset, while the
+// member owns the partition. A session lasts from Setup to Cleanup, and calls
+// ConsumeClaim for each owned partition. Sessions run on their own goroutine,
+// so no callback's deadline limits Setup. The member's rebalance callbacks add
+// and remove partitions, end sessions, and wait for the sessions to finish.
 //
 // These invariants hold:
 //
-//   - There is at most one session, and Cleanup follows all its claims.
-//   - Only the session that claims a feed can move its mark.
-//   - Each call of ConsumeClaim starts at the mark, so a record that was taken
-//     and not marked is delivered again.
+//   - There is at most one session. Its Cleanup runs after its claims have ended.
+//   - Only the session that claims a partition can change its marked offset.
+//   - Each call of ConsumeClaim starts at the marked offset, so a record that
+//     was received but not marked is delivered again.
 //
-// Locks are taken in this order: Run.mu, feed.handing, the partition table's.
+// Locks are taken in this order: Run.mu, feed.handing, and the partition
+// table's mutex.
 package session
 
 import (
@@ -40,9 +41,9 @@ const none = partition.NoOffset
 
 // Options configure a [Run].
 type Options struct {
-	// If Handler is set, the run is supervised: it starts one session after
-	// another, and retries failed claims. If Handler is nil, [Run.Consume] runs
-	// each session, as in Sarama.
+	// If Handler is set, the [Run] starts one session after another by itself,
+	// and retries failed ConsumeClaim calls. If Handler is nil, the application
+	// starts each session with [Run.Consume], as in Sarama.
 	Handler sarama.ConsumerGroupHandler
 	Between func() // runs between the Handler's sessions; may be nil
 	// WarnLate enables a one-time warning when a partition is assigned after
@@ -50,7 +51,7 @@ type Options struct {
 	WarnLate bool
 
 	// These options apply only to Run.Consume.
-	Restart bool        // each change of ownership ends the session
+	Restart bool        // end the session whenever the member's partitions change
 	Report  func(error) // receives the errors that Sarama would send to its Errors channel
 	Pauses  *Pauses
 }
@@ -90,12 +91,13 @@ type Member struct {
 	// SlowCall is how long Setup or Cleanup may run before the readiness check
 	// fails.
 	SlowCall time.Duration
-	// FailingTime is how long a retried claim must run to count as recovered.
+	// FailingTime is how long a retried ConsumeClaim call must run to count as
+	// recovered.
 	FailingTime time.Duration
 
 	RunContext context.Context
 	Enter      func(func() error) error // calls the application's code
-	Fail       func(error)              // ends Run
+	Fail       func(error)              // makes the consumer's Run return an error
 
 	// Retry applies the failure policy to a failed ConsumeClaim, and waits for
 	// the backoff. It reports whether to call ConsumeClaim again. The key
@@ -125,11 +127,12 @@ type Run struct {
 
 	mu        sync.Mutex
 	ready     bool     // a session may begin
-	id        identity // identity of the next session
+	id        identity // member id and generation for the next session
 	session   *session // nil between sessions
 	feeds     map[strategy.TopicPartition]*feed
 	abandoned map[strategy.TopicPartition]*claim // each partition's last claim that did not return in time
-	setup     chan error                         // set while OnAssign waits for the next Setup
+	// receives the next Setup's result; set only while OnAssign waits for it
+	setup chan error
 }
 
 // New returns a [Run] that is not yet bound to a group member.

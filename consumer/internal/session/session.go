@@ -15,12 +15,12 @@ import (
 type session struct {
 	parent  *Run
 	handler sarama.ConsumerGroupHandler
-	setup   chan error // reports Setup's result to the waiting OnAssign, or nil
+	setup   chan error // reports Setup's result to OnAssign; nil if no OnAssign is waiting
 
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	// The over context is cancelled when Cleanup should run. With
-	// Options.Handler set, that may be later than the end of ctx. Cleanup then
+	// The context s.over is cancelled when Cleanup should run. With
+	// Options.Handler set, that may happen after s.ctx has ended. Cleanup then
 	// runs during the revocation, so that the revocation can report Cleanup's
 	// error.
 	over    context.Context
@@ -37,7 +37,7 @@ type session struct {
 	open     bool // Setup has succeeded
 	ending   bool // the session ends once it has no claims
 	awaited  bool // a rebalance callback is waiting for Cleanup to return
-	running  int  // claims that have not returned
+	running  int  // number of claims that are still running
 	panicErr error
 
 	// Only the session's goroutine uses these fields until s.done is closed.

@@ -9,15 +9,15 @@ import (
 
 // A claimTimer estimates the time per record in ConsumeClaim, which has no
 // per-record calls. A record counts as finished when the handler receives the
-// next record. If no record follows, it counts as finished when its offset is
+// next record. The last available record counts as finished when its offset is
 // marked, provided that the handler marks every record. The timer does nothing
-// without a stopwatch.
+// if load is not measured.
 type claimTimer struct {
 	on          atomic.Bool // true if the timer has a stopwatch
 	mu          sync.Mutex
 	watch       *meter.Stopwatch
-	taken, mark int64 // offsets after the last taken and the last marked record
-	pending     bool  // the last taken record is not counted yet
+	taken, mark int64 // offsets after the last records that the handler received and marked
+	pending     bool  // the last record that the handler received is not counted yet
 	idle        bool  // no record is waiting for the handler
 	marksLate   bool
 }
@@ -38,7 +38,7 @@ func (t *claimTimer) drop() {
 	t.pending, t.taken = false, 0
 }
 
-// took notes that the handler has taken the record at an offset.
+// took notes that the handler has received the record at the given offset.
 func (t *claimTimer) took(offset int64) {
 	if !t.on.Load() {
 		return
@@ -66,7 +66,7 @@ func (t *claimTimer) marked(offset int64) {
 	}
 }
 
-// idling notes that no record will be offered for a while.
+// idling notes that no record will be sent to the handler for a while.
 func (t *claimTimer) idling() {
 	if !t.on.Load() {
 		return

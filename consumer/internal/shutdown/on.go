@@ -2,9 +2,9 @@ package shutdown
 
 import "context"
 
-// On arranges for release() and then stop() to run when ctx ends. If the ended
-// channel is closed first, only release() runs. The release function may be
-// nil. On returns a copy of ctx that is never cancelled.
+// On arranges for release() and then stop() to run when ctx ends. If the
+// channel named ended is closed first, only release() runs. The release
+// function may be nil. The result is a copy of ctx that is never cancelled.
 func On(ctx context.Context, release context.CancelFunc, stop func(), ended <-chan struct{}) context.Context {
 	if release == nil {
 		release = func() {}

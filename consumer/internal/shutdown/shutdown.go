@@ -1,9 +1,11 @@
 // Package shutdown holds the phases, time limits and failures of a consumer's
 // shutdown.
 //
-// The partition hand-over and OnAssign must end within a third of CloseTimeout,
-// and handlers within half. The last sixth is for leaving the group. Commits,
-// OnRevoke and OnLost share the time before the last sixth; see [State.Step].
+// Handing partitions over to other members must end within a third of
+// CloseTimeout, and so must OnAssign. Handlers must return within half of
+// CloseTimeout. The last sixth of the timeout is reserved for leaving the
+// group. Commits, OnRevoke and OnLost share the time before that; see
+// [State.Step].
 package shutdown
 
 import (
@@ -23,7 +25,7 @@ var (
 	// ErrNotRunning is returned for a request when the event loop is not
 	// running.
 	ErrNotRunning = errors.New("consumer: not running")
-	// ErrUnclean says that shutdown abandoned unfinished work.
+	// ErrUnclean means that shutdown abandoned unfinished work.
 	ErrUnclean = errors.New("consumer: shutdown did not finish in time")
 	// ErrTimeout is the cancellation cause of contexts that time out during
 	// shutdown.
@@ -57,7 +59,7 @@ type State struct {
 // under shareKey.
 type share struct {
 	state *State
-	end   func() time.Time // call it only when shutdown has begun
+	end   func() time.Time // returns the step's deadline; valid only after shutdown has begun
 }
 
 type shareKey struct{}
@@ -103,10 +105,10 @@ func (s *State) Deadline(t time.Time) time.Time {
 // leaveBy returns when shutdown must start to leave the group.
 func (s *State) leaveBy() time.Time { return s.deadline.Add(-s.leaving) }
 
-// Step returns the context for a step, such as a commit, that may begin before
-// shutdown does. The last step may run until the member must start to leave the
-// group. Any other step gets half of the time until then, so later steps have
-// time too.
+// Step returns the context for an operation, such as a commit, that may begin
+// before shutdown does. During shutdown, the last operation may run until the
+// member must start to leave the group. Any other operation gets half of the
+// time until then, so that later operations have time too.
 func (s *State) Step(ctx context.Context, last bool) (context.Context, context.CancelFunc) {
 	if last {
 		return s.limit(ctx, s.leaveBy)
@@ -114,9 +116,9 @@ func (s *State) Step(ctx context.Context, last bool) (context.Context, context.C
 	return s.limit(ctx, func() time.Time { return partway(s.leaveBy(), 0.5) })
 }
 
-// Assigning returns the context for an assignment. It ends after a third of the
-// shutdown timeout, because no partition can be revoked while an assignment
-// runs.
+// Assigning returns the context for taking over newly assigned partitions. The
+// context ends after a third of the shutdown timeout, because no partition can
+// be revoked while an assignment is being applied.
 func (s *State) Assigning(ctx context.Context) (context.Context, context.CancelFunc) {
 	return s.limit(ctx, func() time.Time { return s.deadline.Add(-s.timeout * 2 / 3) })
 }
@@ -182,7 +184,8 @@ func (s *State) Err() error {
 // Overdue reports whether the deadline has passed.
 func (s *State) Overdue() bool { return s.HasBegun() && !time.Now().Before(s.deadline) }
 
-// CancelHandlers ends the handlers' context once the member has left.
+// CancelHandlers cancels the handlers' context after the member has left the
+// group.
 func (s *State) CancelHandlers() { s.cancelHandlers(ErrNotRunning) }
 
 // Release cancels the Handlers and Callbacks contexts.
@@ -202,7 +205,8 @@ func (s *State) AwaitWorkers() error {
 // returned.
 func AwaitCancelled(done <-chan struct{}) error { return AwaitWithin(done, Grace) }
 
-// AwaitWithin is like [AwaitCancelled], but with another time limit.
+// AwaitWithin is like [AwaitCancelled], but waits at most for the given
+// duration.
 func AwaitWithin(done <-chan struct{}, limit time.Duration) error {
 	select {
 	case <-done:

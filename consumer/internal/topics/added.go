@@ -35,14 +35,15 @@ import (
 // Brokers store this text, so the format must stay compatible.
 const markerFormat = "assignkit:first-added=%d"
 
-// checkTimeout is how long checking offsets may delay a join or a refresh.
+// checkTimeout is how long a fetch of the group's committed offsets may delay a
+// group join or a metadata refresh.
 const checkTimeout = 5 * time.Second
 
 // A baseline records which partitions were added to a topic after the group
 // began to read it.
 type baseline struct {
 	firstAdded int32
-	checked    bool // the group's offsets were taken into account
+	checked    bool // the group's committed offsets were checked for earlier reads of the topic
 	stored     bool // the group has committed this baseline, or an offset for every partition
 	saved      bool // a new member can infer the added partitions from the group's offsets
 }
@@ -128,7 +129,9 @@ func (w *Watcher) readMarkers(ctx context.Context, names []string) (map[strategy
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	vacant, incomplete := map[strategy.TopicPartition]bool{}, map[string]bool{}
-	uncommitted := map[string]bool{} // topics with a marker, or an added partition without an offset
+	// uncommitted holds the topics that have a marker commit (offset -1), or an
+	// added partition without a committed offset.
+	uncommitted := map[string]bool{}
 	for _, p := range parts {
 		b, subscribed := w.baselines[p.Topic]
 		o, ok := stored[p]
@@ -245,9 +248,9 @@ func (w *Watcher) CheckOffsets(ctx context.Context, names []string) error {
 	return nil
 }
 
-// checkEarly checks the group's offsets for the subscribed topics under the
-// consumer protocol. A check on assignment could be too late: other members may
-// already have committed their first offsets.
+// checkEarly calls CheckOffsets for the subscribed topics when the group uses
+// the KIP-848 protocol. Waiting until partitions are assigned could be too
+// late: other members may already have committed their first offsets.
 func (w *Watcher) checkEarly(ctx context.Context) {
 	if w.opts.Start.From == callbacks.FromEarliest || !w.opts.Group.ConsumerProtocol() {
 		return
@@ -258,11 +261,12 @@ func (w *Watcher) checkEarly(ctx context.Context) {
 	w.mu.Lock()
 	unmarked := w.unmarkedLocked()
 	w.mu.Unlock()
-	_, _ = w.readMarkers(ctx, unmarked) // after a failure, FindAdded reads the markers again
+	_, _ = w.readMarkers(ctx, unmarked) // if this fails, FindAdded repeats the read
 }
 
-// ShareBaselines adds the first added partition of each assigned topic to
-// hints. hints holds the user data that the leader sends to each member.
+// ShareBaselines writes to hints, for each assigned topic, the first partition
+// that was created after the group began to read the topic. The hints map holds
+// the user data that the leader sends to each member.
 func (w *Watcher) ShareBaselines(a *strategy.Assignment, hints map[string]protocol.UserData) {
 	start := w.opts.Start.From
 	if start == callbacks.FromEarliest {
@@ -284,8 +288,9 @@ func (w *Watcher) ShareBaselines(a *strategy.Assignment, hints map[string]protoc
 	}
 }
 
-// AdoptBaselines reads each topic's first added partition from an assignment's
-// user data, and updates w.baselines.
+// AdoptBaselines updates w.baselines from an assignment's user data. For each
+// topic, that data names the first partition created after the group began to
+// read the topic.
 func (w *Watcher) AdoptBaselines(userData []byte) {
 	u, _, _ := protocol.DecodeUserData(userData) // the leader package already logs decoding errors
 	w.mu.Lock()

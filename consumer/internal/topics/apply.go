@@ -51,12 +51,14 @@ func (w *Watcher) subscribedLocked() []string {
 type View struct {
 	Denied     []string // subscribed topics that the user may not describe
 	Subscribed []string
-	Deleted    []string // matched topics deleted since the previous view
+	Deleted    []string // topics that matched the pattern and were deleted since the previous View call
 	Matched    []string // subscribed topics that only the pattern selects
 	Unmarked   []string // subscribed topics that may be newer than the group; see unmarkedLocked
 	Created    []string // topics in Matched that were created after the member subscribed to the pattern
-	Regex      string   // the pattern to send to the broker; "" if the broker would match other topics
-	Known      []Topic
+	// the pattern to send to the broker; "" if the broker could match different
+	// topics than the client
+	Regex string
+	Known []Topic
 }
 
 // View returns the current view. It reports each deletion only once.
@@ -97,9 +99,9 @@ func (w *Watcher) Problems() (errs []error) {
 	return errs
 }
 
-// apply updates the cache, and reports whether to refresh again soon. If
-// complete is true, s has all topics that match the pattern. Callers of the
-// remaining methods in this file must hold w.mu.
+// apply updates the cache, and reports whether to refresh again soon. If the
+// complete argument is true, s has all topics that match the pattern. The
+// caller must hold w.mu, as for all later methods in this file.
 func (w *Watcher) apply(s snapshot, complete bool) (again bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

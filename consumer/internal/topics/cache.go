@@ -48,9 +48,9 @@ type Cache struct {
 	soon     wait.Signal // asks the watcher for a refresh
 	failures wait.LogLimit
 
-	mu      sync.Mutex // also guards the watcher's state
+	mu      sync.Mutex // guards the cache and its watcher's state
 	known   map[string]Topic
-	missing map[string]bool    // named topics that were reported as missing
+	missing map[string]bool    // topics that were requested by name and reported as missing
 	absent  map[string]absence // topics that recent responses lacked
 	nodes   map[int32]string   // broker addresses
 }
@@ -149,7 +149,8 @@ type absence struct {
 }
 
 // unconfirmedGrace is how long a topic must stay missing to count as deleted,
-// if no second broker confirms it. A restarted broker knows no topics at first.
+// if no second broker confirms the deletion. The delay is needed because a
+// restarted broker at first reports no topics.
 const unconfirmedGrace = 5 * time.Second
 
 // noteAbsentLocked records that s lacks a topic, and reports whether the topic

@@ -36,13 +36,13 @@ const (
 type client struct {
 	conf     *sarama.Config
 	cache    *metadata.Cache
-	expected func() map[string]Topic // set by the watcher
+	expected func() map[string]Topic // returns the topics that should exist; set by the watcher
 
 	connectFailed func(error)
 
 	connectTime atomic.Int64 // duration of the first request in nanoseconds, including the dial
 
-	busy chan struct{} // held during a request, so that responses come in order
+	busy chan struct{} // a lock held during each request, so that responses arrive in order
 }
 
 func newClient(conf *sarama.Config, brokers *conn.Directory, connectFailed func(error)) *client {
@@ -150,7 +150,8 @@ func (c *client) verify(ctx context.Context, s *snapshot) {
 	for _, addr := range addrs {
 		go func() {
 			var other snapshot
-			if r, err := c.cache.AskAt(ctx, addr, disputed); err == nil { // a failure confirms nothing
+			// a failed request is no evidence about the topics
+			if r, err := c.cache.AskAt(ctx, addr, disputed); err == nil {
 				other = decode(r, disputed)
 			}
 			responses <- other

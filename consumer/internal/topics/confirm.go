@@ -11,17 +11,17 @@ import (
 const (
 	// freshFor is the maximum age of cached metadata that a rebalance may use.
 	freshFor = time.Second
-	// A confirmation takes at most confirmTimeout and confirmAttempts requests,
-	// because a broker with stale metadata or a missing ACL may never give a
-	// clear result.
+	// Confirm gives up after confirmTimeout or after confirmAttempts requests.
+	// A broker with stale metadata or a missing ACL may never show clearly
+	// whether a topic exists.
 	confirmTimeout  = time.Second
 	confirmAttempts = 4
 )
 
-// Confirm refreshes the metadata of the partitions' topics, unless it is fresh.
-// It waits until the member has applied the result, and returns the deleted
-// partitions. Another member may have seen a deletion or recreation first, and
-// started this rebalance because of it.
+// Confirm refreshes the metadata of the partitions' topics, unless that
+// metadata is recent. It waits until the member has applied the result, and
+// returns the deleted partitions. The refresh is needed because another member
+// may have started this rebalance after seeing a topic deleted or recreated.
 //
 // The revoked argument is true if the group is revoking the partitions. The
 // group leader has then seen the same topic change, so no second broker has to
@@ -67,8 +67,9 @@ func (w *Watcher) deletedOf(parts []strategy.TopicPartition) (deleted []strategy
 	return deleted
 }
 
-// ForAssignment returns current metadata for the leader, or the cached metadata
-// if no broker responds. The topics are watched from then on.
+// ForAssignment returns current metadata from which the group leader computes
+// an assignment. It returns cached metadata if no broker responds. The topics
+// are watched from then on.
 func (w *Watcher) ForAssignment(ctx context.Context, names []string) []strategy.Topic {
 	if !w.fresh(names) || w.doubtful(names) {
 		ctx, cancel := context.WithTimeout(ctx, RequestTimeout)

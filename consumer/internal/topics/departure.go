@@ -27,8 +27,9 @@ const departureTimeout = 2 * time.Second
 // partitions.
 type Reserve func(context.Context, []strategy.TopicPartition) (reserved []strategy.TopicPartition, again bool)
 
-// UsesBaselines reports whether partitions that were added to a topic need a
-// different start than the configured start.
+// UsesBaselines reports whether the watcher must track partitions that are
+// added to a topic. Such partitions are read from their beginning, so tracking
+// is needed only if the configured start position is different.
 func (w *Watcher) UsesBaselines() bool { return w.opts.Start.From != callbacks.FromEarliest }
 
 // MarkBeforeLeaving refreshes the metadata one last time. It then records added
@@ -78,8 +79,8 @@ func (w *Watcher) MarkAfterLeaving(ctx context.Context) {
 	}
 }
 
-// vacantUnsaved returns the partitions from w.unsaved for which the group has
-// committed nothing.
+// vacantUnsaved calls [Watcher.unsaved], and keeps only the partitions for
+// which the group has committed nothing.
 func (w *Watcher) vacantUnsaved(ctx context.Context) ([]strategy.TopicPartition, error) {
 	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()

@@ -16,12 +16,13 @@ type snapshot struct {
 	names       []string // the requested topics
 	found       map[string]Topic
 	denied      []string         // topics that the user may not see, sorted
-	failed      map[string]error // errors that do not say whether the topic exists
+	failed      map[string]error // per-topic errors that leave open whether the topic exists
 	nodes       map[int32]string // broker addresses
 	unconfirmed bool             // expected topics are missing, but no second broker has confirmed it
 }
 
-// namesAndFound returns names together with the found topics, sorted.
+// namesAndFound returns the sorted union of the given names and the topics in
+// s.found.
 func (s *snapshot) namesAndFound(names []string) []string {
 	return sortedSet(slices.AppendSeq(slices.Clone(names), maps.Keys(s.found)))
 }

@@ -24,12 +24,13 @@ type Listener interface {
 	Missing(topic string, deleted bool)
 	Denied(topic string)
 	Unavailable(topic string, err error)
-	// Refreshed is called after each refresh except the first. settled is false
-	// if any topic is missing, incomplete or unavailable.
+	// Refreshed is called after each metadata refresh except the first. Its
+	// argument is false if any topic is missing, unavailable or lacks needed
+	// partitions.
 	Refreshed(settled bool)
 }
 
-// A Change says how a topic differs from its cached metadata.
+// A Change describes how a topic differs from its cached metadata.
 type Change uint8
 
 // Values of [Change]. A topic that only grows is Unchanged.
@@ -70,7 +71,7 @@ func (w *Static) Start(ctx context.Context) error {
 	return err
 }
 
-// Run refreshes until ctx ends.
+// Run refreshes the metadata periodically until ctx ends.
 func (w *Static) Run(ctx context.Context) {
 	for delay, failures := w.interval, 0; ; {
 		select {

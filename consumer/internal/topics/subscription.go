@@ -11,12 +11,12 @@ import (
 
 // A Subscription selects the topics that a member reads. It is immutable.
 type Subscription struct {
-	Names   []string // sorted, without repeats
+	Names   []string // topic names, sorted and without duplicates
 	pattern *pattern // nil if the subscription has no pattern
 }
 
-// NewSubscription checks topic names and the expressions of a pattern. It
-// returns a subscription even with an error.
+// NewSubscription validates the topic names and the regular expressions. The
+// returned subscription is not nil, even if there is an error.
 func NewSubscription(names, match, exclude []string) (*Subscription, error) {
 	s := &Subscription{Names: sortedSet(names)}
 	var errs []error
@@ -131,7 +131,8 @@ func compileAnchored(e string) (*regexp.Regexp, error) {
 	_, err := regexp.Compile(e)
 	if err == nil {
 		var r *regexp.Regexp
-		for _, end := range []string{")", `\E)`} { // the second ending also closes an unterminated \Q
+		// the second suffix handles an expression with an unterminated \Q quote
+		for _, end := range []string{")", `\E)`} {
 			if r, err = regexp.Compile(`\A(?:` + e + end + `\z`); err == nil {
 				return r, nil
 			}

@@ -26,7 +26,7 @@ const (
 type Options struct {
 	Subscription *Subscription
 	Interval     time.Duration   // time between refreshes
-	Start        callbacks.Start // for partitions without a committed offset
+	Start        callbacks.Start // start position of partitions without a committed offset
 	Group        *groupclient.Client
 	Log          *slog.Logger
 
@@ -67,21 +67,24 @@ type Watcher struct {
 	opts      Options
 	started   chan struct{} // closed by Start; Refresh sends no request before then
 	joining   wait.Signal   // signals that a group join is waiting for a refresh
-	followUps atomic.Int32  // follow-up refreshes that remain
+	followUps atomic.Int32  // number of extra refreshes still to run after a Refresh call
 
 	// Guarded by Cache.mu.
 	subscription *Subscription
-	matched      map[string]bool      // topics that the pattern selects
-	created      map[string]bool      // matched topics that appeared after the first listing
-	matchDenied  bool                 // a matched topic has lost its ACL; broker-side matching notices this late
-	deleted      map[string]bool      // matched topics that were deleted since the last View
-	listed       bool                 // all topics were listed once, so later matches are new topics
-	reported     []string             // the matches that were reported last; nil before the first report
-	baselines    map[string]baseline  // by subscribed topic
-	planned      []string             // the topics of the last assignment that this member computed
-	unavailable  map[string]error     // why a subscribed topic has no metadata
-	unsure       map[string]bool      // topics to request again soon
-	refreshed    map[string]time.Time // when each topic was last requested
+	matched      map[string]bool // topics that the pattern selects
+	created      map[string]bool // topics that match the pattern and appeared after all topics were first listed
+	// matchDenied is true if the user has lost access to a topic that matches
+	// the pattern. A broker that evaluates the pattern itself notices this
+	// late.
+	matchDenied bool
+	deleted     map[string]bool      // matched topics that were deleted since the last View
+	listed      bool                 // all topics were listed once, so later matches are new topics
+	reported    []string             // the matching topics in the last notification; nil before the first notification
+	baselines   map[string]baseline  // for each subscribed topic, which partitions were added later
+	planned     []string             // the topics of the last assignment that this member computed
+	unavailable map[string]error     // why a subscribed topic has no metadata
+	unsure      map[string]bool      // topics to request again soon
+	refreshed   map[string]time.Time // when each topic was last requested
 }
 
 // NewWatcher returns a watcher for c. A cache must have only one watcher.
@@ -96,8 +99,9 @@ func NewWatcher(c *Cache, opts Options) *Watcher {
 	return w
 }
 
-// Start fetches the first metadata. Missing topics are not an error. Without a
-// pattern, it is an error if the user may see none of the topics.
+// Start fetches the first metadata. Missing topics are not an error. If the
+// subscription has no pattern, Start fails when ACLs deny access to every
+// topic.
 func (w *Watcher) Start(ctx context.Context) error {
 	close(w.started)
 	sub := w.current()
@@ -244,7 +248,7 @@ func (w *Watcher) fetchAll(ctx context.Context) (snapshot, error) {
 
 func (w *Watcher) fetch(ctx context.Context, names []string) (snapshot, error) {
 	if len(names) == 0 {
-		return snapshot{}, nil // a broker would return all topics
+		return snapshot{}, nil // an empty topic list would make the broker return all topics
 	}
 	return w.client.fetch(ctx, names, nil)
 }

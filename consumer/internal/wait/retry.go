@@ -9,8 +9,8 @@ import (
 
 // Backoff returns the delay before retry number n, counting from 1. The delay
 // doubles with each retry, within the range [first, most]. Jitter of up to 20%
-// keeps members from retrying at the same time. It lengthens the first delay
-// and shortens later delays.
+// keeps members from retrying at the same time. The jitter lengthens the first
+// delay and shortens later delays.
 func Backoff(first, most time.Duration, n int) time.Duration {
 	d := first
 	for i := 1; i < n && d < most; i++ {

@@ -12,10 +12,10 @@ import (
 // label is the member label that names the tier.
 const label = "tier"
 
-// labels pins topics to tiers of members. For example, only members with the
-// label tier=gold read gold.orders. Any subscriber may read a topic without a
-// tier prefix. The same applies if no subscriber has the topic's tier, so that
-// no topic goes unread.
+// labels is an assignor that pins topics to tiers of members. For example, only
+// members with the label tier=gold read gold.orders. Any subscriber may read a
+// topic without a tier prefix. Any subscriber may also read a topic whose tier
+// has no subscriber, so that no topic goes unread.
 //
 // The assignor removes the forbidden topics from each member's subscription,
 // and then delegates to the sticky assignor.
