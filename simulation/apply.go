@@ -16,7 +16,7 @@ type change struct {
 	replace []strategy.Member // new metadata for existing members; nil Topics means all topics
 	join    []strategy.Member
 	topics  func(t *state) error // changes the topics
-	quiet   bool                 // the broker does not rebalance
+	quiet   bool                 // the change triggers no rebalance
 }
 
 // changes lists the steps of an event.
@@ -88,7 +88,8 @@ func (t *state) update(c *change) (gone []strategy.Member, err error) {
 	return gone, nil
 }
 
-// replace overwrites the members that have an entry with the same id in list.
+// replace overwrites each member with the list entry that has the same id, if
+// there is one.
 func (t *state) replace(members []strategy.Member, list []strategy.Member) error {
 	if len(list) == 0 {
 		return nil
@@ -180,7 +181,8 @@ func (t *state) follow() {
 	t.members = members
 }
 
-// raw returns a copy of m, with nil Topics if it subscribes to all topics.
+// raw returns a copy of m. The copy's Topics is nil if the member subscribes to
+// all topics.
 func (t *state) raw(m *strategy.Member) strategy.Member {
 	c := *m
 	if t.known[m.ID].follows {
@@ -278,7 +280,7 @@ func (t *state) grow(to map[string]int32) error {
 }
 
 // replacement returns a restarted dynamic member, which has a new id and no
-// partitions. It picks an unused id, and adds that id to the given set.
+// partitions. The new id is not yet in use, and is added to the taken set.
 func (t *state) replacement(m *strategy.Member, taken map[string]bool) strategy.Member {
 	base, n := incarnation(m.ID)
 	for {

@@ -14,10 +14,10 @@ import (
 // Limits on assertions.
 const (
 	MaxAssertions = 1000
-	MaxChecks     = 1_000_000 // the number of steps multiplied by the number of assertions
+	MaxChecks     = 1_000_000 // limits the number of steps multiplied by the number of assertions
 
 	maxDetailed = 1000 // only this many failures include the variables' values
-	maxSource   = 200  // characters of an expression shown in a failure
+	maxSource   = 200  // the most characters of an expression that a failure message shows
 )
 
 // An Assertion is a condition that must hold after each step, such as "skew <=
@@ -114,9 +114,9 @@ func (f *Failure) String() string {
 // returns the failures ordered by step, then by assertion. It does not modify
 // its arguments, and is safe for concurrent use.
 //
-// It returns an error if ctx is done or there is too much to check. That means
-// more than [MaxAssertions] or [MaxChecks], or nested loops that would run for
-// more than a few seconds.
+// Assert returns an error if ctx is done, or if [MaxAssertions] or [MaxChecks]
+// is exceeded. It also fails if the assertions have nested loops that would run
+// for more than a few seconds.
 func Assert(ctx context.Context, r *Result, assertions []*Assertion) ([]Failure, error) {
 	switch {
 	case len(assertions) == 0:

@@ -7,9 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// variables is the environment of an assertion. It has the fields of
-// [strategy.Metrics] under their JSON names, except that members and partitions
-// are lists instead of counts.
+// The variables type holds the values that an assertion can read. It has the
+// fields of [strategy.Metrics] under their JSON names, except that members and
+// partitions are lists instead of counts.
 type variables struct {
 	expression.Env
 
@@ -40,7 +40,7 @@ type variables struct {
 	Partitions []partitionVariable `expr:"partitions"`
 
 	table  *strategy.Table
-	owners []int32                // member index for each of the table's partitions
+	owners []int32                // the member index of each partition's owner
 	topics func() map[string]bool // topics that exist in at least one step
 	asked  []string               // results of the assertion's owner() calls, for failure messages
 }
@@ -79,8 +79,8 @@ type partitionVariable struct {
 	Active bool    `expr:"active"`
 }
 
-// newVariables returns the variables after a step. It builds the lists only if
-// an assertion uses them.
+// newVariables returns the assertion variables for the state after a step. It
+// builds the member and partition lists only if an assertion uses them.
 func newVariables(r *Result, number int, assertions []*Assertion) (*variables, error) {
 	s := &r.Steps[number]
 	m := &s.Metrics

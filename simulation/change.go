@@ -16,7 +16,7 @@ import (
 // applied, in that order, so one member can both leave and join.
 type Change struct {
 	Label string   // an optional prefix for the description, such as "generation 7"
-	Leave []string // ids, not patterns
+	Leave []string // the exact ids of the members that leave; patterns are not expanded
 	// Set holds new metadata for existing members. Their owned partitions and
 	// instance ids do not change.
 	Set  []strategy.Member
@@ -54,7 +54,7 @@ func (e Change) describe(topics string) string {
 		}
 	}
 	add("leave", e.Leave)
-	add("drain", drain) // assignkit's members drain before they leave
+	add("drain", drain) // assignkit's members give up their partitions before they leave
 	add("set", set)
 	add("join", ids(e.Join))
 	if topics != "" {

@@ -22,7 +22,7 @@ func (d *decoder) members(n *node, start bool) ([]strategy.Member, error) {
 			return nil, d.at(n, "members must be a list or a number, not %s", n)
 		}
 		items = []*node{n}
-		if n.kind == scalar && !n.quoted { // "a, b" is two members, as with --join
+		if n.kind == scalar && !n.quoted { // split "a, b" into two members, as the --join flag does
 			items = nil
 			for id := range strings.SplitSeq(n.text, ",") {
 				item := *n

@@ -11,7 +11,7 @@ import (
 type SyntaxError struct {
 	File         string
 	Line, Column int    // 1-based; Line is 0 if the error concerns the whole file
-	Problem      string // one line
+	Problem      string // a one-line description of the error
 	Excerpt      string // the offending line from the file, or ""
 }
 
@@ -29,7 +29,7 @@ type EventError struct {
 	Text    string // the event's description
 	Problem string
 
-	subject string // the offending pattern, member or topic; Read looks up its position
+	subject string // the offending pattern, member or topic, used to find the position in the file
 }
 
 func (e *EventError) Error() string {

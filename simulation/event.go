@@ -32,8 +32,8 @@ type Join struct {
 	// Members lists the new members. As in [Scenario], a member with nil Topics
 	// subscribes to all topics. Members may join with ownership claims.
 	Members []strategy.Member
-	// Count is used if Members is empty. It adds that many members, named by
-	// [NewMembers].
+	// Count is the number of members to add if Members is empty. [NewMembers]
+	// generates their ids.
 	Count int
 }
 
@@ -50,7 +50,7 @@ type Leave struct{ Members []string }
 type Deploy struct {
 	Members        []string
 	Surge          int
-	MaxUnavailable int // 0 counts as 1 if Surge is 0 as well
+	MaxUnavailable int // defaults to 1 if Surge is 0
 }
 
 // Restart stops and restarts all matching members in one step. Static members
@@ -60,7 +60,7 @@ type Restart struct{ Members []string }
 
 // Grow adds partitions to topics. Racks, weights and signals are extended by
 // repeating their existing pattern.
-type Grow struct{ Topics map[string]int32 } // the new number of partitions
+type Grow struct{ Topics map[string]int32 } // Topics maps a topic to its new partition count
 
 // Create adds topics.
 type Create struct{ Topics []strategy.Topic }
@@ -72,12 +72,12 @@ type Delete struct{ Topics []string }
 // Set changes the metadata of all matching members and triggers a rebalance.
 type Set struct {
 	Members  []string
-	Capacity *int32            // 0 means draining; nil means unchanged
-	Rack     *string           // nil means unchanged
-	Topics   []string          // nil means unchanged; empty means no topics
+	Capacity *int32            // the new capacity; 0 drains the member, and nil means unchanged
+	Rack     *string           // the new rack; nil means unchanged
+	Topics   []string          // the new subscription, which may be empty; nil means unchanged
 	Labels   map[string]string // merged into the existing labels
 
-	Uptime  *time.Duration     // nil means unchanged
+	Uptime  *time.Duration     // the new uptime; nil means unchanged
 	Signals map[string]float64 // merged into the existing signals
 }
 

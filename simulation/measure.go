@@ -16,13 +16,14 @@ type Measure struct{ Topics map[string]Measured }
 // that it omits is unchanged.
 type Measured struct {
 	Weights Numbers
-	Signals map[string]Numbers // by name
+	Signals map[string]Numbers // keyed by signal name
 }
 
 // Numbers holds per-partition values for a topic. The zero value sets none.
 type Numbers struct {
-	// All sets the values of all partitions. A shorter list is repeated. An
-	// empty, non-nil list marks the values as unknown.
+	// All sets the values of all partitions. If the list is shorter than the
+	// partition count, it repeats. An empty, non-nil list marks the values as
+	// unknown.
 	All []float64
 	// Some is used if All is nil. It sets the values of the listed partitions
 	// and leaves the others unchanged.

@@ -10,9 +10,9 @@ import (
 )
 
 // PlayBack is like [Run], but replays recorded assignments instead of calling
-// an assignor. Use it to compare a real group with a simulated strategy. name
-// identifies the recording in the result and in errors. rounds holds the
-// assignments of each step of s, at least one per step.
+// an assignor. Use it to compare a real group with a simulated strategy. The
+// name identifies the recording in the result and in errors. rounds[i] holds
+// the assignments of step i, and must not be empty.
 //
 // PlayBack tolerates rule violations that occur in real groups. For example, a
 // member may have lost partitions, a withheld partition may still be unassigned

@@ -6,8 +6,8 @@ import (
 	"io"
 )
 
-// Read reads a scenario from YAML. file is the name used in errors. Any problem
-// in the scenario, including an event that names an absent member, is a
+// Read reads a scenario from YAML. The file name is used only in errors. Any
+// problem in the scenario, including an event that names an absent member, is a
 // [*SyntaxError]. An error from r is returned unchanged.
 //
 // Parsing is strict, because ignoring part of a scenario would change its
@@ -36,13 +36,13 @@ func Read(file string, r io.Reader) (*Scenario, error) {
 	return s, nil
 }
 
-// A decoder turns nodes into a scenario.
+// A decoder turns YAML nodes into a scenario.
 type decoder struct {
 	*source
 	facts  int             // the number of per-partition values read so far; see maxFacts
 	topics map[string]bool // topics that exist in at least one step
 	named  []*node         // the topic names that appear in members' fields
-	places []place         // positions of the initial state and of each event
+	places []place         // file positions of the initial state and of each event
 }
 
 // A place holds an event's position in the file. It also records where the

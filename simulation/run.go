@@ -25,8 +25,9 @@ type Step struct {
 	// Event describes the step, such as "start", "join billing-3" or "deploy
 	// 1/6: leave billing-1".
 	Event string
-	// Group is the assignor's input, in canonical order. It holds the members
-	// after the event, with the partitions that they owned before it.
+	// Group is the assignor's input, in canonical order. It lists the members
+	// present after the event, each with the partitions that it owned before
+	// the event.
 	Group *strategy.Group
 	// Assignment is the result of the last round. If the step had no rebalance,
 	// it is the previous assignment, or empty if the group is empty.
@@ -35,9 +36,10 @@ type Step struct {
 	// topic and partition. It omits partitions that had no owner, and those of
 	// deleted topics.
 	Moved []Move
-	// Metrics measures Assignment. Unlike in [strategy.Measure], Forced counts
-	// every forced move in Moved, even if the owner has left or the partition
-	// is now unassigned. Placed counts only partitions that had no owner.
+	// Metrics holds the metrics of Assignment. Metrics.Forced counts every
+	// forced move in Moved, even if the owner has left or the partition is now
+	// unassigned; [strategy.Measure] does not. Metrics.Placed counts only
+	// partitions that had no owner.
 	Metrics strategy.Metrics
 	// Rounds is the number of rebalances in the step: usually 1, or 2 with a
 	// follow-up round. It is 0 if the group is empty or the broker does not
@@ -96,8 +98,8 @@ type runner struct {
 	played   bool                    // replay recorded assignments instead of calling the assignor
 	recorded [][]strategy.Assignment // indexed by step and round
 	result   *Result
-	table    *strategy.Table // the group in the current step's first round
-	moved    []Move          // reused between steps
+	table    *strategy.Table // the indexed assignor input of the current step's first round
+	moved    []Move          // a buffer that is reused between steps
 }
 
 // step rebalances after a change has been applied, and records the step.
@@ -123,7 +125,7 @@ func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) er
 	if err != nil {
 		return fail(err)
 	}
-	table := r.table // describes step.Group, if the step had a rebalance
+	table := r.table // valid for step.Group only if the step had a rebalance
 	if step.Rounds == 0 {
 		if table, err = strategy.Tabulate(step.Group); err != nil {
 			return fail(err)
@@ -134,7 +136,8 @@ func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) er
 	if step.Metrics, err = table.Measure(&step.Assignment); err != nil {
 		return fail(err)
 	}
-	// Measure cannot see departed members, so recount the forced moves.
+	// strategy.Measure ignores members that have left, so recount the forced
+	// moves.
 	step.Metrics.Forced, step.Metrics.Placed = 0, placed
 	for i := range step.Moved {
 		if step.Moved[i].Kind == MoveForced {

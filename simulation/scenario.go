@@ -10,8 +10,8 @@ import (
 // memory or time.
 const (
 	MaxMembers = 100_000  // members in the group at any time
-	MaxSteps   = 100_000  // each leave and join in a deploy counts as a step
-	MaxFile    = 16 << 20 // bytes
+	MaxSteps   = 100_000  // steps in a scenario; each leave and join in a deploy is one step
+	MaxFile    = 16 << 20 // bytes in a scenario file
 	MaxName    = 1024     // bytes in a member id, topic name or pattern in a file
 	// MaxSize limits the partitions summed over all steps, because a [Result]
 	// keeps each step's assignment and moves.
@@ -42,8 +42,8 @@ type Scenario struct {
 	// Topics subscribes to none.
 	Group strategy.Group
 
-	// Strategies lists the specifications that the scenario names, for the
-	// caller to parse. It may be empty.
+	// Strategies lists the scenario's strategy specifications, such as
+	// "sticky", for the caller to parse. The list may be empty.
 	Strategies []string
 	Events     []Event
 	Assertions []*Assertion // conditions for [Assert]; [Run] ignores them
@@ -75,14 +75,14 @@ func (s *Scenario) Check() error {
 
 // Size returns the number of partitions summed over all steps, or the error
 // from [Scenario.Check]. The time and memory that [Run] needs are proportional
-// to it.
+// to this number.
 func (s *Scenario) Size() (int64, error) {
 	_, size, err := s.dryRun()
 	return size, err
 }
 
-// dryRun applies all events without assigning. It returns the number of steps
-// and the partition count summed over them.
+// dryRun applies all events without calling an assignor. It returns the number
+// of steps and the partition count summed over all steps.
 func (s *Scenario) dryRun() (steps int, size int64, err error) {
 	state, err := newState(s)
 	if err != nil {

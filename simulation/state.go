@@ -26,7 +26,7 @@ type state struct {
 	known     map[string]member // keyed by member id
 	instances map[string]string // instance id -> member id
 
-	describe func(*strategy.Member) // see Scenario.Describe
+	describe func(*strategy.Member) // adjusts each member before a rebalance; see Scenario.Describe
 
 	effort int64
 	size   int64 // partition count, summed over the steps so far
@@ -34,7 +34,7 @@ type state struct {
 
 // member holds the simulation's own data about a [strategy.Member].
 type member struct {
-	follows  bool // subscribes to all topics, including future ones
+	follows  bool // the member subscribes to all topics, including future ones
 	instance string
 }
 
@@ -105,7 +105,8 @@ func (t *state) group() *strategy.Group {
 	return g
 }
 
-// settle makes the members own their assignments, in the current generation.
+// settle records each member's assigned partitions as owned in the current
+// generation.
 func (t *state) settle(a *strategy.Assignment) {
 	members := slices.Clone(t.members)
 	for i := range members {
@@ -207,8 +208,8 @@ func (t *state) unknownMember(pattern string) error {
 	if len(t.members) == 0 {
 		return fail(pattern, "no member %q: the group is empty", pattern)
 	}
-	// A broker builds a member id from the client or instance id, a dash and a
-	// UUID.
+	// The pattern may be a client id or an instance id. A broker builds the
+	// member id by appending a dash and a UUID, so suggest a wildcard.
 	if slices.ContainsFunc(t.members, func(m strategy.Member) bool { return strings.HasPrefix(m.ID, pattern+"-") }) {
 		return fail(pattern, "no member %q; did you mean %q?", pattern, pattern+"-*")
 	}

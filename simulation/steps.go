@@ -63,7 +63,8 @@ func (e Deploy) changes(s *state) ([]change, error) {
 		unavailable = 1
 	}
 	surge, unavailable = min(surge, len(found)), min(unavailable, len(found))
-	if err := s.afford(2 * int64(len(found)) * int64(len(s.members))); err != nil { // fail early
+	// Check the work limit before building the steps.
+	if err := s.afford(2 * int64(len(found)) * int64(len(s.members))); err != nil {
 		return nil, err
 	}
 	d := deployment{state: s, taken: map[string]bool{}, steps: make([]change, 0, 2*len(found))}
@@ -77,7 +78,7 @@ func (e Deploy) changes(s *state) ([]change, error) {
 // A deployment collects the steps of a deploy.
 type deployment struct {
 	state *state
-	taken map[string]bool // ids given to replacements
+	taken map[string]bool // the ids already given to replacement members
 	steps []change
 }
 

@@ -16,8 +16,8 @@ type Assignment struct {
 	// to no member, each with the reason.
 	Unassigned []Unassigned
 	// Stopped names the objective that the assignor was optimizing when its
-	// work budget ran out, or is "" if it finished. The assignment is valid
-	// either way.
+	// work budget ran out. It is "" if the assignor finished. The assignment is
+	// valid either way.
 	Stopped string
 	// UserData is sent to members along with their partitions; see [Notifier].
 	// It may be nil or omit members.
@@ -30,12 +30,12 @@ type Unassigned struct {
 	Topic     string
 	Partition int32
 	Reason    Reason
-	// For is the member that will get a withheld partition, or "" if the
-	// assignor does not say.
+	// For is the id of the member that will get a withheld partition in the
+	// next round, or "" if the assignor names no member.
 	For string
-	// With is set if the partition is withheld only because it moves together
-	// with another partition that is still owned. It names that other
-	// partition.
+	// The With field names another partition that must move together with this
+	// one and has not been revoked yet. The field is set if that is the only
+	// reason for withholding this partition.
 	With *TopicPartition
 }
 
@@ -77,8 +77,8 @@ type Reason string
 // The reasons for leaving a partition unassigned.
 const (
 	// ReasonWithheld means that, in a cooperative rebalance, another member
-	// still owns the partition or two members claim it. It is assigned in the
-	// next round.
+	// still owns the partition or two members claim it. The partition is
+	// assigned in the next round.
 	ReasonWithheld Reason = "withheld"
 	// ReasonIneligible means that the assignor's rules allow no member to own
 	// the partition.

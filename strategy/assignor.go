@@ -8,8 +8,9 @@ import (
 
 // Assignor decides which member of a group consumes which partition.
 //
-// Name returns the protocol name sent to the coordinator. It must be the same
-// on all members and must never change. Each name implies one [Protocol].
+// Name returns the protocol name sent to the coordinator. The name must be the
+// same on all members and must never change. Assignors with the same name must
+// use the same rebalance [Protocol].
 //
 // The group leader calls Assign once per rebalance, on a separate goroutine.
 // Assign must follow these rules:
@@ -52,7 +53,8 @@ type Wrapper interface {
 // maxChain limits a chain of wrappers, so that a cycle cannot cause a hang.
 const maxChain = 100
 
-// chain returns a and the assignors that it wraps, outermost first.
+// chain returns the given assignor and the assignors that it wraps, outermost
+// first.
 func chain(a Assignor) []Assignor {
 	var list []Assignor
 	for a != nil && len(list) < maxChain {
@@ -66,8 +68,8 @@ func chain(a Assignor) []Assignor {
 	return list
 }
 
-// As returns the first assignor that implements T, starting with a and
-// following its chain of wrappers.
+// As returns the first assignor that implements T. It starts with the given
+// assignor and follows [Wrapper.Unwrap].
 func As[T any](a Assignor) (T, bool) {
 	for _, x := range chain(a) {
 		if t, ok := x.(T); ok {

@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// Assignment builds an [Assignment] from a list of owners. owner holds a member
-// index for each partition number, or a negative value for an unassigned
-// partition. The caller must add unassigned partitions to Unassigned, with
-// their reasons.
+// Assignment builds an [Assignment] from a list of owners. owner[i] is the
+// index of the member that gets partition number i, or negative if that
+// partition is unassigned. The caller must add unassigned partitions to
+// Unassigned, with their reasons.
 //
 // If a member keeps exactly the partitions that it claims, the result reuses
-// its Owned list. So a rebalance that moves little also copies little.
+// the member's Owned list. A rebalance with few moves therefore copies little
+// data.
 func (t *Table) Assignment(owner []int32) Assignment {
 	members := t.Group.Members
 	drafts, changed := t.draft(owner)
@@ -66,8 +67,8 @@ func (t *Table) draft(owner []int32) (drafts []draft, changed []int32) {
 	return drafts, changed
 }
 
-// countChanges counts each member's gains and losses. It returns the numbers of
-// the partitions that change owner, up to the given limit.
+// countChanges counts the partitions that each member gains and loses. It lists
+// the partitions that change owner, by partition number, up to the given limit.
 func countChanges(drafts []draft, was, now []int32, most int) (changed []int32) {
 	const block = 32 // comparing fixed-size arrays is faster than comparing slices
 	for from := 0; from < len(now); from += block {
@@ -126,7 +127,7 @@ func (t *Table) eachPartition(list []TopicPartitions, f func(i int32)) {
 
 // Owners is the inverse of [Table.Assignment]. For each partition number it
 // returns the member that gets the partition in the assignment, or NoOwner. If
-// a partition is assigned to several members, the last one wins; [Validate]
+// a partition is assigned to several members, the last member wins; [Validate]
 // reports such duplicates.
 func (t *Table) Owners(a *Assignment) []int32 {
 	owner := t.Unowned()

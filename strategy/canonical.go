@@ -11,14 +11,14 @@ import (
 // Limits on the size of a group. They are far above what Kafka supports, and
 // prevent a mistyped number from exhausting memory.
 const (
-	MaxPartitions = 1 << 25 // across all topics
+	MaxPartitions = 1 << 25 // the limit on the total over all topics
 	MaxCapacity   = 1<<20 - 1
-	MaxWeight     = 1e100 // per partition; keeps sums of squares finite
+	MaxWeight     = 1e100 // the limit for one partition, which keeps sums of squared weights finite
 )
 
 // GroupError reports an invalid group, which no assignor can assign.
 type GroupError struct {
-	Subject string // such as `topic "orders"`
+	Subject string // the invalid part of the group, such as `topic "orders"`
 	Problem string
 }
 
@@ -140,11 +140,12 @@ func notSignal(x float64) bool { return math.IsNaN(x) || math.Abs(x) > MaxWeight
 // returns g itself. Otherwise it returns a copy that shares memory with g where
 // possible.
 //
-// Duplicate entries for a member are merged. The result has both subscriptions,
-// and the claims of the later generation.
+// Duplicate entries for a member are merged. The merged member subscribes to
+// the topics of both entries. Its owned partitions come from the entry with the
+// later generation.
 func (g *Group) Canonical() *Group {
 	g = g.sorted()
-	var last []string // members often share one slice, so check it only once
+	var last []string // the subscription checked last; members often share the same slice
 	for i := range g.Members {
 		list := g.Members[i].Topics
 		if len(list) == 0 || len(last) == len(list) && &last[0] == &list[0] {

@@ -13,16 +13,18 @@ import (
 // with the prefix "cooperative-".
 //
 // [Tabulate] decides ownership. A stale ownership claim therefore has no
-// effect, and a disputed partition goes to no member.
+// effect. If two members' claims on a partition tie, neither member gets it in
+// this round.
 //
-// A member may list a partition in [Member.Expecting]. If that partition has no
-// owner, or its owner is releasing it, the wrapped assignor sees the expecting
-// member as its owner. This sends the partition to the member that the previous
-// round promised it to, and stops a partition from moving back while it is
-// being released.
+// A member lists in [Member.Expecting] the partitions that an earlier round
+// chose for it. If such a partition has no owner, or its owner is releasing it,
+// the wrapped assignor sees the expecting member as the owner. As a result, the
+// partition goes to the chosen member, and does not move back while it is being
+// released.
 //
 // If the assignor is a [UnitProvider], partitions that must move together are
-// withheld together. If it is already cooperative, it is returned unchanged.
+// withheld together. An assignor that is already cooperative is returned
+// unchanged.
 func Cooperative(a Assignor) Assignor {
 	if ProtocolOf(a) == ProtocolCooperative {
 		return a
@@ -90,8 +92,9 @@ func withhold(t *Table, a *Assignment, provider UnitProvider) {
 	}
 }
 
-// keepsAll reports whether list is the member's Owned slice itself, and all its
-// claims are valid. Such a list has nothing to withhold.
+// keepsAll reports whether list is the same slice as the member's Owned, and
+// all of the member's ownership claims are valid. No partition in such a list
+// needs to be withheld.
 func (t *Table) keepsAll(member int, list []TopicPartitions) bool {
 	owned := t.Group.Members[member].Owned
 	return t.tidy[member] && len(list) == len(owned) && (len(list) == 0 || &list[0] == &owned[0])

@@ -2,8 +2,8 @@ package strategy
 
 import "slices"
 
-// decide sets e.Decided to an objective that is consistent with the partition's
-// placement, and writes the explanation's sentences.
+// decide sets e.Decided to a criterion, such as balance, that could explain the
+// partition's placement. It also writes the explanation's text.
 func (d *derivation) decide(e *Explanation) {
 	d.alternative = NoOwner
 	switch {

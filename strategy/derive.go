@@ -10,7 +10,7 @@ import (
 // no rules of its own.
 type Terms struct {
 	Assignor string // the assignor's name
-	Derived  bool   // the terms are inferred, not supplied by the assignor
+	Derived  bool   // these criteria were inferred, not supplied by the assignor
 
 	// Count makes every partition count as 1, whatever its weight. Weights, if
 	// not nil, holds the partition weights that the assignor uses.
@@ -20,8 +20,8 @@ type Terms struct {
 	// member. If it is nil, [Member.Share] is used.
 	Capacities []float64
 	// Barred holds, for each member, the reason why the member may not own the
-	// partition. It need not cover subscriptions and draining. Nil means that
-	// there are no such reasons.
+	// partition. Derive itself detects members that are draining or do not
+	// subscribe. Nil means that the assignor excludes no member.
 	Barred []Objective
 	// Together lists, in ascending order, the numbers of the partitions that
 	// move as a unit. It is ignored unless it includes the partition being
@@ -75,7 +75,7 @@ type derivation struct {
 	table       *Table
 	answer      *Assignment
 	number      int     // number of the partition being explained
-	topic       int     // index of its topic
+	topic       int     // index of that partition's topic
 	owner       []int32 // each partition's new owner, including future owners of withheld partitions
 	holder      int     // the member index of this partition's new owner, or NoOwner
 	unit        []int32 // partition numbers that move together, ascending
@@ -226,8 +226,9 @@ func (d *derivation) loads(e *Explanation) {
 	}
 }
 
-// share sums weights over the partitions that move together. The flag selects
-// either the partitions that member m owns (true) or the rest (false).
+// share returns a total weight for the partitions that move together. If the
+// last argument is true, it counts only the partitions that member m owns. If
+// it is false, it counts only the other partitions.
 func (d *derivation) share(m int, has bool) (sum float64) {
 	for _, i := range d.unit {
 		if (int(d.owner[i]) == m) == has {

@@ -9,19 +9,19 @@ import (
 // decisions. Without it, [Explain] infers an explanation from the group and the
 // assignment.
 type Explainer interface {
-	// Explain explains the placement of one partition in answer, the assignment
-	// that Assign returned for g. It must be deterministic and safe for
-	// concurrent use, and must not modify or retain g or answer. It may cost as
-	// much as a few calls of Assign. Most implementations call [Derive] and
-	// then correct the result. If the group has no such partition, it returns a
-	// [*GroupError].
+	// Explain explains the placement of one partition. The answer parameter is
+	// the assignment that Assign returned for g. Explain must be deterministic
+	// and safe for concurrent use, and must not modify or retain g or answer.
+	// It may cost as much as a few calls of Assign. Most implementations call
+	// [Derive] and then correct the result. If the group has no such partition,
+	// Explain returns a [*GroupError].
 	Explain(ctx context.Context, g *Group, answer *Assignment, of TopicPartition) (Explanation, error)
 }
 
-// Explain explains the placement of one partition in answer, the assignment
-// that the assignor returned for g. If the assignor is an [Explainer], it
-// supplies the explanation. Otherwise Explain calls [Derive] and sets
-// [Explanation.Derived].
+// Explain explains the placement of one partition. The answer parameter is the
+// assignment that the assignor returned for g. An assignor that implements
+// [Explainer] supplies the explanation. For any other assignor, Explain calls
+// [Derive] and sets [Explanation.Derived].
 //
 // Explain returns a [*GroupError] if the group is invalid or has no such
 // partition. A panic in the assignor is returned as an error.
@@ -40,7 +40,7 @@ func Explain(ctx context.Context, a Assignor, g *Group, answer *Assignment, of T
 	return Derive(t.Group, answer, of, Terms{Assignor: a.Name(), Derived: true})
 }
 
-// partition returns the number of a partition.
+// partition returns a partition's group-wide number; see [Table].
 func (t *Table) partition(of TopicPartition) (int, error) {
 	topic, ok := t.Topic(of.Topic)
 	if !ok {
@@ -53,8 +53,8 @@ func (t *Table) partition(of TopicPartition) (int, error) {
 }
 
 // Explain reconstructs the wrapped assignor's result, in which no partition is
-// withheld, and asks that assignor to explain it. It then adds whether the
-// partition was promised in an earlier round or waits for the next round.
+// withheld, and asks that assignor to explain it. Explain then adds whether an
+// earlier round chose the new owner, or the partition waits for the next round.
 func (c cooperative) Explain(ctx context.Context, g *Group, answer *Assignment, of TopicPartition) (Explanation, error) {
 	t, err := Tabulate(g)
 	if err != nil {
@@ -108,7 +108,7 @@ func (t *Table) intended(a *Assignment) []int32 {
 }
 
 // Explain delegates to the assignor that produced the assignment. To find that
-// assignor, it runs them all again in order, without logging or calling
+// assignor, it reruns the assignors in order, without logging or calling
 // OnFailure. The explanation's Notes list the assignors that failed.
 func (f *FallbackAssignor) Explain(ctx context.Context, g *Group, answer *Assignment, of TopicPartition) (Explanation, error) {
 	t, err := Tabulate(g)

@@ -5,8 +5,8 @@ package strategy
 type Explanation struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// Assignor names the assignor that decided. After a fallback, this is not
-	// the assignor that was called first.
+	// Assignor names the assignor that made the assignment. If the first
+	// assignor failed, this is the name of its fallback.
 	Assignor string `json:"assignor"`
 
 	// Before is the previous owner, as [Tabulate] resolves the members' claims,
@@ -14,11 +14,11 @@ type Explanation struct {
 	Before string `json:"before,omitempty"`
 	Owner  string `json:"owner,omitempty"` // the owner in the assignment, or ""
 	// For is the member that gets a withheld partition ([FateWithheld]) in the
-	// next round. It is "" if the assignor does not say.
+	// next round. It is "" if the assignor names no member.
 	For string `json:"for,omitempty"`
-	// With is set if the partition is withheld ([FateWithheld]) only because it
-	// moves together with another partition that is still owned. It names that
-	// other partition.
+	// The With field names another partition that must move together with this
+	// one and has not been revoked yet. The field is set if that is the only
+	// reason for withholding this partition ([FateWithheld]).
 	With *TopicPartition `json:"with,omitempty"`
 
 	Fate    Fate      `json:"fate"`
@@ -26,8 +26,9 @@ type Explanation struct {
 	Decided Objective `json:"decided"`          // the objective that decided the placement
 	Why     string    `json:"why"`              // the decision in a sentence or two
 	// Derived is true if the explanation was inferred from the group and the
-	// assignment, because the assignor gives none. Decided is then only an
-	// objective that is consistent with the assignment.
+	// assignment, because the assignor provides no explanation. The Decided
+	// field then holds a plausible objective, which may not be the one that the
+	// assignor used.
 	Derived bool `json:"derived,omitempty"`
 	// Notes holds further details, such as assignors that failed first or a
 	// work budget that ran out.

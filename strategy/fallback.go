@@ -45,9 +45,9 @@ type FallbackAssignor struct {
 	First Assignor   // tried first
 	Then  []Assignor // tried in order if First fails
 
-	// Timeout limits the time of each assignor. If it is 0, the remaining
-	// assignors get equal shares of the time until the context's deadline.
-	// Without a deadline, each gets 5 seconds.
+	// Timeout limits how long each assignor may run. If it is 0, the remaining
+	// assignors get equal shares of the time until the context's deadline. If
+	// the context has no deadline either, each assignor gets 5 seconds.
 	Timeout time.Duration
 	// Logger logs each failure at level Warn. The default is slog.Default().
 	Logger *slog.Logger
@@ -64,8 +64,8 @@ type FallbackAssignor struct {
 // loaded members. Every failure is logged and reported; see [FallbackAssignor].
 //
 // The name, protocol and optional interfaces come from the first assignor. The
-// other assignors are adapted to its protocol by adding or removing the
-// [Cooperative] wrapper.
+// other assignors are adapted to the first one's rebalance protocol by adding
+// or removing the [Cooperative] wrapper.
 //
 // Each assignor gets its own copy of the group, because an assignor that has
 // timed out could still modify the group. An assignor that times out keeps its
@@ -107,8 +107,8 @@ func (f *FallbackAssignor) Assign(ctx context.Context, g *Group) (Assignment, er
 	return lastResort(g, f.Protocol())
 }
 
-// Try is like Assign, but has no last resort. If all assignors fail, it returns
-// their errors.
+// Try is like Assign, but if all assignors fail, it returns their errors
+// instead of a built-in assignment.
 func (f *FallbackAssignor) Try(ctx context.Context, g *Group) (Assignment, error) {
 	if err := g.Check(); err != nil {
 		return Assignment{}, err

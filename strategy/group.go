@@ -30,7 +30,7 @@ type Group struct {
 // the group.
 type Topic struct {
 	Name       string
-	Partitions int32 // numbered from 0
+	Partitions int32 // the partition count; partitions are numbered from 0
 
 	// Racks lists the racks of each partition's replicas. Its length is
 	// Partitions, or 0 if no racks are known. An empty entry means that the
@@ -54,7 +54,7 @@ type Member struct {
 	ID         string
 	InstanceID string   // set only for a static member (KIP-345)
 	Rack       string   // the member's rack (KIP-881), or "" if unknown
-	Topics     []string // its subscription
+	Topics     []string // the topics that the member subscribes to
 
 	// Owned lists the partitions that the member claims to own, exactly as it
 	// sent them. Generation is the generation of its last assignment. A claim
@@ -63,15 +63,16 @@ type Member struct {
 	Owned      []TopicPartitions
 	Generation int32
 	// Releasing lists the partitions in Owned that the member is already giving
-	// up. Expecting lists the partitions that it was promised in an earlier
-	// round and is preparing for. Both are hints for [Cooperative]; other
-	// assignors can ignore them.
+	// up. Expecting lists the partitions that an earlier round chose for this
+	// member, and that the member is preparing to consume. Both are hints for
+	// [Cooperative]; other assignors can ignore them.
 	Releasing, Expecting []TopicPartitions
 
-	// Capacity is the member's share relative to others; 0 means 1.
+	// Capacity is how much load the member should get relative to other
+	// members. The default is 1.
 	Capacity int32
-	// Draining marks a member that is about to leave. It keeps only partitions
-	// that no other member can take, and its Capacity is ignored.
+	// Draining marks a member that is about to leave. Such a member keeps only
+	// partitions that no other member can take, and its Capacity is ignored.
 	Draining bool
 
 	// Uptime is how long the member has been running, or 0 if it is not

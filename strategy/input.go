@@ -2,8 +2,9 @@ package strategy
 
 import "slices"
 
-// Names of the inputs that a [Group] may lack, besides signals. They are the
-// names of the variables in docs/rules.md.
+// Names of optional data in a [Group], such as racks. They match the variable
+// names in docs/rules.md. Runtime measurements have separate names, such as
+// [SignalLag].
 const (
 	InputGroupName   = "group.name"
 	InputDraining    = "group.draining"

@@ -24,8 +24,8 @@ func Measure(g *Group, a *Assignment) (Metrics, error) {
 	return t.Measure(a)
 }
 
-// Measure is like the function [Measure], for a group that is already
-// tabulated.
+// Measure is like the function [Measure], but uses the result of an earlier
+// [Tabulate] call.
 func (t *Table) Measure(a *Assignment) (Metrics, error) {
 	if a == nil {
 		a = &Assignment{}
@@ -192,8 +192,9 @@ func (m *measurement) movement(best balance.Optimal) {
 	m.Excess = max(0, m.Voluntary-m.VoluntaryMinimum)
 }
 
-// regret computes the distance from the optimum. It is exact for partition
-// counts, and uses a lower bound for weights.
+// regret computes how far the assignment's balance is from the optimum. The
+// result is exact if loads are partition counts. With weights, it uses a lower
+// bound on the optimum.
 func (m *measurement) regret(best balance.Optimal) {
 	g := m.table.Group
 	if m.weighted {

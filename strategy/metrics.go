@@ -24,8 +24,8 @@ type Metrics struct {
 	Regret      float64 `json:"regret"`
 	RegretRatio float64 `json:"regret_ratio"` // Regret divided by that minimum
 	// Bound is true if Regret and VoluntaryMinimum use a lower bound instead of
-	// the exact optimum. This happens with weights, where the problem is
-	// NP-hard, or if the search took too long.
+	// the exact optimum. This happens if partitions have weights, which makes
+	// the problem NP-hard, or if finding the optimum took too long.
 	Bound bool `json:"bound,omitempty"`
 
 	// TopicSkew is the largest difference between two subscribers' partition

@@ -14,7 +14,8 @@ type PanicError struct {
 
 func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v", e.Value) }
 
-// Unwrap returns the value if it is an error, such as a [runtime.Error], or nil.
+// Unwrap returns the panic's value if that is an error, such as a
+// [runtime.Error]. For any other value, it returns nil.
 func (e *PanicError) Unwrap() error {
 	err, _ := e.Value.(error)
 	return err

@@ -1,12 +1,12 @@
 package strategy
 
-// A patcher builds a member's new list by applying a few changes to its Owned
-// list. Unchanged topics share their partition slices with Owned, which makes a
-// small rebalance cheap.
+// A patcher builds a member's new partition list by applying a few changes to
+// [Member.Owned]. Unchanged topics share their partition slices with Owned,
+// which makes a small rebalance cheap.
 type patcher struct {
 	topics  []Topic
 	changes []change          // sorted by member, topic and partition
-	entries []TopicPartitions // unused space for the remaining lists
+	entries []TopicPartitions // preallocated space for the lists that are not built yet
 	lists   int32Arena
 }
 

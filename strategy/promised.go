@@ -7,10 +7,10 @@ import (
 
 type promisesKey struct{}
 
-// HasPromises reports whether an Assign call is a follow-up round in which some
-// partitions are already promised to new owners. [Cooperative] presents those
-// partitions as owned by their new owners. The group then looks stable,
-// although a rebalance is in progress.
+// HasPromises reports whether an earlier round of the current cooperative
+// rebalance has already chosen new owners for some partitions. [Cooperative]
+// presents those partitions to Assign as owned by their new owners. The group
+// then looks stable, although a rebalance is in progress.
 func HasPromises(ctx context.Context) bool { return ctx.Value(promisesKey{}) != nil }
 
 func notePromises(ctx context.Context, some bool) context.Context {

@@ -12,7 +12,7 @@ import (
 // A Definition describes a registered assignor: its documentation, its
 // parameters and its constructor.
 type Definition struct {
-	Summary string // one line, for listings
+	Summary string // a one-line description, shown in lists of strategies
 	// Argument is a placeholder for the text after the colon in a
 	// specification, such as "FILE". It is "" if the assignor takes no
 	// argument.
@@ -45,7 +45,7 @@ const (
 	KindChoice             // one of Parameter.Values
 )
 
-// String names the kind as listings show it.
+// String returns the kind's display name, for lists of parameters.
 func (k Kind) String() string {
 	switch k {
 	case KindInt:

@@ -11,10 +11,10 @@ const (
 	SignalUptime = "uptime" // per member: Member.Uptime
 )
 
-// Names of the load signals. Members measure them if one of their assignors
-// uses any of them. Work is in seconds of handler time on a member of normal
-// speed. The per-partition signals are 0 until members have reported. See
-// docs/load.md.
+// Names of the load signals. A member measures these signals if one of its
+// assignors uses at least one. "Work" is measured in seconds of handler time on
+// a member of normal speed. The per-partition signals are 0 until members have
+// reported measurements. See docs/load.md.
 const (
 	SignalLoadWork     = "load_work"     // per partition: work that arrives per second
 	SignalLoadBacklog  = "load_backlog"  // per partition: work that waits for the handler

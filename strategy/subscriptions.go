@@ -69,9 +69,9 @@ func (t *Table) notDraining(list []int32) []int32 {
 }
 
 // subscribe builds the table's index of subscriptions. If a subscription is
-// unsorted or has duplicates, it changes nothing and returns false. Members
-// usually have equal subscriptions, so it reuses the results of earlier
-// members.
+// unsorted or has duplicates, the method changes nothing and returns false.
+// Members usually have equal subscriptions, so it reuses the topic indexes that
+// it computed for earlier members.
 func (t *Table) subscribe() (sorted bool) {
 	members := t.Group.Members
 	numbers := make([][]int32, len(members))
@@ -162,9 +162,12 @@ func (t *Table) invert() {
 // A topicCursor tests whether one member subscribes to a topic. It is fastest
 // if the member's topic indexes are consecutive, or if queries are ascending.
 type topicCursor struct {
-	first, row int32   // the first topic's index, and the topic count (0 unless the indexes are consecutive)
+	// If the member's topic indexes are consecutive, the "first" field is the
+	// lowest index and "row" is the topic count. If they are not consecutive,
+	// "row" is 0.
+	first, row int32
 	topics     []int32 // set only if the topics are not consecutive
-	at         int     // index in topics after the last query
+	at         int     // the position in topics at which the last query stopped
 }
 
 func (t *Table) topicCursor(member int32) topicCursor {

@@ -11,9 +11,10 @@ const (
 )
 
 // A Table is an indexed form of a group, with conflicting ownership claims
-// resolved. Assignors compute on it. A member is an index into Group.Members,
-// and a topic is an index into Group.Topics. Partition p of topic t has the
-// partition number Base(t)+p. A Table is immutable and safe for concurrent use.
+// resolved. Assignors use it to work with integers instead of names. A member
+// is an index into Group.Members, and a topic is an index into Group.Topics.
+// Partition p of topic t has the group-wide partition number Base(t)+p. A Table
+// is immutable and safe for concurrent use.
 //
 // If several members claim a partition, the claim with the highest generation
 // wins. Within that generation, a member that subscribes to the topic wins over
@@ -22,12 +23,15 @@ const (
 type Table struct {
 	// Group is the group in canonical order. It shares memory with the
 	// original. Pass this group to other functions instead of the original,
-	// because tabulating it again costs nothing.
+	// because [Tabulate] returns the cached table for it.
 	Group *Group
 
-	own   Group   // storage for Group
-	base  []int32 // first partition number of each topic, then the total
-	owner []int32 // per partition: a member index, NoOwner, Disputed or a result of [unsubscribed]
+	own  Group   // the value that the Group field points to
+	base []int32 // first partition number of each topic, then the total
+	// owner holds each partition's current owner: a member index, NoOwner or
+	// Disputed. An owner that no longer subscribes is encoded by
+	// [unsubscribed].
+	owner []int32
 
 	names topicNames
 	reads subscriptions
@@ -147,9 +151,9 @@ func (t *Table) Keeper(i int) int { return max(NoOwner, int(t.owner[i])) }
 // only NoOwner. The caller must not modify the slice.
 func (t *Table) Keepers() []int32 { return t.owner }
 
-// Tidy reports whether [Table.Keepers] reflects a member's claims exactly. That
-// is true if all its claims are valid, are for subscribed topics, and are
-// sorted as in an [Assignment].
+// Tidy reports whether a member's Owned list matches its partitions in
+// [Table.Keepers] exactly. They match if all the member's ownership claims are
+// valid, are for subscribed topics, and are sorted as in an [Assignment].
 func (t *Table) Tidy(member int) bool { return t.tidy[member] }
 
 // Unowned returns a new owner slice for [Table.Assignment], with every entry
@@ -184,7 +188,7 @@ func (t *Table) resolve() {
 	}
 }
 
-// claim records one member's claims.
+// claim records the partitions that one member claims to own.
 func (t *Table) claim(member int32, disputes *disputes) {
 	owned, cursor := t.Group.Members[member].Owned, t.topicCursor(member)
 	tidy := true
@@ -244,8 +248,8 @@ func claimFree(owner, claims []int32, member int32) []int32 {
 }
 
 // A dispute holds the generation and subscription status of the members whose
-// claims on a partition are tied. Another member needs a stronger claim to own
-// the partition.
+// claims on a partition are tied. Another member wins the partition only if its
+// claim outranks theirs by the rules listed at [Table].
 type dispute struct {
 	generation int32
 	subscribed bool
@@ -271,7 +275,7 @@ func (t *Table) compare(holder, claimant, i int32, disputes *disputes) int32 {
 		return holder
 	}
 	if holder >= 0 {
-		t.tidy[holder] = false // Table.claim does the same for the new claimant
+		t.tidy[holder] = false // Table.claim clears this flag for the other claimant
 	}
 	if now.generation > was.generation || now.subscribed && !was.subscribed {
 		return claimant

@@ -113,7 +113,7 @@ func (s *nameSearch) run(names []string) (numbers []int32, ok bool) {
 	return s.every[from:to:to], true
 }
 
-// upTo lists the numbers below n.
+// upTo returns the integers from 0 to n-1.
 func upTo(n int) []int32 {
 	list := make([]int32, n)
 	for i := range list {

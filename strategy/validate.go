@@ -90,10 +90,10 @@ func (e *InvalidError) Breaks(r Rule) bool {
 // only to the cooperative protocol. It returns an [*InvalidError] if there are
 // violations, or a [*GroupError] if the group is invalid.
 //
-// Validate cannot check an assignor's own eligibility rules or limits, so it
-// trusts an assignor that gives them as the [Reason] for an unassigned
-// partition. Withholding a partition under the eager protocol is a violation,
-// because no later round would assign it.
+// Validate cannot check an assignor's own eligibility rules or limits. It
+// therefore trusts an assignor that cites those rules or limits as the [Reason]
+// for an unassigned partition. Withholding a partition under the eager protocol
+// is a violation, because no later round would assign it.
 func Validate(g *Group, a *Assignment, p Protocol) error {
 	t, err := Tabulate(g)
 	if err != nil {
@@ -102,8 +102,8 @@ func Validate(g *Group, a *Assignment, p Protocol) error {
 	return t.Validate(a, p)
 }
 
-// Validate is like the function [Validate], for a group that is already
-// tabulated.
+// Validate is like the function [Validate], but uses the result of an earlier
+// [Tabulate] call.
 func (t *Table) Validate(a *Assignment, p Protocol) error {
 	if a == nil {
 		a = &Assignment{}
@@ -127,7 +127,7 @@ type validator struct {
 	table    *Table
 	answer   *Assignment
 	protocol Protocol
-	owner    []int32 // per partition: a member, NoOwner or listedUnassigned
+	owner    []int32 // each partition's assigned member index, NoOwner or listedUnassigned
 	holds    []int32 // partition count per member
 	topics   map[int32]subscriberCounts
 	ids      map[string]int // member indexes, built on first use
@@ -280,8 +280,9 @@ func (v *validator) checkReason(u *Unassigned, topic, i int32) string {
 	case ReasonIneligible:
 		return ""
 	case ReasonLimit:
-		// A member may have no partitions merely because they are withheld in
-		// this round.
+		// A subscriber without partitions cannot be at its limit. Skip this
+		// check if partitions are withheld, because the subscriber may get them
+		// in the next round.
 		if !v.withholds && v.subscriberCounts(topic).empty > 0 {
 			return "a subscribed member has no partitions at all"
 		}

@@ -8,10 +8,12 @@ import (
 // A withholder collects the partitions that must wait for the next round.
 type withholder struct {
 	table    *Table
-	provider UnitProvider      // nil unless some partitions must be withheld together
-	units    map[unitKey]int32 // for each set that is withheld together, a partition that another member owns
-	held     []withheldPartition
-	lists    int32Arena
+	provider UnitProvider // nil unless some partitions must be withheld together
+	// units has an entry for each set of partitions that is withheld together.
+	// The value is a partition of the set that another member still owns.
+	units map[unitKey]int32
+	held  []withheldPartition
+	lists int32Arena
 }
 
 type withheldPartition struct {
@@ -120,9 +122,10 @@ func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicP
 	return append(left, list[taken:]...), true
 }
 
-// keptAt returns the index of the owned entry that shares tp's partition slice,
-// or -1. It checks only the first three entries. A match means that the member
-// already owns all those partitions, so none is withheld.
+// keptAt searches a member's owned topics for an entry that shares tp's
+// partition slice. It returns that entry's index, or -1. It checks only the
+// first three entries. A match means that the member already owns all those
+// partitions, so none is withheld.
 func keptAt(mine []TopicPartitions, tp *TopicPartitions) int {
 	if len(tp.Partitions) == 0 {
 		return -1

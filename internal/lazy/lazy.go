@@ -1,5 +1,5 @@
-// Package lazy compiles regular expressions on first use, so that a program
-// starts without paying for those that it does not need.
+// Package lazy compiles regular expressions on first use, so that unused
+// expressions do not slow a program's startup.
 package lazy
 
 import (
@@ -11,7 +11,8 @@ import (
 
 // Regexp returns a function that compiles pattern once and returns the result.
 // The function is safe for concurrent use, and panics if pattern is invalid.
-// Under "go test" on Unix it is called at once, so that every pattern is checked.
+// Under "go test" on Unix, Regexp compiles the pattern immediately, so that
+// tests detect every invalid pattern.
 func Regexp(pattern string) func() *regexp.Regexp {
 	compiled := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
 	if len(os.Args) != 0 && filepath.Ext(os.Args[0]) == ".test" {

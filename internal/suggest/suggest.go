@@ -1,8 +1,8 @@
 // Package suggest finds the closest valid name for a misspelled one.
 package suggest
 
-// Nearest returns the name with the smallest edit distance from written, or ""
-// if none is close.
+// Nearest returns the name with the smallest edit distance from the written
+// name, or "" if no name is close.
 func Nearest(written string, names []string) string {
 	best, least := "", len(written)/3+2
 	for _, name := range names {

@@ -1,4 +1,5 @@
-// Command licenses checks the licences of the repository's Go dependencies. It fails if one is unknown or not allowed, or if the table in
+// Command licenses checks the licences of the repository's Go dependencies. It
+// fails if a licence is unknown or not allowed, or if the table in
 // docs/licenses.md is out of date.
 //
 //	go -C release/licenses run .               check
@@ -75,8 +76,8 @@ func table(deps dependencies) (string, error) {
 	return rows.String(), errors.Join(errs...)
 }
 
-// preface tells users where to get the source code. MPL-2.0 requires that when
-// distributing an executable.
+// preface tells users where to get the source code. MPL-2.0 requires this
+// notice from anyone who distributes an executable.
 const preface = `assignctl contains the Go standard library and, depending on the platform, the
 modules below, all unmodified. The source of each module is available under its
 licence with "go mod download MODULE@VERSION".

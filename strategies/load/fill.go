@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// A member gets more partitions if its load is below this fraction of a
-// perfectly even load.
+// A member gets more partitions if its load is below this fraction of the load
+// that a perfectly balanced assignment would give it.
 const underfilled = 0.75
 
-// underused returns the members that should get more work, even if no member is
-// lagging.
+// underused returns the members that should get more work. These members get it
+// even if no member is lagging.
 func (p *plan) underused() (list []int32) {
 	for _, m := range p.active {
 		if len(p.owned[m]) == 0 || p.weight != nil && p.isUnderfilled(m) {
@@ -23,8 +23,8 @@ func (p *plan) underused() (list []int32) {
 func (p *plan) isUnderfilled(m int32) bool { return p.level(m, p.load[m]) < underfilled*p.evenLevel() }
 
 // fill moves partitions from the most loaded members to the underused members,
-// as long as that improves balance. The flag means that unowned partitions were
-// just assigned. In that case, fill first rechecks which members are still
+// as long as that improves balance. Pass placed = true if unowned partitions
+// were just assigned. In that case, fill first rechecks which members are still
 // underused.
 func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
 	if placed {

@@ -14,7 +14,7 @@ const (
 	catchUp = 20
 	// reserve gives every partition a little extra work, so that idle
 	// partitions are balanced by count. In total, the extra work is this
-	// fraction of the group's speed.
+	// fraction of the members' combined processing speed.
 	reserve = 0.01
 	// comfortable is the highest load at which a member still has spare
 	// capacity.
@@ -52,7 +52,7 @@ type plan struct {
 	load    []float64
 	active  []int32   // the members that are not draining
 	weight  []float64 // scales each member's load by its Capacity; nil if capacities are equal
-	steep   float64   // an offset that ranks busy members above all others; see plan.level
+	steep   float64   // added to the load of members without spare capacity, so that they rank highest
 	even    float64   // the load of each member if work could be divided freely
 	reserve float64   // extra work added to each partition
 }
@@ -102,8 +102,9 @@ func (p *plan) share(i, m int32) float64 {
 }
 
 // level returns the value that [plan.place] and [plan.fill] equalize across
-// members. While a member has spare room, its level is its load scaled by its
-// configured Capacity. For a busier member, only the measured load counts.
+// members. For a member that could take more work, this value is the load
+// scaled by the configured Capacity. A busier member ranks above all such
+// members, and its Capacity is ignored.
 func (p *plan) level(m int32, load float64) float64 {
 	if p.weight == nil {
 		return load
@@ -132,16 +133,16 @@ func (p *plan) move(i, to int32, why cause) {
 	p.owned[to], p.load[to] = append(p.owned[to], i), p.load[to]+p.share(i, to)
 }
 
-// tooSlow reports whether member m is too slow for partition i. Two conditions
-// must hold: the partition alone would use up the member's spare capacity, and
-// the other speed is clearly higher.
+// tooSlow reports whether member m is too slow for partition i. The last
+// argument is another member's speed, which must be clearly higher than m's. In
+// addition, the partition alone must exceed m's target utilisation.
 func (p *plan) tooSlow(i, m int32, other float64) bool {
 	speed := p.Members[m].PartitionSpeed
 	return p.Work[i] > comfortable*speed && other > clearlyFaster*speed
 }
 
 // place assigns the partitions without an owner, the largest first. It reports
-// whether there were any.
+// whether it found any such partitions.
 func (p *plan) place(ctx context.Context) bool {
 	var free []int32
 	for topic := range p.table.Group.Topics {

@@ -14,13 +14,13 @@ const (
 	uneven     = 1.1 // load, relative to a perfectly even load
 	behind     = 0.4 // backlog in seconds
 	queue      = 8   // backlog in records
-	// An overloaded member gives up partitions until its load reaches the
-	// higher of two limits. The first limit is a multiple of a perfectly even
-	// load, and the second is absolute.
+	// An overloaded member gives up partitions until its load falls to the
+	// higher of two limits. The "goal" limit is a multiple of a perfectly even
+	// load. The "relaxed" limit is an absolute load.
 	goal    = 1.05
 	relaxed = 0.7
-	// clearlyFaster is the speed ratio above which a difference is not just
-	// noise.
+	// clearlyFaster is the ratio above which a difference between two speeds is
+	// not just measurement noise.
 	clearlyFaster = 1.3
 )
 
@@ -29,8 +29,8 @@ func (p *plan) relieve(ctx context.Context) {
 	var shedding []int32
 	shared := p.Typical().Slowdown
 	for _, m := range p.active {
-		// If most members have slowed down and have no spare room, the cause is
-		// shared, and moving partitions would not help.
+		// If most members have slowed down and have no spare capacity, the
+		// slowdown has a common cause. Moving partitions would not help.
 		if shared > clearlyFaster && p.even > relaxed && p.Members[m].Slowdown < 2*shared {
 			continue
 		}
@@ -65,9 +65,9 @@ func (p *plan) goal() float64 { return max(relaxed, goal*p.even) }
 func (p *plan) isOverloaded(m int32) bool {
 	var backlog, records float64
 	for _, i := range p.owned[m] {
-		// Skip a partition whose work exceeds the member's maximum speed for
-		// one partition. Its backlog does not show that the member is
-		// overloaded.
+		// Skip a partition whose records arrive faster than the member can
+		// process a single partition. Such a partition lags even if the member
+		// is not overloaded.
 		if member := p.Members[m]; p.Work[i] < member.PartitionSpeed || member.PartitionSpeed == member.Speed {
 			backlog, records = backlog+p.Backlog[i], records+p.waiting(i)
 		}
@@ -116,8 +116,7 @@ func (p *plan) isSaturated(i int32) bool {
 
 // separate spreads a member's saturated partitions (see [plan.isSaturated])
 // over other members. These partitions may be slowing each other down. Their
-// owner cannot measure that effect, because it never processes one of them
-// alone.
+// owner cannot measure that effect, because it always processes them together.
 func (p *plan) separate(from int32) {
 	saturated := func(m int32) []int32 {
 		return slices.DeleteFunc(slices.Clone(p.owned[m]), func(i int32) bool { return !p.isSaturated(i) })
@@ -181,10 +180,10 @@ func (p *plan) largerFirst(a, b int32) int {
 	return cmp.Or(cmp.Compare(p.demand[b], p.demand[a]), cmp.Compare(a, b))
 }
 
-// exchange helps a member whose partitions are too large for any single move.
-// It moves the second largest partition to another member, which gives up other
-// partitions to make room. It reverts these moves unless the peak load clearly
-// falls.
+// exchange reduces the load of a member whose partitions are so large that no
+// single move helps. It moves the member's second largest partition to another
+// member, which gives up other partitions to make room. These moves are
+// reverted unless the peak load clearly falls.
 func (p *plan) exchange(from int32) bool {
 	if len(p.owned[from]) < 2 || p.load[from] <= max(overloaded, uneven*p.even) {
 		return false

@@ -10,9 +10,10 @@ import (
 // alignRacks divides all topics evenly, preferring members in a replica's rack.
 // If racks cannot affect any topic, it does nothing and returns false.
 //
-// It matches Kafka's assignor in detail, so that the result does not depend on
-// which client leads the group. If racks affect one topic, all co-partitioned
-// topics are assigned by rack. A member without a rack matches any rack.
+// The algorithm matches Kafka's RangeAssignor in detail, so that the result
+// does not depend on which client leads the group. If racks affect one topic,
+// all co-partitioned topics are assigned by rack. A member without a rack
+// matches any rack.
 func (d *division) alignRacks(ctx context.Context) (done bool, err error) {
 	if !slices.ContainsFunc(d.table.Group.Members, func(m strategy.Member) bool { return m.Rack != "" }) {
 		return false, nil
@@ -78,15 +79,15 @@ func (d *division) cohorts() []*cohort {
 	return all
 }
 
-// racksMatter reports whether racks can affect a topic's assignment. Some
-// subscriber must be in one of the topic's racks, and some partition must lack
-// a replica in one of those racks.
+// racksMatter reports whether racks can affect a topic's assignment. Two
+// conditions must hold. A subscriber is in a rack that has a replica of the
+// topic, and the partitions do not all have the same set of replica racks.
 func racksMatter(topic *strategy.Topic, readers map[string]bool) bool {
 	if len(readers) == 0 || len(topic.Racks) == 0 {
 		return false
 	}
 	last := map[string]int{} // rack -> last partition seen in it
-	fewest := -1             // fewest racks of any partition
+	fewest := -1             // the smallest number of replica racks of any partition
 	for p, racks := range topic.Racks {
 		distinct := 0
 		for _, rack := range racks {
@@ -182,7 +183,9 @@ func (s *shares) give(p int, reader int) {
 // alignTogether assigns partition n of all co-partitioned topics to the first
 // subscriber that has room and is rack-local to all of those partitions.
 func (s *shares) alignTogether() {
-	waiting := map[string][]int{} // subscribers by rack, in order; the first few may have reached their quota
+	// The map holds a queue of subscribers for each rack. A subscriber that has
+	// reached its quota is removed at the next lookup.
+	waiting := map[string][]int{}
 	for i, rack := range s.readerRacks {
 		waiting[rack] = append(waiting[rack], i)
 	}
@@ -237,7 +240,7 @@ func (s *shares) alignAlone() {
 			}
 		}
 	}
-	next := 0 // all lower partitions are assigned
+	next := 0 // all partitions below this number are assigned
 	for i, rack := range s.readerRacks {
 		if rack == "" {
 			next = s.take(i, next)

@@ -39,13 +39,14 @@ type Assignor struct {
 	//
 	// If the racks of members and partitions are known, partitions go to
 	// members in a replica's rack as far as the even split allows (KIP-881).
-	// Topics with the same size and subscribers stay co-partitioned, in racks
-	// that suit them all.
+	// Topics with the same partition count and subscribers stay co-partitioned.
+	// For such topics, partition n prefers a rack that has a replica of
+	// partition n of every topic.
 	Even bool
 
 	// Wire is the protocol name. The default is "range", as in Kafka's clients.
-	// If a group's members use both variants under one name, the leader's
-	// variant applies.
+	// If members share a protocol name but differ in Even, the leader's setting
+	// applies.
 	Wire string
 }
 

@@ -14,8 +14,8 @@ import (
 // Assignor sorts partitions by topic name and number, and assigns them to the
 // members in turn. The rotation continues from one topic to the next, and skips
 // members that do not subscribe. If all members have the same subscription,
-// their partition counts differ by at most one. Otherwise the result may be
-// less even than is possible.
+// their partition counts differ by at most one. If subscriptions differ, the
+// result may not be the most balanced one.
 //
 // A draining member gets partitions of a topic only if all its subscribers are
 // draining.

@@ -115,8 +115,8 @@ func measured(p *expression.Program, t *strategy.Topic) (numbers [][]float64) {
 	return numbers
 }
 
-// kinds returns a number for each member. Two members get the same number if
-// rule p reads the same values from both.
+// The kinds method groups the members, and returns each member's group number.
+// Two members get the same number if rule p reads the same values from both.
 func (r *run) kinds(p *expression.Program) (of []int32, count int) {
 	members := r.t.Group.Members
 	of = make([]int32, len(members))

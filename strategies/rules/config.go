@@ -21,8 +21,8 @@ import (
 //
 // If both Tolerance and Hysteresis are disabled, the solver finds the best
 // balance that it can, no matter how many partitions move. A cooperative group
-// may then need several rounds to become stable. The same is true with
-// MaxMoves, which applies to each round separately.
+// may then need several rounds to become stable. MaxMoves can also cause
+// several rounds, because it applies to each round separately.
 type Config struct {
 	// Name identifies the rules. It consists of lowercase letters and digits,
 	// with "-", "_" or "." allowed between them.
@@ -32,7 +32,7 @@ type Config struct {
 	Wire string
 
 	// Eligible returns true if the member may own the partition. By default,
-	// every subscriber may.
+	// every subscriber is eligible.
 	Eligible string
 	// Weight returns the partition's weight, 0 or more. The default is 1.
 	Weight string
@@ -53,20 +53,20 @@ type Config struct {
 	Limit string
 
 	// Tolerance is the fraction by which a member's load may differ from its
-	// target before it gives up partitions. The default is 0.02, or two
-	// percent. A negative value disables it.
+	// fair share before the member gives up partitions. The default is 0.02, or
+	// two percent. A negative value disables the tolerance.
 	Tolerance float64
 	// Hysteresis is the fraction by which weights may change between rebalances
 	// and still count as noise. The default is 0.2. A negative value disables
-	// it.
+	// hysteresis.
 	Hysteresis float64
 	// MaxMoves limits how many partitions one rebalance takes from owners that
 	// could keep them. 0 means no limit. A negative value allows no such moves.
 	MaxMoves int
-	// Locality puts rack locality before stickiness, as the sticky assignor's
-	// option does. It works with Eligible and Capacity. [New] refuses it with
-	// any other rule, with MaxMoves, and with a positive Tolerance or
-	// Hysteresis.
+	// Locality gives rack locality priority over stickiness, like the sticky
+	// assignor's Locality option. It can be combined with the Eligible and
+	// Capacity rules. [New] fails if Locality is combined with any other rule,
+	// with MaxMoves, or with a positive Tolerance or Hysteresis.
 	Locality bool
 	// LocalityMoves limits how many extra partitions each rebalance moves for
 	// Locality, beyond the moves needed for balance. 0 means no limit.
@@ -75,8 +75,9 @@ type Config struct {
 	// that rack is unknown, all replicas count.
 	LeaderRacks bool
 
-	// Budget limits the evaluation of expressions, in steps of about 100
-	// nanoseconds. The default is 500 million.
+	// Budget limits the work of evaluating expressions. Its unit is one
+	// evaluation step, which takes about 100 nanoseconds. The default is 500
+	// million steps.
 	Budget int64
 	// Logger receives warnings about missing or non-numeric labels and about
 	// conflicting rules. Each kind of warning is logged once. The default is
@@ -142,7 +143,8 @@ func compile(c Config, at places) (*Assignor, error) {
 	return a, nil
 }
 
-// of returns the position of a field, labelled with its name.
+// The "of" method returns a field's position in the rules file, labelled with
+// the field's name.
 func (p places) of(field string) expression.Position {
 	at := p[field]
 	at.What = field
@@ -177,8 +179,9 @@ func (c *Config) check(at places) (errs []error) {
 	return errs
 }
 
-// checkLocality validates the locality options. Locality needs the exact
-// solver, so it refuses the rules that this solver does not support.
+// checkLocality validates the locality options. Only the exact solver in
+// package balance implements Locality, so checkLocality rejects the rules that
+// this solver does not support.
 func (c *Config) checkLocality(fail func(field, format string, args ...any)) {
 	switch {
 	case c.LocalityMoves < 0 || c.LocalityMoves > math.MaxInt32:
@@ -222,8 +225,8 @@ func (c *Config) options(ctx context.Context) weighted.Options {
 	return o
 }
 
-// thousandths converts a fraction for the solver. It never rounds to 0, which
-// would select the default.
+// thousandths converts a fraction to the integer thousandths that the solver
+// uses. It never rounds to 0, which would select the default.
 func thousandths(share float64) int32 {
 	switch {
 	case share < 0:

@@ -22,9 +22,10 @@ var (
 // Explain evaluates the rules and solves the assignment again. It reports each
 // rule's value for the partition, and the solver step that placed it.
 //
-// If the partition stays although moving it would improve balance, Explain also
-// solves without the tolerance and without the move limit to find the cause. So
-// it may take as long as three calls of Assign.
+// A partition may keep its owner although moving it would improve balance. To
+// find the cause, Explain also runs the solver without the tolerance and
+// without the move limit. Explain may therefore take as long as three calls of
+// Assign.
 func (a *Assignor) Explain(ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
@@ -32,7 +33,8 @@ func (a *Assignor) Explain(ctx context.Context, g *strategy.Group, answer *strat
 	}
 	topic, ok := t.Topic(of.Topic)
 	if !ok || of.Partition < 0 || of.Partition >= t.Group.Topics[topic].Partitions {
-		return strategy.Derive(g, answer, of, strategy.Terms{Assignor: a.Name()}) // Derive reports the error
+		// Derive returns the error for an unknown partition.
+		return strategy.Derive(g, answer, of, strategy.Terms{Assignor: a.Name()})
 	}
 	x := &explainer{Assignor: a, ctx: ctx, t: t, number: t.Base(topic) + int(of.Partition), weightUnit: 1, capacityUnit: 1}
 	if err := x.evaluate(ctx); err != nil {
@@ -166,7 +168,7 @@ func (x *explainer) terms() strategy.Terms {
 		}
 	}
 	terms.Ties = []strategy.Objective{strategy.ObjectivePreference}
-	if x.got.Targets == nil { // the exact solver was used
+	if x.got.Targets == nil { // the exact solver in package balance made the assignment
 		terms.Ties = []strategy.Objective{strategy.ObjectiveRacks, strategy.ObjectiveSpread}
 	}
 	return terms

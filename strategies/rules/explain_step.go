@@ -47,8 +47,8 @@ func (x *explainer) correct() {
 	}
 }
 
-// The how function returns a sentence that describes the kind of balancing
-// step.
+// The "how" function returns a sentence that describes how the solver moved a
+// partition to improve balance.
 func how(r weighted.Reason) string {
 	switch r {
 	case weighted.Swapped:

@@ -14,8 +14,8 @@ import (
 // the file changes. The specification "rules:FILE" creates one. It is safe for
 // concurrent use.
 //
-// Assign and Signals check the file for changes. If it is unreadable, is
-// invalid, or has a different wire name, the old rules stay in effect and the
+// Assign and Signals check the file for changes. If the file is unreadable, is
+// invalid, or changes the protocol name, the old rules stay in effect and the
 // problem is logged once. An unreadable file is retried on every call. A file
 // that is not regular, such as a pipe, is read only once, by [Open].
 //
@@ -24,7 +24,7 @@ import (
 type File struct {
 	path   string
 	logger *slog.Logger
-	piped  bool // not a regular file, so it is read only once
+	piped  bool // the path is not a regular file, so it is read only once
 
 	mu     sync.Mutex
 	rules  *Assignor
@@ -38,8 +38,8 @@ func same(a, b os.FileInfo) bool {
 	return os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
 }
 
-// Open reads rules from a file. logger receives reload errors and the warnings
-// described at [Config.Logger]. If it is nil, slog.Default() is used.
+// Open reads rules from a file. The logger receives reload errors and the
+// warnings described at [Config.Logger]. A nil logger means slog.Default().
 func Open(path string, logger *slog.Logger) (*File, error) {
 	seen, err := stat(path)
 	f := &File{path: path, logger: logger, piped: err != nil, seen: seen}

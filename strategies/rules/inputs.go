@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Inputs returns the inputs that the rules read; see [strategy.InputUser].
+// Inputs returns the names of the group data that the rules read; see
+// [strategy.InputUser].
 func (a *Assignor) Inputs() []string {
 	names := solverinput.RackInputs(a.config.Locality, a.config.LeaderRacks)
 	for _, name := range []string{

@@ -2,9 +2,9 @@ package rules
 
 import "github.com/assignkit/assignkit/strategy"
 
-// missing reports whether a variable's field holds a default in place of an
-// unknown value. Such a field evaluates to nil on the left of the ?? operator
-// and in a comparison with nil.
+// missing reports whether a field of an expression variable is unknown, and
+// therefore holds only a default value. Such a field evaluates to nil on the
+// left of the ?? operator and in a comparison with nil.
 func missing(env, variable any, field string) bool {
 	switch v := variable.(type) {
 	case *memberVariables:

@@ -9,8 +9,9 @@ import (
 	"github.com/assignkit/assignkit/internal/expression"
 )
 
-// number reads a label or signal as a number. If it is missing or not numeric,
-// number logs a warning and returns the default.
+// number implements the rule function number(), which reads a label or signal
+// as a number. If the value is missing or not numeric, the function logs a
+// warning and returns the default.
 var number = expression.Function{
 	Name:  "number",
 	Usage: "number(labels or signals, name, otherwise)",

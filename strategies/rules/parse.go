@@ -39,9 +39,9 @@ func read(path string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, MaxFile+1))
 }
 
-// Parse compiles the text of a rules file. file is the name used in errors,
-// which give the line and column of each problem. Unknown fields are rejected,
-// because ignoring part of the rules would change their meaning.
+// Parse compiles the text of a rules file. Errors give the file name and the
+// line and column of each problem. Unknown fields are rejected, because
+// ignoring part of the rules would change their meaning.
 func Parse(file string, text []byte) (*Assignor, error) {
 	p := parser{file: file, at: places{}}
 	if len(text) > MaxFile {
@@ -76,7 +76,7 @@ func Parse(file string, text []byte) (*Assignor, error) {
 	return compile(p.config, p.at)
 }
 
-// A parser turns the nodes of one file into a config.
+// A parser turns the YAML nodes of a rules file into a [Config].
 type parser struct {
 	strictyaml.Reader
 	file   string

@@ -29,9 +29,9 @@ import (
 //  3. As little weight as possible moves, and no more partitions than MaxMoves.
 //  4. Partitions that need a new owner go to the preferred member.
 //
-// With [Config.Locality], as few partitions as possible are outside their
-// replicas' racks. This objective ranks between objectives 2 and 3, and all
-// three are then solved exactly.
+// With [Config.Locality], as few partitions as possible go to members outside
+// their replicas' racks. Locality ranks between objectives 2 and 3. The result
+// is then optimal for balance, locality and movement, in that order.
 //
 // With equal weights and no rule other than capacity, the result matches the
 // sticky assignor. With unequal weights it is close to optimal; see
@@ -43,13 +43,13 @@ import (
 // partitions at all, the reason is ReasonIneligible instead of ReasonLimit.
 //
 // Assign fails if a numeric rule returns a value that is not a number, is
-// infinite, or is out of range. The error names the member and partition. A
-// label that number() does not find is not an error.
+// infinite, or is out of range. The error names the member and partition.
+// Passing a missing label to the rule function number() is not an error.
 type Assignor struct {
 	config  Config
 	reports *reports
 
-	eligible, weight, capacity, prefer, together, limit *expression.Program // nil: no rule
+	eligible, weight, capacity, prefer, together, limit *expression.Program // each is nil if its rule is not set
 }
 
 func init() {

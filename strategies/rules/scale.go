@@ -10,8 +10,8 @@ const (
 	capacityBits = 20
 )
 
-// scaleWeights converts weights to integers. Equal weights stay equal, so the
-// exact solver still applies.
+// scaleWeights converts weights to integers. Equal weights stay equal, because
+// only equal weights allow the exact solver in package balance.
 func scaleWeights(weights []float64) []int64 {
 	whole, sum := true, 0.0
 	for _, w := range weights {

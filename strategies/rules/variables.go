@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// memberVariables holds the fields of the member variable. The doc tags appear
-// in docs/rules.md.
+// memberVariables holds the fields that a rule can read from "member". The doc
+// tags appear in docs/rules.md.
 type memberVariables struct {
 	ID       string            `expr:"id" doc:"Member ID, which changes at every start."`
 	Instance string            `expr:"instance" doc:"Instance ID of a static member, otherwise empty."`
@@ -25,7 +25,7 @@ type memberVariables struct {
 	Signals map[string]float64 `expr:"signals" doc:"The application's signals for the member."`
 }
 
-// partitionVariables holds the fields of the partition variable.
+// partitionVariables holds the fields that a rule can read from "partition".
 type partitionVariables struct {
 	Topic  string   `expr:"topic" doc:"Topic name."`
 	Number int      `expr:"number" doc:"Partition number, from 0."`
@@ -39,7 +39,7 @@ type partitionVariables struct {
 	Signals    map[string]float64 `expr:"signals" doc:"All signals for the partition, including lag and rate."`
 }
 
-// groupVariables holds the fields of the group variable.
+// groupVariables holds the fields that a rule can read from "group".
 type groupVariables struct {
 	Name       string `expr:"name" doc:"Group name."`
 	Members    int    `expr:"members" doc:"Number of members."`
@@ -148,7 +148,7 @@ func (v *groupVariables) set(g *strategy.Group, rules ...*expression.Program) {
 type reports struct {
 	rules  string
 	mu     sync.Mutex
-	logger *slog.Logger // nil: slog.Default()
+	logger *slog.Logger // nil means slog.Default()
 	told   map[string]bool
 }
 

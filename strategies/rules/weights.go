@@ -41,9 +41,10 @@ func (r *run) weights(p *weighted.Problem) error {
 }
 
 // unmeasured reports whether any topic lacks a signal that the weight rule
-// needs, and logs a warning. Measured and unmeasured topics cannot be compared,
-// so the caller then ignores the rule. A topic without supplied weights only
-// causes a warning, and its partition.weight is 1.
+// needs, and logs a warning if so. Topics with and without the signal cannot be
+// compared, so the caller then ignores the rule. A topic that lacks
+// [strategy.Topic.Weights] only causes a warning, and its partition.weight is
+// 1.
 func (r *run) unmeasured() (missing bool) {
 	signals, weights := r.needed()
 	for topic := range r.t.Group.Topics {

@@ -7,9 +7,9 @@
 package standard
 
 import (
-	_ "github.com/assignkit/assignkit/strategies/load"       // load
-	_ "github.com/assignkit/assignkit/strategies/range"      // range, range-even
-	_ "github.com/assignkit/assignkit/strategies/roundrobin" // roundrobin
-	_ "github.com/assignkit/assignkit/strategies/rules"      // rules
-	_ "github.com/assignkit/assignkit/strategies/sticky"     // sticky
+	_ "github.com/assignkit/assignkit/strategies/load"       // registers "load"
+	_ "github.com/assignkit/assignkit/strategies/range"      // registers "range" and "range-even"
+	_ "github.com/assignkit/assignkit/strategies/roundrobin" // registers "roundrobin"
+	_ "github.com/assignkit/assignkit/strategies/rules"      // registers "rules"
+	_ "github.com/assignkit/assignkit/strategies/sticky"     // registers "sticky"
 )

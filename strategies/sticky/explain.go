@@ -12,10 +12,11 @@ import (
 var _ strategy.Explainer = Assignor{}
 
 // Explain reports which of the objectives listed at [Assignor] decided a
-// partition's placement. Because the sum of load²/capacity is minimal, no
-// single move improves balance. The exceptions are moves prevented by a higher
-// objective, the tolerance or the budget. With Locality, Explain solves the
-// assignment again to tell moves for locality from moves for balance.
+// partition's placement. The assignor minimizes the sum of load²/capacity, so
+// no single move improves balance. The exceptions are moves prevented by a
+// higher-priority objective, Tolerance or Budget. With Locality, Explain solves
+// the assignment again to find out whether a partition moved for locality or
+// for balance.
 func (a Assignor) Explain(
 	ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition,
 ) (strategy.Explanation, error) {

@@ -35,9 +35,10 @@ import (
 //  6. Each topic is spread as evenly as possible over its subscribers.
 //  7. The order of topics, partitions and members breaks remaining ties.
 //
-// Objectives 1 to 4 are solved exactly unless the budget runs out. Objectives 5
-// and 6 are exact in small groups; in large ones they are improved until the
-// budget runs out. Partition weights are ignored: each partition counts as one.
+// Objectives 1 to 4 are solved exactly unless the solver exhausts its Budget.
+// Objectives 5 and 6 are solved exactly in small groups. In large groups, the
+// solver improves them until the budget runs out. Partition weights are
+// ignored: each partition counts as one.
 type Assignor struct {
 	// Tolerance lets each load differ from its optimum by this many partitions
 	// if that saves moves. With 0, balance always takes priority.
@@ -51,17 +52,18 @@ type Assignor struct {
 	// empty, hosts are not balanced. A member without the label counts as a
 	// host of its own.
 	Host string
-	// Locality ranks racks (objective 5) above moves (objective 4). Both
-	// objectives are then solved exactly in groups of any size, unless the
-	// budget runs out. The spread of topics (objective 6) is not solved
-	// exactly. If Tolerance is set, loads may become that uneven to improve
-	// locality. Locality cannot be combined with Host.
+	// Locality gives rack locality (objective 5) priority over avoiding moves
+	// (objective 4). Both objectives are then solved exactly in groups of any
+	// size, unless the budget runs out. The spread of topics (objective 6) is
+	// not solved exactly. To improve locality, loads may differ from their
+	// optimum by up to Tolerance partitions. Locality cannot be combined with
+	// Host.
 	Locality bool
 	// LocalityMoves limits how many extra partitions each rebalance moves for
-	// Locality, beyond the moves needed for balance. 0 means no limit. Members
-	// usually have to swap partitions, and a swap that needs more moves than
-	// the limit is never made. With a limit, a round that has unowned
-	// partitions makes no swaps.
+	// Locality, beyond the moves needed for balance. 0 means no limit.
+	// Improving locality usually requires members to swap partitions, and a
+	// swap that needs more moves than the limit is never made. If a limit is
+	// set, a round that has unowned partitions makes no swaps.
 	LocalityMoves int32
 	// LeaderRacks counts only the leader's rack as local, for members that
 	// fetch from leaders. Where that rack is unknown, all replicas count.

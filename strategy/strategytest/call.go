@@ -22,7 +22,7 @@ type checker struct {
 	groups      []testGroup
 	made        []strategy.Assignor // every assignor created so far, to be closed at the end
 	shared      strategy.Assignor   // the assignor used by rules that need no fresh instance
-	baselines   map[string]result   // first result for each group name
+	baselines   map[string]result   // the first result of Assign for each test group, by name
 	faults      []*Fault            // violations of the current rule, at most maxFaults
 	fix         string              // the default advice for fixing a violation of the current rule
 	more        int                 // number of faults beyond maxFaults

@@ -9,8 +9,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkState runs two instances over all groups in opposite orders and compares
-// the results. It also checks that later calls did not modify earlier results.
+// checkState runs two assignor instances over all test groups in opposite
+// orders and compares the results. It also checks that later calls did not
+// modify earlier results.
 func checkState(c *checker) {
 	type given struct {
 		group        testGroup
@@ -42,7 +43,7 @@ func checkState(c *checker) {
 	cancel()
 	for k, g := range slices.Backward(all) {
 		if k%8 == 0 {
-			// A cancelled call must not leave state behind either.
+			// Check that a cancelled call does not affect later calls.
 			_, _ = c.assign(ended, other, g.group)
 		}
 		a, err := c.assign(context.Background(), other, g.group)

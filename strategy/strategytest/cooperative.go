@@ -9,8 +9,8 @@ import (
 )
 
 // maxRounds limits the consecutive rounds that may change the assignment. A
-// move takes two rounds: one to revoke and one to assign. The third round
-// allows for an assignor that changes its target in between.
+// move takes two rounds: one to revoke and one to assign. A third round is
+// allowed because an assignor may choose a different assignment in the second.
 const maxRounds = 3
 
 // checkCooperative repeats rebalances until the assignment is stable. In each

@@ -87,8 +87,8 @@ func (s shape) member(r *rand.Rand, topics []strategy.Topic, number int) strateg
 	return m
 }
 
-// claim gives most partitions an owner. One member gets none, as if it had just
-// joined.
+// claim gives most partitions an owner. One member gets no partitions, as if it
+// had just joined.
 func (s shape) claim(r *rand.Rand, g *strategy.Group) {
 	newcomer := &g.Members[r.IntN(s.members)]
 	for n := range g.Topics {

@@ -28,8 +28,9 @@ func checkInput(c *checker) {
 	}
 }
 
-// withCanaries copies g and puts a canary in the spare capacity of its members'
-// slices. The returned function reports whether an append overwrote one.
+// withCanaries copies g and puts a marker value in the spare capacity of its
+// members' slices. The returned function reports whether an append overwrote a
+// marker.
 func withCanaries(g *strategy.Group) (*strategy.Group, func() bool) {
 	var canaries []func() bool
 	t := g.Clone()

@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkDeterministic expects the same assignment for a repeated, a reversed and
-// a shuffled group.
+// checkDeterministic expects the same assignment when Assign is called again,
+// and when the group's lists are reversed or shuffled.
 func checkDeterministic(c *checker) {
 	random := rand.New(rand.NewPCG(1, 1))
 	for _, g := range c.groups {

@@ -2,7 +2,7 @@ package strategytest
 
 // A rule is a requirement for every assignor. Its check function records
 // violations with [checker.fault] and [checker.faultAt]. If Assign always fails
-// for a group, the rule "answers" reports that.
+// for a group, the rule named "answers" reports the failure.
 type rule struct {
 	name        string
 	explanation string

@@ -25,8 +25,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Options relaxes the checks for assignors that need it. The zero value suits
-// most assignors.
+// Options relaxes some of the checks. The zero value suits most assignors.
 type Options struct {
 	// Ineligible allows the assignor to leave a partition unassigned because no
 	// member is eligible.

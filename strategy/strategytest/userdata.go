@@ -14,7 +14,7 @@ const maxUserData = 64 << 10
 // checkUserData runs two rebalances with the assignor's own user data. It then
 // corrupts some members' data, and still expects valid assignments.
 func checkUserData(c *checker) {
-	a := c.make() // OnAssignment must not affect the shared assignor
+	a := c.make() // use a new instance, because OnAssignment may change the assignor's state
 	if a == nil {
 		c.fault("creating another assignor failed")
 		return

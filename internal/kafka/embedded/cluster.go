@@ -13,17 +13,19 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// requestTimeout bounds each request to the cluster. It answers in
+// requestTimeout bounds each request to the cluster. The cluster responds in
 // microseconds, unless the machine is very busy.
 const requestTimeout = 10 * time.Second
 
-// Options say what cluster to start. The zero value is one broker without topics.
+// Options configure the cluster to start. The zero value is one broker without
+// topics.
 type Options struct {
 	Brokers int // defaults to 1
 	// Fake holds extra options for kfake.
 	Fake []kfake.Opt
-	// Dialer connects clients to the brokers, if Fake has a kfake.ListenFn that
-	// does not listen on TCP. [Cluster.Config] sets it as the proxy.
+	// Dialer connects clients to the brokers. Set it if Fake has a
+	// kfake.ListenFn that does not listen on TCP. [Cluster.Config] uses Dialer
+	// as Sarama's proxy dialer.
 	Dialer conn.Dialer
 }
 
@@ -97,7 +99,10 @@ func (c *Cluster) Close() {
 type Topic struct {
 	Name       string
 	Partitions int32
-	Records    []int // record count per partition; a shorter list repeats, and empty means no records
+	// Records is the number of records to produce to each partition. If the
+	// list is shorter than the partition count, it repeats. An empty list
+	// produces no records.
+	Records []int
 }
 
 // Create creates topics and the records in them. It returns when they can be read.
@@ -163,8 +168,9 @@ func (c *Cluster) Send(conf *sarama.Config, messages []*sarama.ProducerMessage) 
 		return err
 	}
 	defer func() { _ = client.Close() }()
-	// If two partitions open a connection concurrently, Sarama may close it as
-	// broken and resend delivered records. So open the connections first.
+	// If two partitions open the same connection concurrently, Sarama may treat
+	// the connection as broken and resend delivered records. Opening the
+	// connections first avoids these duplicates.
 	for _, b := range client.Brokers() {
 		_ = b.Open(conf) // the producer reports any error
 	}

@@ -18,10 +18,12 @@ const heartbeat = 50 * time.Millisecond
 // NAME-1, NAME-2 and so on.
 type Group struct {
 	Name     string
-	Strategy func() sarama.BalanceStrategy // called for each member
+	Strategy func() sarama.BalanceStrategy // creates each member's assignor
 	Members  int
 	Topics   []string
-	Lag      []int64 // lag on partition n of each topic; a shorter list repeats, and empty means none
+	// Lag[n] is the group's lag on partition n of each topic. If the list is
+	// shorter than the partition count, it repeats. An empty list means no lag.
+	Lag []int64
 }
 
 // join starts a group's members and waits until all partitions are assigned and
@@ -101,8 +103,8 @@ func (m *member) Setup(sarama.ConsumerGroupSession) error { return nil }
 // Cleanup is called when the member's session ends.
 func (m *member) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
-// ConsumeClaim commits the offset that gives the configured lag, and holds the
-// claim.
+// ConsumeClaim commits the offset that gives the configured lag, then blocks
+// for as long as the member owns the partition.
 func (m *member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	end := claim.HighWaterMarkOffset()
 	if lags := m.group.Lag; len(lags) > 0 {

@@ -23,9 +23,11 @@ type StoredGroup struct {
 
 // A Generation is one generation of a [StoredGroup].
 type Generation struct {
-	Number  int32
-	At      time.Duration // time since the timestamp of the sample records
-	Members []string      // member ids: the client id, a dash, and a suffix that changes with each start
+	Number int32
+	At     time.Duration // when the generation began, relative to the sample records' base timestamp
+	// Members lists the member ids. Each is a client id, a dash, and a suffix
+	// that changes when the client restarts.
+	Members []string
 }
 
 // Store writes the group records that a real coordinator would write, as kfake

@@ -17,13 +17,21 @@ func (id TopicID) String() string { return base64.RawURLEncoding.EncodeToString(
 // A ConsumerValue is the value of a record of the consumer protocol. Which
 // fields are set depends on the record's kind.
 type ConsumerValue struct {
-	Epoch    int32             // set for ConsumerGroup, ConsumerTarget and (as member epoch) ConsumerCurrentAssignment
-	Time     time.Time         // when a ConsumerTarget was computed; zero if unknown
-	Topics   []NamedTopic      // set for ConsumerPartitions
-	Member   *ConsumerMetadata // set for ConsumerMember
-	Assigned []TopicNumbers    // ConsumerTargetMember: the target; ConsumerCurrentAssignment: the owned partitions
-	Pending  []TopicNumbers    // ConsumerCurrentAssignment: partitions pending revocation
-	State    int8              // ConsumerCurrentAssignment: 0 stable, 1 revoking, 2 waiting for others to revoke
+	// Epoch is set in ConsumerGroup and ConsumerTarget records. In a
+	// ConsumerCurrentAssignment record, it is the member epoch.
+	Epoch  int32
+	Time   time.Time         // when the target assignment was computed (ConsumerTarget); zero if unknown
+	Topics []NamedTopic      // the subscribed topics, in a ConsumerPartitions record
+	Member *ConsumerMetadata // the member's metadata, in a ConsumerMember record
+	// Assigned is the member's target assignment in a ConsumerTargetMember
+	// record, and its owned partitions in a ConsumerCurrentAssignment record.
+	Assigned []TopicNumbers
+	// Pending lists the partitions that the member has yet to revoke, in a
+	// ConsumerCurrentAssignment record.
+	Pending []TopicNumbers
+	// State is the member's state in a ConsumerCurrentAssignment record: 0 is
+	// stable, 1 is revoking, and 2 is waiting for other members to revoke.
+	State int8
 }
 
 // A NamedTopic is a topic that members subscribe to.
@@ -50,8 +58,9 @@ type ConsumerMetadata struct {
 	SessionTimeout                   time.Duration
 }
 
-// consumer decodes a record of kind 3 to 8. Each key has the group name,
-// followed by the member id if the record is about a member.
+// consumer decodes a record of the consumer protocol (key versions 3 to 8).
+// Each key has the group name, followed by the member id if the record is about
+// a member.
 func (r Record) consumer(key, value []byte) (Record, error) {
 	texts := 1
 	if r.Kind == ConsumerMember || r.Kind == ConsumerTargetMember || r.Kind == ConsumerCurrentAssignment {

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Why a record cannot be decoded.
+// Errors for records that cannot be decoded.
 var (
 	// ErrUnknown means that a key or value has an unknown version, such as one
 	// from a newer Kafka.
@@ -43,7 +43,7 @@ type CommitValue struct {
 	Offset      int64
 	LeaderEpoch int32 // leader epoch of the last processed record; -1 if unknown
 	Metadata    string
-	Time        time.Time // by the coordinator's clock
+	Time        time.Time // the commit time, by the coordinator's clock
 	Topic       TopicID   // zero before Kafka 4.2
 }
 
@@ -60,14 +60,15 @@ type GroupValue struct {
 type GroupMember struct {
 	ID, InstanceID, ClientID, Host   string
 	SessionTimeout, RebalanceTimeout time.Duration // RebalanceTimeout is negative where it is not known
-	// still encoded (see package protocol); they alias the record's value
+	// Subscription and Assignment share memory with the record's value. Package
+	// protocol decodes them.
 	Subscription, Assignment []byte
 }
 
 // Decode decodes a record. A nil value is a tombstone. An error wraps
-// [ErrUnknown] or [ErrMalformed], and Kind and Group are still set if the key
-// has them. For known kinds whose values are not decoded, only Kind, Group and
-// Deleted are set.
+// [ErrUnknown] or [ErrMalformed]. Even after an error, Kind and Group are set
+// if they could be read from the key. For record types whose values this
+// package does not decode, only Kind, Group and Deleted are set.
 func Decode(key, value []byte) (Record, error) {
 	if len(key) < 2 {
 		return Record{Kind: -1}, fmt.Errorf("key of %d bytes: %w", len(key), ErrMalformed)

@@ -5,7 +5,8 @@ import "fmt"
 // A Kind is a record's type, which Kafka stores as the version of its key.
 type Kind int16
 
-// The kinds whose values are decoded here.
+// Record types for offset commits and classic groups. This package decodes
+// their values.
 const (
 	LegacyCommit Kind = 0 // like Commit, but written by Kafka 0.8.2
 	Commit       Kind = 1 // the offset of one partition
@@ -23,8 +24,8 @@ const (
 	ConsumerCurrentAssignment Kind = 8
 )
 
-// kinds holds Kafka's name for each kind. All their keys begin with the group
-// name.
+// kinds holds Kafka's name for each record type. The key of every listed type
+// begins with the group name.
 var kinds = map[Kind]string{
 	LegacyCommit:              "LegacyOffsetCommit",
 	Commit:                    "OffsetCommit",

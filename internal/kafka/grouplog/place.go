@@ -25,8 +25,9 @@ func Hash(group string) int32 {
 	return h
 }
 
-// Partition returns the partition of [Topic] that stores a group. Its leader is
-// the group's coordinator. The result is -1 if partitions is not positive.
+// Partition returns the partition of [Topic] that stores a group. That
+// partition's leader is the group's coordinator. The result is -1 if the
+// partition count is not positive.
 func Partition(group string, partitions int32) int32 {
 	if partitions < 1 {
 		return -1

@@ -24,8 +24,9 @@ type client struct {
 	conversation *scram.ClientConversation
 }
 
-// Begin starts the login. It skips the SASLprep normalization of RFC 5802, as
-// Kafka does: the broker knows names and passwords by their exact bytes.
+// Begin starts the authentication. Like Kafka, it skips the SASLprep
+// normalization of RFC 5802, because the broker uses the exact bytes of names
+// and passwords.
 func (c *client) Begin(user, password, authzID string) error {
 	login, err := c.hash.NewClientUnprepped(user, password, authzID)
 	if err != nil {

@@ -45,8 +45,8 @@ func (k *sentinel) leave(ctx context.Context) error {
 	}
 }
 
-// attempt sends one LeaveGroup request. Done is true after success or a
-// permanent error.
+// attempt sends one LeaveGroup request. It returns done = true after success or
+// a permanent error.
 func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, err error) {
 	if coordinator == "" {
 		if coordinator, err = k.find(ctx); err != nil {

@@ -12,9 +12,10 @@ import (
 )
 
 // A Listener receives connections from group members in descendant processes.
-// Each member passes one stream over an inherited Unix socket, and this process
-// then acts as its sentinel. A stream ends when its own process exits, even if
-// other processes still hold the socket.
+// Each member passes the file descriptor of a private stream over an inherited
+// Unix socket. This process then acts as that member's sentinel. A stream ends
+// when the member's process exits, even if other processes still hold the
+// inherited socket.
 type Listener struct {
 	conn *net.UnixConn
 	far  *os.File
@@ -38,8 +39,8 @@ func NewListener() (*Listener, error) {
 // Far returns the end of the socket that a child process inherits.
 func (d *Listener) Far() *os.File { return d.far }
 
-// Next waits for a stream and skips messages that carry none. It fails once the
-// listener is closed.
+// Next waits for a member to pass its stream. It skips messages that carry no
+// file descriptor, and fails once the listener is closed.
 func (d *Listener) Next() (net.Conn, error) {
 	for {
 		conn, err := d.next()

@@ -22,9 +22,9 @@ const Version = 1
 // A Message goes from a member to its sentinel: one of its fields is set.
 type Message struct {
 	Hello   *Hello  `json:",omitempty"` // the first message
-	Member  *Member `json:",omitempty"` // sent after each change
+	Member  *Member `json:",omitempty"` // sent whenever a field of Member changes
 	Token   *Token  `json:",omitempty"` // sent for each new OAUTHBEARER token
-	Goodbye bool    `json:",omitempty"` // the last message; the sentinel then does nothing
+	Goodbye bool    `json:",omitempty"` // sent last, on graceful shutdown; the sentinel then sends no LeaveGroup
 }
 
 // Hello holds the settings that never change.
@@ -32,8 +32,10 @@ type Hello struct {
 	Version  int
 	Settings Settings
 	Group    string
-	Instance string        // the instance id of a static member
-	Patience time.Duration // how long to retry: the session timeout, after which the member expires anyway
+	Instance string // the instance id of a static member
+	// Patience is how long the sentinel retries LeaveGroup. It equals the
+	// session timeout, after which the coordinator removes the member anyway.
+	Patience time.Duration
 }
 
 // A Member identifies the member to remove from the group.
@@ -73,8 +75,8 @@ func Encode(v any) ([]byte, error) {
 // maxLine is larger than any message.
 const maxLine = 16 << 20
 
-// lines scans complete lines. It drops an unterminated last line, whose writer
-// died while sending it.
+// lines returns a scanner of complete lines. An unterminated last line is
+// dropped, because it means that the sender died while writing.
 func lines(r io.Reader) *bufio.Scanner {
 	s := bufio.NewScanner(r)
 	s.Buffer(nil, maxLine)

@@ -21,11 +21,11 @@ type Outcome struct {
 	Err           error // why leaving failed, or why a message was invalid
 }
 
-// Keep runs a sentinel. It reads the member's messages until the stream ends,
-// and leaves the group on its behalf unless it sent a Goodbye. Leaving is
-// retried until the session times out or ctx ends. Cancelling ctx does not
-// interrupt reading. To stop without removing the member, set a deadline on the
-// stream.
+// Keep runs a sentinel. It reads the member's messages until the stream ends.
+// Unless the member sent a Goodbye, Keep then sends LeaveGroup for the member.
+// The request is retried until the session times out or ctx ends. Cancelling
+// ctx does not interrupt reading. To stop without removing the member, set a
+// deadline on the stream.
 func Keep(ctx context.Context, stream io.ReadWriter) Outcome {
 	k := sentinel{}
 	goodbye, err := k.read(stream)

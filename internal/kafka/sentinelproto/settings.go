@@ -82,8 +82,8 @@ func tellable(m sarama.SASLMechanism) bool {
 	return m == "" || m == sarama.SASLTypePlaintext || m == sarama.SASLTypeOAuth || scram.For(m) != nil
 }
 
-// Config converts the settings to a Sarama configuration. Tokens is used for
-// OAUTHBEARER.
+// Config converts the settings to a Sarama configuration. The token provider is
+// used for OAUTHBEARER.
 func (s *Settings) Config(tokens sarama.AccessTokenProvider) (*sarama.Config, error) {
 	c := sarama.NewConfig()
 	var err error

@@ -22,8 +22,8 @@ type TLS struct {
 
 // Certificate is a client certificate with its private key.
 type Certificate struct {
-	Chain [][]byte // DER
-	Key   []byte   // PKCS 8
+	Chain [][]byte // the certificate chain, DER-encoded
+	Key   []byte   // the private key in PKCS 8 format
 }
 
 // tlsOf extracts the TLS settings from c, which may be nil.

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// An Asker caches a broker connection between calls of [conn.Hedge].
+// An Asker caches a broker connection between hedged requests (see
+// [conn.Hedge]).
 type Asker = conn.Hedger[*Conn]
 
 // NewAsker returns an Asker that connects on demand. Timeout bounds the wait

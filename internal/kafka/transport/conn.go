@@ -72,8 +72,8 @@ func Dial(ctx context.Context, conf *sarama.Config, addr string, timeout time.Du
 	return c, nil
 }
 
-// secure adds TLS as Sarama does. Sarama cannot do it for us, because it keeps
-// its TLS connection private.
+// secure wraps the connection in TLS as Sarama does. Sarama's own code cannot
+// be reused, because it keeps its TLS connection private.
 func secure(raw net.Conn, conf *sarama.Config, addr string) net.Conn {
 	if !conf.Net.TLS.Enable {
 		return raw
@@ -94,7 +94,7 @@ func (c *Conn) Close() { _ = c.raw.Close() }
 // Do sends a request and returns the response. The caller must set the
 // request's version from [Conn.Version]. The timeout applies to each read of
 // the response. If the broker throttled the previous request, Do first waits
-// out the throttle time. It closes the connection when ctx ends.
+// until the throttle time has passed. Do closes the connection when ctx ends.
 func Do[R kmsg.Response](ctx context.Context, c *Conn, request kmsg.Request, timeout time.Duration) (R, error) {
 	stop := context.AfterFunc(ctx, c.Close)
 	response, err := c.do(ctx, request, timeout)

@@ -21,8 +21,8 @@ func FindCoordinator(
 	return resp, err
 }
 
-// LeaveGroup removes one member. It returns the group's error code, or else the
-// member's.
+// LeaveGroup removes one member. It returns the response's top-level error code
+// if that is set, and otherwise the member's error code.
 func LeaveGroup(
 	ctx context.Context, c *Conn, group string, member kmsg.LeaveGroupRequestMember, timeout time.Duration,
 ) (sarama.KError, error) {

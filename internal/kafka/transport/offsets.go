@@ -26,8 +26,8 @@ type ListedOffset struct {
 	Err         error // a [sarama.KError], or sarama.ErrIncompleteResponse
 }
 
-// ListOffsets returns a result for each query. If committed is true, the newest
-// offset is the last stable offset.
+// ListOffsets returns a result for each query. If committed is true, a query
+// for the newest offset returns the last stable offset.
 func ListOffsets(
 	ctx context.Context, c *Conn, queries []OffsetQuery, committed bool, timeout time.Duration,
 ) ([]ListedOffset, error) {

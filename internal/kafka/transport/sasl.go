@@ -11,8 +11,9 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// authenticate lends the connection to a sarama.Broker for its SASL exchange.
-// On the wire, re-authentication looks the same as the first time.
+// authenticate lets a sarama.Broker perform the SASL exchange on this
+// connection. Re-authentication uses the same requests as the first
+// authentication.
 func (c *Conn) authenticate(ctx context.Context) error {
 	lent := &borrowedConn{Conn: c.socket}
 	conf := sarama.NewConfig() // a new config has its own metric registry, which broker.Close may safely empty
@@ -23,7 +24,8 @@ func (c *Conn) authenticate(ctx context.Context) error {
 	// the session lifetime.
 	conf.ApiVersionsRequest, conf.Version = false, sarama.V2_2_0_0
 	began := time.Now()
-	// A token provider may block, and takes no context.
+	// Wait only until ctx ends, because a token provider may block and takes no
+	// context.
 	last, err := conn.Within(ctx.Done(), func() ([]byte, error) {
 		broker := sarama.NewBroker(c.addr)
 		if err := broker.Open(conf); err != nil {
@@ -42,8 +44,9 @@ func (c *Conn) authenticate(ctx context.Context) error {
 	if conf.Net.SASL.Version == sarama.SASLHandshakeV1 && len(last) > header &&
 		response.ReadFrom(last[header:]) == nil &&
 		response.SessionLifetimeMillis > 0 {
-		// Renew early, as Java's client does. The cap keeps a lifetime of
-		// centuries from overflowing.
+		// Re-authenticate before the session expires, as Java's client does.
+		// Cap the lifetime so that a huge value cannot overflow a
+		// time.Duration.
 		lifetime := min(response.SessionLifetimeMillis, (365 * 24 * time.Hour).Milliseconds())
 		c.reauthAt = began.Add(time.Duration(lifetime) * time.Millisecond / 100 * 85)
 	}

@@ -11,7 +11,7 @@ import (
 
 type versionRange struct{ min, max int16 }
 
-// A release says which version of a request came with a Kafka release.
+// A release pairs a request version with the Kafka release that introduced it.
 type release struct {
 	kafka   sarama.KafkaVersion
 	version int16
@@ -38,8 +38,8 @@ var releases = map[kmsg.Key][]release{
 	// Before version 3, this request needs a cluster ACL, which consumers lack.
 	kmsg.OffsetForLeaderEpoch: {{sarama.V2_3_0_0, 3}, {sarama.V2_8_0_0, 4}},
 	// Kafka-compatible brokers may offer only older versions of the group
-	// requests. JoinGroup stops at version 8, because version 9 does not show a
-	// restarted static leader that it has replaced its previous instance.
+	// requests. JoinGroup is limited to version 8. With version 9, a restarted
+	// static leader cannot detect that it has replaced its previous instance.
 	kmsg.FindCoordinator: {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 3}},
 	kmsg.JoinGroup:       {{sarama.V0_11_0_0, 2}, {sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_2_0_0, 8}},
 	kmsg.SyncGroup:       {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}, {sarama.V2_5_0_0, 5}},
@@ -50,7 +50,7 @@ var releases = map[kmsg.Key][]release{
 		{sarama.V0_11_0_0, 3}, {sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_0_0_0, 8}, {sarama.V3_7_0_0, 9},
 		{sarama.V4_2_0_0, 10},
 	},
-	kmsg.TxnOffsetCommit: {{sarama.V0_11_0_0, 0}, {sarama.V2_5_0_0, 3}}, // Sarama's producer sends it
+	kmsg.TxnOffsetCommit: {{sarama.V0_11_0_0, 0}, {sarama.V2_5_0_0, 3}}, // Sarama's producer sends this request
 	// Version 0 of this heartbeat was a preview.
 	kmsg.ConsumerGroupHeartbeat: {{sarama.V4_0_0_0, 1}},
 	kmsg.ConsumerGroupDescribe:  {{sarama.V3_7_0_0, 0}},

@@ -67,8 +67,8 @@ func Throttled(t testing.TB) {
 	t.Cleanup(func() { conn.SetGrace(0) })
 }
 
-// OnNetwork returns o with the in-memory network added if the test runs on
-// virtual time, and unchanged if it does not.
+// OnNetwork adds the in-memory network to the options if the test runs on
+// virtual time. Otherwise it returns them unchanged.
 func OnNetwork(t testing.TB, o embedded.Options) embedded.Options {
 	if isVirtual(t) {
 		o.Fake, o.Dialer = append(slices.Clip(o.Fake), kfake.ListenFn(ListenInMemory)), Dialer{}
@@ -86,8 +86,9 @@ func Start(t testing.TB, o embedded.Options, topics ...embedded.Topic) *embedded
 	}
 	t.Cleanup(func() {
 		if isVirtual(t) {
-			// Let held requests finish. Closing kfake while it holds them can
-			// leave a goroutine waiting for a mutex, which stops the clock.
+			// Let delayed requests finish. Closing kfake during such a request
+			// can leave a goroutine waiting for a mutex, which stops virtual
+			// time.
 			time.Sleep(2 * time.Second)
 		}
 		c.Close()
@@ -161,9 +162,9 @@ func Silent(t testing.TB) string {
 	return Listen(t).Addr().String()
 }
 
-// Nobody returns an address that refuses connections. It is the local end of a
-// connection that lasts for the whole test, because another process could reuse
-// a closed port.
+// Nobody returns an address that refuses connections. The address is the local
+// end of a connection that stays open for the whole test. A closed port would
+// be unsafe, because another process could reuse it.
 func Nobody(t testing.TB) string {
 	t.Helper()
 	if isVirtual(t) {

@@ -15,9 +15,9 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/memconn"
 )
 
-// The in-memory network uses port numbers above 65535, so the port identifies
-// an address's network. A client that lacks [Dialer] fails with "invalid port"
-// instead of reaching another process.
+// The in-memory network uses port numbers above 65535, which distinguishes its
+// addresses from real ones. A client that does not use [Dialer] fails with
+// "invalid port" instead of reaching another process.
 var (
 	portsTaken atomic.Int32
 	listeners  sync.Map // address -> *listener

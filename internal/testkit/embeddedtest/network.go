@@ -16,7 +16,7 @@ import (
 type Network struct {
 	mu     sync.Mutex
 	conns  map[*connection]bool
-	deaf   bool            // also drop the responses on future fetch connections
+	deaf   bool            // if true, responses on new fetch connections are dropped
 	frozen map[string]bool // brokers whose responses are dropped
 	down   map[string]bool // unreachable brokers
 	bytes  map[string]int  // bytes read, by broker address
@@ -48,8 +48,8 @@ func (n *Network) Dial(kind, addr string) (net.Conn, error) {
 	return c, nil
 }
 
-// Mute drops all responses on the open fetch connections. With forGood, it also
-// mutes future ones.
+// Mute drops all responses on the open fetch connections. If forGood is true,
+// it also drops the responses on fetch connections opened later.
 func (n *Network) Mute(forGood bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -66,8 +66,8 @@ func (n *Network) Freeze(addr string) {
 	n.frozen[addr] = true
 }
 
-// Break closes a broker's connections and refuses new ones. With broken false,
-// it allows them again.
+// Break closes a broker's connections and refuses new ones if broken is true.
+// If broken is false, it allows connections again.
 func (n *Network) Break(addr string, broken bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -98,7 +98,8 @@ type connection struct {
 	deadline time.Time
 }
 
-// fetchKey is the API key of Fetch. It follows the size in a request.
+// fetchKey is the API key of Fetch. In a request, the API key comes right after
+// the size prefix.
 const fetchKey = 1
 
 func (c *connection) Write(b []byte) (int, error) {

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// WithTimeout tests a timeout on real sockets. The steps before the intended
-// hang must also finish within the timeout, and a busy machine may be too slow
-// for that. WithTimeout therefore repeats a failing check with longer timeouts,
-// up to [Patience].
+// WithTimeout runs a check that expects an operation to time out on real
+// sockets. The steps before that operation must finish within the same timeout,
+// and a busy machine may be too slow for that. WithTimeout therefore repeats a
+// failing check with longer timeouts, up to [Patience].
 func WithTimeout(t testing.TB, check func(timeout time.Duration) error) {
 	t.Helper()
 	for timeout := 100 * time.Millisecond; ; timeout *= 4 {

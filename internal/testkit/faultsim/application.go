@@ -12,15 +12,18 @@ import (
 type application struct {
 	p         *Process
 	positions map[strategy.TopicPartition]int64
-	of        map[strategy.TopicPartition][16]byte // the topic id at the time of assignment
+	of        map[strategy.TopicPartition][16]byte // each partition's topic id when it was assigned
 	delivered map[strategy.TopicPartition]bool
 	running   *membership.Callback
 	commits   uint64
-	waiting   map[uint64]func() // called when a commit's result arrives
+	waiting   map[uint64]func() // functions to call when a commit's result arrives, by commit ID
 	asked     map[uint64]membership.Commit
 	confirmed map[strategy.TopicPartition]int64 // the last acknowledged offsets
 	rewinds   map[strategy.TopicPartition]rewind
-	preparing map[strategy.TopicPartition]*bool // true once prepared; each preparation has its own pointer
+	// preparing holds a flag for each partition that is being prepared. The
+	// flag becomes true when the preparation finishes. Each preparation
+	// allocates a new flag.
+	preparing map[strategy.TopicPartition]*bool
 }
 
 // A rewind is a pending commit that lowers a partition's offset.
@@ -38,7 +41,8 @@ func (a *application) init(p *Process) {
 	a.asked, a.confirmed, a.rewinds = map[uint64]membership.Commit{}, map[strategy.TopicPartition]int64{}, map[strategy.TopicPartition]rewind{}
 }
 
-// take applies the parts of a machine's output that concern the application.
+// take applies the parts of the membership state machine's output that concern
+// the application.
 func (a *application) take(out *membership.Output) {
 	w := a.p.w
 	for _, tp := range out.Stop {
@@ -113,7 +117,8 @@ func (a *application) done(c membership.Callback) {
 	a.p.step(in)
 }
 
-// work advances all delivered partitions, and commits occasionally.
+// work simulates processing: it advances the offset of each delivered
+// partition, and commits occasionally.
 func (a *application) work() {
 	if !a.p.alive || a.p.w.opts.Idle {
 		return

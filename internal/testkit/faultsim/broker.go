@@ -18,7 +18,7 @@ type broker struct {
 	alive   bool
 	deposed bool // the broker was replaced as coordinator, but has not noticed
 	machine *coordinator.Machine
-	stale   *ConsumerGroup // a deposed coordinator's copy of the group
+	stale   *ConsumerGroup // the outdated copy of the group that a replaced coordinator keeps
 	wakeAt  time.Duration
 }
 
@@ -159,7 +159,7 @@ func (w *World) deleteGroup() {
 	}
 }
 
-// find answers FindCoordinator, which any broker does.
+// find returns the FindCoordinator response. Any broker can serve this request.
 func (w *World) find() wire.FindCoordinatorReply {
 	if w.leader < 0 {
 		return wire.FindCoordinatorReply{Code: wire.CoordinatorNotAvailable, Node: -1}

@@ -6,7 +6,7 @@ import (
 )
 
 // A checker observes a simulation and reports violated invariants. It does not
-// change the world.
+// change the simulation's state.
 type checker interface {
 	after(w *World) error                                 // called after each event
 	begun(p *Process, c *membership.Callback) error       // called when a callback begins

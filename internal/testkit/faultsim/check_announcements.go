@@ -9,9 +9,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// announcementChecker checks that a partition announced to a member is assigned
-// to that member, unless the group has changed. A wrong announcement wastes the
-// member's prefetch.
+// announcementChecker checks the leader's announcements of each moving
+// partition's next owner. The announced member must receive the partition,
+// unless the group has changed. A wrong announcement wastes the member's
+// prefetch.
 type announcementChecker struct {
 	noopChecker
 	last announcements
@@ -21,11 +22,11 @@ type announcementChecker struct {
 // rebalance.
 type announcements struct {
 	generation int32
-	group      string // the result of describeGroup
+	group      string // the assignor's input in that rebalance, formatted by describeGroup
 	coming     map[strategy.TopicPartition]string
 }
 
-// received records the partitions that were announced to a process.
+// received records the partitions whose announced next owner is this process.
 func (p *Process) received(a *membership.Assigned) {
 	u, _, err := protocol.DecodeUserData(a.UserData)
 	if err != nil {
@@ -54,8 +55,8 @@ func (c *announcementChecker) planned(w *World, g *strategy.Group, answer *strat
 	}
 	for _, p := range w.living() {
 		id, _, _ := p.Machine.Identity()
-		// A member that has left that generation no longer expects the
-		// announced partitions.
+		// A member expects the announced partitions only while it is in the
+		// generation of the announcement.
 		if p.toldIn != last.generation || p.Machine.Generation() != last.generation {
 			continue
 		}

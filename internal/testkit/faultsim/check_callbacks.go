@@ -8,10 +8,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// callbackChecker checks that callbacks are serial and never empty, and that
-// each Assign of a partition is paired with one Revoke or Lost. A lost
-// partition must not return in the same generation, because applications fence
-// by generation.
+// callbackChecker checks that callbacks run one at a time and always have
+// partitions. Each Assign of a partition must be paired with one Revoke or
+// Lost. A member must not regain a lost partition in the same generation,
+// because applications use the generation as a fencing token.
 type callbackChecker struct {
 	procs map[*Process]*paired
 }

@@ -63,7 +63,8 @@ func (w *World) checkCommitter(id string, tp strategy.TopicPartition) {
 	}
 }
 
-// commitForeign commits a partition that the application does not have.
+// commitForeign commits an offset for a partition that the application does not
+// own.
 func (a *application) commitForeign() {
 	w := a.p.w
 	if all := w.partitions(); len(all) > 0 {
@@ -88,21 +89,22 @@ func (p *Process) checkEnd(err error) {
 type traffic struct {
 	heartbeats, describes int
 	epoch                 int32
-	beatsAt, describesAt  []time.Duration // request times in the last second of the current epoch
+	beatsAt, describesAt  []time.Duration // request times within the last second; an epoch change resets them
 	throttledUntil        time.Duration
 	asking                bool // no heartbeat has succeeded since askedAt
 	askedAt               time.Duration
 }
 
 // A member sends a heartbeat at most every 50 ms, and a describe request at
-// most every 200 ms. A describe response may cause one more heartbeat, and a
-// new assignment one more describe request.
+// most every 200 ms. A describe response may cause one extra heartbeat. A new
+// assignment may cause one extra describe request.
 const (
 	maxDescribesPerSecond  = 5 + 3
 	maxHeartbeatsPerSecond = 20 + maxDescribesPerSecond
 )
 
-// checkRate checks a request against throttling and the bounds above.
+// checkRate checks that a request respects broker throttling and the rate
+// limits above.
 func (p *Process) checkRate(body wire.Request) {
 	t, w := &p.traffic, p.w
 	times, limit := &t.describesAt, maxDescribesPerSecond

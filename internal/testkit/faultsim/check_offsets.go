@@ -16,7 +16,8 @@ type offsetChecker struct {
 	read int // the number of log records checked so far
 	last map[strategy.TopicPartition]stored
 
-	overwritten map[strategy.TopicPartition]bool // see [World.checkCommitter]
+	// partitions whose offset was overwritten by a commit for a deleted topic
+	overwritten map[strategy.TopicPartition]bool
 }
 
 type stored struct {

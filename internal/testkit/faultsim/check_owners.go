@@ -7,8 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ownerChecker reports two members that process one partition and can both
-// commit it. In strict mode, it reports any overlap.
+// ownerChecker reports two members that process the same partition and can both
+// commit its offset. In strict mode, it reports them even if they cannot both
+// commit.
 type ownerChecker struct {
 	noopChecker
 	owner map[strategy.TopicPartition]*Process
@@ -43,9 +44,9 @@ func (c *ownerChecker) after(w *World) error {
 	return nil
 }
 
-// excused reports whether a member of the consumer protocol cannot know that it
-// has lost a partition. A member that can know must stop processing before the
-// broker reassigns the partition.
+// excused reports whether a member of the consumer protocol had no way to
+// detect that it lost a partition. Any other member must stop processing before
+// the broker reassigns the partition.
 func (w *World) excused(p *Process, tp strategy.TopicPartition) bool {
 	if p.app.of[tp] != w.topics[tp.Topic].id || w.now == p.paused {
 		return true

@@ -27,11 +27,11 @@ func (c *shutdownChecker) after(w *World) error {
 		since, ok := c.since[p]
 		if !ok {
 			since = w.now
-			if p.leftAt > 0 { // the hand-over counts towards the deadline
+			if p.leftAt > 0 { // time spent handing partitions over counts towards the deadline
 				since = p.leftAt
 			}
 		}
-		c.since[p] = max(since, p.paused) // a paused process makes no progress
+		c.since[p] = max(since, p.paused) // restart the deadline when a pause ends
 		slowest := p.spec.Callback
 		for _, d := range p.spec.Slow {
 			slowest = max(slowest, d)

@@ -8,8 +8,8 @@ import (
 )
 
 // zombieChecker reports a disconnected process that keeps processing after its
-// session has expired. The limit is longer during a rebalance, because
-// JoinGroup has a longer timeout.
+// session has expired. It allows the process more time during a rebalance,
+// because JoinGroup has a longer timeout.
 type zombieChecker struct{ noopChecker }
 
 func (zombieChecker) after(w *World) error {

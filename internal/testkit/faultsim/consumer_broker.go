@@ -17,7 +17,7 @@ func (b *broker) serveConsumer(body wire.Request) wire.Reply {
 		return g.serve(w, body, wire.NotCoordinator)
 	case b.machine.Phase() == coordinator.CatchingUp:
 		return g.serve(w, body, wire.CoordinatorLoading)
-	case b.deposed: // a deposed coordinator responds from memory until it has to write
+	case b.deposed: // a replaced coordinator keeps responding from memory until it must write to the log
 		if _, writes := body.(wire.Commit); !writes {
 			before := b.stale.clone()
 			b.stale.Expire()

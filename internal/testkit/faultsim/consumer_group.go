@@ -19,7 +19,7 @@ const (
 	assignmentInterval = 400 * time.Millisecond
 )
 
-// A Topic is an existing topic. Only the last eight bytes of its ID may be set.
+// A Topic is an existing topic. The first eight bytes of its ID must be zero.
 type Topic = membership.TopicCount
 
 // ConsumerConfig has the settings and the environment of a [ConsumerGroup].
@@ -40,11 +40,11 @@ type ConsumerConfig struct {
 type ConsumerGroup struct {
 	groupState
 	cfg        ConsumerConfig
-	resolved   map[string][]string // the topics of each regex
+	resolved   map[string][]string // the topics that match each regex
 	resolvedAt time.Duration
 	assignAt   time.Duration // the earliest time to compute the next target assignment
 	sessions   map[string]time.Duration
-	rebalances map[string]time.Duration // deadlines of members that must revoke
+	rebalances map[string]time.Duration // the revocation deadline of each member that must revoke partitions
 }
 
 // groupState is the state that the coordinator persists in its log.
@@ -80,7 +80,8 @@ type holder struct {
 	revoking bool
 }
 
-// A partitionID names a partition of one incarnation of a topic.
+// A partitionID identifies a partition by topic id, so a recreated topic has
+// different partitionIDs.
 type partitionID struct {
 	topic     uint64
 	partition int32
@@ -110,7 +111,7 @@ func byTopic(ids []partitionID) (list []wire.TopicPartitions) {
 	return list
 }
 
-// where returns the keys whose values match, sorted.
+// The where function returns the sorted keys of m whose values satisfy match.
 func where[V any](m map[partitionID]V, match func(V) bool) (ids []partitionID) {
 	for p, v := range m {
 		if match(v) {
@@ -148,7 +149,8 @@ func (g *ConsumerGroup) target(id string) []partitionID {
 	return where(g.targets, func(member string) bool { return member == id })
 }
 
-// load starts all timers again, as a new coordinator does.
+// load restarts all timeouts, as a new coordinator does when it loads the
+// group.
 func (g *ConsumerGroup) load() {
 	for id, m := range g.members {
 		g.sessions[id] = g.cfg.Now() + g.cfg.SessionTimeout
@@ -234,7 +236,8 @@ func (g *ConsumerGroup) Heartbeat(r *wire.ConsumerHeartbeat) wire.ConsumerHeartb
 	return reply
 }
 
-// admit checks a heartbeat's ids and epoch, and replaces a static member.
+// admit validates a heartbeat's member id, instance id and epoch. If a static
+// member rejoins, admit replaces its previous instance.
 func (g *ConsumerGroup) admit(r *wire.ConsumerHeartbeat) wire.Code {
 	joins, static := r.Epoch == wire.JoinEpoch, g.staticMember(r.InstanceID)
 	m, known := g.members[r.MemberID]

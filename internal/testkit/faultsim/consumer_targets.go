@@ -13,8 +13,8 @@ import (
 var serverAssignors = []string{"sticky", "range", "rotating"}
 
 // updateTargets raises the group's epoch if subscriptions or topics have
-// changed, and computes the target assignment. Kafka 4.3 computes it at most
-// once per AssignmentInterval.
+// changed, and computes the target assignment. Kafka 4.3 computes a target
+// assignment at most once per AssignmentInterval.
 func (g *ConsumerGroup) updateTargets(resubscribed bool) {
 	metadata := slices.DeleteFunc(slices.Clone(g.cfg.Topics()), func(t Topic) bool {
 		return len(g.subscribers(t.Topic)) == 0
@@ -67,8 +67,9 @@ func (g *ConsumerGroup) subscribes(m groupMember, topic string) bool {
 	return slices.Contains(m.topics, topic) || slices.Contains(g.resolved[m.regex], topic)
 }
 
-// resolveRegexes matches the members' regexes against all topics. Like Kafka, it
-// does so after the response, and at most once in ten seconds.
+// resolveRegexes matches the members' regexes against all topics. As in Kafka,
+// matching happens after the heartbeat response, and at most once in ten
+// seconds.
 func (g *ConsumerGroup) resolveRegexes() {
 	if len(g.resolved) > 0 && g.cfg.Now()-g.resolvedAt <= 10*time.Second {
 		return
@@ -92,7 +93,8 @@ func (g *ConsumerGroup) resolveRegexes() {
 	}
 }
 
-// topicName returns "" for a partition of a deleted topic.
+// topicName returns the name of a partition's topic, or "" if the topic was
+// deleted.
 func (g *ConsumerGroup) topicName(p partitionID) string {
 	for _, t := range g.cfg.Topics() {
 		if idOf(t.ID, p.partition) == p {

@@ -9,12 +9,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// In some simulations, leaders and members send false hand-over hints in their
-// user data, as other programs might. The hints name partitions that do not
-// exist or belong to other members, and rebalances that never happen. No
-// invariant may depend on hints.
+// Hand-over hints are user data that announces upcoming partition moves. In
+// some simulations, leaders and members send false hints, as other programs
+// might. A false hint names a nonexistent partition, another member's
+// partition, or a rebalance that never happens. Every invariant must hold
+// despite false hints.
 
-// lie returns random partitions, which need not exist.
+// lie returns random partitions for a false hint. They need not exist.
 func (w *World) lie() (list []strategy.TopicPartitions) {
 	for range w.rng.IntN(4) {
 		tp := strategy.TopicPartitions{Topic: []string{"t", "u", "", "zz", "t"}[w.rng.IntN(5)]}

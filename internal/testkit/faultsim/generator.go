@@ -18,11 +18,11 @@ type generator struct {
 	strict bool
 	names  int
 	offers [][]string // the assignor lists that processes may offer
-	two    bool       // there are two topics
+	two    bool       // the simulation has two topics
 	plain  bool       // hand-over is disabled for all processes
 	racks  bool       // some processes have racks
 
-	pattern bool // most processes use a pattern, and topics are created and deleted
+	pattern bool // most processes subscribe by regex, and topics are created and deleted
 }
 
 func newGenerator(seed uint64, strict bool) *generator {
@@ -45,16 +45,16 @@ var pools = [][][]string{
 }
 
 // eager reports whether any process may rebalance eagerly. Such a process
-// cannot rejoin during a callback, so its callbacks must fit in the rebalance
-// timeout for the group to settle.
+// cannot rejoin during a callback. The group therefore becomes stable only if
+// callbacks finish within the rebalance timeout.
 func (d *generator) eager() bool {
 	return slices.ContainsFunc(d.offers, func(names []string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return !strings.HasPrefix(name, "cooperative-") })
 	})
 }
 
-// spec generates a process. In strict mode, its callbacks fit in the rebalance
-// timeout.
+// spec generates a random process configuration. In a simulation without faults
+// (strict mode), callbacks finish within the rebalance timeout.
 func (d *generator) spec() Spec {
 	d.names++
 	s := Spec{Name: fmt.Sprintf("m%d", d.names), Offers: d.offers[d.below(len(d.offers))], Seed: d.rng.Uint64(), Callback: time.Duration(1+d.below(50)) * time.Millisecond}
@@ -79,7 +79,9 @@ func (d *generator) spec() Spec {
 		s.Rack = d.one("", "a", "b")
 	}
 	s.HandOver = !d.plain && d.below(6) > 0
-	if s.Seed%2 == 0 { // uses the process's seed, to leave the other random choices unchanged
+	// Derive Prepare from the process's seed. Drawing a random number here
+	// would change all later random choices.
+	if s.Seed%2 == 0 {
 		s.Prepare = time.Duration(1+s.Seed/2%6000) * time.Millisecond
 	}
 	if d.below(6) == 0 {
@@ -91,8 +93,8 @@ func (d *generator) spec() Spec {
 	return s
 }
 
-// says picks random settings for a process's JoinGroup metadata, and for when
-// the process rejoins after a change.
+// The says method picks random settings for a process's JoinGroup metadata. It
+// also picks how soon the process rejoins after that metadata changes.
 func (d *generator) says(s *Spec) {
 	s.Pattern = d.pattern && (s.Instance == "" || !slices.Contains(s.Offers, protocol.StickyName)) && d.below(5) > 0
 	if d.below(3) == 0 {
@@ -106,7 +108,7 @@ func (d *generator) says(s *Spec) {
 	}
 }
 
-// odd occasionally makes a process misbehave.
+// The odd method occasionally configures a process to misbehave.
 func (d *generator) odd(s *Spec) {
 	switch d.below(40) {
 	case 0:
@@ -208,8 +210,8 @@ func (d *generator) onTopic() string {
 	return fmt.Sprintf("topic %s %d", name, 1+d.below(9))
 }
 
-// changes generates subscription and capacity changes for one process, while
-// others join and leave.
+// The changes method generates commands that change one process's subscription
+// and capacity while other processes join and leave.
 func (d *generator) changes() (list []string) {
 	some := fmt.Sprintf("#%d", d.below(100))
 	for range 2 + d.below(5) {
@@ -228,8 +230,8 @@ func (d *generator) changes() (list []string) {
 	return list
 }
 
-// lateCommit generates commands that delay a commit at the broker. Meanwhile,
-// the member loses that connection and keeps working.
+// lateCommit generates commands that delay a commit at the broker. During the
+// delay, the commit's connection breaks and the member keeps processing.
 func (d *generator) lateCommit() []string {
 	list := []string{"hold m1 Commit", "run 400ms", "break m1 offsets", fmt.Sprintf("run %dms", d.below(1200)), "unblock"}
 	if d.below(2) == 0 {

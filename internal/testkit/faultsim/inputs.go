@@ -53,7 +53,8 @@ func (p *Process) look() {
 	p.step(membership.Metadata{Topics: p.knows})
 }
 
-// lookFirst refreshes metadata for a join that is waiting for it.
+// lookFirst performs the metadata refresh that a member waits for before it
+// joins.
 func (p *Process) lookFirst() {
 	p.look()
 	p.step(membership.PatternRefreshed{})
@@ -65,7 +66,7 @@ func (p *Process) refresh() {
 	p.w.at(p.w.now+cmp.Or(p.spec.TopicInterval, 500*time.Millisecond)+p.w.delay(), func() { p.whenAwake(p.refresh) })
 }
 
-// reads returns the process's subscription as the group sees it.
+// The reads method returns the subscription that the group has for the process.
 func (p *Process) reads() []string {
 	if p.w.group == nil && p.spec.Garbage || p.w.group != nil && p.draining {
 		return nil
@@ -89,8 +90,8 @@ func (p *Process) Drain() {
 	})
 }
 
-// SetCapacity changes the process's capacity, if its assignors support that.
-// Capacity 0 drains it.
+// SetCapacity changes the process's capacity, if its assignors support
+// capacities. With capacity 0, the process gives up all its partitions.
 func (p *Process) SetCapacity(n int32) {
 	if p.w.group != nil {
 		n = min(n, 1)

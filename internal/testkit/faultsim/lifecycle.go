@@ -8,7 +8,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
-// some selects a running process by index. It returns nil if none is running.
+// The some method returns the running process with index n, or nil if no
+// process is running.
 func (w *World) some(n int) *Process {
 	if alive := w.living(); len(alive) > 0 {
 		return alive[n%len(alive)]
@@ -37,7 +38,7 @@ func (w *World) relaunch(s Spec) {
 	}
 	s.Drain = s.Drain && w.drains(s.Name)
 	if former := w.lastOf(s.Name); former != nil && former.unheard() {
-		s.Topics = former.topics // the group might not notice a changed subscription
+		s.Topics = former.topics // Keep the previous subscription, because the group might not detect a change.
 	}
 	w.Launch(s)
 }
@@ -49,8 +50,8 @@ func (p *Process) unheard() bool {
 	return p.Instance != "" && slices.Contains(p.spec.Offers, protocol.StickyName)
 }
 
-// deployed restarts a process after a second, or once its predecessor has
-// exited.
+// The deployed method restarts a process after a second, or once its previous
+// instance has exited.
 func (w *World) deployed(s Spec) {
 	w.at(w.now+time.Second, func() {
 		for _, p := range w.living() {
@@ -63,15 +64,15 @@ func (w *World) deployed(s Spec) {
 	})
 }
 
-// drains reports whether the last process with that name was killed while
-// draining. If restarted as a static member, it would inherit the empty
-// assignment.
+// The drains method reports whether the last process with the given name was
+// killed while giving up its partitions. If that process restarts as a static
+// member, it inherits the empty assignment.
 func (w *World) drains(name string) bool {
 	p := w.lastOf(name)
 	return p != nil && p.draining && p.ended == nil
 }
 
-// lastOf returns the most recently started process with that name, or nil.
+// lastOf returns the most recently started process with the given name, or nil.
 func (w *World) lastOf(name string) *Process {
 	for i := len(w.procs) - 1; i >= 0; i-- {
 		if p := w.procs[i]; p.Name == name {

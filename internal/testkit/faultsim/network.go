@@ -13,12 +13,14 @@ import (
 
 // A conn is a connection of a process to a broker.
 type conn struct {
-	w        *World
-	p        *Process
-	lane     membership.Lane
-	node     int // the broker's id, or -1 for any broker
-	broken   bool
-	up, down time.Duration // when the last message in each direction arrives, to keep the order
+	w      *World
+	p      *Process
+	lane   membership.Lane
+	node   int // the broker's id, or -1 for any broker
+	broken bool
+	// The up and down fields are the arrival times of the latest request and
+	// the latest response. Later messages must not arrive earlier.
+	up, down time.Duration
 }
 
 // An origin identifies the connection and request that a response belongs to.
@@ -27,8 +29,8 @@ type origin struct {
 	id uint64
 }
 
-// A message is a request in flight, with the sender's topic metadata at that
-// time.
+// A message is a request in flight. It includes the topic metadata that the
+// sender had when it sent the request.
 type message struct {
 	c     *conn
 	r     membership.Request
@@ -177,7 +179,8 @@ func (w *World) deliver(c *conn, id uint64, body wire.Reply) {
 	})
 }
 
-// breakOff breaks the connection; the process learns of it after a while.
+// breakOff breaks the connection. The process detects the break after the given
+// delay.
 func (c *conn) breakOff(after time.Duration) {
 	if c.broken {
 		return

@@ -14,7 +14,7 @@ type Plan struct {
 	Seed     uint64
 	Strict   bool
 	Lies     bool   // members send false hand-over hints
-	Consumer string // see [Options.Consumer]
+	Consumer string // selects the consumer protocol; see [Options.Consumer]
 	Setup    []string
 	Troubles []string
 }
@@ -106,7 +106,8 @@ func (p *Plan) Run(faulty Faulty, verbose bool) *World {
 	s.w.Run(0)
 	for _, line := range slices.Concat(p.Setup, p.Troubles, []string{"heal", "settle"}) {
 		f := strings.Fields(line)
-		// Shrink may have removed the command that starts the process.
+		// Ignore errNoProcess, because [Plan.Shrink] may have removed the
+		// command that starts the process.
 		if err := s.command(f); err != nil && !errors.Is(err, errNoProcess) {
 			panic(fmt.Sprintf("histories: %q: %v", line, err))
 		}
@@ -117,9 +118,9 @@ func (p *Plan) Run(faulty Faulty, verbose bool) *World {
 	return s.w
 }
 
-// heal ends all lasting faults. In half of the simulations it also stops the
-// applications' periodic work, because stored offsets must be right without
-// further commits.
+// heal ends all ongoing faults. In half of the simulations it also stops the
+// applications from processing and committing, so that new commits cannot hide
+// a wrong stored offset.
 func (w *World) heal() {
 	w.Unblock()
 	w.losing, w.killNext, w.lying = nil, false, false
@@ -128,7 +129,8 @@ func (w *World) heal() {
 	}
 }
 
-// Shrink removes commands for as long as the simulation still fails.
+// Shrink minimizes a failing plan by removing the commands that the failure
+// does not need.
 func (p *Plan) Shrink(faulty Faulty) *Plan {
 	fails := func(q *Plan) bool { return len(q.Run(faulty, false).Faults()) > 0 }
 	for again := true; again; {

@@ -9,7 +9,7 @@ import (
 
 // prepare simulates the OnPrepare calls that the state machine requests. It
 // checks that a process never prepares a partition that it is consuming, and
-// has no preparation left when it exits.
+// that no preparation is outstanding when the process exits.
 func (a *application) prepare(out *membership.Output) {
 	p, w := a.p, a.p.w
 	if out.Prepare != nil {
@@ -21,7 +21,7 @@ func (a *application) prepare(out *membership.Output) {
 			}
 			done := new(false)
 			a.preparing[tp] = done
-			// Partitions finish at different times.
+			// Vary the duration of OnPrepare by partition.
 			w.at(w.now+p.spec.Prepare/membership.Time(1+tp.Partition%3), func() {
 				p.whenAwake(func() {
 					if *done = a.preparing[tp] == done; *done {

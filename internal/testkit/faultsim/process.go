@@ -21,16 +21,18 @@ type Process struct {
 	Instance string
 	Machine  Machine
 
-	w              *World
-	spec           Spec
-	alive          bool
-	draining       bool
-	capacity       int32
-	refused        bool          // the machine rejected the last input
-	leftAt         time.Duration // when Leave was called, or 0
-	plans          int
-	topics         []string                   // the subscribed topics
-	told           []strategy.TopicPartitions // incoming partitions that the leader announced in generation toldIn
+	w        *World
+	spec     Spec
+	alive    bool
+	draining bool
+	capacity int32
+	refused  bool          // the state machine rejected the last input
+	leftAt   time.Duration // when Leave was called, or 0
+	plans    int
+	topics   []string // the subscribed topics
+	// The told field lists the partitions that will move to this process, as
+	// the leader announced in generation toldIn.
+	told           []strategy.TopicPartitions
 	toldIn         int32
 	knows          []membership.TopicCount // the process's latest topic metadata
 	ended          *membership.End
@@ -62,8 +64,9 @@ func (w *World) newMachine(cfg membership.Config) (Machine, error) {
 	return membership.NewConsumer(cfg)
 }
 
-// A customAssignor is an eager assignor with a name that Java does not use. It
-// learns members' previous partitions from this project's user data.
+// A customAssignor is an eager assignor whose name matches none of the Java
+// client's assignors. It reads members' previous partitions from assignkit's
+// own user data format.
 type customAssignor struct{ strategy.Assignor }
 
 func (o customAssignor) Name() string { return "own-" + o.Assignor.Name() }
@@ -149,8 +152,8 @@ func (p *Process) whenAwake(do func()) {
 	}
 }
 
-// step acts as the event loop: it feeds an input to the machine and executes
-// the output.
+// step acts as the event loop: it feeds an input to the state machine and
+// performs the resulting actions.
 func (p *Process) step(in membership.Input) {
 	if !p.alive {
 		return

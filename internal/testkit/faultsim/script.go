@@ -55,7 +55,7 @@ type Script struct {
 	faulty Faulty
 }
 
-// NewScript returns a script with a new world.
+// NewScript returns a script that runs in a new [World].
 func NewScript(faulty Faulty) *Script {
 	s := &Script{w: NewWorld(Options{Seed: 1, Verbose: true, Idle: true, Faulty: faulty}), faulty: faulty}
 	s.w.Run(0)
@@ -257,7 +257,7 @@ func onProcess(p *Process, verb string, args []string) error {
 	return nil
 }
 
-// show logs the state of all machines.
+// show logs the state of every state machine.
 func (w *World) show() {
 	if m := w.coordinator(); m != nil {
 		for _, line := range strings.Split(strings.TrimSpace(m.Describe()), "\n") {

@@ -13,12 +13,12 @@ import (
 type Faulty struct {
 	Member      func(*membership.Config)
 	Coordinator func(*coordinator.Config)
-	Wrap        func(Machine) Machine // for the consumer protocol only
+	Wrap        func(Machine) Machine // wraps a member's state machine; used only with the consumer protocol
 }
 
 // FirstBad simulates seeds 1 to n on all cores, and stops at the first failure.
-// It returns the failed plan with the lowest seed, or nil. The likely seeds,
-// which have failed before, are tried first.
+// It returns the failed plan with the lowest seed, or nil. The likely parameter
+// lists seeds to try first, because they have failed before.
 func FirstBad(n int, faulty Faulty, likely ...uint64) *Plan {
 	return firstBad(NewPlan, n, faulty, likely)
 }

@@ -16,18 +16,18 @@ import (
 type Spec struct {
 	Name, Instance string
 	Offers         []string      // assignor names; cooperative-sticky if empty
-	Topics         []string      // if empty, all topics created before the process starts
+	Topics         []string      // the subscription; defaults to all topics created before the process starts
 	Pattern        bool          // subscribe only to the Topics that appear in the process's metadata
 	Callback       time.Duration // how long each callback takes; defaults to 1 ms
 	Slow           map[membership.Kind]time.Duration
 	Seed           uint64
 	FailAssign     bool
-	Drain          bool          // the process drains from the start
+	Drain          bool          // the process asks for no partitions from the start
 	Plan           time.Duration // how long the assignor's first run takes
 	FailPlan       bool          // the assignor returns an error
-	TopicInterval  time.Duration // the time between metadata refreshes; 500 ms if 0
+	TopicInterval  time.Duration // the time between metadata refreshes; defaults to 500 ms
 	Garbage        bool          // the JoinGroup metadata is corrupt
-	HandOver       bool          // the process takes part in hand-overs
+	HandOver       bool          // the process uses announcements of upcoming partition moves
 	Prepare        time.Duration // the longest duration of OnPrepare; 0 disables the callback
 	Rack           string
 	Capacity       int32
@@ -56,7 +56,10 @@ func (s *Spec) config() membership.Config {
 		Request:   2 * time.Second, Leave: leaveTimeout,
 		Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, RefreshWait: s.First}
 	cfg.Prepares = s.Prepare > 0
-	if s.Rack == "" { // a member that allows conversion gets no checksum, so it could not detect a changed rack
+	// Only members without a rack allow conversion to the consumer protocol.
+	// Allowing it removes the metadata checksum from assignments, and a
+	// restarted member needs that checksum to detect a changed rack.
+	if s.Rack == "" {
 		cfg.Conversion = []protocol.Conversion{0, protocol.ConversionIfPlain, protocol.ConversionAllowed}[s.Seed%3]
 	}
 	if !slices.Contains(offers, protocol.StickyName) {

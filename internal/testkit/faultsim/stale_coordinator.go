@@ -8,9 +8,10 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// Depose elects another coordinator without telling the current one, like a
-// fenced broker that keeps its client connections. The old coordinator responds
-// from memory for the given duration, or until it tries to write.
+// Depose elects another coordinator without notifying the current one. This
+// simulates a fenced broker that keeps its client connections. The old
+// coordinator responds from memory for the given duration, or until it tries to
+// write to the log.
 func (w *World) Depose(lasts time.Duration) {
 	if w.leader < 0 {
 		return
@@ -30,7 +31,7 @@ func (w *World) Depose(lasts time.Duration) {
 	})
 }
 
-// resign makes a deposed coordinator stop serving.
+// resign makes a replaced coordinator stop serving the group.
 func (b *broker) resign() {
 	if b.deposed {
 		b.deposed = false
@@ -38,8 +39,9 @@ func (b *broker) resign() {
 	}
 }
 
-// learn handles a deposed coordinator's rejected write. It discards the new log
-// records, responds with NOT_COORDINATOR and resigns.
+// learn simulates the failure of a replaced coordinator's write. The broker
+// discards the new log records, responds with NOT_COORDINATOR and stops serving
+// the group.
 func (b *broker) learn(out *coordinator.Output) {
 	b.deposed = false
 	b.w.note("broker %d learns that it is deposed", b.node)

@@ -105,8 +105,8 @@ func (w *World) partitions() []strategy.TopicPartition {
 	return out
 }
 
-// describeTopics returns the topics for an assignor's input. Each partition is
-// in two of three racks.
+// describeTopics returns the topics for an assignor's input. Each partition has
+// replicas in two of three racks.
 func describeTopics(counts []membership.TopicCount) []strategy.Topic {
 	racks := []string{"a", "b", "c", "a"}
 	topics := make([]strategy.Topic, len(counts))

@@ -16,14 +16,16 @@ type Options struct {
 	Delay   time.Duration // the minimum message latency; defaults to 1 ms
 	Jitter  time.Duration // the maximum extra latency
 	Brokers int           // defaults to 3
-	Strict  bool          // no faults, so two members must never process one partition at once
-	Lies    bool          // members send false hand-over hints until the faults end
+	// Strict means that no faults are injected, so two members must never
+	// process the same partition at once.
+	Strict  bool
+	Lies    bool // members send false hand-over hints until the faults end
 	Faulty  Faulty
 	Idle    bool // applications act only on script commands
 	Verbose bool // keep the log of everything but heartbeats
 
-	// Consumer selects the consumer protocol. It is Kafka's version and the
-	// server assignor, such as "4.3,sticky".
+	// Consumer, if set, selects the consumer protocol. The value names a Kafka
+	// version and a server-side assignor, such as "4.3,sticky".
 	Consumer string
 }
 
@@ -36,27 +38,27 @@ type World struct {
 	events  eventqueue.Queue
 	steps   int
 	topics  map[string]topic
-	sorted  []Topic // caches counts()
+	sorted  []Topic // the cached result of the counts method
 	made    int     // the number of topics created
 	brokers []*broker
 	log     []coordinator.Record // the group's durable log
-	sources []source             // the source of each log record
-	source  source               // the source of the current request
+	sources []source             // the sender of the request that wrote each log record
+	source  source               // the sender of the current request
 	leader  int                  // the coordinator's broker id, or -1
 	epoch   int
-	procs   []*Process // in start order, including dead ones
+	procs   []*Process // all processes, including dead ones, in start order
 	pending map[uint64]origin
 	ids     uint64
 
 	blocked  []rule // matching requests are delayed until Unblock
 	losing   []rule // the next matching response is lost, and its connection breaks
-	holding  []rule // the broker holds the next request that matches
+	holding  []rule // the next matching request is delayed at the broker
 	held     []func()
 	killIn   coordinator.State
 	lying    bool
 	killNext bool // kill the coordinator when the group next enters state killIn
 
-	lines         []string // logged since the last call of Lines
+	lines         []string // the lines logged since the last call of Lines
 	checks        []checker
 	offsets       *offsetChecker
 	announcements announcementChecker
@@ -99,7 +101,7 @@ func NewWorld(opts Options) *World {
 // at schedules a function for time t, or for now if t has passed.
 func (w *World) at(t time.Duration, do func()) { w.events.Push(max(t, w.now), do) }
 
-// maxSteps limits a simulation, to catch endless loops.
+// maxSteps limits the number of events in a simulation, to catch endless loops.
 const maxSteps = 200_000
 
 // Run advances to the given time, or until an invariant is violated.

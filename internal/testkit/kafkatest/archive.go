@@ -10,9 +10,10 @@ import (
 )
 
 // archive returns the path of the JVM's class data sharing archive in the
-// user's cache, or "" if there can be none. The archive cuts start-up CPU time
-// by half for a broker and by a third for tools. The first broker that shuts
-// down cleanly writes it. A JVM that cannot use it ignores it.
+// user's cache, or "" if the path cannot be determined. The archive cuts
+// start-up CPU time by half for a broker and by a third for tools. The first
+// broker that shuts down cleanly writes the archive. A JVM ignores an
+// incompatible archive.
 var archive = sync.OnceValue(func() string {
 	dir, err := cache()
 	if err != nil {

@@ -23,7 +23,7 @@ type broker struct {
 	// otherClasses is set if the broker runs another release or extra jars.
 	// Such a broker must not write the JVM's class archive.
 	otherClasses bool
-	keystore     string // "" without a secure listener
+	keystore     string // the keystore's path, or "" if there is no TLS listener
 	dump         string // where the JVM writes the class archive on exit, or ""
 
 	cmd   *exec.Cmd

@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 )
 
-// cache returns the directory in the user's cache for expensive files that all
-// tests share.
+// cache returns a directory in the user's cache. All tests share it for files
+// that are slow to create or download.
 func cache() (string, error) {
 	dir, err := os.UserCacheDir()
 	if err != nil {

@@ -77,8 +77,8 @@ func (c *Client) Transactional(t testing.TB, id string) sarama.SyncProducer {
 	return p
 }
 
-// Create creates a topic with a replica on every broker, and waits until it is
-// writable. Settings are name=value.
+// Create creates a topic with a replica on every broker, and waits until the
+// topic is writable. Each setting is a topic config in the form name=value.
 func (c *Client) Create(t testing.TB, topic string, partitions int32, settings ...string) {
 	t.Helper()
 	detail := &sarama.TopicDetail{NumPartitions: partitions, ReplicationFactor: c.replicas, ConfigEntries: map[string]*string{}}

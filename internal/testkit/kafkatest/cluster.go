@@ -19,8 +19,8 @@ const patience = 2 * time.Minute
 // fail that test on an error. Call them on the test's goroutine, except for
 // Addrs, SecureAddrs and Tool.
 type Cluster struct {
-	// Authority signed the brokers' certificates. It is nil if Config.Users is
-	// empty.
+	// Authority is the CA that signed the brokers' certificates. It is nil if
+	// Config.Users is empty.
 	Authority *Authority
 
 	t       testing.TB
@@ -109,8 +109,9 @@ func (c *Cluster) SecureAddrs() []string {
 	return c.addrs(func(b *broker) int { return b.securePort })
 }
 
-// MutualTLSAddrs returns the listeners that require a client certificate from
-// the Authority, and no SASL. They exist only in a cluster with users.
+// MutualTLSAddrs returns the listeners that authenticate by client certificate
+// instead of SASL. The cluster's Authority must have signed the certificate.
+// These listeners exist only if Config.Users is not empty.
 func (c *Cluster) MutualTLSAddrs() []string {
 	return c.addrs(func(b *broker) int { return b.mutualPort })
 }
@@ -132,8 +133,8 @@ func (c *Cluster) addrs(port func(*broker) int) []string {
 // Log returns the path of a broker's log, which has warnings and group events.
 func (c *Cluster) Log(id int) string { return c.brokers[id].path("log") }
 
-// Turns returns how many of three brokers a test should kill in turn. With
-// -short it is one, because a restart takes seconds.
+// Turns returns how many brokers of a three-broker cluster a test should kill,
+// one after another. With -short it returns 1, because a restart takes seconds.
 func Turns() int {
 	if testing.Short() {
 		return 1

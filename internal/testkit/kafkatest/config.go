@@ -12,8 +12,8 @@ import (
 // Config describes the cluster to start. The zero value is one broker with a
 // plaintext listener and no authentication.
 type Config struct {
-	// Brokers is 1 or 3; 0 means 1. Each broker is also a controller. Internal
-	// topics are replicated to all brokers.
+	// Brokers is the number of brokers, 1 or 3. The default is 1. Each broker
+	// is also a controller. Internal topics are replicated to all brokers.
 	Brokers int
 	// Release is the Kafka version to run, such as "3.9.2". The default is
 	// [Version]. A 2.x release runs with ZooKeeper, and cannot have Users.
@@ -31,7 +31,8 @@ type Config struct {
 	Users map[string]string
 }
 
-// OwnAddr is a placeholder in [Config.Properties].
+// OwnAddr is a placeholder in [Config.Properties] for the address of each
+// broker's plaintext listener.
 const OwnAddr = "{addr}"
 
 // sasl lists the secure listener's mechanisms.
@@ -72,7 +73,7 @@ func (c *Cluster) properties(b *broker) string {
 		"share.coordinator.state.topic.replication.factor": strconv.Itoa(n),
 		"share.coordinator.state.topic.min.isr":            "1",
 		"group.initial.rebalance.delay.ms":                 "0",
-		"group.consumer.min.heartbeat.interval.ms":         "100", // see ConfigureGroup
+		"group.consumer.min.heartbeat.interval.ms":         "100", // lets ConfigureGroup set short intervals
 		"group.consumer.min.session.timeout.ms":            "1000",
 		"broker.heartbeat.interval.ms":                     "500",
 		"broker.session.timeout.ms":                        "4000", // how long a killed broker must wait to restart

@@ -11,7 +11,7 @@ import (
 )
 
 // format creates each broker's data folder by copying a folder that Kafka has
-// formatted. Only the cluster, node and directory ids differ.
+// formatted. Each copy gets the right cluster, node and directory ids.
 func (c *Cluster) format() error {
 	blank, err := c.blank()
 	if err != nil {

@@ -55,7 +55,7 @@ func (c *Client) DescribeGroup(ctx context.Context, group string) (*kmsg.Consume
 		err = sarama.KError(resp.Groups[0].ErrorCode)
 	}
 	if err != nil {
-		_ = c.RefreshCoordinator(group) // the next call may need another coordinator
+		_ = c.RefreshCoordinator(group) // the coordinator may have moved
 		return nil, err
 	}
 	return &resp.Groups[0], nil

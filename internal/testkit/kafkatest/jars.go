@@ -21,9 +21,9 @@ const installTimeout = 5 * time.Minute
 //go:embed pom.xml
 var pom []byte
 
-// jars returns the folder with Kafka's jars: $ASSIGNKIT_KAFKA_LIBS, or one in
-// the user's cache. The first call downloads them if necessary. Several
-// processes may call it at once.
+// jars returns the folder with Kafka's jars: $ASSIGNKIT_KAFKA_LIBS, or a folder
+// in the user's cache. The first call downloads the jars if necessary. Several
+// processes may call this function at once.
 var jars = sync.OnceValues(func() (string, error) {
 	if _, err := exec.LookPath("java"); err != nil {
 		return "", fmt.Errorf("real brokers need Java 17 or newer on the path, such as OpenJDK: %w", err)

@@ -10,7 +10,8 @@ import (
 )
 
 // Console runs Kafka's console consumer until leave is called or the test ends.
-// It then kills the consumer and passes its output to read, unless read is nil.
+// It then kills the consumer and passes the consumer's output to the read
+// callback, which may be nil.
 func (c *Cluster) Console(t testing.TB, read func(out string), args ...string) (leave func()) {
 	return member(t, func(ctx context.Context) {
 		out, err := c.ConsoleConsumer(ctx, args...)

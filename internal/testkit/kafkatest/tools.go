@@ -23,7 +23,7 @@ func (c *Cluster) Tool(ctx context.Context, class string, args ...string) (strin
 	cmd := c.Java(class, args...)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
-	runtime.LockOSThread() // see broker.run
+	runtime.LockOSThread() // Linux kills the child if the thread that started it exits
 	defer runtime.UnlockOSThread()
 	if err := cmd.Start(); err != nil {
 		return "", fmt.Errorf("%s: %w", class, err)
@@ -45,7 +45,8 @@ func (c *Cluster) ConsumerGroups(ctx context.Context, args ...string) (string, e
 	return c.Tool(ctx, "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand", c.bootstrap(args)...)
 }
 
-// ConsoleConsumer runs kafka-console-consumer with the cluster's addresses. It reads until it has --max-messages or ctx ends.
+// ConsoleConsumer runs kafka-console-consumer with the cluster's addresses. The
+// tool stops after --max-messages records, or when ctx ends.
 func (c *Cluster) ConsoleConsumer(ctx context.Context, args ...string) (string, error) {
 	return c.Tool(ctx, "org.apache.kafka.tools.consumer.ConsoleConsumer", c.bootstrap(args)...)
 }

@@ -11,9 +11,9 @@ import (
 )
 
 // A socket is one end of an in-memory connection. Like TCP, it buffers writes
-// and reports a closed peer on the next read. The net.Pipe of
-// kfake.VirtualNetwork does neither: a write to a busy broker would block while
-// Sarama holds a mutex, which stops the virtual clock.
+// and reports a closed peer on the next read. kfake.VirtualNetwork uses
+// net.Pipe, which does neither. With net.Pipe, a write to a busy broker would
+// block while Sarama holds a mutex, and that stops the virtual clock.
 type socket struct {
 	addr net.Addr
 	peer *socket

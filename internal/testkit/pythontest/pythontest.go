@@ -24,7 +24,7 @@ import (
 // inherits.
 const Environment = "PATH"
 
-// modules imports the packages in requirements.txt.
+// modules is a Python statement that imports the packages in requirements.txt.
 const modules = "import cryptography, google.protobuf, grpc"
 
 // Use selects the Python interpreter for a test. It fails the test if Python or

@@ -11,9 +11,10 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// Start creates a consumer that rebalances quickly and logs nothing, and passes
-// it to run on a new goroutine. The returned function stops the consumer and
-// returns run's error. Call that function only once.
+// Start creates a consumer that rebalances quickly and logs nothing. It calls
+// the run function with that consumer on a new goroutine. The returned function
+// stops the consumer and returns run's error. Call the returned function only
+// once.
 func Start(cfg consumer.Config, run func(*consumer.Consumer) error) (
 	c *consumer.Consumer, stop func() error, err error,
 ) {

@@ -30,9 +30,9 @@ var meanings = func() map[pluginproto.Reason]strategy.Reason {
 	return m
 }()
 
-// AssignResponse encodes an assignment as columns. It fails if a partition has
-// two owners, or if a member, topic or partition is not in g. Other checks are
-// left to [strategy.Validate].
+// AssignResponse encodes an assignment as parallel arrays, called columns. It
+// fails if a partition has two owners, or if a member, topic or partition is
+// not in g. Other checks are left to [strategy.Validate].
 func AssignResponse(g *strategy.Group, a *strategy.Assignment) (*pluginproto.AssignResponse, error) {
 	base, err := bases(g)
 	if err != nil {

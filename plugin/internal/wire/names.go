@@ -11,7 +11,7 @@ type names struct {
 	index map[string]int32
 	list  []string
 	last  int32 // index found by the last lookup
-	step  int32 // distance between the last two lookups
+	step  int32 // difference between the indexes that the last two lookups found
 }
 
 func newNames(room int) *names {
@@ -30,9 +30,9 @@ func (n *names) number(name string) int32 {
 	return i
 }
 
-// find returns a name's index, or -1. It first guesses the index from the
-// distance between the last two lookups. Topic lists are sorted and similar, so
-// the guess usually saves a map lookup.
+// find returns a name's index, or -1. It first guesses that the index has
+// advanced by the same step as in the last lookup. Topic lists are sorted and
+// similar, so the guess usually saves a map lookup.
 func (n *names) find(name string) int32 {
 	for _, guess := range [2]int32{n.last + n.step, n.last + 1} {
 		if guess >= 0 && int(guess) < len(n.list) && n.list[guess] == name {

@@ -6,10 +6,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// owners encodes undisputed ownership as an array with one entry per partition.
-// Each entry is the owner's member index plus 1. The result is nil if no
-// partition has an undisputed owner. The array is half the size of per-member
-// lists, and avoids their lookups and allocations.
+// owners encodes the current owners as an array with one entry per partition.
+// Each entry is the owner's member index plus 1. Only partitions without
+// conflicting claims are encoded, and the result is nil if there are none. The
+// array is half the size of per-member lists, and avoids their lookups and
+// allocations.
 func owners(t *strategy.Table) []int32 {
 	var column []int32
 	for i, m := range t.Keepers() {
@@ -20,8 +21,8 @@ func owners(t *strategy.Table) []int32 {
 	return column
 }
 
-// own decodes the column that [owners] encodes, and prepends the partitions to
-// each member's Owned list.
+// The own function decodes the array that [owners] encodes, and prepends the
+// partitions to each member's Owned list.
 func own(g *strategy.Group, column []int32) error {
 	if len(column) == 0 {
 		return nil
@@ -65,7 +66,7 @@ func own(g *strategy.Group, column []int32) error {
 // A writer builds one member's list of owned partitions.
 type writer struct {
 	topic         int32 // index of the current topic plus 1, or 0 before the first topic
-	lists, counts int32 // the member's numbers of topics and partitions
+	lists, counts int32 // how many topics and partitions the member's list has
 	list          []strategy.TopicPartitions
 	begin, end    int32 // the last topic's range in the shared partition array
 }

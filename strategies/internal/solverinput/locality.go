@@ -8,9 +8,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// LocalityMoves returns the solver's limit on moves for rack locality. The
-// limit applies to a whole rebalance, so follow-up rounds get -1, which allows
-// no such moves.
+// LocalityMoves returns the solver's limit on moves that improve rack locality.
+// The limit covers all rounds of a cooperative rebalance. After the first
+// round, the result is therefore -1, which allows no such moves.
 func LocalityMoves(ctx context.Context, limit int32) int32 {
 	if limit > 0 && strategy.HasPromises(ctx) {
 		return -1

@@ -1,5 +1,6 @@
-// Command mutants enables one seeded bug and prints the first invariant that
-// the simulation finds violated. It compiles only with TestMutants' overlay.
+// Command mutants enables one deliberate bug and prints the first invariant
+// violation that the simulation finds. It compiles only with the build overlay
+// that TestMutants generates.
 package main
 
 import (

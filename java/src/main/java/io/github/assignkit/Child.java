@@ -20,7 +20,7 @@ import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One process and its pipes. Only one thread may use it. */
+/** A child assignctl process and its pipes. Only one thread may use an instance. */
 final class Child {
     private static final Logger LOG = LoggerFactory.getLogger(Child.class);
     private static final int MAX_TEXT = 4096;
@@ -89,7 +89,8 @@ final class Child {
     /** Kills the process and its descendants. */
     void kill() {
         process.descendants().forEach(descendants::add);
-        // Process.destroyForcibly would wait for a blocked write.
+        // Kill through the handle, because Process.destroyForcibly would wait
+        // for a blocked write.
         process.toHandle().destroyForcibly();
         descendants.forEach(ProcessHandle::destroyForcibly);
         pipes.shutdown();

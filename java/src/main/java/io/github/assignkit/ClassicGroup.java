@@ -35,8 +35,9 @@ record ClassicGroup(String groupId, Wire.Greeting greeting, Cluster cluster, Map
     }
 
     /**
-     * Returns the group for the fallback. Eager members own their last
-     * assignment, except for partitions that other members list as owned.
+     * Returns the input for {@link Fallback}. An eager member counts as the
+     * owner of its last assignment, except for partitions that other members
+     * list as owned.
      */
     Group forFallback() {
         Set<TopicPartition> taken = new HashSet<>();

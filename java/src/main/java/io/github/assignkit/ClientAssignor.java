@@ -37,7 +37,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
     private ConsumerLease lease;
     private Wire.Greeting greeting;
     private String groupId;
-    /** The consumer is eager if any of its assignors is. */
+    /** Whether the consumer may rebalance eagerly, which it does if any of its assignors is eager. */
     private boolean mayBeEager;
     /** The member's user data, excluding the strategy's data and the last assignment. */
     private byte[] description;
@@ -45,7 +45,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
     private Previous previous;
     private String memberId;
     private boolean led;
-    /** The group, if the strategy failed to assign it in this rebalance. */
+    /** The input for which the strategy failed in this rebalance, or null. */
     private Group failed;
     private Thread recovery;
 
@@ -64,7 +64,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
         return Rejoin.PENDING.remove(groupId);
     }
 
-    /** Starts the process. If that fails, so does the consumer's constructor. */
+    /** Starts the assignctl process. If it cannot start, the consumer's constructor fails. */
     @Override
     public void configure(Map<String, ?> properties) {
         settings = Settings.parse(Side.CLIENT, properties);

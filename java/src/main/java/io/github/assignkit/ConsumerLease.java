@@ -30,8 +30,8 @@ final class ConsumerLease implements NotificationListener {
     }
 
     /**
-     * Returns the supervisor, and renews the lease if it was released. Closing
-     * another consumer with the same client.id also releases this lease.
+     * Returns the supervisor, and renews the lease if it was released. An early
+     * release happens when another consumer with the same client.id closes.
      */
     synchronized Supervisor supervisor() {
         if (lease == null) {

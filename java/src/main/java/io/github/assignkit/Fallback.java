@@ -15,14 +15,14 @@ import java.util.TreeMap;
  * partitions. Kafka's own assignors are not used, because they would violate
  * the configured strategy.
  *
- * @param placed the partitions that were given an owner without the policy
+ * @param placed the unowned partitions that the fallback assigned
  * @param unowned the partitions that are left without an owner
  */
 record Fallback(List<Share> shares, int placed, int unowned) {
     private static final int NOBODY = -1;
     private static final int DISPUTED = -2;
 
-    /** If place is set, unowned partitions go to the least loaded subscriber. */
+    /** Computes the fallback. If {@code place} is true, unowned partitions go to the least loaded subscriber. */
     static Fallback of(Group group, boolean place) {
         int[][] owners = owners(group);
         int placed = place ? place(group, owners) : 0;

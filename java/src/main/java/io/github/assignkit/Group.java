@@ -11,7 +11,7 @@ import org.apache.kafka.common.Uuid;
  *
  * @param cooperative whether members keep their partitions during the
  *     rebalance, so that a partition must be revoked before it moves
- * @param name null on a broker
+ * @param name the group id, or null on a broker
  */
 record Group(Side side, boolean cooperative, List<Topic> topics, List<Member> members, String name) {
     Group(Side side, boolean cooperative, List<Topic> topics, List<Member> members) {
@@ -33,7 +33,7 @@ record Group(Side side, boolean cooperative, List<Topic> topics, List<Member> me
         }
     }
 
-    /** A member. It owns only partitions that exist. */
+    /** A group member. Its owned partitions exclude any that no longer exist. */
     record Member(String id, String instanceId, String rack, int generation, BitSet subscribed,
             Map<Integer, List<Integer>> owned, byte[] userData) {
         boolean owns(int topic, int partition) {

@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 import java.util.List;
 
-/** A growing big-endian buffer. DataOutputStream would lock for each byte. */
+/** A growing big-endian buffer. It replaces DataOutputStream, which would take a lock for each byte. */
 final class Output {
     private ByteBuffer buffer = ByteBuffer.allocate(256);
 

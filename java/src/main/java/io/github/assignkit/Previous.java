@@ -12,9 +12,9 @@ import java.util.TreeMap;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * An eager member's last assignment. The member revokes everything before it
- * joins, so it reports this in its user data. The formats are described in
- * internal/group/protocol: sticky.go and userdata.go.
+ * An eager member's last assignment. The member revokes all partitions before
+ * it joins, so it reports that assignment in its user data. The formats are
+ * described in internal/group/protocol: sticky.go and userdata.go.
  */
 record Previous(int generation, List<TopicPartition> partitions) {
     /** Under this protocol name, user data has the format of StickyAssignor. */

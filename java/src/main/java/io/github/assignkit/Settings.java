@@ -55,7 +55,11 @@ record Settings(List<String> command, Duration timeout, boolean placeUnowned, St
                 properties.get("client.rack") instanceof String rack ? rack.trim() : "");
     }
 
-    /** Returns settings that pass labels and capacity as flags, for an older assignctl without member requests. */
+    /**
+     * Returns settings that pass labels and capacity as command-line flags. An
+     * older assignctl needs the flags, because it cannot receive these values
+     * in a request.
+     */
     Settings withFlags(Self self) {
         List<String> longer = new ArrayList<>(command);
         self.labels().forEach(label -> addFlag(longer, "--label", label));

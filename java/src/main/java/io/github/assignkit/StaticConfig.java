@@ -57,9 +57,9 @@ final class StaticConfig {
     }
 
     /**
-     * Returns the settings of the first call for this node.id. It throws
-     * ConfigException if an Admin API request proposes other values, and logs
-     * other values that the metadata log already holds.
+     * Returns the settings from the first call for this node.id. It throws
+     * ConfigException if an Admin API request tries to override them. Overrides
+     * that are already in the metadata log are only logged.
      */
     static synchronized Settings settings(Map<String, ?> properties) {
         Object node = properties.get("node.id");

@@ -30,14 +30,14 @@ import org.slf4j.LoggerFactory;
 final class Supervisor {
     private static final Logger LOG = LoggerFactory.getLogger(Supervisor.class);
     private static final Duration START_TIMEOUT = Duration.ofSeconds(30);
-    /** An idle process that exits after this long is not in a crash loop. */
+    /** A process that exits between requests counts as a failure only if it ran for less than this time. */
     private static final Duration STABLE = Duration.ofSeconds(10);
     static final Cleaner CLEANER = Cleaner.create();
     private static final Map<Settings, Supervisor> SHARED = new HashMap<>();
 
     private record Call<T>(Request<T> request, long deadline, boolean repeated, CompletableFuture<T> result) { }
 
-    /** Wakes the thread when the process exits. */
+    /** A marker in the call queue that wakes the supervisor thread when the process exits. */
     private static final Call<?> WAKE = new Call<>(null, 0, true, CompletableFuture.completedFuture(null));
 
     private final Settings settings;
@@ -127,7 +127,7 @@ final class Supervisor {
         if (!started.isDone() && since - startTime > timeout) {
             throw new IOException("the process is still starting");
         }
-        // The last tenth of the time is for the fallback.
+        // Reserve the last tenth of the timeout for the fallback assignment.
         return submit(request, since + timeout - timeout / 10);
     }
 
@@ -189,8 +189,9 @@ final class Supervisor {
             String reason = e instanceof IOException || e instanceof TimeoutException ? e.getMessage() : e.toString();
             if (started.isDone()) {
                 if (e instanceof TimeoutException) {
-                    // Open the breaker at once, or each group on the
-                    // coordinator thread would wait for a full timeout.
+                    // Open the circuit breaker at once. If it stayed closed,
+                    // each group on the coordinator thread would wait for a
+                    // full timeout.
                     breaker.open(reason);
                 } else {
                     breaker.fail(reason);

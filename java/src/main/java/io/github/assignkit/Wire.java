@@ -21,7 +21,7 @@ final class Wire {
     private static final int MAX_MESSAGE = 256 << 20;
     private static final int VERSION = 1;
 
-    /** The first message of a process. */
+    /** The first message that assignctl sends after it starts. */
     record Greeting(String name, boolean cooperative, byte[] memberData, int features) {
         boolean takesMemberRequests() {
             return (features & 1) != 0;
@@ -35,7 +35,10 @@ final class Wire {
     /** Either an error, or an assignment for each member with an optional warning. */
     record Response(String error, String warning, List<Share> shares, boolean degraded) { }
 
-    /** Either an error, or user data and a flag that a static member's assignment may be outdated. */
+    /**
+     * Holds either an error or a member's user data. If {@code changed} is
+     * true, a static member's assignment may be outdated.
+     */
     record MemberResponse(String error, byte[] userData, boolean changed) { }
 
     /** A request. The encoder takes the timeout in milliseconds. The limit is the maximum response size. */
