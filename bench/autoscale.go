@@ -21,9 +21,9 @@ func autoscaleDivisors(seed uint64) *Sequence {
 	})
 }
 
-// autoscale models a group that follows a daily load cycle with 10% noise. It
-// resizes the group every 15 minutes, but removes members only if two checks in
-// a row find too many.
+// autoscale models a group that follows a daily load cycle with 10% noise. The
+// group is resized every 15 minutes. It shrinks only if two checks in a row
+// find more members than the load needs.
 func autoscale(seed uint64, least, most int, allowed func(int) int) *Sequence {
 	const day, period = 24 * time.Hour, 15 * time.Minute
 	p := newPods(seed, 9, least)

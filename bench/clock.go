@@ -10,11 +10,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// window is how long a rebalance waits for its members, who learn of it at
-// their next heartbeat. All changes in that time share one rebalance.
+// window is how long a rebalance waits for members to rejoin. Members notice a
+// rebalance at their next heartbeat. All changes within the window share one
+// rebalance.
 const window = 3 * time.Second
 
-// A clock simulates the time in which members join and leave. All changes
+// A clock schedules members' joins and leaves in simulated time. All changes
 // within one rebalance window become one event of a scenario.
 type clock struct {
 	now   time.Duration
@@ -31,7 +32,7 @@ type clock struct {
 
 func (c *clock) after(d time.Duration, do func()) { c.queue.Push(c.now+max(0, d), do) }
 
-// run advances the time until the queue is empty.
+// run advances the simulated time until all scheduled actions have run.
 func (c *clock) run() {
 	for c.queue.Due(math.MaxInt64) {
 		at, do := c.queue.Pop()

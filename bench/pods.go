@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// This project chose these durations, except where [Profiles] cites a source.
+// These durations are assumptions, except where [Profiles] cites a source.
 const (
 	session = 45 * time.Second // Kafka's default session timeout
 	raised  = 60 * time.Second // a common session timeout for static members, to cover a restart

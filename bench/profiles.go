@@ -64,8 +64,8 @@ const (
 	mostPartition = 12
 )
 
-// deployedTopics returns 200 partitions. This project chose four topics, so
-// that per-topic balance matters.
+// deployedTopics returns four topics with 200 partitions in total. There are
+// several topics so that per-topic balance matters.
 func deployedTopics() []strategy.Topic { return topics(4, 50) }
 
 func topics(n int, partitions int32) []strategy.Topic {
@@ -148,7 +148,7 @@ func herd(seed uint64) *Sequence {
 }
 
 // growth adds partitions to a third of the topics at random times during a
-// deploy. Each of them gains half its partition count, plus one.
+// deploy. Each of those topics gains half its partition count, plus one.
 func growth(seed uint64) *Sequence {
 	p := newPods(seed, 6, 12)
 	list := make([]strategy.Topic, 30)
@@ -171,7 +171,7 @@ func growth(seed uint64) *Sequence {
 // mixed models pods with several members each, which stop together.
 func mixed(seed uint64) *Sequence {
 	const processes = 12
-	sizes := []int32{12, 24, 24, 36, 48, 60, 96} // chosen by this project
+	sizes := []int32{12, 24, 24, 36, 48, 60, 96} // assumed partition counts, not reported ones
 	list := make([]strategy.Topic, len(sizes))
 	p := newPods(seed, 7, processes*len(sizes))
 	for i, n := range sizes {
@@ -202,8 +202,9 @@ func mixed(seed uint64) *Sequence {
 	return p.sequence(list)
 }
 
-// active models each active partition as a separate topic, because only active
-// partitions are assigned.
+// active models a group that reads only a changing subset of its partitions.
+// Each partition in that subset is modeled as a separate topic, so that the
+// other partitions are not assigned.
 func active(seed uint64) *Sequence {
 	const all, most, day = 1000, 60, 24 * time.Hour
 	p := newPods(seed, 8, 20)

@@ -30,8 +30,8 @@ type Result struct {
 type Step struct {
 	Event string  `json:"event"` // such as "start" or "leave pod-3; join pod-7~2"
 	At    float64 `json:"at"`    // seconds from the start, or 0 if unknown
-	// By names the assignor that handled the step, if it was not the one being
-	// measured.
+	// By names the assignor that handled the step. It is empty if the assignor
+	// being measured handled the step.
 	By string `json:"by,omitempty"`
 
 	Metrics strategy.Metrics `json:"metrics"`
@@ -49,7 +49,7 @@ type Step struct {
 // workload. It is not deterministic, and is zero unless [Options.Time] is set.
 type Cost struct {
 	Nanoseconds int64  `json:"ns,omitempty"`
-	Allocs      uint64 `json:"allocs,omitempty"` // in this process only, so plugins are excluded
+	Allocs      uint64 `json:"allocs,omitempty"` // counts allocations in this process only, not in plugins
 	Bytes       uint64 `json:"bytes,omitempty"`
 }
 
@@ -80,14 +80,15 @@ type Total struct {
 	CV          float64 `json:"cv"`
 	Regret      float64 `json:"regret"`
 	RegretRatio float64 `json:"regret_ratio"`
-	// Bound is true if, in any step, the minimum moves, excess and regret were
-	// computed from a lower bound instead of the exact optimum.
+	// Bound is true if any step used a lower bound instead of the exact
+	// optimum. That affects the figures for minimum moves, excess moves and
+	// regret (the distance from the best balance).
 	Bound      bool `json:"bound,omitempty"`
 	TopicSkew  int  `json:"topic_skew"`
 	Unassigned int  `json:"unassigned"`
 	RackMisses int  `json:"rack_misses"`
 	Misplaced  int  `json:"misplaced,omitempty"`
-	// steps in which the assignor's work budget ran out
+	// Stopped counts the steps in which the assignor reached its work limit.
 	Stopped int `json:"stopped,omitempty"`
 
 	Cost

@@ -20,7 +20,7 @@ type Options struct {
 	// proportional to steps times partitions.
 	Keep bool
 	// Assertions are checked after each step that the measured assignor
-	// handles, in addition to the scenario's own.
+	// handles, in addition to the scenario's own assertions.
 	Assertions []*simulation.Assertion
 }
 
@@ -108,8 +108,8 @@ type measured struct {
 
 func (m *measured) Unwrap() strategy.Assignor { return m.Assignor }
 
-// Protocol returns the protocol of the assignor that handled the last call, so
-// that its result is checked by the right rules.
+// Protocol returns the rebalance protocol of the assignor that handled the last
+// call, so that the assignment is validated under that protocol.
 func (m *measured) Protocol() strategy.Protocol { return strategy.ProtocolOf(m.answering) }
 
 func (m *measured) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Subscriptions says which topics members read.
+// Subscriptions selects the pattern in which members subscribe to topics.
 type Subscriptions string
 
 // The subscription patterns.

@@ -12,8 +12,9 @@ import (
 // preference. The "switch" workload uses it.
 const offers = "offers"
 
-// switching models two rolling deploys. The first adds the measured assignor
-// beside range, and the second removes range.
+// switching models two rolling deploys that replace the range assignor. The
+// first deploy adds the measured assignor to each member's list. The second
+// removes the range assignor.
 func switching(seed uint64) *Sequence {
 	p := newPods(seed, 10, deployed)
 	offer := func(m *strategy.Member, names string) { m.Labels = map[string]string{offers: names} }
@@ -35,8 +36,8 @@ func switching(seed uint64) *Sequence {
 	return q
 }
 
-// chosen returns the assignor that the coordinator selects. Among the assignors
-// that all members support, it takes the first member's favourite.
+// chosen returns the assignor that the coordinator selects. That is the first
+// assignor in the first member's list that all members support.
 func chosen(g *strategy.Group) string {
 	if len(g.Members) == 0 {
 		return ""

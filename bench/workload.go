@@ -14,7 +14,7 @@ type Workload struct {
 	// same prefix before a slash are shown together.
 	Name    string
 	Summary string // one line, without a full stop
-	Source  string // the source of its figures, or "" if this project chose them
+	Source  string // where the workload's parameters come from, or "" if they are assumptions
 
 	// New generates the sequence for a seed. The same seed always gives the
 	// same sequence.
@@ -30,10 +30,10 @@ type Sequence struct {
 	// if any event has several steps.
 	At []time.Duration
 
-	// Other may replace the measured assignor for a group g. If Other is nil or
-	// returns nil, the measured assignor is used. Other models groups whose
-	// members do not all support the measured assignor yet. Its result must
-	// depend only on g.
+	// Other returns an assignor to use for g instead of the measured assignor.
+	// If Other is nil or returns nil, the measured assignor is used. This
+	// models a group in which some members do not support the measured assignor
+	// yet. The returned assignor must depend only on g.
 	Other func(g *strategy.Group) strategy.Assignor
 }
 

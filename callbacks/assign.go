@@ -20,13 +20,13 @@ type OnAssign interface {
 	//
 	// A partition is left out while its committed offset is unknown, for
 	// example when an open transaction blocks the offset fetch for more than a
-	// second. A later call adds the partition once the offset is known. In an
-	// eager group, the member first revokes its other partitions, and the later
-	// call adds them all.
+	// second. A later call adds the partition once the offset is known. Under
+	// the eager protocol, the member first revokes its other partitions, and
+	// the later call adds all of its partitions again.
 	//
-	// It runs on a goroutine that neither sends heartbeats nor handles records.
-	// No other callback runs at the same time, but handlers of the member's
-	// other partitions do.
+	// Assigned runs on a goroutine that neither sends heartbeats nor handles
+	// records. No other callback runs at the same time, but handlers of the
+	// member's other partitions keep running.
 	//
 	// The context's deadline is no later than the time at which the group would
 	// remove the member. The context is cancelled if the partitions are lost.
@@ -41,34 +41,37 @@ type OnAssign interface {
 }
 
 // An Assignment is the argument of [OnAssign]. The host (the consumer that
-// invokes callbacks) or a test creates it by setting the exported fields. It
-// must not be copied.
+// invokes callbacks) or a test creates it by setting the exported fields. An
+// Assignment must not be copied.
 type Assignment struct {
 	Event
 	// Added lists the newly assigned partitions. It is never empty.
 	Added []strategy.TopicPartitions
 	// Committed holds the group's committed offsets for the added partitions. A
-	// partition is absent if it has no committed offset, or if it is in Refused.
-	// The map is nil if the host did not fetch offsets.
+	// partition is absent if it has no committed offset, or if it is in
+	// Refused. The map is nil if the consumer did not fetch offsets.
 	Committed map[strategy.TopicPartition]Offset
 	// Refused holds the added partitions whose committed offsets the
 	// coordinator refused to return, for example because an ACL is missing.
-	// Such a partition may still have a committed offset. It is not read until
-	// the offset fetch succeeds, unless the callback sets a start position.
+	// Such a partition may still have a committed offset. The consumer does not
+	// read the partition until the offset fetch succeeds, unless the callback
+	// sets a start position.
 	Refused map[strategy.TopicPartition]error
 	// TopicIDs has Kafka's ids of the added topics. A recreated topic has a new
 	// id. An unknown id is zero, as with brokers before Kafka 2.8.
 	TopicIDs map[string][16]byte
-	// SeekFunc is the consumer's Seek, or nil if the host has none. You may
-	// keep the function and call it for as long as the member owns the
-	// partition.
+	// SeekFunc is the consumer's Seek method, or nil if the consumer cannot
+	// seek. You may keep the function and call it for as long as the member
+	// owns the partition.
 	SeekFunc func(p strategy.TopicPartition, to Start) error
 	// Unordered is true if a partition's records may finish out of order, as
 	// with the consumer's Workers. It is then unsafe to resume after a finished
 	// record, because earlier records may be unfinished.
 	Unordered bool
 
-	viewOf *Assignment // if set, methods use that Assignment instead of the fields below
+	// viewOf is the original Assignment, if the view method created this copy.
+	// Methods then use the original's state instead of the fields below.
+	viewOf *Assignment
 	mu     sync.Mutex
 	added  map[strategy.TopicPartition]bool // Added as a set, built on first use
 	starts map[strategy.TopicPartition]Start
@@ -78,7 +81,7 @@ type Assignment struct {
 
 // SetStart sets the position at which an added partition starts, overriding the
 // committed offset. The last call wins, even across the callbacks of a [Chain].
-// The host discards any prefetched records.
+// The consumer discards any prefetched records.
 //
 // SetStart returns a [*PartitionError] if the partition was not added
 // ([ErrNotOwned]), if s is invalid, or if the callback has already returned
@@ -122,13 +125,13 @@ type ResetFunc func(ctx context.Context, r Reset) error
 // OnReset registers f to be called when an added partition goes back to a lower
 // offset; see [Reset]. The registration lasts as long as the member owns the
 // partition. Use OnReset if your code stores offsets or skips offsets that it
-// has already seen. The host calls f on the partition's goroutine, after the
-// last old record and before the first new one. If f returns an error, the host
-// retries it like a failed handler. If the retries fail too, the consumer
-// stops.
+// has already seen. The consumer calls f on the partition's goroutine, between
+// the last record before the reset and the first record after it. If f returns
+// an error, the consumer retries f like a failed handler. If the retries fail
+// too, the consumer stops.
 //
-// OnReset fails with [ErrEnded] once the callback has returned. It may be called
-// concurrently.
+// OnReset is safe for concurrent use. It fails with [ErrEnded] once the
+// callback has returned.
 func (a *Assignment) OnReset(f ResetFunc) error {
 	a = a.target()
 	a.mu.Lock()
@@ -164,7 +167,7 @@ func (a *Assignment) Resets() ResetFunc {
 	}
 }
 
-// isAdded is called with a.mu held.
+// isAdded reports whether p is in Added. The caller must hold a.mu.
 func (a *Assignment) isAdded(p strategy.TopicPartition) bool {
 	if a.added == nil {
 		a.added = set(a.Added)

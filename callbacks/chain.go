@@ -19,9 +19,10 @@ import (
 // with its callback's position in the chain. Even if one callback fails on
 // assignment, all are called on revocation.
 //
-// Each callback gets its own copy of an assignment, revocation or loss. The last
-// start position set wins. The callbacks share one deadline. Wrap a slow callback
-// in [Timeout] to leave time for the others.
+// Each callback gets its own copy of an assignment, revocation or loss. If
+// several callbacks set a partition's start position, the last one wins. The
+// callbacks share one deadline. Wrap a slow callback in [Timeout] to leave time
+// for the others.
 func Chain(list ...Callbacks) Callbacks {
 	return chain(slices.DeleteFunc(slices.Clone(list), func(cb Callbacks) bool { return cb == nil }))
 }

@@ -25,9 +25,9 @@ type Offset struct {
 //
 // Any error is a [*CommitError] that lists the partitions that failed; the
 // other offsets were committed. A partition fails with [ErrNotOwned] if the
-// member does not own it. All fail with [ErrEnded] if the callback has already
-// returned. If a partition fails with ctx's error, its offset may or may not
-// have been committed.
+// member does not own it. All partitions fail with [ErrEnded] if the callback
+// has already returned. If a partition fails with ctx's error, its offset may
+// or may not have been committed.
 func (r *Revocation) Commit(ctx context.Context, offsets map[strategy.TopicPartition]Offset) error {
 	owned := set(r.Removed, r.Current)
 	failed := make(map[strategy.TopicPartition]error)

@@ -11,8 +11,9 @@
 //		),
 //	})
 //
-// The optional [OnPrepare] warms up a partition's next owner and has its own
-// rules. The rules below apply to OnAssign, OnRevoke and OnLost.
+// The optional [OnPrepare] callback lets a partition's next owner load state
+// before the partition moves. Its rules are documented on that type. The rules
+// below apply to OnAssign, OnRevoke and OnLost.
 //
 // # What a host guarantees
 //
@@ -65,8 +66,9 @@
 //     assignment.
 //   - Expect OnRevoke or OnLost even for partitions whose OnAssign failed.
 //   - Write nothing for a partition after OnRevoke or OnLost has returned. A
-//     paused process receives its callbacks too late. So fence all writes other
-//     than offset commits, using [Event.Generation] or your own epoch.
+//     process that stalls may get these callbacks only after another member has
+//     taken over. So fence all writes other than offset commits, using
+//     [Event.Generation] or your own epoch.
 //   - Do not modify the slices and maps passed to a callback. You may keep
 //     them.
 //
@@ -77,8 +79,9 @@
 // [Timeout], so each call has its full time. If your own wrapper sets a context
 // deadline, that deadline is not extended.
 //
-// If every Prepare returns when its context ends, each batch of Concurrency
-// partitions takes at most PrepareTimeout. If all calls hang, the last
-// partition moves after about twice PrepareTimeout. This is because time in the
-// queue starts to count once all running calls are a second overdue.
+// If every Prepare call returns when its context ends, each batch of
+// Concurrency partitions takes at most PrepareTimeout. Once all running calls
+// are a second past their deadline, the timeout of the queued calls starts too.
+// So if all calls hang, the last partition moves after about twice
+// PrepareTimeout.
 package callbacks

@@ -11,9 +11,9 @@ var (
 	// ErrEnded is returned when a callback sets a start position or commits
 	// after it has returned or timed out.
 	ErrEnded = errors.New("callback has already returned or timed out")
-	// ErrNotOwned is returned when a callback sets the start of a partition
-	// that was not added, or commits an offset for a partition that the member
-	// does not own.
+	// ErrNotOwned is returned when a callback sets the start position of a
+	// partition that was not added. It is also returned when a callback commits
+	// an offset for a partition that the member does not own.
 	ErrNotOwned = errors.New("not the member's partition")
 	// ErrTimeout is returned when [Timeout] stops waiting for a callback. The
 	// returned error also wraps the context's cause.
@@ -43,10 +43,10 @@ func (e *PartitionError) Error() string {
 func (e *PartitionError) Unwrap() error { return e.Err }
 
 // ErrMisconfigured marks an error as caused by the program's configuration. No
-// record is at fault, and no retry can help. Wrap it in the error that a
-// handler, DeadLetter or OnAssign returns. The consumer's Run then returns,
-// regardless of the failure policy and RetryAssign. The record stays
-// unprocessed.
+// record is at fault, and no retry can help. Wrap ErrMisconfigured in the error
+// that a handler, DeadLetter or OnAssign returns. The consumer's Run then
+// returns, regardless of the failure policy and RetryAssign. The record being
+// handled stays unprocessed.
 var ErrMisconfigured = errors.New("misconfigured")
 
 // ErrRepositioned tells the consumer that a seek has made the handler's records

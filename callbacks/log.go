@@ -13,8 +13,8 @@ import (
 // for a loss, or Error if cb failed or panicked. A panic is returned as a
 // [*strategy.PanicError]. The start of each call is logged at level Debug.
 //
-// If cb is nil, Log only logs, which is useful in a [Chain]. If logger is nil,
-// it uses [slog.Default].
+// If cb is nil, the returned callbacks do nothing but log, which is useful in a
+// [Chain]. If logger is nil, Log uses [slog.Default].
 //
 // The attributes are:
 //

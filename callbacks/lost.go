@@ -9,18 +9,18 @@ import (
 // OnLost is called instead of [OnRevoke] when the member has already lost
 // ownership of partitions.
 type OnLost interface {
-	// Lost is called as soon as the host learns that partitions were lost.
+	// Lost is called as soon as the consumer detects that partitions were lost.
 	// Their handlers have returned, except with [LossUndrained], where a
 	// handler may still be running with a cancelled context. Lost runs on a
 	// goroutine that neither sends heartbeats nor handles records. No other
 	// callback runs at the same time.
 	//
 	// Another member may already be processing the partitions, so Lost should
-	// discard their state instead of saving it. The context's deadline is the
-	// host's own time limit.
+	// discard their state instead of saving it. The context's deadline is a
+	// time limit that the consumer sets.
 	//
-	// An error is reported and has no other effect. The callback may keep the
-	// argument but must not modify it.
+	// If Lost returns an error, the consumer reports it and continues. The
+	// callback may keep the argument but must not modify it.
 	Lost(ctx context.Context, l *Loss) error
 }
 
@@ -58,10 +58,11 @@ const (
 	LossUndrained LossReason = "undrained"
 	// LossDeleted means that the partition no longer exists.
 	LossDeleted LossReason = "deleted"
-	// LossFailed means that an error kept the host from revoking the partitions
-	// normally.
+	// LossFailed means that an error kept the consumer from revoking the
+	// partitions normally.
 	LossFailed LossReason = "failed"
 	// LossLate means that a revocation reached the callback after its deadline.
-	// Only [Timeout] uses this reason; hosts do not.
+	// Only the [Timeout] wrapper reports this reason; the consumer itself does
+	// not.
 	LossLate LossReason = "late"
 )

@@ -7,9 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// OnPrepare warms up a partition's next owner while the old owner keeps
-// processing. It is optional: implement it beside [Callbacks], or set
-// [Funcs.OnPrepare].
+// OnPrepare lets a partition's next owner warm up, for example by loading
+// state, while the old owner keeps processing. The interface is optional:
+// implement it in addition to [Callbacks], or set [Funcs.OnPrepare].
 //
 // Each call of either method concerns one partition. The methods run
 // concurrently with handlers, and with callbacks for other partitions. Each
@@ -18,13 +18,13 @@ import (
 type OnPrepare interface {
 	// Preparing is called when a partition is about to move from another member
 	// to this member. The partition moves when Preparing returns, fails, or
-	// reaches the host's time limit. An error is reported and has no other
-	// effect.
+	// reaches the consumer's time limit. A returned error is reported and has
+	// no other effect.
 	//
-	// The member does not own the partition yet. So Preparing must write
-	// nothing for it, and what it reads may be outdated by the time of
-	// Assigned. Preparing is not called if there is no old owner to wait for,
-	// so Assigned must also work without it.
+	// The member does not own the partition yet, so Preparing must not write
+	// any of the partition's data. Data that Preparing reads may be outdated by
+	// the time Assigned is called. Preparing is called only if the partition
+	// has another owner, so Assigned must not rely on it.
 	//
 	// The context ends at the time limit. It is cancelled earlier with the
 	// cause [ErrCalledOff] if the move is abandoned, or with [ErrAssigned] if
@@ -54,8 +54,8 @@ var (
 // looks inside [Funcs], [Chain], [Timeout], [Log] and [PartitionState].
 //
 // Your own wrapper should implement OnPrepare only if PreparerOf returns
-// non-nil for the wrapped callbacks. Each prepared move costs the group one
-// more rebalance.
+// non-nil for the wrapped callbacks. A partition move that uses OnPrepare costs
+// the group one more rebalance.
 func PreparerOf(cb Callbacks) OnPrepare {
 	switch cb := cb.(type) {
 	case OnPrepare:

@@ -15,16 +15,17 @@ type OnRevoke interface {
 	// shutdown if the member owns any. It runs after the handlers of those
 	// partitions have returned, and before another member can be assigned them.
 	//
-	// It runs on a goroutine that neither sends heartbeats nor handles records.
-	// No other callback runs at the same time, but handlers of retained
-	// partitions do.
+	// Revoked runs on a goroutine that neither sends heartbeats nor handles
+	// records. No other callback runs at the same time, but handlers of
+	// retained partitions keep running.
 	//
 	// The context's deadline is no later than the time at which the group would
-	// remove the member. Closing the host does not cancel the context, because
-	// revocation is part of shutdown. Losing the partitions does cancel it, and
-	// OnLost is then not called for them.
+	// remove the member. Closing the consumer does not cancel the context,
+	// because revocation is part of shutdown. If the partitions are lost during
+	// the call, the context is cancelled, and OnLost is not called for them.
 	//
-	// An error is reported, but the partitions are still revoked.
+	// If Revoked returns an error, the consumer reports it and still revokes
+	// the partitions.
 	//
 	// [Revocation.Commit] fails after Revoked returns. The callback may keep
 	// the argument's fields but must not modify them.
@@ -32,8 +33,8 @@ type OnRevoke interface {
 }
 
 // A Revocation is the argument of [OnRevoke]. The host (the consumer that
-// invokes callbacks) or a test creates it by setting the exported fields. It
-// must not be copied.
+// invokes callbacks) or a test creates it by setting the exported fields. A
+// Revocation must not be copied.
 type Revocation struct {
 	Event
 	// Removed lists the revoked partitions. It is never empty.
@@ -44,11 +45,12 @@ type Revocation struct {
 	// A partition is absent if none of its records were handled. Do not treat
 	// that as offset 0: committing 0 would rewind the group.
 	Positions map[strategy.TopicPartition]int64
-	// CommitFunc is the host's implementation of [Revocation.Commit]. It may be
-	// called concurrently. Each call has at least one offset, and names only
-	// partitions in Removed or Current. It returns a [*CommitError], or any
-	// other error if all partitions failed for the same reason. If CommitFunc
-	// is nil, commits fail with [errors.ErrUnsupported].
+	// CommitFunc is the consumer's implementation of [Revocation.Commit]. It
+	// may be called concurrently. Each call has at least one offset, and names
+	// only partitions in Removed or Current. CommitFunc reports failures as a
+	// [*CommitError]. Any other error means that all partitions failed for the
+	// same reason. If CommitFunc is nil, commits fail with
+	// [errors.ErrUnsupported].
 	CommitFunc func(context.Context, map[strategy.TopicPartition]Offset) error
 
 	mu    sync.Mutex
@@ -70,7 +72,8 @@ func (r *Revocation) isEnded() bool {
 	return r.ended
 }
 
-// child returns a copy that commits through r, but can be ended separately.
+// child returns a copy of r that forwards its commits to r. Calling End on the
+// copy does not affect r.
 func (r *Revocation) child() *Revocation {
 	return &Revocation{
 		Event: r.clone(), Removed: cloneList(r.Removed), Positions: maps.Clone(r.Positions), CommitFunc: r.send,

@@ -11,9 +11,9 @@ import (
 type Start struct {
 	From   From  // the kind of start
 	Offset int64 // for FromOffset: the offset of the first record, 0 or more
-	// Time is for FromTimestamp. Reading starts at the first record with this
-	// timestamp or a later one. If there is none, it starts at the end of the
-	// log.
+	// Time is used with FromTimestamp. Reading starts at the first record with
+	// this timestamp or a later one. If there is no such record, reading starts
+	// at the end of the log.
 	Time time.Time
 }
 
@@ -23,13 +23,13 @@ type From int
 // The kinds of start position.
 const (
 	// FromCommitted starts at the group's committed offset. If there is none,
-	// the host's configuration decides.
+	// the consumer's configuration decides where to start.
 	FromCommitted From = iota
 	FromEarliest       // the oldest available record
 	FromLatest         // the end of the log
 	FromTimestamp
-	// FromOffset starts at Start.Offset. If that is out of range, the host's
-	// configuration decides.
+	// FromOffset starts at Start.Offset. If that offset is out of range, the
+	// consumer's configuration decides where to start.
 	FromOffset
 )
 

@@ -13,16 +13,16 @@ const defaultConcurrency = 8
 
 // A PartitionState keeps one value, usually a pointer, for each partition that
 // the member owns. It loads the value on assignment, saves it on revocation and
-// drops it on loss. Pass it to the host as its callbacks, alone or in a
-// [Chain]. Handlers read values with [PartitionState.Get]. Set the fields
-// before first use and do not change them afterwards. A PartitionState must not
-// be copied.
+// drops it on loss. Use the PartitionState as the consumer's callbacks, alone
+// or in a [Chain]. Handlers read values with [PartitionState.Get]. Set the
+// fields before first use and do not change them afterwards. A PartitionState
+// must not be copied.
 //
-// Every value that Load or Prepare returns without an error is passed to exactly
-// one of Save and Drop, unless CatchUp replaces it. If some partitions fail,
-// panic or call runtime.Goexit, the others are still loaded or saved. The
-// returned error joins one [*PartitionError] per failed partition, in partition
-// order.
+// Every value that Load or Prepare returns without an error is passed to
+// exactly one of Save and Drop, unless CatchUp replaces it. If the call for one
+// partition fails, panics or calls runtime.Goexit, the other partitions are
+// still loaded or saved. The returned error joins one [*PartitionError] per
+// failed partition, in partition order.
 //
 // Once the context is done, the remaining partitions fail with its cause. On
 // assignment, their values are not loaded. On revocation, their values are
@@ -33,9 +33,10 @@ type PartitionState[S any] struct {
 	// value. Calls for different partitions run concurrently. If Load is nil,
 	// the value is the zero S.
 	Load func(ctx context.Context, a *Assignment, p strategy.TopicPartition) (S, error)
-	// Prepare reads a partition's value before the partition moves here; see
-	// [OnPrepare]. To keep a partly read value when the context ends, return it
-	// without an error. After an error, Load runs as usual. Prepare may be nil.
+	// Prepare reads a partition's value before the partition moves to this
+	// member; see [OnPrepare]. To keep a partly read value when the context
+	// ends, return the value without an error. If Prepare fails, Load runs as
+	// usual. Prepare may be nil.
 	Prepare func(ctx context.Context, p *Preparation) (S, error)
 	// CatchUp runs instead of Load if there is a prepared value. It applies the
 	// changes that the old owner made after Prepare, and may set the start
@@ -52,12 +53,12 @@ type PartitionState[S any] struct {
 	// for different partitions may run concurrently. With [LossUndrained], the
 	// partition's handler may still be running. Drop may be nil.
 	Drop func(p strategy.TopicPartition, s S)
-	// Concurrency limits how many calls run at once. The default is 8. With 1,
-	// calls run one after another in partition order. Calls of Prepare are
-	// counted separately, and run in any order. Their time in the queue
-	// normally counts neither against the consumer's PrepareTimeout nor against
-	// a [Timeout]. Queue time starts to count only if all running calls are
-	// still running a second after their contexts ended.
+	// Concurrency limits how many calls run at once. The default is 8. If it is
+	// 1, calls run one after another in partition order. Calls of Prepare are
+	// counted separately, and run in any order. The time that a Prepare call
+	// waits for its turn normally counts against neither the consumer's
+	// PrepareTimeout nor a [Timeout]. Waiting time counts only if none of the
+	// running calls returns within a second after its context ends.
 	Concurrency int
 
 	mu   sync.RWMutex

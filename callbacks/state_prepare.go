@@ -66,13 +66,13 @@ type slots struct {
 	taken chan struct{}
 
 	mu      sync.Mutex
-	overdue int           // calls that go on although their contexts have ended
+	overdue int           // the number of calls still running after their contexts ended
 	stalled chan struct{} // closed while overdue calls hold all slots
 }
 
-// take waits for a free slot, and pauses ctx's time limits meanwhile. The
-// limits resume if all slots are held by calls that ignore their cancelled
-// contexts. The wait therefore cannot last forever.
+// take waits for a free slot. The waiting time does not count against ctx's
+// time limits, unless all slots are held by calls that ignore their cancelled
+// contexts. That exception keeps the wait from lasting forever.
 func (s *slots) take(ctx context.Context) (release func(), err error) {
 	resume := guard.Pause(ctx)
 	defer resume()

@@ -18,8 +18,8 @@ import (
 // When the time is up, Timeout cancels the call's context and returns
 // [ErrTimeout] immediately. Timeout cannot stop cb, so the goroutine runs until
 // cb returns. The result of that call is discarded, along with any start
-// positions it set. Further attempts to set a start or commit fail with
-// [ErrEnded], but a commit in flight is not cancelled.
+// positions it set. Further calls of SetStart or Commit fail with [ErrEnded],
+// but a commit in flight is not cancelled.
 //
 // Later calls wait for the abandoned call to return, and the wait counts toward
 // their own limit. So cb still sees every event, in order and one at a time. A
@@ -30,10 +30,10 @@ import (
 // then.
 //
 // The limit also applies to cb's [OnPrepare] calls, which wait only for earlier
-// OnPrepare calls of the same partition. An assignment waits up to a second for
-// its partitions' preparations before its own limit begins. Time that a
-// preparation spends queued because of [PartitionState.Concurrency] does not
-// count.
+// OnPrepare calls of the same partition. OnAssign first waits up to a second
+// for its partitions' OnPrepare calls to return. Its time limit starts after
+// that wait. Time that an OnPrepare call spends queued because of
+// [PartitionState.Concurrency] does not count toward the limit.
 func Timeout(cb Callbacks, limit time.Duration) Callbacks {
 	return &timeout{inner: cb, limit: limit}
 }
@@ -43,7 +43,7 @@ type timeout struct {
 	limit time.Duration
 
 	mu   sync.Mutex
-	last <-chan struct{} // closed when the call made last has returned
+	last <-chan struct{} // closed when the most recently queued call has returned
 
 	preparing map[strategy.TopicPartition]*timeout // orders each partition's OnPrepare calls
 }
@@ -162,8 +162,9 @@ func (t *timeout) run(ctx context.Context, f func(ctx context.Context, late bool
 	return false, fmt.Errorf("%w: %w", ErrTimeout, context.Cause(ctx))
 }
 
-// turn adds a call to the queue. The call must wait for the first channel,
-// unless that is nil, and close the second when it returns.
+// turn adds a call to the queue and returns two channels. If the first channel
+// is not nil, the call must not start until that channel is closed. The call
+// must close the second channel when it returns.
 func (t *timeout) turn() (before <-chan struct{}, done chan<- struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

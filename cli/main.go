@@ -26,7 +26,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// The exit codes. Package root documents them in a help topic.
+// The exit codes of assignctl. The help topic that lists them is in
+// cli/internal/cmd/root.
 const (
 	exitOK          = 0
 	exitError       = 1
@@ -75,7 +76,7 @@ func execute(ctx context.Context, args []string, io *iostreams.Streams) (err err
 	}()
 	err = root.Run(ctx, args, io)
 	if flushed := io.Out.Flush(); flushed != nil {
-		return flushed // lost output takes precedence over other errors
+		return flushed // a failure to write the output takes precedence over other errors
 	}
 	return err
 }

@@ -16,7 +16,7 @@ import (
 // Streams holds the program's input and output, and describes its terminal and
 // environment. [OS] returns the Streams of the current process.
 type Streams struct {
-	Name string // the program name shown in output. "": assignctl
+	Name string // the program name shown in output; the default is "assignctl"
 
 	In       io.Reader
 	Out, Err io.Writer
@@ -24,11 +24,11 @@ type Streams struct {
 	InTerminal  bool // In is a terminal
 	OutTerminal bool // Out is a terminal
 	ErrTerminal bool // Err is a terminal; slow commands show their progress there
-	Width       int  // the columns of Out; 0 if Out is not a terminal
+	Width       int  // the width of Out in columns; 0 if Out is not a terminal
 
 	// Getenv looks up environment variables. COLUMNS overrides Width. NO_COLOR,
 	// CLICOLOR, CLICOLOR_FORCE and TERM decide whether output uses colour. If
-	// Getenv is nil, all of them count as unset.
+	// Getenv is nil, all these variables count as unset.
 	Getenv func(string) string
 }
 
@@ -73,7 +73,7 @@ func (s *Streams) internal() *iostreams.Streams {
 }
 
 // size returns the terminal's current size. If the size is unknown, it returns
-// width columns and 0 rows.
+// the given width and 0 rows.
 func size(out io.Writer, width int) (columns, rows int) {
 	if f, ok := out.(term.File); ok {
 		columns, rows, _ = term.GetSize(f.Fd())
@@ -84,8 +84,8 @@ func size(out io.Writer, width int) (columns, rows int) {
 	return columns, rows
 }
 
-// defaultWidth applies without a terminal, so piped output is the same
-// everywhere.
+// defaultWidth is the output width when there is no terminal, so that piped
+// output is the same on every machine.
 const defaultWidth = 80
 
 func columns(terminal int, getenv func(string) string) int {
@@ -98,7 +98,8 @@ func columns(terminal int, getenv func(string) string) int {
 	return defaultWidth
 }
 
-// wantsColor follows no-color.org and bixense.com/clicolors.
+// wantsColor reports whether output should use colour. It follows the
+// conventions at no-color.org and bixense.com/clicolors.
 func wantsColor(terminal bool, getenv func(string) string) bool {
 	switch force := getenv("CLICOLOR_FORCE"); {
 	case getenv("NO_COLOR") != "":

@@ -11,9 +11,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Case is a group in one phase, such as a join. All compared assignors get
-// the same group. Except in the phases "fresh" and "arbitrary", the group's
-// previous assignment comes from our sticky assignor.
+// A Case is a group just after one kind of change, such as a member's join.
+// That change is called the phase. All compared assignors get the same group.
+// Except in the phases "fresh" and "arbitrary", the group's previous assignment
+// comes from our sticky assignor.
 type Case struct {
 	Shape bench.Shape `json:"shape"`
 	Phase string      `json:"phase"`
@@ -37,9 +38,9 @@ func largeCases() []Case {
 	}
 }
 
-// gridCases returns the groups of [bench.Grid] in every phase but the last.
-// Among groups that differ only in size, smaller ones come first; inferFailure
-// relies on that.
+// gridCases returns the groups of [bench.Grid] in every phase except
+// "arbitrary". Among groups that differ only in size, smaller groups come
+// first. inferFailure relies on that order.
 func gridCases() []Case {
 	var list []Case
 	for _, s := range bench.Grid() {

@@ -14,12 +14,14 @@ import (
 
 // limits bounds a peer's time, memory and number of calls.
 type limits struct {
-	Time      time.Duration `json:"time_ns"` // timeout of one call
-	Calls     int           `json:"calls"`
-	Least     time.Duration `json:"least_ns"` // minimum total time of all calls, because short timings are noisy
-	Most      time.Duration `json:"most_ns"`  // after this time two calls suffice; 0 disables it
+	Time  time.Duration `json:"time_ns"` // timeout of one call
+	Calls int           `json:"calls"`
+	Least time.Duration `json:"least_ns"` // minimum total time of all calls, because short timings are noisy
+	// Once the calls have taken Most in total, two calls are enough, even if
+	// Calls is higher. Zero disables this limit.
+	Most      time.Duration `json:"most_ns"`
 	Megabytes int           `json:"megabytes"`
-	Warm      time.Duration `json:"warm_ns"` // duration of untimed calls for the JIT compiler
+	Warm      time.Duration `json:"warm_ns"` // how long to make untimed calls that warm up the JIT compiler
 }
 
 // overheadFactor limits how long calls are repeated to reach [limits.Least].
@@ -27,7 +29,8 @@ type limits struct {
 // preparing and checking the calls.
 const overheadFactor = 4
 
-// maxRounds limits a cooperative peer's rounds. A correct peer needs two.
+// maxRounds limits the rebalance rounds of a cooperative assignor. A correct
+// assignor needs two rounds.
 const maxRounds = 5
 
 // examine calls a peer repeatedly, and validates and scores each distinct
@@ -64,9 +67,9 @@ type examination struct {
 
 	result Result
 	times  []time.Duration
-	spent  time.Duration // sum of times
+	spent  time.Duration // total duration of the timed calls
 	seen   map[uint64]bool
-	known  bool // the result's quality and loads are set
+	known  bool // whether the result's quality and loads have been set
 }
 
 // statusOf maps each of these errors to its own Status.
@@ -176,7 +179,7 @@ func first(e *strategy.InvalidError) *strategy.InvalidError {
 	return &strategy.InvalidError{Violations: e.Violations[:1], More: e.More + len(e.Violations) - 1}
 }
 
-// call prepares and makes one call.
+// call prepares the assignor's input and runs the assignor once.
 func (e *examination) call(ctx context.Context, g *strategy.Group) (p plan, took time.Duration, err error) {
 	defer func() {
 		if v := recover(); v != nil {

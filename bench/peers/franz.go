@@ -22,8 +22,8 @@ func franzPeers() []Peer {
 	return list
 }
 
-// franzPeer wraps a balancer. With racks, it runs as in clients that set
-// kgo.Rack and kgo.BalanceRacks.
+// franzPeer wraps a franz-go balancer. If racks is true, the balancer behaves
+// as in a client that sets kgo.Rack and kgo.BalanceRacks.
 func franzPeer(b kgo.GroupBalancer, racks bool) Peer {
 	return Peer{
 		Library: "franz-go", Assignor: b.ProtocolName(), Cooperative: b.IsCooperative(),

@@ -21,9 +21,9 @@ func (p *Peer) headline() bool {
 	return p.Assignor == gridAssignor && (p.Library == ours || slices.Contains(gridLibraries, p.Library))
 }
 
-// Two times count as close if they differ by less than a factor of closeTimes.
-// If a peer in the main comparison is close to our assignor, both run
-// closeRounds more times, alternating.
+// Two run times count as close if they differ by less than a factor of
+// closeTimes. If franz-go's or Java's cooperative sticky assignor is close to
+// ours, they take turns to run closeRounds more times.
 const closeTimes, closeRounds = 2, 3
 
 // repeatIfClose measures assignors with similar times again and keeps their
@@ -103,12 +103,12 @@ type standing struct {
 
 	Valid    int `json:"valid"`    // groups with valid assignments
 	Late     int `json:"late"`     // groups that timed out
-	Presumed int `json:"presumed"` // groups in Late that were skipped instead of run
+	Presumed int `json:"presumed"` // groups counted in Late without a run, because a smaller group timed out
 	Wrong    int `json:"wrong"`    // groups with any other failure
 	Varying  int `json:"varying"`  // groups whose assignment varied between calls
 
-	Better int `json:"better"` // groups where its best Quality beats our worst
-	Worse  int `json:"worse"`  // groups where our best Quality beats its worst
+	Better int `json:"better"` // Better counts the groups where the peer's best assignment beats our worst.
+	Worse  int `json:"worse"`  // Worse counts the groups where our best assignment beats the peer's worst.
 
 	// A ratio is the time of the peer's fastest call divided by the time of
 	// ours. A timeout counts as the time limit, and skipped groups have no
@@ -117,10 +117,10 @@ type standing struct {
 	Median  float64 `json:"median_times"`
 	Least   float64 `json:"least_times"`
 	LeastOn Case    `json:"least_on"`
-	Slower  int     `json:"slower"` // groups on which ours is slower
+	Slower  int     `json:"slower"` // groups on which our assignor is slower than the peer
 }
 
-// summarize compares each peer with ours.
+// summarize compares each peer with our sticky assignor over all groups.
 func (r *report) summarize() []standing {
 	if len(r.Tables) == 0 {
 		return nil

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// childVariable is set in the environment of a child that examines one peer.
+// childVariable is the environment variable that marks a child process. Each
+// child process measures one assignor.
 const childVariable = "ASSIGNKIT_PEERS_CHILD"
 
 func isChild() bool { return os.Getenv(childVariable) != "" }
@@ -34,7 +35,8 @@ type message struct {
 	Result  *Result `json:"result,omitempty"`
 }
 
-// child examines one peer, and returns the exit code.
+// child is the main function of a child process. It measures one assignor and
+// returns the exit code.
 func child(in io.Reader, out io.Writer, peers []Peer) int {
 	var ask request
 	d := json.NewDecoder(in)
@@ -81,7 +83,7 @@ func memoryError(megabytes int) error {
 	return fmt.Errorf("%w: more than %d MB; -memory allows more", errMemory, megabytes)
 }
 
-// watchMemory calls exceeded once if the process exceeds the memory limit.
+// watchMemory calls the callback once if the process exceeds the memory limit.
 func watchMemory(megabytes int, exceeded func()) {
 	sample := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	for range time.Tick(50 * time.Millisecond) {

@@ -23,8 +23,8 @@ type javaLibrary struct {
 	megabytes int  // heap limit
 	racks     bool // send member and replica racks to the client-side assignors
 
-	problem   error  // the error from open
-	classes   string // a folder with the compiled driver; "" if not open
+	problem   error  // the error that the open method returned
+	classes   string // the directory of the compiled AssignDriver.java; "" until open succeeds
 	classPath string
 	process   *javaProcess
 }

@@ -18,7 +18,7 @@ import (
 type javaProcess struct {
 	cmd    *exec.Cmd
 	stdin  io.Closer
-	out    *bufio.Writer // to the process
+	out    *bufio.Writer // writes to the JVM's stdin
 	in     *bufio.Reader
 	stderr firstBytes
 	loaded *strategy.Group // the last group sent; groups are immutable
@@ -34,7 +34,8 @@ func (e thrownError) Is(target error) bool {
 	return target == errMemory && strings.Contains(string(e), "OutOfMemoryError")
 }
 
-// startJava starts a JVM that runs until close. ctx applies only to the start.
+// startJava starts a JVM that runs until the close method is called. ctx limits
+// only the startup.
 func startJava(ctx context.Context, classpath string, megabytes int) (*javaProcess, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

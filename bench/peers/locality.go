@@ -75,8 +75,8 @@ func compareLocality(ctx context.Context, o options, w io.Writer) error {
 	return err
 }
 
-// locality holds averages over the seeds, and the worst skew. It excludes the
-// initial assignment.
+// locality holds one assignor's results. The skew is the worst over all seeds,
+// and the other fields are averages. The initial assignment is not counted.
 type locality struct{ end, mean, moves, rebalances, skew float64 }
 
 func measureLocality(ctx context.Context, s bench.Strategy, everyRack bool, seeds int) (locality, error) {

@@ -159,7 +159,7 @@ func (o *options) adjustLimits(f *flag.FlagSet) {
 	}
 }
 
-// selection returns the cases that -shapes filters.
+// selection returns the set of cases from which the -shapes flag picks.
 func (o *options) selection() selection {
 	switch {
 	case o.quick:
@@ -170,7 +170,8 @@ func (o *options) selection() selection {
 	return largeCases
 }
 
-// compare measures, prints, and returns the number of failed checks.
+// compare measures the assignors and prints the results. It returns the number
+// of failed checks.
 func compare(ctx context.Context, o options, w io.Writer) (missed int, err error) {
 	cases := o.selection().match(o.shapes)
 	if len(cases) == 0 {

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// markdownPrinter writes a row for each group, unless brief is set, and then
-// summaries by kind of group and by peer.
+// markdownPrinter writes a table row for each group, followed by summaries by
+// kind of group and by peer. If brief is set, it omits the groups' rows.
 type markdownPrinter struct {
 	w      io.Writer
 	limits limits

@@ -26,8 +26,8 @@ func ourPeers() []Peer {
 	return list
 }
 
-// assignOurs times one call. As for every peer, that includes converting topic
-// and member names.
+// assignOurs times one call of an assignkit assignor. The time includes
+// converting topic and member names, as it does for the other libraries.
 func assignOurs(ctx context.Context, a strategy.Assignor, g *strategy.Group) (plan, time.Duration, error) {
 	fresh := *g // a copy has no cached strategy.Table, so building the table is timed too
 	started := time.Now()

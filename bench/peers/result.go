@@ -33,7 +33,7 @@ type Result struct {
 	Distinct int           `json:"distinct"` // number of different assignments
 	Took     time.Duration `json:"took_ns"`  // median duration
 	Fastest  time.Duration `json:"fastest_ns"`
-	Presumed bool          `json:"presumed,omitempty"` // skipped, as a smaller group exceeded a limit
+	Presumed bool          `json:"presumed,omitempty"` // not run, because the peer exceeded a limit on a smaller group
 
 	// These fields cover all assignments. For a cooperative peer, only the last
 	// round counts.
@@ -63,7 +63,7 @@ func (q Quality) compare(other Quality) int {
 	return cmp.Or(cmp.Compare(q.Regret, other.Regret), cmp.Compare(q.Voluntary, other.Voluntary))
 }
 
-// A table holds the results of one case, ours first.
+// A table holds every assignor's result for one case. Our assignors come first.
 type table struct {
 	Case    Case     `json:"case"`
 	Results []Result `json:"results"`

@@ -30,8 +30,8 @@ var applicationScenarios = []scenario{
 	compared(2, 22*time.Second, workers("workers-zipf", "Zipf keys", 1)),
 }
 
-// compared makes a scenario compare assignkit with franz-go, with the same
-// number of runs for both.
+// compared configures a scenario to run with assignkit and with franz-go, the
+// same number of times each.
 func compared(runs int, takes time.Duration, sc scenario) scenario {
 	sc.application, sc.ours, sc.others = true, effort{runs, takes}, effort{runs, takes}
 	return sc

@@ -24,7 +24,7 @@ const (
 	chartRow   = 24 // row height; each client has rows for kept and moved partitions
 	chartGap   = 14 // vertical space between clients
 	chartFirst = 10.0
-	chartLast  = 10_000.0 // ms; the axis is logarithmic
+	chartLast  = 10_000.0 // the end of the logarithmic axis, in ms
 )
 
 // chartStyle has the colours for dark mode. Light colours are attributes of the

@@ -23,8 +23,9 @@ type running struct {
 	// stop shuts the member down and waits for it. A static member does not
 	// leave the group.
 	stop func() error
-	// drain hands the partitions to other members, and waits for that. It is
-	// nil if the client cannot drain.
+	// drain hands the member's partitions to other members, and waits until
+	// they have moved. The field is nil if the client does not support
+	// draining.
 	drain func(ctx context.Context) error
 	// kill sends SIGKILL and waits for the exit. It is nil for a member in this
 	// process.
@@ -35,16 +36,18 @@ type running struct {
 type commits string
 
 const (
-	commitAuto  commits = "automatic"    // at the client's interval
-	commitAsync commits = "asynchronous" // after each record or each poll, without waiting
-	commitSync  commits = "synchronous"  // after each record of syncPartition; other partitions auto-commit
+	commitAuto  commits = "automatic"    // commit at the client's auto-commit interval
+	commitAsync commits = "asynchronous" // commit after each record or each poll, without waiting
+	// commitSync commits after each record of syncPartition, and waits for the
+	// response. The other partitions use auto-commit.
+	commitSync commits = "synchronous"
 )
 
 // syncPartition is the partition whose handler waits for commits.
 const syncPartition = 0
 
-// A member holds one consumer's settings. Its client reports events through its
-// methods, which are safe for concurrent use.
+// A member holds one consumer's settings. The client library reports events by
+// calling the member's methods, which are safe for concurrent use.
 type member struct {
 	name     string
 	instance string // instance id, if the member is static
@@ -55,9 +58,9 @@ type member struct {
 
 	consumerProtocol bool // use KIP-848; ignored for Java, which has a client for each protocol
 
-	heartbeat time.Duration // 0: the client's default
-	revokes   time.Duration // how long its revoke callback takes
-	guards                  // assignkit only
+	heartbeat time.Duration // the heartbeat interval; 0 selects the client's default
+	revokes   time.Duration // how long the member's revoke callback takes
+	guards                  // crash recovery options, which only assignkit supports
 	application
 
 	hears listener
@@ -65,7 +68,7 @@ type member struct {
 
 // guards are the options that speed up recovery from a crash.
 type guards struct {
-	Sentinel bool `json:"sentinel,omitempty"` // a sentinel process reports the member's death
+	Sentinel bool `json:"sentinel,omitempty"` // a companion process reports the member's crash
 	Nudge    bool `json:"nudge,omitempty"`    // members notify each other of rebalances
 }
 

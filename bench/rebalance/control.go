@@ -47,8 +47,8 @@ func startControl(client sarama.Client, topic string, partitions int32, j *journ
 	return c, nil
 }
 
-// stop stops the readers and returns any earlier failure. It may be called
-// again.
+// stop stops the readers and returns any earlier failure. Calling stop more
+// than once is safe.
 func (c *control) stop() error {
 	c.end()
 	c.readers.Wait()

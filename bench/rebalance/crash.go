@@ -9,10 +9,10 @@ import (
 
 // A crash configures a group in which one member is killed.
 type crash struct {
-	set       string // names the non-default options, for the table
+	set       string // describes the non-default options in the results table
 	suffix    string // appended to the scenario's name
 	guards    guards
-	heartbeat time.Duration // 0: the default
+	heartbeat time.Duration // the heartbeat interval; 0 selects the default
 }
 
 const (

@@ -16,12 +16,12 @@ const drainPatience = 30 * time.Second
 // rest returns a restarting member's downtime, which is a second by default.
 func (s settings) rest() time.Duration { return s.heartbeat() / 3 }
 
-// rolling restarts a small group.
+// rolling performs a rolling restart of a small group.
 func rolling(g *stage, run int) error {
 	return g.restartAll([]string{"a", "b", "c", "d", "e"}, run, g.restart)
 }
 
-// A deploy restarts a large group.
+// A deploy configures a rolling restart of a large group.
 type deploy struct {
 	static bool // members keep their instance ids
 	surge  bool // the replacement starts first; cannot be combined with static

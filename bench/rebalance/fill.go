@@ -13,7 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// fill creates a load's topic, unless it exists, and produces its backlog.
+// fill creates the topic that l describes, unless the topic exists. It then
+// produces the records that the benchmark will read.
 func fill(ctx context.Context, l load) error {
 	conf := saramaConfig()
 	conf.Admin.Timeout, conf.Net.ReadTimeout = loadPatience, loadPatience
@@ -31,7 +32,8 @@ func fill(ctx context.Context, l load) error {
 		return err
 	}
 	defer w.client.Close()
-	// Write at least one record per partition, to wait until all logs exist.
+	// Write at least one record per partition. A successful write shows that
+	// the broker has created the partition's log.
 	each, run := max(l.Each, 1), max(l.Run, 1)
 	for done := int64(0); done < each; done += run {
 		for p := range l.Partitions {
@@ -113,8 +115,9 @@ func startTrickle(ctx context.Context, l load) (stop func() error, err error) {
 	}, nil
 }
 
-// jsonValue returns size bytes that look like an order: field names repeat,
-// some fields have few values, and ids and amounts are random.
+// jsonValue returns size bytes of JSON that resemble a purchase order. Field
+// names repeat, some fields have few distinct values, and ids and amounts are
+// random.
 func jsonValue(r *rand.Rand, size int) []byte {
 	pick := func(words ...string) string { return words[r.IntN(len(words))] }
 	b := fmt.Appendf(make([]byte, 0, size+200),

@@ -126,7 +126,7 @@ func (f *franzMember) consume(w *franzWorker) {
 		case records := <-w.batches:
 			for _, r := range records {
 				select {
-				case <-w.quit: // the next owner reads the rest
+				case <-w.quit: // the partition's next owner reads the remaining records
 					return
 				default:
 				}

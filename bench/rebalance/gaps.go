@@ -13,7 +13,7 @@ type window struct{ from, to time.Time }
 type silence struct {
 	longest time.Duration
 	moved   bool   // the partition changed owner
-	from    string // its first owner, if it moved
+	from    string // the partition's owner before the move, if it moved
 }
 
 // byPartition returns the deliveries of each partition, in order of time.

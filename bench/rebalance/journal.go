@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// A delivery is a record that has reached a handler, or the control reader.
+// A delivery is a record that has reached a member's handler or the [control]
+// reader, which reads outside any group.
 type delivery struct {
 	at        time.Time
 	member    string // empty for the control reader, which is not a group member
@@ -24,12 +25,12 @@ type journal struct {
 	deliveries []delivery // deliveries to members
 	control    []delivery
 	last       []delivery                // latest delivery to a member, by partition
-	owned      map[string]map[int32]bool // by member
+	owned      map[string]map[int32]bool // the set of partitions that each member owns
 	changed    time.Time                 // when partition ownership last changed
 	callbacks  int
 	generation int32  // the highest generation that any member reported
 	led        string // the leader, or "" if unknown
-	sent       int    // commits that expect a response
+	sent       int    // the number of commits sent that expect a response
 	answered   int
 	failures   []error // errors of failed commits
 	broken     error   // the first unexpected exit of a member
@@ -188,7 +189,8 @@ func (j *journal) delivered() int {
 	return len(j.deliveries)
 }
 
-// deliveredSince returns the deliveries to members after the first n.
+// deliveredSince returns the records delivered to members, skipping the first n
+// deliveries.
 func (j *journal) deliveredSince(n int) []delivery {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -22,8 +22,8 @@ func newKeySpace(exponent float64) keySpace {
 	return keys
 }
 
-// at returns a record's key. It depends only on the record's position, so all
-// clients get the same records, and deliveries need not carry their keys.
+// at returns a record's key. The key depends only on the partition and offset,
+// so all clients get the same records and the journal need not store keys.
 func (k keySpace) at(partition int32, offset int64) int {
 	random := rand.New(rand.NewPCG(uint64(partition), uint64(offset)))
 	key, _ := slices.BinarySearch(k, random.Float64()*k[len(k)-1])
@@ -45,8 +45,8 @@ func (k keySpace) disordered(deliveries []delivery) (n int) {
 }
 
 // parallelism returns how many workers these records can keep busy on average.
-// A key's records in one partition run one after another, so no schedule is
-// shorter than the longest such chain.
+// Records with the same key and partition run one after another, so the key
+// with the most records sets the minimum total time.
 func (k keySpace) parallelism(deliveries []delivery) float64 {
 	chains, longest := map[[2]int]int{}, 1
 	for _, d := range deliveries {

@@ -65,8 +65,8 @@ var readers = []reader{
 	{loadReader, readAssignkitRecords},
 }
 
-// A tally counts records. Partitions do not share cache lines, so counting is
-// equally cheap for all readers.
+// A tally counts records by partition. Each partition's counter has its own
+// cache line, so counting is equally cheap for all readers.
 type tally struct {
 	partitions []count
 	each       int64
@@ -74,7 +74,7 @@ type tally struct {
 
 	// If the load has a Rate, only these two fields are used. They can be
 	// sampled while the reader runs.
-	dialer  *countingDialer // nil for a backlog
+	dialer  *countingDialer // counts the bytes sent; nil when reading a backlog
 	arrived atomic.Int64
 }
 
@@ -224,11 +224,13 @@ func readBroker(ctx context.Context, l load, t *tally) error {
 	return readPartitions(ctx, l.Brokers[0], l.Topic, all, func(p int32, r *sarama.Record, _ int64) { t.add(p, r.Value) })
 }
 
-// childVariable is the environment variable that passes a load to a child.
+// childVariable is the environment variable that passes a [load], as JSON, to a
+// child process.
 const childVariable = "ASSIGNKIT_REBALANCE_LOAD"
 
-// child reads one load and prints its resource usage. It exits without closing
-// the client, so that shutdown does not count as CPU time.
+// child runs in a child process. It reads the records that a [load] describes
+// and prints the process's resource usage. It exits without closing the client,
+// so that shutdown does not count as CPU time.
 func child(text string, out, complaints io.Writer) int {
 	var l load
 	if err := json.Unmarshal([]byte(text), &l); err != nil {
@@ -286,12 +288,13 @@ func backlog(l load, t *tally, started time.Time) (usage, error) {
 type cost struct {
 	cpu  float64 // nanoseconds a record
 	rate float64 // records a second
-	sent float64 // bytes a second; 0 for a backlog
+	sent float64 // bytes sent per second; 0 when reading a backlog
 }
 
-// isolate reads a load in a child process. For a backlog, it measures the whole
-// process's CPU time, and the throughput up to the last record. If the load has
-// a Rate, isolate produces records while the child reads.
+// isolate reads the records that l describes in a child process. When reading a
+// backlog, it measures the whole process's CPU time, and the throughput up to
+// the last record. If l.Rate is set, isolate produces records while the child
+// reads.
 func isolate(ctx context.Context, l load) (_ cost, err error) {
 	text, err := json.Marshal(l)
 	if err != nil {

@@ -63,16 +63,18 @@ const (
 // options holds the parsed flags.
 type options struct {
 	scenario, client *regexp.Regexp
-	times            int    // runs per scenario and client; 0: the scenario's default
-	brokers          string // 1, 3 or both; if empty, assignkit runs on both and other clients on 1
-	quick            bool
-	records          int
-	settings         settings
-	deploys          settings // settings for scenarios that restart many members
-	json, summary    bool
-	markdown, chart  string
-	check            bool
-	requireJava      bool
+	times            int // runs per scenario and client; 0 selects the scenario's default
+	// brokers is the cluster size: "1", "3" or "both". If it is empty,
+	// assignkit runs on both sizes and other clients run on one broker.
+	brokers         string
+	quick           bool
+	records         int
+	settings        settings
+	deploys         settings // settings for scenarios that restart many members
+	json, summary   bool
+	markdown, chart string
+	check           bool
+	requireJava     bool
 }
 
 // run executes the command and returns its exit code.
@@ -184,7 +186,8 @@ func write(o *options, r *Report, stdout io.Writer) error {
 	return errors.Join(errs...)
 }
 
-// picture returns the chart's path relative to the page, or "" without a chart.
+// picture returns the chart's path relative to the Markdown report, or "" if
+// there is no chart.
 func (o *options) picture() string {
 	if o.chart == "" {
 		return ""

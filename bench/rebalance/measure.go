@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// throughputName names the first throughput workload in shapes, and is the
-// prefix of the other workloads' names.
+// throughputName is the name of the first throughput workload. The other
+// throughput workloads use it as a name prefix.
 const throughputName = "throughput"
 
 // measure runs the selected scenarios. A client's failures are in the report;

@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// memberVariable is the environment variable that passes a task to a child.
+// memberVariable is the environment variable that passes a member's settings to
+// a child process.
 const memberVariable = "ASSIGNKIT_REBALANCE_MEMBER"
 
 // A task configures a member in a child process.
@@ -94,12 +95,13 @@ func playMember(text string, in io.Reader, out, complaints io.Writer) int {
 type eventWriter struct {
 	mu     sync.Mutex
 	out    *bufio.Writer
-	broken chan error // receives the first unexpected exit
+	broken chan error // receives the first error that stops the client unexpectedly
 }
 
 var _ listener = (*eventWriter)(nil)
 
-// say writes a line at once: the process may be killed the next moment.
+// say writes an event line and flushes it at once, because the process may be
+// killed at any moment.
 func (t *eventWriter) say(what string, rest ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -23,7 +23,7 @@ const patternName = "pattern"
 const (
 	patternMembers = 3
 	patternRuns    = 5
-	patternTakes   = 6 * time.Second // estimate per run, without waiting for a refresh
+	patternTakes   = 6 * time.Second // estimated time per run, excluding the wait for a metadata refresh
 	// patternInterval is assignkit's default metadata refresh interval.
 	patternInterval = 10 * time.Second
 )
@@ -33,7 +33,7 @@ const (
 type follower struct {
 	name  string
 	waits time.Duration // interval of automatic metadata refreshes, if the client relies on them
-	asks  int           // number of members that refresh explicitly
+	asks  int           // number of members that request a metadata refresh explicitly
 	start func(f *following, pattern string) (followed, error)
 }
 
@@ -52,8 +52,10 @@ var followers = []follower{
 
 // A Pattern holds the times that one client took to discover new topics.
 type Pattern struct {
-	Client  string    `json:"client"`
-	Times   []float64 `json:"times"` // ms per run, until every new partition has delivered
+	Client string `json:"client"`
+	// Times holds, for each run, the milliseconds until every new partition has
+	// delivered a record.
+	Times   []float64 `json:"times"`
 	Problem string    `json:"problem,omitempty"`
 }
 
@@ -61,10 +63,10 @@ type Pattern struct {
 type following struct {
 	brokers   []string
 	group     string
-	heartbeat time.Duration // 0: the client's default
+	heartbeat time.Duration // the heartbeat interval; 0 selects the client's default
 
 	mu   sync.Mutex
-	read map[string]time.Time // topic-partition -> when its first record was delivered
+	read map[string]time.Time // the time of the first delivered record, by topic and partition
 	bad  error
 }
 
@@ -226,7 +228,8 @@ func (w *follower) follow(ctx context.Context, brokers []string, prefix string, 
 		return err
 	}
 	for run := range runs {
-		// Let all members join, and vary the phase of heartbeats and refreshes.
+		// Wait for all members to join. Vary the wait, so that each run starts
+		// at a different point in the heartbeat and metadata refresh intervals.
 		pause := 2*s.heartbeat() + time.Duration(run)*(s.heartbeat()+w.waits)/time.Duration(runs)
 		select {
 		case <-ctx.Done():

@@ -15,7 +15,7 @@ import (
 type leg struct {
 	name    string
 	brokers int
-	takes   time.Duration // estimate for an idle machine
+	takes   time.Duration // estimated duration on an idle machine
 	java    bool          // Java's client takes part
 	run     func(ctx context.Context, cluster *kafkatest.Cluster) error
 }

@@ -15,7 +15,7 @@ type table struct {
 	title, note string
 	head        []string
 	rows        [][]string
-	problems    []string // why rows have fewer runs than others
+	problems    []string // the errors that ended some rows' runs early
 }
 
 const none = "–"

@@ -30,13 +30,14 @@ type processMember struct {
 	cmd  *exec.Cmd
 	in   io.Closer
 	done chan struct{}
-	err  error // valid once done is closed
+	err  error // may be read only after the done channel is closed
 
 	mu    sync.Mutex
 	ended bool
 }
 
-// startProcess starts cmd as a member. Its stdin and stdout must be unset.
+// startProcess starts cmd as a group member. cmd.Stdin and cmd.Stdout must be
+// unset.
 func startProcess(cmd *exec.Cmd, m *member) (running, error) {
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -82,7 +83,7 @@ func (p *processMember) expectExit() {
 // stop asks the process to leave the group, and kills it after a timeout.
 func (p *processMember) stop() error {
 	p.expectExit()
-	_ = p.in.Close() // an earlier exit is reported below
+	_ = p.in.Close() // if the process has already exited, the code below reports that
 	select {
 	case <-p.done:
 		return p.err

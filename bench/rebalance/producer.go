@@ -17,7 +17,7 @@ type producer struct {
 	done   chan struct{}
 
 	mu       sync.Mutex
-	produced []int64 // by partition
+	produced []int64 // the number of records produced to each partition
 	err      error
 }
 
@@ -72,8 +72,8 @@ func (p *producer) acknowledged(r *kgo.Record, err error) {
 	p.produced[r.Partition] = max(p.produced[r.Partition], r.Offset+1)
 }
 
-// stop flushes the producer and returns each partition's number of records. It
-// may be called again.
+// stop flushes the producer and returns each partition's number of records.
+// Calling stop more than once is safe.
 func (p *producer) stop(ctx context.Context) ([]int64, error) {
 	p.end()
 	<-p.done

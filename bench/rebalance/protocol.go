@@ -65,7 +65,8 @@ func (m *runner) planProtocol() (legs []leg) {
 		return nil
 	}
 	if o.wants(protocolGapsName) {
-		// Java runs afterwards, because a JVM that starts delays other groups.
+		// The Java clients run last, because starting a JVM would delay the
+		// other clients' groups.
 		cycles, javaCycles := o.repeats(gapCycles), o.repeats(javaGapCycles)
 		takes := func(list []client, cycles int) time.Duration {
 			return time.Duration(min(len(list), 1)) * (formingTakes + time.Duration(cycles)*gapCycleTakes)
@@ -185,8 +186,8 @@ func (m *runner) protocolGaps(ctx context.Context, brokers []string, list []clie
 	}
 }
 
-// rows returns one row for the leaves and one for the joins. Both have the whole
-// group's repeated and lost records.
+// rows returns two report rows: one for members leaving and one for members
+// joining. Both rows show the repeated and lost records of the whole trial.
 func (t *trial) rows() []Row {
 	rows := make([]Row, len(protocolScenarios))
 	for i := range rows {

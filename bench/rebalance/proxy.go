@@ -66,8 +66,8 @@ func (p *proxy) serve(client net.Conn) {
 		_ = client.Close()
 		return
 	}
-	// Records never contain the encoded address, so it can be replaced without
-	// decoding the responses.
+	// The broker's encoded address never occurs inside a record, so the proxy
+	// can replace those bytes without decoding the responses.
 	theirs, own := encodeAddr(p.broker), encodeAddr(netip.MustParseAddrPort(p.addr()))
 	go relay(broker, client, func(frame []byte) []byte { return bytes.ReplaceAll(frame, theirs, own) })
 	last := map[kmsg.Key]time.Time{}
@@ -90,7 +90,8 @@ func encodeAddr(a netip.AddrPort) []byte {
 	return binary.BigEndian.AppendUint32([]byte(a.Addr().String()), uint32(a.Port()))
 }
 
-// relay copies frames through edit until a connection fails, and closes both.
+// relay copies frames from one connection to the other, applying the edit
+// function to each frame. When either connection fails, it closes both.
 func relay(from, to net.Conn, edit func(frame []byte) []byte) {
 	defer func() { _ = errors.Join(from.Close(), to.Close()) }()
 	const smallest, largest = 4, 128 << 20

@@ -21,7 +21,7 @@ const (
 type Requests struct {
 	Client  string  `json:"client"`
 	Members int     `json:"members"`
-	Stable  Count   `json:"stable"` // per member and heartbeat interval
+	Stable  Count   `json:"stable"` // a stable group's requests, per member and heartbeat interval
 	Joins   []Count `json:"joins"`  // the whole group's requests per join, without regular heartbeats
 	Leaves  []Count `json:"leaves"`
 	Problem string  `json:"problem,omitempty"`
@@ -31,7 +31,7 @@ type Requests struct {
 type Count struct {
 	Heartbeats float64 `json:"heartbeats"`
 	Describes  float64 `json:"describes"`
-	Others     float64 `json:"others"` // except fetches and commits
+	Others     float64 `json:"others"` // all other requests, except fetches and commits
 }
 
 func countRequests(list []request) (c Count) {
@@ -49,10 +49,10 @@ func countRequests(list []request) (c Count) {
 	return c
 }
 
-// countExtra counts requests, excluding regular heartbeats. A heartbeat sent a
-// fifth of the interval after its predecessor counts as four fifths of an extra
-// request. This keeps the result independent of where the window begins and
-// ends.
+// countExtra counts requests, excluding regular heartbeats. An early heartbeat
+// counts as a fraction of a request. For example, a heartbeat sent after 20% of
+// the interval counts as 0.8. This keeps the result independent of when
+// counting begins and ends.
 func countExtra(list []request) Count {
 	c := countRequests(list)
 	for _, r := range list {
@@ -67,7 +67,7 @@ func countExtra(list []request) Count {
 // run only in small groups, because each member needs its own JVM.
 func (m *runner) protocolRequests(ctx context.Context, brokers []string, inProcess, java []client, cycles int) {
 	small := protocolSettings(m.options.settings)
-	small.Every = 250 * time.Millisecond // all groups run at once
+	small.Every = 250 * time.Millisecond // produce slowly, because all groups run at once
 	large := small
 	large.Members, large.Partitions = largeGroup, 4*largeGroup
 	var trials []trial

@@ -8,11 +8,15 @@ import (
 // A Run holds the results of one run of a scenario. Its lists hold each
 // partition's longest delivery gap in each [window], in milliseconds.
 type Run struct {
-	Kept    []float64 `json:"kept"`              // partitions that kept their owner
-	Moved   []float64 `json:"moved,omitempty"`   // partitions that moved, except those in Apart
-	Apart   []float64 `json:"apart,omitempty"`   // partitions that left a member in roles.apart
+	Kept  []float64 `json:"kept"`            // partitions that kept their owner
+	Moved []float64 `json:"moved,omitempty"` // partitions that moved, except those in Apart
+	// Apart covers the partitions that moved away from the members listed in
+	// roles.apart.
+	Apart   []float64 `json:"apart,omitempty"`
 	Waiting []float64 `json:"waiting,omitempty"` // the partition with synchronous commits
-	Control []float64 `json:"control"`           // the control reader's longest gap per window
+	// Control holds the longest gap of the control reader, which reads outside
+	// any group. It has one value per window.
+	Control []float64 `json:"control"`
 	// Excess is the largest amount by which a gap in Kept exceeds the control
 	// reader's gap in the same window. MovedExcess is the same for Moved.
 	Excess      float64 `json:"excess"`
@@ -28,7 +32,7 @@ type Run struct {
 	Lost        int `json:"lost"`        // records that were never delivered
 	Uncommitted int `json:"uncommitted"` // records whose offsets were not committed when all members had left
 
-	Coordinator *Failover `json:"coordinator,omitempty"` // failover only
+	Coordinator *Failover `json:"coordinator,omitempty"` // set only in the failover scenario
 	Pool        *Pool     `json:"pool,omitempty"`
 }
 
@@ -88,10 +92,10 @@ type Row struct {
 	Client   string  `json:"client"`
 	Commits  commits `json:"commits"`
 	Runs     []Run   `json:"runs"`
-	Problem  string  `json:"problem,omitempty"` // why there are no more runs
+	Problem  string  `json:"problem,omitempty"` // the error that ended the runs early
 }
 
-// collect concatenates the selected list of every run.
+// collect applies the given function to every run and concatenates the results.
 func (r *Row) collect(of func(*Run) []float64) []float64 {
 	var all []float64
 	for i := range r.Runs {
@@ -106,7 +110,7 @@ func ofMoved(r *Run) []float64   { return r.Moved }
 func ofApart(r *Run) []float64   { return r.Apart }
 func ofControl(r *Run) []float64 { return r.Control }
 
-// each returns the selected value of every run.
+// each applies the given function to every run and returns the results.
 func (r *Row) each(of func(*Run) float64) []float64 {
 	list := make([]float64, len(r.Runs))
 	for i := range r.Runs {
@@ -115,7 +119,7 @@ func (r *Row) each(of func(*Run) float64) []float64 {
 	return list
 }
 
-// sum totals the selected value over all runs.
+// sum applies the given function to every run and adds up the results.
 func (r *Row) sum(of func(*Run) int) int {
 	total := 0
 	for i := range r.Runs {
@@ -130,7 +134,7 @@ type Load struct {
 	Client  string    `json:"client"`
 	CPU     []float64 `json:"cpu"`            // nanoseconds per record
 	Rate    []float64 `json:"rate"`           // records a second
-	Sent    []float64 `json:"sent,omitempty"` // bytes a second, in the steady state
+	Sent    []float64 `json:"sent,omitempty"` // bytes sent per second, in the steady state
 	Problem string    `json:"problem,omitempty"`
 }
 

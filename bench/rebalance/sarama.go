@@ -8,8 +8,8 @@ import (
 )
 
 // saramaClients returns Sarama's ConsumerGroup with a cooperative and an eager
-// strategy. Its Commit returns no result, so failed commits are counted from
-// the group's error channel.
+// strategy. Sarama's Commit method returns no result, so failed commits are
+// counted from the group's error channel.
 func saramaClients() []client {
 	start := func(strategy func() sarama.BalanceStrategy) func(context.Context, *member) (running, error) {
 		return func(_ context.Context, m *member) (running, error) { return startSarama(m, strategy()) }

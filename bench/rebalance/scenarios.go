@@ -13,18 +13,20 @@ type scenario struct {
 	name, title string
 	play        func(g *stage, run int) error
 
-	ours, others effort // run counts for assignkit and for other clients; other clients are skipped if theirs is zero
-	without      string // an excluded client
+	// These fields set the number of runs for assignkit and for the other
+	// clients. If the others field is zero, only assignkit runs.
+	ours, others effort
+	without      string // the name of a client that skips this scenario
 	deploy       bool   // use options.deploys as the settings
-	beside       bool   // members of another library take part
-	crash        *crash // a member dies
+	beside       bool   // whether the group mixes two client libraries
+	crash        *crash // set if the scenario kills a member
 	apart        string // heading of the column for Run.Apart
 
-	// application limits the scenario to assignkit and franz-go. It then runs
-	// on one broker unless -brokers is given.
+	// application limits the scenario to assignkit and franz-go. Such a
+	// scenario runs on one broker unless -brokers is given.
 	application bool
-	pool        bool                    // runs also report worker pool results
-	adapt       func(settings) settings // may be nil
+	pool        bool                    // whether the results include worker pool figures
+	adapt       func(settings) settings // adjusts the settings for this scenario; may be nil
 }
 
 // An effort is a scenario's default number of runs, and one run's estimated
@@ -160,7 +162,8 @@ func beside(g *stage, run int) error {
 	return nil
 }
 
-// ready waits until a group has settled, and a little longer.
+// ready waits until the group is stable, then sleeps for part of a heartbeat
+// interval.
 func (g *stage) ready(run int) error {
 	if err := g.settle(); err != nil {
 		return fmt.Errorf("before anything has happened: %w", err)

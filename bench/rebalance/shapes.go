@@ -166,8 +166,8 @@ func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([
 	return loads, nil
 }
 
-// shape returns the results of the named throughput workload. They are empty if
-// the workload was not measured.
+// shape returns the results of the named throughput workload. The results are
+// empty if the workload was not measured.
 func (r *Report) shape(name string) Shape {
 	if i := slices.IndexFunc(r.Shapes, func(s Shape) bool { return s.Name == name }); i >= 0 {
 		return r.Shapes[i]
@@ -176,7 +176,7 @@ func (r *Report) shape(name string) Shape {
 }
 
 // shapeTables returns a table for each throughput workload except the first.
-// That workload also has Sarama's readers, and loadTable prints it.
+// loadTable prints the first workload, which includes Sarama's readers.
 func (r *Report) shapeTables() []table {
 	var all []table
 	for _, s := range shapes[1:] {
@@ -233,7 +233,7 @@ func trickleTable(s *shape, result Shape) table {
 	return t
 }
 
-// ratioCell formats a reader's ratio to franz-go.
+// ratioCell formats a reader's figure as a multiple of franz-go's figure.
 func ratioCell(loads []Load, reader string, figure func(*Load) []float64) string {
 	if ratio, ok := medianRatio(loads, reader, franzReader, figure); ok {
 		return fmt.Sprintf("%.2f ×", ratio)

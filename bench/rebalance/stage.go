@@ -16,7 +16,7 @@ import (
 type settings struct {
 	Partitions int32         `json:"partitions"`
 	Every      time.Duration `json:"every"`             // interval between a partition's records
-	Heartbeat  time.Duration `json:"heartbeat"`         // 0: the client's default
+	Heartbeat  time.Duration `json:"heartbeat"`         // 0 selects the client's default interval
 	Slow       time.Duration `json:"slow,omitempty"`    // how long a slow revoke callback takes
 	Members    int           `json:"members,omitempty"` // group size, in scenarios that vary it
 	Quiet      time.Duration `json:"quiet,omitempty"`   // time without changes until a group counts as stable
@@ -25,7 +25,7 @@ type settings struct {
 	Overload int `json:"overload,omitempty"` // busy threads per core in the scenario "crowd"
 
 	backlog int64    // records per partition that are produced up front
-	keys    keySpace // nil: records have no keys
+	keys    keySpace // the distribution of record keys; nil if records have no keys
 
 	consumerProtocol bool // members use KIP-848, with the broker's timings
 }
@@ -41,9 +41,9 @@ func (s settings) heartbeat() time.Duration {
 	return 3 * time.Second
 }
 
-// quiet returns how long a group must stay unchanged to count as settled. The
-// default exceeds a heartbeat interval, so members would notice another
-// rebalance.
+// quiet returns how long a group must stay unchanged to count as stable. The
+// default exceeds a heartbeat interval, so that members have time to notice a
+// pending rebalance.
 func (s settings) quiet() time.Duration {
 	if s.Quiet > 0 {
 		return s.Quiet
@@ -57,12 +57,12 @@ type stage struct {
 	ctx      context.Context
 	settings settings
 	client   *client
-	other    *client // the second client of a mixed group
+	other    *client // the second client library, if the group mixes two
 	commits  commits
 	static   bool // members have instance ids
 	outside  bool // each member runs in its own process
 	guards   guards
-	app      application // applies to members that start from now on
+	app      application // the simulated application for members that start from now on
 	roles    roles
 	brokers  []string
 	topic    string // also used as the group's name
@@ -75,7 +75,7 @@ type stage struct {
 	members    []*actor
 	windows    []window
 	generation int32  // the generation when measuring began
-	pool       *Pool  // nil without workers
+	pool       *Pool  // worker pool results; nil if the scenario uses no workers
 	proxy      *proxy // if set, members connect through it
 }
 
@@ -222,7 +222,7 @@ func (g *stage) settle() error {
 // phase sleeps so that each run starts at a different point of the heartbeat
 // interval.
 func (g *stage) phase(run int) error {
-	const golden = 0.618 // its multiples spread evenly modulo 1
+	const golden = 0.618 // multiples of the golden ratio have evenly spread fractional parts
 	part := golden * float64(run+1)
 	return g.sleep(time.Duration((part - float64(int(part))) * float64(g.settings.heartbeat())))
 }
@@ -271,8 +271,9 @@ func (g *stage) until(what string, is func() bool) error {
 	return nil
 }
 
-// finish stops the producer, waits for its records, stops the members and
-// returns the results. Missing records count as lost, and cause no error.
+// finish stops the producer and waits until all produced records are delivered.
+// It then stops the members and returns the results. Missing records count as
+// lost, and cause no error.
 func (g *stage) finish() (Run, error) {
 	r := Run{Rounds: int(g.journal.counters().generation - g.generation)}
 	produced, err := g.producer.stop(g.ctx)

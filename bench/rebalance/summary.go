@@ -66,8 +66,9 @@ func multiple(pauses, own []float64) string {
 	return fmt.Sprintf("%.1f × (%.0f ms)", median(pauses)/median(own), median(pauses))
 }
 
-// applicationSummary has a row for each application scenario, with median pauses
-// of moved partitions. Scenarios with workers add rates and repeated records.
+// applicationSummary returns a row for each application scenario, with the
+// median pause of moved partitions. For scenarios with a worker pool, it also
+// shows the throughput and the number of repeated records.
 func (r *Report) applicationSummary() table {
 	t := table{head: []string{"scenario", "figure", ours, "franz-go"}}
 	for _, sc := range applicationScenarios {

@@ -22,11 +22,14 @@ type syntax struct {
 	mark    string // prefix of a numbered parameter
 	bytes   string // binary column type
 	storage string // suffix of CREATE TABLE
-	lock    string // serializes table creation; "" if not needed
+	lock    string // statement that serializes table creation; "" if not needed
 	lockRow string // SELECT suffix that waits for writers of the selected rows
 	exists  string // query for a table by name; %s is "schema." or empty
 	quoted  bool   // the query above needs a quoted, schema-qualified table name
-	inside  bool   // in-process database: cache prepared statements and skip costly cancellation
+	// inside is true if the database runs in this process. The store then
+	// caches prepared statements, and avoids the cost of making them
+	// cancellable.
+	inside  bool
 	passing func(error) bool
 }
 
@@ -85,9 +88,9 @@ func qualified(schema, table string) string {
 // statements holds a store's SQL.
 type statements struct {
 	syntax
-	schema, table          string // as configured
+	schema, table          string // the names from Config, without quotes
 	offsets, version       string // quoted table names
-	stored, withState      string // update the offset, without or with state
+	stored, withState      string // statements that update the offset, without and with the state
 	current, rewind, erase string
 	locked, reclaim        string
 }
@@ -116,7 +119,8 @@ func newStatements(x syntax, schema, table string) *statements {
 	return s
 }
 
-// Parts of the statements that claim rows.
+// These SQL fragments make up the statements with which a member takes
+// ownership of its partitions' rows.
 const (
 	claimColumns = " AS o (consumer_group, topic, kafka_partition, epoch, next_offset, member, generation, " +
 		"claimed_at) VALUES "
@@ -129,8 +133,9 @@ func (s *statements) with(text string) string { return strings.ReplaceAll(text, 
 
 // storedAll returns a statement that writes n partitions' offsets in one round
 // trip and returns the updated partitions. The first parameter is the group.
-// Six follow for each partition: topic, partition number, epoch, next offset,
-// first offset and expected offset. Rows are locked in parameter order.
+// Six parameters follow for each partition: topic, partition number, epoch,
+// next offset, first offset and expected offset. Rows are locked in parameter
+// order.
 func (s *statements) storedAll(n int) string {
 	var b strings.Builder
 	b.WriteString("WITH given (n, t, p, e, next, first, expected) AS (VALUES ")

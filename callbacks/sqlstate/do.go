@@ -10,11 +10,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Do runs f in a new transaction, stores the offset after the records, and
-// commits. If f or any other step fails, Do rolls back and returns the error.
-// Retry the call, or let the consumer's FailurePolicy retry it. If an earlier
-// commit of the same records seemed to fail but succeeded, Do detects that and
-// returns nil.
+// Do runs f in a new transaction, stores the offset that follows the given
+// records, and commits. If f or any other step fails, Do rolls back and returns
+// the error. Retry the call, or let the consumer's FailurePolicy retry it. If
+// an earlier commit of the same records seemed to fail but succeeded, Do
+// detects that and returns nil.
 //
 // Do repositions the consumer and fails in two cases: the earlier commit stored
 // only some of the records, or the database has lost earlier records. See
@@ -40,8 +40,9 @@ func (m *Member) DoState(ctx context.Context, done Records, f func(tx *sql.Tx, s
 }
 
 // do calls f, which returns the new state, and runs the statement that stores
-// the offset. It looks up the partition's epoch before calling f. An abandoned
-// handler therefore stays fenced even if its member gets the partition back.
+// the offset. The partition's epoch is read before f is called. So a handler
+// that outlives a revocation is fenced, even if its member gets the partition
+// back.
 func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.Tx, *claim) ([]byte, error)) error {
 	list, err := m.prepare([]Records{done}, text == m.store.sql.withState)
 	if err != nil {

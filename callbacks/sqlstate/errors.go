@@ -72,12 +72,12 @@ func (e *StoredError) Error() string {
 // the member's claim. This can happen after a failover to a lagging replica, or
 // after a backup is restored. The transaction was rolled back.
 //
-// The member has reloaded its [Claim]. If the member has also moved the
-// consumer back to the stored offset, the error wraps
-// [callbacks.ErrRepositioned]. If the error does not wrap it, seek to Stored or
-// restart the consumer. Later records are rejected until the lost records are
-// delivered again. If Kafka no longer has the lost records, call
-// [Member.Rewind] with Expected.
+// The member has reloaded its [Claim] from the database. If the member has also
+// moved the consumer back to the stored offset, the error wraps
+// [callbacks.ErrRepositioned]. If the error does not wrap ErrRepositioned, seek
+// to the offset in the Stored field, or restart the consumer. Later records are
+// rejected until the lost records are delivered again. If Kafka no longer has
+// the lost records, pass the Expected field to [Member.Rewind].
 type BehindError struct {
 	Partition strategy.TopicPartition
 	Stored    int64 // the offset in the database, -1 if there is none

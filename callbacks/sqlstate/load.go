@@ -14,11 +14,12 @@ const claimAtOnce = 200
 
 // Assigned claims all added partitions in one transaction. It increments each
 // partition's epoch, which fences the previous owner, and starts the partition
-// at its stored offset. See [Config.Start] for partitions without one.
+// at its stored offset. See [Config.Start] for partitions without a stored
+// offset.
 //
 // Assigned waits, until ctx is done, for transactions that are storing offsets
-// of these partitions. If it fails, the member holds none of them in the store.
-// With RetryAssign, the consumer tries again.
+// of these partitions. If Assigned fails, the member cannot write to the store
+// for any of the added partitions. With RetryAssign, the consumer tries again.
 func (m *Member) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	if a.Unordered {
 		return errUnordered
@@ -66,9 +67,9 @@ func (m *Member) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 }
 
 // reset lowers a stored offset after the log was truncated, so that the new
-// records do not count as already stored. Other resets leave the offset
-// unchanged. They may redeliver stored records, which a [StoredError] then
-// rejects.
+// records do not count as already stored. If the consumer moved back for
+// another reason, the stored offset stays unchanged. Any stored records that
+// are delivered again are then rejected with a [StoredError].
 func (m *Member) reset(ctx context.Context, r callbacks.Reset) error {
 	p, next := r.Partition, r.Next
 	if !r.Diverged || !m.store.keeps(p.Topic) {

@@ -12,9 +12,9 @@ import (
 )
 
 // A Member is one consumer's handle on a [Store]. Create it with [Store.Member]
-// and use it as the consumer's callbacks. In a [callbacks.Chain], put it before
-// the callbacks that use the state it loads. Handlers write to the store
-// through it. It is safe for concurrent use.
+// and use it as the consumer's callbacks. In a [callbacks.Chain], put the
+// Member before any callbacks that need the stored state. Handlers write to the
+// store through the Member. A Member is safe for concurrent use.
 type Member struct {
 	store *Store
 
@@ -27,8 +27,9 @@ var _ callbacks.Callbacks = (*Member)(nil)
 
 // A Claim is a member's view of a partition that it owns.
 type Claim struct {
-	// Epoch counts the claims of the partition, starting at 1. It never
-	// decreases, so it can also fence writes to other systems.
+	// Epoch counts how often a member has taken ownership of the partition,
+	// starting at 1. It never decreases, so it can also fence writes to other
+	// systems.
 	Epoch int64
 	// Next is the offset of the next record to process, or -1 if the store has
 	// none. It is read at assignment and updated by [Member.Do].

@@ -25,12 +25,16 @@ type claim struct {
 // can have gaps, so a gap after the stored offset does not by itself prove that
 // a write was lost.
 type progress struct {
-	floor     int64   // the highest offset known to be committed; -1 if none
-	tried     *write  // the last write, while its outcome is unknown
-	tx        *sql.Tx // the caller's transaction for that write; nil if Member.Do made the write
-	recovered Span    // records stored by a commit that seemed to fail
-	missing   int64   // the database lost writes up to this offset; 0 once they are redelivered
-	reread    int64   // the expected offset at the last BehindError
+	floor int64  // the highest offset known to be committed; -1 if none
+	tried *write // the last write, if its outcome is still unknown
+	// tx is the application's transaction that contains the write in the tried
+	// field. It is nil if Member.Do made the write.
+	tx        *sql.Tx
+	recovered Span // records stored by a commit that seemed to fail
+	// missing is the offset up to which the database lost writes. It is reset
+	// to 0 once the lost records are redelivered.
+	missing int64
+	reread  int64 // the Expected offset of the last BehindError
 }
 
 // A write is one update of a partition's stored offset, which moves it past a
@@ -42,7 +46,9 @@ type write struct {
 	expected  int64 // the stored offset must be at least this
 	state     []byte
 	withState bool
-	inMemory  bool // the caller may hold state in memory, so rereading would apply records twice
+	// inMemory is true if the application may hold state in memory. Reading
+	// records again would then apply them to that state twice.
+	inMemory bool
 }
 
 // prepare returns an offset update for each range of records. The updates are
@@ -81,9 +87,9 @@ func (m *Member) expect(w *write) {
 	case c.missing > 0:
 		w.expected = c.missing
 	case c.tx != nil && c.seek != nil && w.First >= c.tried.Next && c.tried.Next != c.reread:
-		// The caller has moved on to later records, so it probably committed
-		// the previous write. If it rolled back on purpose, those records are
-		// redelivered only once.
+		// The application has moved on to later records, so assume that it
+		// committed the previous write. If it rolled back on purpose, the
+		// rolled-back records are delivered one more time.
 		w.expected = c.tried.Next
 	}
 }

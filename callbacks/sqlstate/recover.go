@@ -10,9 +10,10 @@ import (
 )
 
 // resolve checks whether an earlier commit by Do succeeded despite an error,
-// and reports whether that commit stored all of w's records. It must run before
-// the caller's function. That function needs the current state, and could
-// violate unique constraints by inserting records again.
+// and reports whether that commit stored all of w's records. Call resolve
+// before the function that the application passed to Do. That function needs
+// the current state, and could violate unique constraints by inserting records
+// again.
 func (m *Member) resolve(ctx context.Context, w *write) (stored bool, err error) {
 	c := w.claim
 	m.mu.RLock()
@@ -115,7 +116,9 @@ func (m *Member) reload(ctx context.Context, w *write) error {
 	}
 	start := m.store.start(r.next)
 	if r.next < 0 && c.Epoch == 1 {
-		start = m.store.start(origin) // Config.Start may mean a later record by now
+		// Return to the offset at which this owner began. Config.Start might
+		// now resolve to a later offset.
+		start = m.store.start(origin)
 	}
 	return m.reposition(w, start, refusal)
 }

@@ -63,8 +63,8 @@ func (s *Store) Create(ctx context.Context) error {
 		if err != nil || have >= version {
 			return err
 		}
-		// There is only one version, so a lower number means an unfinished
-		// creation.
+		// Only one schema version exists, so a lower number means that an
+		// earlier attempt to create the tables did not finish.
 		_, err = tx.ExecContext(ctx, "UPDATE "+s.sql.version+" SET version = "+strconv.Itoa(version))
 		return err
 	})

@@ -27,12 +27,12 @@ type Config struct {
 	// Topics lists the topics whose offsets the store keeps. Other topics use
 	// Kafka's committed offsets. Nil means all topics.
 	Topics []string
-	// Start is where a partition starts while the store has no offset for it.
-	// With the zero Start, the partition's first claim copies Kafka's committed
-	// offset into the store. If Kafka has none, the partition starts at the
-	// earliest record. Later claims ignore Kafka's offset, because it may be
-	// ahead of the stored results. The consumer's own Config.Start applies only
-	// to topics outside the store.
+	// Start is where reading of a partition begins if the store has no offset
+	// for it. With the zero Start, the partition's first assignment copies
+	// Kafka's committed offset into the store. If Kafka has no committed
+	// offset, reading begins at the earliest record. Later assignments ignore
+	// Kafka's offset, because it may be ahead of the stored results. The
+	// consumer's own Config.Start applies only to topics outside the store.
 	Start callbacks.Start
 }
 
@@ -44,7 +44,7 @@ type Store struct {
 	cfg     Config
 	sql     *statements
 	checked atomic.Bool // the schema check has passed
-	kept    sync.Map    // prepared statements by SQL text; closed with db
+	kept    sync.Map    // prepared statements, keyed by SQL text; closing db closes them
 }
 
 // New validates cfg and returns a Store. It does not connect to the database.

@@ -16,9 +16,11 @@ const (
 	oldID  = "substr(o.member, length(o.member) - 31)"
 	newID  = "substr(excluded.member, length(excluded.member) - 31)"
 
-	// recreated is true if the claim's topic id differs from the row's.
+	// recreated is an SQL condition. It holds if the assigned topic's id
+	// differs from the id stored in the row.
 	recreated = hadID + " AND " + hasID + " AND " + oldID + " <> " + newID
-	// nextMember keeps the row's topic id if the claim has none.
+	// nextMember is the SQL expression for the member column's new value. It
+	// keeps the stored topic id if the new owner does not know the id.
 	nextMember = "CASE WHEN " + hadID + " AND NOT " + hasID +
 		" THEN excluded.member || " + oldID + " ELSE excluded.member END"
 )

@@ -10,10 +10,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Tx stores the offsets after the given records in the caller's transaction.
-// The records may come from several partitions. The caller commits. Call Tx
-// last, because no other member can claim these partitions from then until the
-// transaction ends.
+// Tx stores the offsets that follow the given records, using the caller's
+// transaction. The records may come from several partitions. The caller must
+// commit the transaction. Call Tx just before committing, because no other
+// member can take over these partitions from then until the transaction ends.
 //
 // Tx returns a [*FencedError] if the member no longer owns a partition, a
 // [*StoredError] if records were already stored, or the database's error. On
@@ -21,8 +21,8 @@ import (
 //
 // The member cannot see whether the caller commits. If the caller rolls back
 // after Tx and continues with later records, the member treats the rollback as
-// a lost write. It returns a [*BehindError], and the records are read again
-// once.
+// a lost write. Tx then returns a [*BehindError], and the rolled-back records
+// are delivered one more time.
 //
 // Pass the handler's context, which is cancelled when the partition is lost.
 func (m *Member) Tx(ctx context.Context, tx *sql.Tx, done ...Records) error {

@@ -15,7 +15,7 @@ import (
 // client's range assignor does, but ignores racks.
 type Range struct{}
 
-// Name returns the value of group.remote.assignor that selects it.
+// Name returns the value of group.remote.assignor that selects this assignor.
 func (Range) Name() string { return "range" }
 
 // Assign returns the assignment that the broker computes.

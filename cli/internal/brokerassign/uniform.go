@@ -16,7 +16,7 @@ import (
 // result differs.
 type Uniform struct{}
 
-// Name returns the value of group.remote.assignor that selects it.
+// Name returns the value of group.remote.assignor that selects this assignor.
 func (Uniform) Name() string { return "uniform" }
 
 // Assign returns the assignment that the broker computes.
@@ -49,9 +49,9 @@ func (Uniform) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 
 // uniform is the state of one call of Assign.
 type uniform struct {
-	owner []int32 // by partition number
-	load  []int   // by member
-	rank  []int   // by member: its position in the broker's iteration order
+	owner []int32 // each partition's owner, as a member index
+	load  []int   // each member's partition count
+	rank  []int   // each member's position in the broker's iteration order
 }
 
 // A topic is a range of partition numbers and the members that subscribe to it.
@@ -70,8 +70,8 @@ func (u *uniform) give(partition int, member int32) {
 	}
 }
 
-// hashOrder ranks members as Java's HashMap iterates over their ids. That order
-// decides which members get an extra partition.
+// hashOrder ranks members in the order in which Java's HashMap iterates over
+// their ids. That order decides which members get an extra partition.
 func hashOrder(members []strategy.Member) []int {
 	buckets := 16
 	for len(members) > buckets/4*3 {

@@ -2,9 +2,10 @@
 // if processes fail. A batch's updates and its offset share one transaction,
 // and a former owner's transaction is rejected.
 //
-// Without brokers it runs a demo on an in-process cluster and SQLite: a member
-// stalls, another takes over, and the first tries to commit its batch. With
-// brokers and -postgres it runs one member; start as many as you like.
+// If no brokers are given, the command runs a demo on an in-process cluster and
+// SQLite. One member stalls, a second takes over, and the first then tries to
+// commit its batch. With brokers and -postgres, the command runs one group
+// member; start as many processes as you like.
 package main
 
 import (
@@ -59,7 +60,7 @@ func run(ctx context.Context, brokers, topic, postgres string) error {
 	return member.RunBatches(context.WithoutCancel(ctx), l.handle)
 }
 
-// A ledger is one member's access to the totals.
+// A ledger updates the payment totals in the database for one group member.
 type ledger struct {
 	*sqlstate.Member
 	add string

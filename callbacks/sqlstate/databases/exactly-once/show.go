@@ -103,7 +103,7 @@ func (s *stage) play(ctx context.Context) error {
 func (s *stage) run(ctx context.Context, l *ledger, h consumer.BatchHandler, until func() error) error {
 	cfg := l.config(s.cluster.Addrs(), "payments")
 	cfg.CloseTimeout = time.Second
-	cfg.SessionTimeout = 6 * time.Second // how long the second member waits
+	cfg.SessionTimeout = 6 * time.Second // the second member takes over after this timeout
 	_, stop, err := showcase.Start(cfg, func(c *consumer.Consumer) error { return c.RunBatches(ctx, h) })
 	if err != nil {
 		return err

@@ -72,7 +72,7 @@ func (s *Server) start(ctx context.Context, bin string, settings []string) error
 	data := filepath.Join(s.dir, "data")
 	create := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "assignkit", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync")
 	create.SysProcAttr, create.Dir = owner, s.dir
-	runtime.LockOSThread() // child processes are stopped if this thread exits; see run
+	runtime.LockOSThread() // Linux stops a child process if the thread that started it exits
 	defer runtime.UnlockOSThread()
 	if out, err := create.CombinedOutput(); err != nil {
 		return fmt.Errorf("initdb: %w\n%s", err, out)
@@ -108,8 +108,9 @@ func (s *Server) run(cmd *exec.Cmd) error {
 	return <-started
 }
 
-// handOver gives the folder to an unprivileged user if needed, as PostgreSQL
-// refuses to run as root. It returns the attributes to run as that user.
+// handOver makes an unprivileged user the folder's owner if needed, because
+// PostgreSQL refuses to run as root. It returns the process attributes for
+// running as that user.
 func (s *Server) handOver() (*syscall.SysProcAttr, error) {
 	attr := childAttr()
 	if os.Getuid() != 0 {

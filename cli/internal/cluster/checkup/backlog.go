@@ -23,22 +23,22 @@ const (
 	blindWait = 5 * time.Minute
 	// minGrowth is the least growth of a partition's lag that is reported.
 	minGrowth = 100
-	// trendWindow is the period over which lag growth is measured. It is
-	// extended if it contains too few commits.
+	// trendWindow is the period over which lag growth is measured. A longer
+	// period is used if the group made too few commits in that time.
 	trendWindow = time.Minute
 )
 
 // A track holds the offsets observed for one consumed partition during a check.
 type track struct {
-	member         string // "" in a group without members
+	member         string // the partition's owner; "" if the group has no members
 	committed, end int64
-	since          time.Time // time of the first poll with this member and offset
+	since          time.Time // when the check first saw this owner and committed offset
 	samples        []sample  // one sample per poll that showed a new committed offset
 	firstEnd       int64     // the log end offset in the first poll
 
 	verdict verdict
-	waiting int64   // number of waiting records, if the verdict is overdue
-	rate    float64 // lag growth per second, if the verdict is growing
+	waiting int64   // number of uncommitted records, if a commit is overdue
+	rate    float64 // lag growth in records per second, if the lag is growing
 }
 
 // A sample holds a partition's offsets just after a commit. Lag is lowest then,
@@ -95,8 +95,8 @@ func judge(ctx context.Context, cluster Cluster, groups []*watched) error {
 	return err
 }
 
-// verdict classifies one partition's lag. Its offset lookups must not depend on
-// each other's results, because the [judge] function sends them as a batch.
+// verdict classifies one partition's lag. No call of lookUp may depend on an
+// earlier call's result, because the [judge] function batches the lookups.
 func (w *watched) verdict(p strategy.TopicPartition, t *track, lookUp func(at int64) int64) verdict {
 	lag := t.end - max(0, t.committed)
 	if lag <= slack {
@@ -156,8 +156,9 @@ func (w *watched) patience(p strategy.TopicPartition, t *track) (time.Duration, 
 	return blindWait, false
 }
 
-// pastSamples returns samples from commits made before the check. To save
-// offset lookups, it returns nil if about one commit would clear the lag.
+// pastSamples returns a partition's offsets at commits made before the check
+// began. To save offset lookups, it returns nil if the lag is roughly no more
+// than one commit usually covers.
 func (w *watched) pastSamples(p strategy.TopicPartition, lag int64, endAt func(time.Time) int64) []sample {
 	commits := w.activity.Commits(p)
 	n := len(commits)

@@ -1,7 +1,7 @@
 // Package checkup finds the consumer groups of a cluster that need an operator.
 //
-// It reads all groups once, then watches only those that may have a stalled
-// member or a stuck rebalance, until they recover or the time is up.
+// A check reads all groups once. It then keeps polling the groups that may have
+// a stalled member or a stuck rebalance, until they recover or the time is up.
 package checkup
 
 import (
@@ -31,20 +31,21 @@ const (
 	// do not count.
 	MaxChurn = 5
 
-	maxWatch   = 45 * time.Second // time to confirm growing lag without commit history
-	recently   = 5 * time.Second  // a partition with no record this recent seems idle
-	maxRecords = 1_000_000        // most records to read from __consumer_offsets
+	// maxWatch is how long the check may poll to confirm that lag is growing,
+	// if the group's earlier commits are unavailable.
+	maxWatch   = 45 * time.Second
+	recently   = 5 * time.Second // a partition counts as idle if its newest record is older than this
+	maxRecords = 1_000_000       // most records to read from __consumer_offsets
 )
 
 // Options selects the groups and problems to check.
 type Options struct {
-	Groups    []string               // if empty, all consumer groups
+	Groups    []string               // the groups to check; empty means all consumer groups
 	Assignors []string               // expected assignors; if empty, any is accepted
 	Ignore    []string               // kinds of findings to omit
 	Relabel   func(*strategy.Member) // overrides a member's labels and capacity; may be nil
-	// Watch makes the check watch every group for that long. If it is zero,
-	// only groups that look unhealthy are watched, usually for at most
-	// DefaultWatch.
+	// Watch is how long to keep polling every group. If it is zero, only groups
+	// that look unhealthy are polled, usually for at most DefaultWatch.
 	Watch    time.Duration
 	Progress func(status string)
 }
@@ -52,9 +53,9 @@ type Options struct {
 // A Report is the result of a check.
 type Report struct {
 	Checked  int
-	Findings []Finding     // the worst first
+	Findings []Finding     // the problems found, most severe first
 	Failed   []live.Result // groups that could not be fully read or judged
-	Notes    []string      // what else could not be checked
+	Notes    []string      // messages about parts of the check that could not be done
 }
 
 // A Cluster holds the functions through which a check reads from Kafka.
@@ -80,7 +81,7 @@ func Of(client *connect.Client) Cluster {
 			return live.LookUp(ctx, client, lookups)
 		},
 		Started: func(ctx context.Context) (started time.Time) {
-			if live.IsEmbedded(ctx, client) { // its sample records predate the cluster's start
+			if live.IsEmbedded(ctx, client) { // the embedded cluster's sample records are dated before its start
 				started = time.Now()
 			}
 			return started
@@ -200,7 +201,9 @@ func watch(
 			(limit - last.Sub(start)).Round(time.Second)))
 		pause := interval
 		if o.Watch == 0 && last.Equal(start) && !slices.Contains(slices.Collect(maps.Values(active)), true) {
-			pause /= 2 // no lagging partition has recent records, so one early poll probably suffices
+			// The lagging partitions have no recent records, so one more poll
+			// is probably enough. Poll sooner to finish the check early.
+			pause /= 2
 		}
 		select {
 		case <-time.After(time.Until(last.Add(pause))):
@@ -212,7 +215,7 @@ func watch(
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		for i, name := range names { // results are sorted, as names are
+		for i, name := range names { // results and names are sorted in the same order
 			r := live.Result{Err: err}
 			if err == nil {
 				r = results[i]

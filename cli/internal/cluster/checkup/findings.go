@@ -20,8 +20,8 @@ type Kind string
 const (
 	Stuck       Kind = "stuck"       // a rebalance does not end
 	Unowned     Kind = "unowned"     // subscribed partitions have no owner
-	Stalled     Kind = "stalled"     // a member's offsets stand still while records wait
-	Uncommitted Kind = "uncommitted" // a member makes no first commit while records arrive
+	Stalled     Kind = "stalled"     // a member's committed offsets do not advance although it has lag
+	Uncommitted Kind = "uncommitted" // records arrive, but a member has not committed any offset for their partitions
 	Behind      Kind = "behind"      // lag grows although commits advance
 	Missing     Kind = "missing"     // no subscribed topic exists
 	Assignor    Kind = "assignor"    // the group is not on an expected assignor
@@ -40,13 +40,14 @@ type Finding struct {
 	Message    string             `json:"message"`
 	Member     string             `json:"member,omitempty"`
 	Partitions map[string][]int32 `json:"partitions,omitempty"`
-	Lag        int64              `json:"lag"`             // lag of Partitions if set, or of the whole group
-	Rate       float64            `json:"rate,omitempty"`  // growth of lag, in records a second
-	Scope      string             `json:"scope,omitempty"` // partition, member, members or group
-	Moves      int                `json:"moves,omitempty"`
-	Rebalances int                `json:"rebalances,omitempty"`
-	Command    string             `json:"command"`       // set by the caller
-	Fix        string             `json:"fix,omitempty"` // set by the caller
+	Lag        int64              `json:"lag"`            // lag of Partitions if set, or of the whole group
+	Rate       float64            `json:"rate,omitempty"` // growth of lag, in records a second
+	// what the problem affects: partition, member, members or group
+	Scope      string `json:"scope,omitempty"`
+	Moves      int    `json:"moves,omitempty"`
+	Rebalances int    `json:"rebalances,omitempty"`
+	Command    string `json:"command"`       // a command that shows details; the caller of Run sets it
+	Fix        string `json:"fix,omitempty"` // a suggested fix; the caller of Run sets it
 
 	Reassignable bool `json:"-"` // [live.Reassign] may fix the problem
 }
@@ -164,7 +165,8 @@ func about(kind Kind, g *live.Group, partitions []strategy.TopicPartitions) Find
 	return f
 }
 
-// listed names partitions, or only counts them if that takes more than a line.
+// listed formats a list of partitions. If the list would not fit on one line,
+// it returns their count instead.
 func listed(partitions []strategy.TopicPartitions) string {
 	if text := output.Partitions("", partitions); len(text) <= 80 {
 		return text

@@ -128,8 +128,8 @@ func (w *watched) standstill(kind Kind, member string, all []strategy.TopicParti
 	return f, seconds(stood), listed(partitions)
 }
 
-// behind reports growing lag. The suggested fix depends on whether it affects
-// one partition, some members or the whole group.
+// behind reports growing lag. The suggested fix depends on whether the lag
+// affects one partition, some members or the whole group.
 func (w *watched) behind(all []strategy.TopicPartition, found reportFunc) {
 	partitions := strategy.ByTopic(all)
 	f := about(Behind, w.last, partitions)

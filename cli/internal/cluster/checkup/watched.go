@@ -15,18 +15,22 @@ type watched struct {
 	activity *stored.Activity
 	first    *live.Group
 	last     *live.Group
-	settled  *live.Group // from the last poll outside a rebalance; nil if there was none
-	err      error       // error of the last poll
+	// settled is the group as last seen outside a rebalance. It is nil if every
+	// poll so far found a rebalance in progress.
+	settled *live.Group
+	err     error // error of the last poll
 
 	began, polled time.Time
 	movingSince   time.Time // when the latest rebalance was first seen
 	rebalances    int
 	positions     map[strategy.TopicPartition]position // partitions that may be stalled
 
-	tracks      map[strategy.TopicPartition]*track
-	historyFrom time.Time     // the activity field is complete from this time on; zero if it is incomplete
+	tracks map[strategy.TopicPartition]*track
+	// historyFrom is the time from which the group's history in the activity
+	// field is complete. It is zero if no complete history is available.
+	historyFrom time.Time
 	watch       time.Duration // the value of Options.Watch
-	standalone  bool          // consumers commit without joining
+	standalone  bool          // whether consumers commit offsets without joining the group
 }
 
 // A position holds a partition's owner and offsets, as first seen after its
@@ -34,8 +38,10 @@ type watched struct {
 type position struct {
 	member         string
 	committed, end int64
-	grew           time.Time // when the log was first seen to grow past the end field; zero until then
-	overdue        time.Time // when the next commit is overdue, given the group's commit interval
+	// grew is when a poll first showed that the log end offset had advanced. It
+	// is zero until then.
+	grew    time.Time
+	overdue time.Time // when the next commit is overdue, given the group's commit interval
 }
 
 // newWatched starts observing a group with its first poll. If watch is 0, only
@@ -104,8 +110,9 @@ func (w *watched) dropIdle(active partitionSet) {
 	})
 }
 
-// suspect reports whether another poll could add or remove a finding. Between
-// the two rounds of a cooperative rebalance, partitions briefly have no owner.
+// suspect reports whether polling the group again could change which problems
+// are reported. For example, partitions without an owner may only be waiting
+// for the second round of a cooperative rebalance.
 func (w *watched) suspect() bool {
 	return !w.gone() && (w.settled == nil || len(w.positions) > 0 || w.unconfirmed() ||
 		w.polled.Sub(w.began) < 2*time.Second && len(w.last.Members) > 0 && len(w.last.Unconsumed()) > 0)
@@ -126,7 +133,8 @@ func (w *watched) stalled(least time.Duration) map[string][]strategy.TopicPartit
 	return members
 }
 
-// churn counts the rebalances seen that a change in the group's size does not explain.
+// churn counts the observed rebalances, except those explained by a change in
+// the group's size.
 func (w *watched) churn() int {
 	growth := len(w.last.Members) - len(w.first.Members)
 	return w.rebalances - max(growth, -growth)

@@ -14,9 +14,9 @@ import (
 	"github.com/assignkit/assignkit/clientprops"
 )
 
-// readCommandConfig returns the settings from --command-config, which replace a
-// profile. Key stores, trust stores and credentials are in the result's
-// properties field.
+// readCommandConfig returns the settings in the --command-config file, which is
+// used instead of a connection profile. Key stores, trust stores and
+// credentials are in the result's properties field.
 func (o *Options) readCommandConfig(warn io.Writer) (settings, error) {
 	if o.profile != "" || o.file != "" {
 		return settings{}, cmdutil.Usage("--command-config replaces a profile; leave out --profile and --config")
@@ -33,7 +33,8 @@ func (o *Options) readCommandConfig(warn io.Writer) (settings, error) {
 	}
 	c, err := p.Config()
 	if brokers := p.Brokers(); err == nil && len(o.flags.brokers) == 0 && brokers != nil {
-		if _, invalid := addresses(strings.Join(brokers, ",")); invalid != nil { // that error may quote a secret
+		// replace the parser's error, which may quote a secret
+		if _, invalid := addresses(strings.Join(brokers, ",")); invalid != nil {
 			err = errors.New("bootstrap.servers is not a list of HOST:PORT")
 		}
 	}
@@ -109,7 +110,8 @@ func protocolSetting(tls, sasl bool) string {
 	return "security.protocol=" + name
 }
 
-// switchTLS says how to turn TLS on if it is off, and off if it is on.
+// switchTLS returns a hint for an error message. The hint explains how to turn
+// TLS on if it is off, or off if it is on.
 func (t *target) switchTLS(flags string) string {
 	return advice(t.tlsFile, flags, protocolSetting(!*t.tls, t.mechanism != ""))
 }

@@ -17,9 +17,10 @@ import (
 // maxConfig limits the size of the profile file.
 const maxConfig = 1 << 20
 
-// A configFile parses profiles strictly. Unknown or duplicate keys, wrong types
-// and a second document are errors with a position. Errors never quote a value,
-// which could be a misplaced password.
+// A configFile parses a YAML file of connection profiles. It rejects unknown or
+// duplicate keys, wrong types and a second YAML document, and reports their
+// position in the file. Errors never quote a value, which could be a misplaced
+// password.
 type configFile struct {
 	strictyaml.Reader
 	path string
@@ -101,7 +102,8 @@ func (c *configFile) brokers(n *yaml.Node, s *settings) error {
 	return nil
 }
 
-// tls accepts a boolean or a mapping.
+// tls parses the value of a profile's "tls" key, which is a boolean or a
+// mapping.
 func (c *configFile) tls(n *yaml.Node, s *settings) error {
 	if n.Kind == yaml.ScalarNode {
 		return c.yesNo(&s.tls)(n)

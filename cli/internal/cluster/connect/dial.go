@@ -23,8 +23,8 @@ const headStart = 250 * time.Millisecond
 // returns when one broker is usable, all have failed, the timeout expires or
 // ctx ends. After Dial returns, ctx does not affect the client.
 //
-// Conflicting flags cause a usage error, and broker failures an [*Error].
-// Warnings go to warn, which may be nil.
+// Dial returns a usage error for conflicting flags, and an [*Error] if a broker
+// fails. It writes warnings to warn, which may be nil.
 func (o *Options) Dial(ctx context.Context, warn io.Writer) (*Client, error) {
 	t, err := o.resolve(warn)
 	if err != nil {
@@ -157,7 +157,8 @@ func (t *target) connect(
 	return c, nil
 }
 
-// explainClient explains a client error after a successful probe.
+// explainClient explains an error from Sarama that occurred although the
+// initial connection test had succeeded.
 func (p *prober) explainClient(err error) error {
 	if p.late(err) {
 		return p.silent(err, "did not respond within %s (--timeout)")

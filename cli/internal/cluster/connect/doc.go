@@ -16,7 +16,8 @@
 //	    timeout: 5s
 //	    kafka_version: 3.6.0
 //
-// --command-config replaces a profile; package clientprops reads that file.
+// The --command-config flag names a Kafka client properties file to use instead
+// of a profile. Package clientprops reads that file.
 //
 // Passwords and tokens come from the environment or from files, never from the
 // command line or the configuration file. They never appear in errors or other

@@ -13,7 +13,8 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// validity says why c is not valid now, or returns "".
+// validity returns a message if the certificate is expired or not yet valid,
+// and "" otherwise.
 func validity(c *x509.Certificate) string {
 	switch now := time.Now(); {
 	case now.After(c.NotAfter):

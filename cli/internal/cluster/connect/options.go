@@ -117,8 +117,8 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 
 func (t *target) embedded() bool { return slices.Equal(t.brokers, []string{Embedded}) }
 
-// checkEmbedded rejects flags that apply only to a real cluster. Such settings
-// in a profile are ignored.
+// checkEmbedded rejects flags that make no sense for the embedded, in-process
+// cluster. The same settings are ignored if they come from a profile.
 func (s settings) checkEmbedded() error {
 	if s.tls != nil && *s.tls || s.secures() || s.mechanism != "" && s.mechanism != noSASL ||
 		s.user != "" || s.passwordFile != "" || s.tokenFile != "" {

@@ -15,17 +15,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A prober diagnoses a broker before Sarama connects. Sarama often reports only
-// a closed connection, so the prober inspects the bytes that the server sends.
-// Only its last step, authentication, sends a secret. It closes all its
-// connections.
+// A prober tests the connection to a broker before Sarama connects. Sarama
+// often reports only a closed connection, so the prober inspects the bytes that
+// the server sends. The prober sends no secret until its last step,
+// authentication. It closes all its connections.
 type prober struct {
 	target  *target
 	secured *tls.Config // nil without TLS
 	gate    *gate
 	addr    string
 	until   time.Time       // the deadline
-	done    <-chan struct{} // closed when the attempt is given up
+	done    <-chan struct{} // closed when the connection attempt is cancelled
 }
 
 // Error codes of a SaslHandshake response.
@@ -73,7 +73,7 @@ func (p *prober) login() error {
 	b := sarama.NewBroker(p.addr)
 	config := p.target.config(p.secured, p.gate)
 	tokens := &expiryRecorder{AccessTokenProvider: config.Net.SASL.TokenProvider}
-	config.Net.SASL.TokenProvider = tokens // only OAUTHBEARER calls it
+	config.Net.SASL.TokenProvider = tokens // only the OAUTHBEARER mechanism uses the token provider
 	if err := b.Open(config); err != nil {
 		return fmt.Errorf("configuring a connection: %w", err)
 	}
@@ -86,7 +86,9 @@ func (p *prober) login() error {
 	var err error
 	select {
 	case err = <-result:
-	case <-p.done: // closing connections cannot interrupt a request to a token endpoint or a KDC
+	// Stop waiting on cancellation. Closing the broker connections would not
+	// interrupt a request to a token endpoint or a Kerberos KDC.
+	case <-p.done:
 		err = errTimeout
 	}
 	var token *tokenError

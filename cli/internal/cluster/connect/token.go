@@ -7,7 +7,8 @@ import (
 )
 
 // tokenFile provides OAUTHBEARER tokens from a file that another program
-// refreshes. Each authentication rereads it. It is safe for concurrent use.
+// refreshes. Each authentication rereads the file. A tokenFile is safe for
+// concurrent use.
 type tokenFile string
 
 // Token reads the file.

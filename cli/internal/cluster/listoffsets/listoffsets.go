@@ -23,8 +23,9 @@ type Request struct {
 	at    []int64
 }
 
-// Ask adds a partition. at is [sarama.OffsetOldest], [sarama.OffsetNewest] or a
-// time in milliseconds, which selects the first record at or after that time.
+// Ask adds a partition to the request. The second argument is
+// [sarama.OffsetOldest], [sarama.OffsetNewest] or a timestamp in milliseconds.
+// A timestamp selects the first record at or after that time.
 func (r *Request) Ask(p strategy.TopicPartition, at int64) {
 	r.asked, r.at = append(r.asked, p), append(r.at, at)
 }
@@ -35,8 +36,9 @@ type Response struct {
 	Err    error // a [sarama.KError], or [sarama.ErrIncompleteResponse] if the partition is missing
 }
 
-// Send returns one response per partition, in the order of Ask. An error
-// concerns the whole request. Lookups by time need Kafka 0.10.1.
+// Send returns one response per partition, in the order of the Ask calls. It
+// returns an error only if the whole request fails. Lookups by time need Kafka
+// 0.10.1.
 func (r *Request) Send(b *sarama.Broker) ([]Response, error) {
 	request := sarama.NewOffsetRequest(r.Version)
 	if r.Committed {
@@ -56,7 +58,8 @@ func (r *Request) Send(b *sarama.Broker) ([]Response, error) {
 	return answers, nil
 }
 
-// responseIn decodes a partition's result, which is a list in version 0.
+// responseIn decodes a partition's result. Version 0 of ListOffsets returns a
+// list of offsets instead of one offset.
 func responseIn(resp *sarama.OffsetResponse, block *sarama.OffsetResponseBlock) Response {
 	switch {
 	case block == nil:

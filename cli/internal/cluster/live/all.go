@@ -35,9 +35,10 @@ type Survey struct {
 // Read reads the named groups, or all consumer groups if names is empty. It
 // does not wait for rebalances to finish.
 //
-// Results are sorted by name. A group that cannot be read has its error in its
-// result; the returned error concerns the whole cluster. Calls of progress do
-// not overlap. Cancelling ctx makes the client unusable, as in [Read].
+// Results are sorted by name. If a group cannot be read, its Result holds the
+// error. Read itself returns an error only if the failure affects the whole
+// cluster. The progress callback is never called concurrently. Cancelling ctx
+// makes the client unusable, as in [Read].
 func (v *Survey) Read(ctx context.Context, names []string, progress func(done, total int)) ([]Result, error) {
 	defer context.AfterFunc(ctx, v.Client.Cut)()
 	s := &session{ctx: ctx, client: v.Client}

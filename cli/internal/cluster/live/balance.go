@@ -15,7 +15,7 @@ type Balance struct {
 	BestMax, BestMin float64
 	Moves            int  // fewest partition moves that reach the best balance
 	Even             bool // the balance is already optimal
-	Estimated        bool // the solver ran out of budget before proving the optimum
+	Estimated        bool // the search reached its work limit, so a better balance may exist
 }
 
 // Balance compares the current assignment with the most even loads that the

@@ -19,7 +19,8 @@ type Placement struct {
 	// Partitions is indexed by partition number. It is empty until the first
 	// FindCoordinator request has created the topic.
 	Partitions []Replicated
-	// Unknown is set if the user may not describe the topic.
+	// Unknown holds the error if the user is not authorized to describe
+	// __consumer_offsets.
 	Unknown error
 	// Groups lists the groups in the order in which the caller named them.
 	Groups []Coordinated
@@ -27,7 +28,7 @@ type Placement struct {
 
 // Replicated is a partition's leader and replicas.
 type Replicated struct {
-	Leader   *Broker // nil if there is none
+	Leader   *Broker // nil if the partition has no leader
 	Replicas []int32 // broker ids, the preferred leader first
 	InSync   []int32
 }
@@ -47,13 +48,16 @@ const (
 	lookAgain = 300 * time.Millisecond
 )
 
-// Coordinators returns the placement of groups, and the sorted names of all
-// visible groups for suggestions. It retries for about a second while a
-// coordinator is missing or does not lead the group's partition. It sends no
-// FindCoordinator while __consumer_offsets is missing, as that would create it.
+// Coordinators returns the groups' coordinators and the partitions of
+// __consumer_offsets. It also returns the sorted names of all visible groups,
+// so that the caller can suggest similar names. It retries for about a second
+// while a coordinator is missing or does not lead the group's partition. If
+// __consumer_offsets does not exist, it sends no FindCoordinator request,
+// because that request would create the topic.
 //
-// The returned error concerns the whole cluster; errors for single groups are
-// in [Coordinated]. Cancelling ctx makes the client unusable, as in [Read].
+// An error is returned only if the failure affects the whole cluster. Errors
+// for single groups are in [Coordinated]. Cancelling ctx makes the client
+// unusable, as in [Read].
 func Coordinators(ctx context.Context, client *connect.Client, groups []string) (*Placement, []string, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
@@ -144,7 +148,8 @@ func (s *session) coordinate(p *Placement) error {
 	return nil
 }
 
-// settled reports whether a retry is unnecessary.
+// settled reports whether the coordinator lookup is final and need not be
+// retried.
 func (p *Placement) settled() bool {
 	for i := range p.Groups {
 		g := &p.Groups[i]
@@ -168,7 +173,8 @@ func (p *Placement) Of(group string) *Replicated {
 }
 
 // Agrees reports whether the coordinator of group i leads the group's partition
-// of __consumer_offsets. known is false if either broker is unknown.
+// of __consumer_offsets. The second result is false if the coordinator or the
+// leader is unknown.
 func (p *Placement) Agrees(i int) (agrees, known bool) {
 	g := &p.Groups[i]
 	at := p.Of(g.Group)

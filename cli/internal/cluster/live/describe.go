@@ -23,7 +23,7 @@ const (
 	stateReconcile = "Reconciling"
 )
 
-// moving reports whether a state is part of a rebalance.
+// moving reports whether a group in this state is rebalancing.
 func moving(state string) bool {
 	return slices.Contains([]string{statePreparing, stateAwaiting, stateAssigning, stateReconcile}, state)
 }
@@ -138,8 +138,9 @@ func classicGroup(coordinator Broker, d *sarama.GroupDescription) *Group {
 		State: d.State, Protocol: d.Protocol, Epoch: strategy.NoGeneration,
 	}
 	switch {
-	case g.ProtocolType != "" && g.ProtocolType != "consumer": // the metadata holds no consumer subscriptions
-	case moving(d.State): // the broker returns no metadata
+	// not a consumer group, so there are no subscriptions to decode
+	case g.ProtocolType != "" && g.ProtocolType != "consumer":
+	case moving(d.State): // during a rebalance, the broker returns no member metadata
 		for _, m := range d.Members {
 			g.Members = append(g.Members, classicMember(m))
 		}

@@ -15,7 +15,7 @@
 //
 // # Permissions
 //
-// Reading needs Describe on the group and on its topics. If a topic lacks that
-// ACL, [Group.Remarks] says so, and only the topic's assigned partitions are
-// shown.
+// Reading needs the Describe ACL on the group and on its topics. If the user
+// may not describe a topic, [Group.Remarks] has a warning, and only the topic's
+// assigned partitions are shown.
 package live

@@ -35,7 +35,7 @@ func (e *GroupError) Error() string { return fmt.Sprintf("group %q %s", e.Group,
 // Unwrap returns Kind.
 func (e *GroupError) Unwrap() error { return e.Kind }
 
-// maxNamed is how many groups an error names.
+// maxNamed limits the number of group names listed in an error message.
 const maxNamed = 10
 
 func noGroup(name string, others []string) error {

@@ -8,8 +8,8 @@ import (
 
 // Kafka's names for the group types.
 const (
-	Classic  = "classic"  // the group leader assigns
-	Consumer = "consumer" // the broker assigns (KIP-848)
+	Classic  = "classic"  // the group leader computes the assignment
+	Consumer = "consumer" // the broker computes the assignment (KIP-848)
 )
 
 // Unknown stands for an offset or a lag that is not known: nothing is committed, or the request failed or was denied.
@@ -32,8 +32,10 @@ type Group struct {
 	// for a classic group, whose generation brokers do not report.
 	Epoch       int32
 	Coordinator Broker
-	Members     []Member // in the order of [strategy.Member.Compare]
-	Topics      []Topic  // subscribed, assigned or with committed offsets; sorted by name
+	Members     []Member // sorted by [strategy.Member.Compare]
+	// Topics lists the topics that are subscribed, are assigned or have
+	// committed offsets, sorted by name.
+	Topics []Topic
 	// Remarks has one sentence for each anomaly or read failure. Remarks about
 	// members come before remarks about topics.
 	Remarks []string
@@ -43,7 +45,9 @@ type Group struct {
 	LoadErr error
 
 	OffsetsUnknown bool // the coordinator did not return the committed offsets
-	CommitsUnknown bool // the caller could not find out which topics are Standalone
+	// CommitsUnknown is true if the caller could not find out whether clients
+	// commit offsets without joining the group. See [Topic.Standalone].
+	CommitsUnknown bool
 
 	committed offsets // temporary; fillTopics moves these offsets into Topics
 }
@@ -53,7 +57,7 @@ type Member struct {
 	ID         string
 	InstanceID string // "" for a dynamic member
 	ClientID   string
-	Host       string // without the slash that brokers put before it
+	Host       string // the client's address, without the leading slash that brokers add
 	Rack       string // "" if unknown
 	Topics     []string
 	// Pattern is the member's subscription regex, if it has one. Topics then
@@ -65,7 +69,7 @@ type Member struct {
 
 	// Only assignkit members send these fields.
 	Labels   map[string]string
-	Capacity int32 // 0 means 1
+	Capacity int32 // the member's relative capacity; 0 counts as 1
 	Draining bool
 
 	// SetAside means that the member's subscription could not be decoded.
@@ -84,10 +88,13 @@ func (m *Member) Count() int { return strategy.Count(m.Owned) }
 // A Topic is a group's view of a topic. Its slices are indexed by partition.
 type Topic struct {
 	Name       string
-	Subscribed bool // a member subscribes to it
-	Standalone bool // set by the caller if a client commits offsets without joining
-	// Gone means that the topic does not exist, and Denied that the user may
-	// not describe it. Its partitions are then inferred from the group.
+	Subscribed bool // whether any member subscribes to the topic
+	// Standalone is true if a client commits offsets for the topic without
+	// joining the group. The caller sets this field.
+	Standalone bool
+	// Gone means that the topic does not exist. Denied means that the user may
+	// not describe it. In both cases, the topic's partitions are inferred from
+	// the group.
 	Gone, Denied bool
 	counted      bool // the partition count is known
 
@@ -141,8 +148,9 @@ func (g *Group) Partitions() int {
 	return n
 }
 
-// Unconsumed returns the unowned partitions of subscribed topics. For an empty
-// group, it returns all partitions of the topics that are not Standalone.
+// Unconsumed returns the unowned partitions of subscribed topics. If the group
+// has no members, it returns all partitions, except those of topics with
+// [Topic.Standalone] set.
 func (g *Group) Unconsumed() []strategy.TopicPartitions {
 	var out []strategy.TopicPartitions
 	for i := range g.Topics {
@@ -164,14 +172,15 @@ func (g *Group) Unconsumed() []strategy.TopicPartitions {
 }
 
 // Strategy converts the group to an assignor's input, which shares memory with
-// g. It includes the subscribed topics, or all topics of an empty group. It
-// omits user data, which only the group's own assignor understands.
+// g. The result includes the subscribed topics. If the group has no members,
+// the result includes the topics with committed offsets instead. Members' user
+// data is omitted, because only the group's own assignor can decode it.
 //
 // If a topic's log end offsets are known, each partition's lag becomes its
-// weight and its [strategy.SignalLag] value. An unknown lag counts as 0. A
-// group without lag gets no weights, as every assignment would look balanced.
-// The load that members have reported is also passed to the assignor as
-// signals.
+// weight and its [strategy.SignalLag] value. An unknown lag counts as 0. If the
+// group has no lag at all, no weights are set, because weights of 0 would make
+// every assignment look balanced. The result also includes any load
+// measurements that the members have reported.
 func (g *Group) Strategy() strategy.Group {
 	out := strategy.Group{Name: g.Name, Generation: g.Epoch + 1}
 	lags := slices.ContainsFunc(g.Topics, func(t Topic) bool { return t.TotalLag() > 0 })

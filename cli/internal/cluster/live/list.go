@@ -18,11 +18,12 @@ type Summary struct {
 	ProtocolType string // consumer, connect, ...; "" if no member has ever joined
 	Protocol     string // the assignor's name; "" in a rebalance and where it is not known
 	State        string // the state name that the broker reports
-	Members      int    // -1 if not known
+	Members      int    // the number of members, or -1 if it is not known
 	Coordinator  Broker
 }
 
-// atOnce is how many groups a request describes. Each may have thousands of members.
+// atOnce limits the number of groups in one describe request, because each
+// group may have thousands of members.
 const atOnce = 100
 
 // List returns the groups that the user may see, sorted by name. Cancelling ctx

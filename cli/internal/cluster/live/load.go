@@ -17,7 +17,7 @@ import (
 // Load holds the load that a group's members have measured and reported. Its
 // maps omit members and partitions without a report.
 type Load struct {
-	Utilisation   map[string]float64                  // by member id
+	Utilisation   map[string]float64                  // the fraction of each member's capacity in use, by member id
 	Shares        map[strategy.TopicPartition]float64 // fraction of its owner's capacity that a partition uses
 	MembersNeeded float64
 	TooHot        []strategy.TopicPartition // partitions that no single member can keep up with, sorted
@@ -49,8 +49,8 @@ func ReportsOf(name string, members int) string {
 }
 
 // load adds the members' load reports to a fully read group. Most groups have
-// no reports, and most users lack the ACL to read them. So a failed fetch
-// causes a remark only if the group uses the "load" assignor.
+// no reports, and most users lack the ACL to read them. So a failed fetch adds
+// a warning to g.Remarks only if the group uses the "load" assignor.
 func (s *session) load(g *Group) error {
 	if of := g.ReportsOf(); of != "" {
 		g.Remarks = append(g.Remarks, fmt.Sprintf("this group only stores the load reports of group %q", of))
@@ -106,8 +106,8 @@ func (s *session) fetchReports(name string) (reportBlocks, error) {
 	return fetched.Blocks, nil
 }
 
-// decodeReports returns the load reports of the group's partitions. If any are
-// unreadable, it adds a single remark.
+// decodeReports returns the load reports of the group's partitions. If any
+// reports are unreadable, it adds one warning to g.Remarks.
 func (g *Group) decodeReports(blocks reportBlocks) workload.Reports {
 	reports, unreadable, first := workload.Reports{}, 0, ""
 	for i := range g.Topics {

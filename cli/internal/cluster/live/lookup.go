@@ -24,9 +24,10 @@ const (
 	StableEnd = sarama.OffsetNewest
 )
 
-// LookUp returns the offset for each lookup. For a time, that is the first
-// record of that time or later, or [Unknown] if there is none. Lookups whose
-// leader fails are left out.
+// LookUp returns the offset for each lookup. A lookup by timestamp gives the
+// offset of the first record at or after that time, or [Unknown] if there is
+// none. The result omits a lookup if the request to the partition's leader
+// fails.
 func LookUp(ctx context.Context, client *connect.Client, lookups []Lookup) (map[Lookup]int64, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
@@ -56,8 +57,8 @@ func LookUp(ctx context.Context, client *connect.Client, lookups []Lookup) (map[
 	return found, ctx.Err()
 }
 
-// ListsAllGroups reports whether the user has Describe on the cluster. Without
-// it, brokers list only the groups that the user may describe.
+// ListsAllGroups reports whether the user has the Describe ACL on the cluster.
+// Without that ACL, brokers list only the groups that the user may describe.
 func ListsAllGroups(ctx context.Context, client *connect.Client) (all, known bool) {
 	resp, err := aboutCluster(ctx, client)
 	if err != nil || resp.Version < 8 || resp.ClusterAuthorizedOperations < 0 {

@@ -77,8 +77,8 @@ func (g *Group) takeOffsets(fetched *sarama.OffsetFetchResponseGroup) error {
 }
 
 // ends requests the log end offsets of the groups' topics, once per partition.
-// It retries after a leader change, and adds a remark for offsets that remain
-// unknown.
+// It retries after a leader change. If offsets remain unknown, it adds a
+// warning to [Group.Remarks].
 func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetadata) error {
 	var wanted []strategy.TopicPartition
 	seen := map[string]bool{}
@@ -197,8 +197,8 @@ func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
 	}
 }
 
-// enter copies the log end offsets into the group, and adds remarks for failed
-// lookups.
+// enter copies the log end offsets into the group, and adds warnings about
+// failed lookups to g.Remarks.
 func (e *ends) enter(g *Group) {
 	failed := map[string]int{}
 	for i := range g.Topics {

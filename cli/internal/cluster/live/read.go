@@ -15,7 +15,8 @@ import (
 // Options holds the settings for [Read].
 type Options struct {
 	// Wait limits the wait for a rebalance to finish or a coordinator to become
-	// ready, excluding request time. Zero means 30 s; negative means no wait.
+	// ready. Time spent in requests does not count. The default is 30 s. A
+	// negative value disables waiting.
 	Wait time.Duration
 	// Moving makes Read return a group that is still rebalancing after Wait,
 	// instead of a [*GroupError]. A classic group then has members, but no
@@ -151,8 +152,9 @@ func (s *session) sleep(d time.Duration) error {
 	}
 }
 
-// missing returns the error for a group that neither describe request found, or
-// nil if the group has appeared since.
+// missing returns the error for a group that neither ConsumerGroupDescribe nor
+// DescribeGroups found. It returns nil if the group has been created since
+// then.
 func (s *session) missing(name string) error {
 	brokers, err := s.listed()
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// ReassignTopic is the topic to which [Reassign] subscribes. It need not exist.
+// ReassignTopic is the topic to which the temporary member of [Reassign]
+// subscribes. The topic need not exist.
 const ReassignTopic = "assignkit-reassign"
 
 // Reassign makes the broker compute a new assignment for a KIP-848 group. Kafka

@@ -9,9 +9,10 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-// TopicIDs maps the ids of the named topics to their names. It omits missing
-// and denied topics, and all topics if the brokers or --kafka-version are older
-// than 2.8. Cancelling ctx makes the client unusable, as in [Read].
+// TopicIDs returns a map from topic id to name for the given topics. It omits
+// missing and unauthorized topics. The map is empty if the brokers or
+// --kafka-version are older than 2.8. Cancelling ctx makes the client unusable,
+// as in [Read].
 func TopicIDs(ctx context.Context, client *connect.Client, names []string) (map[grouplog.TopicID]string, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}

@@ -187,9 +187,9 @@ func (g *Group) describeTopic(t *Topic, meta *sarama.TopicMetadata, racks map[in
 // fill allocates a topic's slices for at least n partitions.
 func (t *Topic) fill(n int, committed map[int32]int64) {
 	for p := range committed {
-		// Infer the partition count from commits only if the topic cannot be
-		// described. For other topics, commits beyond n belong to an earlier
-		// topic of the same name.
+		// Infer the partition count from committed offsets only if the user may
+		// not describe the topic. For other topics, offsets of partition n or
+		// higher are left over from a deleted topic of the same name.
 		if t.Denied {
 			n = max(n, int(p)+1)
 		}
@@ -213,7 +213,8 @@ func (t *Topic) grow(partition int32) {
 	}
 }
 
-// maxUncounted limits the partitions that are known only from assignments.
+// maxUncounted limits the number of partitions that are inferred from members'
+// assignments instead of topic metadata.
 const maxUncounted = 1 << 20
 
 // owners records each partition's owner. If a faulty assignor gave a partition
@@ -247,7 +248,7 @@ func (g *Group) owners() {
 	g.Remarks = append(g.Remarks, odd.remarks()...)
 }
 
-// oddities collects remarks about invalid assignments. It keeps the first few
+// oddities collects warnings about invalid assignments. It keeps the first few
 // and counts the rest.
 type oddities struct {
 	first []string

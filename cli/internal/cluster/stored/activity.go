@@ -16,7 +16,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ErrTooMany means that [Recent] stopped at its limit.
+// ErrTooMany means that [Recent] stopped reading because it reached its record
+// limit.
 var ErrTooMany = errors.New("too many records")
 
 // Activity summarizes a group's recent records in [grouplog.Topic].
@@ -37,7 +38,7 @@ type Activity struct {
 type commits struct {
 	offset int64
 	times  [3]time.Time // times of the last three commits that changed the offset
-	writes [3]time.Time // times of the last three commits, changed or not
+	writes [3]time.Time // times of the last three commits, even if they repeated the offset
 	spaced []Commit
 }
 
@@ -144,7 +145,8 @@ func (a *Activity) Add(e *Entry) {
 	}
 }
 
-// Churn counts the rebalances that a change in the group's size does not explain.
+// Churn counts the rebalances, except those explained by a change in the
+// group's size.
 func (a *Activity) Churn() int {
 	if a.cooperative && a.growth > 0 {
 		return a.Rebalances - 2*a.growth
@@ -152,11 +154,11 @@ func (a *Activity) Churn() int {
 	return a.Rebalances - max(a.growth, -a.growth)
 }
 
-// Overdue returns the time at which a partition's offset will have been
-// unchanged for twice its usual commit interval, or now if the interval is
-// unknown. Intervals vary by client: Kafka Streams commits only every 30
-// seconds. An offset that differs from the latest recorded commit counts as
-// just committed.
+// Overdue returns the time at which a partition's next commit counts as late.
+// That is when the offset has been unchanged for twice the usual commit
+// interval, or now if the interval is unknown. Intervals vary by client: Kafka
+// Streams commits only every 30 seconds. An offset that differs from the latest
+// recorded commit counts as just committed.
 func (a *Activity) Overdue(p strategy.TopicPartition, offset int64, now time.Time) time.Time {
 	c := a.commits[p]
 	if c == nil {

@@ -25,7 +25,7 @@ type Digest struct {
 	misplaced map[string]bool
 
 	// These counts cover all groups in the partition.
-	Unknown   map[string]int // records of unknown versions, by description
+	Unknown   map[string]int // counts of records with an unknown schema version, keyed by a description
 	Malformed int            // records of known versions that cannot be decoded
 	// Misplaced counts the records whose group now hashes to another partition,
 	// because the topic's partition count changed.
@@ -36,7 +36,7 @@ type Digest struct {
 // A Group holds one group's stored records.
 type Group struct {
 	Name    string
-	Records map[grouplog.Kind]int // counts, including superseded records
+	Records map[grouplog.Kind]int // the number of records of each kind, including superseded records
 	Commits map[strategy.TopicPartition]*Held
 	State   *Held // a classic group's metadata record, or nil
 }
@@ -47,8 +47,8 @@ type Held struct {
 	Writes int // records read for this key, including this one
 }
 
-// NewDigest returns an empty digest of groups for one partition. partitions is
-// the topic's partition count.
+// NewDigest returns an empty Digest for the given groups in one partition of
+// __consumer_offsets. The last argument is that topic's partition count.
 func NewDigest(groups []string, partition, partitions int32) *Digest {
 	d := &Digest{
 		groups: map[string]*Group{}, partition: partition, partitions: partitions, most: MaxKeys,

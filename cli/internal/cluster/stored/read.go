@@ -32,7 +32,7 @@ type Entry struct {
 type Log struct {
 	Partition  int32
 	Start, End int64 // End is exclusive
-	Records    int   // excludes compacted records and transaction markers
+	Records    int   // the number of records read, without compacted records and transaction markers
 }
 
 // ReadACL is the ACL that reading requires.

@@ -24,7 +24,7 @@ import (
 // options holds the flags and arguments.
 type options struct {
 	io          *iostreams.Streams
-	files       []string // never empty
+	files       []string // the input files; there is always at least one
 	strategy    string
 	cooperative bool
 	memberTable string

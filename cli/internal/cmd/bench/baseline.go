@@ -16,7 +16,7 @@ import (
 // A baseline indexes results by workload, strategy and seed.
 type baseline struct {
 	name  string // file name
-	order []key  // in input order
+	order []key  // the keys of the runs map, in input order
 	runs  map[key]map[uint64]bench.Total
 }
 

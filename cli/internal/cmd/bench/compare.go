@@ -54,8 +54,8 @@ const (
 type contrast struct {
 	differences    []difference
 	runs           int   // number of runs that both baselines contain
-	missing, added []key // only in the old baseline; only in the new baseline
-	apart          []key // in both baselines, but with no common seed
+	missing, added []key // keys found only in the old results, and only in the new results
+	apart          []key // keys found in both sets of results, but with no seed in common
 }
 
 func compare(before, after *baseline) *contrast {

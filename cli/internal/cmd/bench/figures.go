@@ -12,9 +12,9 @@ import (
 
 // A figure is one metric of a run, shown as a column and used in comparisons.
 type figure struct {
-	name  string // in JSON and CSV
+	name  string // the metric's name in JSON and CSV output
 	title string
-	help  string // one line, for the legend and the help
+	help  string // a one-line description, for the table legend and --help
 	kind  kind
 	// The fields lower and higher say whether lower or higher values are
 	// better. Both may be false.
@@ -23,7 +23,7 @@ type figure struct {
 	text          func(float64) string // formats a value; nil selects output.Number
 }
 
-// kind says where a figure is shown.
+// kind determines when a metric's column is shown.
 type kind uint8
 
 const (

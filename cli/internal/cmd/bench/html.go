@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// A book collects the data for --html: the totals of all seeds, and the steps
-// of the first seed.
+// A book collects the data for the --html report. It keeps the totals of every
+// run, but per-step results only for the first seed.
 type book struct {
 	tables
 	data  page.Data
@@ -56,8 +56,8 @@ func (b *book) close() error {
 	return nil
 }
 
-// caseOf converts one workload's results to a section of the HTML report. It
-// includes assignments if the runs kept them.
+// caseOf converts one workload's results to a section of the HTML report. The
+// section shows each step's assignment if the results include assignments.
 func caseOf(results []*bench.Result) (c page.Case, err error) {
 	var kept []*simulation.Result
 	for _, r := range results {

@@ -138,7 +138,8 @@ type suite struct {
 	cases []junit.Case
 }
 
-// maxTold limits the printed failures. JUnit and JSON output have all of them.
+// maxTold limits the number of failures that are printed. JUnit and JSON output
+// list every failure.
 const maxTold = 50
 
 func (v *verdicts) add(r *bench.Result) {

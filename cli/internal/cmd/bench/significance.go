@@ -59,13 +59,13 @@ func doubledRanks(a, b []float64) (ranks []int, sum int) {
 
 // exactTail returns the exact p-value of the observed rank sum. That is the
 // fraction of n-element subsets of ranks whose sum is at least as far from the
-// mean.
+// mean as the observed sum.
 func exactTail(ranks []int, sum, n int) float64 {
 	total := 0
 	for _, r := range ranks {
 		total += r
 	}
-	ways := make([][]float64, n+1) // indexed by subset size and sum
+	ways := make([][]float64, n+1) // ways[k][s] counts the k-element subsets whose sum is s
 	for k := range ways {
 		ways[k] = make([]float64, total+1)
 	}

@@ -114,7 +114,7 @@ func (t *tables) sums() []sum {
 	return list
 }
 
-// summary returns a table with each strategy's sum.
+// summary returns a table with each strategy's totals over all runs.
 func (t *tables) summary() *output.Grid {
 	g := &output.Grid{Columns: []output.Column{
 		{Title: "STRATEGY"}, {Title: "RUNS", Right: true}, {Title: "EVEN", Right: true}, {Title: "NO EXCESS", Right: true},
@@ -263,8 +263,8 @@ func (r *row) cell(f *figure) (c output.Cell, worst string) {
 	return c, worst
 }
 
-// sum returns a metric's median and worst value over the seeds. The result
-// bound is true if, for any seed, only a bound on the optimum is known.
+// sum returns a metric's median and worst value over the seeds. The last result
+// is true if the exact optimum is unknown for at least one seed.
 func (r *row) sum(f *figure) (middle, worst float64, bound bool) {
 	list := make([]float64, len(r.totals))
 	for i := range r.totals {

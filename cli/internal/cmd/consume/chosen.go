@@ -11,13 +11,14 @@ import (
 type choice struct {
 	topic      string
 	partitions []int32        // nil selects all partitions
-	has        map[int32]bool // partitions as a set
+	has        map[int32]bool // the same partition numbers, as a set
 }
 
 // choices holds the values of --partition.
 type choices []choice
 
-// maxChosen bounds how many partitions of a topic may be asked for, so that a mistyped range does not take all memory.
+// maxChosen limits how many partitions of a topic --partition may select, so
+// that a mistyped range cannot exhaust memory.
 const maxChosen = 100_000
 
 // Set parses TOPIC, TOPIC:3 or TOPIC:0-3,7. A topic may be repeated.

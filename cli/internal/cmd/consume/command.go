@@ -54,7 +54,7 @@ type options struct {
 	handOverAfter            time.Duration
 }
 
-// How offsets are committed.
+// The values of --commit, which selects how offsets are committed.
 const (
 	commitAuto  = "auto"
 	commitSync  = "sync"

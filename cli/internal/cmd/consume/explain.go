@@ -20,7 +20,7 @@ const (
 	explainTime = 10 * time.Second
 	// maxMoved limits the moved partitions that are explained per rebalance.
 	maxMoved = 10
-	// maxAsked is how many rebalances may wait to be explained.
+	// maxAsked limits the queue of rebalances that --explain has yet to print.
 	maxAsked = 16
 )
 
@@ -141,7 +141,7 @@ func (s *session) explain(ctx context.Context, e *consumer.RebalanceEnded) {
 }
 
 // changes lists the first few partitions whose owner changed, and counts the
-// rest. The parameter told lists partitions to skip, because they are already
+// rest. It skips the partitions in the second argument, which have already been
 // explained. A partition that awaits the next cooperative round counts as
 // unowned.
 func changes(d *consumer.Decision, told []strategy.TopicPartition) (list []strategy.TopicPartition, more int, err error) {
@@ -177,7 +177,7 @@ func (p *printer) leader(e *consumer.RebalanceEnded) error {
 		e.Generation)
 }
 
-// explanation prints why a partition has its owner.
+// explanation prints why a partition was assigned to its owner.
 func (p *printer) explanation(e *consumer.RebalanceEnded, x *strategy.Explanation) error {
 	if p.json {
 		return p.print(&line{Event: "explain", Member: e.MemberID, Generation: &e.Generation, Strategy: e.Decision.Assignor, Explanation: x})

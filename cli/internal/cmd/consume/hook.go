@@ -27,8 +27,9 @@ type hook struct {
 	errors        io.Writer // receives the command's output
 }
 
-// shared returns a writer that several hooks can use at once. It returns an
-// *os.File unwrapped, so that a hook's command can detect a terminal.
+// shared returns a writer that several hooks can use at once. If w is an
+// *os.File, it is returned unchanged, so that a hook's command can detect a
+// terminal.
 func shared(w io.Writer) io.Writer {
 	if _, ok := w.(*os.File); ok {
 		return w
@@ -75,8 +76,9 @@ func (h *hook) run(
 	cmd := exec.CommandContext(ctx, "sh", "-c", h.command) //nolint:gosec // that is what the flag is for
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(append(in, '\n')), h.errors, h.errors
 	cmd.WaitDelay = time.Second // a child of the shell may hold the output open
-	// Only the prepare hook is routinely cancelled, so no other hook needs its
-	// own process group.
+	// A separate process group lets cancellation also kill the hook's child
+	// processes. Only the --on-prepare hook needs that, because no other hook
+	// is routinely cancelled.
 	if what == "prepare" {
 		killTogether(cmd)
 	}

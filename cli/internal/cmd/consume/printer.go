@@ -75,7 +75,7 @@ func (p *printer) print(l *line) error {
 	return p.write(b.Bytes())
 }
 
-// event prints a callback and its partitions.
+// event prints the name of a rebalance callback and the affected partitions.
 func (p *printer) event(what string, e *callbacks.Event, list []strategy.TopicPartitions, reason string) error {
 	if p.json {
 		return p.print(&line{Event: what, Member: e.Member, Generation: &e.Generation, Partitions: byTopic(list), Current: byTopic(e.Current), Reason: reason})

@@ -20,8 +20,9 @@ var flagNames = strings.NewReplacer(
 	"consumer: Capacity cannot", "$ASSIGNKIT_CAPACITY cannot",
 )
 
-// checkProtocol refuses the flags that the group protocol would ignore, and drops
-// the default strategy if the broker assigns.
+// checkProtocol rejects flags that the selected group protocol would ignore.
+// Under KIP-848 it also drops the default strategy, because the broker computes
+// the assignment.
 func (o *options) checkProtocol(changed func(string) bool) error {
 	if err := o.checkConversion(); err != nil {
 		return err

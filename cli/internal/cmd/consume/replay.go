@@ -114,7 +114,7 @@ func runReplay(ctx context.Context, o *options) error {
 	return r.explain(client, err)
 }
 
-// explain adds the missing topic or ACL to err, if that is the cause.
+// explain adds detail to err if the cause is a missing topic or ACL.
 func (r *replay) explain(client *connect.Client, err error) error {
 	wrong, ok := errors.AsType[*consumer.RangeError](err)
 	switch {
@@ -145,7 +145,8 @@ func (r *replay) handle(_ context.Context, m *consumer.Message) error {
 	return nil
 }
 
-// observe prints finished ranges and warnings.
+// observe prints warnings, and reports each partition that reaches the end of
+// its offset range.
 func (r *replay) observe(e consumer.Event) {
 	if ended, ok := e.(consumer.RangeEnded); ok {
 		r.keep(r.printer.end(&ended))

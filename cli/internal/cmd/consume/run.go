@@ -146,8 +146,8 @@ func (o *options) describe(cfg *consumer.Config) error {
 	return nil
 }
 
-// A traceFile stops the command if writing the trace fails. The consumer alone
-// would keep running after such an error.
+// A traceFile stops the command if writing the trace fails. Without this
+// wrapper, the consumer would keep running after such an error.
 type traceFile struct {
 	*os.File
 	session *session
@@ -169,7 +169,8 @@ type specified struct {
 	spec string
 }
 
-// Unwrap lets the assignor's optional interfaces be found.
+// Unwrap returns the wrapped assignor, so that callers can check which optional
+// interfaces it implements.
 func (s specified) Unwrap() strategy.Assignor { return s.Assignor }
 
 // Spec implements [consumer.Specified].

@@ -18,9 +18,11 @@ import (
 
 // findings holds everything that the command prints.
 type findings struct {
-	groups  []string
-	counts  []int32         // the current partition count, then hypothetical ones
-	cluster *live.Placement // nil offline
+	groups []string
+	// counts holds the current partition count of __consumer_offsets, followed
+	// by the hypothetical counts to compare with it.
+	counts  []int32
+	cluster *live.Placement // nil if the command runs without a cluster
 	logs    []*contents     // the partitions that were read
 	remarks []string
 }
@@ -78,7 +80,8 @@ func (o *options) ask(ctx context.Context, client *connect.Client, a *findings) 
 			grouplog.Topic, a.counts[0])
 		return nil
 	default:
-		a.counts = append([]int32{n}, slices.DeleteFunc(slices.Clone(o.partitions), func(k int32) bool { return k == n })...)
+		a.counts = append([]int32{n},
+			slices.DeleteFunc(slices.Clone(o.partitions), func(k int32) bool { return k == n })...)
 	}
 	a.missing(names)
 	if o.records {
@@ -87,7 +90,7 @@ func (o *options) ask(ctx context.Context, client *connect.Client, a *findings) 
 	return nil
 }
 
-// missing adds remarks for groups that do not exist or have no coordinator.
+// missing adds warnings for groups that do not exist or have no coordinator.
 func (a *findings) missing(names []string) {
 	for i := range a.cluster.Groups {
 		g := &a.cluster.Groups[i]
@@ -109,7 +112,8 @@ func (a *findings) missing(names []string) {
 	}
 }
 
-// read reads the groups' partitions, each once.
+// read reads the __consumer_offsets partitions that store the groups. Each
+// partition is read once.
 func (a *findings) read(ctx context.Context, client *connect.Client) error {
 	byPartition := map[int32][]string{}
 	var order []int32
@@ -133,7 +137,8 @@ func (a *findings) read(ctx context.Context, client *connect.Client) error {
 	return nil
 }
 
-// remarkContents adds remarks about anomalies in a partition.
+// remarkContents adds warnings about anomalies in a partition of
+// __consumer_offsets.
 func (a *findings) remarkContents(c *contents) {
 	d := c.digest
 	for _, what := range sortedKeys(d.Unknown) {
@@ -154,7 +159,7 @@ func (a *findings) remarkContents(c *contents) {
 	}
 }
 
-// maxNamed is how many groups a remark names.
+// maxNamed limits the number of group names listed in a warning.
 const maxNamed = 5
 
 // quoted formats the first few group names.
@@ -178,7 +183,8 @@ func (a *findings) remark(format string, args ...any) {
 	a.remarks = append(a.remarks, fmt.Sprintf(format, args...))
 }
 
-// partition returns group i's partition, given a.counts[count] partitions.
+// partition returns the partition that would store group i if
+// __consumer_offsets had a.counts[count] partitions.
 func (a *findings) partition(i, count int) int32 {
 	return grouplog.Partition(a.groups[i], a.counts[count])
 }

@@ -43,11 +43,12 @@ type options struct {
 const (
 	maxMembers    = 20
 	maxPartitions = 1000
-	maxStrategies = 9 // one for each digit key
+	maxStrategies = 9 // each strategy is selected with one of the keys 1 to 9
 	minPace       = 100 * time.Millisecond
 )
 
-// defaultDuration applies when there is no live screen and no --duration.
+// defaultDuration is how long the demo runs if it has no full-screen view and
+// --duration is not given.
 const defaultDuration = 20 * time.Second
 
 const long = `Run consumer groups against an in-memory cluster while members join, leave and
@@ -78,7 +79,8 @@ each start with a member that gets more records than it can handle. Every 2 s, a
 line shows each group's worst latency, its members' utilisation and its moves.
 Only --duration and --output apply to this scene.`
 
-// NewCommand returns the demo command. A non-nil runF replaces its action.
+// NewCommand returns the demo command. If runF is not nil, the command calls
+// runF instead of running the demo.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
 	o := &options{io: io}
 	if runF == nil {

@@ -15,8 +15,10 @@ import (
 // Record rate and retention, chosen so that the demo can run in memory for
 // days.
 const (
-	minInterval          = 25 * time.Millisecond  // between records of one partition
-	intervalPerPartition = 500 * time.Microsecond // multiplied by the partition count, to cap the total rate
+	minInterval = 25 * time.Millisecond // minimum time between two records of one partition
+	// The time between a partition's records is at least intervalPerPartition
+	// times the partition count. This caps the total record rate.
+	intervalPerPartition = 500 * time.Microsecond
 	retention            = 20 * time.Second
 	retentionInterval    = 5 * time.Second
 )

@@ -11,8 +11,8 @@ import (
 // Symbols for a partition in a member's row.
 const (
 	cellNone  = "." // not owned by this member
-	cellOwned = "#" // owned since before the last change
-	cellFresh = "+" // gained in the last change
+	cellOwned = "#" // owned since before the last membership change
+	cellFresh = "+" // gained in the last membership change
 	cellDead  = "x" // still assigned to a killed member
 	cellOpen  = "!" // unowned
 )
@@ -43,8 +43,9 @@ func (v *view) open() (n int) {
 	return n
 }
 
-// grid draws the titles, a row for each member and a row for unowned
-// partitions. If they do not fit, the last row summarises the rest.
+// grid draws the column titles, a row for each member and a row for unowned
+// partitions. If the rows do not fit on the screen, the last row summarises the
+// omitted rows.
 func (v *view) grid(columns, rows int) []row {
 	out := []row{v.titles(columns)}
 	list := len(v.members)

@@ -20,19 +20,21 @@ type group struct {
 	members    []*member       // includes departing members until the group is stable
 	departed   []*member       // removed members whose goroutines may still run
 	owners     []*member       // current owner of each partition
-	was        []*member       // owners when the change began
+	was        []*member       // each partition's owner before the current membership change
 	at         []time.Time     // when each partition last had a record processed
-	next       []int64         // highest processed offset plus one
+	next       []int64         // each partition's highest processed offset plus one
 	gaps       []time.Duration // each partition's longest time between records since the change began
 	generation int32           // highest generation that a member has completed
-	decided    int32           // generation in which the leader made the decision below
+	decided    int32           // generation in which the leader computed the assignment in the decision field
 	decision   *consumer.Decision
 	records    int64
 	repeated   int64
 
 	// Only the event loop uses these fields.
-	began        int32     // generation when the change began
-	matchedSince time.Time // when matchesDecision became true; zero while it is false
+	began int32 // the generation when the current membership change began
+	// matchedSince is the time since which the members have owned exactly the
+	// partitions that the leader assigned. It is zero while they do not.
+	matchedSince time.Time
 }
 
 func newGroup(name, spec string, topics []strategy.Topic) *group {
@@ -92,8 +94,8 @@ func (g *group) removed(m *member, list []strategy.TopicPartitions) {
 	}
 }
 
-// change resets the processing gaps and saves the current owners. Call it
-// before a member joins, leaves or is killed.
+// change resets each partition's longest processing gap and saves the current
+// owners. Call this method before a member joins, leaves or is killed.
 func (g *group) change() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -244,7 +246,7 @@ func (g *group) gap(now time.Time) (longest time.Duration) {
 	return longest
 }
 
-// rounds counts the generations since the change began.
+// rounds counts the generations since the current membership change began.
 func (g *group) rounds() int {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -9,7 +9,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// writeHTML writes a report of the changes that all groups have completed.
+// writeHTML writes a report of the membership changes that all groups have
+// completed.
 func (s *show) writeHTML() error {
 	if s.options.html == "" {
 		return nil

@@ -21,7 +21,7 @@ type loadGroup struct {
 	rates      [loadPartitions]int // records per second; set before the producer starts
 
 	mu      sync.Mutex
-	handler [loadPartitions]string // the member that handled the last record
+	handler [loadPartitions]string // the member that handled each partition's latest record
 	recent  time.Duration          // the worst latency since the last sample
 	tally   tally
 }
@@ -74,8 +74,9 @@ func (g *loadGroup) start(ctx context.Context, c *embedded.Cluster, running *syn
 	return nil
 }
 
-// takeRates gives each partition a rate according to its owner. It returns
-// false unless every member owns the expected number of partitions.
+// takeRates sets the rate at which records are produced to each partition,
+// based on the partition's owner. It returns false unless every member owns the
+// expected number of partitions.
 func (g *loadGroup) takeRates() bool {
 	clear(g.rates[:])
 	for i, m := range g.members {

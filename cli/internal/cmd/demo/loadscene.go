@@ -104,7 +104,8 @@ func playLoad(ctx context.Context, o *options) error {
 }
 
 // awaitEven waits until all members own the same number of partitions, then
-// sets the rates. Both groups thus start with the same utilisation.
+// sets each partition's produce rate. The compared groups thus start with the
+// same utilisation.
 func awaitEven(ctx context.Context, groups []*loadGroup) error {
 	late := time.After(stableTimeout)
 	for slices.ContainsFunc(groups, func(g *loadGroup) bool { return !g.takeRates() }) {

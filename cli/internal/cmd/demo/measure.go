@@ -14,7 +14,7 @@ import (
 // holdings maps member names to their partitions, in topic order.
 type holdings map[string][]strategy.TopicPartitions
 
-// An outcome is the result of one change in one group.
+// An outcome is the result of one membership change in one group.
 type outcome struct {
 	step simulation.Step
 	took time.Duration // time until the group was stable
@@ -31,8 +31,10 @@ type totals struct {
 	changes, voluntary, excess, forced, rounds int
 	bound                                      bool // the number of avoidable moves is unknown for some change
 	skew, worstSkew, regret                    float64
-	gap, killed                                time.Duration // longest gaps after a join or leave, and after a kill
-	took                                       time.Duration // longest time to become stable
+	// gap is the longest processing pause after a join or leave, and killed is
+	// the longest pause after a member was killed.
+	gap, killed time.Duration
+	took        time.Duration // longest time to become stable
 }
 
 func (t *totals) moved() int { return t.voluntary + t.forced }
@@ -53,7 +55,8 @@ func (t *totals) add(o *outcome, kind string) {
 	t.addGap(kind, o.gap)
 }
 
-// addGap updates the longest gap for this kind of change.
+// addGap updates the longest processing pause for the given kind of membership
+// change.
 func (t *totals) addGap(kind string, gap time.Duration) {
 	switch kind {
 	case start: // gaps are not measured at startup
@@ -65,7 +68,7 @@ func (t *totals) addGap(kind string, gap time.Duration) {
 }
 
 // compare builds a simulation step from the assignments before and after a
-// change. At the start, before is nil.
+// membership change. For the initial assignment, the "before" argument is nil.
 func compare(topics []strategy.Topic, before, after holdings, c change) (simulation.Step, error) {
 	s := &simulation.Scenario{Group: strategy.Group{Topics: topics}}
 	from := before

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readable waits up to wait for input on fd. It uses select because poll does
-// not support terminals on every system.
+// readable reports whether input arrives on fd within the given time. It uses
+// select(2), because poll(2) does not support terminals on every system.
 func readable(fd uintptr, wait time.Duration) (bool, error) {
 	if fd >= unix.FD_SETSIZE {
 		return false, errors.New("too many files are open")

@@ -25,7 +25,7 @@ type report struct {
 
 // A record is one JSON object of the output.
 type record struct {
-	Event     string `json:"event"` // change, rest, end
+	Event     string `json:"event"` // "change", "rest" (the group is stable) or "end"
 	Time      string `json:"time"`
 	ElapsedMS int64  `json:"elapsed_ms"`
 
@@ -87,7 +87,7 @@ func (r *report) note(s *show, text string) (line string) {
 	return line
 }
 
-// change reports the start of a change.
+// change reports the start of a membership change.
 func (r *report) change(s *show) error {
 	doc := &record{Event: "change", Change: s.current.kind, Members: s.members}
 	text := s.current.String()
@@ -140,7 +140,8 @@ func excess(n int, bound bool) string {
 	return strconv.Itoa(n)
 }
 
-// padded returns group i's strategy, padded to the width of the longest.
+// padded returns the name of group i's strategy, padded to the width of the
+// longest name.
 func (r *report) padded(s *show, i int) string {
 	most := 0
 	for _, g := range s.groups {

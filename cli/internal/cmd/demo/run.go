@@ -19,7 +19,7 @@ import (
 const (
 	frame         = 50 * time.Millisecond // interval between checks and redraws
 	stableTimeout = time.Minute           // longest wait for a group to become stable
-	maxSteps      = 2000                  // steps kept for --html
+	maxSteps      = 2000                  // the most membership changes that are kept for --html
 )
 
 // A show is one run of the demo. Only its event loop may change it.
@@ -38,11 +38,13 @@ type show struct {
 	since   time.Time
 	due     time.Time // time of the next scripted change
 
-	outcomes []*outcome // per group, for the current change; nil until the group is stable
+	// outcomes holds each group's result for the current membership change. An
+	// entry is nil until its group is stable.
+	outcomes []*outcome
 	had      []holdings
 	steps    [][]simulation.Step
 	sums     []totals
-	dropped  int // steps discarded beyond maxSteps
+	dropped  int // the number of old steps discarded to stay within maxSteps
 	paused   bool
 	shown    int
 	keys     bool
@@ -255,7 +257,7 @@ func (s *show) proceed(now time.Time) error {
 	return s.begin(next)
 }
 
-// begin starts a change in all groups.
+// begin starts the same membership change in all groups.
 func (s *show) begin(c change) error {
 	s.current, s.since = c, time.Now()
 	clear(s.outcomes)
