@@ -44,6 +44,19 @@ func waitFor(cmd *exec.Cmd, ended func()) error {
 	return cmd.Wait()
 }
 
+// isExiting reports whether a process has begun to exit. The kernel sets the
+// flag before it closes the process's files.
+func isExiting(pid int) bool {
+	const flagsField, pfExiting = 6, 0x4 // fields count from after the command name
+	stat, _ := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/stat")
+	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
+	if len(fields) <= flagsField {
+		return false
+	}
+	flags, err := strconv.ParseUint(string(fields[flagsField]), 10, 64)
+	return err == nil && flags&pfExiting != 0
+}
+
 // killGroup kills a process and its process group.
 func killGroup(pid int) {
 	_ = unix.Kill(-pid, unix.SIGKILL)

@@ -26,3 +26,5 @@ func killGroup(pid int) {
 func killMarked(string) {}
 
 func startWatchdog(int, string) (stop func(), err error) { return func() {}, nil }
+
+func isExiting(int) bool { return false }

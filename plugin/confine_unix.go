@@ -30,3 +30,6 @@ func killGroup(pid int) {
 // killMarked does nothing, because there is no portable way to read another
 // process's environment.
 func killMarked(string) {}
+
+// isExiting returns false, because there is no portable way to find out.
+func isExiting(int) bool { return false }

@@ -114,7 +114,7 @@ func (l *launch) start(ctx context.Context) (*process, error) {
 	}
 	if err != nil {
 		err = fmt.Errorf("%w: %w", ErrStart, p.whyNot(ctx, l, err))
-		p.runner.finish()
+		p.runner.finish(ctx)
 		l.clearing.Go(func() {
 			<-ready
 			p.clear()

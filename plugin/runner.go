@@ -19,12 +19,12 @@ import (
 	hcrunner "github.com/hashicorp/go-plugin/runner"
 )
 
-// drainTime limits the wait for output after an exit, as a child may hold the
-// pipe.
-const drainTime = 50 * time.Millisecond
+// reapTime limits the wait for a process that is certain to exit. It is long,
+// because a busy machine can take seconds to report the exit.
+const reapTime = 10 * time.Second
 
-// exitTime limits the wait for an exit status after a process closes its
-// connection or output. Tests on a busy machine raise it.
+// exitTime is how long a process may take to begin exiting after it closes its
+// connection or output. Tests change it.
 var exitTime = 250 * time.Millisecond
 
 // runner runs one plugin process for go-plugin. Unlike the default runner, it
@@ -105,23 +105,19 @@ func (r *runner) run(started chan<- error) {
 	}
 	var reading sync.WaitGroup
 	reading.Go(func() {
-		r.out.read(pipes.stdout, r.handshake)
+		r.out.read(&pipeReader{file: pipes.stdout}, r.handshake)
 		_ = r.linesIn.Close()
 	})
-	reading.Go(func() { r.out.read(pipes.stderr, nil) })
+	reading.Go(func() { r.out.read(&pipeReader{file: pipes.stderr}, nil) })
 	started <- nil
 
 	r.waited = waitFor(r.cmd, r.ended)
 	killMarked(r.id)
 	stopWatchdog()
-	read := make(chan struct{})
-	go func() { reading.Wait(); close(read) }()
-	select {
-	case <-read:
-	case <-time.After(drainTime):
-	}
+	drain(pipes.stdout)
+	drain(pipes.stderr)
+	reading.Wait()
 	pipes.closeOurs()
-	<-read
 	r.out.end()
 	close(r.exited)
 }
@@ -214,28 +210,40 @@ func (r *runner) kill() {
 	}
 }
 
-// finish kills the process, and waits briefly for its remaining output.
-func (r *runner) finish() {
+// finish kills the process, and waits for its remaining output. It waits
+// briefly even if ctx has ended.
+func (r *runner) finish(ctx context.Context) {
 	r.kill()
 	if r.ID() == "" {
 		return
 	}
-	select {
-	case <-r.exited:
-	case <-time.After(drainTime):
-	}
+	r.awaitExit(context.WithoutCancel(ctx), drainTime)
+	r.awaitExit(ctx, reapTime)
 }
 
-// ending waits briefly for the exit status. A crashing process may still be
-// printing stacks after its connection breaks.
+// ending waits for the exit status, but only briefly if the process keeps
+// running. A crashing process may still be printing stacks after its connection
+// breaks.
 func (r *runner) ending(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, exitTime)
-	defer cancel()
+	r.awaitExit(ctx, exitTime)
+	if r.certainToExit() {
+		r.awaitExit(ctx, reapTime)
+	}
+	return r.how()
+}
+
+func (r *runner) certainToExit() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.gone || r.killed || isExiting(r.pid)
+}
+
+func (r *runner) awaitExit(ctx context.Context, limit time.Duration) {
 	select {
 	case <-r.exited:
 	case <-ctx.Done():
+	case <-time.After(limit):
 	}
-	return r.how()
 }
 
 // how describes the process's exit. It returns "" if the process is still

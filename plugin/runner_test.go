@@ -1,9 +1,11 @@
 package plugin
 
 import (
+	"context"
 	"io"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
@@ -25,4 +27,31 @@ func TestStderrEndsAfterStdoutIsTaken(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// The host waits for a late exit status only if the process is certain to exit,
+// and only within the context.
+func TestLateExitStatus(t *testing.T) {
+	const stall = 3 * time.Second
+	for _, c := range []struct {
+		gone, killed  bool
+		timeout, want time.Duration
+	}{
+		{gone: true, timeout: patience, want: stall},
+		{killed: true, timeout: patience, want: stall},
+		{gone: true, timeout: time.Second, want: time.Second},
+		{timeout: patience, want: exitTime},
+	} {
+		tune.Bubble(t, func(t *testing.T) {
+			r := newRunner("x", "id", 0, nil)
+			r.gone, r.killed = c.gone, c.killed
+			defer time.AfterFunc(stall, func() { close(r.exited) }).Stop()
+			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
+			defer cancel()
+			began := time.Now()
+			if how := r.ending(ctx); time.Since(began) != c.want || (how != "") != (c.want == stall) {
+				t.Errorf("%+v: %q after %v", c, how, time.Since(began))
+			}
+		})
+	}
 }

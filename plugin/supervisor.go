@@ -99,7 +99,7 @@ func (s *supervisor) ask(ctx context.Context, p *process, op string, f func(cont
 		return s.fail(op, cause)
 	}
 	s.lost(p, cause)
-	p.runner.finish()
+	p.runner.finish(ctx)
 	s.release(p)
 	e := s.fail(op, cause)
 	e.Stderr = p.out.last()
