@@ -4,6 +4,7 @@ package run
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -22,6 +23,14 @@ while again=; read -r _ && echo 0 || [ "$again" ]; do :; done`
 // service one by one, as systemd does.
 const signalSpread = 20 * time.Millisecond
 
+// The wait for the witness is counted in polls, so that a stall of this process
+// uses up only one of them.
+const (
+	witnessPoll  = 100 * time.Millisecond
+	replyPolls   = 50
+	overduePolls = 2 // few, so that a stopped witness does not delay every signal
+)
+
 // A witness is a helper shell that detects signals sent to the whole process
 // group. The shell, this process and the program share one process group. A
 // signal that reaches the shell has therefore also reached the program. A
@@ -33,6 +42,8 @@ type witness struct {
 	out  *os.File
 	read *bufio.Reader
 	seen map[os.Signal]int // signals that the witness received and this process has yet to handle
+
+	pending int // replies requested and not yet read
 }
 
 // startWitness starts the witness shell. If the shell cannot be started, the
@@ -56,27 +67,47 @@ func startWitness(signals []os.Signal) *witness {
 	return w
 }
 
-// update adds the signals that the witness has received to w.seen. Once the
-// witness fails to respond, update always returns false.
+// update adds the signals that the witness has received to w.seen. It returns
+// false while the witness does not respond.
 func (w *witness) update() bool {
 	if w.in == nil {
 		return false
 	}
-	_ = w.out.SetReadDeadline(time.Now().Add(time.Second))
+	if w.pending > 0 {
+		if !w.receive(overduePolls) {
+			return false
+		}
+		clear(w.seen) // these signals were handled without the witness
+	}
 	// The shell runs traps only between commands. Request two replies, so that
 	// every pending trap has run before the second reply arrives.
-	_, err := io.WriteString(w.in, "\n\n")
-	for replies := 0; err == nil && replies < 2; {
-		var n int
-		if _, err = fmt.Fscanln(w.read, &n); n == 0 {
-			replies++
-		}
-		w.seen[syscall.Signal(n)]++
-	}
-	if err != nil {
+	if _, err := io.WriteString(w.in, "\n\n"); err != nil {
 		w.in = nil
+		return false
 	}
-	return err == nil
+	w.pending = 2
+	return w.receive(replyPolls)
+}
+
+// receive reads signals up to the last pending reply, and reports whether that
+// reply arrived. The shell writes whole lines, so a timeout never splits one.
+func (w *witness) receive(polls int) bool {
+	for w.pending > 0 && polls > 0 {
+		_ = w.out.SetReadDeadline(time.Now().Add(witnessPoll))
+		var n int
+		switch _, err := fmt.Fscanln(w.read, &n); {
+		case errors.Is(err, os.ErrDeadlineExceeded):
+			polls--
+		case err != nil:
+			w.in = nil
+			return false
+		case n == 0:
+			w.pending--
+		default:
+			w.seen[syscall.Signal(n)]++
+		}
+	}
+	return w.pending == 0
 }
 
 func (w *witness) stop() {
