@@ -113,7 +113,11 @@ func (s *suite) testCheck(t *testing.T) {
 			stalled.ProduceSync(ctx, &kgo.Record{Topic: "busy"})
 		}
 	})
-	a = s.run(t, "group", "check", "--watch", "2s", "-o", "json")
+	// On a busy machine, the producer may write nothing during one watch.
+	a = s.until(t, func(a answer) bool {
+		c := decoded[checked](t, a.out)
+		return slices.Contains(c.kinds(), "stalled stalled")
+	}, "group", "check", "--watch", "2s", "-o", "json")
 	stop()
 	producing.Wait()
 	c := decoded[checked](t, a.out)

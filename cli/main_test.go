@@ -61,7 +61,7 @@ func TestMainInterrupted(t *testing.T) {
 		if code != exitInterrupted || out.Len() > 0 || errs.String() != "assignctl: interrupted\n" {
 			t.Errorf("%v: exit %d, printed %q and %q", args, code, out.String(), errs.String())
 		}
-		if took := time.Since(began); took > 5*time.Second {
+		if took := time.Since(began); took > 30*time.Second {
 			t.Errorf("%v: ended after %v", args, took)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -31,7 +32,10 @@ func Example() {
 		panic(err)
 	}
 	defer os.RemoveAll(dir)
-	cfg := plugin.Config{Lock: filepath.Join(dir, plugin.DefaultLock)}
+	cfg := plugin.Config{
+		Lock:         filepath.Join(dir, plugin.DefaultLock),
+		StartTimeout: time.Minute, CallTimeout: time.Minute,
+	}
 	if err := installSelf(cfg, filepath.Join(dir, "assignor-sticky")); err != nil {
 		panic(err)
 	}

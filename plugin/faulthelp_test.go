@@ -4,6 +4,7 @@ package plugin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"log/slog"
@@ -44,6 +45,7 @@ func newStage(t testing.TB) *stage {
 func (s *stage) plugin(t testing.TB, cfg Config, name string) *Assignor {
 	t.Helper()
 	cfg.Logger = slog.New(slog.NewTextHandler(s.log, nil))
+	cfg.CallTimeout = cmp.Or(cfg.CallTimeout, patience)
 	cfg = cfg.withDefaults()
 	if raceEnabled {
 		cfg.Memory = 0 // the race detector needs more memory than a limit would allow
@@ -56,6 +58,14 @@ func (s *stage) plugin(t testing.TB, cfg Config, name string) *Assignor {
 	a := newAssignor(sup, expected, cfg, func() error { sup.close(); return nil })
 	t.Cleanup(func() { _ = a.Close() })
 	return a
+}
+
+// openGate lets one process of the plugin return from awaitGate.
+func openGate(t testing.TB, a *Assignor) {
+	t.Helper()
+	if err := os.Mkdir(filepath.Join(filepath.Dir(a.supervisor.image.path), "gate"), 0o700); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // starter returns a plugin's executable and its SHA-256. The host hashes the

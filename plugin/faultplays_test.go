@@ -63,7 +63,7 @@ func init() {
 		"parent":      func() { child(true); child(false); Serve(sticky.Assignor{}) },
 		"child":       func() { time.Sleep(time.Hour) },
 		"busy":        func() { Serve(busy{}) },
-		"slowstart":   func() { time.Sleep(time.Second); Serve(sticky.Assignor{}) },
+		"slowstart":   func() { awaitGate(); Serve(sticky.Assignor{}) },
 		"remembering": func() { Serve(&remembering{}) },
 		"logs":        inCall(func(context.Context) { logs() }),
 		"doomedhost":  playDoomedHost,
@@ -123,11 +123,18 @@ func child(session bool) {
 	}
 }
 
-// between runs a plugin that responds to a call, and exits shortly afterwards.
+// awaitGate blocks a plugin until the test calls openGate.
+func awaitGate() {
+	for os.Remove("gate") != nil {
+		time.Sleep(5 * time.Millisecond)
+	}
+}
+
+// between runs a plugin that responds to a call, and exits when its gate opens.
 func between() {
 	Serve(hooked{before: func(context.Context) {
 		go func() {
-			time.Sleep(50 * time.Millisecond)
+			awaitGate()
 			fmt.Fprintln(os.Stderr, "the cause")
 			os.Exit(7)
 		}()

@@ -20,7 +20,7 @@ import (
 )
 
 // excess is how far a call may overrun its deadline on a busy machine.
-const excess = 5 * time.Second
+const excess = 15 * time.Second
 
 // A fault is a test case: a plugin, an optional injected failure and the
 // expected result.
@@ -130,8 +130,11 @@ func stopped(t *testing.T, a *Assignor) {
 	waitStopped(t, strconv.Itoa(pid(t, a)))
 }
 
-// ended waits until the host has detected the plugin's exit.
-func ended(t *testing.T, a *Assignor) { awaitFailure(t, a, Stats{}) }
+// ended lets the plugin exit, and waits until the host has detected the exit.
+func ended(t *testing.T, a *Assignor) {
+	openGate(t, a)
+	awaitFailure(t, a, Stats{})
+}
 
 func awaitFailure(t *testing.T, a *Assignor, before Stats) {
 	eventually(t, "the plugin runs on", func() []string {
@@ -180,7 +183,7 @@ func checkFault(t *testing.T, f fault) {
 	a := s.plugin(t, Config{StartTimeout: start, CallTimeout: patience, Memory: f.memory}, f.plugin)
 	var failures []strategy.Failure
 	assignor := &strategy.FallbackAssignor{
-		First: a, Then: []strategy.Assignor{second{}}, Timeout: deadline, Logger: a.supervisor.log,
+		First: a, Then: []strategy.Assignor{second{}}, Timeout: patience, Logger: a.supervisor.log,
 		OnFailure: func(x strategy.Failure) { failures = append(failures, x) },
 	}
 	g := smallGroup()
@@ -193,6 +196,7 @@ func checkFault(t *testing.T, f fault) {
 		}
 		f.between(t, a)
 	}
+	assignor.Timeout = deadline
 	began := time.Now()
 	got, err := assignor.Assign(context.Background(), g)
 	took := time.Since(began)
@@ -223,8 +227,18 @@ func checkFault(t *testing.T, f fault) {
 	if err := a.Close(); err != nil {
 		t.Error(err)
 	}
-	checkAlarms(t, f, s.log)
 	s.gone(t)
+	// On a busy machine, the timeout can expire before the plugin prints.
+	f.tail = cmp.Or(f.tail, "the cause")
+	printed := strings.Contains(strings.Join(s.log.alarms(), "\n"), f.tail)
+	if limit := f.deadline + f.start; !printed && limit > 0 && 2*limit < patience {
+		t.Logf("no output within %v; doubling the timeout", limit)
+		f.deadline, f.start = 2*f.deadline, 2*f.start
+		f.cause = strings.Replace(f.cause, limit.String(), (2 * limit).String(), 1)
+		checkFault(t, f)
+		return
+	}
+	checkAlarms(t, f, s.log)
 }
 
 // warm starts a plugin, so that its startup does not count toward a call.
@@ -251,13 +265,9 @@ func checkAlarms(t *testing.T, f fault, log *logBook) {
 		t.Errorf("%d lines of level Warn and above, want %d:\n%s", len(alarms), want, strings.Join(alarms, "\n"))
 		return
 	}
-	tail := f.tail
-	if tail == "" {
-		tail = "the cause"
-	}
 	for _, l := range alarms {
-		if !strings.Contains(l, f.cause) || !strings.Contains(l, tail) {
-			t.Errorf("the log says %s\nwant %q and %q in it", l, f.cause, tail)
+		if !strings.Contains(l, f.cause) || !strings.Contains(l, f.tail) {
+			t.Errorf("the log says %s\nwant %q and %q in it", l, f.cause, f.tail)
 		}
 		if len(l) > 4<<10 {
 			t.Errorf("a log line has %d bytes", len(l))

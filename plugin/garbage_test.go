@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"testing"
 	"time"
 
@@ -34,10 +35,11 @@ func (c collected) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	return a, err
 }
 
-func collectedAt() int {
-	percent := debug.SetGCPercent(100)
-	debug.SetGCPercent(percent)
-	return percent
+// collectedAt reads GOGC. Setting and restoring it could undo an update.
+func collectedAt() uint64 {
+	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+	metrics.Read(percent)
+	return percent[0].Value.Uint64()
 }
 
 // A plugin runs the garbage collector rarely while its heap is small, and at

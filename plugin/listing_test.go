@@ -22,7 +22,8 @@ func quiet(t testing.TB, dir string) Config {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(private) })
 	return Config{
-		StartTimeout: patience, Lock: filepath.Join(dir, DefaultLock), Folders: []string{dir}, Private: private,
+		StartTimeout: patience, CallTimeout: patience,
+		Lock: filepath.Join(dir, DefaultLock), Folders: []string{dir}, Private: private,
 		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
 	}
 }

@@ -35,7 +35,8 @@ func lockedPlugins(t testing.TB, plugins int) (cfg Config, names []string) {
 		names = append(names, name)
 	}
 	cfg = Config{
-		StartTimeout: patience, Lock: filepath.Join(dir, DefaultLock), Private: private,
+		StartTimeout: patience, CallTimeout: patience,
+		Lock: filepath.Join(dir, DefaultLock), Private: private,
 		Logger: slog.New(slog.DiscardHandler),
 	}
 	if err := lock.Write(cfg.Lock); err != nil {
@@ -102,7 +103,8 @@ func TestSpoiled(t *testing.T) {
 			s := newStage(t)
 			dir := folder(t)
 			cfg := Config{
-				StartTimeout: patience, Lock: filepath.Join(dir, DefaultLock), Private: s.dir,
+				StartTimeout: patience, CallTimeout: patience,
+				Lock: filepath.Join(dir, DefaultLock), Private: s.dir,
 				Logger: slog.New(slog.NewTextHandler(s.log, nil)),
 			}
 			path := filepath.Join(dir, FilePrefix+"p")

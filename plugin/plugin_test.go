@@ -18,8 +18,8 @@ func TestAnswers(t *testing.T) {
 	for _, name := range []string{"sticky", "prints"} {
 		t.Run(name, func(t *testing.T) {
 			a, err := Unlocked(context.Background(), Config{
-				StartTimeout: patience,
-				Logger:       slog.New(slog.NewTextHandler(t.Output(), nil)), Private: t.TempDir(),
+				StartTimeout: patience, CallTimeout: patience,
+				Logger: slog.New(slog.NewTextHandler(t.Output(), nil)), Private: t.TempDir(),
 			}, executable(t, folder(t), name))
 			if err != nil {
 				t.Fatal(err)
@@ -43,7 +43,7 @@ func TestContract(t *testing.T) {
 		return
 	}
 	a, err := Unlocked(context.Background(), Config{
-		StartTimeout: patience, Private: t.TempDir(),
+		StartTimeout: patience, CallTimeout: patience, Private: t.TempDir(),
 	}, executable(t, folder(t), "sticky"))
 	if err != nil {
 		t.Fatal(err)

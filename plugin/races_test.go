@@ -7,6 +7,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -89,6 +90,7 @@ func TestCancelled(t *testing.T) {
 	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
 	warm(t, a)
 	first := pid(t, a)
+	stopped(t, a) // keeps both calls in flight
 	var asking sync.WaitGroup
 	asking.Go(func() {
 		if _, err := a.Assign(context.Background(), lasting(700*time.Millisecond)); err != nil {
@@ -96,10 +98,19 @@ func TestCancelled(t *testing.T) {
 		}
 	})
 	ctx, cancel := context.WithCancel(context.Background())
-	time.AfterFunc(100*time.Millisecond, cancel)
-	if _, err := a.Assign(ctx, lasting(time.Hour)); !errors.Is(err, context.Canceled) || errors.Is(err, ErrUnresponsive) {
-		t.Error(err)
-	}
+	asking.Go(func() {
+		_, err := a.Assign(ctx, lasting(time.Hour))
+		if !errors.Is(err, context.Canceled) || errors.Is(err, ErrUnresponsive) {
+			t.Error(err)
+		}
+		_ = syscall.Kill(first, syscall.SIGCONT)
+	})
+	until(t, "both calls are in flight", func() bool {
+		a.supervisor.mu.Lock()
+		defer a.supervisor.mu.Unlock()
+		return a.supervisor.current.calls == 2
+	})
+	cancel()
 	asking.Wait()
 	if _, err := a.Assign(context.Background(), smallGroup()); err != nil {
 		t.Error(err)
@@ -126,14 +137,14 @@ func TestOneStart(t *testing.T) {
 	}
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "slowstart")
-	var asking sync.WaitGroup
+	var asking, impatient sync.WaitGroup
 	asking.Go(func() {
 		if _, err := a.Assign(context.Background(), smallGroup()); err != nil {
 			t.Error(err)
 		}
 	})
 	for _, end := range []context.CancelFunc{nil, func() {}} {
-		asking.Go(func() {
+		impatient.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 			defer cancel()
 			want := ErrUnresponsive
@@ -146,6 +157,8 @@ func TestOneStart(t *testing.T) {
 			}
 		})
 	}
+	impatient.Wait()
+	openGate(t, a)
 	asking.Wait()
 	if st := a.Stats(); st.Starts != 1 || st.Failures != 0 {
 		t.Errorf("%+v", st)
@@ -169,7 +182,7 @@ func TestClose(t *testing.T) {
 		"during a start":   {"slowstart", func(*testing.T, *Assignor) {}},
 		"a hanging start":  {"stops", func(*testing.T, *Assignor) {}},
 		"stopped":          {"busy", func(t *testing.T, a *Assignor) { warm(t, a); stopped(t, a) }},
-		"during a backoff": {"exits", backOff},
+		"during a backoff": {"exits", backOffForLong},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newStage(t)
@@ -231,6 +244,14 @@ func backOff(t *testing.T, a *Assignor) {
 		}
 	}
 	t.Error("the plugin is started again and again")
+}
+
+// backOffForLong is like backOff, but the delay outlasts the test.
+func backOffForLong(t *testing.T, a *Assignor) {
+	backOff(t, a)
+	a.supervisor.mu.Lock()
+	defer a.supervisor.mu.Unlock()
+	a.supervisor.backoff.until = time.Now().Add(time.Hour)
 }
 
 func TestBackoffEnds(t *testing.T) {

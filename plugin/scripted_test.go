@@ -117,6 +117,7 @@ func (s scripted) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 // a line and waits for EOF.
 func playHost() {
 	cfg := Config{Lock: filepath.Join(os.Getenv("PLAY_FOLDER"), DefaultLock), Private: os.Getenv("PLAY_PRIVATE")}
+	cfg.StartTimeout, cfg.CallTimeout = patience, patience
 	c, err := Open(cfg)
 	if err == nil {
 		defer c.Close()

@@ -37,6 +37,7 @@ func lockedFolder(t *testing.T) string {
 func lockAgain(t *testing.T, dir string) {
 	t.Helper()
 	p, err := Describe(context.Background(), Config{
+		CallTimeout:  patience,
 		StartTimeout: patience,
 		Logger:       slog.New(slog.DiscardHandler),
 	}, filepath.Join(dir, "assignor-sticky"))

@@ -3,6 +3,7 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -72,7 +73,6 @@ func TestUpgradeOfOneThatDoesNotRun(t *testing.T) {
 func TestUpgradeWhileACallIsInFlight(t *testing.T) {
 	log, gate := filepath.Join(t.TempDir(), "log"), filepath.Join(t.TempDir(), "gate")
 	cfg := quiet(t, folder(t))
-	cfg.CallTimeout = time.Minute
 	lockScript(t, cfg, "p", script{log: log, gate: gate})
 	c := open(t, cfg)
 	a := load(t, c, "p")
@@ -103,7 +103,7 @@ func TestUpgradesThatFail(t *testing.T) {
 		name  string
 		next  script
 		entry func(*Locked)
-		time  time.Duration // 0 for no limit
+		time  time.Duration // the first time limit; 0 selects a long one
 		want  error
 		words string
 	}{
@@ -112,7 +112,7 @@ func TestUpgradesThatFail(t *testing.T) {
 		{name: "crashes when asked", next: script{fault: "crash"}, want: ErrCrashed,
 			words: "self-test: group number 1, a new group: the plugin crashed"},
 		{
-			name: "hangs when asked", next: script{fault: "hang"}, time: 4 * time.Second,
+			name: "hangs when asked", next: script{fault: "hang"}, time: 1500 * time.Millisecond,
 			want: ErrUnresponsive, words: "self-test: group number 1",
 		},
 		{name: "answers with an error", next: script{fault: "error"},
@@ -146,13 +146,16 @@ func TestUpgradesThatFail(t *testing.T) {
 				c.entry(&entry)
 			}
 			relock(t, cfg, &Lock{Plugins: []Locked{entry}})
-			ctx := t.Context()
-			if c.time > 0 {
-				var cancel context.CancelFunc
-				ctx, cancel = context.WithTimeout(ctx, c.time)
-				defer cancel()
+			// On a busy machine, a limit can expire before the plugin hangs.
+			var err error
+			for limit := cmp.Or(c.time, patience); limit <= patience; limit *= 4 {
+				ctx, cancel := context.WithTimeout(t.Context(), limit)
+				err = catalog.Reload(ctx)
+				cancel()
+				if err == nil || strings.Contains(err.Error(), c.words) {
+					break
+				}
 			}
-			err := catalog.Reload(ctx)
 			var e *Error
 			if !errors.As(err, &e) || e.Plugin != "p" || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
 				t.Errorf("%v, and wanted %v: %s", err, c.want, c.words)

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -93,7 +94,10 @@ func openCatalog() (c *plugin.Catalog, remove func(), err error) {
 		return nil, remove, err
 	}
 	path := filepath.Join(dir, "assignor-sticky")
-	cfg := plugin.Config{Lock: filepath.Join(dir, plugin.DefaultLock), Logger: slog.New(slog.DiscardHandler)}
+	cfg := plugin.Config{
+		Lock: filepath.Join(dir, plugin.DefaultLock), Logger: slog.New(slog.DiscardHandler),
+		StartTimeout: time.Minute, CallTimeout: time.Minute,
+	}
 	if err := os.WriteFile(path, program, 0o700); err != nil {
 		return nil, remove, err
 	}

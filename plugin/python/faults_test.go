@@ -56,7 +56,7 @@ func TestKilled(t *testing.T) {
 
 // Calls to a suspended or looping plugin time out, and the next call succeeds.
 func TestHangs(t *testing.T) {
-	a, log := open(t, plugin.Config{CallTimeout: 10 * time.Second}, toFirst)
+	a, log := open(t, plugin.Config{}, toFirst)
 	ask := func(todo string, limit time.Duration) error {
 		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		defer cancel()

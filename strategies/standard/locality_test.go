@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -176,7 +177,8 @@ func TestLocalityByLeader(t *testing.T) {
 }
 
 func TestLocalityContract(t *testing.T) {
-	strategytest.Run(t, func() strategy.Assignor { return sticky.Assignor{Locality: true} })
+	strategytest.Options{Patience: time.Minute}.Run(t,
+		func() strategy.Assignor { return sticky.Assignor{Locality: true} })
 }
 
 // Restricting members with an "eligible" rule gives the same assignment as

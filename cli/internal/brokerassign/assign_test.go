@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 	"github.com/assignkit/assignkit/strategy/strategytest"
@@ -54,7 +55,9 @@ func changedGroup(t *testing.T, rng *rand.Rand, a strategy.Assignor, mixed bool)
 
 func TestConformance(t *testing.T) {
 	for _, a := range []strategy.Assignor{Uniform{}, Range{}} {
-		t.Run(a.Name(), func(t *testing.T) { strategytest.Run(t, func() strategy.Assignor { return a }) })
+		t.Run(a.Name(), func(t *testing.T) {
+			strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return a })
+		})
 	}
 }
 

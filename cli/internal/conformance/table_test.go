@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/cli"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -25,7 +26,10 @@ const root = "../../../"
 var plugins string // the folder of the test plugin
 
 func TestMain(m *testing.M) {
-	strategy.Register("plugin", plugin.Definition(plugin.Config{Logger: slog.New(slog.DiscardHandler)}))
+	strategy.Register("plugin", plugin.Definition(plugin.Config{
+		Logger:       slog.New(slog.DiscardHandler),
+		StartTimeout: time.Minute, CallTimeout: time.Minute,
+	}))
 	tune.Parallel(4)
 	embeddedtest.Main(m)
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
@@ -48,7 +49,10 @@ func newSite(t *testing.T) *site {
 	}
 	s.install("1.0.0")
 	var err error
-	s.Catalog, err = plugin.Open(plugin.Config{Lock: s.lock(), Private: s.private, Logger: slog.New(slog.NewTextHandler(s, nil))})
+	s.Catalog, err = plugin.Open(plugin.Config{
+		Lock: s.lock(), Private: s.private, Logger: slog.New(slog.NewTextHandler(s, nil)),
+		StartTimeout: time.Minute, CallTimeout: time.Minute,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +97,10 @@ func (s *site) install(version string) {
 	if err := os.Rename(built, path); err != nil {
 		s.t.Fatal(err)
 	}
-	locked, err := plugin.Describe(s.t.Context(), plugin.Config{Private: s.private, Logger: slog.New(slog.DiscardHandler)}, path)
+	locked, err := plugin.Describe(s.t.Context(), plugin.Config{
+		Private: s.private, Logger: slog.New(slog.DiscardHandler),
+		StartTimeout: time.Minute, CallTimeout: time.Minute,
+	}, path)
 	if err != nil {
 		s.t.Fatal(err)
 	}

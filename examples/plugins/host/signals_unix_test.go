@@ -26,6 +26,7 @@ func TestHungPlugin(t *testing.T) {
 	g := newGroup(t, s, cluster.Addrs())
 	var trace buffer
 	g.cfg.Trace, g.cfg.AssignTimeout = &trace, 6*time.Second // the plugin gets half of this timeout
+	s.startPlugin()
 	g.join("gold-1", "gold")
 	g.settles(goldTopic, "gold-1")
 	if err := s.process().Signal(syscall.SIGSTOP); err != nil {
@@ -33,6 +34,7 @@ func TestHungPlugin(t *testing.T) {
 	}
 	g.join("other", "")
 	embeddedtest.Eventually(t, "sticky decides", func() bool { return strings.Contains(trace.String(), `"strategy":"sticky"`) })
+	s.startPlugin()
 	if err := g.members["other"].Rejoin("test"); err != nil {
 		t.Fatal(err)
 	}
@@ -71,20 +73,28 @@ func TestHangup(t *testing.T) {
 	t.Parallel() // SIGHUP does not affect parallel tests, because their lock files are unchanged
 	s := newSite(t)
 	defer reloadOnHangup(t.Context(), s.Catalog)()
-	a, err := s.Load("labels")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer a.Close()
-	g := &strategy.Group{Topics: []strategy.Topic{{Name: otherTopic, Partitions: 1}}, Members: []strategy.Member{{ID: "a", Topics: []string{otherTopic}}}}
-	if _, err := a.Assign(t.Context(), g); err != nil {
-		t.Fatal(err)
-	}
+	s.startPlugin()
 	s.install("1.1.0")
 	if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
 	embeddedtest.Eventually(t, "the new version runs", func() bool { return s.state().Version == "1.1.0" })
+}
+
+// startPlugin calls the plugin, so that no later call waits for it to start.
+func (s *site) startPlugin() {
+	s.t.Helper()
+	a, err := s.Load("labels")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { _ = a.Close() })
+	if _, err := a.Assign(s.t.Context(), &strategy.Group{
+		Topics:  []strategy.Topic{{Name: otherTopic, Partitions: 1}},
+		Members: []strategy.Member{{ID: "a", Topics: []string{otherTopic}}},
+	}); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 // A buffer collects text, and is safe for concurrent use.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 	"github.com/assignkit/assignkit/strategy/strategytest"
@@ -12,7 +13,8 @@ import (
 // TestRules checks the assignor contract, with the cooperative wrapper that
 // main uses.
 func TestRules(t *testing.T) {
-	strategytest.Run(t, func() strategy.Assignor { return strategy.Cooperative(labels{}) })
+	strategytest.Options{Patience: time.Minute}.Run(t,
+		func() strategy.Assignor { return strategy.Cooperative(labels{}) })
 }
 
 // TestPins uses the topics gold.orders, silver.orders and orders. Some members

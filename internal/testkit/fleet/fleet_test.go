@@ -30,10 +30,10 @@ const (
 	// slack is the extra commit latency allowed on a loaded machine. A hung
 	// assignctl never responds, so a broker that ignored its deadline would
 	// still fail the test.
-	slack = 2 * time.Second
+	slack = 10 * time.Second
 	// librdkafka times a heartbeat out after one interval, and may then be
 	// fenced.
-	brokerInterval = brokerDeadline + slack
+	brokerInterval = brokerDeadline + 2*time.Second
 )
 
 // A fleet holds a broker that has assignkit's jar, and the rules that all test

@@ -56,7 +56,7 @@ func tutorialGroup(t *testing.T, p process, release string, changes map[string]s
 		"assignkit.strategy":       "rules:" + f.policy,
 		"assignkit.members":        existing(t, "testdata/members.yaml"),
 		"assignkit.brokers":        kafkatest.OwnAddr,
-		"assignkit.timeout.ms":     "4000",
+		"assignkit.timeout.ms":     "20000",
 
 		"group.consumer.heartbeat.interval.ms": "200",
 	}
@@ -122,7 +122,8 @@ func testPlugin(t *testing.T) {
 	check(t, lock.Run())
 	check(t, os.Remove(p.path("pid")))
 	g := tutorialGroup(t, p, "", map[string]string{
-		"assignkit.strategy": "plugin:slow?timeout=30000&fallback=roundrobin&lock=" + p.path("assignors.lock"),
+		"assignkit.timeout.ms": "4000",
+		"assignkit.strategy":   "plugin:slow?timeout=30000&fallback=roundrobin&lock=" + p.path("assignors.lock"),
 	})
 	var pid int
 	started := func() bool {

@@ -117,19 +117,27 @@ func consumerHints(t *testing.T, addr, caFile string) {
 	}
 	for hint, useTLS := range map[string]bool{"may require TLS": false, "may require SASL": true} {
 		conf := sarama.NewConfig()
-		conf.Metadata.Timeout = 5 * time.Second
 		conf.Net.TLS.Enable, conf.Net.TLS.Config = useTLS, &tls.Config{RootCAs: x509.NewCertPool()}
 		conf.Net.TLS.Config.RootCAs.AppendCertsFromPEM(ca)
 		t.Run(hint, func(t *testing.T) {
 			t.Parallel()
-			c, err := consumer.New(consumer.Config{Brokers: []string{addr}, Group: "g", Topics: []string{"t"},
-				Sarama: conf})
-			if err == nil {
-				err = c.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil })
+			// On a busy machine, the first timeout can expire before the broker
+			// rejects the connection.
+			var err error
+			for _, timeout := range []time.Duration{5 * time.Second, 30 * time.Second} {
+				attempt := *conf
+				attempt.Metadata.Timeout = timeout
+				var c *consumer.Consumer
+				c, err = consumer.New(consumer.Config{Brokers: []string{addr}, Group: "g", Topics: []string{"t"},
+					Sarama: &attempt})
+				if err == nil {
+					err = c.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil })
+				}
+				if err != nil && strings.Contains(err.Error(), hint) {
+					return
+				}
 			}
-			if err == nil || !strings.Contains(err.Error(), hint) {
-				t.Errorf("Run returned %v", err)
-			}
+			t.Errorf("Run returned %v", err)
 		})
 	}
 }

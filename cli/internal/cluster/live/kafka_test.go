@@ -206,8 +206,8 @@ func TestKafkaACLs(t *testing.T) {
 	}
 }
 
-// allow grants user bob Describe on a resource, and sleeps briefly so that the
-// ACL takes effect.
+// allow grants user bob Describe on a resource, and waits until the broker has
+// applied the ACL.
 func allow(t *testing.T, c *kafkatest.Cluster, kind sarama.AclResourceType, name string) {
 	t.Helper()
 	acl := &sarama.Acl{Principal: "User:bob", Host: "*", Operation: sarama.AclOperationDescribe, PermissionType: sarama.AclPermissionAllow}
@@ -215,5 +215,12 @@ func allow(t *testing.T, c *kafkatest.Cluster, kind sarama.AclResourceType, name
 	if err := c.Client().Admin.CreateACLs([]*sarama.ResourceAcls{{Resource: to, Acls: []*sarama.Acl{acl}}}); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(500 * time.Millisecond)
+	admin := c.Client().Admin
+	embeddedtest.Eventually(t, "the broker lists the ACL", func() bool {
+		found, err := admin.ListAcls(sarama.AclFilter{
+			ResourceType: kind, ResourceName: &name, ResourcePatternTypeFilter: sarama.AclPatternLiteral,
+			Principal: &acl.Principal, Operation: acl.Operation, PermissionType: acl.PermissionType,
+		})
+		return err == nil && len(found) > 0
+	})
 }

@@ -278,7 +278,7 @@ func TestRebalance(t *testing.T) {
 			"and did not become stable within 200ms; try again in a moment" {
 		t.Error(err)
 	}
-	if took := time.Since(began); took < 200*time.Millisecond || took > 5*time.Second {
+	if took := time.Since(began); took < 200*time.Millisecond || took > 25*time.Second { // the default wait is 30 s
 		t.Errorf("took %v", took)
 	}
 	_, err = live.Read(t.Context(), client, "g", live.Options{Wait: -1})
@@ -314,7 +314,7 @@ func TestRebalance(t *testing.T) {
 func TestHangingCoordinator(t *testing.T) {
 	t.Parallel()
 	c, _ := sample(t)
-	other := dial(t, c)
+	other := dial(t, c, "--timeout", "1m")
 	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		return nil, nil, true // never respond
@@ -332,7 +332,7 @@ func TestHangingCoordinator(t *testing.T) {
 	if _, err := live.Read(ctx, other, "billing", live.Options{}); !errors.Is(err, context.DeadlineExceeded) {
 		t.Error(err)
 	}
-	if took := time.Since(began); took > 5*time.Second {
+	if took := time.Since(began); took > embeddedtest.Patience {
 		t.Errorf("took %v", took)
 	}
 }

@@ -28,21 +28,30 @@ func TestMain(m *testing.M) { embeddedtest.Main(m) }
 // partitions.
 const here = 9
 
-func start(t *testing.T, flags ...string) (*embedded.Cluster, *connect.Client) {
+func start(t *testing.T) (*embedded.Cluster, *connect.Client) {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: grouplog.Topic, Partitions: 50})
-	var o connect.Options
-	cmd := &cobra.Command{}
-	connect.AddFlags(cmd, &o)
-	if err := cmd.ParseFlags(append([]string{"--brokers", strings.Join(c.Addrs(), ",")}, flags...)); err != nil {
-		t.Fatal(err)
-	}
-	client, err := o.Dial(t.Context(), nil)
+	client, err := dial(t, c, embeddedtest.Patience)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { client.Close() })
 	return c, client
+}
+
+func dial(t *testing.T, c *embedded.Cluster, timeout time.Duration) (*connect.Client, error) {
+	t.Helper()
+	var o connect.Options
+	cmd := &cobra.Command{}
+	connect.AddFlags(cmd, &o)
+	flags := []string{"--brokers", strings.Join(c.Addrs(), ","), "--timeout", timeout.String()}
+	if err := cmd.ParseFlags(flags); err != nil {
+		t.Fatal(err)
+	}
+	client, err := o.Dial(t.Context(), nil)
+	if err == nil {
+		t.Cleanup(func() { client.Close() })
+	}
+	return client, err
 }
 
 // write appends records to a partition. A nil value writes a tombstone.
@@ -200,12 +209,19 @@ func TestRefused(t *testing.T) {
 
 // Read fails if no records arrive in time, or if its context ends.
 func TestEnds(t *testing.T) {
-	c, client := start(t, "--timeout", "100ms")
+	c, client := start(t)
 	write(t, c, here, all()...)
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.NotLeaderForPartition, Count: -1})
-	if _, err := stored.Read(t.Context(), client, here, func(*stored.Entry) {}); !errors.Is(err, stored.ErrSilent) || !strings.Contains(err.Error(), "for 300ms") {
-		t.Errorf("%v", err)
-	}
+	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+		impatient, err := dial(t, c, timeout)
+		if err == nil {
+			_, err = stored.Read(t.Context(), impatient, here, func(*stored.Entry) {})
+		}
+		if !errors.Is(err, stored.ErrSilent) || !strings.Contains(err.Error(), fmt.Sprint("for ", 3*timeout)) {
+			return fmt.Errorf("Read returned %w", err)
+		}
+		return nil
+	})
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := stored.Read(ctx, client, here, func(*stored.Entry) {}); !errors.Is(err, context.DeadlineExceeded) {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
@@ -208,6 +207,10 @@ func loads(members map[string]map[string][]int32) (least, most int) {
 // Keys select a strategy, pause, add and kill members, and quit.
 func TestKeys(t *testing.T) {
 	t.Parallel()
+	embeddedtest.Virtual(t, testKeys)
+}
+
+func testKeys(t *testing.T) {
 	streams, out, _ := iostreams.Test("")
 	streams.Size = size
 	o := command(t, streams, "--strategy", "sticky,range", "--topics", "orders=4", "--members", "2", "--pace", "1h")
@@ -267,7 +270,7 @@ func TestClosesOnTheWayOut(t *testing.T) {
 			defer cancel()
 			f := newFake(look)
 			if name == "interrupt" {
-				time.AfterFunc(300*time.Millisecond, cancel)
+				f.look = func(string) error { cancel(); return nil }
 			}
 			var err error
 			func() {
