@@ -39,8 +39,9 @@ func TestPartitionStateConcurrency(t *testing.T) {
 			var running, most atomic.Int32
 			s := &callbacks.PartitionState[int]{Concurrency: test.concurrency}
 			s.Load = func(context.Context, *callbacks.Assignment, strategy.TopicPartition) (int, error) {
-				if n := running.Add(1); n > most.Load() {
-					most.Store(n)
+				n := running.Add(1)
+				for old := most.Load(); n > old; old = most.Load() {
+					most.CompareAndSwap(old, n)
 				}
 				time.Sleep(time.Second)
 				running.Add(-1)

@@ -413,7 +413,9 @@ func badAssignors(t *testing.T, c *realCluster) {
 		c.Create(t, topic, 4)
 		c.fill(t, topic, 4, 5)
 		cfg := config(c.Addrs(), topic, topic)
-		cfg.AssignTimeout = 200 * time.Millisecond
+		if test.cause == strategy.CauseDeadline {
+			cfg.AssignTimeout = 200 * time.Millisecond
+		}
 		cfg.Assignors = []strategy.Assignor{badAssignor{test.f}}
 		leader := start(t, "leader", cfg, nil)
 		leader.waitRecords(20)

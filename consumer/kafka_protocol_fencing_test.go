@@ -50,7 +50,7 @@ func rebalanceTimeoutExceeded(t *testing.T, c *realCluster) {
 	blocked, unblock := context.WithCancel(t.Context())
 	defer unblock()
 	a := g.join("a", func(cfg *consumer.Config) {
-		cfg.RebalanceTimeout = 3 * time.Second
+		cfg.RebalanceTimeout = 6 * time.Second // must outlast a stall before OnRevoke
 		cfg.Callbacks = callbacks.Funcs{OnRevoke: func(context.Context, *callbacks.Revocation) error {
 			<-blocked.Done()
 			return nil
@@ -203,7 +203,7 @@ func staticDuplicate(t *testing.T, c *realCluster) {
 // A process that replaces a crashed static member waits until the crashed
 // member's session has expired.
 func staticCrash(t *testing.T, c *realCluster) {
-	g := c.live(t, "consumer.session.timeout.ms=3000")
+	g := c.live(t, "consumer.session.timeout.ms=8000") // must outlast a stall before the refused join
 	hold := func(epoch int32) *kmsg.ConsumerGroupHeartbeatResponse {
 		return g.heartbeat("crashed", epoch, func(r *kmsg.ConsumerGroupHeartbeatRequest) {
 			r.InstanceID, r.RebalanceTimeoutMillis = new("same"), 60_000

@@ -85,6 +85,10 @@ func TestFirstConnectionIsLogged(t *testing.T) {
 }
 
 func TestConnectErrorBeginsWithItsCause(t *testing.T) {
+	embeddedtest.Virtual(t, testConnectErrorBeginsWithItsCause)
+}
+
+func testConnectErrorBeginsWithItsCause(t *testing.T) {
 	cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")
 	cfg.Sarama = embeddedtest.NewConfig()
 	cfg.Sarama.Metadata.Timeout = 200 * time.Millisecond

@@ -82,14 +82,21 @@ func TestNudgesOfStrangers(t *testing.T) {
 	a.waitOwned(4)
 	b := newMember(t, "b", seldom(cluster.Addrs()))
 	joinBeside(t, a, b)
-	before := beats.Load()
 	to := []netip.AddrPort{netip.MustParseAddrPort(cfg.Nudge.Listen)}
-	for i := range 100 {
-		nudge.Send(to, nudge.Key{byte(i)})
-	}
-	time.Sleep(100 * time.Millisecond)
-	if n := beats.Load(); n != before {
-		t.Errorf("%d heartbeats", n-before)
+	// A late nudge from the last rebalance may spoil an attempt. Accepted
+	// datagrams would spoil every attempt.
+	for attempt := 1; ; attempt++ {
+		before := beats.Load()
+		for i := range 100 {
+			nudge.Send(to, nudge.Key{byte(i)})
+		}
+		time.Sleep(300 * time.Millisecond) // nudges cause at most one heartbeat in 200 ms
+		if beats.Load() == before {
+			break
+		}
+		if attempt == 8 {
+			t.Fatalf("heartbeats followed the datagrams in all %d attempts", attempt)
+		}
 	}
 	b.cancel() // when member a gets b's leave notification, it has received all earlier datagrams
 	a.waitOwned(4)

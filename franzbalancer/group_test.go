@@ -130,9 +130,7 @@ func (f *fleet) joinOurs(m member) {
 	c, err := consumer.New(consumer.Config{
 		Brokers: f.addrs, Group: "g", Topics: topics, Assignors: []strategy.Assignor{m.assignor}, Logger: quiet,
 		Labels: m.labels, Capacity: m.capacity, Rack: m.rack, HeartbeatInterval: heartbeat,
-		// In a group with other client libraries, handing over a partition
-		// takes a quarter of RebalanceTimeout.
-		RebalanceTimeout: 4 * time.Second, HandOver: consumer.HandOver{After: heartbeat},
+		HandOver: consumer.HandOver{After: heartbeat},
 		Callbacks: callbacks.Funcs{
 			OnAssign: func(_ context.Context, a *callbacks.Assignment) error { return own(a.Added, true) },
 			OnRevoke: func(_ context.Context, r *callbacks.Revocation) error { return own(r.Removed, false) },

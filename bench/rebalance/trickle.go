@@ -57,6 +57,11 @@ func steadyState(l load, t *tally) (usage, error) {
 	}
 	began, records, sent := time.Now(), t.arrived.Load(), t.dialer.sent.Load()
 	time.Sleep(l.Window)
+	// A stall can leave a short window empty, so extend it until there is
+	// traffic. The caller gives up after loadPatience.
+	for l.Window <= time.Second && (t.arrived.Load() == records || t.dialer.sent.Load() == sent) {
+		time.Sleep(10 * time.Millisecond)
+	}
 	u := usage{Took: time.Since(began), Records: t.arrived.Load() - records, Sent: t.dialer.sent.Load() - sent}
 	if u.CPU, err = processorTime(); err != nil {
 		return usage{}, err

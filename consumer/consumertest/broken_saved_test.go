@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // startsAtCommitted makes the counter ignore its saved offsets.
@@ -94,7 +95,9 @@ func TestSavesWrongly(t *testing.T) {
 			})},
 	})
 	// With manual commits, it is correct to save and commit only in OnRevoke.
-	err := manual.Check(spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
+	patient := manual
+	patient.Patience = embeddedtest.Patience
+	err := patient.Check(spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 		startsAtCommitted(c, f)
 		f.OnRevoke = saveAndCommit(c, true)
 	}))

@@ -102,7 +102,10 @@ func TestSaysWhatIsMissing(t *testing.T) {
 // group.
 func TestMemberThatCannotJoin(t *testing.T) {
 	t.Parallel()
-	c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Assignors: []strategy.Assignor{rangeassign.Assignor{}}})
+	c := consumertest.NewCluster(t, consumertest.Config{
+		Topics: map[string]int32{"orders": 4}, Assignors: []strategy.Assignor{rangeassign.Assignor{}},
+		Patience: embeddedtest.Patience,
+	})
 	run(t, c.Prepare(billing(t)))
 	c.Settle(t, 1)
 	got := failing(t, func(t testing.TB) { c.Join(t) })

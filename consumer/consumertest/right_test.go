@@ -14,6 +14,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/consumertest"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // A shelf is a fake store for each partition's saved state. It can fail every
@@ -134,6 +135,7 @@ func TestRight(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			test.options.Patience = embeddedtest.Patience
 			test.options.Test(t, test.make)
 		})
 	}
@@ -141,7 +143,9 @@ func TestRight(t *testing.T) {
 
 // CheckCallbacks creates and closes a new Subject for each sequence of
 // callbacks.
-func TestMakesEach(t *testing.T) {
+func TestMakesEach(t *testing.T) { embeddedtest.Virtual(t, testMakesEach) }
+
+func testMakesEach(t *testing.T) {
 	made, closed := 0, 0
 	err := consumertest.CheckCallbacks(func(*host) subject {
 		made++
@@ -154,7 +158,9 @@ func TestMakesEach(t *testing.T) {
 
 // The simulated consumer must give callbacks the same guarantees as a real
 // consumer.
-func TestLegal(t *testing.T) {
+func TestLegal(t *testing.T) { embeddedtest.Virtual(t, testLegal) }
+
+func testLegal(t *testing.T) {
 	kinds := map[string]int{}
 	err := consumertest.CheckCallbacks(func(*host) subject {
 		has := map[partition]bool{}
@@ -218,7 +224,9 @@ func set(list []topicPartitions) map[partition]bool {
 
 // A bug that fails every sequence of callbacks is reported only a few times.
 // The shortest sequence is reported first.
-func TestFaultsAreFew(t *testing.T) {
+func TestFaultsAreFew(t *testing.T) { embeddedtest.Virtual(t, testFaultsAreFew) }
+
+func testFaultsAreFew(t *testing.T) {
 	err := consumertest.CheckCallbacks(spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) { f.OnLost = nil }))
 	list := faults(err)
 	if len(list) < 2 || len(list) > 4 {

@@ -214,17 +214,18 @@ func TestPositionInARevocation(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	next, slow := make(chan struct{}), make(chan struct{})
 	quick, waits := gated(next), gated(slow)
+	var blocked atomic.Bool
 	var inWork atomic.Int64 // the offset of the latest record handled in partition 0
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(ctx context.Context, m *consumer.Message) error {
 		if m.Partition == 1 {
+			blocked.Store(true)
 			return waits(ctx, m)
 		}
 		inWork.Store(m.Offset)
 		return quick(ctx, m)
 	})
-	embeddedtest.Eventually(t, "both have a record in work", func() bool {
-		buffered := a.series("buffered_bytes")
-		return buffered["partition=0 topic=orders"] > 0 && buffered["partition=1 topic=orders"] > 0
+	embeddedtest.Eventually(t, "partition 1 is in its handler, and partition 0 has prefetched", func() bool {
+		return blocked.Load() && a.series("buffered_bytes")["partition=0 topic=orders"] > 0
 	})
 	for range 3 {
 		next <- struct{}{}

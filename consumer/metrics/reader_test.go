@@ -18,12 +18,15 @@ import (
 )
 
 // TestReader checks the metrics of a reader without a group.
-func TestReader(t *testing.T) {
+func TestReader(t *testing.T) { embeddedtest.Virtual(t, testReader) }
+
+func testReader(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}}, embedded.Topic{Name: "prices", Partitions: 1})
 	m := metrics.New(metrics.Config{Group: "replay"})
 	cfg := consumer.ReaderConfig{
 		Brokers: cluster.Addrs(), Observer: m, Logger: slog.New(slog.DiscardHandler), StuckAfter: 20 * time.Millisecond,
 		Ranges: []consumer.Range{{Topic: "orders", To: consumer.End{To: consumer.ToNow}}, {Topic: "prices"}},
+		Sarama: embeddedtest.NewConfig(),
 	}
 	r, err := consumer.NewReader(cfg)
 	if err != nil {

@@ -196,12 +196,12 @@ func TestRunAsInit(t *testing.T) {
 	g.owns(here, 4)
 	p.gone()
 
-	p = spawn(t, "run", plan{Command: []string{"sh", "-c", `(sleep 0.05 &); sleep 0.5; grep -h " Z 1 " /proc/[0-9]*/stat; echo done`}}, unshare...)
-	p.says("done")
+	// A killed orphan stays in /proc until PID 1 reaps it.
+	const script = `orphan=$(sleep 600 >/dev/null & echo $!); kill -KILL "$orphan" || exit
+		while [ -e "/proc/$orphan" ]; do sleep 0.05; done; echo reaped`
+	p = spawn(t, "run", plan{Command: []string{"sh", "-c", script}}, unshare...)
+	p.says("reaped")
 	p.gone()
-	if said := p.said(); len(said) != 1 {
-		t.Errorf("zombies: %q", said)
-	}
 }
 
 // processes lists a process and all its descendants.

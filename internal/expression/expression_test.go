@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 type member struct {
@@ -311,8 +312,17 @@ func TestEntries(t *testing.T) {
 const loopOverLoops = `count(big, count(big, count(big, # > 1) > 1) > 1)`
 
 // Cancelling the context stops a long nested loop.
-func TestAbandon(t *testing.T) {
-	p, err := compile(loopOverLoops, expression.Number)
+func TestAbandon(t *testing.T) { tune.Bubble(t, testAbandon) }
+
+func testAbandon(t *testing.T) {
+	slow := double
+	slow.Call = func(any, ...any) (any, error) {
+		time.Sleep(time.Millisecond) // virtual time passes only here
+		return 0.0, nil
+	}
+	p, err := expression.Compile(`count(big, count(big, double(member.load) > 1) > 1)`, expression.Options{
+		Env: &env{}, Want: expression.Number, Functions: []expression.Function{slow},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -206,15 +206,27 @@ func TestMixed(t *testing.T) {
 		handle := inserting(m)
 		cfg := config(t, c, m, "orders", "clicks")
 		cfg.Commits = consumer.CommitManual
+		// The run ends with the last order, so orders wait for all clicks.
+		clicked, release := context.WithTimeout(t.Context(), embeddedtest.Patience)
+		t.Cleanup(release)
+		var total atomic.Int64
 		run(t, db, cfg, func(ctx context.Context, b *consumer.Batch) error {
 			if b.Topic == "orders" {
+				<-clicked.Done()
 				return handle(ctx, b)
 			}
 			mu.Lock()
 			clicks[b.At()] += len(b.Messages)
 			mu.Unlock()
-			return b.Commit(ctx)
+			err := b.Commit(ctx)
+			if total.Add(int64(len(b.Messages))) >= 200 {
+				release()
+			}
+			return err
 		}, 200*(i+1))
+		if n := total.Load(); n != 200 {
+			t.Errorf("%d clicks in round %d, want 200", n, i)
+		}
 		mu.Lock()
 		for p, n := range clicks {
 			if n > 100 {

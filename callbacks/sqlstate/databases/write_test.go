@@ -419,13 +419,15 @@ func TestFails(t *testing.T) {
 func TestIdleSession(t *testing.T) {
 	db := openPostgreSQL(t)
 	store := db.store(t, sqlstate.Config{})
-	stuck := *db
-	stuck.dsn += " idle_in_transaction_session_timeout=100ms"
-	pool := stuck.again(t)
+	pool := db.again(t)
 	old := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
 	assign(t, old, orders(0))
 	tx := begin(t, pool, nil)
 	if err := old.Tx(t.Context(), tx, span(0, 0, 5)); err != nil {
+		t.Fatal(err)
+	}
+	// Set the timeout last, so that it cannot abort the steps above.
+	if _, err := tx.ExecContext(t.Context(), "SET LOCAL idle_in_transaction_session_timeout = '100ms'"); err != nil {
 		t.Fatal(err)
 	}
 	if starts := assign(t, store.Member(), orders(0)); starts[orders(0)] != earliest {

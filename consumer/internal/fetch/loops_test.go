@@ -217,7 +217,9 @@ func TestOpenAndClose(t *testing.T) {
 
 // TestClosedWhileAsked closes one of the two partitions of a fetch request that
 // is in flight.
-func TestClosedWhileAsked(t *testing.T) {
+func TestClosedWhileAsked(t *testing.T) { embeddedtest.Virtual(t, testClosedWhileAsked) }
+
+func testClosedWhileAsked(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	both, release := make(chan bool, 10), make(chan struct{})
 	c.Fake().ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -102,7 +101,9 @@ func TestCommittedIsStable(t *testing.T) {
 }
 
 // CommittedSoFar does not wait for transactions, and does not block Committed.
-func TestCommittedSoFar(t *testing.T) {
+func TestCommittedSoFar(t *testing.T) { embeddedtest.Virtual(t, testCommittedSoFar) }
+
+func testCommittedSoFar(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -212,7 +213,9 @@ func TestCommittedRefused(t *testing.T) {
 
 // A cancelled call reports what it was waiting for and why it ended, even if it
 // was queued behind another call.
-func TestCommittedEnds(t *testing.T) {
+func TestCommittedEnds(t *testing.T) { embeddedtest.Virtual(t, testCommittedEnds) }
+
+func testCommittedEnds(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.CoordinatorLoadInProgress, Count: 1})
@@ -251,8 +254,9 @@ func TestCommittedEnds(t *testing.T) {
 }
 
 // Twenty thousand partitions are fetched in one request.
-func TestCommittedMany(t *testing.T) {
-	t.Parallel()
+func TestCommittedMany(t *testing.T) { embeddedtest.Virtual(t, testCommittedMany) }
+
+func testCommittedMany(t *testing.T) {
 	c := start(t, 1)
 	if err := c.Create(t.Context(), embedded.Topic{Name: "many", Partitions: 20_000}); err != nil {
 		t.Fatal(err)
@@ -266,9 +270,7 @@ func TestCommittedMany(t *testing.T) {
 	}
 	ask[wire.CommitReply](t, l, arrived, offsets(2, node, commit))
 	requests := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Observe: true, TopLevel: true, Count: -1})
-	began := time.Now()
 	found, err := l.Committed(t.Context(), all)
-	t.Logf("%v", time.Since(began))
 	if err != nil || len(found) != len(all) || found[all[19_999]].Offset != 19_999 {
 		t.Errorf("%d are committed: %v", len(found), err)
 	}

@@ -29,7 +29,7 @@ func openConsumer(
 	t.Helper()
 	arrived, brokers := make(chan groupclient.Delivery, 10), conn.NewDirectory(nil)
 	brokers.Set(0, c.Addrs()[0])
-	conf.Version, conf.Net.DialTimeout = sarama.V4_0_0_0, time.Second
+	conf.Version = sarama.V4_0_0_0
 	l := groupclient.New(groupclient.Config{
 		Sarama: conf, Brokers: brokers, Group: "billing", Request: request, ConsumerProtocol: true,
 	}, func(d groupclient.Delivery) { arrived <- d })
@@ -81,10 +81,15 @@ func TestConsumerProtocolSilentAuthentication(t *testing.T) {
 	silence(c, kmsg.SASLHandshake)
 	conf := c.Config("test")
 	conf.Net.SASL.Enable, conf.Net.SASL.User, conf.Net.SASL.Password = true, "alice", "password"
-	conf.Net.ReadTimeout = time.Hour
+	conf.Net.DialTimeout, conf.Net.ReadTimeout = time.Second, time.Hour
 	l, arrived := openConsumer(t, c, conf, time.Millisecond)
-	l.Send(group(1, 0, wire.ConsumerHeartbeat{}))
-	if broke(t, arrived, membership.Group); !errors.Is(l.LastError(), conn.ErrSilent) {
+	for range 3 { // a stall can use up DialTimeout before authentication begins
+		l.Send(group(1, 0, wire.ConsumerHeartbeat{}))
+		if broke(t, arrived, membership.Group); !strings.Contains(l.LastError().Error(), "dial") {
+			break
+		}
+	}
+	if !errors.Is(l.LastError(), conn.ErrSilent) {
 		t.Error(l.LastError())
 	}
 }

@@ -35,11 +35,17 @@ func connect(t *testing.T, addrs []string, conf *sarama.Config) sarama.Client {
 }
 
 // open returns a client for the group billing, and a channel of its deliveries.
+// It drops Held deliveries, which any slow JoinGroup or SyncGroup causes.
 func open(t *testing.T, client sarama.Client) (*groupclient.Client, <-chan groupclient.Delivery) {
 	t.Helper()
 	arrived := make(chan groupclient.Delivery, 100)
+	deliver := func(d groupclient.Delivery) {
+		if !d.Held {
+			arrived <- d
+		}
+	}
 	l := groupclient.New(groupclient.Config{Sarama: client.Config(), Brokers: directory(client), Group: "billing",
-		Rebalance: time.Minute, Request: 10 * time.Second}, func(d groupclient.Delivery) { arrived <- d })
+		Rebalance: time.Minute, Request: 10 * time.Second}, deliver)
 	t.Cleanup(l.Close)
 	return l, arrived
 }
