@@ -1,4 +1,5 @@
-# PKG and BENCH choose what bench and mutate look at. BASE is what bench compares with.
+# PKG and BENCH select the packages and benchmarks for the bench and mutate
+# targets. BASE is the commit that bench compares with.
 PKG ?= ./strategies/sticky
 BENCH ?= Assign/half/topics=100$$
 BASE ?= origin/main
