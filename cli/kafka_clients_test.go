@@ -122,7 +122,8 @@ func (s *suite) beater(t *testing.T, group, member string) *beater {
 	return &beater{cl: cl, group: group, member: member}
 }
 
-// beat sends a heartbeat that joins or acknowledges the latest assignment.
+// beat sends one heartbeat. The first joins the group, and later ones
+// acknowledge the latest assignment.
 func (b *beater) beat(t *testing.T) {
 	t.Helper()
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()

@@ -26,9 +26,9 @@ var (
 	// executed, exited, timed out, or uses another version of the plugin
 	// protocol.
 	ErrStart = errors.New("the plugin did not start")
-	// ErrPrivate means that the [Config.Private] folder is missing, not
-	// writable or full, or that its path is too long. An error that wraps it
-	// also wraps ErrStart.
+	// ErrPrivate means that the [Config.Private] folder is missing, full or not
+	// writable, or that its path is too long. An error that wraps it also wraps
+	// ErrStart.
 	ErrPrivate = errors.New("the folder that plugins are copied to cannot be used")
 	// ErrCrashed means that the plugin exited or closed the connection during a
 	// call.

@@ -176,8 +176,8 @@ func TestRunPassesOn(t *testing.T) {
 	}
 }
 
-// As PID 1, assignctl run reaps orphans, and also removes the members that die
-// with the container.
+// As PID 1, assignctl run reaps orphaned processes. When its command exits, it
+// sends LeaveGroup for the members still running in the container.
 func TestRunAsInit(t *testing.T) {
 	t.Parallel()
 	needProc(t)

@@ -21,9 +21,10 @@ func virtualCluster(t *testing.T, takeOver time.Duration) cluster {
 	return at
 }
 
-// TestShow checks the example's output, except for the times. Whether the two
-// middle members keep their partitions depends on timing. A member that keeps
-// its partitions must also keep its generation and repeat no record.
+// TestShow checks the example's output, except for the times. The member with
+// the longest session timeout must keep its partitions, and the one with the
+// shortest must lose them. For the other two, that depends on timing. A member
+// that keeps its partitions must also keep its generation and repeat no record.
 func TestShow(t *testing.T) { embeddedtest.Virtual(t, testShow) }
 
 func testShow(t *testing.T) {

@@ -82,8 +82,8 @@ func (c *counter) catchUp(
 	return t, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: t.nextOrder})
 }
 
-// load restores a partition for which OnPrepare did not run, for example
-// because its previous owner crashed.
+// load restores a partition that has no prepared counts, for example because
+// its previous owner crashed or OnPrepare failed.
 func (c *counter) load(ctx context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
 	return c.catchUp(ctx, a, p, &tally{counts: map[string]int{}})
 }

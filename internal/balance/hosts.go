@@ -131,8 +131,8 @@ func (h *hostSearch) reachMember(m, from int32) {
 }
 
 // fromMember visits the topic classes of m's partitions, and also m's host if m
-// can take another partition. It returns the host if the host's load is within
-// the wanted maximum, or else [unreached].
+// can take another partition. It returns the host if this is the first visit
+// and the host's load is at most wanted. Otherwise it returns [unreached].
 func (h *hostSearch) fromMember(m int32, wanted int64) int32 {
 	host := h.hostOf[m]
 	if v := h.classN + h.memberN + host; h.load[m] < h.high[m] && h.from[v] == unreached {

@@ -91,7 +91,7 @@ func (p *Problem) loadScore(load []int32, s *score) {
 	}
 }
 
-// scoreOf computes the score of an assignment from its definition.
+// scoreOf scores an assignment by computing each objective without the solver.
 func (p *Problem) scoreOf(owner []int32) (s score) {
 	load := make([]int32, p.Members)
 	i := 0

@@ -65,9 +65,9 @@ func (p *plan) goal() float64 { return max(relaxed, goal*p.even) }
 func (p *plan) isOverloaded(m int32) bool {
 	var backlog, records float64
 	for _, i := range p.owned[m] {
-		// Skip a partition whose records arrive faster than the member can
-		// process a single partition. Such a partition lags even if the member
-		// is not overloaded.
+		// Skip a partition whose work reaches the member's speed limit for a
+		// single partition. Such a partition lags even if the member is not
+		// overloaded.
 		if member := p.Members[m]; p.Work[i] < member.PartitionSpeed || member.PartitionSpeed == member.Speed {
 			backlog, records = backlog+p.Backlog[i], records+p.waiting(i)
 		}

@@ -17,7 +17,7 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name()) //nolint:errcheck // has been renamed, if all went well
+	defer os.Remove(f.Name()) //nolint:errcheck // fails harmlessly once the file is renamed
 	b := bufio.NewWriter(f)
 	err = write(b)
 	if err == nil {

@@ -95,8 +95,8 @@ func TestNewcomerReadsRecreatedTopic(t *testing.T) {
 	})
 }
 
-// The test omits the classic protocol, which skips a recreated topic's
-// uncommitted records if no member survives.
+// The test omits classic groups without ConversionAllow. They skip a recreated
+// topic's uncommitted records if no member survives.
 func TestRecreatedTopicOutlivesItsFirstOwner(t *testing.T) {
 	inEachGroup(t, "classic", func(w *world, s setup) {
 		s.config.Commits = consumer.CommitManual

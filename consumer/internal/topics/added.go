@@ -45,7 +45,7 @@ type baseline struct {
 	firstAdded int32
 	checked    bool // the group's committed offsets were checked for earlier reads of the topic
 	stored     bool // the group has committed this baseline, or an offset for every partition
-	saved      bool // a new member can infer the added partitions from the group's offsets
+	saved      bool // true if the group's commits already show a new member which partitions were added
 }
 
 // A commitFunc commits offsets, and returns a Kafka error code for each offset.

@@ -64,7 +64,8 @@ func (p *Problem) plain() bool {
 	return p.Eligible == nil && p.countable()
 }
 
-// countable is like [Problem.plain], but ignores p.Eligible.
+// countable reports whether balancing partition counts is enough. Unlike
+// [Problem.plain], it ignores p.Eligible.
 func (p *Problem) countable() bool {
 	return p.Together == nil && p.Limit == 0 && p.Limits == nil && p.Prefer == nil && p.uniform()
 }

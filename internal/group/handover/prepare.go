@@ -41,9 +41,9 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 	return pinned
 }
 
-// Arrange returns the assignment to send, and each member's hints. A move whose
-// new owner has yet to prepare is postponed: the old owner keeps the partition.
-// Other moves are announced.
+// Arrange returns the assignment to send, and each member's hints. It postpones
+// a move until the new owner has finished OnPrepare, so the old owner keeps the
+// partition. Other moves are announced.
 //
 // The arguments g and a are the assignor's input and result. If units is not
 // nil, the partitions of each unit are postponed together.

@@ -113,8 +113,8 @@ func TestConsumerLeavesBeforeItJoinsAgain(t *testing.T) {
 	}
 }
 
-// After its session expires, a member leaves before it rejoins. The broker may
-// still know the member, and would give it the same epoch.
+// After its session expires, a member leaves before it rejoins. Otherwise the
+// broker might readmit it with its old epoch, and accept its stale commits.
 func TestConsumerLeavesAfterItsSessionExpires(t *testing.T) {
 	r := joinedRig(t, membership.Config{InstanceID: "i"})
 	r.now += time.Minute

@@ -23,7 +23,8 @@ type Unassigned struct {
 	Hint string
 }
 
-// UnassignedOf summarizes an assignment of g.
+// UnassignedOf summarizes the partitions that an assignment of g leaves without
+// an owner, except those withheld for a cooperative rebalance's second round.
 func UnassignedOf(g *strategy.Group, a *strategy.Assignment) Unassigned {
 	u := Unassigned{Reasons: map[strategy.Reason]int{}}
 	for _, p := range a.Unassigned {

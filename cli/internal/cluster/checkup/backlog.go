@@ -102,7 +102,8 @@ func (w *watched) verdict(p strategy.TopicPartition, t *track, lookUp func(at in
 	if lag <= slack {
 		return fine
 	}
-	endAt := func(at time.Time) int64 { return lookUp(at.Unix() * 1000) } // rounding lets lookups share requests
+	// Round to whole seconds, so that partitions can share a ListOffsets request.
+	endAt := func(at time.Time) int64 { return lookUp(at.Unix() * 1000) }
 	t.rate = cmp.Or(trend(t.samples, lag), trend(t.samples[len(t.samples)/2:], lag))
 	if t.rate == 0 && (w.watch < trendWindow || len(t.samples) < quarters) {
 		t.rate = trend(w.pastSamples(p, lag, endAt), lag)

@@ -140,9 +140,9 @@ func eventful(members int) uint64 {
 	}
 }
 
-// watched runs the demo. Whenever a group becomes stable, it checks the
-// reported assignment against the partitions that the consumers own. It then
-// runs the callback on the demo's event loop.
+// watched runs the demo. Whenever a group becomes stable or times out, it
+// checks the reported assignment against the partitions that the consumers own.
+// It then runs the callback on the demo's event loop.
 func watched(t *testing.T, ctx context.Context, o *options, c console, look func(*show)) *show {
 	t.Helper()
 	s, err := newShow(ctx, o)
