@@ -26,8 +26,8 @@ type result uint8
 
 const (
 	committed result = iota
-	// the group coordinator rejected the offsets; the transaction is aborted,
-	// and the producer is usable
+	// The group coordinator rejected the offsets; the transaction is aborted,
+	// and the producer is usable.
 	refusedBy
 	broken   // the transaction was not committed, and the producer must be replaced
 	doubtful // the outcome is unknown, and the producer must be replaced
