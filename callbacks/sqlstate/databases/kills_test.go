@@ -60,6 +60,7 @@ func TestKills(t *testing.T) {
 			}
 			k.await("all records are processed", func() bool { return k.processed() == int64(k.produced) })
 		}
+		k.settle() // a worker that learns of its expiry during shutdown reports a failed commit
 		k.end()
 		db.once(t, int64(k.produced))
 		if n := db.number(t, "SELECT count(*) FROM assignkit_offsets WHERE "+db.text("state")+" = CAST(next_offset AS TEXT)"); n != partitions {
@@ -89,10 +90,11 @@ type kills struct {
 
 // A child is a worker's process.
 type child struct {
-	name  string
-	cmd   *exec.Cmd
-	in    io.Writer
-	lines chan string
+	name   string
+	cmd    *exec.Cmd
+	in     io.Writer
+	lines  chan string
+	stderr strings.Builder // read it only after cmd.Wait
 }
 
 // begin starts another worker.
@@ -107,7 +109,7 @@ func (k *kills) begin() {
 	}
 	w.cmd = exec.Command(os.Args[0])
 	w.cmd.Env = append(os.Environ(), worker+"="+string(spec))
-	w.cmd.Stderr = os.Stderr
+	w.cmd.Stderr = io.MultiWriter(os.Stderr, &w.stderr)
 	w.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if w.in, err = w.cmd.StdinPipe(); err != nil { // closed by Wait, or by the end of this process
 		k.Fatal(err)
@@ -307,7 +309,7 @@ func (k *kills) end() {
 		for range w.lines { // drain the output until the worker exits
 		}
 		if err := w.cmd.Wait(); err != nil {
-			k.Errorf("%s: %v", w.name, err)
+			k.Errorf("%s: %v: %s", w.name, err, &w.stderr)
 		}
 	}
 }
