@@ -8,6 +8,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // instanceIDs maps member ids to instance ids, which Sarama does not pass to a
@@ -32,8 +33,8 @@ func (s *saramaStrategy) instanceIDs() map[string]string {
 }
 
 func lookUpInstances(client sarama.Client, group string, ids map[string]string) error {
-	if !client.Config().Version.IsAtLeast(sarama.V2_4_0_0) {
-		return errors.New("the Version of BalanceOptions.Client is below 2.4")
+	if version := client.Config().Version; !version.IsAtLeast(sarama.V2_4_0_0) {
+		return errors.New("the Version of BalanceOptions.Client is below 2.4" + conn.VersionHint(version))
 	}
 	if err := client.RefreshCoordinator(group); err != nil {
 		return err

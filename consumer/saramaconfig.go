@@ -132,7 +132,8 @@ func checkVersion(s, zero *sarama.Config) error {
 		return nil
 	}
 	if !s.Version.IsAtLeast(sarama.V2_4_0_0) {
-		return fmt.Errorf("consumer: Config.Sarama.Version is %v; the minimum is 2.4.0", s.Version)
+		return fmt.Errorf("consumer: Config.Sarama.Version is %v; the minimum is 2.4.0%s",
+			s.Version, conn.VersionHint(s.Version))
 	}
 	return nil
 }

@@ -27,6 +27,10 @@ const generationPoll = 10 * time.Millisecond
 // stale result therefore does no harm. Call TransactionOffsets again for each
 // transaction.
 //
+// Sarama silently omits the member, and so turns fencing off, if the producer's
+// Version is below 2.5. For Azure Event Hubs, its constructors lower Version to
+// 1.0. Check it after you have created the producer.
+//
 // During a rebalance, TransactionOffsets waits until the assignment arrives or
 // ctx is done. If a partition is not owned, it returns no offsets and a
 // [*callbacks.CommitError] with [ErrNotOwned]. Outside Run the error is

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/session"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -29,7 +30,7 @@ func NewConsumerGroupFromClient(groupID string, client sarama.Client) (sarama.Co
 
 // NewConsumerGroup is the function [NewConsumerGroup] with options.
 func (o Options) NewConsumerGroup(addrs []string, groupID string, config *sarama.Config) (sarama.ConsumerGroup, error) {
-	client, err := sarama.NewClient(addrs, config) // fails with the same errors as Sarama's constructor
+	client, err := conn.NewClient(addrs, config) // fails with the same errors as Sarama's constructor
 	if err != nil {
 		return nil, err
 	}

@@ -277,5 +277,5 @@ func TestMain(m *testing.M) {
 func TestConsumerProtocol(t *testing.T) {
 	t.Parallel()
 	embeddedtest.Rerun(t, TestOnce, TestSeekBack, TestRevokedInTransaction, TestGoesUncommitted, TestCommittedUnnoticed,
-		TestCloseOnCommitsTheBatchInFlight, TestZombie, TestCloseReturnsTheLastTransaction)
+		TestCloseOnCommitsTheBatchInFlight, TestZombie, TestCloseReturnsTheLastTransaction, TestFencedOnEventHubs)
 }

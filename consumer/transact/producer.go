@@ -72,10 +72,10 @@ func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config
 	if err := knows(ctx, cfg.Consumer.Brokers, conf); err != nil {
 		return err
 	}
-	if p.client, err = sarama.NewClient(cfg.Consumer.Brokers, conf); err != nil {
+	if p.client, err = conn.NewClient(cfg.Consumer.Brokers, conf); err != nil {
 		return fmt.Errorf("transact: %w", err)
 	}
-	if p.AsyncProducer, err = sarama.NewAsyncProducerFromClient(p.client); err != nil {
+	if p.AsyncProducer, err = sarama.NewAsyncProducerFromClient(&fencingClient{Client: p.client}); err != nil {
 		return fmt.Errorf("transact: initializing the producer for transactional ID %s: %w",
 			conf.Producer.Transaction.ID, err)
 	}
@@ -87,14 +87,14 @@ const patience = 10 * time.Second
 
 // knows returns ErrOldBrokers if the brokers cannot fence a member's offset
 // commits or wait for pending offsets (KIP-447). It checks only the first
-// broker that responds.
+// broker that responds; [fencingClient] checks the coordinator.
 func knows(ctx context.Context, addrs []string, conf *sarama.Config) error {
 	c, err := transport.Ask(ctx, conf, addrs, patience,
 		func(_ context.Context, c *transport.Conn) (*transport.Conn, error) { return c, nil })
 	switch {
 	case err != nil:
 		return fmt.Errorf("transact: connecting to brokers %s failed: %w", strings.Join(addrs, ", "), err)
-	case c.Version(kmsg.TxnOffsetCommit) < 3 || c.Version(kmsg.OffsetFetch) < 7:
+	case c.Version(kmsg.TxnOffsetCommit) < fencingVersion || c.Version(kmsg.OffsetFetch) < 7:
 		return fmt.Errorf("%w (broker %s)", ErrOldBrokers, c.Addr())
 	}
 	return nil

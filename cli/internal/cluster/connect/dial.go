@@ -12,6 +12,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
@@ -151,7 +152,7 @@ func (t *target) connect(
 	}
 	c := &Client{target: t, gate: g, addr: addr}
 	var err error
-	if c.Client, err = sarama.NewClient([]string{addr}, t.config(secured, g)); err != nil {
+	if c.Client, err = conn.NewClient([]string{addr}, t.config(secured, g)); err != nil {
 		return nil, p.explainClient(err)
 	}
 	return c, nil
