@@ -25,6 +25,11 @@ func (p *Partition) replacedBy(t *metadata.Topic) bool {
 	return t.ID != p.topicID && t.ID != topicID{} && p.topicID != topicID{}
 }
 
+// isNewerThan reports whether p knows a later leader epoch than m has.
+func (p *Partition) isNewerThan(m *metadata.Partition) bool {
+	return m.LeaderEpoch != unknown && m.LeaderEpoch < p.leaderEpoch
+}
+
 func address(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
 
 // refreshMetadata runs until the fetcher is closed. It looks up unknown leaders
@@ -169,7 +174,7 @@ func (f *Fetcher) follow(p *Partition, t *metadata.Topic) error {
 		return errRecreated
 	case m.Leader < 0:
 		return leaderError(sarama.KError(m.ErrorCode))
-	case m.LeaderEpoch != unknown && m.LeaderEpoch < p.leaderEpoch && p.doubts < patience:
+	case p.isNewerThan(m) && p.doubts < patience:
 		// The metadata has an older leader epoch than the partition, so it is
 		// probably stale. If that keeps happening, the partition's epoch must
 		// have come from a deleted topic or another cluster.
@@ -201,10 +206,11 @@ func (f *Fetcher) review(p *Partition, t *metadata.Topic) {
 	m := t.Partition(p.at.Partition)
 	switch {
 	case m == nil || p.leader == nobody || m.Leader < 0 || p.replacedBy(t):
-	case m.LeaderEpoch > p.leaderEpoch, m.LeaderEpoch == unknown && m.Leader != p.leader:
+	case p.isNewerThan(m):
+	case m.LeaderEpoch > p.leaderEpoch || m.Leader != p.leader: // diskless brokers keep the epoch
 		f.lead(p, m.Leader, m.LeaderEpoch)
 		f.route(p)
-	case p.replica == nobody || m.LeaderEpoch < p.leaderEpoch:
+	case p.replica == nobody:
 	case !slices.Contains(m.ISR, p.replica) || slices.Contains(m.OfflineReplicas, p.replica):
 		f.leaveReplica(p)
 		f.route(p)
