@@ -141,7 +141,6 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 		}
 		return a.client.find(ctx)
 	}
-	cfg, joinTimeout := &a.client.cfg, firstJoinTimeout
 	for again := false; ; again = true {
 		c, used, err := a.socket(ctx, r.Node, epoch)
 		if err != nil || r.Body == nil {
@@ -156,13 +155,9 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 			})
 			resend = !again && used && a.id == membership.Offsets && hungUp(err)
 		case !repeatable:
-			reply, err = a.exchangeHeld(ctx, c, r.Body, max(cfg.Request, cfg.Rebalance+joinSlack), epoch)
+			reply, err = a.exchangeHeld(ctx, c, r.Body, epoch)
 		default:
-			// A dead connection looks like a slow rebalance, so resend the
-			// request after a timeout. The coordinator replaces the first
-			// request with the second.
-			reply, err = a.exchangeHeld(ctx, c, r.Body, joinTimeout, epoch)
-			resend, joinTimeout = errors.Is(err, conn.ErrSilent), 2*joinTimeout
+			reply, err = a.exchangeHedged(ctx, c, r, epoch)
 		}
 		if err == nil {
 			return reply, nil
@@ -174,35 +169,6 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 		a.drop()
 		a.mu.Unlock()
 	}
-}
-
-// exchangeHeld sends a JoinGroup or SyncGroup request, whose response waits for
-// other members. If the response is slow, exchangeHeld first sends a delivery
-// with [Delivery.Held] set.
-func (a *connection) exchangeHeld(
-	ctx context.Context, c socket, r wire.Request, timeout time.Duration, epoch uint64,
-) (wire.Reply, error) {
-	waiting, responded := context.WithCancel(ctx)
-	defer responded()
-	a.client.running.Go(func() {
-		if wait.Sleep(waiting, heldAfter) {
-			a.client.deliver(Delivery{Input: membership.Tick{}, Held: true, lane: a.id, epoch: epoch})
-		}
-	})
-	return c.exchange(ctx, r, timeout)
-}
-
-// waitsForMembers reports whether the response to a request waits for other
-// members. A join without a member id must not be repeated, because each such
-// request creates a new member.
-func waitsForMembers(r wire.Request) (waits, repeatable bool) {
-	switch r := r.(type) {
-	case wire.Join:
-		return true, r.MemberID != ""
-	case wire.Sync:
-		return true, true
-	}
-	return false, false
 }
 
 // socket returns the open socket to a node, and whether it was used before.
@@ -218,14 +184,19 @@ func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c so
 	if c, err = a.client.dial(ctx, node, a.timeout); err != nil {
 		return c, false, err
 	}
+	return c, false, a.keep(c, epoch)
+}
+
+// keep makes c the socket for later requests, unless the connection was cut.
+func (a *connection) keep(c socket, epoch uint64) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.epoch != epoch {
 		c.Close()
-		return c, false, conn.ErrCut
+		return conn.ErrCut
 	}
 	a.conn = c
-	return c, false, nil
+	return nil
 }
 
 // hungUp reports whether the broker closed the connection, in which case

@@ -1,0 +1,108 @@
+package groupclient
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
+)
+
+// waitsForMembers reports whether the response to a request waits for other
+// members. A join without a member id must not be repeated, because each such
+// request creates a new member.
+func waitsForMembers(r wire.Request) (waits, repeatable bool) {
+	switch r := r.(type) {
+	case wire.Join:
+		return true, r.MemberID != ""
+	case wire.Sync:
+		return true, true
+	}
+	return false, false
+}
+
+// exchangeHeld sends a JoinGroup or SyncGroup request, whose response waits for
+// other members. If the response is slow, exchangeHeld first sends a delivery
+// with [Delivery.Held] set.
+func (a *connection) exchangeHeld(ctx context.Context, c socket, r wire.Request, epoch uint64) (wire.Reply, error) {
+	waiting, responded := context.WithCancel(ctx)
+	defer responded()
+	a.client.running.Go(func() {
+		if wait.Sleep(waiting, heldAfter) {
+			a.client.deliver(Delivery{Input: membership.Tick{}, Held: true, lane: a.id, epoch: epoch})
+		}
+	})
+	cfg := &a.client.cfg
+	return c.exchange(ctx, r, max(cfg.Request, cfg.Rebalance+joinSlack))
+}
+
+// An attempt is the result of sending a request on one socket.
+type attempt struct {
+	socket socket // zero if dialling failed
+	reply  wire.Reply
+	err    error
+}
+
+// exchangeHedged is like exchangeHeld, but repeats the request on a new socket
+// from time to time, because a dead connection looks like a slow rebalance.
+//
+// Earlier sockets stay open, and the first response counts. Kafka responds to
+// the latest request. Redpanda responds to the first JoinGroup, and closes the
+// connections of later ones.
+func (a *connection) exchangeHedged(
+	ctx context.Context, first socket, r *membership.Request, epoch uint64,
+) (wire.Reply, error) {
+	var senders sync.WaitGroup
+	defer senders.Wait()
+	sending, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan attempt)
+	senders.Go(func() { a.try(sending, first, r, epoch, results) })
+	delay := firstJoinTimeout
+	repeat := time.NewTimer(delay)
+	defer repeat.Stop()
+	for pending := 1; ; {
+		select {
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		case <-repeat.C:
+			senders.Go(func() { a.try(sending, socket{}, r, epoch, results) })
+			pending++
+			delay *= 2
+			repeat.Reset(delay)
+		case result := <-results:
+			if result.err == nil {
+				return result.reply, a.keep(result.socket, epoch)
+			}
+			pending--
+			if pending == 0 || result.socket.Conn == nil {
+				return nil, result.err
+			}
+			repeat.Reset(firstJoinTimeout) // Kafka never responds to the earlier requests
+		}
+	}
+}
+
+// try sends a request on c, or on a new socket if c is zero. It closes the
+// socket unless it passes on a response.
+func (a *connection) try(ctx context.Context, c socket, r *membership.Request, epoch uint64, results chan<- attempt) {
+	result := attempt{socket: c}
+	if c.Conn == nil {
+		result.socket, result.err = a.client.dial(ctx, r.Node, a.timeout)
+	}
+	if result.err == nil {
+		result.reply, result.err = a.exchangeHeld(ctx, result.socket, r.Body, epoch)
+	}
+	select {
+	case results <- result:
+		if result.err == nil {
+			return
+		}
+	case <-ctx.Done():
+	}
+	if result.socket.Conn != nil {
+		result.socket.Close()
+	}
+}
