@@ -54,6 +54,7 @@ func (m *Machine) handleJoin(r wire.JoinReply) {
 		m.handleError(r.Code, "join refused")
 		return
 	}
+	m.mayHaveReplaced = m.joinedWithoutID
 	m.memberID, m.joinedWithoutID = r.MemberID, false
 	// After a conversion to the consumer protocol, the generation is the
 	// member's epoch, which may skip numbers.

@@ -16,6 +16,7 @@ type Machine struct {
 
 	// The member's view of the group and its generations.
 	joinedWithoutID bool   // a static member sent JoinGroup without a member id, and has no response yet
+	mayHaveReplaced bool   // the last join may have replaced a previous instance without a rebalance
 	lostGeneration  int32  // last generation in which this member id lost its partitions, or NoGeneration
 	round           int32  // generation of the last join response
 	seen            int32  // highest generation seen under this member id

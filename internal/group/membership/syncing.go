@@ -51,12 +51,26 @@ func (m *Machine) handleSync(f *inFlightRequest, r wire.SyncReply) {
 	if m.cfg.InstanceID != "" && m.generation == strategy.NoGeneration {
 		m.compareWithFormer(given, &a, r.Assignment)
 	}
+	if m.mayHaveReplaced && mayBeIgnored(f.body.(wire.Sync), r) {
+		m.requestRejoin(Reason{LeaderRestarted, "the leader restarted"})
+	}
 	m.apply(given, a.UserData)
 	// A slow response may already be stale, so check it with a heartbeat.
 	m.contact, m.rebalanceFrom = m.now, f.sent
 	if m.now-f.sent > m.cfg.Heartbeat {
 		m.heartbeatAt = m.now
 	}
+}
+
+// mayBeIgnored reports whether the coordinator may have kept an earlier
+// assignment in place of the one that was sent. Redpanda does that after a
+// static leader's restart. A leader gets back only its own part, so it can rule
+// this out only if it is alone.
+func mayBeIgnored(sent wire.Sync, r wire.SyncReply) bool {
+	if len(sent.Assignments) == 1 {
+		return !slices.Equal(sent.Assignments[0].Assignment, r.Assignment)
+	}
+	return len(sent.Assignments) > 1
 }
 
 // enter sets the generation that the member uses in subscriptions and commits.
