@@ -18,6 +18,9 @@ import (
 type Options struct {
 	Brokers int // the default is 3
 
+	// Service makes the brokers imitate another implementation of the protocol.
+	Service Service
+
 	// Kafka24 limits request versions to those of Kafka 2.4. There are no topic
 	// ids then, and fetch responses have no diverging epoch and no leader hint.
 	Kafka24 bool
@@ -221,6 +224,9 @@ func (c *Cluster) partition(at strategy.TopicPartition) *partition {
 // replicas returns the ids of a leader and its only follower, which is the
 // broker with the next id.
 func (c *Cluster) replicas(leader int32) []int32 {
+	if !c.options.Service.replicates() {
+		return []int32{leader}
+	}
 	return slices.Compact([]int32{leader, (leader + 1) % int32(len(c.brokers))})
 }
 
@@ -245,7 +251,7 @@ func (c *Cluster) grow(t *topic, n int) {
 	for range n {
 		p := &partition{leader: int32(len(t.partitions) % len(c.brokers))}
 		p.replicas = c.replicas(p.leader)
-		p.beginEpoch(0)
+		p.beginEpoch(c.options.Service.firstEpoch())
 		t.partitions = append(t.partitions, p)
 	}
 	c.announceTopics()

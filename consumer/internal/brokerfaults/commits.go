@@ -91,7 +91,7 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 			code := wire.UnknownTopicOrPartition // a broker checks its own metadata first
 			if t.Topic == "" {
 				code = wire.Code(kerr.UnknownTopicID.Code)
-			} else if len(text(p.Metadata)) > cmp.Or(c.options.MaxMetadata, 4096) {
+			} else if len(text(p.Metadata)) > cmp.Or(c.options.MaxMetadata, c.options.Service.maxMetadata()) {
 				code = offsetMetadataTooLarge
 			} else if refusal != wire.None {
 				code = refusal

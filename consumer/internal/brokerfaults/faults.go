@@ -26,6 +26,10 @@ func (c *Cluster) ElectUnclean(at strategy.TopicPartition, leader int32, end int
 
 func (c *Cluster) elect(at strategy.TopicPartition, leader int32, end int64) *partition {
 	old := c.partition(at)
+	if !c.options.Service.replicates() {
+		old.leader, old.replicas = leader, c.replicas(leader)
+		return old
+	}
 	p := &partition{Log: old.prefix(end), leader: leader, replicas: c.replicas(leader)}
 	p.beginEpoch(old.epoch() + 1)
 	c.state.topics[at.Topic].partitions[at.Partition] = p

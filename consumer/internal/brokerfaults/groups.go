@@ -32,7 +32,9 @@ type groups struct {
 func (c *Cluster) startCoordinator() {
 	defer c.lock()()
 	c.groups = groups{
-		machine:  coordinator.New(coordinator.Config{InitialDelay: InitialRebalanceDelay}),
+		machine: coordinator.New(coordinator.Config{
+			InitialDelay: InitialRebalanceDelay, AskRestartedLeader: c.options.Service == Redpanda,
+		}),
 		began:    time.Now(),
 		waiting:  map[uint64]chan wire.Reply{},
 		consumer: c.newConsumerGroup(),
@@ -92,6 +94,9 @@ func ask[R wire.Reply](c *Cluster, conn *connection, request wire.Request) (repl
 }
 
 func (c *Cluster) joinGroup(conn *connection, r *kmsg.JoinGroupRequest) kmsg.Response {
+	if c.options.Service == Redpanda && c.groups.machine.Joining(r.Group, r.MemberID) {
+		return nil
+	}
 	join := wire.Join{
 		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), ClientID: conn.client.name,
 		Session:   time.Duration(r.SessionTimeoutMillis) * time.Millisecond,
@@ -135,6 +140,10 @@ func (c *Cluster) heartbeat(conn *connection, r *kmsg.HeartbeatRequest) kmsg.Res
 	reply := ask[wire.HeartbeatReply](c, conn, wire.Heartbeat{
 		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), Generation: r.Generation,
 	})
+	state, _, _ := c.groups.machine.State(r.Group)
+	if c.options.Service == Redpanda && state == coordinator.Completing && reply.Code == wire.None {
+		reply.Code = wire.RebalanceInProgress
+	}
 	return &kmsg.HeartbeatResponse{ErrorCode: int16(reply.Code)}
 }
 

@@ -20,6 +20,7 @@ func (b *broker) replica(name string, index, epoch int32, leaderOnly bool) (*par
 	switch {
 	case p == nil:
 		return nil, kerr.UnknownTopicOrPartition.Code
+	case b.cluster.options.Service == Diskless:
 	case !slices.Contains(p.replicas, b.id):
 		return nil, kerr.NotLeaderForPartition.Code
 	case epoch >= 0 && epoch < p.epoch():

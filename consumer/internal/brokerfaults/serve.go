@@ -40,9 +40,12 @@ const spinLimit = 20_000
 // maxVersion returns the highest version of a request, or -1 if it is unknown.
 func (c *Cluster) maxVersion(key kmsg.Key) int16 {
 	v, ok := maxVersions[key]
+	ceiling, limited := ceilings[c.options.Service][key]
 	switch {
 	case !ok:
 		return -1
+	case limited:
+		return ceiling
 	case c.options.Kafka24:
 		return v.kafka24
 	case c.options.OffsetsByName && (key == kmsg.OffsetCommit || key == kmsg.OffsetFetch):

@@ -15,6 +15,9 @@ type Config struct {
 	InitialDelay time.Duration
 	// MaxSize is the maximum number of members in a group; 0 means no limit.
 	MaxSize int
+	// AskRestartedLeader makes a stable group ask its restarted static leader
+	// for an assignment and ignore the result, as Redpanda does.
+	AskRestartedLeader bool
 }
 
 func (c *Config) setDefaults() {

@@ -26,6 +26,12 @@ func (m *Machine) MayCommit(name, id, instance string, generation int32) bool {
 	return m.mayCommit(g, id, instance, generation) == wire.None
 }
 
+// Joining reports whether a member's JoinGroup request awaits its response.
+func (m *Machine) Joining(name, id string) bool {
+	x := m.lookup(name).member(id)
+	return x != nil && x.joining != 0
+}
+
 // Describe renders the machine's phase, then one line per group.
 func (m *Machine) Describe() string {
 	var b strings.Builder

@@ -145,7 +145,7 @@ func (m *Machine) replaceStatic(id uint64, r *wire.Join, g *group, x *member) {
 		}
 		m.persist(g)
 		reply := m.joinReply(g, x)
-		if leads {
+		if leads && !m.cfg.AskRestartedLeader {
 			reply.Leader, reply.Members = former, nil // keep the restarted leader from computing a new assignment
 		}
 		m.answerJoin(x, reply)
