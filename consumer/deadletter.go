@@ -2,23 +2,15 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"math"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/IBM/sarama"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/kafka/transport"
-	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/consumer/internal/deadletter"
 )
 
 // Keys of the headers that [DeadLetterTo] appends. Their values are text. A
@@ -41,95 +33,43 @@ const maxErrorHeader = 1024
 // as its timestamp. Set the producer's RequiredAcks to WaitForAll, and close
 // the producer after Run has returned.
 //
-// The function retries through a broker outage, until the partition is revoked,
-// lost or repositioned. If the broker rejects the record itself, for example as
-// too large, [FailurePolicy.Then] applies. Run ends if the topic is missing, if
+// The function retries through a broker outage, until its context ends or the
+// partition is revoked, lost or repositioned. If the broker rejects the record
+// itself, for example as too large, [FailurePolicy.Then] applies. It also
+// applies after a deadline that you have added to the context.
+//
+// Run ends if the topic is still missing after 20 s or at that deadline, if
 // access to it is denied, or if the record came from that same topic.
 func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Context, *Message, error) error {
+	sender := deadletter.NewSender(producer, topic, enterCode)
 	return func(ctx context.Context, m *Message, cause error) error {
 		if producer == nil || topic == "" || topic == m.Topic {
 			return misconfigured(fmt.Sprintf("DeadLetterTo needs a producer, and a topic other than %q", m.Topic))
 		}
-		waiting, report, obsolete := ctx, func(error) {}, func() bool { return false }
+		letter := deadletter.Letter{
+			Build:    func() *sarama.ProducerMessage { return deadLetterOf(m, topic, cause) },
+			Retrying: func(error) {},
+			Obsolete: func() error { return nil },
+		}
 		if m.leased() {
 			s := m.lease.sink
 			defer s.problems.Clear(m)
-			waiting, obsolete, report = s.Reading, s.Repositioned, func(err error) {
+			letter.Obsolete = s.obsolete
+			letter.Retrying = func(err error) {
 				s.problems.Set(m, min(s.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: %w", err))
 				s.logRepeated(slog.LevelWarn, "producing a dead letter failed; retrying", "error", err)
 			}
 		}
-		for attempt := 1; ; attempt++ {
-			err := send(ctx, producer, deadLetterOf(m, topic, cause), 1)
-			// One bad record makes the broker reject the whole batch, so resend
-			// this record in its own batch.
-			if transport.KindOf(err) == transport.Rejected {
-				err = send(ctx, producer, deadLetterOf(m, topic, cause), alone)
-			}
-			if err == nil {
-				return nil
-			}
-			invalid, unsupported := errors.AsType[sarama.ConfigurationError](err)
-			kind := transport.KindOf(err)
-			switch err = fmt.Errorf("producing a dead letter to %s: %w", topic, err); {
-			case kind == transport.Rejected, strings.Contains(string(invalid), "MaxMessageBytes"):
-				return err
-			case kind == transport.Missing, kind == transport.Denied, isAny(err, producerRefusals), unsupported:
-				return fmt.Errorf("%w: %w", callbacks.ErrMisconfigured, err)
-			}
-			report(err)
-			delay, cancel := context.WithTimeout(waiting, wait.Backoff(100*time.Millisecond, 10*time.Second, attempt))
-			sought := wait.Until(delay, obsolete)
-			if cancel(); sought {
-				return errors.Join(err, callbacks.ErrRepositioned)
-			} else if waiting.Err() != nil {
-				return errors.Join(err, waiting.Err())
-			}
-		}
+		return sender.Send(ctx, letter)
 	}
 }
 
-// producerRefusals are errors that would fail every record, so they end Run.
-var producerRefusals = []error{
-	sarama.ErrClusterAuthorizationFailed, sarama.ErrShuttingDown, sarama.ErrClosedClient, sarama.ErrTransactionNotReady,
-}
-
-func isAny(err error, targets []error) bool {
-	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
-}
-
-// sending maps each dead-letter topic to a semaphore. A send that must not
-// share its record batch acquires the semaphore's full weight, which is the
-// constant [alone].
-var sending sync.Map
-
-const alone = math.MaxInt32
-
-// send produces m. Unlike SendMessage, it returns as soon as ctx ends.
-func send(ctx context.Context, producer sarama.SyncProducer, m *sarama.ProducerMessage, weight int64) error {
-	stored, _ := sending.LoadOrStore(m.Topic, semaphore.NewWeighted(alone))
-	turns := stored.(*semaphore.Weighted)
-	if err := turns.Acquire(ctx, weight); err != nil {
-		return err
+// obsolete returns an error if the partition is repositioned or no longer read.
+func (s *sink) obsolete() error {
+	if s.Repositioned() {
+		return callbacks.ErrRepositioned
 	}
-	result := make(chan error, 1)
-	go func() {
-		defer turns.Release(weight)
-		err := enterCode(func() error {
-			_, _, err := producer.SendMessage(m)
-			return err
-		})
-		if _, panicked := errors.AsType[*strategy.PanicError](err); panicked { // a closed producer panics
-			err = fmt.Errorf("%w (%w)", sarama.ErrShuttingDown, err)
-		}
-		result <- err
-	}()
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return s.Reading.Err()
 }
 
 func deadLetterOf(m *Message, topic string, cause error) *sarama.ProducerMessage {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -64,7 +65,12 @@ func TestDeadLetterTellsRefusalsApart(t *testing.T) {
 		{sarama.ErrOutOfBrokers, 5, false},
 		{sarama.ErrNotEnoughReplicas, 5, false},
 		{sarama.ErrMessageSizeTooLarge, 2, false},
-		{sarama.ErrUnknownTopicOrPartition, 1, true},
+		{sarama.ErrUnknownTopicOrPartition, 5, false},
+		{sarama.ErrSASLAuthenticationFailed, 5, false},
+		{sarama.ErrPolicyViolation, 5, false},
+		{sarama.ErrInvalidTopic, 1, true},
+		{sarama.ErrUnsupportedForMessageFormat, 1, true},
+		{sarama.ErrClosedClient, 1, true},
 		{sarama.ErrTopicAuthorizationFailed, 1, true},
 		{sarama.ConfigurationError("Producing headers requires Kafka at least v0.11"), 1, true},
 	} {
@@ -103,4 +109,56 @@ func TestDeadLetterRefusesItsOwnTopic(t *testing.T) {
 	if !errors.Is(err, callbacks.ErrMisconfigured) {
 		t.Errorf("got %v", err)
 	}
+}
+
+func TestDeadLetterToAMissingTopic(t *testing.T) {
+	for _, test := range []struct {
+		missing, timeout time.Duration
+		want             error
+	}{
+		{3 * time.Second, time.Hour, nil},
+		{time.Minute, time.Hour, callbacks.ErrMisconfigured},
+		{time.Minute, time.Second, callbacks.ErrMisconfigured},
+	} {
+		tune.Bubble(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
+			defer cancel()
+			began := time.Now()
+			err := deadLetter(ctx, &sarama.ConsumerMessage{}, func(*sarama.ProducerMessage) error {
+				if time.Since(began) < test.missing {
+					return sarama.ErrUnknownTopicOrPartition
+				}
+				return nil
+			})
+			if !errors.Is(err, test.want) {
+				t.Errorf("%v: got %v", test, err)
+			}
+		})
+	}
+}
+
+func TestResentDeadLetterDelaysOnlyItsProducer(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		send := func(p sarama.SyncProducer, value []byte) time.Duration {
+			began := time.Now()
+			consumer.DeadLetterTo(p, "dead")(t.Context(), consumer.MessageOf(&sarama.ConsumerMessage{Value: value}), nil)
+			return time.Since(began)
+		}
+		producer := sendFunc{send: func(m *sarama.ProducerMessage) error {
+			if m.Value == nil {
+				return nil
+			}
+			time.Sleep(time.Minute)
+			return sarama.ErrInvalidRecord
+		}}
+		go send(&producer, []byte("bad"))
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if took := send(new(producer), nil) + send(producer, nil); took > 0 {
+			t.Errorf("other producers waited %v", took)
+		}
+		if took := send(&producer, nil); took != time.Minute {
+			t.Errorf("the same producer waited %v", took)
+		}
+	})
 }

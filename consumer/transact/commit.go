@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -250,37 +252,30 @@ func (s *Session) dropLost(err error) {
 // If another member has committed in the meantime, the result is false, but the
 // coordinator then rejects the retried transaction.
 func (s *Session) wasCommitted(ctx context.Context, parts []*part, mark string) (bool, error) {
-	for attempt := 0; ; attempt++ {
-		if ctx.Err() != nil {
-			return false, nil //nolint:nilerr // cancellation is not a session failure
+	for attempt := 1; ; attempt++ {
+		found, err := s.findMark(ctx, parts, mark)
+		switch {
+		case err == nil:
+			return found, nil
+		case ctx.Err() != nil, errors.Is(err, consumer.ErrNotRunning):
+			return false, nil //nolint:nilerr // the session is stopping, so the transaction is not retried
+		case isLasting(err):
+			return false, fmt.Errorf("%w: %w", errUnknownOutcome, err)
 		}
-		err := s.connect(ctx)
-		if err == nil {
-			break
-		}
-		if isLasting(err) {
+		s.gathered.report(err)
+		s.retries.Warn(s.log, "checking the transaction outcome failed; retrying", "error", err)
+		s.pause(ctx, wait.Backoff(leastWait, mostWait, attempt))
+	}
+}
+
+// findMark makes one attempt for [Session.wasCommitted].
+func (s *Session) findMark(ctx context.Context, parts []*part, mark string) (bool, error) {
+	if s.producer == nil {
+		if err := s.connect(ctx); err != nil {
 			return false, err
 		}
-		s.retries.Warn(s.log, "checking the transaction outcome failed; retrying", "error", err)
-		s.pause(ctx, wait.Backoff(leastWait, mostWait, attempt+1))
 	}
-	parts = s.gathered.living(parts)
-	want := offsets(parts, mark)
-	var list []strategy.TopicPartition
-	for p := range want {
-		list = append(list, p)
-	}
+	list := slices.Collect(maps.Keys(offsets(s.gathered.living(parts), mark)))
 	stored, err := s.consumer.Committed(ctx, list)
-	switch {
-	case err != nil && (ctx.Err() != nil || errors.Is(err, consumer.ErrNotRunning)):
-		return false, nil //nolint:nilerr // the session is stopping, so the transaction is not retried
-	case err != nil:
-		return false, fmt.Errorf("%w: %w", errUnknownOutcome, err)
-	}
-	for p, o := range want {
-		if stored[p].Metadata == o.Metadata {
-			return true, nil
-		}
-	}
-	return false, nil
+	return slices.ContainsFunc(list, func(p strategy.TopicPartition) bool { return stored[p].Metadata == mark }), err
 }

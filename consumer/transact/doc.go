@@ -80,7 +80,8 @@
 // # Write failures
 //
 //   - If an output topic, its leader or enough replicas are unavailable, the
-//     session retries. No partition commits meanwhile.
+//     session retries. No partition commits meanwhile. It also retries a refused
+//     login, except at the start.
 //   - If a transaction exceeds [Config.Timeout], as under a quota, the session
 //     uses smaller transactions until writes are fast again. If the output of a
 //     single batch takes too long, the session warns and doubles the timeout, up

@@ -7,6 +7,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -57,18 +58,13 @@ func (e *ProduceError) Error() string {
 // Unwrap returns the cause.
 func (e *ProduceError) Unwrap() error { return e.Err }
 
-// lasting lists the errors that a retry cannot fix.
-var lasting = []error{
-	sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge, sarama.ErrInvalidMessageSize, sarama.ErrInvalidTopic, sarama.ErrInvalidPartition, sarama.ErrInvalidTimestamp,
-	sarama.ErrInvalidRecord, sarama.ErrUnsupportedForMessageFormat, sarama.ErrUnsupportedVersion, sarama.ErrPolicyViolation, sarama.ErrOffsetMetadataTooLarge, sarama.ErrTopicAuthorizationFailed,
-	sarama.ErrGroupAuthorizationFailed, sarama.ErrClusterAuthorizationFailed, sarama.ErrSASLAuthenticationFailed,
-	ErrTransactionTimeout, ErrUnauthorized, ErrOldBrokers, errUnknownOutcome,
-}
-
+// isLasting reports whether err ends the session. If the coordinator refuses
+// the member, the consumer decides that.
 func isLasting(err error) bool {
-	_, encoding := errors.AsType[sarama.PacketEncodingError](err)
-	_, configured := errors.AsType[sarama.ConfigurationError](err)
-	return isAny(err, lasting) || encoding || configured
+	if errors.Is(err, ErrOldBrokers) || errors.Is(err, errUnknownOutcome) {
+		return true
+	}
+	return transport.Lasts(err) && !isAny(err, refused)
 }
 
 // advise adds a suggested fix to an error from the transaction coordinator.
@@ -89,8 +85,11 @@ var refused = []error{sarama.ErrIllegalGeneration, sarama.ErrUnknownMemberId, sa
 
 // These lists classify the other errors from brokers.
 var (
-	tooLarge    = []error{sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge}
-	timedOut    = []error{sarama.ErrInvalidProducerEpoch, sarama.ErrProducerFenced, sarama.ErrInvalidTxnState}
+	tooLarge = []error{sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge}
+	timedOut = []error{
+		sarama.ErrInvalidProducerEpoch, sarama.ErrProducerFenced, sarama.ErrInvalidTxnState,
+		sarama.ErrTransactionAbortable,
+	}
 	unavailable = []error{
 		sarama.ErrNotLeaderForPartition, sarama.ErrNotEnoughReplicas, sarama.ErrNotEnoughReplicasAfterAppend,
 	}

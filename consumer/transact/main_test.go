@@ -277,5 +277,6 @@ func TestMain(m *testing.M) {
 func TestConsumerProtocol(t *testing.T) {
 	t.Parallel()
 	embeddedtest.Rerun(t, TestOnce, TestSeekBack, TestRevokedInTransaction, TestGoesUncommitted, TestCommittedUnnoticed,
-		TestCloseOnCommitsTheBatchInFlight, TestZombie, TestCloseReturnsTheLastTransaction, TestFencedOnEventHubs)
+		TestCloseOnCommitsTheBatchInFlight, TestZombie, TestCloseReturnsTheLastTransaction, TestFencedOnEventHubs,
+		TestRefusedLoginPasses)
 }

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // A Handler transforms a batch of records from one partition and passes the
@@ -120,14 +122,24 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 
 // begin creates the first producer, so that a member that cannot write never
 // joins the group. It creates no producer if the session is stopped first.
-func (s *Session) begin(ctx context.Context) (err error) {
+// Like the consumer's first connection, it retries for a while, but not after
+// a refused login, which could lock the user out.
+func (s *Session) begin(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.stopped, cancel)()
-	if err = s.connect(ctx); ctx.Err() != nil {
-		return nil
+	began := time.Now()
+	for attempt := 1; ; attempt++ {
+		err := s.connect(ctx)
+		if err == nil || ctx.Err() != nil {
+			return nil //nolint:nilerr // cancellation is not a session failure
+		}
+		if isLasting(err) || transport.KindOf(err) == transport.LoginRefused || time.Since(began) >= patience {
+			return err
+		}
+		s.retries.Warn(s.log, "creating the producer failed; retrying", "error", err)
+		s.pause(ctx, wait.Backoff(leastWait, mostWait, attempt))
 	}
-	return err
 }
 
 // batches wraps h as a [consumer.BatchHandler].

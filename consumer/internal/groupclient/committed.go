@@ -32,6 +32,8 @@ var errPending = fmt.Errorf("an open transaction has not ended: %w", sarama.ErrU
 
 var errUnknownID = fmt.Errorf("the coordinator does not know the topic's id: %w", transport.ErrUnknownTopicID)
 
+var errNoOffset = errors.New("the OffsetFetch response has no valid offset for the partition")
+
 // An Offset is a committed offset.
 type Offset struct {
 	Offset      int64 // the offset of the next record to process
@@ -64,10 +66,11 @@ func (l *Client) CommittedWithin(
 }
 
 // IsPending reports whether err means that a committed offset is only
-// temporarily unavailable. Either an open transaction holds the offset, or the
-// client or the coordinator has a stale topic id.
+// temporarily unavailable. An open transaction holds the offset, the client or
+// the coordinator has a stale topic id, or the response lacked the offset.
 func IsPending(err error) bool {
-	return errors.Is(err, sarama.ErrUnstableOffsetCommit) || errors.Is(err, transport.ErrUnknownTopicID)
+	return errors.Is(err, sarama.ErrUnstableOffsetCommit) || errors.Is(err, transport.ErrUnknownTopicID) ||
+		errors.Is(err, errNoOffset)
 }
 
 // CommittedSoFar is like Committed, but does not wait for open transactions. It
@@ -133,7 +136,7 @@ func (l *Client) fetchUntilAnswered(
 			if delay = min(delay, patience-time.Since(pendingFrom)); delay <= 0 {
 				return found, err
 			}
-		} else if isPermanent(err) {
+		} else if transport.KindOf(err) == transport.Final {
 			return nil, fmt.Errorf("the committed offsets of group %s: %w", l.cfg.Group, advise(err, l.cfg.Group))
 		}
 		if ctx.Err() == nil {
@@ -152,18 +155,12 @@ func (l *Client) fetchUntilAnswered(
 func unanswered(cause, last error, partitions int) error {
 	err := fmt.Errorf("%w (of %d partitions): %w", ErrUnanswered, partitions, cause)
 	if last != nil {
-		if _, refused := errors.AsType[*Refusal](last); refused {
-			last = errPending // callers would mistake a Refusal for a partial result
+		if r, refused := errors.AsType[*Refusal](last); refused {
+			last = r.firstPending() // callers would mistake a Refusal for a partial result
 		}
 		err = fmt.Errorf("%w; before that: %w", err, last)
 	}
 	return err
-}
-
-// isPermanent reports whether a retry is useless.
-func isPermanent(err error) bool {
-	code, ok := errors.AsType[sarama.KError](err)
-	return ok && wire.Code(code).Kind() == wire.Final
 }
 
 // advise adds a hint about the missing ACL to an authorisation error.
@@ -299,9 +296,8 @@ func (f *offsetConn) close() {
 	}
 }
 
-// decodeOffsets extracts the committed offsets from a response, and fails if a
-// requested partition is missing. If only some partitions have errors, it
-// returns the other offsets and a [*Refusal].
+// decodeOffsets extracts the committed offsets from a response. If partitions
+// are missing or have errors, it returns the other offsets and a [*Refusal].
 func decodeOffsets(
 	resp *fetchedOffsets, group string, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
@@ -317,7 +313,7 @@ func decodeOffsets(
 	for _, p := range parts {
 		switch o, ok := resp.partitions[p]; {
 		case !ok:
-			return nil, fmt.Errorf("the response lacks %s-%d", p.Topic, p.Partition)
+			refused[p] = errNoOffset
 		case o.code == sarama.ErrUnstableOffsetCommit:
 			refused[p] = errPending
 		case o.code == transport.ErrUnknownTopicID:
@@ -327,7 +323,7 @@ func decodeOffsets(
 		case o.code != sarama.ErrNoError:
 			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, o.code)
 		case o.Offset.Offset < -1:
-			return nil, fmt.Errorf("%s-%d: the response has offset %d", p.Topic, p.Partition, o.Offset.Offset)
+			refused[p] = fmt.Errorf("%w: it has %d", errNoOffset, o.Offset.Offset)
 		case o.Offset.Offset >= 0 || o.Metadata != "":
 			found[p] = o.Offset
 		}

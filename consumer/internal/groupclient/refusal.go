@@ -28,7 +28,7 @@ func SplitRefusal(err error) (map[strategy.TopicPartition]error, error) {
 // example because a topic ACL is missing. A later retry may succeed.
 type Refusal struct {
 	Group      string
-	Partitions map[strategy.TopicPartition]error // each wraps a [sarama.KError]; never empty
+	Partitions map[strategy.TopicPartition]error // never empty
 }
 
 // Error names the first partition.
@@ -45,6 +45,14 @@ func (r *Refusal) Unwrap() []error {
 		errs = append(errs, r.Partitions[p])
 	}
 	return errs
+}
+
+// firstPending names the first partition whose offset is pending. There must be
+// one.
+func (r *Refusal) firstPending() error {
+	list := r.list()
+	p := list[slices.IndexFunc(list, func(p strategy.TopicPartition) bool { return IsPending(r.Partitions[p]) })]
+	return fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, r.Partitions[p])
 }
 
 func (r *Refusal) list() []strategy.TopicPartition {
