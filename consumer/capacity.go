@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,11 +25,9 @@ func (c *Consumer) SetCapacity(n int32) error {
 	if err := checkDescription(nil, n); err != nil {
 		return err
 	}
-	m, err := c.running()
-	if err != nil {
-		return err
-	}
-	return c.cfg.explain(m.loop.SetCapacity(n))
+	return c.change(
+		func(m *member) error { return c.cfg.explain(m.loop.SetCapacity(n)) },
+		func(to *changes) { to.capacity = &n })
 }
 
 // SetLabels replaces all of the member's labels with a copy of labels. It
@@ -37,11 +36,10 @@ func (c *Consumer) SetLabels(labels map[string]string) error {
 	if err := checkDescription(labels, 0); err != nil {
 		return err
 	}
-	m, err := c.running()
-	if err != nil {
-		return err
-	}
-	return c.cfg.explain(m.loop.SetLabels(maps.Clone(labels)))
+	labels = maps.Clone(labels)
+	return c.change(
+		func(m *member) error { return c.cfg.explain(m.loop.SetLabels(labels)) },
+		func(to *changes) { to.labels = &labels })
 }
 
 // checkDescription rejects invalid labels and capacities.
@@ -70,11 +68,17 @@ func (c *Consumer) Drain(ctx context.Context) error {
 	if calledBack() {
 		return errDrainInside
 	}
-	m, err := c.running()
-	if err != nil {
-		return err
+	var interrupted error
+	drain := func(m *member) error {
+		err := m.loop.Drain(ctx)
+		if errors.Is(err, context.Cause(ctx)) { // the member goes on draining
+			interrupted = err
+			return nil
+		}
+		return c.cfg.explain(err)
 	}
-	return c.cfg.explain(m.loop.Drain(ctx))
+	err := c.change(drain, func(to *changes) { to.capacity = new(int32(0)) })
+	return cmp.Or(err, interrupted)
 }
 
 var errDrainInside = errors.New("consumer: Drain cannot be called in a handler or callback, " +

@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"maps"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/strategy"
@@ -35,7 +36,8 @@ func (c *Consumer) Commit(ctx context.Context, offsets map[strategy.TopicPartiti
 	if err != nil {
 		return err
 	}
-	return m.committer.Commit(ctx, offsets)
+	err = m.committer.Commit(ctx, offsets)
+	return m.commitResult(offsets, err)
 }
 
 // CommitAsync is [Consumer.Commit] without waiting. Unless done is nil, the
@@ -54,7 +56,9 @@ func (c *Consumer) CommitAsync(offsets map[strategy.TopicPartition]callbacks.Off
 		done(err)
 		return
 	}
+	offsets = maps.Clone(offsets) // the caller may reuse its map
 	m.committer.CommitAsync(offsets, func(err error) {
+		err = m.commitResult(offsets, err)
 		if !m.events.add(func() { done(err) }) { // Run has just ended
 			done(err)
 		}

@@ -17,6 +17,7 @@ type Consumer struct {
 	mu      sync.Mutex
 	member  *member // set while the consumer runs
 	poller  *poller // set if Poll started the consumer
+	changes changes
 	closing bool
 	closeOn context.Context // the context passed to CloseOn, or nil
 	ran     bool
@@ -84,11 +85,11 @@ func (c *Consumer) run(ctx context.Context, cfg *Config, d delivery) error {
 // startLocked marks the consumer as running. The caller must call the returned
 // function.
 func (c *Consumer) startLocked(ctx context.Context, cfg *Config, d delivery) (run func() error) {
-	m, err := newMember(ctx, c, cfg, d)
+	m, err := newMember(ctx, c, cfg, d, origin{})
 	c.ran, c.member = true, m
 	return func() error {
 		if err == nil {
-			err = m.run(ctx)
+			err = c.runMembers(ctx, m)
 		}
 		c.mu.Lock()
 		c.member, c.endErr = nil, err

@@ -84,6 +84,8 @@ func (m *member) wireMeter() {
 	}
 	m.load.meter, m.load.store = meter.New(opts), loadreport.NewStore(m.clientConfig())
 	if p, polls := m.delivery.(*poller); polls {
+		p.mu.Lock()
+		defer p.mu.Unlock()
 		p.meter = m.load.meter
 	}
 }

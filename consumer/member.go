@@ -33,12 +33,13 @@ const (
 )
 
 // A member holds and connects the components of a [Consumer] for one call of
-// Run.
+// Run on one cluster.
 type member struct {
 	runner
 	consumer *Consumer
 	delivery delivery
 	started  time.Time
+	failed   bool // the application or a partition failed; valid after run
 
 	shutdown    *shutdown.State
 	loop        *loop.Loop
@@ -54,12 +55,12 @@ type member struct {
 
 // newMember builds a member without connecting to a broker. If it succeeds, the
 // caller must call run.
-func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery) (*member, error) {
+func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery, from origin) (*member, error) {
 	if err := cfg.Batch.checkDelivery(d); err != nil {
 		return nil, err
 	}
 	m := &member{consumer: c, delivery: d, started: time.Now()}
-	if err := m.init(cfg, m.fetchReported); err != nil {
+	if err := m.init(cfg, from, m.fetchReported); err != nil {
 		return nil, err
 	}
 	m.shutdown = shutdown.New(ctx, cfg.CloseTimeout, cfg.CloseTimeout/membership.LeaveShare)
@@ -259,10 +260,12 @@ func (m *member) run(ctx context.Context) error {
 	var watchers sync.WaitGroup
 	watchers.Go(func() { m.topics.Run(watching) })
 	watchers.Go(func() { m.watchdog.Run(watching) })
+	watchers.Go(func() { m.watchCluster(watching, m.loop.Abandon) })
 	if m.load.reporter != nil {
 		watchers.Go(func() { m.load.reporter.Run(watching) })
 	}
 	result := m.runLoop(ctx, nudger)
+	m.failed = result.Failure != nil
 	m.closeLoop() // close the event loop before the connections, whose goroutines may be posting to the loop
 	m.shutdown.CancelHandlers()
 	ended := errors.Join(m.delivery.end(m), m.assignments.AwaitPreparations())

@@ -70,7 +70,10 @@ func (p *poller) late(e HandlerCancelled) Event {
 var errStillHeld = errors.New("consumer: CloseTimeout passed while the application held records from Poll; " +
 	"poll until ErrNotRunning, or call Processed or GiveBack before Close")
 
-func (p *poller) end(*member) error {
+func (p *poller) end(m *member) error {
+	if m.moved() {
+		return nil // the next member uses the poller too
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	close(p.ended)
@@ -289,6 +292,7 @@ func (o *offer) withdraw() {
 		select {
 		case <-o.done:
 		case <-p.ended:
+		case <-p.consumer.ended:
 		}
 	}
 	p.mu.Lock()

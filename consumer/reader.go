@@ -39,6 +39,7 @@ type Reader struct {
 	ran     bool
 	running bool
 	closing bool
+	stopped chan struct{} // closed when closing is set
 	ended   chan struct{} // closed when Run has returned
 	endErr  error         // Run's result
 }
@@ -50,7 +51,7 @@ func NewReader(cfg ReaderConfig) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{cfg: cfg, base: base, ended: make(chan struct{})}, nil
+	return &Reader{cfg: cfg, base: base, stopped: make(chan struct{}), ended: make(chan struct{})}, nil
 }
 
 // Run passes records to h. It returns nil when all ranges are read to their
@@ -89,14 +90,14 @@ func (r *Reader) start(ctx context.Context, deliver handlerDelivery) error {
 		r.mu.Unlock()
 		return ErrRan
 	}
-	run, err := newReaderRun(ctx, r, deliver)
+	run, err := newReaderRun(ctx, r, deliver, origin{})
 	r.ran, r.run, r.running = true, run, err == nil
 	if r.running && r.closing {
 		run.stop()
 	}
 	r.mu.Unlock()
 	if err == nil {
-		err = run.run(ctx)
+		err = r.runAll(ctx, run, deliver)
 	}
 	r.mu.Lock()
 	r.running, r.endErr = false, err
@@ -108,6 +109,9 @@ func (r *Reader) start(ctx context.Context, deliver handlerDelivery) error {
 // Stop begins the same shutdown as [Reader.Close], and does not wait for it.
 func (r *Reader) Stop() {
 	r.mu.Lock()
+	if !r.closing {
+		close(r.stopped)
+	}
 	r.closing = true
 	run := r.run
 	r.mu.Unlock()
@@ -246,6 +250,8 @@ func (r *Reader) Commit(ctx context.Context, offsets map[strategy.TopicPartition
 		return ErrNoGroup
 	case !running:
 		return ErrNotRunning
+	case run.moved():
+		return notOwned(offsets)
 	}
 	return run.commits.Commit(ctx, offsets)
 }

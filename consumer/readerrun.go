@@ -19,7 +19,7 @@ import (
 )
 
 // A readerRun holds and connects the components of a [Reader] for one call of
-// Run.
+// Run on one cluster.
 type readerRun struct {
 	runner
 	topics  *topics.Static
@@ -39,9 +39,9 @@ type readerRun struct {
 
 // newReaderRun builds a [readerRun] without connecting to a broker. If it
 // succeeds, the caller must call the run method.
-func newReaderRun(ctx context.Context, reader *Reader, deliver handlerDelivery) (*readerRun, error) {
+func newReaderRun(ctx context.Context, reader *Reader, deliver handlerDelivery, from origin) (*readerRun, error) {
 	r := &readerRun{}
-	if err := r.init(reader.base, r.fetchReported); err != nil {
+	if err := r.init(reader.base, from, r.fetchReported); err != nil {
 		return nil, err
 	}
 	r.fail, r.runContext = r.setFailure, ctx
@@ -108,6 +108,9 @@ func (r *readerRun) newSink(reader *Reader, p *partition.Partition) *sink {
 			if epoch != p.SeekEpoch.Load() {
 				return commit.Failures{p.At: ErrSought}.Err()
 			}
+			if r.moved() {
+				return notOwned(offsets)
+			}
 			return reader.Commit(ctx, offsets)
 		},
 	}
@@ -157,6 +160,7 @@ func (r *readerRun) run(ctx context.Context) error {
 	for _, task := range tasks {
 		running.Go(func() { task(background) })
 	}
+	running.Go(func() { r.watchCluster(background, r.cancelHandlers) })
 	r.ranges.Start(r.commits)
 	select {
 	case <-r.reading.Done():
@@ -168,7 +172,9 @@ func (r *readerRun) run(ctx context.Context) error {
 	unclean := r.awaitHandlers()
 	stopBackground()
 	var uncommitted error
-	if r.commits != nil {
+	if m := r.move.Load(); m != nil {
+		uncommitted = m.err
+	} else if r.commits != nil {
 		uncommitted = r.commits.Flush(closing)
 	}
 	r.disconnect()

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -21,6 +22,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,7 +30,7 @@ import (
 const none = partition.NoOffset
 
 // A runner holds the parts that a [member] and a [readerRun] have in common, for
-// one Run.
+// one Run on one cluster.
 type runner struct {
 	cfg    *Config
 	log    *slog.Logger
@@ -38,15 +40,20 @@ type runner struct {
 	runContext context.Context // the context passed to Run; it ends before the contexts derived from it
 	closing    func() bool     // reports whether shutdown was asked for
 
-	// conf is Sarama's configuration. It uses r.gate to dial brokers, and
+	// conf is Sarama's configuration. It uses r.pin to dial brokers, and
 	// r.registry to record metrics.
 	conf     *sarama.Config
 	gate     *conn.Gate
+	pin      *transport.Pin // wraps gate
 	registry *conn.Registry
 	brokers  *conn.Directory
 	metadata *topics.Cache
 	fetcher  *fetch.Fetcher
 	client   *groupclient.Client // nil for a reader without a group
+
+	origin      origin
+	move        atomic.Pointer[move] // set once the cluster has been replaced
+	unreachable bool                 // no broker responded in time to the first request
 
 	problems  readiness.Problems
 	positions partition.Positions
@@ -58,13 +65,14 @@ type runner struct {
 
 // init sets up the runner without connecting to a broker. If it succeeds, the
 // caller must call close.
-func (r *runner) init(cfg *Config, report func(fetch.Report)) (err error) {
+func (r *runner) init(cfg *Config, from origin, report func(fetch.Report)) (err error) {
 	r.cfg, r.log, r.conf = cfg, cfg.Logger, cfg.saramaConfig()
 	if cfg.Group != "" {
 		r.log = r.log.With("group", cfg.Group)
 	}
 	r.gate, r.registry = conn.NewGate(conn.DialerOf(r.conf)), &conn.Registry{Registry: r.conf.MetricRegistry}
-	r.conf.Net.Proxy.Enable, r.conf.Net.Proxy.Dialer, r.conf.MetricRegistry = true, r.gate, r.registry
+	r.origin, r.pin = from, transport.NewPin(r.gate, from.cluster, r.logForeign)
+	r.conf.Net.Proxy.Enable, r.conf.Net.Proxy.Dialer, r.conf.MetricRegistry = true, r.pin, r.registry
 	r.brokers = conn.NewDirectory(nil)
 	r.brokers.OnReset = r.gate.Break
 	r.metadata = topics.NewCache(r.conf, r.brokers, r.connectFailed)
@@ -146,6 +154,7 @@ func (r *runner) connect(ctx context.Context, fetchMetadata func(context.Context
 		r.log.Warn("no broker has responded yet", "brokers", strings.Join(r.cfg.Brokers, ","), "after", slowConnect)
 	}).Stop()
 	if err := fetchMetadata(ctx); err != nil {
+		r.unreachable = errors.Is(err, context.DeadlineExceeded)
 		return fmt.Errorf("consumer: none of the brokers %s can be used: %w",
 			strings.Join(r.cfg.Brokers, ", "), conn.ExplainOpen(err, r.conf))
 	}

@@ -48,10 +48,12 @@ func (c *Consumer) Subscribe(topics []string, p Pattern) error {
 	if err != nil {
 		return err
 	}
-	m, err := c.running()
-	if err != nil {
-		return err
-	}
+	return c.change(
+		func(m *member) error { return m.subscribe(s) },
+		func(to *changes) { to.subscription = s })
+}
+
+func (m *member) subscribe(s *topics.Subscription) error {
 	m.topics.Subscribe(s)
 	if wait.Closed(m.loop.Done()) {
 		return ErrNotRunning

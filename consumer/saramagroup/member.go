@@ -77,6 +77,10 @@ func (g *group) join(topics []string, changed bool) error {
 		if m.err != nil {
 			config.Logger.Warn("the member has ended with an error", "group", config.Group, "error", m.err)
 		}
+		if errors.Is(m.err, consumer.ErrClusterChanged) && running.Err() == nil && g.closing.Err() == nil {
+			g.errors.send(m.err)
+			m.err = nil // the next call of Consume joins the new cluster
+		}
 	}()
 	g.member, g.topics, g.leaveErr = m, topics, nil
 	g.run.Store(m.run)

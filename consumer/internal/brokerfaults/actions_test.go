@@ -35,6 +35,7 @@ var actions = []action{
 	{(*run).scaleIn, 0},
 	{(*run).restart, 0},
 	{(*run).restartAll, 1},
+	{(*run).misroute, 1},
 }
 
 // losingLogs lists the actions that can lose records, so that their offsets are

@@ -107,7 +107,10 @@ func (w *world) start(s setup) *app {
 
 func (a *app) build() (run func(context.Context) error, err error) {
 	cfg := a.config
-	cfg.Brokers, cfg.Group, cfg.Sarama = []string{sim.Bootstrap}, group, saramaConfig(a.network)
+	cfg.Group, cfg.Sarama = group, saramaConfig(a.network)
+	if cfg.Brokers == nil {
+		cfg.Brokers = []string{sim.Bootstrap}
+	}
 	if cfg.Observer == nil {
 		cfg.Observer = consumer.ObserverFunc(a.observe)
 	}
@@ -311,6 +314,7 @@ type reference struct {
 func (w *world) startReference(topics []string, opts ...kgo.Opt) *reference {
 	w.t.Helper()
 	r := &reference{network: w.NewClient("franz-go")}
+	r.network.Exempt = true
 	client, err := kgo.NewClient(append(opts,
 		kgo.SeedBrokers(sim.Bootstrap), kgo.Dialer(r.network.DialContext), kgo.ConsumeTopics(topics...))...)
 	if err != nil {

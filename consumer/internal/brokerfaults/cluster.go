@@ -30,6 +30,9 @@ type Options struct {
 	// the same name.
 	OffsetsByName bool
 
+	// NoClusterID makes metadata responses omit the cluster id.
+	NoClusterID bool
+
 	// RefuseSilent makes a dial fail if the address would never respond.
 	RefuseSilent bool
 
@@ -45,6 +48,10 @@ type Options struct {
 
 	// Zstd, if set, compresses the batches.
 	Zstd *zstd.Encoder
+
+	// OnRequest is called for each request that a broker handles. It must not
+	// call the cluster's methods.
+	OnRequest func(client string, key kmsg.Key)
 
 	// OnCommit is called for each offset that the coordinator stores. It must
 	// not call the cluster's methods.
@@ -76,6 +83,11 @@ type Cluster struct {
 	ignored     []kmsg.Key
 	commitCode  int16 // if not 0, the error code for all commits
 	closed      bool
+
+	id        string
+	retired   bool
+	neighbour *Cluster        // nil unless NewNeighbour was called; its mutex is taken second
+	misrouted map[string]bool // addresses that lead to the neighbour
 
 	// These counters generate unique ids and addresses, and rotate the
 	// bootstrap broker.
@@ -124,7 +136,7 @@ func New(t Reporter, o Options) *Cluster {
 		o.RecordBytes = 20
 	}
 	c := &Cluster{
-		t: t, options: o, state: &state{topics: map[string]*topic{}},
+		t: t, id: "brokerfaults", options: o, state: &state{topics: map[string]*topic{}},
 		changed: make(chan struct{}), connections: map[*connection]bool{},
 	}
 	for id := range int32(o.Brokers) {
@@ -147,6 +159,9 @@ func (c *Cluster) Close() {
 	}
 	c.mu.Unlock()
 	c.servers.Wait()
+	if c.neighbour != nil {
+		c.neighbour.Close()
+	}
 }
 
 // lock takes the mutex and returns the function that releases it.

@@ -64,7 +64,8 @@ type world struct {
 	began   time.Time
 	verbose bool // print the applications' logs
 	handled tally
-	apps    []*app // every application that was started, including stopped ones
+	other   *sim.Cluster // nil until world.neighbour is called
+	apps    []*app       // every application that was started, including stopped ones
 
 	mu      sync.Mutex
 	journal []string

@@ -20,7 +20,10 @@ func (s *state) host(broker int32) string {
 func (b *broker) metadata(r *kmsg.MetadataRequest) kmsg.Response {
 	view := b.view()
 	response := kmsg.NewPtrMetadataResponse()
-	response.ClusterID, response.ControllerID = new("brokerfaults"), 0
+	response.ControllerID = 0
+	if !b.cluster.options.NoClusterID {
+		response.ClusterID = &b.cluster.id
+	}
 	for id := range int32(len(view.addrs)) {
 		response.Brokers = append(response.Brokers,
 			kmsg.MetadataResponseBroker{NodeID: id, Host: view.host(id), Port: port, Rack: new(Rack(id))})

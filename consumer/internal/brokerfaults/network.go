@@ -21,6 +21,10 @@ const Bootstrap = "bootstrap.invalid:9092"
 // A Client simulates one process's network access to the cluster. Use it as
 // Sarama's proxy dialer.
 type Client struct {
+	// Exempt keeps [Cluster.Misroute] from affecting the client. Set it before
+	// the first dial.
+	Exempt bool
+
 	cluster *Cluster
 	name    string
 
@@ -63,16 +67,25 @@ func (cl *Client) Dial(network, addr string) (net.Conn, error) {
 	if cl.cut || c.closed {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
 	}
+	foreign := cl.dialNeighbour(addr)
+	if foreign != nil {
+		return foreign, nil
+	}
 	b := c.route(addr)
 	silent := b == nil || b.silent
 	if silent && c.options.RefuseSilent {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
 	}
-	conn := &connection{client: cl, broker: b, silent: silent, closed: make(chan struct{})}
+	return c.accept(cl, b, addr), nil
+}
+
+// accept opens a connection to b, which is nil if no broker has the address.
+func (c *Cluster) accept(cl *Client, b *broker, addr string) *connection {
+	conn := &connection{client: cl, broker: b, silent: b == nil || b.silent, closed: make(chan struct{})}
 	conn.Conn, conn.server = memconn.Pair(memconn.Addr(cl.name), memconn.Addr(addr))
 	c.connections[conn] = true
 	c.servers.Go(func() { c.serve(conn) })
-	return conn, nil
+	return conn
 }
 
 // route returns the broker at an address, or nil.

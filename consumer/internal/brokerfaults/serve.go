@@ -131,6 +131,9 @@ func (c *Cluster) respond(conn *connection, key kmsg.Key, version int16, r *kbin
 		return nil
 	}
 	defer c.lock()()
+	if c.options.OnRequest != nil {
+		c.options.OnRequest(conn.client.name, key)
+	}
 	response := c.handle(conn, request)
 	if response != nil {
 		response.SetVersion(version)
@@ -145,7 +148,7 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 	case *kmsg.ApiVersionsRequest:
 		return c.apiVersions(r.Version)
 	case *kmsg.MetadataRequest:
-		if conn.retired {
+		if conn.retired || c.retired {
 			return &kmsg.MetadataResponse{ErrorCode: kerr.RebootstrapRequired.Code}
 		}
 		return conn.broker.metadata(r)

@@ -117,7 +117,11 @@ func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Resp
 		}
 		return r, err
 	})
-	if c.timeout.Observe(time.Since(began), err); errors.Is(context.Cause(ctx), errRebootstrap) {
+	c.timeout.Observe(time.Since(began), err)
+	if errors.Is(err, transport.ErrRebootstrapRequired) { // the response to a new connection's first request
+		cancel(fmt.Errorf("%w: %w", err, errRebootstrap))
+	}
+	if errors.Is(context.Cause(ctx), errRebootstrap) {
 		c.brokers.Reset()
 		return nil, context.Cause(ctx)
 	} else if err != nil {

@@ -363,6 +363,10 @@ func (s *stage) named(p strategy.TopicPartition) bool {
 func (s *stage) checkRates(since time.Time, rejoins, alternates bool) {
 	counts := map[string]int{"dial": len(s.dialled(since))}
 	for _, r := range s.sent(since) {
+		if m, ok := r.Request.(*kmsg.MetadataRequest); ok && m.Topics != nil && len(m.Topics) == 0 {
+			counts["the check of the cluster id"]++ // one for each dial
+			continue
+		}
 		counts[kmsg.NameForKey(r.Key())]++
 	}
 	seconds := time.Since(since).Seconds()

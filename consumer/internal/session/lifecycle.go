@@ -51,6 +51,9 @@ func (r *Run) Consume(ctx context.Context, h sarama.ConsumerGroupHandler) (began
 func (r *Run) supervise() {
 	m := &r.member
 	var between func()
+	if r.began {
+		between = r.opts.Between
+	}
 	for failures := 0; ; between = r.opts.Between {
 		s := r.begin(m.Shutdown.Handlers, r.opts.Handler)
 		if s == nil {
@@ -115,7 +118,7 @@ func (r *Run) tryBegin(ctx context.Context, h sarama.ConsumerGroupHandler) *sess
 		}
 	}
 	s := newSession(ctx, r, h)
-	r.session = s
+	r.session, r.began = s, true
 	for _, f := range r.feeds {
 		f.session = s
 	}

@@ -126,6 +126,7 @@ type Run struct {
 	warning sync.Once
 
 	mu        sync.Mutex
+	began     bool     // the handler has had a session
 	ready     bool     // a session may begin
 	id        identity // member id and generation for the next session
 	session   *session // nil between sessions
@@ -159,6 +160,18 @@ func (r *Run) Bind(m Member) {
 // supervised reports whether r starts sessions itself, instead of waiting for
 // calls of Consume.
 func (r *Run) supervised() bool { return r.opts.Handler != nil }
+
+// Renewable reports whether [Run.Renew] may be called.
+func (r *Run) Renewable() bool { return r.supervised() }
+
+// Renew returns a Run that continues the handler's sessions on another member.
+func (r *Run) Renew() *Run {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := New(r.opts)
+	next.began = r.began
+	return next
+}
 
 // GiveUp ends shutdown early if the member is only waiting for an unreachable
 // coordinator.

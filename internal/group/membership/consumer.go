@@ -161,6 +161,8 @@ func (m *ConsumerMachine) handleInput(in Input) {
 		m.callbackDone(in)
 	case Commit:
 		m.handleCommitInput(in)
+	case Abandon:
+		m.abandon(in.Err)
 	case Leave:
 		m.handleLeaveInput(in)
 	case Reserve:

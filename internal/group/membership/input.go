@@ -159,6 +159,10 @@ type Nudged struct{}
 // [Output.Prepare].
 type Prepared struct{ Partition strategy.TopicPartition }
 
+// Abandon ends the membership with an error, because the cluster is gone. The
+// member sends no further request, and its partitions count as deleted.
+type Abandon struct{ Err error }
+
 // Tick is the input to use when only the time has changed.
 type Tick struct{}
 
@@ -181,4 +185,5 @@ func (Reserve) input()          {}
 func (EndLinger) input()        {}
 func (Nudged) input()           {}
 func (Prepared) input()         {}
+func (Abandon) input()          {}
 func (Tick) input()             {}

@@ -115,6 +115,8 @@ func (m *Machine) handleInput(in Input) {
 		m.requestRejoin(Reason{cmp.Or(in.Cause, Asked), in.Reason})
 	case Drain:
 		m.drain()
+	case Abandon:
+		m.abandon(in.Err)
 	case Leave:
 		m.handleLeaveInput(in)
 	case Reserve:

@@ -101,6 +101,13 @@ func (m *member) fail(err error) {
 	m.machine.becomeLeaving(leaving{err: err})
 }
 
+// abandon applies an [Abandon] input.
+func (m *member) abandon(err error) {
+	m.replaced = m.announced
+	m.fail(err)
+	m.leave.deadline = m.now // wait only for callbacks
+}
+
 // becomeEnded abandons all requests and reports the end of the shutdown.
 func (m *member) becomeEnded() {
 	m.state = Ended

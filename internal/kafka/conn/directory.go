@@ -51,6 +51,13 @@ func (d *Directory) SetSeeds(seeds []string) {
 	d.seeds = slices.Clone(seeds)
 }
 
+// Seeds returns the bootstrap addresses.
+func (d *Directory) Seeds() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.seeds)
+}
+
 // Replace replaces the known brokers with the brokers of a metadata response.
 func (d *Directory) Replace(nodes map[int32]string) {
 	d.mu.Lock()

@@ -38,6 +38,7 @@ type Conn struct {
 	socket    net.Conn // the raw connection, or a TLS connection over it
 	formatter *kmsg.RequestFormatter
 	meters    meters
+	pin       *Pin                   // nil unless the broker has passed a check of its cluster id
 	versions  map[int16]versionRange // the broker's supported versions, by request key
 
 	correlation int32
@@ -48,7 +49,8 @@ type Conn struct {
 }
 
 // Dial connects, negotiates request versions and authenticates. The timeout
-// limits the wait for the broker's first response.
+// limits the wait for the broker's first response. See [Pin] for the check of
+// the broker's cluster.
 func Dial(ctx context.Context, conf *sarama.Config, addr string, timeout time.Duration) (*Conn, error) {
 	raw, err := conn.DialBroker(ctx, conf, addr)
 	if err != nil {
@@ -61,6 +63,9 @@ func Dial(ctx context.Context, conf *sarama.Config, addr string, timeout time.Du
 	stop := context.AfterFunc(ctx, c.Close)
 	if err = c.negotiate(timeout); err == nil && conf.Net.SASL.Enable {
 		err = c.authenticate(ctx)
+	}
+	if err == nil {
+		err = c.identify(ctx, timeout)
 	}
 	if !stop() {
 		err = context.Cause(ctx)
@@ -133,6 +138,12 @@ func (c *Conn) do(ctx context.Context, request kmsg.Request, timeout time.Durati
 	response := request.ResponseKind()
 	if err := response.ReadFrom(body.fields); err != nil {
 		return nil, fmt.Errorf("malformed response: %w", err)
+	}
+	if c.pin != nil {
+		err = c.pin.observe(c.addr, response)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if r, ok := response.(kmsg.ThrottleResponse); ok {
 		if millis, after := r.Throttle(); after && millis > 0 {

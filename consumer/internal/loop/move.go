@@ -1,0 +1,32 @@
+package loop
+
+import "github.com/assignkit/assignkit/internal/group/membership"
+
+// Abandon ends the member because its cluster is gone. All partitions are lost,
+// and [Result.Refusal] is err.
+func (l *Loop) Abandon(err error) {
+	l.Post(func() {
+		l.beginShutdown("its cluster was replaced")
+		l.step(membership.Abandon{Err: err})
+	})
+}
+
+// Restore sets the labels and the capacity for the first join, unless they are
+// nil. Call it before Run.
+func (l *Loop) Restore(labels *map[string]string, capacity *int32) {
+	if labels != nil {
+		l.restore(membership.Labels{To: *labels})
+	}
+	if capacity != nil {
+		l.restore(membership.Capacity{To: *capacity})
+	}
+}
+
+func (l *Loop) restore(in membership.Input) {
+	l.Post(func() {
+		out := l.try(in)
+		if out.Refused != nil {
+			l.opts.Trouble(out.Refused)
+		}
+	})
+}

@@ -1,0 +1,220 @@
+package consumer
+
+// A [member] or [readerRun] belongs to one cluster. After a move to another, it
+// is replaced as a whole, so that no offset, id or address carries over.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+)
+
+// ErrClusterChanged means that the bootstrap addresses lead to another cluster,
+// and that the previous one no longer responds. A [Consumer] or [Reader]
+// normally starts over there. Run returns this error if that is impossible:
+// during shutdown, with package transact, or if a [Range] has an end or starts
+// at an offset. Package saramagroup sends it to the Errors channel.
+var ErrClusterChanged = errors.New("consumer: the bootstrap addresses lead to another cluster")
+
+// A move is a change of cluster.
+type move struct {
+	to  string // the new cluster's id
+	err error  // wraps ErrClusterChanged
+}
+
+func (r *runner) logForeign(addr string, err error) {
+	r.logRepeated(slog.LevelWarn, "refused a broker of another cluster", "address", addr, "error", err)
+}
+
+// watchCluster calls abandon if the client is moved before ctx ends.
+func (r *runner) watchCluster(ctx context.Context, abandon func(error)) {
+	other := r.pin.AwaitMove(ctx, r.conf, r.brokers)
+	if other == nil {
+		return
+	}
+	r.log.Warn("the bootstrap addresses lead to another cluster; dropping all state of the previous one",
+		"from", other.Want, "to", other.Got)
+	err := fmt.Errorf("%w: %q instead of %q", ErrClusterChanged, other.Got, other.Want)
+	r.move.Store(&move{to: other.Got, err: err})
+	abandon(err)
+}
+
+func (r *runner) moved() bool { return r.move.Load() != nil }
+
+// An origin says how a runner came to be. The zero value describes the first
+// runner of a call of Run.
+type origin struct {
+	replaces bool   // an earlier runner has reached a cluster, so an outage must not end Run
+	cluster  string // the id of the cluster to use; "" for any
+}
+
+// successor returns the origin of the runner that should replace r, which has
+// ended. ok is false if r ended for a reason other than a move.
+func (r *runner) successor() (next origin, ok bool) {
+	if m := r.move.Load(); m != nil {
+		return origin{replaces: true, cluster: m.to}, true
+	}
+	return origin{replaces: true}, r.origin.replaces && r.unreachable
+}
+
+// runMembers runs m, and then a new member after each move.
+func (c *Consumer) runMembers(ctx context.Context, m *member) error {
+	for {
+		ended := m.run(ctx)
+		from, ok := m.successor()
+		if !ok || !m.replaceable() {
+			return ended
+		}
+		m.log.Info("starting over once the handlers have returned", "reason", ended)
+		m.awaitWorkers(ctx)
+		next, err := c.replace(ctx, m, from)
+		if next == nil {
+			return errors.Join(ended, err)
+		}
+		m = next
+	}
+}
+
+// replaceable reports whether a new member can continue m's call of Run.
+func (m *member) replaceable() bool {
+	_, transactional := m.cfg.Callbacks.(resultWriter) // its producer belongs to the old cluster
+	d, sessions := m.delivery.(saramaDelivery)
+	return !m.failed && !transactional && (!sessions || d.Renewable())
+}
+
+// awaitWorkers waits until the application holds no record of m, or shuts down.
+// It could otherwise commit that record's offset through the next member.
+func (m *member) awaitWorkers(ctx context.Context) {
+	ctx, cancel := m.loop.UntilStopped(ctx)
+	defer cancel()
+	select {
+	case <-wait.Done(&m.shutdown.Workers):
+	case <-ctx.Done():
+	}
+}
+
+// replace makes a new member the running one. It returns nil during shutdown.
+func (c *Consumer) replace(ctx context.Context, old *member, from origin) (*member, error) {
+	cfg, d := *old.cfg, old.delivery
+	if sessions, ok := d.(saramaDelivery); ok {
+		sessions.Run = sessions.Renew()
+		d, cfg.Callbacks = sessions, sessions.Callbacks(c.cfg.Callbacks)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closing || wait.Closed(ctx.Done()) {
+		return nil, nil
+	}
+	m, err := newMember(ctx, c, &cfg, d, from)
+	if err != nil {
+		return nil, err
+	}
+	if c.changes.subscription != nil {
+		m.topics.Subscribe(c.changes.subscription)
+	}
+	m.loop.Restore(c.changes.labels, c.changes.capacity)
+	c.member = m
+	return m, nil
+}
+
+// changes holds the settings that the application has changed during Run. They
+// outlive a member. A nil field is unchanged.
+type changes struct {
+	subscription *topics.Subscription
+	labels       *map[string]string
+	capacity     *int32
+}
+
+// change applies a setting to the running member, and records it for later ones.
+func (c *Consumer) change(apply func(*member) error, record func(*changes)) error {
+	for {
+		m, err := c.running()
+		if err != nil {
+			return err
+		}
+		err = apply(m)
+		if err != nil && !m.betweenClusters(err) {
+			return err
+		}
+		c.mu.Lock()
+		record(&c.changes)
+		replaced := c.member != m && c.member != nil
+		c.mu.Unlock()
+		if !replaced {
+			return nil
+		}
+	}
+}
+
+// betweenClusters reports whether a call failed only because a move has ended m.
+func (m *member) betweenClusters(err error) bool { return m.moved() && errors.Is(err, ErrNotRunning) }
+
+// commitResult keeps a commit during a move from looking like the end of Run.
+func (m *member) commitResult(offsets commit.Offsets, err error) error {
+	if m.betweenClusters(err) {
+		return notOwned(offsets)
+	}
+	return err
+}
+
+func notOwned(offsets commit.Offsets) error {
+	failed := commit.Failures{}
+	for p := range offsets {
+		failed[p] = ErrNotOwned
+	}
+	return failed.Err()
+}
+
+// runAll runs run, and then a new one after each move.
+func (r *Reader) runAll(ctx context.Context, run *readerRun, deliver handlerDelivery) error {
+	for {
+		ended := run.run(ctx)
+		from, ok := run.successor()
+		if !ok || run.firstFailure() != nil || slices.ContainsFunc(r.cfg.Ranges, boundToCluster) {
+			return ended
+		}
+		run.log.Info("starting over once the handlers have returned", "reason", ended)
+		select {
+		case <-run.ranges.Done():
+		case <-r.stopped:
+		case <-ctx.Done():
+		}
+		next, err := r.replace(ctx, deliver, from)
+		if next == nil {
+			return errors.Join(ended, err)
+		}
+		if run.moved() {
+			deleted := next.callback(r.cfg.OnDeleted)
+			for _, p := range run.ranges.All() {
+				deleted(p) // a failure ends the next run
+			}
+		}
+		run = next
+	}
+}
+
+// boundToCluster reports whether a range would select other records in another
+// cluster.
+func boundToCluster(r Range) bool { return r.To.To != ToNever || r.From.From == callbacks.FromOffset }
+
+// replace makes a new run the current one. It returns nil during shutdown.
+func (r *Reader) replace(ctx context.Context, deliver handlerDelivery, from origin) (*readerRun, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.closing || wait.Closed(ctx.Done()) {
+		return nil, nil
+	}
+	run, err := newReaderRun(ctx, r, deliver, from)
+	if err != nil {
+		return nil, err
+	}
+	r.run = run
+	return run, nil
+}
