@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
@@ -44,6 +45,7 @@ type member struct {
 	shutdown    *shutdown.State
 	loop        *loop.Loop
 	topics      *topics.Watcher
+	starts      *starts.Tracker
 	planner     *leader.Planner
 	table       *partition.Table
 	committer   *commit.Committer
@@ -101,10 +103,16 @@ func (m *member) wireLoop() {
 func (m *member) wireTopics() {
 	subscription, _ := m.cfg.Pattern.subscription(m.cfg.Topics) // New has already validated the topics and pattern
 	m.topics = topics.NewWatcher(m.metadata, topics.Options{
-		Subscription: subscription, Interval: m.cfg.TopicInterval, Start: m.cfg.Start, Group: m.client, Log: m.log,
+		Subscription: subscription, Interval: m.cfg.TopicInterval, Log: m.log,
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
 		Changed: m.loop.TopicsChanged, RefreshedForJoin: m.loop.TopicsRefreshed, Events: m.topicEvents(),
-		StoreBaselines: m.cfg.brokerAssigns() || m.cfg.Conversion == ConversionAllow, Commit: m.loop.Commit,
+		Refreshed: func(ctx context.Context) { m.starts.Refresh(ctx) },
+	})
+	m.starts = starts.New(starts.Options{
+		Start: m.cfg.Start, Manual: m.cfg.Commits == CommitManual && !m.transactional(),
+		Sarama: m.conf, Topics: m.topics, Group: m.client, Log: m.log, Commit: m.loop.CommitStarts,
+		Waiting: func() bool { return m.loop.Status().Deferring },
+		Quiet:   func() []strategy.TopicPartition { return m.table.Quiet() },
 	})
 }
 
@@ -112,7 +120,7 @@ func (m *member) wirePlanner() {
 	opts := leader.Options{
 		Group: m.cfg.Group, Assignors: m.cfg.Assignors, AssignTimeout: m.cfg.AssignTimeout,
 		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals.options(),
-		Sarama: m.conf, Topics: m.topics, Client: m.client, Log: m.log,
+		Sarama: m.conf, Topics: m.topics, Starts: m.starts, Client: m.client, Log: m.log,
 		Call: enterCode, SpecOf: specOf, Rebalance: m.loop.SignalsChanged, Recovered: m.loop.AssignorRecovered,
 		Events: leader.Events{
 			AssignorFailed: func(f strategy.Failure) { m.notify(AssignorFailed{Failure: f}) },
@@ -130,6 +138,10 @@ func (m *member) wirePlanner() {
 }
 
 func (m *member) wirePartitions() {
+	var commitStart starts.CommitFunc
+	if m.transactional() {
+		commitStart = m.loop.CommitStarts
+	}
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
 		// With a Sarama handler, allow commits below the start offset, because
@@ -137,6 +149,7 @@ func (m *member) wirePartitions() {
 		// never committed.
 		NoFloor: m.usesMarks(),
 		Fetcher: m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
+		Starts: m.starts, CommitStart: commitStart,
 		Meter: m.load.meter, Shutdown: m.shutdown, Log: m.log,
 		NewDispatcher: func(w *partition.Worker) partition.Dispatcher { return m.delivery.dispatcher(m.newSink(w), w) },
 		CallReset: func(w *partition.Worker, f callbacks.ResetFunc, r callbacks.Reset) bool {
@@ -160,13 +173,13 @@ func (m *member) wirePartitions() {
 }
 
 func (m *member) wireAssignments() {
-	_, transactional := m.cfg.Callbacks.(resultWriter) // a transaction commits by topic name, not id
+	transactional := m.transactional() // a transaction commits by topic name, not id
 	m.assignments = assignment.New(assignment.Options{
 		Group: m.cfg.Group, Callbacks: entering{m.cfg.Callbacks, m.cfg.Workers > 0}, RetryAssign: m.cfg.RetryAssign,
 		Preparer: m.preparer(), PrepareTimeout: m.cfg.PrepareTimeout, Post: m.loop.Post,
 		SkipsEpochs:   m.cfg.brokerAssigns(),
 		RevokeTimeout: m.cfg.RevokeTimeout, RebalanceTimeout: m.cfg.RebalanceTimeout, SlowCallback: m.slowCallback(),
-		Table: m.table, Committer: m.committer, Topics: m.topics, Problems: &m.problems,
+		Table: m.table, Committer: m.committer, Topics: m.topics, Starts: m.starts, Problems: &m.problems,
 		Shutdown: m.shutdown, Log: m.log,
 		MemberID: func() string { return m.loop.Status().MemberID }, LossReason: m.loop.LossReason,
 		Seek: m.consumer.Seek, Eager: isEager(m.cfg.Assignors),
@@ -288,7 +301,7 @@ func (m *member) runLoop(ctx context.Context, nudger *loop.Nudger) loop.Result {
 		return loop.Result{Failure: err}
 	}
 	return m.loop.Run(ctx, loop.Parts{
-		Machine: machine, Client: m.client, Topics: m.topics, Planner: m.planner, Table: m.table,
+		Machine: machine, Client: m.client, Topics: m.topics, Starts: m.starts, Planner: m.planner, Table: m.table,
 		Committer: m.committer, Assignments: m.assignments, Nudger: nudger,
 	})
 }
@@ -324,6 +337,12 @@ func (m *member) newSink(w *partition.Worker) *sink {
 
 // slowCallback is how long a callback may run before the member is not ready.
 func (m *member) slowCallback() time.Duration { return min(m.cfg.StuckAfter, m.cfg.RebalanceTimeout) }
+
+// transactional reports whether package transact commits the offsets.
+func (m *member) transactional() bool {
+	_, ok := m.cfg.Callbacks.(resultWriter)
+	return ok
+}
 
 // usesMarks reports whether a Sarama session decides what is committed.
 func (m *member) usesMarks() bool {

@@ -3,6 +3,8 @@ package consumer
 import (
 	"context"
 
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
@@ -42,7 +44,8 @@ func (p Pattern) subscription(names []string) (*topics.Subscription, error) {
 // An invalid topic name or expression, or an empty subscription, is an error
 // and changes nothing. The member waits for topics that do not exist. An
 // existing topic is read from [Config.Start]. A topic that is created later is
-// read from its earliest record.
+// read from its earliest record. With FromLatest, Subscribe waits up to 5 s for
+// the brokers to say where the new topics end.
 func (c *Consumer) Subscribe(topics []string, p Pattern) error {
 	s, err := p.subscription(topics)
 	if err != nil {
@@ -57,6 +60,11 @@ func (m *member) subscribe(s *topics.Subscription) error {
 	m.topics.Subscribe(s)
 	if wait.Closed(m.loop.Done()) {
 		return ErrNotRunning
+	}
+	if m.cfg.Start.From == callbacks.FromLatest {
+		ctx, cancel := context.WithTimeout(m.shutdown.Handlers, starts.RefreshTimeout)
+		defer cancel()
+		_ = m.topics.RefreshOnce(ctx) // the next refresh tries again, and logs a failure
 	}
 	m.loop.TopicsChanged(false)
 	m.topics.RefreshSoon()

@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -105,7 +106,9 @@ func (c *Consumer) Committed(ctx context.Context, partitions []strategy.TopicPar
 	}
 	found := make(map[strategy.TopicPartition]callbacks.Offset, len(stored))
 	for p, o := range stored {
-		found[p] = callbacks.Offset{Offset: o.Offset, Metadata: finished.Application(o.Metadata)}
+		if _, isStart := starts.Stored(p, o); !isStart {
+			found[p] = callbacks.Offset{Offset: o.Offset, Metadata: finished.Application(o.Metadata)}
+		}
 	}
 	return found, nil
 }

@@ -23,6 +23,9 @@ const (
 	// pendingPatience is how long an assignment waits for offsets that are pending
 	// in a transaction. That is enough for a transaction that is being committed.
 	pendingPatience = time.Second
+	// startPatience is how long a change of ownership waits for a request that
+	// resolves or stores starts.
+	startPatience = 2 * time.Second
 	// A deferred task's backoff doubles from retryFirst up to retryMost.
 	retryFirst = 100 * time.Millisecond
 	retryMost  = 10 * time.Second
@@ -63,17 +66,13 @@ func (m *Manager) startTimeout() time.Duration { return min(m.opts.RebalanceTime
 // findStarts fetches the offsets that determine where partitions start. It
 // retries until ctx ends, because an unavailable broker must not end Run.
 func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, error) {
-	offsets, err := m.opts.Table.FetchOffsets(ctx, t.Partitions, t.patience)
-	// Partitions without a committed offset may be newly added. On the first
-	// attempt, check whether they are new, even if an offset is pending in a
-	// transaction. By the next attempt, other members may have committed
-	// offsets.
-	known := len(offsets.Committed) + len(offsets.Refused)
-	if t.polls > 0 {
-		known += len(offsets.Pending)
+	// OnAssign and commits need the ids of topics that only others have seen.
+	if unknown := slices.DeleteFunc(slices.Clone(t.Partitions), m.opts.Topics.Exists); len(unknown) > 0 {
+		m.opts.Topics.Confirm(ctx, unknown, false)
 	}
-	if err == nil && known < len(t.Partitions) {
-		err = m.opts.Topics.FindAdded(ctx, t.Partitions)
+	offsets, err := m.opts.Table.FetchOffsets(ctx, t.Partitions, t.patience)
+	if err == nil {
+		err = offsets.ResolveStarts(ctx, m.opts.Starts, t.Partitions, min(startPatience, m.startTimeout()/3))
 	}
 	if err != nil {
 		return offsets, fmt.Errorf("consumer: fetching committed offsets: %w", err)
@@ -189,7 +188,8 @@ func (m *Manager) dropOutdated(ctx context.Context, t task, offsets partition.Of
 	deleted := map[strategy.TopicPartition]topics.ID{}
 	for _, p := range t.Partitions {
 		id, was := t.deleted[p]
-		if _, committed := offsets.Committed[p]; was && committed {
+		_, committed := offsets.Committed[p]
+		if was && (committed || offsets.Starts[p].From == callbacks.FromOffset) {
 			deleted[p] = id
 		}
 	}
@@ -201,6 +201,7 @@ func (m *Manager) dropOutdated(ctx context.Context, t task, offsets partition.Of
 	for p, id := range deleted {
 		if id == (topics.ID{}) || id != m.opts.Topics.ID(p.Topic) {
 			delete(offsets.Committed, p)
+			delete(offsets.Starts, p)
 			dropped[p] = callbacks.Offset{}
 		}
 	}
@@ -218,7 +219,7 @@ func (m *Manager) noteDeleted(generation int32, parts []strategy.TopicPartition,
 		m.deleted[p] = topics.ID{}
 	}
 	for _, w := range workers {
-		m.deleted[w.At] = w.TopicID
+		m.deleted[w.At] = w.TopicID()
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -38,6 +39,7 @@ type Options struct {
 	Table     *partition.Table
 	Committer *commit.Committer
 	Topics    *topics.Watcher
+	Starts    *starts.Tracker
 	Problems  *readiness.Problems
 	Shutdown  *shutdown.State
 	Log       *slog.Logger

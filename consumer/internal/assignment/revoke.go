@@ -39,6 +39,17 @@ func (m *Manager) Revoke(ctx context.Context, c Change) {
 		return
 	}
 	m.callRevoke(ctx, c.Generation, drained, workers)
+	m.flushStarts(ctx, drained)
+}
+
+// flushStarts stores the starts of revoked partitions that still have no
+// offset. It follows OnRevoke, which may make the application's first commit.
+func (m *Manager) flushStarts(ctx context.Context, parts []strategy.TopicPartition) {
+	ctx, endStep := m.opts.Shutdown.Step(ctx, false)
+	defer endStep()
+	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	defer cancel()
+	m.opts.Starts.Flush(ctx, parts)
 }
 
 // commit commits the offsets of partitions whose handlers have finished, and

@@ -74,13 +74,13 @@ func TestNewTopicOutlivesRollingDeploy(t *testing.T) {
 	}
 }
 
-// Leaving members commit markers for a new topic's partitions, while another
-// member reads the topic and commits offsets. No marker may overwrite an
+// Leaving members store the starts of a new topic's partitions, while another
+// member reads the topic and commits offsets. No start may overwrite an
 // offset.
-func TestMarkersReplaceNoOffset(t *testing.T) {
+func TestStartsReplaceNoOffset(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		o := sim.Options{OnCommit: func(c sim.Commit) {
-			if c.Before.Offset >= 0 && c.After.Offset < 0 {
+			if c.After.Offset < max(0, c.Before.Offset) {
 				t.Errorf("%s replaced offset %d of %s", c.Client, c.Before.Offset, name(c.Partition))
 			}
 		}}
@@ -103,7 +103,7 @@ func TestMarkersReplaceNoOffset(t *testing.T) {
 	})
 }
 
-func TestUnmarkedTopicIsLogged(t *testing.T) {
+func TestUnstartedTopicIsLogged(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		w.CreateTopic(orders, 2)
 		var log logText
@@ -120,7 +120,7 @@ func TestUnmarkedTopicIsLogged(t *testing.T) {
 		w.Ignore()
 		time.Sleep(40 * time.Second)
 		for _, line := range []string{
-			"waiting for running members", "storing which partitions were added failed", "no member has marked",
+			"waiting for running members", "storing start offsets failed", "no member has started",
 		} {
 			if log.count(line) == 0 {
 				t.Errorf("the log lacks %q", line)

@@ -22,6 +22,13 @@ const firstByID = 10
 // topicIDs maps a request's topic names to ids. An unknown id is zero.
 type topicIDs map[string][16]byte
 
+// add notes a topic's id, unless another offset of the topic has none.
+func (ids topicIDs) add(topic string, id [16]byte) {
+	if before, ok := ids[topic]; !ok || before != [16]byte{} {
+		ids[topic] = id
+	}
+}
+
 // version returns the request version to use. If any topic id is unknown, it
 // picks a version that identifies topics by name.
 func (ids topicIDs) version(s socket, key kmsg.Key) int16 {
@@ -42,7 +49,7 @@ func (s socket) commit(ctx context.Context, r *wire.Commit, timeout time.Duratio
 	request.InstanceID = optional(r.InstanceID)
 	for i, o := range r.Offsets {
 		if i == 0 || o.Topic != r.Offsets[i-1].Topic || o.TopicID != r.Offsets[i-1].TopicID {
-			ids[o.Topic] = o.TopicID
+			ids.add(o.Topic, o.TopicID)
 			request.Topics = append(request.Topics, kmsg.OffsetCommitRequestTopic{Topic: o.Topic, TopicID: o.TopicID})
 		}
 		t := &request.Topics[len(request.Topics)-1]

@@ -14,6 +14,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/handover"
@@ -40,6 +41,7 @@ type Options struct {
 
 	Sarama *sarama.Config
 	Topics *topics.Watcher
+	Starts *starts.Tracker
 	Client *groupclient.Client
 	Log    *slog.Logger
 
@@ -183,7 +185,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	found := o.Topics.ForAssignment(ctx, join.Topics)
 	result.Topics = withMissing(join.Topics, found)
 	checking, stop := context.WithTimeout(ctx, offsetCheckTimeout)
-	_ = o.Topics.CheckOffsets(checking, join.Topics) // if this fails, each member checks the committed offsets itself
+	o.Starts.Check(checking, join.Topics) // if this fails, each member checks the committed offsets itself
 	stop()
 
 	plan := &Plan{

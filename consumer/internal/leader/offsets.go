@@ -171,7 +171,7 @@ func (s *offsetSurvey) storeLags(ctx context.Context, a *transport.Asker, addr s
 			next[p] = o.Offset
 			continue
 		}
-		switch start := s.opts.Topics.StartOf(p); start.From {
+		switch start := s.opts.Starts.Default(p); start.From {
 		case callbacks.FromLatest:
 			next[p] = end
 		case callbacks.FromOffset:

@@ -139,15 +139,15 @@ func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment
 		hints = map[string]protocol.UserData{}
 	}
 	shared := maps.Clone(hints)
-	p.opts.Topics.ShareBaselines(sent, shared)
+	needed := p.opts.Starts.Share(sent, shared)
 	addPeers(join, sent, shared)
 	for i, c := range join.Conversions {
 		// The data about added partitions and peer addresses goes into every
 		// assignment. Such user data would permanently stop the broker from
 		// converting the group to KIP-848. Omit it for members that allow
-		// conversion.
+		// conversion, unless records depend on it.
 		id := join.Members[i].ID
-		if u, ok := shared[id]; ok && c != protocol.ConversionAllowed {
+		if u, ok := shared[id]; ok && (c != protocol.ConversionAllowed || needed[id]) {
 			hints[id] = u
 		}
 	}

@@ -27,16 +27,26 @@ func (l *Loop) Deliver(d groupclient.Delivery) {
 // SendCommit commits offsets, and calls done with an error code for each
 // offset. SendCommit and done both run on the event loop.
 func (l *Loop) SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.Code)) {
-	l.lastCommitID++
-	l.commits[l.lastCommitID] = done
-	l.step(membership.Commit{ID: l.lastCommitID, Offsets: offsets, Rewind: rewind})
+	l.sendCommit(membership.Commit{Offsets: offsets, Rewind: rewind}, done)
 }
 
-// Commit is like SendCommit, but for other goroutines. It waits for the codes.
-func (l *Loop) Commit(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
+func (l *Loop) sendCommit(in membership.Commit, done func([]wire.Code)) {
+	l.lastCommitID++
+	in.ID = l.lastCommitID
+	l.commits[in.ID] = done
+	l.step(in)
+}
+
+// CommitStarts commits start offsets, and waits for their error codes.
+func (l *Loop) CommitStarts(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
 	var codes []wire.Code
 	done := make(chan error, 1)
-	l.Post(func() { l.SendCommit(offsets, false, func(c []wire.Code) { codes = c; done <- nil }) })
+	l.Post(func() {
+		l.sendCommit(membership.Commit{Offsets: offsets, Starts: true}, func(c []wire.Code) {
+			codes = c
+			done <- nil
+		})
+	})
 	if err := l.await(ctx, done); err != nil {
 		return nil, err
 	}
@@ -62,11 +72,15 @@ func (l *Loop) updateTopics() {
 	for i, t := range view.Known {
 		known[i] = membership.TopicCount{Topic: t.Name, Partitions: t.Partitions, ID: t.ID}
 	}
+	var unstarted []membership.Unstarted
+	if !l.viewed || l.Status().Deferring {
+		unstarted = l.parts.Starts.Unstarted()
+	}
 	changed := l.viewed && !slices.Equal(view.Subscribed, l.subscribed)
 	l.subscribed, l.viewed = view.Subscribed, true
 	l.step(membership.Subscribe{
 		Topics: view.Subscribed, Gone: view.Deleted, Denied: view.Denied, Matched: view.Matched,
-		Created: view.Created, Regex: view.Regex, Unmarked: view.Unmarked, Known: known,
+		Created: view.Created, Regex: view.Regex, Unstarted: unstarted, Known: known,
 	})
 	if changed {
 		l.requestUserData()

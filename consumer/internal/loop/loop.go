@@ -23,6 +23,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
@@ -84,6 +85,7 @@ type Parts struct {
 	Machine     Machine
 	Client      *groupclient.Client
 	Topics      *topics.Watcher
+	Starts      *starts.Tracker
 	Planner     *leader.Planner
 	Table       *partition.Table
 	Committer   *commit.Committer
@@ -121,7 +123,7 @@ type Loop struct {
 
 	callback       *membership.Callback // the running callback, or nil
 	cancelCallback context.CancelCauseFunc
-	stopMarking    context.CancelFunc // cancels the commits that [Loop.linger] started; nil before then
+	stopStoring    context.CancelFunc // cancels the commits that [Loop.linger] started; nil before then
 	drainers       []chan error
 	rebalances     rebalances
 	outage         outage
@@ -194,12 +196,10 @@ func (l *Loop) Run(ctx context.Context, parts Parts) Result {
 	default:
 		l.opts.Log.Info("stopped without leaving the group", "member", l.memberID)
 	}
-	if l.stopMarking != nil {
-		l.stopMarking()
+	if l.stopStoring != nil {
+		l.stopStoring()
 	}
-	if parts.Topics.UsesBaselines() {
-		parts.Topics.MarkAfterLeaving(l.opts.Shutdown.Callbacks)
-	}
+	parts.Starts.StoreAfterLeaving(l.opts.Shutdown.Callbacks)
 	return result
 }
 

@@ -122,7 +122,7 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 		l.opts.Trouble(fmt.Errorf("the coordinator refused a heartbeat; retrying: %w", out.Retrying))
 	}
 	if len(out.Deferred) > 0 {
-		l.opts.Log.Info("waiting for running members to mark topics as new or old", "topics", out.Deferred)
+		l.opts.Log.Info("waiting for running members to start partitions", "topics", out.Deferred)
 	}
 	for _, err := range out.Trouble {
 		l.opts.Trouble(err)

@@ -48,7 +48,7 @@ func (l *Loop) try(in membership.Input) membership.Output {
 		}
 	}
 	if a := out.Assigned; a != nil {
-		p.Topics.AdoptBaselines(a.UserData)
+		p.Starts.Adopt(a.UserData)
 		l.awaitNotify = p.Planner.Notify(a.Protocol, strategy.Received{
 			Generation: a.Generation, Member: status.MemberID,
 			Partitions: strategy.ByTopic(a.Partitions), UserData: a.UserData,

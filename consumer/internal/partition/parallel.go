@@ -68,7 +68,7 @@ func (w *Worker) inherit() {
 	if w.parallel == nil || !w.start.Resumed {
 		return
 	}
-	ranges, err := finished.Decode(w.start.Metadata, w.TopicID, w.start.Offset)
+	ranges, err := finished.Decode(w.start.Metadata, w.TopicID(), w.start.Offset)
 	if err != nil {
 		w.table.opts.Log.Warn("reading finished offsets from commit metadata failed; records may be repeated",
 			"partition", Name(w.At), "offset", w.start.Offset, "error", err)
@@ -83,7 +83,7 @@ func (w *Worker) inherit() {
 func (w *Worker) finishedSet(next int64) finished.Set {
 	if w.parallel != nil && w.target == nil {
 		if first, ranges := w.parallel.Ledger().Snapshot(); first != NoOffset {
-			return finished.Set{TopicID: w.TopicID, Offset: first, Ranges: ranges}
+			return finished.Set{TopicID: w.TopicID(), Offset: first, Ranges: ranges}
 		}
 	}
 	return finished.Set{Offset: next}

@@ -23,6 +23,7 @@ type Positions struct {
 	mu       sync.Mutex
 	parts    map[strategy.TopicPartition]*position
 	topicIDs map[strategy.TopicPartition][16]byte
+	lookUp   func(topic string) [16]byte // takes the topic cache's lock
 }
 
 // A position describes one partition. Offsets are NoOffset if unknown.
@@ -67,21 +68,28 @@ func (s *Positions) Begin(p strategy.TopicPartition, offset int64, epoch int32) 
 	}
 }
 
-// SetTopicID records the id of the topic that the partition's offsets belong
-// to.
-func (s *Positions) SetTopicID(p strategy.TopicPartition, id [16]byte) {
+// TrackTopic ties a partition's offsets to the first id that lookUp returns for
+// its topic, now or later. A recreated topic therefore never gets them.
+func (s *Positions) TrackTopic(p strategy.TopicPartition, lookUp func(topic string) [16]byte) {
+	id := lookUp(p.Topic)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.topicIDs == nil {
 		s.topicIDs = map[strategy.TopicPartition][16]byte{}
 	}
 	s.topicIDs[p] = id
+	s.lookUp = lookUp
 }
 
 func (s *Positions) topicID(p strategy.TopicPartition) [16]byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.topicIDs[p]
+	id, tracked := s.topicIDs[p]
+	if tracked && id == [16]byte{} {
+		id = s.lookUp(p.Topic)
+		s.topicIDs[p] = id
+	}
+	return id
 }
 
 // The with method calls f with a partition's position. It does nothing if the
@@ -132,6 +140,11 @@ func (s *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
 // through) must have no records.
 func (s *Positions) deliver(p strategy.TopicPartition, next, through int64) {
 	s.with(p, func(at *position) { at.delivered, at.through = next, through })
+}
+
+func (s *Positions) hasDelivered(p strategy.TopicPartition) (has bool) {
+	s.with(p, func(at *position) { has = at.delivered != NoOffset })
+	return has
 }
 
 // EpochBefore returns the epoch of the record before an offset, or -1.
@@ -212,5 +225,6 @@ func (s *Positions) Gap(p strategy.TopicPartition) (o wire.Offset, ok bool) {
 		o.Offset = at.skipGap(o.Offset)
 		o.LeaderEpoch, ok = at.epochBefore(o.Offset), o.Offset != at.stored.Offset
 	})
+	o.TopicID = s.topicID(p)
 	return o, ok
 }

@@ -78,16 +78,13 @@ func (f *prefetcher) open(parts []strategy.TopicPartition) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, p := range parts {
-		o, ok := offsets.Committed[p]
-		start := f.opts.chooseStart(p, callbacks.Start{}, o.Offset, ok).Start
+		r := f.opts.startOf(p, offsets)
+		start := r.Start.Start
 		_, open := f.fetches[p]
 		if open || !f.wanted[p] || offsets.Refused[p] != nil || start.From == callbacks.FromLatest {
 			continue
 		}
-		next := prefetch{start: start, leaderEpoch: NoOffset, topicID: f.opts.Topics.ID(p.Topic)}
-		if ok {
-			next.leaderEpoch = o.LeaderEpoch
-		}
+		next := prefetch{start: start, leaderEpoch: r.leaderEpoch, topicID: f.opts.Topics.ID(p.Topic)}
 		if next.Partition, err = f.opts.Fetcher.Open(p, start, next.leaderEpoch); err == nil {
 			f.fetches[p] = next
 		}

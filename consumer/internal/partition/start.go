@@ -1,18 +1,20 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -21,12 +23,13 @@ import (
 // that is pending in an open transaction.
 const PendingInterval = 500 * time.Millisecond
 
-// Offsets holds the result of fetching committed offsets. A partition that is
-// in none of the maps has no committed offset.
+// Offsets holds the result of fetching committed offsets. A stored start does
+// not count as a committed offset.
 type Offsets struct {
-	Committed map[strategy.TopicPartition]groupclient.Offset
-	Refused   map[strategy.TopicPartition]error
-	Pending   map[strategy.TopicPartition]error // partitions whose offsets are in an open transaction
+	Committed     map[strategy.TopicPartition]groupclient.Offset
+	Refused       map[strategy.TopicPartition]error
+	Pending       map[strategy.TopicPartition]error // partitions whose offsets are in an open transaction
+	starts.Result                                   // the default starts of the other partitions, as far as they are known
 }
 
 // FetchOffsets fetches committed offsets, and retries until ctx ends. It waits
@@ -51,30 +54,73 @@ func (o *Options) fetchOffsets(
 			delete(refused, p)
 		}
 	}
-	return Offsets{committed, refused, pending}, err
+	offsets := Offsets{Committed: committed, Refused: refused, Pending: pending}
+	offsets.Starts = map[strategy.TopicPartition]starts.Start{}
+	for p, offset := range committed {
+		if start, ok := starts.Stored(p, offset); ok {
+			offsets.Starts[p] = start
+			delete(committed, p)
+		}
+	}
+	return offsets, err
+}
+
+// ResolveStarts adds the default starts of the owned partitions that have no
+// committed offset. See [starts.Tracker.Resolve].
+func (o *Offsets) ResolveStarts(
+	ctx context.Context, t *starts.Tracker, parts []strategy.TopicPartition, patience time.Duration,
+) (err error) {
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool {
+		_, committed := o.Committed[p]
+		return committed || o.Refused[p] != nil || o.Pending[p] != nil
+	})
+	if t.Active() && len(parts) > 0 {
+		slices.SortFunc(parts, strategy.TopicPartition.Compare)
+		o.Result, err = t.Resolve(ctx, parts, patience)
+	}
+	return err
+}
+
+// startOf returns where a partition starts unless the application sets a start.
+func (o *Options) startOf(p strategy.TopicPartition, offsets Offsets) resolvedStart {
+	if c, ok := offsets.Committed[p]; ok {
+		return resolvedStart{Start{Start: AtOffset(c.Offset), Resumed: true, Metadata: c.Metadata}, c.LeaderEpoch}
+	}
+	if s, ok := offsets.Starts[p]; ok {
+		return resolvedStart{Start{Start: s.Start}, s.LeaderEpoch}
+	}
+	return resolvedStart{Start{Start: o.Starts.Default(p)}, NoOffset}
+}
+
+// whyUnknown returns the reason why a partition's start is not known yet, or nil.
+func (o *Options) whyUnknown(p strategy.TopicPartition, offsets Offsets) error {
+	why := cmp.Or(offsets.Refused[p], offsets.Pending[p])
+	if why == nil {
+		return offsets.Unresolved[p]
+	}
+	if transport.KindOf(why) == transport.Denied {
+		why = topics.ErrUnauthorized
+	}
+	return fmt.Errorf("the committed offset of group %s: %w", o.Group, why)
 }
 
 // ChooseStart returns a partition's start position. It prefers the position
 // that the application set, then the committed offset, then the configured
-// default.
+// default, which it does not resolve.
 func (t *Table) ChooseStart(p strategy.TopicPartition, set callbacks.Start, committed int64, ok bool) Start {
-	return t.opts.chooseStart(p, set, committed, ok)
-}
-
-func (o *Options) chooseStart(p strategy.TopicPartition, set callbacks.Start, committed int64, ok bool) Start {
 	switch {
 	case set.From != callbacks.FromCommitted:
 		return Start{Start: set}
 	case ok:
 		return Start{Start: AtOffset(committed), Resumed: true}
 	}
-	return Start{Start: o.Topics.StartOf(p)}
+	return Start{Start: t.opts.Starts.Default(p)}
 }
 
 // Track begins to track the partitions' positions, so that OnAssign can commit.
 func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {
 	for _, p := range parts {
-		t.opts.Positions.SetTopicID(p, t.opts.Topics.ID(p.Topic))
+		t.opts.Positions.TrackTopic(p, t.opts.Topics.ID)
 		if o, ok := offsets.Committed[p]; ok {
 			t.opts.Positions.Begin(p, o.Offset, o.LeaderEpoch)
 		} else {
@@ -102,27 +148,49 @@ func (t *Table) SetStarts(
 	for _, p := range parts {
 		e := t.entry(p)
 		o, ok := offsets.Committed[p]
-		e.start, e.refusal, e.onReset = t.opts.chooseStart(p, set[p], o.Offset, ok), nil, onReset
-		if ok && t.opts.skipsUnfinished(p, set[p], o) {
-			e.start = Start{Start: AtOffset(o.Offset), Resumed: true}
-		}
-		e.start.Metadata, e.settled = o.Metadata, true
+		e.onReset, e.settled = onReset, true
 		e.commits.inherit(o.Offset, o.Metadata)
-		if why := offsets.Refused[p]; why != nil && set[p].From == callbacks.FromCommitted {
-			if transport.KindOf(why) == transport.Denied {
-				why = topics.ErrUnauthorized
+		chosen := set[p].From != callbacks.FromCommitted && !(ok && t.opts.skipsUnfinished(p, set[p], o))
+		if chosen {
+			e.start = Start{Start: set[p], Metadata: o.Metadata, first: !ok && offsets.Refused[p] == nil}
+			e.refusal = nil
+			if set[p] != AtOffset(o.Offset) { // keep the leader epoch only at the committed offset
+				t.opts.Positions.Begin(p, NoOffset, NoOffset)
 			}
-			e.start, e.refusal = Start{}, fmt.Errorf("the committed offset of group %s: %w", t.opts.Group, why)
+			continue
 		}
-		if !ok && e.refusal == nil && set[p].From == callbacks.FromCommitted {
-			uncommitted[e.start.Start] = append(uncommitted[e.start.Start], p)
+		e.start = Start{}
+		e.refusal = t.opts.whyUnknown(p, offsets)
+		if e.refusal != nil {
+			continue
 		}
-		if e.start.Resumed {
+		r := t.opts.startOf(p, offsets)
+		e.start = r.Start
+		if r.Resumed {
 			t.opts.resumeAt(p, o.Offset)
-		} else if !ok || e.start.Start != AtOffset(o.Offset) { // keep the leader epoch only at the committed offset
-			t.opts.Positions.Begin(p, NoOffset, NoOffset)
+			continue
 		}
+		t.opts.beginAt(p, r)
+		kind := t.opts.kindOf(r.Start.Start)
+		uncommitted[kind] = append(uncommitted[kind], p)
 	}
+}
+
+// beginAt tracks a partition's position from its start.
+func (o *Options) beginAt(p strategy.TopicPartition, r resolvedStart) {
+	if r.From == callbacks.FromOffset {
+		o.Positions.Begin(p, r.Offset, r.leaderEpoch)
+	} else {
+		o.Positions.Begin(p, NoOffset, NoOffset)
+	}
+}
+
+// kindOf returns the default start that a resolved one stands for.
+func (o *Options) kindOf(start callbacks.Start) callbacks.Start {
+	if start.From == callbacks.FromOffset && o.Starts.Active() {
+		return o.Starts.Configured()
+	}
+	return start
 }
 
 // skipsUnfinished reports whether the application's start position is just
@@ -166,133 +234,35 @@ func (o *Options) resumeAt(p strategy.TopicPartition, offset int64) {
 	}
 }
 
-// A resolvedStart is the start position of a partition whose offset fetch
-// failed at first and has now succeeded.
+// A resolvedStart is a start position with the leader epoch that precedes it.
 type resolvedStart struct {
 	Start
 	leaderEpoch int32
 }
 
-// awaitStart waits until a failed fetch of the committed offset succeeds on a
-// retry, or until a seek sets the start position. It returns false if the
-// worker must stop.
-func (w *Worker) awaitStart() bool {
-	why, opts := w.refusal.Load(), &w.table.opts
-	if why == nil {
-		return true
+// commitStart stores the start that the application has set for a partition
+// without an offset. It waits for the response, so that the commit cannot
+// replace the offset of a transaction.
+func (w *Worker) commitStart() {
+	opts := &w.table.opts
+	if opts.CommitStart == nil || !w.start.first {
+		return
 	}
-	opts.Trouble(w.At, *why)
-	w.table.retries.add(w)
-	for waiting := true; waiting && !w.Repositioned(); {
-		select {
-		case r := <-w.resolved:
-			w.mu.Lock()
-			w.start, waiting = r.Start, false
-			w.mu.Unlock()
-			if r.Resumed {
-				w.Committed.Store(r.Offset)
-				w.Positions.Begin(w.At, r.Offset, r.leaderEpoch)
-				opts.resumeAt(w.At, r.Offset)
-				w.table.inheritMetadata(w, r.Start)
-			} else {
-				opts.logUncommitted(r.Start.Start, w.At)
-			}
-		case <-w.changed:
-		case <-w.Reading.Done():
-			return false
-		}
+	f := w.Fetch.Load()
+	wait.Until(w.Reading, func() bool {
+		_, known := f.Start()
+		return known || isClosed(f.State().Err)
+	})
+	first, known := f.Start()
+	if !known {
+		return
 	}
-	w.refusal.Store(nil)
-	opts.Trouble(w.At, nil)
-	return true
-}
-
-func (t *Table) inheritMetadata(w *Worker, start Start) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if e := t.entries[w.At]; e != nil && e.worker == w {
-		e.commits.inherit(start.Offset, start.Metadata)
+	o := w.Positions.Offset(w.At, max(first.Offset, w.skip))
+	if o.Offset == first.Offset {
+		o.LeaderEpoch = first.Epoch
 	}
-}
-
-// offsetRetries retries offset fetches that the coordinator rejected, for
-// example because a topic ACL is missing. Other partitions are read meanwhile.
-type offsetRetries struct {
-	opts *Options
-
-	mu      sync.Mutex
-	workers []*Worker // workers that wait for their committed offset
-	running bool
-}
-
-func (r *offsetRetries) add(w *Worker) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.workers = append(r.workers, w)
-	if !r.running {
-		r.running = true
-		r.opts.Shutdown.Workers.Go(r.run)
+	codes, err := opts.CommitStart(w.Reading, []wire.Offset{o})
+	if err == nil && codes[0] != wire.None && codes[0] != wire.UnknownMemberID {
+		opts.Log.Warn("storing the start that OnAssign set failed", "partition", Name(w.At), "error", codes[0])
 	}
-}
-
-// run retries the offset fetch until no worker is waiting.
-func (r *offsetRetries) run() {
-	ctx := r.opts.Shutdown.Handlers
-	for interval := r.opts.RetryInterval; wait.Sleep(ctx, wait.Backoff(interval, interval, 1)); {
-		workers := r.waiting()
-		if len(workers) == 0 {
-			return
-		}
-		pending, err := r.retry(ctx, workers)
-		if err != nil && ctx.Err() == nil {
-			r.opts.Fail(fmt.Errorf("consumer: fetching committed offsets: %w", err))
-			return
-		}
-		if interval = r.opts.RetryInterval; pending {
-			interval = min(interval, PendingInterval)
-		}
-	}
-}
-
-// waiting returns the workers that still need their committed offset, and drops
-// the others from the list.
-func (r *offsetRetries) waiting() []*Worker {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.workers = slices.DeleteFunc(r.workers, func(w *Worker) bool { return w.refusal.Load() == nil || w.Stopped() })
-	r.running = len(r.workers) > 0
-	return slices.Clone(r.workers)
-}
-
-// retry fetches the offsets once, and reports whether any is pending in an open
-// transaction.
-func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) (pending bool, err error) {
-	var parts []strategy.TopicPartition
-	for _, w := range workers {
-		parts = append(parts, w.At)
-	}
-	offsets, err := r.opts.fetchOffsets(ctx, parts, 0)
-	if err == nil && len(offsets.Committed)+len(offsets.Refused)+len(offsets.Pending) < len(parts) {
-		err = r.opts.Topics.FindAdded(ctx, parts)
-	}
-	if err != nil {
-		return false, err
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, w := range workers {
-		if why := offsets.Pending[w.At]; why != nil {
-			why = fmt.Errorf("the committed offset of group %s: %w", r.opts.Group, why)
-			if before := w.refusal.Load(); before != nil { // nil means that a seek has ended the wait
-				w.refusal.CompareAndSwap(before, &why)
-			}
-		} else if offsets.Refused[w.At] == nil {
-			r.workers = slices.DeleteFunc(r.workers, func(other *Worker) bool { return other == w })
-			o, ok := offsets.Committed[w.At]
-			start := r.opts.chooseStart(w.At, callbacks.Start{}, o.Offset, ok)
-			start.Metadata = o.Metadata
-			w.resolved <- resolvedStart{start, o.LeaderEpoch}
-		}
-	}
-	return len(offsets.Pending) > 0, nil
 }

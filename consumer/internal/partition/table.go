@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -30,11 +31,15 @@ type Options struct {
 	Fetcher   *fetch.Fetcher
 	Client    *groupclient.Client
 	Topics    *topics.Watcher
+	Starts    *starts.Tracker
 	Positions *Positions
 	Meter     *meter.Meter // nil if load is not measured
 	Shutdown  *shutdown.State
 	Log       *slog.Logger
 
+	// CommitStart stores a start that the application sets. It is nil unless
+	// transactions take the place of automatic commits.
+	CommitStart   starts.CommitFunc
 	NewDispatcher func(*Worker) Dispatcher
 	// CallReset calls the application's OnReset on the worker's goroutine. It
 	// returns false if the worker must stop.
@@ -164,7 +169,7 @@ func (t *Table) Start(parts []strategy.TopicPartition) {
 			t.opts.Positions.Begin(p, NoOffset, NoOffset)
 		}
 		w, previous := t.newWorker(p, e.start), e.abandoned
-		w.onReset, w.TopicID = e.onReset, t.opts.Topics.ID(p.Topic)
+		w.onReset = e.onReset
 		if refusal := e.refusal; refusal != nil {
 			w.refusal.Store(&refusal)
 		}
@@ -193,6 +198,16 @@ func (t *Table) Owned() []strategy.TopicPartitions {
 
 // Workers returns the workers of the owned partitions, sorted.
 func (t *Table) Workers() []*Worker { return t.collect(func(e *entry) *Worker { return e.worker }) }
+
+// Quiet returns the partitions whose workers have delivered no record, sorted.
+func (t *Table) Quiet() (parts []strategy.TopicPartition) {
+	for _, w := range t.Workers() {
+		if !t.opts.Positions.hasDelivered(w.At) {
+			parts = append(parts, w.At)
+		}
+	}
+	return parts
+}
 
 // Abandoned returns the workers that were passed to [Table.Abandon] and are
 // still running, sorted.

@@ -23,7 +23,6 @@ var (
 // A Worker reads a partition for as long as a member owns it.
 type Worker struct {
 	Partition
-	TopicID topics.ID
 	// AutoCommitted is the offset of the last automatic commit, or NoOffset if
 	// that commit failed. Only the event loop uses it.
 	AutoCommitted int64
@@ -52,6 +51,7 @@ type Start struct {
 	callbacks.Start
 	Resumed  bool   // reading starts at the committed offset
 	Metadata string // metadata of the committed offset
+	first    bool   // the application has set the start, and the group has no offset
 }
 
 func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
@@ -70,6 +70,10 @@ func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
 	w.parallel, _ = w.Dispatcher.(ParallelDispatcher)
 	return w
 }
+
+// TopicID returns the id of the topic that the worker reads, or zero if it is
+// unknown.
+func (w *Worker) TopicID() topics.ID { return w.Positions.topicID(w.At) }
 
 // Cancel stops the worker and ends its handlers' context.
 func (w *Worker) Cancel(cause error) {
@@ -113,6 +117,7 @@ func (w *Worker) run(previous *Worker) {
 		return
 	}
 	defer func() { w.Fetch.Load().Close() }()
+	w.commitStart()
 	for w.followControl() {
 		b, err := w.Next(w.Reading)
 		switch {

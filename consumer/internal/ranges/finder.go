@@ -301,7 +301,7 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 		}
 		l.found(inc)
 		inc.bounds = b
-		l.opts.Positions.SetTopicID(r.At, l.opts.Topics.ID(r.At.Topic))
+		l.opts.Positions.TrackTopic(r.At, l.opts.Topics.ID)
 		l.opts.Positions.Begin(r.At, b.begin, b.leaderEpoch)
 		r.setTrouble(nil)
 		close(inc.resolved)

@@ -22,7 +22,7 @@ func (w *Watcher) Subscribe(s *Subscription) {
 		if !s.has(name) && s.pattern.matches(name, topic.internal) {
 			w.matched[name] = true
 			if _, ok := w.baselines[name]; !ok {
-				w.baselines[name] = baseline{firstAdded: topic.Partitions}
+				w.baselines[name] = baselineOf(topic)
 			}
 		}
 	}
@@ -53,7 +53,6 @@ type View struct {
 	Subscribed []string
 	Deleted    []string // topics that matched the pattern and were deleted since the previous View call
 	Matched    []string // subscribed topics that only the pattern selects
-	Unmarked   []string // subscribed topics that may be newer than the group; see unmarkedLocked
 	Created    []string // topics in Matched that were created after the member subscribed to the pattern
 	// the pattern to send to the broker; "" if the broker could match different
 	// topics than the client
@@ -66,7 +65,7 @@ func (w *Watcher) View() View {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	v := View{Subscribed: w.subscribedLocked(), Deleted: slices.Sorted(maps.Keys(w.deleted))}
-	v.Matched, v.Unmarked = slices.Sorted(maps.Keys(w.matched)), w.unmarkedLocked()
+	v.Matched = slices.Sorted(maps.Keys(w.matched))
 	v.Created = slices.Sorted(maps.Keys(w.created))
 	if p := w.subscription.pattern; p != nil && !w.matchDenied {
 		v.Regex = p.regex
@@ -164,23 +163,20 @@ func (w *Watcher) applyFound(topic Topic) {
 		w.matched[name] = true
 		delete(w.deleted, name)
 	}
-	if _, ok := w.baselines[name]; !ok {
-		w.baselines[name] = baseline{firstAdded: topic.Partitions}
-		if !named && w.listed {
-			w.baselines[name], w.created[name] = baseline{}, true
-		}
-	}
-	switch b := w.baselines[name]; {
+	switch {
 	case w.missing[name]:
 		delete(w.missing, name)
-		w.baselines[name] = baseline{}
+		w.noteCreatedLocked(topic)
 		w.opts.Found(name, topic.Partitions)
 	case topic.replaces(&was):
-		w.baselines[name] = baseline{}
+		w.noteCreatedLocked(topic)
 		w.opts.Recreated(name, topic.Partitions)
-	case topic.Partitions > was.Partitions:
-		b.saved = false
-		w.baselines[name] = b
+	case w.baselines[name] != nil:
+	case !named && w.listed:
+		w.noteCreatedLocked(topic)
+		w.created[name] = true
+	default:
+		w.baselines[name] = baselineOf(topic)
 	}
 }
 

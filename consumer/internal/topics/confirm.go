@@ -31,7 +31,7 @@ func (w *Watcher) Confirm(
 ) (deleted []strategy.TopicPartition) {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
-	names := topicsOf(parts)
+	names := NamesOf(parts)
 	// An unknown partition may have been created just after the last refresh.
 	ask := slices.ContainsFunc(parts, func(p strategy.TopicPartition) bool { return !w.Exists(p) }) ||
 		!w.fresh(names) || w.doubtful(names)
@@ -96,7 +96,7 @@ func (w *Watcher) ForAssignment(ctx context.Context, names []string) []strategy.
 // RefreshLeaders refreshes the metadata of the partitions' topics. If the
 // request fails, the cached leaders remain in use.
 func (w *Watcher) RefreshLeaders(ctx context.Context, parts []strategy.TopicPartition) {
-	if s, err := w.fetch(ctx, topicsOf(parts)); err == nil {
+	if s, err := w.fetch(ctx, NamesOf(parts)); err == nil {
 		w.apply(s, false)
 	}
 }

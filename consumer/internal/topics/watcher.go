@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -25,9 +23,7 @@ const (
 // Options configure a [Watcher].
 type Options struct {
 	Subscription *Subscription
-	Interval     time.Duration   // time between refreshes
-	Start        callbacks.Start // start position of partitions without a committed offset
-	Group        *groupclient.Client
+	Interval     time.Duration // time between refreshes
 	Log          *slog.Logger
 
 	// Owned returns the member's partitions, which are expected to exist.
@@ -37,14 +33,8 @@ type Options struct {
 	Changed func(wait bool)
 	// RefreshedForJoin is called when a [Watcher.RefreshForJoin] completes.
 	RefreshedForJoin func()
-
-	// StoreBaselines is true if the group may have no leader to report which
-	// partitions were added to a topic. Members then store this information in
-	// the commit metadata of the topic's original partitions too.
-	StoreBaselines bool
-	// Commit commits offsets for partitions that the member owns, or that a
-	// [Reserve] function has returned.
-	Commit commitFunc
+	// Refreshed is called after each refresh, before the member learns of it.
+	Refreshed func(context.Context)
 
 	Events
 }
@@ -80,7 +70,7 @@ type Watcher struct {
 	deleted     map[string]bool      // matched topics that were deleted since the last View
 	listed      bool                 // all topics were listed once, so later matches are new topics
 	reported    []string             // the matching topics in the last notification; nil before the first notification
-	baselines   map[string]baseline  // for each subscribed topic, which partitions were added later
+	baselines   map[string]*Baseline // for each subscribed topic, which partitions were added later
 	planned     []string             // the topics of the last assignment that this member computed
 	unavailable map[string]error     // why a subscribed topic has no metadata
 	unsure      map[string]bool      // topics to request again soon
@@ -91,7 +81,7 @@ type Watcher struct {
 func NewWatcher(c *Cache, opts Options) *Watcher {
 	w := &Watcher{
 		Cache: c, opts: opts, started: make(chan struct{}), joining: wait.NewSignal(), subscription: opts.Subscription,
-		matched: map[string]bool{}, deleted: map[string]bool{}, baselines: map[string]baseline{},
+		matched: map[string]bool{}, deleted: map[string]bool{}, baselines: map[string]*Baseline{},
 		created:     map[string]bool{},
 		unavailable: map[string]error{}, unsure: map[string]bool{}, refreshed: map[string]time.Time{},
 	}
@@ -113,7 +103,7 @@ func (w *Watcher) Start(ctx context.Context) error {
 		return fmt.Errorf("topic %s: %w", s.denied[0], ErrUnauthorized)
 	}
 	w.apply(s, sub.pattern != nil)
-	w.checkEarly(ctx)
+	w.opts.Refreshed(ctx)
 	return nil
 }
 
@@ -175,6 +165,16 @@ func (w *Watcher) Refresh(ctx context.Context) error {
 	return nil
 }
 
+// RefreshOnce refreshes all topics now, without follow-ups. Before Start it does
+// nothing.
+func (w *Watcher) RefreshOnce(ctx context.Context) error {
+	if !wait.Closed(w.started) {
+		return nil
+	}
+	_, err := w.refresh(ctx, true)
+	return err
+}
+
 // RefreshForJoin starts a refresh if a pattern may match topics that the member
 // does not know yet. It reports whether it did.
 func (w *Watcher) RefreshForJoin() bool {
@@ -199,7 +199,7 @@ func (w *Watcher) refresh(ctx context.Context, all bool) (again bool, err error)
 		return true, err
 	}
 	again = w.apply(s, all && sub.pattern != nil && sub == w.current())
-	w.checkEarly(ctx)
+	w.opts.Refreshed(ctx)
 	w.opts.Changed(false)
 	return again || sub != w.current(), nil
 }

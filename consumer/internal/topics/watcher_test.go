@@ -260,3 +260,8 @@ func TestUnknownIsNotDeleted(t *testing.T) {
 		}
 	}
 }
+
+func (f *fixture) isAdded(p strategy.TopicPartition) bool {
+	_, b := f.Baseline(p.Topic)
+	return b != nil && p.Partition >= b.FirstAdded
+}

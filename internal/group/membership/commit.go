@@ -14,6 +14,7 @@ type commit struct {
 	id      uint64
 	number  uint64 // sequence number
 	rewind  bool
+	starts  bool
 	offsets []wire.Offset
 	codes   []wire.Code
 	open    []bool
@@ -29,7 +30,7 @@ func (c *commit) settle(i int, code wire.Code) {
 // not own.
 func (m *member) handleCommitInput(in Commit) {
 	m.asked++
-	c := &commit{id: in.ID, number: m.asked, rewind: in.Rewind, offsets: in.Offsets,
+	c := &commit{id: in.ID, number: m.asked, rewind: in.Rewind, starts: in.Starts, offsets: in.Offsets,
 		codes: make([]wire.Code, len(in.Offsets)), open: make([]bool, len(in.Offsets)), left: len(in.Offsets)}
 	for i, o := range in.Offsets {
 		if c.open[i] = m.owns(o.TopicPartition) || m.linger.reserved.has(o.TopicPartition); !c.open[i] {
@@ -103,15 +104,8 @@ func (m *member) pumpCommits() {
 		return
 	}
 	list := make([]wire.Offset, 0, len(due))
-	var rewinds map[strategy.TopicPartition]bool
-	for p, d := range due {
+	for _, d := range due {
 		list = append(list, d.Offset)
-		if d.rewind {
-			if rewinds == nil {
-				rewinds = map[strategy.TopicPartition]bool{}
-			}
-			rewinds[p] = true
-		}
 	}
 	byPartition := func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) }
 	if m.commitLimit.Fit(m.cfg.Group, list) < len(list) {
@@ -125,13 +119,14 @@ func (m *member) pumpCommits() {
 		wire.Commit{Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID,
 			Generation: m.generation, Offsets: list})
 	f := m.inFlight[slotCommit]
-	f.upTo, f.rewinds = m.asked, rewinds
+	f.upTo, f.due = m.asked, due
 }
 
 // A dueOffset is the next offset to commit for a partition.
 type dueOffset struct {
 	wire.Offset
 	rewind bool   // the offset may be lower than the stored one
+	start  bool   // see [Commit.Starts]
 	since  uint64 // sequence number of the partition's oldest pending commit
 }
 
@@ -153,15 +148,18 @@ func (m *member) due() map[strategy.TopicPartition]dueOffset {
 			high, stored := m.high[o.TopicPartition]
 			since := cmp.Or(d.since, c.number)
 			switch {
-			case c.rewind:
-				due[o.TopicPartition] = dueOffset{o, true, since}
+			case c.starts && stored:
+				c.settle(i, wire.None)
+			case c.starts && asked: // this offset gets the result of d
+			case c.starts || c.rewind || d.start:
+				due[o.TopicPartition] = dueOffset{Offset: o, rewind: c.rewind, start: c.starts, since: since}
 			case asked && o.Offset < d.Offset.Offset: // this offset gets the result of the higher offset d
 			case asked:
-				due[o.TopicPartition] = dueOffset{o, d.rewind, since}
+				due[o.TopicPartition] = dueOffset{Offset: o, rewind: d.rewind, since: since}
 			case stored && o.Offset <= high.Offset:
 				c.settle(i, wire.None)
 			default:
-				due[o.TopicPartition] = dueOffset{o, false, since}
+				due[o.TopicPartition] = dueOffset{Offset: o, since: since}
 			}
 		}
 	}
@@ -219,10 +217,10 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 // recordResult updates m.high and m.doubtful with an offset's final result.
 func (m *member) recordResult(f *inFlightRequest, o wire.Offset, code wire.Code) {
 	p := o.TopicPartition
-	if f.lost.has(p) {
+	if f.lost.has(p) || f.due[p].start {
 		return
 	}
-	if high, ok := m.high[p]; code == wire.None && (!ok || o.Offset > high.Offset || f.rewinds[p]) {
+	if high, ok := m.high[p]; code == wire.None && (!ok || o.Offset > high.Offset || f.due[p].rewind) {
 		m.high[p] = o
 	}
 	if f.sent >= m.repairAt {

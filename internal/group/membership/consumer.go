@@ -112,6 +112,7 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 func (m *ConsumerMachine) Status() Status {
 	s := m.status(strategy.ProtocolCooperative)
 	s.Problem = cmp.Or(m.unread, m.deferred.problem())
+	s.Deferring = len(m.deferred.topics) > 0
 	return s
 }
 
@@ -125,7 +126,7 @@ func (m *ConsumerMachine) handleInput(in Input) {
 			m.becomeDiscovering(Reason{FirstJoin, "joining for the first time"})
 		}
 	case Subscribe:
-		m.deferTopics(in.Unmarked)
+		m.deferTopics(in.Unstarted)
 		m.setRegex(&in)
 		if m.denied, m.matched = in.Denied, in.Matched; m.setTopics(in) {
 			m.setReason(Reason{Subscribed, "the subscription changed"})
@@ -187,7 +188,7 @@ func (m *ConsumerMachine) replied(in Replied) {
 		m.handleHeartbeat(f, &body)
 	case wire.ConsumerDescribeReply:
 		if m.deferred.describing {
-			m.describedBeforeJoin(&body)
+			m.describedForDeferral(&body)
 		} else {
 			m.described(&body)
 		}
@@ -209,7 +210,7 @@ func (m *ConsumerMachine) settle() {
 		case Discovering, Rediscovering:
 			m.locate()
 		case Joining, Stable:
-			if m.describeBeforeJoin() {
+			if m.describeForDeferral() {
 				break
 			}
 			if m.move.hasTurn { // alternate with heartbeats, so that throttling cannot starve describes

@@ -2,23 +2,36 @@ package membership
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // maxDeferral is the longest that a new member delays subscribing to a topic.
 const maxDeferral = regexPatience
 
+// Unstarted lists the partitions of a topic that have no offset.
+type Unstarted struct {
+	Topic      string
+	Partitions []strategy.TopicPartition // sorted
+	// NeedsOffsets is true if only their offsets end the wait. Otherwise it is
+	// enough that other members own the partitions.
+	NeedsOffsets bool
+}
+
 // A deferral delays a new member's subscription to the topics in
-// [Subscribe.Unmarked]. Only an existing member can know whether such a topic
-// was created after the group started. The delay lets an existing member get
-// the topic's partitions first, and mark the topic as new in the group's
-// committed offsets.
+// [Subscribe.Unstarted]. Only a running member can know whether their
+// partitions were added after the group subscribed. The delay lets that member
+// get the partitions first, and store their starts.
 type deferral struct {
 	topics     []string // the topics whose subscription is delayed, sorted
-	describing bool     // a describe request is checking for running members
-	until      Time     // when the delay ends; 0 until the group is described
+	unstarted  map[string]Unstarted
+	owned      set  // partitions that other members have owned, by topic id
+	describing bool // a describe request is checking for running members
+	describeAt Time
+	until      Time // when the delay ends; 0 until the group is described
 	wakeAt     Time
 }
 
@@ -29,41 +42,43 @@ func contains(sorted []string, topic string) bool {
 
 // deferTopics sets the topics whose subscription is delayed. Once the member
 // has started, the list can only shrink.
-func (m *ConsumerMachine) deferTopics(unmarked []string) {
+func (m *ConsumerMachine) deferTopics(unstarted []Unstarted) {
 	d := &m.deferred
-	if m.state == Down {
-		d.topics = slices.Clone(unmarked)
+	d.unstarted = map[string]Unstarted{}
+	for _, u := range unstarted {
+		d.unstarted[u.Topic] = u
 	}
-	d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return !contains(unmarked, t) })
+	if m.state == Down {
+		d.topics = slices.Sorted(maps.Keys(d.unstarted))
+	}
+	d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return len(d.unstarted[t].Partitions) == 0 })
 }
 
-// describeBeforeJoin sends a ConsumerGroupDescribe request if topics are
-// deferred. It reports whether the join must wait for the response.
-func (m *ConsumerMachine) describeBeforeJoin() bool {
+// describeForDeferral sends a ConsumerGroupDescribe request before the join, and
+// then between heartbeats, while topics are deferred. It reports whether other
+// requests must wait.
+func (m *ConsumerMachine) describeForDeferral() bool {
 	d := &m.deferred
+	due := len(d.topics) > 0 && (d.until == 0 || m.move.hasTurn && m.now >= d.describeAt)
 	switch {
-	case len(d.topics) == 0 && !d.describing || d.until > 0:
+	case !due && !d.describing:
 		return false
 	case !m.laneFree():
+		return d.until == 0
 	case d.describing: // the describe request got no response
-		d.describing, d.until, d.wakeAt = false, m.now+maxDeferral, m.now+refreshPause
-		m.out.Deferred = slices.Clone(d.topics)
+		d.describing = false
+		m.continueDeferral()
 		return false
-	default:
-		d.describing = true
-		m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
 	}
+	d.describing = true
+	m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
 	return true
 }
 
-// describedBeforeJoin keeps a topic deferred only if a running member may be
-// subscribed to it. The response does not show members' patterns, so they are
-// assumed to equal this member's pattern. A member that is shutting down shows
-// no subscription, so it counts as subscribed to every topic.
-func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
+func (m *ConsumerMachine) describedForDeferral(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
-	d := &m.deferred
-	switch d.describing = false; {
+	m.deferred.describing = false
+	switch {
 	case r.Code.Kind() == wire.Moved:
 		m.loseCoordinator()
 		return
@@ -71,18 +86,49 @@ func (m *ConsumerMachine) describedBeforeJoin(r *wire.ConsumerDescribeReply) {
 		m.retry()
 		return
 	case r.Code == wire.None || r.Code == wire.GroupIDNotFound:
-		known, parting := map[string]bool{}, false
-		for _, other := range r.Members {
-			if other.Epoch != wire.StaticLeaveEpoch {
-				for _, t := range slices.Concat(other.Topics, m.matched) {
-					known[t] = true
-				}
-				parting = parting || len(other.Topics) == 0 && len(other.Owned) > 0
-			}
-		}
-		d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return !known[t] && !parting })
+		m.narrowDeferral(r)
 	}
-	d.until, m.out.Deferred = m.now+maxDeferral, slices.Clone(d.topics)
+	m.continueDeferral()
+}
+
+// narrowDeferral keeps a topic deferred only if a running member may have yet to
+// start it. The response does not show members' patterns, so they are assumed
+// to equal this member's pattern. A member that is shutting down shows no
+// subscription, so it counts as subscribed to every topic.
+func (m *ConsumerMachine) narrowDeferral(r *wire.ConsumerDescribeReply) {
+	d := &m.deferred
+	subscribed, parting := map[string]bool{}, false
+	var owned []wire.TopicPartitions
+	for _, other := range r.Members {
+		if other.ID == m.memberID {
+			continue
+		}
+		owned = append(owned, other.Owned...)
+		if other.Epoch != wire.StaticLeaveEpoch {
+			for _, t := range slices.Concat(other.Topics, m.matched) {
+				subscribed[t] = true
+			}
+			parting = parting || len(other.Topics) == 0 && len(other.Owned) > 0
+		}
+	}
+	d.owned = d.owned.plus(byID(owned))
+	named := m.byName(d.owned)
+	d.topics = slices.DeleteFunc(d.topics, func(t string) bool {
+		u := d.unstarted[t]
+		started := !u.NeedsOffsets && len(set(u.Partitions).minus(named)) == 0
+		return started || !subscribed[t] && !parting
+	})
+}
+
+// continueDeferral follows each describe request. The first one begins the wait.
+func (m *ConsumerMachine) continueDeferral() {
+	d := &m.deferred
+	d.describeAt = m.now + refreshPause
+	if d.until == 0 {
+		d.until = m.now + maxDeferral
+		d.wakeAt = d.describeAt
+		m.out.Deferred = slices.Clone(d.topics)
+	}
 }
 
 // followDeferral requests refreshes of the group's committed offsets while the
@@ -92,8 +138,8 @@ func (m *ConsumerMachine) followDeferral() {
 	case d.until == 0:
 	case len(d.topics) == 0 || m.now >= d.until:
 		if len(d.topics) > 0 {
-			m.out.Trouble = append(m.out.Trouble, fmt.Errorf("no member has marked topics %v within %v, so they begin "+
-				"at Start; that skips records if they are new to the group", d.topics, maxDeferral))
+			m.out.Trouble = append(m.out.Trouble, fmt.Errorf("no member has started all partitions of topics %v "+
+				"within %v; records may be skipped if the topics are new to the group", d.topics, maxDeferral))
 		}
 		d.topics, d.wakeAt = nil, 0
 	default:
@@ -106,6 +152,6 @@ func (d *deferral) problem() error {
 	if len(d.topics) == 0 {
 		return nil
 	}
-	return fmt.Errorf("waiting up to %v for running members to show whether topic %s is new to the group",
+	return fmt.Errorf("waiting up to %v for running members to start the partitions of topic %s",
 		maxDeferral, d.topics[0])
 }

@@ -37,10 +37,9 @@ type Subscribe struct {
 	Created []string
 	// Regex is the pattern in a form that a broker can evaluate, or "".
 	Regex string
-	// Unmarked lists topics that may have been created after the group started.
-	// Only members that were already running can know whether they were. A new
-	// [ConsumerMachine] defers subscribing to these topics.
-	Unmarked []string
+	// Unstarted lists the topics with partitions that have no offset, sorted. A
+	// new [ConsumerMachine] defers subscribing to them.
+	Unstarted []Unstarted
 	// Known, unless nil, updates the topic metadata like a [Metadata] input.
 	// One rebalance covers both changes.
 	Known []TopicCount
@@ -116,6 +115,9 @@ type Commit struct {
 	ID      uint64
 	Offsets []wire.Offset
 	Rewind  bool // store the offsets even if they are lower than the stored ones
+	// Starts marks start offsets. Any other commit of the member takes their
+	// place, even one of a lower offset, and they are never sent again.
+	Starts bool
 }
 
 // Rejoin asks for a rebalance.

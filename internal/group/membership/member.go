@@ -120,6 +120,7 @@ type Status struct {
 	Reason      Reason
 	LossCode    wire.Code
 	Problem     error // why some topics or partitions are not being read, or nil
+	Deferring   bool  // the member waits for others to start partitions; see [Subscribe.Unstarted]
 }
 
 func (m *member) status(p strategy.Protocol) Status {

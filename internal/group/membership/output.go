@@ -83,7 +83,7 @@ type Output struct {
 	ReserveAgain bool
 
 	// Deferred lists the topics whose subscription a new member begins to
-	// delay; see [Subscribe.Unmarked].
+	// delay; see [Subscribe.Unstarted].
 	Deferred []string
 
 	// Plain is set when the member stops handing partitions over for a while.

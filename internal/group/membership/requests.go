@@ -20,9 +20,9 @@ type inFlightRequest struct {
 	void       bool // the membership was lost after sending, so ignore the response
 
 	// For commits only.
-	upTo    uint64                           // number of the last commit that the request covers
-	rewinds map[strategy.TopicPartition]bool // partitions whose offset may decrease
-	lost    set                              // partitions lost after sending; their results are not recorded
+	upTo uint64                                // number of the last commit that the request covers
+	due  map[strategy.TopicPartition]dueOffset // the offsets that were due when a commit was sent
+	lost set                                   // partitions lost after sending; their results are not recorded
 }
 
 const (

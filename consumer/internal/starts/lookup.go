@@ -1,0 +1,163 @@
+package starts
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Start is a position that means the same whenever reading begins.
+type Start struct {
+	callbacks.Start
+	LeaderEpoch int32 // -1 if unknown
+}
+
+var earliest = Start{callbacks.Start{From: callbacks.FromEarliest}, -1}
+
+// A position is a start as an offset.
+type position struct {
+	offset  int64
+	epoch   int32
+	added   bool  // the offset is the first one of an added partition
+	backlog int64 // offsets up to the log's end at the time of the lookup
+}
+
+func (at position) start() Start {
+	if at.added {
+		return earliest // retention may have moved the first offset
+	}
+	return Start{callbacks.Start{From: callbacks.FromOffset, Offset: at.offset}, at.epoch}
+}
+
+// start returns a partition's resolved start. It ignores one from before the
+// member learned whether the partition was added.
+func (s *topic) start(partition int32) (position, bool) {
+	at, ok := s.resolved[partition]
+	return at, ok && at.added == s.isAdded(partition)
+}
+
+// A lookup is one partition's query, and its result.
+type lookup struct {
+	position
+	at        strategy.TopicPartition
+	topic     *topic
+	timestamp int64
+	err       error
+}
+
+// lookUp resolves the partitions' starts, unless they are resolved already. It
+// returns the errors of those that stay unresolved.
+func (t *Tracker) lookUp(
+	ctx context.Context, parts []strategy.TopicPartition, timeout time.Duration,
+) map[strategy.TopicPartition]error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	lookups, asked := t.prepare(parts)
+	led, _ := t.opts.Topics.ByLeader(asked)
+	var asking sync.WaitGroup
+	for leader, list := range led {
+		var own []*lookup
+		for _, p := range list {
+			own = append(own, lookups[p])
+		}
+		asking.Go(func() {
+			if err := t.askLeader(ctx, leader.Addr, own, timeout); err != nil {
+				for _, l := range own {
+					l.err = err
+				}
+			}
+		})
+	}
+	asking.Wait()
+	failed := map[strategy.TopicPartition]error{}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for p, l := range lookups {
+		_, resolved := l.topic.start(p.Partition)
+		switch {
+		case resolved: // a concurrent lookup came first
+		case l.err == nil:
+			l.topic.resolved[p.Partition] = l.position
+		case p.Partition >= l.topic.firstSeen: // the member saw it appear, so it begins at 0
+			l.topic.resolved[p.Partition] = position{epoch: -1, added: true}
+		default:
+			failed[p] = l.err
+		}
+	}
+	return failed
+}
+
+// prepare returns a lookup for each unresolved partition, and the partitions
+// whose leader must be asked.
+func (t *Tracker) prepare(
+	parts []strategy.TopicPartition,
+) (lookups map[strategy.TopicPartition]*lookup, asked []strategy.TopicPartition) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	lookups = map[strategy.TopicPartition]*lookup{}
+	for _, p := range parts {
+		s := t.topicLocked(p.Topic)
+		if _, ok := s.start(p.Partition); ok {
+			continue
+		}
+		l := &lookup{at: p, topic: s, timestamp: sarama.OffsetNewest}
+		lookups[p] = l
+		switch start := t.opts.Start; {
+		case s.isAdded(p.Partition):
+			l.added = true
+			l.timestamp = sarama.OffsetOldest
+		case start.From == callbacks.FromTimestamp:
+			l.timestamp = max(0, start.Time.UnixMilli()) // negative timestamps have special meanings
+		case start.From == callbacks.FromOffset:
+			l.position = position{offset: start.Offset, epoch: -1}
+			continue
+		}
+		l.err = sarama.ErrLeaderNotAvailable // until a leader responds
+		asked = append(asked, p)
+	}
+	return lookups, asked
+}
+
+// askLeader fills in the lookups of one leader. It lists the log ends first. If
+// a timestamp then finds no record, starting at that end skips none.
+func (t *Tracker) askLeader(ctx context.Context, addr string, lookups []*lookup, timeout time.Duration) error {
+	c, err := transport.Dial(ctx, t.opts.Sarama, addr, timeout)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	committed := t.opts.Sarama.Consumer.IsolationLevel == sarama.ReadCommitted
+	var forEnds, forStarts []transport.OffsetQuery
+	for _, l := range lookups {
+		q := transport.OffsetQuery{TopicPartition: l.at, Timestamp: sarama.OffsetNewest, LeaderEpoch: -1}
+		forEnds = append(forEnds, q)
+		q.Timestamp = l.timestamp
+		forStarts = append(forStarts, q)
+	}
+	ends, err := transport.ListOffsets(ctx, c, forEnds, committed, timeout)
+	found := ends
+	if err == nil && !slices.Equal(forStarts, forEnds) {
+		found, err = transport.ListOffsets(ctx, c, forStarts, committed, timeout)
+	}
+	if err != nil {
+		return err
+	}
+	for i, l := range lookups {
+		at := found[i]
+		l.err = cmp.Or(ends[i].Err, at.Err)
+		if at.Offset < 0 {
+			at = ends[i]
+		}
+		l.offset, l.epoch = at.Offset, at.LeaderEpoch
+		l.backlog = max(0, ends[i].Offset-at.Offset)
+	}
+	return nil
+}

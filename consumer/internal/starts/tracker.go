@@ -1,0 +1,172 @@
+// Package starts decides where a partition without a committed offset starts.
+//
+// The rule is that a group resolves each start once, and stores it as an
+// ordinary offset before it delivers a record. The configured start applies to
+// the partitions that a topic had when the group subscribed. An added partition
+// starts at its first offset.
+//
+// An application that commits by itself may never commit, and then expects the
+// configured start after each restart. That start is therefore stored only once
+// the application has committed an offset of the topic.
+package starts
+
+import (
+	"context"
+	"log/slog"
+	"math"
+	"sync"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A CommitFunc commits offsets, and returns a Kafka error code for each offset.
+type CommitFunc func(context.Context, []wire.Offset) ([]wire.Code, error)
+
+// Options configure a [Tracker].
+type Options struct {
+	Start  callbacks.Start
+	Manual bool // the application decides whether offsets are committed
+
+	Sarama *sarama.Config
+	Topics *topics.Watcher
+	Group  *groupclient.Client
+	Log    *slog.Logger
+
+	// Commit commits the starts of partitions that the member owns, or that a
+	// [Reserve] function has returned. It returns when the member ends, at the
+	// latest.
+	Commit CommitFunc
+	// Waiting reports whether the member waits for other members to store starts.
+	Waiting func() bool
+	// Quiet returns the owned partitions that have delivered no record.
+	Quiet func() []strategy.TopicPartition
+}
+
+// A Tracker resolves and stores the starts of a member's partitions. It is safe
+// for concurrent use. It takes the topic watcher's lock while it holds its own.
+type Tracker struct {
+	opts     Options
+	refusals wait.LogLimit
+
+	mu     sync.Mutex
+	topics map[string]*topic
+}
+
+// New returns a tracker, without sending a request.
+func New(opts Options) *Tracker { return &Tracker{opts: opts, topics: map[string]*topic{}} }
+
+// Active reports whether starts must be stored. The earliest record is the same
+// start for every member, and for added partitions too.
+func (t *Tracker) Active() bool { return t.opts.Start.From != callbacks.FromEarliest }
+
+// Configured returns the start of partitions that were not added.
+func (t *Tracker) Configured() callbacks.Start { return t.opts.Start }
+
+// Default returns the unresolved start of a partition.
+func (t *Tracker) Default(p strategy.TopicPartition) callbacks.Start {
+	if !t.Active() {
+		return earliest.Start
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.topicLocked(p.Topic).isAdded(p.Partition) {
+		return earliest.Start
+	}
+	return t.opts.Start
+}
+
+// A topic is what the member knows about the starts of one topic incarnation.
+// The tracker's lock guards it.
+type topic struct {
+	topics.Topic
+	baseline *topics.Baseline
+
+	firstSeen  int32 // the first partition that this member saw appear
+	firstKnown int32 // the first partition that any member has named as added
+	checked    bool  // the group's offsets were fetched at least once
+	tagged     bool  // the topic has a stored start or a marker
+	committed  bool  // the topic has offsets other than stored starts
+	// guessing is true if the group had committed offsets before this member
+	// subscribed. A partition without one was then probably added while no
+	// member was running.
+	guessing bool
+
+	stored   map[int32]bool     // partitions that have an offset
+	storing  map[int32]bool     // partitions whose start is being committed
+	resolved map[int32]position // starts that this member has looked up
+}
+
+// topicLocked returns a topic's state, with its current metadata. The state
+// begins anew whenever the topic's baseline does.
+func (t *Tracker) topicLocked(name string) *topic {
+	metadata, baseline := t.opts.Topics.Baseline(name)
+	s := t.topics[name]
+	if s == nil || s.baseline != baseline {
+		first := int32(math.MaxInt32)
+		if baseline != nil {
+			first = baseline.FirstAdded
+		}
+		s = &topic{
+			baseline: baseline, firstSeen: first, firstKnown: first,
+			stored: map[int32]bool{}, storing: map[int32]bool{}, resolved: map[int32]position{},
+		}
+		t.topics[name] = s
+	}
+	s.Topic = metadata
+	return s
+}
+
+// firstAdded returns the first partition that starts at its first offset.
+func (s *topic) firstAdded() int32 {
+	if s.guessing {
+		return 0
+	}
+	return s.firstKnown
+}
+
+func (s *topic) isAdded(partition int32) bool { return partition >= s.firstAdded() }
+
+// isGuess reports whether only the group's other offsets suggest that a
+// partition was added.
+func (s *topic) isGuess(partition int32) bool { return s.guessing && partition < s.firstSeen }
+
+// recorded reports whether the group's offsets let a new member tell which
+// partitions were added.
+func (s *topic) recorded() bool { return s.committed || s.tagged }
+
+// unstored returns the partitions from a number on that have no offset.
+func (s *topic) unstored(from int32) (parts []strategy.TopicPartition) {
+	for n := from; n < s.Partitions; n++ {
+		if !s.stored[n] {
+			parts = append(parts, strategy.TopicPartition{Topic: s.Name, Partition: n})
+		}
+	}
+	return parts
+}
+
+// storesLocked reports whether a partition's start is to be stored.
+func (t *Tracker) storesLocked(s *topic, partition int32) bool {
+	return !t.opts.Manual || s.committed || s.isAdded(partition)
+}
+
+// filter returns the partitions that keep accepts. It calls keep with the lock
+// held.
+func (t *Tracker) filter(
+	parts []strategy.TopicPartition, keep func(s *topic, p strategy.TopicPartition) bool,
+) (kept []strategy.TopicPartition) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range parts {
+		if keep(t.topicLocked(p.Topic), p) {
+			kept = append(kept, p)
+		}
+	}
+	return kept
+}
