@@ -21,8 +21,11 @@ var errUnanswered = fmt.Errorf("the coordinator has not accepted the commit: %w"
 
 // A Loop is the part of the event loop that a [Committer] uses.
 type Loop interface {
-	// Post runs f on the loop. It returns false if the loop has ended.
+	// Post queues f for the loop, which may end without running it. It returns
+	// false if the loop is closed.
 	Post(f func()) bool
+	// Call runs f on the loop. It returns an error if ctx or the loop ends first.
+	Call(ctx context.Context, f func() error) error
 	// SendCommit commits offsets in the member's generation, and calls done
 	// with an error code for each offset. SendCommit and done both run on the
 	// event loop.

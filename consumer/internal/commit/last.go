@@ -1,6 +1,7 @@
 package commit
 
 import (
+	"context"
 	"fmt"
 	"sync"
 
@@ -88,11 +89,18 @@ func (c *Committer) Unsent(p strategy.TopicPartition, o callbacks.Offset, cause 
 // committed. Call it from a callback's goroutine, before the table removes the
 // partitions.
 func (c *Committer) Lost(workers []*partition.Worker, cause error) {
-	due := make(chan []partition.Commit, 1)
-	if !c.last.shutdown.HasBegun() || !c.loop.Post(func() { due <- c.table.Due(workers, false) }) {
+	if !c.last.shutdown.HasBegun() {
 		return
 	}
-	for _, o := range <-due {
+	var due []partition.Commit
+	err := c.loop.Call(context.Background(), func() error {
+		due = c.table.Due(workers, false)
+		return nil
+	})
+	if err != nil {
+		return // the loop has ended before this callback, which Run reports
+	}
+	for _, o := range due {
 		if !c.last.needless(o) {
 			c.last.unsent(o.Offset, cause)
 		}

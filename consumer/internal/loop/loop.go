@@ -227,7 +227,8 @@ func (l *Loop) Close() {
 // Done returns a channel that is closed when Close is called.
 func (l *Loop) Done() <-chan struct{} { return l.done }
 
-// Post runs f on the loop. It returns false if the loop has ended.
+// Post queues f for the loop, and returns false after Close. The loop may end
+// without running f, so use Call to wait for it.
 func (l *Loop) Post(f func()) bool {
 	if wait.Closed(l.done) {
 		return false
