@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -123,18 +124,32 @@ func (c *Consumer) Stop() {
 // It wraps [ErrUnclean] if a step ran out of time. A handler that returns
 // because its context has ended does not count as a failure.
 //
-// Inside a handler or callback, Close returns nil without waiting. If you use
+// Inside a handler or callback of any consumer, reader or table, Close returns
+// nil without waiting. [Consumer.Shutdown] always waits. If you use
 // [Consumer.Poll], first call Processed or GiveBack; otherwise Close waits for
 // the records that you hold.
 func (c *Consumer) Close() error {
+	if calledBack() {
+		c.Stop()
+		return nil
+	}
+	return c.Shutdown(context.Background())
+}
+
+// Shutdown is like [Consumer.Close], but waits wherever it is called. If ctx
+// ends first, it returns ctx's error, and the shutdown goes on. The consumer's
+// own handlers and callbacks must call Stop, or they wait for themselves.
+func (c *Consumer) Shutdown(ctx context.Context) error {
 	c.Stop()
 	c.mu.Lock()
 	ran := c.ran
 	c.mu.Unlock()
-	if !ran || calledBack() {
+	if !ran {
 		return nil
 	}
-	<-c.ended
+	if err := shutdown.Await(ctx, c.ended); err != nil {
+		return err
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.endErr

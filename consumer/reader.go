@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -123,16 +124,30 @@ func (r *Reader) Stop() {
 // Close shuts the reader down. Handlers finish their current record, and the
 // handled offsets are committed if the reader has a Group. Close waits for Run
 // to return, for at most CloseTimeout, and returns Run's error. Inside a
-// handler, Close returns nil without waiting.
+// handler or callback of any consumer, reader or table, Close returns nil
+// without waiting. [Reader.Shutdown] always waits.
 func (r *Reader) Close() error {
+	if calledBack() {
+		r.Stop()
+		return nil
+	}
+	return r.Shutdown(context.Background())
+}
+
+// Shutdown is like [Reader.Close], but waits wherever it is called. If ctx
+// ends first, it returns ctx's error, and the shutdown goes on. The reader's
+// own handlers must call Stop, or they wait for themselves.
+func (r *Reader) Shutdown(ctx context.Context) error {
 	r.Stop()
 	r.mu.Lock()
 	ran := r.ran
 	r.mu.Unlock()
-	if !ran || calledBack() {
+	if !ran {
 		return nil
 	}
-	<-r.ended
+	if err := shutdown.Await(ctx, r.ended); err != nil {
+		return err
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.endErr

@@ -59,8 +59,17 @@ func (t *Table[K, V]) Run(ctx context.Context) error {
 	return err
 }
 
-// Close stops Run, waits for it and returns its error.
+// Close stops Run, waits for it and returns its error. Inside a handler or
+// callback of any consumer, reader or table, it returns nil without waiting.
 func (t *Table[K, V]) Close() error { return t.reader.Close() }
+
+// Shutdown is like [Table.Close], but waits wherever it is called. If ctx ends
+// first, it returns ctx's error, and the shutdown goes on. The table's own
+// callbacks must call Stop, or they wait for themselves.
+func (t *Table[K, V]) Shutdown(ctx context.Context) error { return t.reader.Shutdown(ctx) }
+
+// Stop stops Run, and does not wait for it.
+func (t *Table[K, V]) Stop() { t.reader.Stop() }
 
 // Wait blocks until the table has read up to the end offsets that it saw at
 // startup. If Run returns first, Wait returns [consumer.ErrNotRunning] joined

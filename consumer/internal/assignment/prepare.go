@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -24,6 +25,9 @@ type preparation struct {
 	assigned chan bool     // receives true if the partition is assigned, or false to discard it
 	returned chan struct{} // closed when OnPrepare has returned, or is skipped
 	ended    chan struct{}
+	// callback holds the name of the partition's latest callback. A preparation
+	// shares it with the one that it waits for.
+	callback *atomic.Value
 	// wanted is true until the preparation is cancelled or its partition is
 	// assigned. Only the event loop uses the field.
 	wanted bool
@@ -51,8 +55,11 @@ func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, rea
 		}
 		ctx, cancel := context.WithCancelCause(m.opts.Shutdown.Callbacks)
 		p := &preparation{
-			cancel: cancel, wanted: true,
+			cancel: cancel, wanted: true, callback: new(atomic.Value),
 			assigned: make(chan bool, 1), returned: make(chan struct{}), ended: make(chan struct{}),
+		}
+		if previous != nil {
+			p.callback = previous.callback
 		}
 		m.preparations[at], added = p, append(added, at)
 		arg := &callbacks.Preparation{Event: event, Partition: at}
@@ -91,6 +98,7 @@ func (m *Manager) prepare(ctx context.Context, p, previous *preparation, arg *ca
 	}
 	called := ctx.Err() == nil
 	if called {
+		p.callback.Store("OnPrepare")
 		m.callPreparer("prepare", list, func() error {
 			err := m.opts.Preparer.Preparing(ctx, arg)
 			_, panicked := errors.AsType[*strategy.PanicError](err)
@@ -105,6 +113,9 @@ func (m *Manager) prepare(ctx context.Context, p, previous *preparation, arg *ca
 	if !<-p.assigned && called {
 		ctx, cancel := context.WithTimeout(m.opts.Shutdown.Callbacks, m.opts.RebalanceTimeout)
 		defer cancel()
+		ctx, release := m.opts.Shutdown.Cleanup(ctx)
+		defer release()
+		p.callback.Store("OnDiscard")
 		m.logChange(slog.LevelInfo, "prepared partitions discarded", &event, list)
 		m.callPreparer("discard", list, func() error { return m.opts.Preparer.Discarded(ctx, arg) })
 	}
@@ -180,11 +191,18 @@ func (m *Manager) settle(parts []strategy.TopicPartition, assigned bool) {
 // AwaitPreparations waits for OnPrepare and OnDiscard until the shutdown
 // deadline. Call it when the event loop has ended.
 func (m *Manager) AwaitPreparations() error {
-	done := wait.Done(&m.preparing)
 	select {
-	case <-done:
+	case <-wait.Done(&m.preparing):
 		return nil
 	case <-m.opts.Shutdown.Callbacks.Done():
-		return shutdown.AwaitCancelled(done)
 	}
+	var errs []error
+	for _, at := range slices.SortedFunc(maps.Keys(m.preparations), strategy.TopicPartition.Compare) {
+		p := m.preparations[at]
+		if callback := p.callback.Load(); callback != nil && !wait.Closed(p.ended) {
+			errs = append(errs, fmt.Errorf("%w: %s of %s did not return after its context was cancelled",
+				shutdown.ErrUnclean, callback, partition.Name(at)))
+		}
+	}
+	return errors.Join(errs...)
 }

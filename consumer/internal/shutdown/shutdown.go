@@ -123,6 +123,12 @@ func (s *State) Assigning(ctx context.Context) (context.Context, context.CancelF
 	return s.limit(ctx, func() time.Time { return s.deadline.Add(-s.timeout * 2 / 3) })
 }
 
+// Cleanup returns the context for work that may go on after the member has left
+// the group. It ends just before the deadline, so that the work can return.
+func (s *State) Cleanup(ctx context.Context) (context.Context, context.CancelFunc) {
+	return s.limit(ctx, func() time.Time { return s.deadline.Add(-min(Grace, s.timeout/12)) })
+}
+
 // Part derives a context that gets a fraction of a callback context's remaining
 // time. If shutdown later shortens the callback's deadline, the derived context
 // is shortened too.
@@ -201,12 +207,19 @@ func (s *State) AwaitWorkers() error {
 	return AwaitWithin(wait.Done(&s.Workers), max(time.Until(s.Deadline(time.Now().Add(Grace))), least))
 }
 
-// AwaitCancelled waits at most for [Grace] until cancelled handlers have
-// returned.
-func AwaitCancelled(done <-chan struct{}) error { return AwaitWithin(done, Grace) }
+// Await waits until ended is closed. It returns ctx's error if ctx ends first.
+func Await(ctx context.Context, ended <-chan struct{}) error {
+	select {
+	case <-ended:
+	case <-ctx.Done():
+	}
+	if wait.Closed(ended) {
+		return nil
+	}
+	return ctx.Err()
+}
 
-// AwaitWithin is like [AwaitCancelled], but waits at most for the given
-// duration.
+// AwaitWithin waits at most for limit until cancelled handlers have returned.
 func AwaitWithin(done <-chan struct{}, limit time.Duration) error {
 	select {
 	case <-done:
