@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/meter"
@@ -48,6 +49,8 @@ type sink struct {
 	// commit commits offsets. epoch is the partition's seek counter at the time
 	// when the messages were delivered.
 	commit func(ctx context.Context, offsets commit.Offsets, epoch uint64) error
+	// seek seeks for the handler of the record at offset. It is nil in a Reader.
+	seek func(to callbacks.Start, offset int64, epoch uint64) error
 
 	place *Place           // shared by the messages delivered since the last seek
 	watch *meter.Stopwatch // times handler calls on the partition's goroutine; nil if load is not measured

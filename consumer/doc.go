@@ -35,7 +35,7 @@
 //   - Commit offsets yourself: [CommitManual], [Consumer.Commit]. Package
 //     consumer/transact commits them in transactions.
 //   - Choose what to read: [Pattern], [Consumer.Subscribe], [Config.Start],
-//     [Consumer.Seek], [Consumer.Pause].
+//     [Message.Seek], [Consumer.Seek], [Consumer.Pause].
 //   - Control the assignment: [Config.Assignors], [Config.Labels],
 //     [Config.Capacity], [Signals].
 //   - Move partitions without a pause: [HandOver], [callbacks.OnPrepare],
@@ -77,7 +77,7 @@
 //
 // # Shutdown
 //
-// [Consumer.Close] keeps handling records until other members take the
+// [Consumer.Shutdown] keeps handling records until other members take the
 // partitions over, and [Consumer.CloseOn] does that on a signal. Cancelling
 // Run's context cancels the handlers' contexts instead, and hands nothing over.
 // In both cases the consumer then commits, calls OnRevoke for all partitions

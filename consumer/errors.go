@@ -63,7 +63,7 @@ var (
 	ErrNotOwned = callbacks.ErrNotOwned
 	// ErrSought is returned when you commit a message that was delivered before
 	// a Seek or before a reset to a lower offset. Such a commit would undo the
-	// seek or reset.
+	// seek or reset. [Message.Seek] returns it for such a message too.
 	ErrSought = partition.ErrSeeked
 	// ErrLogTruncated ends Run if a log was truncated and the policy is
 	// [OutOfRangeFail]. It is wrapped in a [*ReadError]. See [LogTruncated].

@@ -322,7 +322,7 @@ func (m *member) fetchReported(report fetch.Report) {
 
 // newSink returns the sink that delivers a worker's records.
 func (m *member) newSink(w *partition.Worker) *sink {
-	return &sink{Partition: &w.Partition, runner: &m.runner, watch: w.Account.Stopwatch(),
+	return &sink{Partition: &w.Partition, runner: &m.runner, watch: w.Account.Stopwatch(), seek: m.seekFor(w),
 		commit: func(ctx context.Context, offsets commit.Offsets, epoch uint64) error {
 			if !w.Owned() {
 				return commit.Failures{w.At: ErrNotOwned}.Err()

@@ -65,7 +65,8 @@ func (m *Message) Headers() []*sarama.RecordHeader {
 	return *m.headers
 }
 
-// Sarama returns a new copy of the message in Sarama's type.
+// Sarama converts the message to Sarama's type. The result shares its key,
+// value and headers.
 func (m *Message) Sarama() *sarama.ConsumerMessage {
 	return &sarama.ConsumerMessage{
 		Topic: m.Topic, Partition: m.Partition, Offset: m.Offset, Key: m.Key, Value: m.Value, Headers: m.Headers(), Timestamp: m.Timestamp(),

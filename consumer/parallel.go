@@ -18,7 +18,8 @@ import (
 type Parallel struct {
 	// Key returns the ordering key of a record, or nil if the record needs no
 	// ordering. Key runs on the partition's goroutine, and must return the same
-	// key on every member. A panic ends Run. The default is the record's key.
+	// key on every member. A panic counts as a [Permanent] error of the record,
+	// whose handler is not called. The default is the record's key.
 	Key func(m *Message) []byte
 	// Unordered turns off ordering, so that even records with the same key may
 	// be handled concurrently.

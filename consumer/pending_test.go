@@ -415,3 +415,47 @@ func TestPendingOffsetOfPreparedPartition(t *testing.T) {
 		})
 	}
 }
+
+// omitOffset makes OffsetFetch omit partition 0 of the topic "held".
+func omitOffset(c *embedded.Cluster) (restore func()) {
+	var restored atomic.Bool
+	id := c.Fake().TopicInfo("held").TopicID
+	c.Fake().ControlKey(int16(kmsg.OffsetFetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		topics := r.(*kmsg.OffsetFetchRequest).Groups[0].Topics
+		for i, topic := range topics {
+			if !restored.Load() && (topic.Topic == "held" || topic.TopicID == id) {
+				topics[i].Partitions = slices.DeleteFunc(topic.Partitions, func(p int32) bool { return p == 0 })
+			}
+		}
+		return nil, nil, false
+	})
+	return func() { restored.Store(true) }
+}
+
+func TestOmittedOffsetDelaysOnlyItsPartition(t *testing.T) {
+	for _, via := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler", "Reader"} {
+		t.Run(via, func(t *testing.T) {
+			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
+				restore := omitOffset(cluster)
+				var m *member
+				var client interface{ Ready() error }
+				if via == "Reader" {
+					client, m = startHeldReader(t, cfg, consumer.Range{Topic: "held"})
+				} else {
+					cfg.Topics = []string{"held"}
+					m, _ = startVia(t, via, cfg)
+					client = m
+				}
+				m.waitRecords(1)
+				time.Sleep(time.Minute)
+				text := fmt.Sprint(client.Ready())
+				if !strings.Contains(text, "held-0") || !strings.Contains(text, "OffsetFetch") {
+					t.Errorf("Ready returned %s", text)
+				}
+				restore()
+				m.waitRecords(2)
+				expectRecords(t, m, "held-0@3", "held-1@3")
+			})
+		})
+	}
+}

@@ -75,6 +75,7 @@ func init() {
 		TestPartitionWithPendingOffsetLeavesWithoutCallbacks, TestPatternAsksOnce, TestPatternBesideTopics,
 		TestPauseBetweenRecords, TestPauseEndsWithThePartition, TestPauseHoldsAWaitingBatch, TestPauseInOnAssign,
 		TestPauseSarama, TestPendingOffsetAmongRefusedOnes, TestPendingOffsetDelaysOnlyItsPartition,
+		TestOmittedOffsetDelaysOnlyItsPartition,
 		TestPendingOffsetOfPreparedPartition, TestPersistentErrorsBackOff, TestPollIsFair, TestPollOfWhatFails,
 		TestPollWithoutWaiting, TestReadErrorNamesThePlaceOnce,
 		TestReaderStartsOtherRangesWithoutCoordinator, TestReaderWithPendingOffset, TestReadyNamesAPendingCommit,

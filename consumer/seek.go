@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -53,8 +54,9 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 // or Close follows at once. With [CommitManual], Seek commits nothing.
 // Committing a message from before the seek fails with [ErrSought].
 //
-// With [Config.Workers], a Seek from a handler never skips earlier unfinished
-// records, and may wait for them. If the target is the offset after an
+// In a handler, use [Message.Seek]. With [Config.Workers], this method acts
+// like that one only on the handler's own goroutine. Elsewhere it skips the
+// unfinished records before the target. If the target is the offset after an
 // unfinished record, records that are already finished are not delivered again.
 // See docs/workers.md for details.
 //
@@ -66,17 +68,46 @@ func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) e
 	if err != nil {
 		return err
 	}
+	return m.seek(partition, to, nil)
+}
+
+// Seek repositions the message's partition, like [Consumer.Seek]. It acts for
+// the record's handler, from any goroutine. With [Config.Workers], it therefore
+// never skips earlier unfinished records, and may take effect only after them.
+//
+// Seek fails with [ErrNotOwned] if the partition was revoked since the delivery,
+// and with [ErrSought] if it was repositioned. With Workers, it also fails with
+// ErrSought once the record is finished, or another seek has skipped it. A
+// [Reader] cannot seek.
+func (m *Message) Seek(to callbacks.Start) error {
+	switch {
+	case !m.leased():
+		return ErrNotRunning
+	case m.lease.sink.seek == nil:
+		return misconfigured("Message.Seek does not work with a Reader; set Range.From")
+	}
+	return m.lease.sink.seek(to, m.offset, m.lease.epoch)
+}
+
+// seekFor returns the seek function for the messages that w delivers.
+func (m *member) seekFor(w *partition.Worker) func(callbacks.Start, int64, uint64) error {
+	return func(to callbacks.Start, offset int64, epoch uint64) error {
+		return m.seek(w.At, to, &partition.Seeker{Worker: w, Epoch: epoch, Offset: offset})
+	}
+}
+
+func (m *member) seek(p strategy.TopicPartition, to callbacks.Start, by *partition.Seeker) error {
 	if err := to.Check(); err != nil {
-		return fmt.Errorf("consumer: seeking in %s: %w", name(partition), err)
+		return fmt.Errorf("consumer: seeking in %s: %w", name(p), err)
 	}
 	if to.From == callbacks.FromCommitted {
 		return fmt.Errorf("consumer: seeking in %s: FromCommitted is not allowed; "+
-			"use an offset, a time, the earliest or the latest", name(partition))
+			"use an offset, a time, the earliest or the latest", name(p))
 	}
 	if m.usesMarks() {
 		return errors.New("consumer: Seek does not work with SaramaHandler; use the session's ResetOffset")
 	}
-	return m.table.Seek(partition, to)
+	return m.table.SeekBy(p, to, by)
 }
 
 // Position returns the offset of the next record to deliver. This offset is

@@ -77,8 +77,11 @@ func (d *workerDispatcher) Dispatch(b *fetch.Batch) bool {
 	original := &j.original[0]
 	key, err := d.cfg.Parallel.keyOf(d.sink, m, original)
 	if err != nil {
-		d.failRun(d.handlerError(fmt.Errorf("Parallel.Key: %w", err), j.original), 1)
-		return false
+		j.keyErr = Permanent(fmt.Errorf("Parallel.Key: %w", err))
+		if !d.cfg.Failure.splits() { // stop at once, so that no later record overtakes this one
+			d.failRun(d.handlerError(j.keyErr, j.original), 1)
+			return false
+		}
 	}
 	d.queue.Add(pool.Record{Offset: original.offset, Key: key, Bytes: int64(original.size()), Job: j})
 	return true
@@ -102,19 +105,32 @@ func (d *workerDispatcher) await(reached func() bool) bool {
 
 func (d *workerDispatcher) Flush() { d.await(func() bool { return d.ledger.Pending() == 0 }) }
 
-func (d *workerDispatcher) Absorb(to callbacks.Start, later func()) bool {
+func (d *workerDispatcher) Absorb(to callbacks.Start, by *partition.Seeker, later func()) (bool, func() error) {
 	pending := d.Target()
-	result := d.queue.Seek(pool.Seek{
-		Offset: offsetOf(&to), Pending: pending != nil, PendingOffset: offsetOf(pending), Later: later,
-	})
-	if result.Skipped > 0 {
-		d.log.Warn("seek skipped unfinished records",
-			"partition", name(d.At), "records", result.Skipped)
-	} else if result.Kept {
+	seek := pool.Seek{Offset: offsetOf(&to), Pending: pending != nil, PendingOffset: offsetOf(pending), Later: later}
+	if by != nil {
+		seek.ByRecord, seek.Record = true, by.Offset
+	}
+	result := d.queue.Seek(seek)
+	return !result.Reposition, func() error { return d.reportSeek(seek, result) }
+}
+
+// reportSeek logs a result that may surprise the caller, or returns it as an
+// error.
+func (d *workerDispatcher) reportSeek(seek pool.Seek, result pool.SeekResult) error {
+	switch {
+	case result.Ignored && seek.ByRecord:
+		return partition.StaleSeek(d.At, "this message's record is already finished or skipped")
+	case result.Ignored:
+		d.logRepeated(slog.LevelWarn, "seek ignored; another seek has skipped the handler's record",
+			"partition", name(d.At))
+	case result.Skipped > 0:
+		d.log.Warn("seek skipped unfinished records", "partition", name(d.At), "records", result.Skipped)
+	case result.Kept && !seek.ByRecord:
 		d.logRepeated(slog.LevelWarn, "seek counts as a handler's; earlier unfinished records are not skipped",
 			"partition", name(d.At), "first_unfinished", d.Progress.Committable())
 	}
-	return !result.Reposition
+	return nil
 }
 
 // offsetOf returns a seek's target offset. It returns [none] if seek is nil or
@@ -172,6 +188,7 @@ type job struct {
 	*workerDispatcher
 	original []Message // a private copy of the job's single record
 	ticket   finished.Ticket
+	keyErr   error // the failure of Parallel.Key, which takes the place of the handler's result
 	called   bool
 	attempt  int  // attempt number, not counting calls postponed by NotBefore
 	finished bool // guarded by the dispatcher's lock
@@ -181,6 +198,9 @@ type job struct {
 // acknowledgement from an earlier attempt therefore cannot complete the current
 // attempt.
 func (j *job) Handle(c *pool.Call) error {
+	if j.keyErr != nil {
+		return j.keyErr
+	}
 	records := 1
 	if j.called { // for a retry, the load meter adds the time but does not count another record
 		j.original[0].retries, records = j.original[0].retries+1, 0

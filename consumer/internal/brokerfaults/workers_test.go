@@ -258,7 +258,7 @@ func TestGoexitOnAWorkerEndsRun(t *testing.T) {
 
 func TestPanicInKeyEndsRun(t *testing.T) {
 	withOrders(t, 1, 1, func(w *world) {
-		cfg := consumer.Config{Workers: 2, Failure: consumer.FailurePolicy{Then: consumer.ThenSkip}}
+		cfg := consumer.Config{Workers: 2, Failure: consumer.FailurePolicy{Retries: -1}}
 		cfg.Parallel.Key = func(*consumer.Message) []byte { panic(errSink) }
 		a := w.start(setup{config: cfg})
 		if <-a.done; !errors.Is(a.err, errSink) || w.Committed(group, at(0)).Offset > 0 {

@@ -12,15 +12,38 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A Seeker is a delivered record whose handler seeks.
+type Seeker struct {
+	Worker *Worker
+	Epoch  uint64 // the partition's seek epoch at the delivery
+	Offset int64
+}
+
 // Seek repositions an owned partition. If the partition has no worker yet, Seek
 // sets its start position instead. Seek rejects a partition that is being
 // revoked, because the final commit may be under way.
 func (t *Table) Seek(p strategy.TopicPartition, to callbacks.Start) error {
+	return t.SeekBy(p, to, nil)
+}
+
+// SeekBy is like Seek, but acts for a record's handler unless by is nil.
+func (t *Table) SeekBy(p strategy.TopicPartition, to callbacks.Start, by *Seeker) error {
+	finish, err := t.seek(p, to, by)
+	if finish != nil {
+		return finish()
+	}
+	return err
+}
+
+func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) (finish func() error, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.entries[p]
-	if e == nil || !e.owned || e.worker != nil && e.worker.Stopped() {
-		return notOwned("seek", p)
+	switch {
+	case e == nil, !e.owned, e.worker != nil && e.worker.Stopped(), by != nil && by.Worker != e.worker:
+		return nil, notOwned("seek", p)
+	case by != nil && by.Epoch != e.epoch:
+		return nil, StaleSeek(p, "the partition was repositioned after this message was delivered")
 	}
 	w, epoch := e.worker, e.epoch
 	later := func() {
@@ -30,11 +53,26 @@ func (t *Table) Seek(p strategy.TopicPartition, to callbacks.Start) error {
 			t.reposition(p, e, to)
 		}
 	}
-	if w == nil || w.parallel == nil || !w.parallel.Absorb(to, later) {
+	absorbed := false
+	if w != nil && w.parallel != nil {
+		absorbed, finish = w.parallel.Absorb(to, by, later)
+	}
+	if !absorbed {
 		t.reposition(p, e, to)
 	}
-	return nil
+	return finish, nil
 }
+
+// StaleSeek returns the error of a seek through an outdated message. It matches
+// [ErrSeeked], whose own text is about commits.
+func StaleSeek(p strategy.TopicPartition, why string) error {
+	return fmt.Errorf("consumer: %w", &callbacks.PartitionError{Op: "seek", Partition: p, Err: staleError(why)})
+}
+
+type staleError string
+
+func (e staleError) Error() string { return string(e) }
+func (staleError) Unwrap() error   { return ErrSeeked }
 
 // reposition applies a seek to a partition. The caller must hold t.mu.
 func (t *Table) reposition(p strategy.TopicPartition, e *entry, to callbacks.Start) {

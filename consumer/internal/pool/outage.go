@@ -47,7 +47,7 @@ func (q *Queue) noteFailure(t *task) {
 	}
 	q.suspended, o.suspended = true, append(o.suspended, q)
 	if len(o.suspended) == 1 {
-		q.opts.Probing(true)
+		q.reportProbing(true)
 		q.pool.scheduleProbes()
 	}
 }
@@ -66,7 +66,26 @@ func (q *Queue) noteSuccess() {
 		o.timer.Stop()
 	}
 	*o = outage{}
-	q.opts.Probing(false)
+	q.reportProbing(false)
+}
+
+// reportProbing queues a call of Options.Probing. That runs the application's
+// logger, which must hold up neither the workers nor an acknowledgement.
+func (q *Queue) reportProbing(probing bool) {
+	p := q.pool
+	p.reports = append(p.reports, func() { q.opts.Probing(probing) })
+	if len(p.reports) == 1 {
+		go p.report()
+	}
+}
+
+func (p *Pool) report() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for len(p.reports) > 0 {
+		p.unlocked(p.reports[0])
+		p.reports = p.reports[1:]
+	}
 }
 
 func (p *Pool) scheduleProbes() {

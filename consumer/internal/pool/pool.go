@@ -32,6 +32,7 @@ type Pool struct {
 	bytes   int64           // memory of all unfinished records
 	starved map[*Queue]bool // queues that wait for other queues to free memory
 	outage  outage
+	reports []func() // calls of Options.Probing that have not returned yet
 }
 
 // New returns a pool with the given number of workers. maxBytes is the

@@ -9,8 +9,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// Options configure a [Queue]. The callbacks in Options run with the pool's
-// lock held.
+// Options configure a [Queue]. Open and InFlight run with the pool's lock held.
 type Options struct {
 	// MaxRecords and MaxBytes limit the number and size of unfinished records.
 	MaxRecords int
@@ -32,7 +31,8 @@ type Options struct {
 	InFlight func(oldest, highest int64)
 	// Probing is called with true when the pool starts to throttle handlers
 	// because all records fail, and with false when the throttling stops. The
-	// start and the stop may be reported to different queues.
+	// start and the stop may be reported to different queues. The calls are
+	// made in order, on a goroutine of their own.
 	Probing func(bool)
 }
 
@@ -80,6 +80,7 @@ type task struct {
 	called    bool
 	failed    bool // at least one attempt has failed
 	skipped   bool
+	overruled bool // skipped by a caller other than its own handler
 }
 
 func taskOf(e *list.Element) *task { return e.Value.(*task) }
@@ -115,6 +116,7 @@ type Queue struct {
 
 	barrier int64  // offset of the record whose handler called Seek; no call starts at or after it
 	later   func() // performs the handler's seek once the records before the barrier are finished
+	jumps   []jump
 
 	failures     int // records that failed since the last success
 	suspended    bool
@@ -132,6 +134,7 @@ func (q *Queue) clear() {
 	delete(q.pool.starved, q)
 	q.pool.free(q.memory())
 	q.tasks.Init()
+	q.jumps = nil
 	q.last, q.ready, q.rejected, q.barrier, q.later = map[string]*task{}, nil, nil, noBarrier, nil
 	q.bytes, q.end, q.full, q.highest, q.draining = 0, 0, NoLimit, -1, false
 }

@@ -17,6 +17,10 @@ const noBarrier = math.MaxInt64
 // A Seek asks for a new position.
 type Seek struct {
 	Offset int64 // the target offset; negative for other targets, such as a timestamp
+	// ByRecord says that the seek comes from the handler of the record at offset
+	// Record. Otherwise the queue infers the caller.
+	ByRecord bool
+	Record   int64
 	// Pending reports that an earlier seek, to PendingOffset, has not been
 	// applied yet.
 	Pending       bool
@@ -33,23 +37,33 @@ type SeekResult struct {
 	Reposition bool
 	Skipped    int  // number of unfinished records that the seek skipped
 	Kept       bool // the unfinished records before the new position will still be handled
+	Ignored    bool // the seeking handler's record is finished, or another caller has skipped it
 }
+
+// A jump is a seek by which the handler of one record skipped later ones.
+type jump struct{ from, to int64 }
 
 // Seek applies a seek by skipping or repeating queued records, if possible.
 // This avoids fetching and delivering finished records again.
 //
 // A seek from a handler behaves as if records were handled in offset order. It
 // does not affect earlier records, and it overrides seeks by the handlers of
-// later records. A handler may seek from another goroutine, so a seek to a
-// delivered, unfinished record is attributed to that record's handler.
+// later records. But a later handler's skip takes effect at once, and stays if
+// the partition changes owner before it is overridden.
+//
+// A handler may seek from another goroutine, so a seek to a delivered,
+// unfinished record is attributed to that record's handler.
 func (q *Queue) Seek(s Seek) SeekResult {
 	self := goroutineID()
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
 	defer q.pool.wake()
+	if s.ByRecord {
+		return q.seekFrom(q.find(s.Record), s)
+	}
 	for e := q.inFlight.Front(); e != nil; e = e.Next() {
 		if c := e.Value.(*Call); c.goroutine == self {
-			return c.seek(s)
+			return q.seekFrom(c.task, s)
 		}
 	}
 	target, first := q.find(s.Offset), q.firstUnfinished()
@@ -62,7 +76,7 @@ func (q *Queue) Seek(s Seek) SeekResult {
 		target.repeat()
 		return SeekResult{Kept: true}
 	case previous != nil:
-		return SeekResult{Skipped: q.skip(0, s.Offset)}
+		return SeekResult{Skipped: q.skip(-1, s.Offset)}
 	}
 	q.barrier, q.later = noBarrier, nil
 	result := SeekResult{Reposition: true}
@@ -90,22 +104,48 @@ func (t *task) repeat() {
 	}
 }
 
-// seek performs a seek that the call's handler requested.
-func (c *Call) seek(s Seek) SeekResult {
-	q, own := c.queue, c.task.Offset
+// seekFrom performs a seek that t's handler requested. t is nil if the record
+// is finished.
+func (q *Queue) seekFrom(t *task, s Seek) SeekResult {
+	if t == nil || t.overruled {
+		return SeekResult{Ignored: true}
+	}
+	own := t.Offset
+	// A skipped record has left the queue, and must be fetched again.
+	refetch := t.skipped && s.Offset == own || q.jumpedOver(own, s.Offset)
+	absorbs := own < q.barrier && !refetch
+	overridden := own > q.barrier || own < q.barrier && s.Pending
 	switch {
-	case own > q.barrier, own < q.barrier && (s.Pending || s.Offset == own):
-		c.repeatRecord()
+	case overridden, absorbs && s.Offset == own:
+		t.repeat()
 		return SeekResult{}
-	case own < q.barrier && own < s.Offset && s.Offset <= q.end:
+	case absorbs && own < s.Offset && s.Offset <= q.end:
+		q.noteJump(jump{own, s.Offset})
 		return SeekResult{Skipped: q.skip(own, s.Offset)}
 	}
-	c.repeatRecord() // keep the record unfinished, in case the partition moves before the seek is applied
-	if q.barrier, q.later = own, nil; q.firstUnfinished() >= own {
+	t.repeat() // keep the record unfinished, in case the partition moves before the seek is applied
+	q.barrier, q.later = own, nil
+	if q.firstUnfinished() >= own {
 		return SeekResult{Reposition: true}
 	}
 	q.later = s.Later
 	return SeekResult{Kept: true}
+}
+
+// jumpedOver reports whether a handler of a record in [from, to) has skipped the
+// record at to. A seek from the one to the other overrides that skip.
+func (q *Queue) jumpedOver(from, to int64) bool {
+	return slices.ContainsFunc(q.jumps, func(j jump) bool { return from <= j.from && j.from < to && to < j.to })
+}
+
+// noteJump remembers j, and forgets the jumps that no handler can override any
+// more.
+func (q *Queue) noteJump(j jump) {
+	oldest := taskOf(q.tasks.Front()).Offset
+	q.jumps = slices.DeleteFunc(q.jumps, func(j jump) bool { return j.from < oldest })
+	if j.to > j.from+1 {
+		q.jumps = append(q.jumps, j)
+	}
 }
 
 // seekIfDue runs a postponed seek once the earlier records are finished.
@@ -124,11 +164,17 @@ func (c *Call) repeatRecord() {
 
 // skip marks the records in [from, to) as finished, and returns their number. A
 // skipped record that is in flight still blocks later records with its key
-// until its call has ended.
+// until its call has ended. from is the offset of the seeking handler's record,
+// or -1. The seeks of the other skipped records no longer count.
 func (q *Queue) skip(from, to int64) (n int) {
+	if from <= q.barrier && q.barrier < to {
+		q.barrier, q.later = noBarrier, nil
+		q.enlist()
+	}
 	var free []*task
 	for e := q.tasks.Front(); e != nil && taskOf(e).Offset < to; e = e.Next() {
 		t := taskOf(e)
+		t.overruled = t.overruled || t.Offset > from
 		if t.Offset < from || t.skipped {
 			continue
 		}
