@@ -1,14 +1,17 @@
 package clientprops
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -16,7 +19,10 @@ import (
 	"golang.org/x/oauth2/clientcredentials"
 )
 
-const tokenTimeout = 10 * time.Second
+const (
+	tokenTimeout     = 10 * time.Second
+	maxTokenResponse = 1 << 20 // the oauth2 package reads no more
+)
 
 // tokenProvider supplies OAUTHBEARER tokens. It is safe for concurrent use.
 type tokenProvider struct {
@@ -26,9 +32,8 @@ type tokenProvider struct {
 	urlEncode  bool
 	extensions map[string]string
 
-	mu      sync.Mutex
-	token   string
-	refresh time.Time
+	token string // the fixed token
+	cache tokenCache
 }
 
 func (p Properties) tokenProvider(options Properties) (sarama.AccessTokenProvider, error) {
@@ -72,8 +77,7 @@ func (t *tokenProvider) configureTransport(options Properties) error {
 
 // Token returns the cached token, or gets a new one.
 func (t *tokenProvider) Token() (*sarama.AccessToken, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	token := t.token
 	switch {
 	case t.endpoint == nil:
 	case t.endpoint.Scheme == "file":
@@ -81,18 +85,19 @@ func (t *tokenProvider) Token() (*sarama.AccessToken, error) {
 		if err != nil {
 			return nil, fmt.Errorf("reading the OAuth token: %w", err)
 		}
-		t.token = string(decode(text))
-	case !time.Now().Before(t.refresh):
-		if err := t.fetch(); err != nil {
+		token = string(decode(text))
+	default:
+		var err error
+		if token, err = t.cache.get(t.fetch); err != nil {
 			return nil, fmt.Errorf("getting an OAuth token from %s: %w", t.endpoint.Host, err)
 		}
 	}
-	return &sarama.AccessToken{Token: t.token, Extensions: t.extensions}, nil
+	return &sarama.AccessToken{Token: token, Extensions: t.extensions}, nil
 }
 
 // fetch requests a token. Its errors leave out the URL and the response body,
 // because either may contain the secret.
-func (t *tokenProvider) fetch() error {
+func (t *tokenProvider) fetch() (*oauth2.Token, error) {
 	client := &http.Client{
 		Transport: t, Timeout: tokenTimeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -100,27 +105,51 @@ func (t *tokenProvider) fetch() error {
 	token, err := t.grant.Token(context.WithValue(context.Background(), oauth2.HTTPClient, client))
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		if refused.ErrorCode == "invalid_grant" && t.grant.EndpointParams.Has("refresh_token") {
-			return errors.New("oauth.refresh.token is expired, revoked or invalid")
+			return nil, errors.New("oauth.refresh.token is expired, revoked or invalid")
 		}
-		return fmt.Errorf("HTTP status %d; check the URL, client id, client secret and scope",
+		return nil, fmt.Errorf("HTTP status %d; check the URL, client id, client secret and scope",
 			refused.Response.StatusCode)
 	} else if failed, ok := errors.AsType[*url.Error](err); ok {
-		return failed.Err
-	} else if err != nil {
-		return err
+		return nil, failed.Err
 	}
-	// Refresh after 80% of the token's lifetime, as Java does. A token without
-	// an expiry is not cached.
-	t.token, t.refresh = token.AccessToken, time.Now().Add(time.Until(token.Expiry)/5*4)
-	return nil
+	return token, err
 }
 
 // RoundTrip undoes the oauth2 package's URL encoding of the client id and
 // secret. By default Java sends both unencoded, and some servers rely on that.
+// It also applies [wholeSeconds] to the response.
 func (t *tokenProvider) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !t.urlEncode && t.grant.AuthStyle == oauth2.AuthStyleInHeader {
 		r = r.Clone(r.Context())
 		r.SetBasicAuth(t.grant.ClientID, t.grant.ClientSecret)
 	}
-	return t.transport.RoundTrip(r)
+	response, err := t.transport.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxTokenResponse))
+	_ = response.Body.Close() // the connection is not reused
+	if err != nil {
+		return nil, err
+	}
+	response.Body = io.NopCloser(bytes.NewReader(wholeSeconds(body)))
+	return response, nil
+}
+
+// wholeSeconds rounds a response's expires_in down. Google's token server sends
+// a fraction, which the oauth2 package refuses. Malformed responses are left
+// for that package to report.
+func wholeSeconds(body []byte) []byte {
+	var fields map[string]json.RawMessage
+	var number json.Number
+	if json.Unmarshal(body, &fields) != nil || json.Unmarshal(fields["expires_in"], &number) != nil {
+		return body
+	}
+	seconds, err := number.Float64()
+	if err != nil {
+		return body
+	}
+	fields["expires_in"] = fmt.Append(nil, int32(min(max(seconds, 0), math.MaxInt32)))
+	rounded, _ := json.Marshal(fields) // every value is valid JSON
+	return rounded
 }

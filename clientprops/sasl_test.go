@@ -41,6 +41,10 @@ func TestOAuth(t *testing.T) {
 	newKeys := key + "client.credentials.client.id=new" + key + "client.credentials.client.secret=pw" + key + "scope=z"
 	for rest, want := range map[string]string{ // want is the result of the second Token call
 		server.URL + "/3600":                                 "1 client_credentials app a+b-secret x y",
+		server.URL + "/3599.87":                              "1 client_credentials app a+b-secret x y",
+		server.URL + "/%223599.87%22":                        "1 client_credentials app a+b-secret x y",
+		server.URL + "/1e30":                                 "1 client_credentials app a+b-secret x y",
+		server.URL + "/-0.5":                                 "2 client_credentials app a+b-secret x y",
 		server.URL + "/0":                                    "2 client_credentials app a+b-secret x y",
 		server.URL + "/3600" + newKeys:                       "1 client_credentials new pw z",
 		server.URL + "/3600" + key + "header.urlencode=true": "1 client_credentials app a%2Bb-secret x y",
