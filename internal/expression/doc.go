@@ -6,8 +6,8 @@
 // # Limits
 //
 // An expression has at most MaxSource bytes, MaxNesting levels of brackets and
-// maxNodes nodes. It may call only the builtins listed by [Builtins]. The
-// remaining sources of unbounded work each have their own limit:
+// maxNodes nodes. It may call only the builtins listed by [Builtins], and a
+// few more loops. Each remaining source of unbounded work has its own limit:
 //
 //   - Loops such as all, filter and map cost one step per element. An
 //     [Evaluator] checks its budget and its context at every step.

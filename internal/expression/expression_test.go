@@ -91,6 +91,14 @@ func TestResults(t *testing.T) {
 		`indexOf("ü", "-") == -1`:                  true,
 		`members[1:][0].id == "b"`:                 true,
 		`len({"a": [0, 1]}.a[1:]) == 1`:            true,
+		`member.id?.[:1] == "a"`:                   true,
+		`member.topics?.[1:][0] == "u"`:            true,
+		`findIndex(members, .id == "b") == 1`:      true,
+		`findLastIndex(big, # == 0) == 199`:        true,
+		`findLast(members, true).id == "b"`:        true,
+		`sortBy(members, -.load)[0].id == "b"`:     true,
+		`len(groupBy(members, .id)) == 2`:          true,
+		`reduce(big, #acc + 1, 0) == 200`:          true,
 		`len(members) / 4`:                         0.5,
 	} {
 		kind := expression.Number

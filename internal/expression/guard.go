@@ -20,6 +20,10 @@ var builtins = []string{
 	"trimPrefix", "trimSuffix", "upper",
 }
 
+// unlisted are loops that the manual does not teach, but that existing rules may
+// use. Like the other loops, they cost a step for each element.
+var unlisted = []string{"findIndex", "findLast", "findLastIndex", "groupBy", "reduce", "sortBy"}
+
 // These are the names of internal functions that the [guard] visitor adds to
 // expressions. They are not valid identifiers, so users cannot call them.
 const (
@@ -49,7 +53,7 @@ type guard struct {
 // final compilation otherwise.
 func options(o Options, g *guard) []expr.Option {
 	options := []expr.Option{expr.Env(o.Env), expr.MaxNodes(maxNodes), expr.DisableAllBuiltins(), expr.Optimize(g != nil)}
-	for _, name := range builtins {
+	for _, name := range slices.Concat(builtins, unlisted) {
 		options = append(options, expr.EnableBuiltin(name))
 	}
 	for _, f := range o.Functions {
