@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +86,32 @@ func TestStores(t *testing.T) {
 		ssl + "ssl.truststore.password=store-secret":                         "location is missing",
 	} {
 		refused(t, text, want)
+	}
+}
+
+// keytool wrote the store, with -J-Dkeystore.pkcs12.macAlgorithm=HmacPBESHA512.
+func TestStoreWithSHA512MAC(t *testing.T) {
+	const store = ssl + "ssl.truststore.location=testdata/sha512.p12\nssl.truststore.password="
+	if load(t, store+"store-secret").Net.TLS.Config.RootCAs == nil {
+		t.Error("no certificate is trusted")
+	}
+	refused(t, store+"bad-secret", "wrong or missing store password")
+}
+
+func TestDamagedJKSTakesLittleMemory(t *testing.T) {
+	// The file has version 2 and one private key, with an alias and a time.
+	const entry = "\xfe\xed\xfe\xed\x00\x00\x00\x02\x00\x00\x00\x01" + "\x00\x00\x00\x01\x00\x01a12345678"
+	for name, rest := range map[string]string{
+		"a key of 256 MiB":       "\x10\x00\x00\x00",
+		"4 million certificates": "\x00\x00\x00\x00\x00\x40\x00\x00",
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		refused(t, ssl+"ssl.truststore.location="+write(t, entry+rest), "damaged file")
+		runtime.ReadMemStats(&after)
+		if used := after.TotalAlloc - before.TotalAlloc; used > 16<<20 {
+			t.Errorf("a file that claims %s took %d MiB", name, used>>20)
+		}
 	}
 }
 
