@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/assignkit/assignkit v0.0.0
-	github.com/chromedp/cdproto v0.160.1
-	github.com/chromedp/chromedp v0.23.1
+	github.com/chromedp/cdproto v0.162.1
+	github.com/chromedp/chromedp v0.24.8
 )
 
 require (
