@@ -141,7 +141,8 @@ func TestResentDeadLetterDelaysOnlyItsProducer(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		send := func(p sarama.SyncProducer, value []byte) time.Duration {
 			began := time.Now()
-			consumer.DeadLetterTo(p, "dead")(t.Context(), consumer.MessageOf(&sarama.ConsumerMessage{Value: value}), nil)
+			m := consumer.MessageOf(&sarama.ConsumerMessage{Value: value})
+			consumer.DeadLetterTo(p, "dead")(t.Context(), m, nil)
 			return time.Since(began)
 		}
 		producer := sendFunc{send: func(m *sarama.ProducerMessage) error {

@@ -70,7 +70,8 @@ func TestOldCoordinator(t *testing.T) {
 			c.Fake().KeepControl()
 			response := r.ResponseKind().(*kmsg.ApiVersionsResponse)
 			kversion.V2_4_0().EachMaxKeyVersion(func(key, version int16) {
-				response.ApiKeys = append(response.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: version})
+				response.ApiKeys = append(response.ApiKeys,
+					kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: version})
 			})
 			return response, nil, requests.Add(1) > 1
 		})

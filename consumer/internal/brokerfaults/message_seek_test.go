@@ -166,7 +166,8 @@ func TestMessageSeekInEachDelivery(t *testing.T) {
 
 func TestReaderRefusesMessageSeek(t *testing.T) {
 	withOrders(t, 1, 1, func(w *world) {
-		s := setup{api: viaReader, handler: func(_ context.Context, m *consumer.Message) error { return m.Seek(latest) }}
+		s := setup{api: viaReader}
+		s.handler = func(_ context.Context, m *consumer.Message) error { return m.Seek(latest) }
 		s.config.Failure.Then = consumer.ThenSkip
 		w.start(s).expectFailure("does not work with a Reader")
 	})
