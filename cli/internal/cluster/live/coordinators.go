@@ -22,6 +22,9 @@ type Placement struct {
 	// Unknown holds the error if the user is not authorized to describe
 	// __consumer_offsets.
 	Unknown error
+	// Hidden is true if the cluster has groups but reports the topic as missing,
+	// as some hosted services do.
+	Hidden bool
 	// Groups lists the groups in the order in which the caller named them.
 	Groups []Coordinated
 }
@@ -70,7 +73,9 @@ func Coordinators(ctx context.Context, client *connect.Client, groups []string) 
 			return nil, nil, err
 		}
 		if p.Unknown == nil && len(p.Partitions) == 0 {
-			return p, nil, nil
+			names, err := s.names()
+			p.Hidden = len(names) > 0
+			return p, names, err
 		}
 		if err := s.coordinate(p); err != nil {
 			return nil, nil, err

@@ -210,3 +210,16 @@ func TestRemarks(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
+
+func TestHiddenOffsetsTopic(t *testing.T) {
+	c := embeddedtest.Start(t, embedded.Options{})
+	c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
+		resp.Groups = []kmsg.ListGroupsResponseGroup{{Group: "g"}}
+		return resp, nil, true
+	})
+	got, err := execute("-g", "g", "--brokers", c.Addrs()[0])
+	if err != nil || !strings.Contains(got, "has groups but hides the topic") {
+		t.Errorf("%v\n%s", err, got)
+	}
+}

@@ -75,6 +75,11 @@ func (o *options) ask(ctx context.Context, client *connect.Client, a *findings) 
 		if len(a.counts) == 0 {
 			a.counts = []int32{grouplog.DefaultPartitions}
 		}
+		if cluster.Hidden {
+			a.remark("this cluster has groups but hides the topic %s, as some hosted services do; "+
+				"assuming %d partitions", grouplog.Topic, a.counts[0])
+			return nil
+		}
 		a.remark("the topic %s does not exist yet; brokers create it on the first coordinator lookup, with "+
 			"offsets.topic.num.partitions partitions; assuming %d",
 			grouplog.Topic, a.counts[0])

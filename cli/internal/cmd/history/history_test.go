@@ -124,3 +124,19 @@ func TestLogsWithoutCause(t *testing.T) {
 		}
 	}
 }
+
+func TestHiddenOffsetsTopic(t *testing.T) {
+	c := embeddedtest.Start(t, embedded.Options{})
+	c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
+		resp.Groups = []kmsg.ListGroupsResponseGroup{{Group: "g"}}
+		return resp, nil, true
+	})
+	// Only the first listing has a group.
+	for _, want := range []string{"has groups but hides the topic", "or the cluster hides it"} {
+		_, err := execute(t, c)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("no %q in %v", want, err)
+		}
+	}
+}

@@ -99,8 +99,13 @@ func (o *options) askOf(ctx context.Context, client *connect.Client, a *findings
 		return fmt.Errorf("%w; alternatively, give the partition count with --partitions", cluster.Unknown)
 	case cluster.Unknown != nil:
 		n = o.partitions
+	case cluster.Hidden:
+		a.remark("this cluster has groups but hides the topic %s, as some hosted services do; "+
+			"use --broker-log, or record a trace in the consumer", grouplog.Topic)
+		return nil
 	case n == 0:
-		a.remark("the topic %s does not exist, so this cluster has never had a group", grouplog.Topic)
+		a.remark("the topic %s is missing: either no group has used this cluster yet, or the cluster hides it",
+			grouplog.Topic)
 		return nil
 	}
 	records := history.NewRecords(o.group, 0)
