@@ -56,7 +56,8 @@ const (
 	// LossUndrained means that a handler did not return within the drain
 	// timeout.
 	LossUndrained LossReason = "undrained"
-	// LossDeleted means that the partition no longer exists.
+	// LossDeleted means that the partition no longer exists, or that the
+	// consumer has moved to another cluster.
 	LossDeleted LossReason = "deleted"
 	// LossFailed means that an error kept the consumer from revoking the
 	// partitions normally.

@@ -57,6 +57,8 @@ type ReaderConfig struct {
 	// OnDeleted is called on a partition's goroutine when its topic was deleted
 	// or recreated. The records handled so far belong to the old topic. Reading
 	// then starts over, and OnCaughtUp is called again. OnDeleted may be nil.
+	// After a move to another cluster, Run's goroutine calls it for every
+	// partition; see [ErrClusterChanged].
 	OnDeleted func(at strategy.TopicPartition)
 
 	// StuckAfter is how long a handler call may take before it is reported as

@@ -248,6 +248,32 @@ func TestMoveRefusesLateCommits(t *testing.T) {
 	})
 }
 
+func TestCloseDuringMove(t *testing.T) {
+	forEachDelivery(t, func(t *testing.T, s setup) {
+		simulate(t, sim.Options{}, func(w *world) {
+			s.handle = func(m *consumer.Message) {
+				if m.Offset == 10 {
+					time.Sleep(3 * time.Minute)
+				}
+			}
+			a := readThree(w, s)
+			w.Produce(at(0), 1)
+			time.Sleep(time.Second)
+			w.stranger()
+			w.Misroute(true, w.addrs()...)
+			time.Sleep(moveLimit)
+			if a.consumer != nil {
+				a.close = a.consumer.Close
+			}
+			began := time.Now()
+			err := a.close()
+			if took := time.Since(began); took > maxShutdown || !errors.Is(err, consumer.ErrClusterChanged) {
+				w.t.Errorf("Close returned %v after %v, want ErrClusterChanged", err, took)
+			}
+		})
+	})
+}
+
 func TestOutageAfterMoveDoesNotEndRun(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		readThree(w, setup{config: consumer.Config{Callbacks: callbacks.Funcs{
