@@ -8,6 +8,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/callbacks"
+	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
 )
 
 // An action is one step of a seeded test, such as a fault or a member's
@@ -73,6 +76,9 @@ func (r *run) endFaults(due time.Time) {
 func (r *run) anyBroker() int32 { return r.random.Int32N(brokers) }
 
 func (r *run) truncate() {
+	if !r.detectsTruncation() {
+		return
+	}
 	p, leader := pick(r, r.partitions()...), r.anyBroker()
 	end := r.Log(p).End()
 	ids := r.ElectUnclean(p, leader, r.random.Int64N(end+1), pick(r, 0, 3, int(end)/2, int(end)+10))
@@ -135,7 +141,7 @@ func (r *run) evictSessions() {
 }
 
 func (r *run) rebootstrap() {
-	if !r.Kafka24 {
+	if !r.Kafka24 && r.Service == sim.Kafka {
 		r.note("the open connections require a rebootstrap")
 		r.Retire()
 	}
@@ -182,7 +188,7 @@ func (r *run) addPartitions() {
 func (r *run) recreate() {
 	r.settle()
 	topic, gap := pick(r, topics...), pick(r, 0, time.Second, 3*topicInterval)
-	if r.Kafka24 {
+	if r.Kafka24 || !r.Service.HasTopicIDs() {
 		// Without topic ids, clients detect a recreation only if they see the
 		// topic missing. That can take a whole request timeout if a connection
 		// has stopped responding.
@@ -201,7 +207,7 @@ func (r *run) recreate() {
 		}
 	}
 	r.startOracle()
-	if r.Latest {
+	if r.From != callbacks.FromEarliest {
 		// Wait for commits. Without them, if all members stopped, a new member
 		// would correctly start at the latest offset and skip records.
 		r.settle()

@@ -18,6 +18,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -25,11 +26,12 @@ import (
 type api string
 
 const (
-	viaRun    api = "Run"
-	viaBatch  api = "RunBatches"
-	viaPoll   api = "Poll"
-	viaSarama api = "SaramaHandler"
-	viaReader api = "Reader"
+	viaRun      api = "Run"
+	viaBatch    api = "RunBatches"
+	viaPoll     api = "Poll"
+	viaSarama   api = "SaramaHandler"
+	viaTransact api = "transact"
+	viaReader   api = "Reader"
 )
 
 var latest = callbacks.Start{From: callbacks.FromLatest}
@@ -62,6 +64,7 @@ type app struct {
 	name     string
 	network  *sim.Client
 	consumer *consumer.Consumer // nil for a Reader
+	session  *transact.Session  // nil for other APIs
 	close    func() error
 	cancel   context.CancelFunc
 	done     chan struct{}
@@ -134,7 +137,7 @@ func (a *app) build() (run func(context.Context) error, err error) {
 		return a.buildReader(&cfg)
 	}
 	cfg.Callbacks = callbacks.Chain(callbacks.Funcs{OnLost: a.lost}, cfg.Callbacks)
-	if a.consumer, err = consumer.New(cfg); err != nil {
+	if err := a.newConsumer(cfg); err != nil {
 		return nil, err
 	}
 	if a.close = a.consumer.Close; a.built != nil {
@@ -146,6 +149,8 @@ func (a *app) build() (run func(context.Context) error, err error) {
 	switch a.api {
 	case viaBatch:
 		return func(ctx context.Context) error { return a.consumer.RunBatches(ctx, a.processBatch) }, nil
+	case viaTransact:
+		return func(ctx context.Context) error { return a.transact(ctx, a.processBatch) }, nil
 	case viaPoll:
 		a.close = func() error { a.consumer.Stop(); return nil }
 		return a.poll, nil
@@ -153,6 +158,28 @@ func (a *app) build() (run func(context.Context) error, err error) {
 		return func(ctx context.Context) error { return consumer.SaramaHandler(a).Run(ctx, a.consumer) }, nil
 	}
 	return func(ctx context.Context) error { return a.consumer.Run(ctx, a.process) }, nil
+}
+
+func (a *app) newConsumer(cfg consumer.Config) (err error) {
+	if a.api != viaTransact {
+		a.consumer, err = consumer.New(cfg)
+		return err
+	}
+	a.noCommits = true
+	// Sarama's producer must not wait for a mutex, which stops virtual time.
+	a.world.RefuseSilent()
+	cfg.Sarama.Metadata.RefreshFrequency = 0
+	a.session, err = transact.New(transact.Config{Consumer: cfg, Prefix: group})
+	if err == nil {
+		a.consumer = a.session.Consumer()
+	}
+	return err
+}
+
+func (a *app) transact(ctx context.Context, h consumer.BatchHandler) error {
+	return a.session.Run(ctx, func(ctx context.Context, b *consumer.Batch, _ *transact.Output) error {
+		return h(ctx, b)
+	})
 }
 
 func (a *app) buildReader(cfg *consumer.Config) (run func(context.Context) error, err error) {
@@ -232,7 +259,7 @@ func (a *app) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Con
 	for m := range claim.Messages() {
 		a.count(consumer.MessageOf(m))
 		session.MarkMessage(m, "")
-		if a.config.Commits == consumer.CommitManual {
+		if a.config.Commits == consumer.CommitManual && !a.noCommits {
 			session.Commit()
 		}
 	}

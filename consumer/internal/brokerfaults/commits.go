@@ -37,6 +37,13 @@ func (c *Cluster) Committed(group string, at strategy.TopicPartition) Offset {
 	return offsetOf(c.committed(group), at)
 }
 
+// SetCommitted stores an offset, as an earlier member would have.
+func (c *Cluster) SetCommitted(group string, at strategy.TopicPartition, offset int64, metadata string) {
+	defer c.lock()()
+	c.groups.machine.CompleteTransactional(group,
+		wire.Offset{TopicPartition: at, Offset: offset, LeaderEpoch: -1, Metadata: metadata})
+}
+
 // Metadata returns the metadata of a group's offset for a partition.
 func (c *Cluster) Metadata(group string, at strategy.TopicPartition) string {
 	defer c.lock()()
@@ -149,7 +156,7 @@ func (c *Cluster) checkCommitSize(r *kmsg.OffsetCommitRequest) wire.Code {
 func (c *Cluster) offsetFetch(view *state, r *kmsg.OffsetFetchRequest) kmsg.Response {
 	response := kmsg.NewPtrOffsetFetchResponse()
 	if r.Version < 8 {
-		response.Topics = c.fetchOffsets(r.Group, r.Topics)
+		response.Topics = c.fetchOffsets(r.Group, r.Topics, r.RequireStable)
 	}
 	for _, g := range r.Groups {
 		var asked []kmsg.OffsetFetchRequestTopic
@@ -167,7 +174,7 @@ func (c *Cluster) offsetFetch(view *state, r *kmsg.OffsetFetchRequest) kmsg.Resp
 				asked = append(asked, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
 			}
 		}
-		for _, t := range c.fetchOffsets(g.Group, asked) {
+		for _, t := range c.fetchOffsets(g.Group, asked, r.RequireStable) {
 			results := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: c.storedID(view, t.Topic)}
 			for _, p := range t.Partitions {
 				results.Partitions = append(results.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
@@ -191,7 +198,9 @@ func unknownID(t kmsg.OffsetFetchRequestGroupTopic) kmsg.OffsetFetchResponseGrou
 
 // fetchOffsets returns the requested committed offsets, or all of the group's
 // offsets if asked is nil.
-func (c *Cluster) fetchOffsets(group string, asked []kmsg.OffsetFetchRequestTopic) []kmsg.OffsetFetchResponseTopic {
+func (c *Cluster) fetchOffsets(
+	group string, asked []kmsg.OffsetFetchRequestTopic, stable bool,
+) []kmsg.OffsetFetchResponseTopic {
 	stored := c.committed(group)
 	if asked == nil {
 		var all []strategy.TopicPartition
@@ -207,9 +216,15 @@ func (c *Cluster) fetchOffsets(group string, asked []kmsg.OffsetFetchRequestTopi
 		results := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
 		for _, index := range t.Partitions {
 			at := strategy.TopicPartition{Topic: t.Topic, Partition: index}
+			var code int16
+			if stable && c.isPending(group, at) {
+				code = kerr.UnstableOffsetCommit.Code
+				delete(stored, at)
+			}
 			o := offsetOf(stored, at)
 			results.Partitions = append(results.Partitions, kmsg.OffsetFetchResponseTopicPartition{
 				Partition: index, Offset: o.Offset, LeaderEpoch: o.Epoch, Metadata: new(stored[at].Metadata),
+				ErrorCode: code,
 			})
 		}
 		topics = append(topics, results)

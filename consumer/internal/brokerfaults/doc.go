@@ -6,7 +6,8 @@
 // ListOffsets and OffsetForLeaderEpoch by the rules of Kafka's broker. Broker 0
 // coordinates all groups, with the state machine of package coordinator or
 // a small model of the consumer protocol. Tests write records with
-// [Cluster.Produce]; there is no Produce request and no transaction coordinator.
+// [Cluster.Produce]; there is no Produce request, so transactions hold only
+// offsets.
 //
 // # Running the seeded test
 //

@@ -26,7 +26,8 @@ type groups struct {
 	lastID  uint64
 	waiting map[uint64]chan wire.Reply
 
-	consumer *faultsim.ConsumerGroup
+	consumer  *faultsim.ConsumerGroup
+	producers map[string]*producer // by transactional id
 }
 
 func (c *Cluster) startCoordinator() {
@@ -35,9 +36,10 @@ func (c *Cluster) startCoordinator() {
 		machine: coordinator.New(coordinator.Config{
 			InitialDelay: InitialRebalanceDelay, AskRestartedLeader: c.options.Service == Redpanda,
 		}),
-		began:    time.Now(),
-		waiting:  map[uint64]chan wire.Reply{},
-		consumer: c.newConsumerGroup(),
+		began:     time.Now(),
+		waiting:   map[uint64]chan wire.Reply{},
+		producers: map[string]*producer{},
+		consumer:  c.newConsumerGroup(),
 		timer: time.AfterFunc(time.Hour, func() {
 			defer c.lock()()
 			c.step(coordinator.Tick{})

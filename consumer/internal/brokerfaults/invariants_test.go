@@ -38,7 +38,8 @@ func (r *run) unhandled(log sim.Log, end int64) (offsets []int) {
 // commit. A commit may cover truncated records, provided that its leader epoch
 // lets the next owner detect the truncation.
 func (r *run) checkCommit(c sim.Commit) {
-	if c.Before.Offset < 0 && c.After.Offset < 0 { // the commit stores only metadata, without an offset
+	if c.After.Offset < 0 {
+		r.fail("no ordinary offset", "%s committed %+v for %s", c.Client, c.After, name(c.Partition))
 		return
 	}
 	before, after := c.Log.Resume(c.Before), c.Log.Resume(c.After)
@@ -60,7 +61,8 @@ func (r *run) checkCommit(c sim.Commit) {
 // belongs to a recreated topic or to the old topic. The member then starts at
 // offset 0, which loses no records.
 func (r *run) mayGoBack(c sim.Commit) bool {
-	return r.program.seeks() || (r.ByName || r.Kafka24) && c.After.Offset == 0 &&
+	byName := r.ByName || r.Kafka24 || r.Service != sim.Kafka || r.API == viaTransact
+	return r.program.seeks() || byName && c.After.Offset == 0 &&
 		slices.ContainsFunc(r.actions, func(a action) bool { return a.is((*run).recreate) })
 }
 
@@ -124,9 +126,9 @@ func (r *run) settle() {
 	r.endFaults(time.Now().Add(time.Hour))
 	r.leaving.Wait()
 	r.stalls = nil
-	if r.Manual || r.API == viaSarama {
+	if r.commitsItself() || r.API == viaTransact {
 		// These applications commit only when they handle a record.
-		for _, p := range r.partitions() {
+		for _, p := range slices.DeleteFunc(r.partitions(), r.isQuiet) {
 			r.Produce(p, 1)
 		}
 	}
@@ -170,10 +172,13 @@ func (r *run) caughtUp(report func(kind, format string, args ...any)) bool {
 		if missing := r.unhandled(log, log.End()); len(missing) > 0 {
 			amiss("records lost", "%s: %d records from offset %d on", name(p), len(missing), missing[0])
 		}
-		if err := r.reader.outside.hasAll(log.Records); err != nil {
+		if err := r.reader.outside.hasAll(log.Records); err != nil && p.Topic != lateTopic {
 			amiss("the Reader misses records", "%s: %v", name(p), err)
 		}
 		committed := r.Committed(group, p)
+		if committed.Offset < 0 && r.isQuiet(p) { // a restart shows whether the start is kept
+			continue
+		}
 		if max(committed.Offset, 0) != log.End() || max(log.Resume(committed), 0) != log.End() {
 			amiss("commit is not at the log end", "%s ends at %d, and the group has %+v", name(p), log.End(), committed)
 		}
@@ -190,7 +195,7 @@ func (r *run) caughtUp(report func(kind, format string, args ...any)) bool {
 // all records of a partition.
 func (r *run) oracleError() error {
 	for p, log := range r.Logs() {
-		if err := r.oracle.read.hasAll(log.Records); err != nil {
+		if err := r.oracle.read.hasAll(log.Records); err != nil && p.Topic != lateTopic {
 			return fmt.Errorf("%s: %w", name(p), err)
 		}
 	}

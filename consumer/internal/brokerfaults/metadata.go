@@ -17,8 +17,7 @@ func (s *state) host(broker int32) string {
 	return host
 }
 
-func (b *broker) metadata(r *kmsg.MetadataRequest) kmsg.Response {
-	view := b.view()
+func (b *broker) metadata(view *state, r *kmsg.MetadataRequest) kmsg.Response {
 	response := kmsg.NewPtrMetadataResponse()
 	response.ControllerID = 0
 	if !b.cluster.options.NoClusterID {

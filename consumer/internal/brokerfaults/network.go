@@ -30,6 +30,7 @@ type Client struct {
 
 	// Guarded by the cluster's mutex.
 	cut      bool
+	stale    *state // what metadata responses show, if not nil
 	traffic  Traffic
 	instant  time.Time // the time of the last request
 	requests int       // the number of requests received at the same virtual time as the last request
@@ -47,13 +48,14 @@ type Traffic struct {
 // client separately.
 func (c *Cluster) NewClient(name string) *Client { return &Client{cluster: c, name: name} }
 
-// DialContext connects to a broker. After Cut, it blocks until ctx ends.
-// Failing at once would make the supposedly crashed process keep retrying.
+// DialContext connects to a broker. After Cut, it blocks until ctx ends, unless
+// [Options.RefuseSilent] is set. Failing at once makes the supposedly crashed
+// process keep retrying.
 func (cl *Client) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	unlock := cl.cluster.lock()
-	cut := cl.cut
+	blocks := cl.cut && !cl.cluster.options.RefuseSilent
 	unlock()
-	if cut {
+	if blocks {
 		<-ctx.Done()
 	}
 	return cl.Dial(network, addr)
@@ -123,6 +125,17 @@ func (cl *Client) Silence(keys ...kmsg.Key) (n int) {
 		}
 	}
 	return n
+}
+
+// FreezeMetadata makes the client's metadata requests reach only brokers that
+// are behind, until the returned function is called.
+func (cl *Client) FreezeMetadata() (catchUp func()) {
+	defer cl.cluster.lock()()
+	cl.stale = cl.cluster.state.clone()
+	return func() {
+		defer cl.cluster.lock()()
+		cl.stale = nil
+	}
 }
 
 // Cut closes the client's connections and refuses new ones. To the brokers, the

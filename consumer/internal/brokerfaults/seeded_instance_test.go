@@ -90,7 +90,7 @@ func (p *program) startInstance(s setup) *app {
 		i.client, i.running, i.signal = a.consumer, ctx, signal
 		p.instances.Store(a.name, i)
 		a.consumer.CloseOn(signal, nil)
-		err := i.serve(ctx)
+		err := i.serve(ctx, a)
 		i.checkEnd(a, err)
 		return err
 	}
@@ -117,10 +117,12 @@ func misbehave(h habit) {
 	}
 }
 
-func (i *instance) serve(ctx context.Context) error {
+func (i *instance) serve(ctx context.Context, a *app) error {
 	switch i.API { //nolint:exhaustive // the rest is Run
 	case viaBatch:
 		return i.client.RunBatches(ctx, i.handleBatch)
+	case viaTransact:
+		return a.transact(ctx, i.handleBatch)
 	case viaSarama:
 		return consumer.SaramaHandler(i).Run(ctx, i.client)
 	case viaPoll:
@@ -376,6 +378,7 @@ func (i *instance) checkDelivery(records []record) {
 		if !exists || r.offset >= log.End() || log.Records[r.offset] != r.id {
 			continue // the record was lost to a truncation or a topic deletion
 		}
+		i.checkStart(r)
 		h := i.habitOf(r.id)
 		replays := i.Deferred && i.has(rereads) // a seek from another goroutine may redeliver all later records
 		if i.Clean && !replays && h != poisoned && h != rejects && i.handled.hasAll([]sim.RecordID{r.id}) == nil {

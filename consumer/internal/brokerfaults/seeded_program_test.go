@@ -21,7 +21,8 @@ import (
 // same invariants hold, except that dead-lettered and deliberately skipped
 // records count as handled. The test also checks key order, readiness and
 // Close's result. Graceful rebalances must repeat no record, and a hanging
-// partition must not block other partitions.
+// partition must not block other partitions. Nothing before the group's start
+// may be delivered.
 func TestSeededApplication(t *testing.T) { playSeeds(t, newProgramRun) }
 
 // A habit is a way in which the application misbehaves. Most habits affect one
@@ -85,18 +86,23 @@ func newProgramRun(seed int) *run {
 	p := &program{run: r, seed: uint64(seed)}
 	r.program = p
 	r.settings = settings{
-		Latest: r.oneIn(4), Manual: r.oneIn(3), Eager: r.oneIn(4), NoHandOver: r.oneIn(5),
-		API: pick(r, viaRun, viaBatch, viaPoll, viaSarama), Work: pick(r, 0, 20*time.Millisecond),
+		Quiet: r.oneIn(2), Manual: r.oneIn(3), Eager: r.oneIn(4), NoHandOver: r.oneIn(5),
+		API: pick(r, viaRun, viaBatch, viaPoll, viaSarama, viaTransact), Work: pick(r, 0, 20*time.Millisecond),
+		From: pick(r, callbacks.FromEarliest, callbacks.FromEarliest, callbacks.FromLatest, callbacks.FromLatest,
+			callbacks.FromOffset, callbacks.FromTimestamp),
 	}
 	if r.Clean = r.oneIn(3); r.oneIn(2) {
 		r.Protocol, r.Eager = consumer.GroupProtocolConsumer, false
+	} else if r.oneIn(2) {
+		r.Service = pick(r, sim.Services...)
 	}
 	if r.oneIn(3) {
 		r.API, r.Manual = viaRun, false
 		r.Workers, r.MaxPending, r.Deferred = pick(r, 1, 4, 8, 64), pick(r, 0, 0, 10), r.oneIn(2)
 	}
 	p.Policy = pick(r, stopping, retrying, retrying, skipping, deadLettering, sorting)
-	if r.API == viaPoll || r.API == viaSarama && p.Policy != stopping {
+	r.Manual = r.Manual && r.API != viaTransact
+	if r.API == viaPoll || (r.API == viaSarama || r.API == viaTransact) && p.Policy != stopping {
 		p.Policy = retrying
 	}
 	p.Prepare = pick(r, "", "", "returns", hangs, fails, panics, exits)
@@ -106,7 +112,8 @@ func newProgramRun(seed int) *run {
 }
 
 func (p *program) drawHabits() {
-	handler := p.API == viaRun || p.API == viaBatch
+	handler := p.API == viaRun || p.API == viaBatch || p.API == viaTransact
+	mayMove := p.API != viaSarama && p.API != viaTransact // they commit by marks, or whole batches
 	givesUp := p.Policy == skipping || p.Policy == deadLettering
 	mayFail := p.Policy != stopping || !p.Clean
 	for _, h := range []struct {
@@ -121,10 +128,10 @@ func (p *program) drawHabits() {
 		{hangs, !p.Clean},
 		{exits, !p.Clean && p.API != viaPoll},
 		{losesAck, !p.Clean && p.Deferred},
-		{rereads, p.API != viaSarama},
-		{seeksPast, !p.Clean && p.API != viaSarama},
-		{seeksBack, !p.Clean && p.API != viaSarama},
-		{commits, p.API != viaSarama && !p.Clean},
+		{rereads, mayMove},
+		{seeksPast, !p.Clean && mayMove},
+		{seeksBack, !p.Clean && mayMove},
+		{commits, mayMove && !p.Clean},
 		{changes, true},
 		{slowRevoke, !p.Clean},
 		{watchesOwn, handler},
@@ -147,7 +154,7 @@ func (p *program) drawActions() {
 			all = append(all, action{(*run).rewind, 0})
 		}
 	}
-	all = append(all, action{(*run).pause, 0})
+	all = append(all, action{(*run).pause, 0}, action{(*run).restartGroup, 1}, action{(*run).learnLate, 1})
 	if p.API != viaPoll {
 		all = append(all, action{(*run).hangPartitions, 1})
 	}
@@ -210,7 +217,8 @@ func (p *program) operate() {
 		err := m.consumer.Ready()
 		// A batch can keep failing for a long time, because each attempt may
 		// fail at a different record.
-		failing := p.API == viaBatch && (errors.Is(err, errSink) || errors.Is(err, errPoison))
+		batches := p.API == viaBatch || p.API == viaTransact
+		failing := batches && (errors.Is(err, errSink) || errors.Is(err, errPoison))
 		if p.Clean && err != nil && i.wasReady && !failing && !p.excused {
 			p.fail("not ready without a reason", "%s: %v", m.name, err)
 		}
@@ -246,7 +254,7 @@ func (p *program) skipBlockers(m *app, at strategy.TopicPartition, from int64) {
 // skipped or its commit failed.
 func (p *program) produceUncommitted() {
 	for at, log := range p.Logs() {
-		if len(p.unhandled(log, log.End())) == 0 && p.Committed(group, at).Offset < log.End() {
+		if len(p.unhandled(log, log.End())) == 0 && p.Committed(group, at).Offset < log.End() && !p.isQuiet(at) {
 			p.Produce(at, 1)
 		}
 	}

@@ -67,6 +67,7 @@ func playSeeds(t *testing.T, newRun func(seed int) *run) {
 			r := newRun(seed)
 			simulate(t, sim.Options{
 				Brokers: brokers, Kafka24: r.Kafka24, OffsetsByName: r.ByName, OnCommit: r.checkCommit,
+				Service: r.Service,
 			}, r.play)
 			if t.Failed() {
 				t.Logf("repeat with: go test ./consumer/internal/brokerfaults -run '%s$' -seed %d -v", test, seed)
@@ -81,7 +82,9 @@ type settings struct {
 	Kafka24     bool
 	ByName      bool // commits identify topics by name instead of by id
 	Load        bool // members measure load, and use the load assignor in classic groups
-	Latest      bool
+	Service     sim.Service
+	From        callbacks.From
+	Quiet       bool // one partition has a history, but gets no records for a long time
 	Manual      bool
 	Eager       bool
 	NoHandOver  bool
@@ -108,7 +111,10 @@ type run struct {
 	endings map[string]ending // the scheduled ends of active faults, by name
 	leaving sync.WaitGroup
 
-	skipped    sim.RecordID // the last record that the group skips by starting at the latest offset
+	topics     []string // the group's subscription
+	begin      callbacks.Start
+	quiet      strategy.TopicPartition
+	skipped    sim.RecordID // the last record before the start
 	stalls     map[strategy.TopicPartition]*stall
 	violations sync.Map // the kinds of failure that have already been reported
 }
@@ -116,7 +122,8 @@ type run struct {
 func newRun(seed int) *run {
 	r := &run{random: rand.New(rand.NewPCG(uint64(seed), 0)), endings: map[string]ending{}}
 	r.settings = settings{
-		Kafka24: r.oneIn(4), Latest: r.oneIn(3), Manual: r.oneIn(3), Eager: r.oneIn(3), NoHandOver: r.oneIn(4),
+		Kafka24: r.oneIn(4), Manual: r.oneIn(3), Eager: r.oneIn(3), NoHandOver: r.oneIn(4),
+		From: pick(r, callbacks.FromLatest, callbacks.FromEarliest, callbacks.FromEarliest),
 		API:  pick(r, viaRun, viaRun, viaPoll, viaSarama),
 		Rack: pick(r, "", "", sim.Rack(1)),
 		Work: pick(r, 0, 0, 20*time.Millisecond),
@@ -147,14 +154,7 @@ func (r *run) play(w *world) {
 	if r.note("%+v", r.settings); r.program != nil {
 		r.note("%+v", r.program.design)
 	}
-	for _, topic := range topics {
-		r.CreateTopic(topic, 1+r.random.IntN(3))
-	}
-	for _, p := range r.partitions() {
-		if ids := r.Produce(p, r.random.IntN(30)); r.Latest && len(ids) > 0 {
-			r.skipped = ids[len(ids)-1]
-		}
-	}
+	r.createTopics()
 	r.startOracle()
 	r.reader = r.start(setup{api: viaReader, outside: &tally{}, maxWait: fetchMaxWait, config: consumer.Config{
 		Topics: topics, Rack: r.Rack, StalledAfter: stalledAfter, TopicInterval: topicInterval,
@@ -162,12 +162,7 @@ func (r *run) play(w *world) {
 	for range 1 + r.random.IntN(2) {
 		r.join()
 	}
-	if r.Latest {
-		// Wait for the first commits. Until then, each new owner would also
-		// start at the latest offset.
-		r.pass(10 * time.Second)
-		r.settle()
-	}
+	r.awaitStarts()
 	for range steps {
 		if r.t.Failed() {
 			return
@@ -199,7 +194,7 @@ func (r *run) partitions() []strategy.TopicPartition {
 
 func (r *run) produceSome() {
 	for _, p := range r.partitions() {
-		if r.oneIn(2) {
+		if r.oneIn(2) && !r.isQuiet(p) {
 			r.Produce(p, 1+r.random.IntN(20))
 		}
 	}
@@ -223,12 +218,9 @@ func (r *run) pass(d time.Duration) {
 func (r *run) join() {
 	s := setup{api: r.API, maxWait: fetchMaxWait, config: consumer.Config{
 		SessionTimeout: sessionTimeout, RebalanceTimeout: 2 * sessionTimeout, StalledAfter: stalledAfter,
-		TopicInterval: topicInterval, Topics: topics, Rack: r.Rack, HandOver: consumer.HandOver{Off: r.NoHandOver},
-		GroupProtocol: r.Protocol,
+		TopicInterval: topicInterval, Topics: r.topics, Rack: r.Rack, HandOver: consumer.HandOver{Off: r.NoHandOver},
+		GroupProtocol: r.Protocol, Start: r.begin,
 	}}
-	if r.Latest {
-		s.config.Start = latest
-	}
 	if r.Manual {
 		s.config.Commits = consumer.CommitManual
 	}

@@ -1,6 +1,7 @@
 package brokerfaults
 
 import (
+	"cmp"
 	"encoding/binary"
 	"io"
 	"maps"
@@ -27,6 +28,11 @@ var maxVersions = map[kmsg.Key]struct{ newest, kafka24 int16 }{
 	kmsg.SyncGroup:            {5, 4},
 	kmsg.ApiVersions:          {4, 3},
 	kmsg.OffsetForLeaderEpoch: {4, 3},
+
+	kmsg.InitProducerID:  {5, 2},
+	kmsg.AddOffsetsToTxn: {4, 1},
+	kmsg.TxnOffsetCommit: {4, 2},
+	kmsg.EndTxn:          {4, 1},
 
 	kmsg.ConsumerGroupHeartbeat: {1, -1},
 	kmsg.ConsumerGroupDescribe:  {1, -1},
@@ -151,7 +157,7 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 		if conn.retired || c.retired {
 			return &kmsg.MetadataResponse{ErrorCode: kerr.RebootstrapRequired.Code}
 		}
-		return conn.broker.metadata(r)
+		return conn.broker.metadata(cmp.Or(conn.client.stale, conn.broker.view()), r)
 	case *kmsg.FindCoordinatorRequest:
 		return conn.broker.findCoordinator(r)
 	case *kmsg.ListOffsetsRequest:
@@ -181,7 +187,7 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 	case *kmsg.OffsetFetchRequest:
 		return c.offsetFetch(conn.broker.view(), r)
 	}
-	return nil
+	return c.handleTransactional(conn, request)
 }
 
 func (c *Cluster) send(conn *connection, correlation int32, response kmsg.Response) {

@@ -115,8 +115,11 @@ func (m *ConsumerMachine) narrowDeferral(r *wire.ConsumerDescribeReply) {
 	named := m.byName(d.owned)
 	d.topics = slices.DeleteFunc(d.topics, func(t string) bool {
 		u := d.unstarted[t]
-		started := !u.NeedsOffsets && len(set(u.Partitions).minus(named)) == 0
-		return started || !subscribed[t] && !parting
+		alone := !subscribed[t] && !parting
+		if u.NeedsOffsets { // if the others vanish during the wait, its end reports that
+			return alone && d.until == 0
+		}
+		return alone || len(set(u.Partitions).minus(named)) == 0
 	})
 }
 

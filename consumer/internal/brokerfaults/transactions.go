@@ -1,0 +1,149 @@
+package brokerfaults
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A producer is the transaction coordinator's state for one transactional id.
+// Its transactions hold offsets, but no records.
+type producer struct {
+	id      int64
+	epoch   int16
+	timeout time.Duration
+
+	deadline time.Time // zero if no transaction is open
+	group    string
+	pending  map[strategy.TopicPartition]wire.Offset
+}
+
+func (p *producer) end() {
+	p.deadline = time.Time{}
+	p.pending = map[strategy.TopicPartition]wire.Offset{}
+}
+
+// expire aborts a transaction that has timed out, and fences its producer.
+func (p *producer) expire() {
+	if !p.deadline.IsZero() && time.Now().After(p.deadline) {
+		p.end()
+		p.epoch++
+	}
+}
+
+func (p *producer) check(epoch int16) int16 {
+	if p == nil {
+		return kerr.InvalidProducerIDMapping.Code
+	}
+	p.expire()
+	if epoch != p.epoch {
+		return kerr.ProducerFenced.Code
+	}
+	return 0
+}
+
+// handleTransactional serves the requests of transactions, and returns nil for
+// others.
+func (c *Cluster) handleTransactional(conn *connection, request kmsg.Request) kmsg.Response {
+	switch r := request.(type) {
+	case *kmsg.InitProducerIDRequest:
+		p := cmp.Or(c.groups.producers[text(r.TransactionalID)], &producer{id: int64(len(c.groups.producers))})
+		c.groups.producers[text(r.TransactionalID)] = p
+		p.end()
+		p.epoch++
+		p.timeout = time.Duration(r.TransactionTimeoutMillis) * time.Millisecond
+		return &kmsg.InitProducerIDResponse{ProducerID: p.id, ProducerEpoch: p.epoch}
+	case *kmsg.AddOffsetsToTxnRequest:
+		p := c.groups.producers[r.TransactionalID]
+		code := p.check(r.ProducerEpoch)
+		if code == 0 && p.deadline.IsZero() {
+			p.deadline = time.Now().Add(p.timeout)
+			p.group = r.Group
+		}
+		return &kmsg.AddOffsetsToTxnResponse{ErrorCode: code}
+	case *kmsg.TxnOffsetCommitRequest:
+		return c.txnOffsetCommit(conn.broker.view(), r)
+	case *kmsg.EndTxnRequest:
+		return c.endTxn(conn, r)
+	}
+	return nil
+}
+
+func (c *Cluster) txnOffsetCommit(view *state, r *kmsg.TxnOffsetCommitRequest) kmsg.Response {
+	producer := c.groups.producers[r.TransactionalID]
+	refusal := cmp.Or(c.commitCode, int16(c.checkMember(r)))
+	if producer.check(r.ProducerEpoch) != 0 {
+		refusal = kerr.InvalidProducerEpoch.Code
+	}
+	response := kmsg.NewPtrTxnOffsetCommitResponse()
+	for _, t := range r.Topics {
+		results := kmsg.TxnOffsetCommitResponseTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			at, code := strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}, refusal
+			if view.partition(t.Topic, p.Partition) == nil {
+				code = kerr.UnknownTopicOrPartition.Code
+			}
+			if code == 0 {
+				producer.pending[at] = wire.Offset{
+					TopicPartition: at, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: text(p.Metadata),
+				}
+			}
+			results.Partitions = append(results.Partitions,
+				kmsg.TxnOffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code})
+		}
+		response.Topics = append(response.Topics, results)
+	}
+	return response
+}
+
+func (c *Cluster) checkMember(r *kmsg.TxnOffsetCommitRequest) wire.Code {
+	c.groups.consumer.Expire()
+	code := c.groups.consumer.CheckEpoch(r.MemberID, r.Generation)
+	if code == wire.StaleMemberEpoch {
+		return wire.IllegalGeneration
+	}
+	if code != wire.GroupIDNotFound {
+		return code
+	}
+	return c.groups.machine.CheckTransactional(&wire.Commit{
+		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), Generation: r.Generation,
+	})
+}
+
+func (c *Cluster) endTxn(conn *connection, r *kmsg.EndTxnRequest) kmsg.Response {
+	p := c.groups.producers[r.TransactionalID]
+	if code := p.check(r.ProducerEpoch); code != 0 {
+		return &kmsg.EndTxnResponse{ErrorCode: code}
+	}
+	before := c.committed(p.group)
+	for at, o := range p.pending {
+		if !r.Commit || c.state.partition(at.Topic, at.Partition) == nil {
+			continue
+		}
+		c.groups.machine.CompleteTransactional(p.group, o)
+		if c.options.OnCommit != nil {
+			c.options.OnCommit(Commit{
+				Client: conn.client.name, Partition: at, Log: c.partition(at).Log,
+				Before: offsetOf(before, at), After: Offset{o.Offset, o.LeaderEpoch},
+			})
+		}
+	}
+	p.end()
+	return &kmsg.EndTxnResponse{}
+}
+
+// isPending reports whether an open transaction has an offset of the partition.
+func (c *Cluster) isPending(group string, at strategy.TopicPartition) bool {
+	for _, p := range c.groups.producers {
+		p.expire()
+		if _, ok := p.pending[at]; ok && p.group == group {
+			return true
+		}
+	}
+	return false
+}
