@@ -150,8 +150,8 @@ type Config struct {
 	// Start is the position at which to begin reading a partition that has no
 	// committed offset. The zero value is the earliest record. If a topic gains
 	// a partition while the group reads the topic, the new partition starts at
-	// its earliest record. This rule has exceptions if another Kafka client
-	// leads the group; see "Mixed groups" in docs/from-franz-go.md.
+	// its earliest record. The group stores each start as an offset; see
+	// "Stored starts and added partitions" in docs/broker-faults.md.
 	Start callbacks.Start
 	// OutOfRange says where to resume when the offset to read is not in the
 	// log. With any value, the consumer reports an [OffsetOutOfRange] event.
@@ -300,7 +300,8 @@ const (
 	// CommitAuto makes the consumer commit at intervals and before each
 	// revocation.
 	CommitAuto CommitMode = iota
-	// CommitManual leaves all commits to the application.
+	// CommitManual leaves the commits of processed records to the application.
+	// The consumer may still store a partition's [Config.Start].
 	CommitManual
 )
 

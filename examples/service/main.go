@@ -25,6 +25,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/health"
 	"github.com/assignkit/assignkit/consumer/metrics"
@@ -65,7 +66,7 @@ func serve(ctx context.Context, brokers []string, listener net.Listener, delay t
 	c, err := consumer.New(consumer.Config{
 		Brokers: brokers, Group: "billing", Topics: []string{ordersTopic, retryTopic},
 		Failure:  consumer.FailurePolicy{Retries: 2, DeadLetter: s.forward},
-		Observer: history,
+		Observer: history, Callbacks: callbacks.Funcs{OnAssign: readAllRetries},
 	})
 	if err != nil {
 		return err

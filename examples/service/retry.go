@@ -8,6 +8,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 )
 
@@ -52,4 +53,16 @@ func (s *service) forward(ctx context.Context, m *consumer.Message, cause error)
 	}
 	s.out.Printf("moved %q to %s", m.Value, topic)
 	return nil
+}
+
+// readAllRetries starts the retry topic at its earliest record, whatever
+// Config.Start says.
+func readAllRetries(_ context.Context, a *callbacks.Assignment) (err error) {
+	for p := range callbacks.Each(a.Added) {
+		_, committed := a.Committed[p]
+		if p.Topic == retryTopic && !committed && a.Refused[p] == nil {
+			err = errors.Join(err, a.SetStart(p, callbacks.Start{From: callbacks.FromEarliest}))
+		}
+	}
+	return err
 }
