@@ -86,7 +86,11 @@ func (c *Consumer) run(ctx context.Context, cfg *Config, d delivery) error {
 // startLocked marks the consumer as running. The caller must call the returned
 // function.
 func (c *Consumer) startLocked(ctx context.Context, cfg *Config, d delivery) (run func() error) {
-	m, err := newMember(ctx, c, cfg, d, origin{})
+	var from origin
+	if w, ok := cfg.Callbacks.(resultWriter); ok {
+		from.cluster = w.ClusterID()
+	}
+	m, err := newMember(ctx, c, cfg, d, from)
 	c.ran, c.member = true, m
 	return func() error {
 		if err == nil {

@@ -84,7 +84,7 @@ func (c *Consumer) runMembers(ctx context.Context, m *member) error {
 
 // replaceable reports whether a new member can continue m's call of Run.
 func (m *member) replaceable() bool {
-	_, transactional := m.cfg.Callbacks.(resultWriter) // its producer belongs to the old cluster
+	transactional := m.transactional() // its producer belongs to the old cluster
 	d, sessions := m.delivery.(saramaDelivery)
 	return !m.failed && !transactional && (!sessions || d.Renewable())
 }

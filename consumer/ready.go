@@ -85,6 +85,8 @@ type resultWriter interface {
 	// WriteError returns the error that prevents the handlers' results from
 	// being committed, or nil.
 	WriteError() error
+	// ClusterID returns the id of the cluster that results are written to.
+	ClusterID() string
 	// StopConnecting ends the connection attempt that precedes Run.
 	StopConnecting()
 	// FirstUncommitted returns the offset of p's first record whose handler

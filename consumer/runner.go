@@ -137,7 +137,7 @@ func (r *runner) openClient(rebalanceTimeout time.Duration, deliver func(groupcl
 func (r *runner) clientConfig() groupclient.Config {
 	return groupclient.Config{
 		Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Logger: r.log, Request: r.conf.Net.ReadTimeout,
-		ConsumerProtocol: r.cfg.brokerAssigns(), TopicID: r.metadata.ID, UnknownID: r.metadata.RefreshSoon,
+		TopicID: r.metadata.ID, UnknownID: r.metadata.RefreshSoon,
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 type producer struct {
 	sarama.AsyncProducer
 	gate   *conn.Gate
+	dialer pinnedDialer
 	client sarama.Client
 
 	began   time.Time // when the current transaction began to write
@@ -32,11 +33,13 @@ const (
 )
 
 // open creates a producer. This fences earlier producers with the same id, and
-// ends their open transaction.
-func open(ctx context.Context, cfg *Config, id string) (*producer, error) {
+// ends their open transaction. The cluster is "" for the first producer.
+func open(ctx context.Context, cfg *Config, id, cluster string) (*producer, error) {
 	conf := cfg.producerConfig(id)
 	p := &producer{gate: conn.NewGate(conn.DialerOf(conf))}
-	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, p.gate
+	pin := transport.NewPin(p.gate, cluster, func(string, error) {}) // the session logs failed transactions
+	p.dialer = newPinnedDialer(pin, *conf)
+	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, p.dialer
 	pausing := func(own func(int, int) time.Duration, otherwise func(int) time.Duration) func(int, int) time.Duration {
 		return func(retries, most int) time.Duration {
 			switch {
@@ -69,7 +72,7 @@ func open(ctx context.Context, cfg *Config, id string) (*producer, error) {
 }
 
 func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config) (err error) {
-	if err := knows(ctx, cfg.Consumer.Brokers, conf); err != nil {
+	if err := knows(ctx, cfg.Consumer.Brokers, p.dialer.conf); err != nil {
 		return err
 	}
 	if p.client, err = conn.NewClient(cfg.Consumer.Brokers, conf); err != nil {

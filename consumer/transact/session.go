@@ -36,6 +36,7 @@ type Session struct {
 	log        *slog.Logger
 	retries    wait.LogLimit
 	id         string // transactional id
+	cluster    string // the cluster's id; set before the consumer runs
 	gathered   *gathered
 	producer   *producer // nil while disconnected; owned by the commit goroutine
 	unfinished bool      // a transaction may be open; owned by the commit goroutine
@@ -111,6 +112,7 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 		s.gathered.fail(err) // store the error, so that Ready reports it
 		return err
 	}
+	s.cluster = s.producer.dialer.pin.ClusterID()
 	committing, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	running.Go(func() { s.commit(committing) })

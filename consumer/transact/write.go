@@ -106,7 +106,7 @@ func (p *producer) explain(ctx context.Context, brokers []string, parts []*part,
 		return failed
 	}
 	first := firstByTopic(parts)
-	resp, err := transport.Ask(ctx, p.client.Config(), brokers, patience,
+	resp, err := transport.Ask(ctx, p.dialer.conf, brokers, patience,
 		func(ctx context.Context, c *transport.Conn) (*kmsg.MetadataResponse, error) {
 			request := &kmsg.MetadataRequest{Version: c.Version(kmsg.Metadata), IncludeTopicAuthorizedOperations: true}
 			for _, topic := range slices.Sorted(maps.Keys(first)) {

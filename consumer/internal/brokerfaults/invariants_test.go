@@ -113,10 +113,14 @@ func (r *run) looksHealthy(p strategy.TopicPartition) bool {
 }
 
 func (r *run) checkShutdown(m *app, ended <-chan struct{}) {
+	limit := maxShutdown
+	if m.api == viaTransact {
+		limit += 5 * time.Second // the documented time for aborting a transaction
+	}
 	select {
 	case <-ended:
-	case <-time.After(maxShutdown):
-		r.fail("slow shutdown", "%s still runs after %v", m.name, maxShutdown)
+	case <-time.After(limit):
+		r.fail("slow shutdown", "%s still runs after %v", m.name, limit)
 	}
 }
 

@@ -146,7 +146,10 @@ func (p *program) drawHabits() {
 func (p *program) drawActions() {
 	all := slices.Clone(cleanActions)
 	if !p.Clean {
-		all = slices.Concat(actions, []action{{(*run).closeInOutage, 1}, {(*run).closeWhileRefused, 0}})
+		all = slices.Concat(actions, []action{{(*run).closeInOutage, 1}})
+		if p.API != viaTransact { // a missing ACL ends its Run
+			all = append(all, action{(*run).closeWhileRefused, 0})
+		}
 		// Omit the actions that reuse offsets, because a seek to a reused
 		// offset could skip unhandled records.
 		if p.seeks() {

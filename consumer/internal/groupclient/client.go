@@ -44,8 +44,6 @@ type Config struct {
 	Request   time.Duration // timeout for connecting and for all other requests
 	Logger    *slog.Logger  // nil disables logging
 
-	ConsumerProtocol bool // use the KIP-848 protocol instead of the classic protocol
-
 	// TopicID returns a topic's id, or zero if it is unknown. UnknownID is
 	// called when the coordinator rejects a topic id, which may then be
 	// outdated.
@@ -104,9 +102,6 @@ func New(cfg Config, deliver func(Delivery)) *Client {
 	}
 	return l
 }
-
-// ConsumerProtocol reports whether the group uses the protocol of KIP-848.
-func (l *Client) ConsumerProtocol() bool { return l.cfg.ConsumerProtocol }
 
 // CommitsByID reports whether the coordinator accepts commits by topic id, as
 // it does from Kafka 4.2 on. The result is valid once offsets have been

@@ -31,7 +31,7 @@ func openConsumer(
 	brokers.Set(0, c.Addrs()[0])
 	conf.Version = sarama.V4_0_0_0
 	l := groupclient.New(groupclient.Config{
-		Sarama: conf, Brokers: brokers, Group: "billing", Request: request, ConsumerProtocol: true,
+		Sarama: conf, Brokers: brokers, Group: "billing", Request: request,
 	}, func(d groupclient.Delivery) { arrived <- d })
 	t.Cleanup(l.Close)
 	return l, arrived

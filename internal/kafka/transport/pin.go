@@ -46,6 +46,13 @@ func NewPin(gate *conn.Gate, id string, report func(addr string, err error)) *Pi
 	return &Pin{Gate: gate, id: id, report: report, refused: make(chan struct{}, 1)}
 }
 
+// ClusterID returns the pinned id, or "" if no broker has reported one.
+func (p *Pin) ClusterID() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.id
+}
+
 // identify checks the cluster of a new connection, if the client has a pin.
 func (c *Conn) identify(ctx context.Context, timeout time.Duration) error {
 	pin, pinned := c.conf.Net.Proxy.Dialer.(*Pin)
