@@ -32,6 +32,8 @@ var (
 	// determined, because retrying the transaction could duplicate output
 	// records.
 	errUnknownOutcome = errors.New("transact: checking whether a transaction was committed failed")
+	// errUnreachable begins the error of an attempt that no broker responded to.
+	errUnreachable = errors.New("transact: connecting to brokers")
 	// errOver cancels pending work when Run ends.
 	errOver = errors.New("transact: the session has ended")
 )

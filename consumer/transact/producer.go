@@ -96,7 +96,7 @@ func knows(ctx context.Context, addrs []string, conf *sarama.Config) error {
 		func(_ context.Context, c *transport.Conn) (*transport.Conn, error) { return c, nil })
 	switch {
 	case err != nil:
-		return fmt.Errorf("transact: connecting to brokers %s failed: %w", strings.Join(addrs, ", "), err)
+		return fmt.Errorf("%w %s failed: %w", errUnreachable, strings.Join(addrs, ", "), err)
 	case c.Version(kmsg.TxnOffsetCommit) < fencingVersion || c.Version(kmsg.OffsetFetch) < 7:
 		return fmt.Errorf("%w (broker %s)", ErrOldBrokers, c.Addr())
 	}

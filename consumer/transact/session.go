@@ -124,19 +124,22 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 
 // begin creates the first producer, so that a member that cannot write never
 // joins the group. It creates no producer if the session is stopped first.
-// Like the consumer's first connection, it retries for a while, but not after
-// a refused login, which could lock the user out.
+// Like the consumer's first connection, it retries for a while, and without
+// limit once a broker has responded. It does not retry a refused login, which
+// could lock the user out.
 func (s *Session) begin(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.stopped, cancel)()
-	began := time.Now()
+	began, reached := time.Now(), false
 	for attempt := 1; ; attempt++ {
 		err := s.connect(ctx)
 		if err == nil || ctx.Err() != nil {
 			return nil //nolint:nilerr // cancellation is not a session failure
 		}
-		if isLasting(err) || transport.KindOf(err) == transport.LoginRefused || time.Since(began) >= patience {
+		reached = reached || !errors.Is(err, errUnreachable)
+		overdue := !reached && time.Since(began) >= patience
+		if overdue || isLasting(err) || transport.KindOf(err) == transport.LoginRefused {
 			return err
 		}
 		s.retries.Warn(s.log, "creating the producer failed; retrying", "error", err)

@@ -33,7 +33,7 @@ type instance struct {
 
 	lock   sync.Mutex
 	owned  map[strategy.TopicPartition]bool
-	marked map[strategy.TopicPartition]int64 // offsets that the Sarama handler has marked
+	marked map[strategy.TopicPartition]int64 // offsets that a Sarama or transact handler has finished
 	last   map[strategy.TopicPartition]int64 // offsets that shutdown must commit
 }
 
@@ -158,7 +158,17 @@ var inHandler = []habit{panics, exits, seeksPast, seeksBack}
 func (i *instance) handleBatch(ctx context.Context, b *consumer.Batch) error {
 	records := recordsOf(b.Messages...)
 	i.changeBatch(b)
-	return i.process(ctx, records, b.Commit)
+	err := i.process(ctx, records, b.Commit)
+	if err == nil && ctx.Err() == nil && i.API == viaTransact {
+		i.mark(records[len(records)-1])
+	}
+	return err
+}
+
+func (i *instance) mark(r record) {
+	i.lock.Lock()
+	defer i.lock.Unlock()
+	i.marked[r.partition] = r.offset + 1
 }
 
 func (i *instance) poll(ctx context.Context) error {
@@ -205,9 +215,7 @@ func (i *instance) ConsumeClaim(session sarama.ConsumerGroupSession, claim saram
 			return err
 		}
 		session.MarkMessage(m, "")
-		i.lock.Lock()
-		i.marked[r.partition] = r.offset + 1
-		i.lock.Unlock()
+		i.mark(r)
 		if i.Manual {
 			session.Commit()
 		}
@@ -421,7 +429,11 @@ func (i *instance) revoked(ctx context.Context, r *callbacks.Revocation) error {
 	i.lock.Lock()
 	for p := range callbacks.Each(r.Removed) {
 		delete(i.owned, p)
-		if next := max(r.Positions[p], i.marked[p]); closing && next > 0 {
+		next := i.marked[p]
+		if i.API != viaTransact { // a truncation moves its position, but causes no transaction
+			next = max(next, r.Positions[p])
+		}
+		if closing && next > 0 {
 			i.last[p] = next
 		}
 	}
