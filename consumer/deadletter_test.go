@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/eapache/go-resiliency/breaker"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
@@ -124,11 +125,15 @@ func TestDeadLetterToAMissingTopic(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
 			defer cancel()
 			began := time.Now()
+			circuit := breaker.New(3, 1, 10*time.Second) // as in Sarama's producer
+			defer time.Sleep(10 * time.Second)           // lets its timer end
 			err := deadLetter(ctx, &sarama.ConsumerMessage{}, func(*sarama.ProducerMessage) error {
-				if time.Since(began) < test.missing {
-					return sarama.ErrUnknownTopicOrPartition
-				}
-				return nil
+				return circuit.Run(func() error {
+					if time.Since(began) < test.missing {
+						return sarama.ErrUnknownTopicOrPartition
+					}
+					return nil
+				})
 			})
 			if !errors.Is(err, test.want) {
 				t.Errorf("%v: got %v", test, err)

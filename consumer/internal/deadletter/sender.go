@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/eapache/go-resiliency/breaker"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -64,7 +65,11 @@ func (s *Sender) Send(ctx context.Context, l Letter) error {
 		if transport.KindOf(failure) != transport.Missing {
 			missingSince = time.Now()
 		}
-		failure = fmt.Errorf("producing a dead letter to %s: %w", s.to.topic, err)
+		// After three failures, Sarama asks no broker for 10 s. The last real
+		// cause stands meanwhile.
+		if failure == nil || !errors.Is(err, breaker.ErrBreakerOpen) {
+			failure = fmt.Errorf("producing a dead letter to %s: %w", s.to.topic, err)
+		}
 		kind := transport.KindOf(err)
 		staysMissing := kind == transport.Missing && time.Since(missingSince) >= missingTime
 		switch {
