@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -143,4 +144,26 @@ func TestReaderKeepsIdleOffsetsAlive(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A stuck claim keeps its session alive through an eager rebalance.
+func TestSessionCommitsAfterOutlivingARevocation(t *testing.T) {
+	withOrders(t, 2, 1, func(w *world) {
+		release := make(chan struct{})
+		a := w.startAndWait(setup{
+			api:    viaSarama,
+			config: consumer.Config{Commits: consumer.CommitManual, Assignors: []strategy.Assignor{sticky.Assignor{}}},
+			handle: func(m *consumer.Message) {
+				if m.Partition == 0 {
+					<-release
+				}
+			},
+		})
+		w.must(a.consumer.SetCapacity(2))
+		time.Sleep(2 * time.Minute)
+		close(release)
+		w.produceAll(2, 1)
+		w.expectCommitted(at(0), 2)
+		w.expectCommitted(at(1), 2)
+	})
 }

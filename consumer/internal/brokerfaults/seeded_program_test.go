@@ -222,7 +222,9 @@ func (p *program) operate() {
 		// fail at a different record.
 		batches := p.API == viaBatch || p.API == viaTransact
 		failing := batches && (errors.Is(err, errSink) || errors.Is(err, errPoison))
-		if p.Clean && err != nil && i.wasReady && !failing && !p.excused {
+		// Without leader hints, two elections in a row fail a fetch twice.
+		misled := p.Service != sim.Kafka && errors.Is(err, sarama.ErrNotLeaderForPartition)
+		if p.Clean && err != nil && i.wasReady && !failing && !misled && !p.excused {
 			p.fail("not ready without a reason", "%s: %v", m.name, err)
 		}
 		i.wasReady = err == nil

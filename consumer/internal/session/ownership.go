@@ -202,6 +202,7 @@ func (r *Run) revoked(ctx context.Context, rev *callbacks.Revocation) error {
 	}
 	if s != nil && last && len(rev.Current) == 0 {
 		s.revocation.Store(&ctx)
+		defer s.revocation.Store(nil) // a stuck claim can keep the session going
 	}
 	var waiting context.Context
 	var cancel context.CancelFunc
