@@ -121,6 +121,7 @@ without a cluster.`,
 		}
 	}
 	rename(cmd, io.Name)
+	shortenSwitches(cmd)
 	return cmd
 }
 
