@@ -150,7 +150,7 @@ func TestReaderKeepsIdleOffsetsAlive(t *testing.T) {
 func TestSessionCommitsAfterOutlivingARevocation(t *testing.T) {
 	withOrders(t, 2, 1, func(w *world) {
 		release := make(chan struct{})
-		a := w.startAndWait(setup{
+		w.startAndWait(setup{
 			api:    viaSarama,
 			config: consumer.Config{Commits: consumer.CommitManual, Assignors: []strategy.Assignor{sticky.Assignor{}}},
 			handle: func(m *consumer.Message) {
@@ -159,7 +159,7 @@ func TestSessionCommitsAfterOutlivingARevocation(t *testing.T) {
 				}
 			},
 		})
-		w.must(a.consumer.SetCapacity(2))
+		w.AddPartitions(orders, 1)
 		time.Sleep(2 * time.Minute)
 		close(release)
 		w.produceAll(2, 1)
