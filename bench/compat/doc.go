@@ -1,4 +1,3 @@
-// Package compat tests the consumer and assignctl, with their default settings,
-// against several releases of Apache Kafka. Its tests need the build tags kafka
-// and compat. docs/compatibility.md has the command and the results.
+// Package compat is empty, and stays only because it was released. Its tests are in
+// internal/e2e/compat.
 package compat

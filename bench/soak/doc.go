@@ -1,12 +1,3 @@
-// Package soak runs a consumer group on three real brokers for an hour, while
-// members, brokers and the assignor plugin are restarted and killed. Every
-// process writes a journal, and the checks use only these journals. No record
-// may be lost, no partition may have two owners at once, and long-lived members
-// must not leak resources. Some members use OnPrepare, workers and deferred
-// acknowledgements, so the checks also cover key order and the outcome of each
-// OnPrepare. By default each group protocol gets half of the time and is
-// checked separately. docs/compatibility.md has the command and the results.
-//
-// The package contains only tests. The soak run needs Linux and the build tags
-// kafka and soak. The unit tests of its checks run anywhere.
+// Package soak is empty, and stays only because it was released. Its tests are in
+// internal/e2e/soak.
 package soak

@@ -30,7 +30,7 @@ type feature struct {
 // verifies.
 type externalTest struct{ outcome, file, function string }
 
-const javaTests, fleetTests = "java/src/test/java/io/github/assignkit/", "internal/testkit/fleet/"
+const javaTests, fleetTests = "java/src/test/java/io/github/assignkit/", "internal/e2e/fleet/"
 
 // rules returns a policy that assigns three partitions if the condition holds.
 func (c *cell) rules(condition string) string {

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
-	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
 
 // An action is one step of a seeded test, such as a fault or a member's

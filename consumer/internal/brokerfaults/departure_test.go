@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
-	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
 
 // inEachShutdown calls inEachGroup once for each way in which a member can shut

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
-	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
 
 func (a *app) expectOneTrouble(want string) {

@@ -1,13 +1,5 @@
-// Package brokerfaults simulates a Kafka cluster that fails, and tests the
-// consumer against it through the public API.
-//
-// The cluster runs on an in-memory network inside a testing/synctest bubble, so
-// minutes of timeouts take milliseconds. Its brokers serve Metadata, Fetch,
-// ListOffsets and OffsetForLeaderEpoch by the rules of Kafka's broker. Broker 0
-// coordinates all groups, with the state machine of package coordinator or
-// a small model of the consumer protocol. Tests write records with
-// [Cluster.Produce]; there is no Produce request, so transactions hold only
-// offsets.
+// Package brokerfaults tests the consumer through its public API, against the
+// failing cluster of internal/testkit/fakecluster. It has only tests.
 //
 // # Running the seeded test
 //

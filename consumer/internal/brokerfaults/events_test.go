@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
-	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
 
 func expectTruncationEvent(a *app, next int64) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/strategy"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
 
 // A fetch error from the old leader triggers a leader lookup, long before the

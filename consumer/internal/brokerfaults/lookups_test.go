@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
-	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
 
 // While one broker does not respond, a reader still starts to read a new

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
-	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
 
 // workerSettings holds the random choices for a run that sets Config.Workers.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
-	sim "github.com/assignkit/assignkit/consumer/internal/brokerfaults"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
 
 // shutdowns start a client that calls work for each record, and return its

@@ -1,4 +1,4 @@
-package brokerfaults
+package fakecluster
 
 import "github.com/twmb/franz-go/pkg/kmsg"
 

@@ -1,4 +1,4 @@
-package brokerfaults
+package fakecluster
 
 import (
 	"slices"

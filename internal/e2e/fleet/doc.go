@@ -4,8 +4,8 @@
 // It has only tests, which need the build tags kafka and python:
 //
 //	mvn -f java/pom.xml package
-//	pip install -r internal/testkit/fleet/testdata/requirements.txt
-//	go test -tags 'kafka python' ./internal/testkit/fleet
+//	pip install -r internal/e2e/fleet/testdata/requirements.txt
+//	go test -tags 'kafka python' ./internal/e2e/fleet
 //
 // If you use a virtual environment, set ASSIGNKIT_PYTHON to its bin directory.
 package fleet

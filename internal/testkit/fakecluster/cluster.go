@@ -1,4 +1,4 @@
-package brokerfaults
+package fakecluster
 
 import (
 	"encoding/binary"
@@ -136,7 +136,7 @@ func New(t Reporter, o Options) *Cluster {
 		o.RecordBytes = 20
 	}
 	c := &Cluster{
-		t: t, id: "brokerfaults", options: o, state: &state{topics: map[string]*topic{}},
+		t: t, id: "fakecluster", options: o, state: &state{topics: map[string]*topic{}},
 		changed: make(chan struct{}), connections: map[*connection]bool{},
 	}
 	for id := range int32(o.Brokers) {
