@@ -28,10 +28,10 @@ func TestNewPartitionIsNotDeleted(t *testing.T) {
 				cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
 			}
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(2)
+			a.WaitOwned(2)
 			cfg.TopicInterval = time.Hour
 			b := start(t, "b", cfg, nil)
-			b.waitOwned(1)
+			b.WaitOwned(1)
 
 			var err error
 			if how == "topic is created" {
@@ -42,13 +42,13 @@ func TestNewPartitionIsNotDeleted(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			b.waitOwned(2)
+			b.WaitOwned(2)
 			if how == "eager rebalance" {
 				a.closes()
-				b.waitOwned(4)
+				b.WaitOwned(4)
 			}
 			b.closes()
-			if log := strings.Join(b.noted(), "; "); strings.Contains(log, "lost") {
+			if log := strings.Join(b.Noted(), "; "); strings.Contains(log, "lost") {
 				t.Errorf("callbacks: %s", log)
 			}
 		})

@@ -66,7 +66,7 @@ func testSlowUserData(t *testing.T) {
 	}
 	cfg.Assignors = []strategy.Assignor{k}
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	a.polls("commits", func() bool {
 		return !slices.ContainsFunc(a.Stats().Partitions, func(p consumer.PartitionStats) bool { return p.Committed != 5 })
 	})
@@ -109,12 +109,12 @@ func testUserDataIsOfTheLastAssignment(t *testing.T) {
 		return start(t, name, cfg, nil)
 	}
 	a := member("a")
-	a.waitOwned(6)
+	a.WaitOwned(6)
 	b := member("b")
-	a.waitOwned(3)
-	b.waitOwned(3)
+	a.WaitOwned(3)
+	b.WaitOwned(3)
 	b.closes()
-	a.waitOwned(6)
+	a.WaitOwned(6)
 	if rounds.Load() < 4 {
 		t.Errorf("there were %d rounds", rounds.Load())
 	}
@@ -140,7 +140,7 @@ func testToldBeforeCallbacks(t *testing.T) {
 		return nil
 	}}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 }
 
 // If the UserData hook never returns, the member still joins and consumes, and
@@ -165,10 +165,10 @@ func testAssignorThatDoesNotReturn(t *testing.T) {
 	var logged logged
 	cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitOwned(1)
-	b.waitOwned(1)
+	a.WaitOwned(1)
+	b.WaitOwned(1)
 	onceEach(t, 10, a, b)
 	a.closes()
 	if n := logged.count("hook has not returned"); n != 1 || asked.Load() != 1 {

@@ -49,14 +49,14 @@ func testPlanOfARoundThatIsOver(t *testing.T) {
 	close(second)
 	close(free) // on a busy machine there is a third round
 	for _, m := range []*member{a, b} {
-		m.sees("a partition of its own", func(e consumer.Event) bool {
+		m.Sees("a partition of its own", func(e consumer.Event) bool {
 			r, ok := e.(consumer.RebalanceEnded)
 			if ok && len(r.Assigned) != 1 {
-				t.Errorf("%s was assigned %v", m.name, r.Assigned)
+				t.Errorf("%s was assigned %v", m.Name, r.Assigned)
 			}
 			return ok
 		})
-		m.waitOwned(1)
+		m.WaitOwned(1)
 	}
 	onceEach(t, 10, a, b)
 }
@@ -85,7 +85,7 @@ func TestTimeOfAnAssignor(t *testing.T) {
 				cfg.Assignors = []strategy.Assignor{hurried{strategy.Cooperative(sticky.Assignor{}), left}}
 			}
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(2)
+			a.WaitOwned(2)
 			if got := <-left; got > c.most || got <= 0 {
 				t.Errorf("it has %v, and may have %v", got, c.most)
 			}

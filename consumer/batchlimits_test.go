@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -34,8 +35,8 @@ func startBatches(t *testing.T, records int, change func(*consumer.Config), bad 
 	cfg.HeartbeatInterval, cfg.TopicInterval = time.Second, time.Minute
 	change(&cfg)
 	m := newMember(t, "a", cfg)
-	go func() {
-		m.result <- m.RunBatches(context.Background(), func(_ context.Context, b *consumer.Batch) error {
+	m.Go(func(ctx context.Context) error {
+		return m.RunBatches(ctx, func(_ context.Context, b *consumer.Batch) error {
 			first, next := b.Offsets()
 			if int(next-first) != len(b.Messages) {
 				t.Errorf("batch %d-%d has %d records", first, next, len(b.Messages))
@@ -43,13 +44,10 @@ func startBatches(t *testing.T, records int, change func(*consumer.Config), bad 
 			if slices.ContainsFunc(bad, func(o int64) bool { return first <= o && o < next }) {
 				return errors.New("bad record")
 			}
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			m.records = append(m.records, fmt.Sprintf("%d-%d", first, next))
-			m.changed.Broadcast()
+			m.Update(func() { m.Records = append(m.Records, fmt.Sprintf("%d-%d", first, next)) })
 			return nil
 		})
-	}()
+	})
 	t.Cleanup(func() { _ = m.Close() })
 	r := &batchRun{m, cluster, strategy.TopicPartition{Topic: "orders"}}
 	m.polls("the first fetch", func() bool { _, known := m.Lag(r.at); return known })
@@ -62,15 +60,15 @@ func limitBatches(records int, wait time.Duration) func(*consumer.Config) {
 
 // produce appends records, and gives the member time to fetch them.
 func (r *batchRun) produce(records int) {
-	embeddedtest.Produce(r.t, r.cluster, "orders", 0, records)
+	embeddedtest.Produce(r.T, r.cluster, "orders", 0, records)
 	time.Sleep(time.Second)
 }
 
 func (r *batchRun) expect(batches ...string) {
-	r.t.Helper()
-	r.waitRecords(len(batches))
-	if got := r.handled(); !slices.Equal(got, batches) {
-		r.t.Fatalf("batches %q, want %q", got, batches)
+	r.T.Helper()
+	r.WaitRecords(len(batches))
+	if got := r.Handled(); !slices.Equal(got, batches) {
+		r.T.Fatalf("batches %q, want %q", got, batches)
 	}
 }
 
@@ -165,11 +163,11 @@ func TestBatchOfSeveralFetchesIsSplit(t *testing.T) {
 
 func TestStalledFetchResumesAfterABatch(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		var network *embeddedtest.Network
+		var network *faultnet.Proxy
 		r := startBatches(t, 3, func(cfg *consumer.Config) {
 			limitBatches(10, time.Hour)(cfg)
 			cfg.StalledAfter = 800 * time.Millisecond
-			network = embeddedtest.Through(cfg.Sarama)
+			network = faultnet.Through(cfg.Sarama)
 		})
 		r.produce(3)
 		network.Mute(false)
@@ -184,7 +182,7 @@ func TestBatchesFitPartitionBuffer(t *testing.T) {
 		value := sarama.ByteEncoder(make([]byte, 1<<10))
 		for range requests {
 			message := &sarama.ProducerMessage{Topic: "orders", Value: value}
-			embeddedtest.Send(r.t, r.cluster.Addrs(), r.cluster.Config("producer"), message)
+			embeddedtest.Send(r.T, r.cluster.Addrs(), r.cluster.Config("producer"), message)
 		}
 	}
 	embeddedtest.RunVirtual(t, "a full buffer ends the wait", func(t *testing.T) {
@@ -193,8 +191,8 @@ func TestBatchesFitPartitionBuffer(t *testing.T) {
 			cfg.PartitionBuffer = 8 << 10
 		})
 		send(r, 10)
-		r.waitRecords(1)
-		if first := r.handled()[0]; first < "0-2" || first > "0-8" {
+		r.WaitRecords(1)
+		if first := r.Handled()[0]; first < "0-2" || first > "0-8" {
 			t.Errorf("the first batch is %s, want 2 to 8 records", first)
 		}
 	})
@@ -223,17 +221,17 @@ func TestReaderBatchLimits(t *testing.T) {
 			t.Fatalf("Run returned %v", err)
 		}
 		var sizes []int
-		go func() {
-			r.result <- r.RunBatches(t.Context(), func(_ context.Context, b *consumer.Batch) error {
+		r.Go(func(context.Context) error {
+			return r.RunBatches(t.Context(), func(_ context.Context, b *consumer.Batch) error {
 				sizes = append(sizes, len(b.Messages))
 				return nil
 			})
-		}()
+		})
 		time.Sleep(time.Second)
 		embeddedtest.Produce(t, cluster, "orders", 0, 3)
 		embeddedtest.Eventually(t, "catching up while a record waits", r.CaughtUp)
 		embeddedtest.Produce(t, cluster, "orders", 0, 7)
-		if err := r.ends(); err != nil || !slices.Equal(sizes, []int{5, 5, 2}) {
+		if err := r.Result(); err != nil || !slices.Equal(sizes, []int{5, 5, 2}) {
 			t.Errorf("RunBatches returned %v after batches of %v", err, sizes)
 		}
 	})
@@ -246,7 +244,7 @@ func TestBatchLimitsNeedRunBatches(t *testing.T) {
 		_, polled := newMember(t, "a", cfg).Poll(t.Context(), 1)
 		for _, err := range []error{
 			polled,
-			start(t, "b", cfg, nil).ended(),
+			start(t, "b", cfg, nil).Result(),
 			consumer.SaramaHandler(claimFunc(nil)).Run(t.Context(), newMember(t, "c", cfg).Consumer),
 		} {
 			if !strings.Contains(fmt.Sprint(err), "applies only to RunBatches") {

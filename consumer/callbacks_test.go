@@ -62,11 +62,11 @@ func testOneCallbackAtATime(t *testing.T) {
 		},
 	}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 	<-revoking
 	putOut(cluster, a)
-	a.wait("the loss of the other partition", func() bool { return len(a.log) > 2 && a.log[2][:4] == "lost" })
+	a.Wait("the loss of the other partition", func() bool { return len(a.Log) > 2 && a.Log[2][:4] == "lost" })
 }
 
 // Shutdown finishes in time even if OnRevoke ignores its context and never
@@ -84,13 +84,13 @@ func testCallbackIsGivenUp(t *testing.T) {
 		return nil
 	}}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	a.Stop()
-	a.sees("the callback that blocks", func(e consumer.Event) bool {
+	a.Sees("the callback that blocks", func(e consumer.Event) bool {
 		c, ok := e.(consumer.CallbackReturned)
 		return ok && c.Callback == "revoke" && errors.Is(c.Err, callbacks.ErrTimeout)
 	})
-	_ = a.ended()
+	_ = a.Result()
 }
 
 // The member is removed from its group, and its handler is slow to return.
@@ -117,5 +117,5 @@ func testLossWaitsForHandlers(t *testing.T) {
 	})
 	<-entered
 	putOut(cluster, a)
-	a.wait("the loss", func() bool { return len(a.log) > 1 && a.log[1] == "lost(expired) orders-0" })
+	a.Wait("the loss", func() bool { return len(a.Log) > 1 && a.Log[1] == "lost(expired) orders-0" })
 }

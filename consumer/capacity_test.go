@@ -23,7 +23,7 @@ func testSetCapacity(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(6)
+	a.WaitOwned(6)
 	b := start(t, "b", cfg, nil)
 	for _, step := range []struct {
 		capacity     int32
@@ -32,8 +32,8 @@ func testSetCapacity(t *testing.T) {
 		if err := a.SetCapacity(step.capacity); err != nil {
 			t.Fatal(err)
 		}
-		a.waitOwned(step.aHas)
-		b.waitOwned(step.others)
+		a.WaitOwned(step.aHas)
+		b.WaitOwned(step.others)
 	}
 	for _, bad := range []int32{-1, strategy.MaxCapacity + 1} {
 		if err := a.SetCapacity(bad); err == nil || !strings.Contains(err.Error(), "must be from 1 to") {
@@ -64,7 +64,7 @@ func testSetCapacityEndsDrain(t *testing.T) {
 	<-blocked
 	drained := make(chan error, 1)
 	go func() { drained <- a.Drain(t.Context()) }()
-	a.sees("the draining", func(e consumer.Event) bool {
+	a.Sees("the draining", func(e consumer.Event) bool {
 		r, ok := e.(consumer.RebalanceBegan)
 		return ok && r.Cause == "drain"
 	})
@@ -76,12 +76,12 @@ func testSetCapacityEndsDrain(t *testing.T) {
 	}
 	close(release)
 	b := start(t, "b", cfg, nil)
-	a.waitOwned(1)
-	b.waitOwned(1)
+	a.WaitOwned(1)
+	b.WaitOwned(1)
 	if err := a.Drain(t.Context()); err != nil {
 		t.Error(err)
 	}
-	b.waitOwned(2)
+	b.WaitOwned(2)
 	a.closes()
 }
 
@@ -105,8 +105,8 @@ func testDrainInside(t *testing.T) {
 	}
 	a = newMember(t, "a", cfg)
 	a.run(func(context.Context, *consumer.Message) error { answers <- a.Drain(context.Background()); return nil })
-	a.waitRecords(1)
-	a.waitOwned(1)
+	a.WaitRecords(1)
+	a.WaitOwned(1)
 	a.closes()
 	for range 3 {
 		if err := <-answers; err == nil || !strings.Contains(err.Error(), "SetCapacity(0)") {
@@ -140,7 +140,7 @@ func testSetLabels(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Assignors, cfg.Labels = []strategy.Assignor{l}, map[string]string{"tier": "gold"}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	labels := map[string]string{"zone": "north"}
 	if err := a.SetLabels(labels); err != nil {
 		t.Fatal(err)
@@ -169,7 +169,7 @@ func testDescriptionBesideSticky(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Assignors = []strategy.Assignor{sticky.Assignor{}}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	for what, err := range map[string]error{"capacity 2": a.SetCapacity(2), "capacity 0": a.SetCapacity(0), "labels": a.SetLabels(map[string]string{"k": "v"})} {
 		if !errors.Is(err, consumer.ErrSticky) {
 			t.Errorf("%s: %v", what, err)

@@ -35,12 +35,12 @@ func testCloseInAnAssignor(t *testing.T) {
 	var c atomic.Pointer[member]
 	cfg.Assignors = []strategy.Assignor{closing{strategy.Cooperative(sticky.Assignor{}), &c}}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	c.Store(a)
 	if err := a.Rejoin("test"); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.ended(); err != nil {
+	if err := a.Result(); err != nil {
 		t.Error(err)
 	}
 }

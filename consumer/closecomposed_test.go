@@ -25,8 +25,8 @@ func TestCloseInComposedCallback(t *testing.T) {
 			},
 		}, 0))
 		m = newMember(t, "a", cfg)
-		if m.run(nil); m.ended() != nil {
-			t.Errorf("Run returned %v", m.ended())
+		if m.run(nil); m.Result() != nil {
+			t.Errorf("Run returned %v", m.Result())
 		}
 	})
 }

@@ -29,7 +29,7 @@ func testCloseSaysWhatItGaveUp(t *testing.T) {
 		cfg := config(cluster.Addrs(), fmt.Sprint("g", i), "orders")
 		cfg.CloseTimeout = 150 * time.Millisecond
 		a := start(t, "a", cfg, nil)
-		a.waitRecords(5)
+		a.WaitRecords(5)
 		if err := a.close(); !errors.Is(err, consumer.ErrUnclean) {
 			t.Errorf("Close returned %v", err)
 		}
@@ -58,9 +58,9 @@ func testCloseIsNoTrouble(t *testing.T) {
 		t.Error(err)
 	}
 	close(release)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, e := range a.events {
+	a.Mu.Lock()
+	defer a.Mu.Unlock()
+	for _, e := range a.Events {
 		switch e.(type) {
 		case consumer.BrokerTrouble, consumer.ReadTrouble:
 			t.Errorf("%T %+v", e, e)
@@ -86,7 +86,7 @@ func testCloseInDepth(t *testing.T) {
 	}
 	a = newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 	a.run(func(context.Context, *consumer.Message) error { return deep(1000) })
-	if err := a.ended(); err != nil {
+	if err := a.Result(); err != nil {
 		t.Error(err)
 	}
 }

@@ -57,7 +57,7 @@ func TestCommitsBesideTheEnd(t *testing.T) {
 	offsets := map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: 1}}
 	for range 10 {
 		a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-		a.waitOwned(1)
+		a.WaitOwned(1)
 		var waiting sync.WaitGroup
 		for range 50 {
 			waiting.Go(func() {

@@ -28,7 +28,7 @@ func testCommitFails(t *testing.T) {
 		return r.(*kmsg.OffsetCommitRequest).Topics[0].Partitions[0].Offset == 5 && tries.Add(1) == 1
 	}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.sees("the failure", func(e consumer.Event) bool {
+	a.Sees("the failure", func(e consumer.Event) bool {
 		c, ok := e.(consumer.CommitFailed)
 		if !ok {
 			return false

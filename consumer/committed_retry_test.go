@@ -30,7 +30,7 @@ func TestCommittedOfOneTopicRefused(t *testing.T) {
 func testCommittedOfOneTopicRefused(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}}, embedded.Topic{Name: "secret", Partitions: 2, Records: []int{5}})
 	first := start(t, "first", config(cluster.Addrs(), "g", "orders", "secret"), nil)
-	first.waitRecords(16)
+	first.WaitRecords(16)
 	if err := first.close(); err != nil {
 		t.Fatal(err)
 	}
@@ -38,9 +38,9 @@ func testCommittedOfOneTopicRefused(t *testing.T) {
 	embeddedtest.Produce(t, cluster, "secret", 1, 2)
 	fault := refuse(cluster, "secret")
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders", "secret"), nil)
-	a.waitRecords(2)
+	a.WaitRecords(2)
 	secret := strategy.TopicPartition{Topic: "secret", Partition: 1}
-	a.sees("the lack of rights", func(e consumer.Event) bool {
+	a.Sees("the lack of rights", func(e consumer.Event) bool {
 		r, ok := e.(consumer.ReadTrouble)
 		return ok && errors.Is(r.Err, consumer.ErrTopicUnauthorized) && r.Partition == secret
 	})
@@ -53,21 +53,21 @@ func testCommittedOfOneTopicRefused(t *testing.T) {
 		}
 	}
 	embeddedtest.Produce(t, cluster, "orders", 1, 1)
-	a.waitRecords(3)
+	a.WaitRecords(3)
 	fault.Remove()
-	a.waitRecords(5)
-	a.sees("that it can be read", func(e consumer.Event) bool {
+	a.WaitRecords(5)
+	a.Sees("that it can be read", func(e consumer.Event) bool {
 		r, ok := e.(consumer.ReadTrouble)
 		return ok && r.Err == nil && r.Partition == secret
 	})
 	embeddedtest.Eventually(t, "it is ready", func() bool { return a.Ready() == nil })
-	a.mu.Lock()
-	for _, r := range a.records {
+	a.Mu.Lock()
+	for _, r := range a.Records {
 		if strings.HasPrefix(r, "secret") && r != "secret-1@5" && r != "secret-1@6" {
 			t.Errorf("%s was handled again", r)
 		}
 	}
-	a.mu.Unlock()
+	a.Mu.Unlock()
 	if err := a.close(); err != nil {
 		t.Error(err)
 	}
@@ -87,11 +87,11 @@ func testCommittedRefusedNotNeeded(t *testing.T) {
 		return a.SetStart(strategy.TopicPartition{Topic: "secret"}, callbacks.Start{From: callbacks.FromOffset, Offset: 4})
 	}}
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(1)
+	a.WaitRecords(1)
 	embeddedtest.Eventually(t, "it is sought elsewhere", func() bool {
 		return a.Seek(strategy.TopicPartition{Topic: "secret", Partition: 1}, callbacks.Start{From: callbacks.FromOffset, Offset: 3}) == nil
 	})
-	a.waitRecords(3)
+	a.WaitRecords(3)
 	for _, s := range a.Stats().Partitions {
 		if waits := s.Partition.Partition == 2; waits != (s.Err != nil) {
 			t.Errorf("%+v", s)

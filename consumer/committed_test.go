@@ -33,7 +33,7 @@ func testCommittedOffsetsAreWaitedFor(t *testing.T) {
 	a.polls("that it is not ready", func() bool { err := a.Ready(); return err != nil && strings.Contains(err.Error(), "committed offsets") })
 	time.Sleep(cfg.RebalanceTimeout)
 	fault.Remove()
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	a.becomesReady()
 	if err := a.close(); err != nil {
 		t.Error(err)
@@ -46,7 +46,7 @@ func TestCommittedHidesWorkersMetadata(t *testing.T) {
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Commits = consumer.CommitManual
 		m, p := start(t, "a", cfg, nil), strategy.TopicPartition{Topic: "orders"}
-		m.waitOwned(1)
+		m.WaitOwned(1)
 		err := m.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{p: {Metadata: "assignkit:1:AA;own"}})
 		if err != nil {
 			t.Fatal(err)

@@ -39,9 +39,9 @@ func TestCoordinatorLostSaysWhy(t *testing.T) {
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.SessionTimeout = 6 * time.Second // the broker's minimum
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(1)
+			a.WaitOwned(1)
 			test.fault(t, cluster.Fake())
-			a.sees("why", func(e consumer.Event) bool {
+			a.Sees("why", func(e consumer.Event) bool {
 				l, ok := e.(consumer.CoordinatorLost)
 				return ok && l.Err != nil && strings.Contains(l.Err.Error(), test.want)
 			})

@@ -46,20 +46,20 @@ func TestDecision(t *testing.T) {
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.Assignors = []strategy.Assignor{test.assignor}
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(4)
+			a.WaitOwned(4)
 			b := start(t, "b", cfg, nil)
 			var decided *consumer.Decision
-			a.sees("a decision about both", func(e consumer.Event) bool {
+			a.Sees("a decision about both", func(e consumer.Event) bool {
 				r, ok := e.(consumer.RebalanceEnded)
 				if ok && r.Decision != nil && len(r.Decision.Group.Members) == 2 && decided == nil {
 					decided = r.Decision
 				}
 				return decided != nil
 			})
-			b.sees("who leads", func(e consumer.Event) bool {
+			b.Sees("who leads", func(e consumer.Event) bool {
 				r, ok := e.(consumer.RebalanceEnded)
 				if ok && (r.Decision != nil || r.LeaderID == r.MemberID) {
-					t.Errorf("%s decided: %+v", b.name, r)
+					t.Errorf("%s decided: %+v", b.Name, r)
 				}
 				return ok
 			})

@@ -64,7 +64,7 @@ func testRack(t *testing.T) {
 	cfg.Assignors, cfg.Rack, cfg.Sarama = []strategy.Assignor{l}, "north", cluster.Config("a")
 	cfg.Sarama.RackID = "south"
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.rack != "north" {

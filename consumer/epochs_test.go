@@ -49,7 +49,7 @@ func testCommitsCarryEpochs(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(5)
+	a.WaitRecords(5)
 	commit := func(offset int64) (int64, int32) {
 		t.Helper()
 		if err := a.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: offset}}); err != nil {
@@ -60,7 +60,7 @@ func testCommitsCarryEpochs(t *testing.T) {
 	_, first := commit(2)
 	produceElsewhere(3)
 	produceElsewhere(3)
-	a.waitRecords(11)
+	a.WaitRecords(11)
 	offset, still := commit(5)
 	if first < 0 || offset != 5 || still != first {
 		t.Errorf("the first records have epoch %d, and when others have come %d", first, still)
@@ -81,7 +81,7 @@ func TestEpochIsKept(t *testing.T) { embeddedtest.Virtual(t, testEpochIsKept) }
 func testEpochIsKept(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitRecords(5)
+	a.WaitRecords(5)
 	a.closes()
 	offset, epoch := stored(t, cluster.Addrs(), "g", "orders", 0)
 	if offset != 5 || epoch < 0 {
@@ -96,7 +96,7 @@ func testEpochIsKept(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
 	b := start(t, "b", cfg, nil)
-	b.waitOwned(1)
+	b.WaitOwned(1)
 	if err := b.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: 5}}); err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -22,11 +23,11 @@ func testLeaderMovedIsTold(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	embeddedtest.Move(t, cluster, "orders", 0, 0)
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitRecords(5)
+	a.WaitRecords(5)
 	embeddedtest.Move(t, cluster, "orders", 0, 1)
 	embeddedtest.Produce(t, cluster, "orders", 0, 5)
-	a.waitRecords(10)
-	a.sees("the move", func(e consumer.Event) bool {
+	a.WaitRecords(10)
+	a.Sees("the move", func(e consumer.Event) bool {
 		m, ok := e.(consumer.LeaderMoved)
 		return ok && m.Partition == strategy.TopicPartition{Topic: "orders"} && m.From == 0 && m.To == 1 && m.Epoch > 0
 	})
@@ -42,9 +43,9 @@ func testBrokerTroubleIsTold(t *testing.T) {
 	}
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Sarama = sarama.NewConfig()
-	net := embeddedtest.Through(cfg.Sarama)
+	net := faultnet.Through(cfg.Sarama)
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	away := cluster.Addrs()[1]
 	told := func(trouble bool) func(consumer.Event) bool {
 		return func(e consumer.Event) bool {
@@ -53,14 +54,14 @@ func testBrokerTroubleIsTold(t *testing.T) {
 		}
 	}
 	net.Break(away, true)
-	a.sees("the trouble", told(true))
-	a.sees("the partition's", func(e consumer.Event) bool {
+	a.Sees("the trouble", told(true))
+	a.Sees("the partition's", func(e consumer.Event) bool {
 		r, ok := e.(consumer.ReadTrouble)
 		return ok && r.Err != nil && r.Partition.Partition == 1
 	})
 	a.notReady("orders-1 cannot be read")
 	net.Break(away, false)
-	a.sees("its end", told(false))
+	a.Sees("its end", told(false))
 	a.becomesReady()
 }
 
@@ -75,7 +76,7 @@ func testReadErrorNamesThePlaceOnce(t *testing.T) {
 	cfg.Start = callbacks.Start{From: callbacks.FromOffset, Offset: 99}
 	cfg.OutOfRange = consumer.OutOfRangeFail
 	a := start(t, "a", cfg, nil)
-	err := a.ended()
+	err := a.Result()
 	var read *consumer.ReadError
 	if !errors.As(err, &read) || read.Partition != (strategy.TopicPartition{Topic: "orders"}) || read.Offset != 99 {
 		t.Fatalf("Run returned %v", err)
@@ -83,7 +84,7 @@ func testReadErrorNamesThePlaceOnce(t *testing.T) {
 	if text := read.Error(); strings.Count(text, "orders") != 1 || strings.Count(text, "reading") != 1 || strings.Count(text, "99") != 1 {
 		t.Errorf("it says %q", text)
 	}
-	a.sees("the trouble", func(e consumer.Event) bool {
+	a.Sees("the trouble", func(e consumer.Event) bool {
 		r, ok := e.(consumer.ReadTrouble)
 		return ok && r.Err != nil && !strings.Contains(r.Err.Error(), "orders") && strings.Contains(r.Err.Error(), "at offset 99")
 	})
@@ -110,7 +111,7 @@ func testSticky(t *testing.T) {
 		t.Error(err)
 	}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	ctx, cancel := context.WithTimeoutCause(t.Context(), embeddedtest.Patience, errors.New("it waits"))
 	defer cancel()
 	if err := a.Drain(ctx); !errors.Is(err, consumer.ErrSticky) {

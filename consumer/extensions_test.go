@@ -44,9 +44,9 @@ func TestSentinelMethodsAreGuarded(t *testing.T) {
 	failingIn(t, []string{"Guard", "Tell", "Goodbye"}, func(t *testing.T, cfg consumer.Config, enter func(string)) {
 		cfg.Sentinel = failingSentinel{enter}
 		m := start(t, "a", cfg, nil)
-		m.waitRecords(1)
+		m.WaitRecords(1)
 		m.closes()
-		m.sees("the failure", func(e consumer.Event) bool {
+		m.Sees("the failure", func(e consumer.Event) bool {
 			trouble, _ := e.(consumer.SentinelTrouble)
 			return trouble.Err != nil
 		})
@@ -71,7 +71,7 @@ func TestAssignorMethodsAreGuarded(t *testing.T) {
 		f.OnFailure = func(strategy.Failure) { enter("OnFailure") }
 		cfg.Assignors = []strategy.Assignor{f}
 		m := start(t, "a", cfg, nil)
-		m.waitRecords(1)
+		m.WaitRecords(1)
 		m.closes()
 	})
 	failingIn(t, []string{"Name"}, func(t *testing.T, cfg consumer.Config, enter func(string)) {
@@ -82,10 +82,10 @@ func TestAssignorMethodsAreGuarded(t *testing.T) {
 			}
 		}}}
 		m := start(t, "a", cfg, nil)
-		m.waitRecords(1)
+		m.WaitRecords(1)
 		running.Store(true)
 		_ = m.SetCapacity(2)
-		if m.ended() == nil {
+		if m.Result() == nil {
 			t.Error("Run returned nil")
 		}
 	})

@@ -58,7 +58,7 @@ func TestGroupProtocolRefusesSettings(t *testing.T) {
 func TestGroupProtocolRefusesCalls(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		a := start(t, "a", assignedByBroker(startCluster(t, oneRecord).Addrs()), nil)
-		a.waitOwned(1)
+		a.WaitOwned(1)
 		for call, err := range map[string]error{
 			"Rejoin": a.Rejoin("asked"), "SetLabels": a.SetLabels(map[string]string{"a": "b"}),
 			"SetCapacity": a.SetCapacity(2),
@@ -71,7 +71,7 @@ func TestGroupProtocolRefusesCalls(t *testing.T) {
 			if err := a.SetCapacity(capacity); err != nil {
 				t.Fatal(err)
 			}
-			a.waitOwned(int(capacity))
+			a.WaitOwned(int(capacity))
 		}
 	})
 }
@@ -104,12 +104,12 @@ func TestGroupProtocolEndsRun(t *testing.T) {
 			}
 			if first := cfg; test.other != nil {
 				test.other(&first)
-				start(t, "first", first, nil).waitOwned(1)
+				start(t, "first", first, nil).WaitOwned(1)
 			}
 			log := logTo(&cfg)
 			a := start(t, "a", cfg, nil)
-			if err := a.ended(); !errors.Is(err, test.want) || len(a.noted()) > 0 {
-				t.Errorf("Run returned %v, after callbacks %q", err, a.noted())
+			if err := a.Result(); !errors.Is(err, test.want) || len(a.Noted()) > 0 {
+				t.Errorf("Run returned %v, after callbacks %q", err, a.Noted())
 			}
 			if test.other != nil {
 				log.hasInOrder(t, `level=WARN msg="group membership has a problem".*retrying`)
@@ -125,10 +125,10 @@ func TestPartitionsMoveWithoutDescribe(t *testing.T) {
 			Keys: []kmsg.Key{kmsg.ConsumerGroupDescribe}, Err: kerr.GroupAuthorizationFailed, Count: -1,
 		})
 		a := start(t, "a", assignedByBroker(cluster.Addrs()), nil)
-		a.waitOwned(2)
+		a.WaitOwned(2)
 		b := start(t, "b", assignedByBroker(cluster.Addrs()), nil)
-		b.waitOwned(1)
-		b.sees("the reason", func(e consumer.Event) bool {
+		b.WaitOwned(1)
+		b.Sees("the reason", func(e consumer.Event) bool {
 			trouble, ok := e.(consumer.GroupTrouble)
 			return ok && strings.Contains(trouble.Err.Error(), "without hand-over")
 		})
@@ -144,7 +144,7 @@ func TestHandOverAfterCoversPrepare(t *testing.T) {
 		cfg := assignedByBroker(cluster.Addrs())
 		cfg.HandOver.After = 5 * time.Second
 		a := start(t, "a", cfg, nil)
-		a.waitOwned(2)
+		a.WaitOwned(2)
 		cfg, w := warmUpWith(cfg, takes(4*time.Second))
 		cfg.Rack = "b"
 		prefetches := cluster.Fake().Fault(kfake.Fault{
@@ -159,7 +159,7 @@ func TestHandOverAfterCoversPrepare(t *testing.T) {
 		for p := range int32(2) {
 			embeddedtest.Produce(t, cluster, "orders", p, 1)
 		}
-		a.waitRecords(2)
+		a.WaitRecords(2)
 		w.await(t, 1, "prepare", "done", "assign")
 		onceEach(t, 2, a, b)
 	})

@@ -69,22 +69,22 @@ func TestHandOver(t *testing.T) {
 			cfg.HeartbeatInterval = time.Second // longer than HandOver.After
 			c.set(&cfg)
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(4)
+			a.WaitOwned(4)
 			stop := produceAll(t, cluster, 4)
-			a.waitRecords(20)
+			a.WaitRecords(20)
 			b := start(t, "b", cfg, nil)
-			b.waitOwned(2)
-			b.waitRecords(20)
+			b.WaitOwned(2)
+			b.WaitRecords(20)
 			a.closes()
-			b.waitOwned(4)
-			before := len(b.handled())
-			b.waitRecords(before + 20)
+			b.WaitOwned(4)
+			before := len(b.Handled())
+			b.WaitRecords(before + 20)
 			records := stop()
 			onceEach(t, records*4, a, b)
-			inOrder(t, a.handled())
-			inOrder(t, b.handled())
-			if slices.ContainsFunc(append(a.noted(), b.noted()...), func(s string) bool { return s[:4] == "lost" }) {
-				t.Errorf("something was lost: %q, %q", a.noted(), b.noted())
+			inOrder(t, a.Handled())
+			inOrder(t, b.Handled())
+			if slices.ContainsFunc(append(a.Noted(), b.Noted()...), func(s string) bool { return s[:4] == "lost" }) {
+				t.Errorf("something was lost: %q, %q", a.Noted(), b.Noted())
 			}
 		})
 	}
@@ -99,14 +99,14 @@ func testCloseHandsOver(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.HandOver.After = 300 * time.Millisecond
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	b := start(t, "b", cfg, nil)
-	b.waitOwned(2)
+	b.WaitOwned(2)
 	c := start(t, "c", cfg, nil)
-	c.waitOwned(1)
+	c.WaitOwned(1)
 	closed := make(chan error, 1)
 	go func() { closed <- a.Close() }()
-	b.sees("a round that a has asked for", func(e consumer.Event) bool {
+	b.Sees("a round that a has asked for", func(e consumer.Event) bool {
 		r, ok := e.(consumer.RebalanceEnded)
 		return ok && len(r.Added) == 0 && r.Generation > 3
 	})
@@ -114,8 +114,8 @@ func testCloseHandsOver(t *testing.T) {
 	if err := <-closed; err != nil {
 		t.Error(err)
 	}
-	b.waitOwned(2)
-	c.waitOwned(2)
+	b.WaitOwned(2)
+	c.WaitOwned(2)
 	onceEach(t, 1, a, b, c)
 }
 
@@ -127,14 +127,14 @@ func testCloseWithoutTime(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.CloseTimeout = 600 * time.Millisecond
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	slow := cfg
 	slow.HeartbeatInterval = 20 * time.Second // so that member b does not notice the rebalance
 	b := start(t, "b", slow, nil)
-	b.waitOwned(2)
-	a.waitOwned(2)
+	b.WaitOwned(2)
+	a.WaitOwned(2)
 	a.closes()
-	if log := a.noted(); log[len(log)-1][:6] != "revoke" {
+	if log := a.Noted(); log[len(log)-1][:6] != "revoke" {
 		t.Errorf("callbacks %q", log)
 	}
 }
@@ -147,7 +147,7 @@ func testHandOverSlowRevoke(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(6)
+	a.WaitOwned(6)
 	release := make(chan struct{})
 	held := cfg
 	held.Callbacks = callbacks.Funcs{OnRevoke: func(context.Context, *callbacks.Revocation) error {
@@ -155,14 +155,14 @@ func testHandOverSlowRevoke(t *testing.T) {
 		return nil
 	}}
 	b := start(t, "b", held, nil)
-	b.waitOwned(3)
+	b.WaitOwned(3)
 	c := start(t, "c", cfg, nil)
-	c.waitOwned(1) // member c gets a partition from member a
-	if n := len(c.noted()); n != 1 {
-		t.Errorf("the callbacks of c: %q", c.noted())
+	c.WaitOwned(1) // member c gets a partition from member a
+	if n := len(c.Noted()); n != 1 {
+		t.Errorf("the callbacks of c: %q", c.Noted())
 	}
 	close(release)
-	c.waitOwned(2)
+	c.WaitOwned(2)
 }
 
 // A partition moves to a member that has prefetched it. The old owner may have
@@ -184,10 +184,10 @@ func testReadAhead(t *testing.T) {
 		}
 		return ctx.Err()
 	})
-	a.waitRecords(50)
+	a.WaitRecords(50)
 	time.AfterFunc(200*time.Millisecond, func() { close(gate) })
 	b := start(t, "b", cfg, nil)
-	b.waitOwned(1)
+	b.WaitOwned(1)
 	onceEach(t, 100, a, b)
 
 	again := cfg
@@ -204,9 +204,9 @@ func testReadAhead(t *testing.T) {
 		return nil
 	}}
 	d := start(t, "d", again, nil)
-	d.waitOwned(1)
-	d.waitRecords(40)
-	if got := d.handled(); got[0][len("orders-0"):] != "@10" {
+	d.WaitOwned(1)
+	d.WaitRecords(40)
+	if got := d.Handled(); got[0][len("orders-0"):] != "@10" {
 		t.Errorf("the first record is %s", got[0])
 	}
 }

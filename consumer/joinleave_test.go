@@ -35,7 +35,7 @@ func TestLeavingWhileJoining(t *testing.T) {
 				all.Go(func() {
 					time.Sleep(after)
 					if err := m.Close(); err != nil {
-						t.Errorf("%s: %v", m.name, err)
+						t.Errorf("%s: %v", m.Name, err)
 					}
 				})
 			}

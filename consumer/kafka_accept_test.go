@@ -74,14 +74,14 @@ func (s *seen) text() []string {
 func unicastBroadcast(t *testing.T, c *realCluster) {
 	c.Create(t, "accept", 3)
 	var alone seen
-	start(t, "alone", named(c, "alone", "accept-group1", "accept"), alone.handle).waitOwned(3)
+	start(t, "alone", named(c, "alone", "accept-group1", "accept"), alone.handle).WaitOwned(3)
 	var shares [3]seen
 	var group2 []*member
 	for i := range shares {
 		group2 = append(group2, start(t, fmt.Sprint("share", i), named(c, fmt.Sprint("share", i), "accept-group2", "accept"), shares[i].handle))
 	}
 	for _, m := range group2 {
-		m.waitOwned(1)
+		m.WaitOwned(1)
 	}
 	c.waitShared(t, "accept-group2", 3, 3)
 	var want []string
@@ -95,7 +95,7 @@ func unicastBroadcast(t *testing.T, c *realCluster) {
 	}
 	eventually(t, "all three records in group1", func() (string, bool) { return fmt.Sprint(alone.text()), slices.Equal(alone.text(), want) })
 	for _, m := range group2 {
-		m.waitRecords(1)
+		m.WaitRecords(1)
 	}
 	var got []string
 	for i := range shares {
@@ -134,11 +134,11 @@ func rangeSteps(t *testing.T, c *realCluster, topic string, assignor strategy.As
 		members = members[:len(members)-1]
 		last.closes()
 		var got []string
-		for _, line := range last.noted() {
+		for _, line := range last.Noted() {
 			got = append(got, short(line))
 		}
-		if want := callbacks[last.name]; !slices.Equal(got, want) {
-			t.Errorf("callbacks of %s: %q, want %q", last.name, got, want)
+		if want := callbacks[last.Name]; !slices.Equal(got, want) {
+			t.Errorf("callbacks of %s: %q, want %q", last.Name, got, want)
 		}
 	}
 	for _, id := range []string{"a", "b", "c", "d"} {
@@ -194,7 +194,7 @@ func compacted(t *testing.T, c *realCluster) {
 	if !maps.Equal(got, want) {
 		t.Errorf("the last values: %v, want %v", got, want)
 	}
-	if n := len(m.handled()); n >= keys*rounds {
+	if n := len(m.Handled()); n >= keys*rounds {
 		t.Errorf("%d records: not compacted", n)
 	}
 }
@@ -273,17 +273,17 @@ func transactions(t *testing.T, c *realCluster) {
 			want = append(want, fmt.Sprintf("%s-0@%d", topic, first+i))
 		}
 	}
-	if got := m.handled(); !slices.Equal(got, want) {
+	if got := m.Handled(); !slices.Equal(got, want) {
 		t.Errorf("committed: %q, want %q", got, want)
 	}
 	if got := all.text(); slices.Contains(got, "=false") {
 		t.Errorf("aborted records were delivered: %q", got)
 	}
-	if got := everything.handled(); len(got) != 18 {
+	if got := everything.Handled(); len(got) != 18 {
 		t.Errorf("uncommitted: %d records, want 18", len(got))
 	}
 	write(2, true)
-	m.waitRecords(12)
+	m.WaitRecords(12)
 	c.waitCommitted(t, "transactions-committed", topic, 1)
 }
 
@@ -314,8 +314,8 @@ func codecs(t *testing.T, c *realCluster) {
 		}
 		return nil
 	})
-	m.waitRecords(500)
-	inOrder(t, m.handled())
+	m.WaitRecords(500)
+	inOrder(t, m.Handled())
 	c.waitCommitted(t, topic, topic, 5)
 }
 
@@ -341,6 +341,6 @@ func largeRecord(t *testing.T, c *realCluster) {
 		}
 		return nil
 	})
-	m.waitRecords(6)
+	m.WaitRecords(6)
 	c.waitCommitted(t, topic, topic, 1)
 }

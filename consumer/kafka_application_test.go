@@ -78,7 +78,7 @@ func kafkaDeadLetters(t *testing.T, c *realCluster) {
 
 	cfg := named(c, "a", topic, topic)
 	cfg.Failure.Then, cfg.Failure.DeadLetter = consumer.ThenSkip, consumer.DeadLetterTo(producer, "no-such")
-	if err := start(t, "a", cfg, reject).ended(); !errors.Is(err, sarama.ErrUnknownTopicOrPartition) {
+	if err := start(t, "a", cfg, reject).Result(); !errors.Is(err, sarama.ErrUnknownTopicOrPartition) {
 		t.Errorf("with a missing topic, Run returned %v", err)
 	}
 

@@ -43,7 +43,7 @@ func TestKafkaSplitsLargeCommits(t *testing.T) {
 		cfg := c.config(fmt.Sprint("member", i), "wide")
 		cfg.Commits = consumer.CommitManual
 		a := start(t, "a", cfg, nil)
-		a.waitRecords(partitions)
+		a.WaitRecords(partitions)
 		check(cfg.Group, a.Commit(t.Context(), offsets))
 		a.closes()
 	}

@@ -17,7 +17,7 @@ import (
 func kafkaConverted(t *testing.T, c *realCluster) {
 	c.Create(t, "converted", 4)
 	m := start(t, "a", named(c, "a", "converted", "converted"), nil)
-	m.waitOwned(4)
+	m.WaitOwned(4)
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))
 	if err != nil {
 		t.Fatal(err)
@@ -31,12 +31,12 @@ func kafkaConverted(t *testing.T, c *realCluster) {
 		if err != nil || resp.ErrorCode != 0 {
 			t.Fatal(err, kerr.ErrorForCode(resp.ErrorCode))
 		}
-		m.sees("who assigns", func(e consumer.Event) bool {
+		m.Sees("who assigns", func(e consumer.Event) bool {
 			change, ok := e.(consumer.AssignorReplaced)
 			return ok && change.Replaced == (epoch == 0) && change.Assignor == "cooperative-sticky"
 		})
 	}
-	m.waitOwned(4)
+	m.WaitOwned(4)
 	if !slices.ContainsFunc(m.rounds(), func(e consumer.RebalanceEnded) bool { return e.ByBroker }) {
 		t.Errorf("%+v", m.rounds())
 	}

@@ -33,7 +33,7 @@ func TestKafkaFailover(t *testing.T) {
 // perPartition counts the records that a member has handled.
 func (m *member) perPartition() map[string]int {
 	counts := map[string]int{}
-	for _, r := range m.handled() {
+	for _, r := range m.Handled() {
 		p, _, _ := strings.Cut(r, "@")
 		counts[p]++
 	}
@@ -42,9 +42,9 @@ func (m *member) perPartition() map[string]int {
 
 // losses counts the member's CoordinatorLost and CoordinatorFound events.
 func (m *member) losses() (lost, found int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, e := range m.events {
+	m.Mu.Lock()
+	defer m.Mu.Unlock()
+	for _, e := range m.Events {
 		switch e.(type) {
 		case consumer.CoordinatorLost:
 			lost++
@@ -59,7 +59,7 @@ func (m *member) losses() (lost, found int) {
 // false, it waits until the member has a coordinator instead.
 func (m *member) waitCoordinator(t *testing.T, away bool) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%s: the coordinator is away: %t", m.name, away), func() (string, bool) {
+	eventually(t, fmt.Sprintf("%s: the coordinator is away: %t", m.Name, away), func() (string, bool) {
 		lost, found := m.losses()
 		return "", (lost > found) == away
 	})
@@ -70,7 +70,7 @@ func (m *member) waitCoordinator(t *testing.T, away bool) {
 func (m *member) flows(t *testing.T, partitions []string) {
 	t.Helper()
 	before := m.perPartition()
-	eventually(t, m.name+": records of every partition", func() (string, bool) {
+	eventually(t, m.Name+": records of every partition", func() (string, bool) {
 		now := m.perPartition()
 		for _, p := range partitions {
 			if now[p] < before[p]+5 {
@@ -153,7 +153,7 @@ func (g *committing) perPartition() map[string]int {
 func (g *committing) lives() string {
 	var text strings.Builder
 	for _, m := range g.members {
-		fmt.Fprintf(&text, "%s: %q", m.name, m.noted())
+		fmt.Fprintf(&text, "%s: %q", m.Name, m.Noted())
 		for _, r := range m.rounds() {
 			fmt.Fprintf(&text, " generation %d", r.Generation)
 		}
@@ -170,10 +170,10 @@ func (g *committing) check(t *testing.T, c *realCluster, topic string, partition
 	records, handled := newTally(), 0
 	for _, m := range g.members {
 		if err := m.close(); err != nil {
-			t.Errorf("%s: %v", m.name, err)
+			t.Errorf("%s: %v", m.Name, err)
 		}
-		handled += len(m.handled())
-		records.add(m.name, m.handled()...)
+		handled += len(m.Handled())
+		records.add(m.Name, m.Handled()...)
 	}
 	records.once(t, topic, c.ends(t, topic, partitions))
 	g.mu.Lock()
@@ -245,7 +245,7 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 		g.waits = ""
 	}
 	flow(t, groups, partitions, 5, nil)
-	short.waitOwned(n)
+	short.WaitOwned(n)
 	short.flows(t, partitions)
 	w.stop()
 	for i, g := range groups {
@@ -265,18 +265,18 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 func shortLived(t *testing.T, m *member, ends map[int32]int64) {
 	t.Helper()
 	rounds := m.rounds()
-	log := m.noted()
+	log := m.Noted()
 	if len(log) != 3 || !strings.HasPrefix(log[0], "assign") || !strings.HasPrefix(log[1], "lost(expired)") || !strings.HasPrefix(log[2], "assign") {
-		t.Errorf("%s: callbacks %q", m.name, log)
+		t.Errorf("%s: callbacks %q", m.Name, log)
 	}
 	if first, last := rounds[0].Generation, rounds[len(rounds)-1].Generation; last <= first {
-		t.Errorf("%s was in generation %d and is in %d", m.name, first, last)
+		t.Errorf("%s was in generation %d and is in %d", m.Name, first, last)
 	}
 	if err := m.close(); err != nil {
-		t.Errorf("%s: %v", m.name, err)
+		t.Errorf("%s: %v", m.Name, err)
 	}
 	records := newTally()
-	records.add(m.name, slices.Compact(slices.Sorted(slices.Values(m.handled())))...)
+	records.add(m.Name, slices.Compact(slices.Sorted(slices.Values(m.Handled())))...)
 	records.once(t, "coordinator", ends)
 }
 
@@ -325,12 +325,12 @@ func leaderKilled(t *testing.T, c *realCluster) {
 	c.place(t, topic, replicas...)
 	w := c.write(t, topic, n, 25*time.Millisecond)
 	a := start(t, "a", config(c.Addrs(), topic, topic), nil)
-	a.waitOwned(n)
+	a.WaitOwned(n)
 	b := start(t, "b", config(c.Addrs(), topic, topic), nil)
-	a.waitOwned(n / 2)
-	b.waitOwned(n / 2)
+	a.WaitOwned(n / 2)
+	b.WaitOwned(n / 2)
 	a.flows(t, a.has())
-	before := []string{fmt.Sprint(a.noted()), fmt.Sprint(b.noted())}
+	before := []string{fmt.Sprint(a.Noted()), fmt.Sprint(b.Noted())}
 	c.Kill(int(victim))
 	a.flows(t, a.has())
 	b.flows(t, b.has())
@@ -339,22 +339,22 @@ func leaderKilled(t *testing.T, c *realCluster) {
 	b.flows(t, b.has())
 	w.stop()
 	c.waitCommitted(t, topic, topic, n)
-	if now := []string{fmt.Sprint(a.noted()), fmt.Sprint(b.noted())}; !slices.Equal(now, before) {
+	if now := []string{fmt.Sprint(a.Noted()), fmt.Sprint(b.Noted())}; !slices.Equal(now, before) {
 		t.Errorf("callbacks were %q and are %q", before, now)
 	}
 	records := newTally()
-	records.add("a", a.handled()...)
-	records.add("b", b.handled()...)
+	records.add("a", a.Handled()...)
+	records.add("b", b.Handled()...)
 	records.once(t, topic, c.ends(t, topic, n))
 	if offset, epoch := stored(t, c.Addrs(), topic, topic, victim); epoch < 1 {
 		t.Errorf("offset %d of a partition whose leader was killed is committed with epoch %d", offset, epoch)
 	}
 	for _, m := range []*member{a, b} {
-		m.sees("a leader move", func(e consumer.Event) bool {
+		m.Sees("a leader move", func(e consumer.Event) bool {
 			l, ok := e.(consumer.LeaderMoved)
 			return ok && l.From == victim && l.Epoch > 0
 		})
-		m.sees("the broker's trouble", func(e consumer.Event) bool {
+		m.Sees("the broker's trouble", func(e consumer.Event) bool {
 			l, ok := e.(consumer.BrokerTrouble)
 			return ok && l.Broker == victim && l.Err != nil
 		})
@@ -395,7 +395,7 @@ func killedInRebalance(t *testing.T, c *realCluster) {
 			return nil
 		}}
 		g.a = start(t, name+" a", slow, nil)
-		g.a.waitRecords(20 * n)
+		g.a.WaitRecords(20 * n)
 		g.b = start(t, name+" b", cfg, nil)
 		<-revoking
 		groups = append(groups, g)
@@ -407,18 +407,18 @@ func killedInRebalance(t *testing.T, c *realCluster) {
 	close(release)
 	for _, g := range groups {
 		g.cluster.waitShared(t, g.group, 2, n)
-		g.a.waitOwned(n / 2)
-		g.b.waitOwned(n / 2)
+		g.a.WaitOwned(n / 2)
+		g.b.WaitOwned(n / 2)
 		c.fill(t, g.group, n, 20)
 		c.waitCommitted(t, g.group, g.group, n)
 		for _, m := range []*member{g.a, g.b} {
-			if log := m.noted(); strings.Contains(strings.Join(log, " "), "lost") {
-				t.Errorf("%s: %q", m.name, log)
+			if log := m.Noted(); strings.Contains(strings.Join(log, " "), "lost") {
+				t.Errorf("%s: %q", m.Name, log)
 			}
 		}
 		records := newTally()
-		records.add("a", g.a.handled()...)
-		records.add("b", g.b.handled()...)
+		records.add("a", g.a.Handled()...)
+		records.add("b", g.b.Handled()...)
 		records.once(t, g.group, c.ends(t, g.group, n))
 	}
 }

@@ -73,7 +73,7 @@ func (s *scramLogin) Begin(user, password, authzID string) error {
 // Run's error.
 func runs(t *testing.T, cfg consumer.Config) error {
 	t.Helper()
-	return start(t, "failing", cfg, nil).ended()
+	return start(t, "failing", cfg, nil).Result()
 }
 
 // The logins test connects with correct and incorrect TLS and SASL settings.
@@ -84,7 +84,7 @@ func logins(t *testing.T, c *realCluster) {
 	cfg := config(c.SecureAddrs(), topic, topic)
 	cfg.Sarama = secure(t, c, "alice", "right-pw")
 	m := start(t, "a", cfg, nil)
-	m.waitRecords(20)
+	m.WaitRecords(20)
 	m.closes()
 	c.waitCommitted(t, topic, topic, 2)
 
@@ -125,7 +125,7 @@ func logins(t *testing.T, c *realCluster) {
 		test.change(cfg.Sarama)
 		failing := start(t, test.name, cfg, nil)
 		checks = append(checks, func() {
-			err := failing.ended()
+			err := failing.Result()
 			if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "right-pw") {
 				t.Errorf("%s: instead of %q: %v", test.name, test.want, err)
 			}
@@ -174,8 +174,8 @@ func rights(t *testing.T, c *realCluster) {
 	cfg.Topics = []string{"rights", "secret"} // the permitted topic is still read
 	m := start(t, "bob", cfg, nil)
 	c.produce(t, "rights", 0, 3)
-	m.waitRecords(3)
-	m.sees("the lack of rights", func(e consumer.Event) bool {
+	m.WaitRecords(3)
+	m.Sees("the lack of rights", func(e consumer.Event) bool {
 		r, ok := e.(consumer.ReadTrouble)
 		return ok && errors.Is(r.Err, consumer.ErrTopicUnauthorized) && r.Partition.Topic == "secret"
 	})
@@ -192,14 +192,14 @@ func refusals(t *testing.T, c *realCluster) {
 	cfg = config(c.Addrs(), topic, topic)
 	cfg.Assignors = []strategy.Assignor{rangeassign.Assignor{}}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
 	if err := runs(t, cfg); !errors.Is(err, consumer.ErrNoCommonAssignor) {
 		t.Errorf("no assignor in common: %v", err)
 	}
 	c.produce(t, topic, 0, 1)
-	a.waitRecords(1)
-	if got := a.noted(); len(got) != 1 {
+	a.WaitRecords(1)
+	if got := a.Noted(); len(got) != 1 {
 		t.Errorf("the member that was there: %q", got)
 	}
 }
@@ -213,20 +213,20 @@ func fenced(t *testing.T, c *realCluster) {
 	cfg := config(c.Addrs(), topic, topic)
 	cfg.InstanceID = "same"
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(30)
+	a.WaitRecords(30)
 	c.waitCommitted(t, topic, topic, 3)
 	b := start(t, "b", cfg, nil)
-	if err := a.ended(); !errors.Is(err, consumer.ErrFenced) {
+	if err := a.Result(); !errors.Is(err, consumer.ErrFenced) {
 		t.Errorf("Run returned %v", err)
 	}
-	if got, want := a.noted(), []string{"assign fenced-0 fenced-1 fenced-2", "lost(fenced) fenced-0 fenced-1 fenced-2"}; !slices.Equal(got, want) {
+	if got, want := a.Noted(), []string{"assign fenced-0 fenced-1 fenced-2", "lost(fenced) fenced-0 fenced-1 fenced-2"}; !slices.Equal(got, want) {
 		t.Errorf("callbacks %q, want %q", got, want)
 	}
-	b.waitOwned(3)
+	b.WaitOwned(3)
 	c.fill(t, topic, 3, 10)
-	b.waitRecords(30)
-	inOrder(t, b.handled())
-	if got := len(b.handled()); got != 30 {
+	b.WaitRecords(30)
+	inOrder(t, b.Handled())
+	if got := len(b.Handled()); got != 30 {
 		t.Errorf("%d records", got)
 	}
 }
@@ -242,23 +242,23 @@ func staticRestart(t *testing.T, c *realCluster) {
 		return cfg
 	}
 	a := start(t, "a", static("one"), nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	b := start(t, "b", static("two"), nil)
-	b.waitOwned(2)
-	a.waitOwned(2)
+	b.WaitOwned(2)
+	a.WaitOwned(2)
 	restart := func(old, other *member, id string) *member {
 		t.Helper()
 		c.waitShared(t, topic, 2, 4)
-		had, log := old.has(), other.noted()
+		had, log := old.has(), other.Noted()
 		old.closes()
 		c.fill(t, topic, 4, 5)
-		again := start(t, old.name+" again", static(id), nil)
-		again.waitRecords(10)
+		again := start(t, old.Name+" again", static(id), nil)
+		again.WaitRecords(10)
 		if got := again.has(); !slices.Equal(got, had) {
-			t.Errorf("%s had %q and has %q", old.name, had, got)
+			t.Errorf("%s had %q and has %q", old.Name, had, got)
 		}
-		if now := other.noted(); !slices.Equal(now, log) {
-			t.Errorf("%s restarted: the other member's callbacks were %q and are %q", old.name, log, now)
+		if now := other.Noted(); !slices.Equal(now, log) {
+			t.Errorf("%s restarted: the other member's callbacks were %q and are %q", old.Name, log, now)
 		}
 		return again
 	}
@@ -281,13 +281,13 @@ func createdLate(t *testing.T, c *realCluster) {
 	cfg := c.config("late", "early", "late")
 	cfg.Start.From = callbacks.FromLatest
 	m := start(t, "a", cfg, nil)
-	m.sees("the missing topic", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "late"} })
-	m.waitOwned(1)
+	m.Sees("the missing topic", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "late"} })
+	m.WaitOwned(1)
 	c.Create(t, "late", 2)
 	c.fill(t, "late", 2, 5)
-	m.waitOwned(3)
-	m.sees("the topic", func(e consumer.Event) bool { return e == consumer.TopicFound{Topic: "late", Partitions: 2} })
-	m.waitRecords(10)
+	m.WaitOwned(3)
+	m.Sees("the topic", func(e consumer.Event) bool { return e == consumer.TopicFound{Topic: "late", Partitions: 2} })
+	m.WaitRecords(10)
 	c.waitCommitted(t, "late", "late", 2)
 }
 
@@ -302,28 +302,28 @@ func deleted(t *testing.T, c *realCluster) {
 	cfg := c.config("deleted", "kept", "gone")
 	cfg.Start.From = callbacks.FromLatest
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(6)
+	a.WaitOwned(6)
 	cfg.TopicInterval = time.Hour
 	b := start(t, "b", cfg, nil)
-	b.waitOwned(3)
-	a.waitOwned(3)
+	b.WaitOwned(3)
+	a.WaitOwned(3)
 	c.fill(t, "gone", 4, 10)
 	c.waitCommitted(t, "deleted", "gone", 4)
-	before := map[*member]int{a: len(a.noted()), b: len(b.noted())}
+	before := map[*member]int{a: len(a.Noted()), b: len(b.Noted())}
 	if err := c.Admin.DeleteTopic("gone"); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range []*member{a, b} {
-		m.wait("the loss", func() bool {
-			return m.owned["gone-0"]+m.owned["gone-1"]+m.owned["gone-2"]+m.owned["gone-3"] == 0
+		m.Wait("the loss", func() bool {
+			return m.Held["gone-0"]+m.Held["gone-1"]+m.Held["gone-2"]+m.Held["gone-3"] == 0
 		})
-		if log := strings.Join(m.noted()[before[m]:], ", "); !strings.Contains(log, "lost(deleted) gone-") || strings.Contains(log, "revoke gone-") {
-			t.Errorf("%s was not told that the topic is deleted: %s", m.name, log)
+		if log := strings.Join(m.Noted()[before[m]:], ", "); !strings.Contains(log, "lost(deleted) gone-") || strings.Contains(log, "revoke gone-") {
+			t.Errorf("%s was not told that the topic is deleted: %s", m.Name, log)
 		}
 	}
 	c.waitShared(t, "deleted", 2, 2)
-	handled := len(a.handled()) + len(b.handled())
-	eventually(t, "more records", func() (string, bool) { return "none", len(a.handled())+len(b.handled()) > handled+20 })
+	handled := len(a.Handled()) + len(b.Handled())
+	eventually(t, "more records", func() (string, bool) { return "none", len(a.Handled())+len(b.Handled()) > handled+20 })
 	for _, m := range []*member{a, b} {
 		m.polls("the missing topic", func() bool {
 			return strings.Contains(fmt.Sprint(m.Ready()), "topic gone does not exist")
@@ -348,7 +348,7 @@ func deleted(t *testing.T, c *realCluster) {
 // The of function returns a topic's records that the member has handled, in
 // order.
 func of(topic string, m *member) (list []string) {
-	for _, r := range m.handled() {
+	for _, r := range m.Handled() {
 		if strings.HasPrefix(r, topic+"-") {
 			list = append(list, r)
 		}
@@ -365,9 +365,9 @@ func grown(t *testing.T, c *realCluster) {
 	cfg := c.config(topic, topic)
 	cfg.Start.From = callbacks.FromLatest
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	b := start(t, "b", cfg, nil)
-	b.waitOwned(1)
+	b.WaitOwned(1)
 	c.waitCommitted(t, topic, topic, 2)
 	if err := c.Admin.CreatePartitions(topic, 5, nil, false); err != nil {
 		t.Fatal(err)
@@ -379,10 +379,10 @@ func grown(t *testing.T, c *realCluster) {
 	c.waitShared(t, topic, 2, 5)
 	c.waitCommitted(t, topic, topic, 5)
 	records := newTally()
-	records.add("a", a.handled()...)
-	records.add("b", b.handled()...)
+	records.add("a", a.Handled()...)
+	records.add("b", b.Handled()...)
 	records.once(t, topic, map[int32]int64{2: 10, 3: 10, 4: 10})
-	if got := len(a.handled()) + len(b.handled()); got != 30 {
+	if got := len(a.Handled()) + len(b.Handled()); got != 30 {
 		t.Errorf("%d records, want those of the new partitions", got)
 	}
 }
@@ -418,16 +418,16 @@ func badAssignors(t *testing.T, c *realCluster) {
 		}
 		cfg.Assignors = []strategy.Assignor{badAssignor{test.f}}
 		leader := start(t, "leader", cfg, nil)
-		leader.waitRecords(20)
+		leader.WaitRecords(20)
 		cfg.Assignors = []strategy.Assignor{badAssignor{good.Assign}}
 		follower := start(t, "follower", cfg, nil)
 		c.waitShared(t, topic, 2, 4) // the last-resort assignor moves no owned partition
 		if err := c.Admin.CreatePartitions(topic, 8, nil, false); err != nil {
 			t.Fatal(err)
 		}
-		follower.waitOwned(4)
-		leader.waitOwned(4)
-		leader.sees("the failure", func(e consumer.Event) bool {
+		follower.WaitOwned(4)
+		leader.WaitOwned(4)
+		leader.Sees("the failure", func(e consumer.Event) bool {
 			f, ok := e.(consumer.AssignorFailed)
 			return ok && f.Failure.Cause == test.cause
 		})

@@ -32,7 +32,7 @@ func newcomerReadsWhatIsNew(t *testing.T, c *realCluster) {
 	cfg.Pattern.Match, cfg.TopicInterval = []string{name + ".*"}, time.Hour
 	cfg.Start.From, cfg.Commits = callbacks.FromLatest, consumer.CommitManual
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	c.Create(t, name+"-new", 4)
 	c.fill(t, name+"-new", 4, 10)
 	if err := c.Admin.CreatePartitions(name, 4, nil, false); err != nil {
@@ -42,11 +42,11 @@ func newcomerReadsWhatIsNew(t *testing.T, c *realCluster) {
 	c.produce(t, name, 2, 10)
 	c.produce(t, name, 3, 10)
 	b := start(t, "b", cfg, nil)
-	b.waitOwned(4)
+	b.WaitOwned(4)
 	a.closes()
 	// Nothing was committed, so member b gets all of the new records.
 	eventually(t, "the new records", func() (string, bool) {
-		got := slices.Compact(slices.Sorted(slices.Values(b.handled())))
+		got := slices.Compact(slices.Sorted(slices.Values(b.Handled())))
 		return fmt.Sprint(got), len(got) == 60 && len(b.has()) == 8
 	})
 }
@@ -71,8 +71,8 @@ func inheritedFields(t *testing.T, c *realCluster) {
 }
 
 func (m *member) seesTrouble(text string) {
-	m.t.Helper()
-	m.sees(text, func(e consumer.Event) bool {
+	m.T.Helper()
+	m.Sees(text, func(e consumer.Event) bool {
 		trouble, ok := e.(consumer.GroupTrouble)
 		return ok && strings.Contains(trouble.Err.Error(), text)
 	})
@@ -95,14 +95,14 @@ func newTopicMovesNothing(t *testing.T, c *realCluster) {
 	c.waitShared(t, name, 4, 8)
 	calls := make([]int, len(members))
 	for i, m := range members {
-		m.waitOwned(2)
-		calls[i] = len(m.noted())
+		m.WaitOwned(2)
+		calls[i] = len(m.Noted())
 	}
 	c.Create(t, name+"-b", 8)
 	c.waitShared(t, name, 4, 16)
 	for i, m := range members {
-		if m.waitOwned(4); len(m.noted()) != calls[i]+1 {
-			t.Errorf("%s: %q", m.name, m.noted()[calls[i]:])
+		if m.WaitOwned(4); len(m.Noted()) != calls[i]+1 {
+			t.Errorf("%s: %q", m.Name, m.Noted()[calls[i]:])
 		}
 	}
 }

@@ -83,10 +83,10 @@ func (l *valueLog) expect(t *testing.T, values ...[]string) {
 
 // eventsOfType returns a member's events of one type.
 func eventsOfType[E consumer.Event](m *member) []E {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.Mu.Lock()
+	defer m.Mu.Unlock()
 	var list []E
-	for _, e := range m.events {
+	for _, e := range m.Events {
 		if e, ok := e.(E); ok {
 			list = append(list, e)
 		}
@@ -148,7 +148,7 @@ func addedForAnother(t *testing.T, c *realCluster) {
 		return start(t, id, cfg, log.handle)
 	}
 	a := join("a")
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	a.polls("readiness", func() bool { return a.Ready() == nil })
 
 	if err := c.Admin.CreatePartitions(name, 4, nil, false); err != nil {
@@ -159,7 +159,7 @@ func addedForAnother(t *testing.T, c *realCluster) {
 	c.Produce(t, name, 3, labelled("three", 0, 10)...)
 	time.Sleep(1100 * time.Millisecond) // the group leader may use metadata that is up to a second old
 	b := join("b")
-	b.wait("an assignment", func() bool { return b.count() > 0 })
+	b.Wait("an assignment", func() bool { return b.Count() > 0 })
 	if err := a.RefreshTopics(t.Context()); err != nil { // in case the leader still used stale metadata
 		t.Fatal(err)
 	}
@@ -223,7 +223,7 @@ func throttledByQuota(t *testing.T, c *realCluster) {
 	cfg.Sarama.Consumer.Fetch.Default = 32 << 10
 	m := start(t, "a", cfg, nil)
 	c.Produce(t, name, 0, "first")
-	m.waitRecords(1)
+	m.WaitRecords(1)
 	m.polls("readiness", func() bool { return m.Ready() == nil })
 	troubles := len(eventsOfType[consumer.ReadTrouble](m)) // ignore errors from the partition leader's startup
 
@@ -239,9 +239,9 @@ func throttledByQuota(t *testing.T, c *realCluster) {
 		total += records
 		eventually(t, "all records", func() (string, bool) {
 			if err := m.Ready(); err != nil {
-				t.Fatalf("not ready after %d records: %v", len(m.handled()), err)
+				t.Fatalf("not ready after %d records: %v", len(m.Handled()), err)
 			}
-			return fmt.Sprint(len(m.handled()), " records"), len(m.handled()) >= total
+			return fmt.Sprint(len(m.Handled()), " records"), len(m.Handled()) >= total
 		})
 	}
 	if got := eventsOfType[consumer.ReadTrouble](m)[troubles:]; len(got) > 0 {
@@ -277,7 +277,7 @@ func (topic *truncatedTopic) checkReported(t *testing.T, name string, next int64
 	t.Helper()
 	want := consumer.LogTruncated{Wanted: 100, Diverged: 60, Next: next}
 	want.Partition.Topic = name
-	topic.member.sees(fmt.Sprintf("%+v", want), func(e consumer.Event) bool {
+	topic.member.Sees(fmt.Sprintf("%+v", want), func(e consumer.Event) bool {
 		got, ok := e.(consumer.LogTruncated)
 		return ok && got == want
 	})
@@ -348,7 +348,8 @@ func uncleanElection(t *testing.T, c *realCluster) {
 		var err error
 		eventually(t, "Run to return", func() (string, bool) {
 			select {
-			case err = <-failing.member.result:
+			case <-failing.member.Done:
+				err = failing.member.Result()
 				return "", true
 			default:
 				return "it runs", len(failing.all()) > 100

@@ -89,7 +89,7 @@ func (g *migration) settle(members ...*member) {
 		return fmt.Sprint(all), even && len(all) == migrationPartitions && len(distinct) == len(all)
 	})
 	for _, m := range members {
-		m.waitRecords(len(m.handled()) + 1)
+		m.WaitRecords(len(m.Handled()) + 1)
 	}
 }
 
@@ -108,10 +108,10 @@ func (g *migration) checkRecords() {
 	g.waitCommitted(g.t, g.name, g.name, migrationPartitions)
 	read := newTally()
 	for _, m := range g.all {
-		if calls := m.noted(); strings.Contains(strings.Join(calls, " "), "lost") {
-			g.t.Errorf("%s: %q", m.name, calls)
+		if calls := m.Noted(); strings.Contains(strings.Join(calls, " "), "lost") {
+			g.t.Errorf("%s: %q", m.Name, calls)
 		}
-		read.add(m.name, m.handled()...)
+		read.add(m.Name, m.Handled()...)
 	}
 	read.once(g.t, g.name, g.ends(g.t, g.name, migrationPartitions))
 }
@@ -161,7 +161,7 @@ func (g *migration) refuses() {
 		cfg.Conversion = consumer.ConversionRefuse
 	})
 	g.settle(leader, follower)
-	if err := g.start(consumer.GroupProtocolConsumer, nil).ended(); !errors.Is(err, consumer.ErrConversionRefused) {
+	if err := g.start(consumer.GroupProtocolConsumer, nil).Result(); !errors.Is(err, consumer.ErrConversionRefused) {
 		g.t.Errorf("the newcomer ended with %v", err)
 	}
 	g.settle(leader, follower)
@@ -222,7 +222,7 @@ func (g *migration) restarts() {
 			}
 		})
 		if next.rebalances {
-			m.sees("a rebalance", func(e consumer.Event) bool {
+			m.Sees("a rebalance", func(e consumer.Event) bool {
 				r, ok := e.(consumer.RebalanceEnded)
 				return ok && r.Generation > before
 			})

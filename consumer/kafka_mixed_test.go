@@ -85,7 +85,7 @@ func mixed(t *testing.T, c *realCluster, a common, leader string) {
 	}
 	second := start(t, "second", configured("second"), nil)
 	c.waitShared(t, group, 5, partitions)
-	second.waitOwned(len(second.shareOf(c, group)))
+	second.WaitOwned(len(second.shareOf(c, group)))
 	second.closes()
 	c.waitShared(t, group, 4, partitions)
 	w.stop()
@@ -105,8 +105,8 @@ func mixed(t *testing.T, c *realCluster, a common, leader string) {
 	}
 	ours.closes()
 	killJava() // kill Java last, so that no rebalance waits for its session to expire
-	records.add("ours", ours.handled()...)
-	records.add("second", second.handled()...)
+	records.add("ours", ours.Handled()...)
+	records.add("second", second.Handled()...)
 	var repeats []string
 	if a.name == "cooperative-sticky" {
 		repeats = []string{"java"} // the Java member keeps reading after its last commit before a revocation
@@ -118,7 +118,7 @@ func mixed(t *testing.T, c *realCluster, a common, leader string) {
 func (m *member) shareOf(c *realCluster, group string) (list []string) {
 	_, owners, _ := c.members(group)
 	for p, who := range owners {
-		if slices.Contains(who, m.name) {
+		if slices.Contains(who, m.Name) {
 			list = append(list, p)
 		}
 	}
@@ -156,7 +156,7 @@ func upgrade(t *testing.T, c *realCluster) {
 			return
 		}
 		ours[id].closes()
-		records.add(id, ours[id].handled()...)
+		records.add(id, ours[id].Handled()...)
 	}
 	ids := []string{"a", "franz", "b"}
 	for bounce, list := range [][]common{{eager}, {cooperative, eager}, {cooperative}, {cooperative, eager}, {eager}} {
@@ -185,8 +185,8 @@ func upgrade(t *testing.T, c *realCluster) {
 // upgraded checks which assignor the last member of a rolling restart saw.
 func upgraded(t *testing.T, m *member, bounce int, list []common) {
 	t.Helper()
-	m.wait("partitions", func() bool { return m.count() > 0 })
-	m.sees("the end of a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
+	m.Wait("partitions", func() bool { return m.Count() > 0 })
+	m.Sees("the end of a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
 	rounds := m.rounds()
 	last := rounds[len(rounds)-1]
 	if last.Assignor != list[0].name {
@@ -195,7 +195,7 @@ func upgraded(t *testing.T, m *member, bounce int, list []common) {
 	if len(list) == 1 && list[0].name == "range" {
 		return
 	}
-	if log := strings.Join(m.noted(), "; "); strings.Contains(log, "lost") {
+	if log := strings.Join(m.Noted(), "; "); strings.Contains(log, "lost") {
 		t.Errorf("bounce %d: %s", bounce, log)
 	}
 }

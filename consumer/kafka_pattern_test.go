@@ -68,12 +68,12 @@ func patternFollows(t *testing.T, c *realCluster) {
 	}
 	c.waitShared(t, group, 3, 6)
 	for _, m := range []*member{a, b, third} {
-		for _, l := range m.noted() {
+		for _, l := range m.Noted() {
 			if strings.HasPrefix(l, "revoke "+group+"-a") && !strings.Contains(l, group+"-c") {
-				t.Logf("%s: %s", m.name, l) // the partition was revoked before its topic was deleted
+				t.Logf("%s: %s", m.Name, l) // the partition was revoked before its topic was deleted
 			}
 			if strings.Contains(l, "dead") {
-				t.Errorf("%s: %s", m.name, l)
+				t.Errorf("%s: %s", m.Name, l)
 			}
 		}
 	}
@@ -88,13 +88,13 @@ func patternFollows(t *testing.T, c *realCluster) {
 	eventually(t, "the records of the new topic", func() (string, bool) {
 		n := 0
 		for _, m := range []*member{a, b, third} {
-			n += len(m.handled())
+			n += len(m.Handled())
 		}
 		return fmt.Sprint(n, " records"), n == 90
 	})
 	for _, m := range []*member{a, b, third} {
 		if err := m.Ready(); err != nil {
-			t.Errorf("%s: %v", m.name, err)
+			t.Errorf("%s: %v", m.Name, err)
 		}
 		m.closes()
 	}
@@ -128,7 +128,7 @@ func patternRefreshed(t *testing.T, c *realCluster) {
 		eventually(t, "the new topic's records", func() (string, bool) {
 			n := 0
 			for _, m := range all {
-				n += len(m.handled())
+				n += len(m.Handled())
 			}
 			return fmt.Sprint(n, " records"), n == 3*(i+1)
 		})
@@ -185,13 +185,13 @@ func subscribesAmongOthers(t *testing.T, c *realCluster) {
 	onceEach(t, 2700, all...)
 	for _, m := range running {
 		if id := m.Stats().Member; id != ids[m] {
-			t.Errorf("%s was %s and is %s", m.name, ids[m], id)
+			t.Errorf("%s was %s and is %s", m.Name, ids[m], id)
 		}
 		m.closes()
 	}
 	for _, m := range all {
-		if log := strings.Join(m.noted(), "; "); strings.Contains(log, "lost") {
-			t.Errorf("%s: %s", m.name, log)
+		if log := strings.Join(m.Noted(), "; "); strings.Contains(log, "lost") {
+			t.Errorf("%s: %s", m.Name, log)
 		}
 	}
 }
@@ -203,7 +203,7 @@ func capacityChanges(t *testing.T, c *realCluster) {
 	c.Create(t, topic, 6)
 	c.fill(t, topic, 6, 10)
 	a := start(t, "a", named(c, "a", topic, topic), nil)
-	a.waitOwned(6)
+	a.WaitOwned(6)
 	b := start(t, "b", named(c, "b", topic, topic), nil)
 	for _, step := range []struct {
 		capacity int32
@@ -212,8 +212,8 @@ func capacityChanges(t *testing.T, c *realCluster) {
 		if err := a.SetCapacity(step.capacity); err != nil {
 			t.Fatal(err)
 		}
-		a.waitOwned(step.has)
-		b.waitOwned(6 - step.has)
+		a.WaitOwned(step.has)
+		b.WaitOwned(6 - step.has)
 	}
 	onceEach(t, 60, a, b)
 	a.closes()
@@ -228,18 +228,18 @@ func staticChanged(t *testing.T, c *realCluster) {
 	c.Create(t, topic, 6)
 	c.Create(t, topic+"-more", 2)
 	a := start(t, "a", named(c, "a", topic, topic, topic+"-more"), nil) // the first member becomes the leader
-	a.waitOwned(8)
+	a.WaitOwned(8)
 	cfg := named(c, "b", topic, topic)
 	cfg.InstanceID = "b"
 	b := start(t, "b", cfg, nil)
-	b.waitOwned(4)
-	a.waitOwned(4)
+	b.WaitOwned(4)
+	a.WaitOwned(4)
 	b.closes()
 	cfg.Topics, cfg.Capacity = []string{topic, topic + "-more"}, 3
 	again := start(t, "b", cfg, nil)
-	again.waitOwned(6)
-	a.waitOwned(2)
-	again.sees("the round that its description asks for", func(e consumer.Event) bool {
+	again.WaitOwned(6)
+	a.WaitOwned(2)
+	again.Sees("the round that its description asks for", func(e consumer.Event) bool {
 		r, ok := e.(consumer.RebalanceEnded)
 		return ok && r.Cause == "description"
 	})
@@ -271,12 +271,12 @@ func patternRights(t *testing.T, c *realCluster) {
 	cfg := config(c.SecureAddrs(), "tenants")
 	cfg.Sarama, cfg.Pattern = secure(t, c, "bob", "bobs-pw"), consumer.Pattern{Match: []string{"tenants-.*"}}
 	m := start(t, "bob", cfg, nil)
-	m.waitRecords(4)
-	m.sees("the topics that may be seen", func(e consumer.Event) bool {
+	m.WaitRecords(4)
+	m.Sees("the topics that may be seen", func(e consumer.Event) bool {
 		matched, ok := e.(consumer.TopicsMatched)
 		return ok && slices.Equal(matched.Topics, []string{closing, open, seen})
 	})
-	m.sees("the lack of rights", func(e consumer.Event) bool {
+	m.Sees("the lack of rights", func(e consumer.Event) bool {
 		r, ok := e.(consumer.ReadTrouble)
 		return ok && errors.Is(r.Err, consumer.ErrTopicUnauthorized) && r.Partition.Topic == seen && r.Partition.Partition == 0
 	})
@@ -286,15 +286,15 @@ func patternRights(t *testing.T, c *realCluster) {
 	}, false); err != nil {
 		t.Fatal(err)
 	}
-	m.wait("that it is given up", func() bool { return m.owned[closing+"-0"] == 0 })
-	m.sees("why", func(e consumer.Event) bool {
+	m.Wait("that it is given up", func() bool { return m.Held[closing+"-0"] == 0 })
+	m.Sees("why", func(e consumer.Event) bool {
 		r, ok := e.(consumer.ReadTrouble)
 		return ok && errors.Is(r.Err, consumer.ErrTopicUnauthorized) && r.Partition.Topic == closing
 	})
 	allow(sarama.AclResourceTopic, hidden, sarama.AclOperationRead)
 	allow(sarama.AclResourceTopic, seen, sarama.AclOperationRead)
 	c.produce(t, open, 0, 2)
-	m.waitRecords(10) // the newly authorized topics are read from their beginning
+	m.WaitRecords(10) // the newly authorized topics are read from their beginning
 	m.becomesReady()
 	m.closes()
 }

@@ -28,16 +28,16 @@ func TestKafkaPendingOffset(t *testing.T) {
 		t.Run(group, func(t *testing.T) {
 			commit := holdInTransaction(t, c, group)
 			m := start(t, "a", c.config(group, "held", "other"), nil)
-			m.waitRecords(6)
+			m.WaitRecords(6)
 			expectWaiting(t, m.Ready)
 			if err := m.Subscribe([]string{"held"}, consumer.Pattern{}); err != nil {
 				t.Fatal(err)
 			}
-			m.wait("the revocation", func() bool { return slices.Contains(m.log, "revoke other-0") })
+			m.Wait("the revocation", func() bool { return slices.Contains(m.Log, "revoke other-0") })
 			commit()
 			began := time.Now()
-			m.waitRecords(7)
-			t.Logf("held-0 started %v after the transaction; callbacks %q", time.Since(began), m.noted())
+			m.WaitRecords(7)
+			t.Logf("held-0 started %v after the transaction; callbacks %q", time.Since(began), m.Noted())
 			m.closes()
 			expectRecords(t, m, "held-0@2", "held-1@0", "held-1@1", "held-1@2", "other-0@0", "other-0@1", "other-0@2")
 		})

@@ -19,12 +19,12 @@ func kafkaPoll(t *testing.T, c *realCluster) {
 	c.fill(t, topic, partitions, records)
 	a, b := newMember(t, "a", named(c, "a", "poll", topic)), newMember(t, "b", named(c, "b", "poll", topic))
 	a.pollLoop(100)
-	a.waitRecords(1)
+	a.WaitRecords(1)
 	b.pollLoop(100)
-	a.waitOwned(2)
-	b.waitOwned(2)
+	a.WaitOwned(2)
+	b.WaitOwned(2)
 	onceEach(t, partitions*records, a, b)
-	inOrder(t, a.handled())
+	inOrder(t, a.Handled())
 	for _, m := range []*member{a, b} {
 		for _, tp := range m.Owned() {
 			for _, p := range tp.Partitions {
@@ -46,25 +46,25 @@ func kafkaPoll(t *testing.T, c *realCluster) {
 		}
 		return "", true
 	})
-	before, left := len(b.handled()), partitions*(records-100)-(0+1+2+3)
+	before, left := len(b.Handled()), partitions*(records-100)-(0+1+2+3)
 	if err := a.Close(); err != nil { // b resumes a's partitions at their committed offsets
 		t.Error(err)
 	}
 	for _, tp := range a.Owned() {
 		t.Errorf("a owns %v after its end", tp)
 	}
-	b.waitOwned(partitions)
-	b.wait("two partitions from the new places", func() bool { return len(b.records)-before >= 2*(records-100)-5 })
+	b.WaitOwned(partitions)
+	b.Wait("two partitions from the new places", func() bool { return len(b.Records)-before >= 2*(records-100)-5 })
 	if err := b.Close(); err != nil {
 		t.Error(err)
 	}
-	again := b.handled()[before:]
+	again := b.Handled()[before:]
 	next := newMember(t, "next", named(c, "next", "poll", topic))
-	for len(again)+len(next.handled()) < left {
+	for len(again)+len(next.Handled()) < left {
 		next.pollOnce(1000)
 	}
 	next.Processed()
-	again = append(again, next.handled()...)
+	again = append(again, next.Handled()...)
 	if len(again) != left {
 		t.Errorf("%d records come again, want %d", len(again), left)
 	}

@@ -60,7 +60,7 @@ func groupDenied(t *testing.T, c *realCluster) {
 	g := c.live(t)
 	g.allowBob(t, sarama.AclResourceTopic, g.name)
 	c.Create(t, g.name+".barrier", 1)
-	if err := g.join("a", g.asBob()).ended(); !errors.Is(err, consumer.ErrGroupUnauthorized) {
+	if err := g.join("a", g.asBob()).Result(); !errors.Is(err, consumer.ErrGroupUnauthorized) {
 		t.Errorf("Run returned %v", err)
 	}
 }
@@ -71,7 +71,7 @@ func describeDenied(t *testing.T, c *realCluster) {
 	g := c.live(t)
 	second := g.admitBob()
 	other := g.join("other", func(cfg *consumer.Config) { cfg.Topics = []string{second} })
-	other.waitOwned(1)
+	other.WaitOwned(1)
 	a := g.join("a", g.asBob())
 	g.share(a)
 	b := g.join("b", g.asBob())
@@ -81,7 +81,7 @@ func describeDenied(t *testing.T, c *realCluster) {
 	for _, m := range []*member{a, b} {
 		got := eventsOfType[consumer.GroupTrouble](m)
 		if len(got) != 1 || !errors.Is(got[0].Err, wire.TopicAuthorizationFailed) {
-			t.Errorf("%s: GroupTrouble events: %v", m.name, got)
+			t.Errorf("%s: GroupTrouble events: %v", m.Name, got)
 		}
 	}
 	g.check()
@@ -128,8 +128,8 @@ func topicDeniedLater(t *testing.T, c *realCluster) {
 }
 
 func (m *member) seesDenied(topic string) {
-	m.t.Helper()
-	m.sees("the denial of "+topic, func(e consumer.Event) bool {
+	m.T.Helper()
+	m.Sees("the denial of "+topic, func(e consumer.Event) bool {
 		r, ok := e.(consumer.ReadTrouble)
 		return ok && errors.Is(r.Err, consumer.ErrTopicUnauthorized) && r.Partition.Topic == topic
 	})

@@ -24,9 +24,9 @@ import (
 
 // waitLoss waits for OnLost.
 func (m *member) waitLoss(reason callbacks.LossReason) {
-	m.t.Helper()
-	m.wait("a loss: "+string(reason), func() bool {
-		return strings.Contains(strings.Join(m.log, " "), "lost("+string(reason)+")")
+	m.T.Helper()
+	m.Wait("a loss: "+string(reason), func() bool {
+		return strings.Contains(strings.Join(m.Log, " "), "lost("+string(reason)+")")
 	})
 }
 
@@ -58,7 +58,7 @@ func rebalanceTimeoutExceeded(t *testing.T, c *realCluster) {
 	})
 	g.share(a)
 	b := g.join("b")
-	b.waitRecords(1)
+	b.WaitRecords(1)
 	unblock()
 	a.waitLoss(callbacks.LossExpired)
 	c.waitShared(t, g.name, 2, livePartitions)
@@ -155,14 +155,14 @@ func withInstance(id string) func(*consumer.Config) {
 // undisturbed returns a function that checks that the group's epoch has not
 // changed, and that m has run no further callback.
 func (g *liveGroup) undisturbed(m *member) (check func()) {
-	epoch, calls := g.describe().Epoch, m.noted()
+	epoch, calls := g.describe().Epoch, m.Noted()
 	return func() {
 		g.t.Helper()
 		if now := g.describe().Epoch; now != epoch {
 			g.t.Errorf("the group's epoch was %d and is %d", epoch, now)
 		}
-		if now := m.noted(); !slices.Equal(now, calls) {
-			g.t.Errorf("%s: callbacks were %q and are %q", m.name, calls, now)
+		if now := m.Noted(); !slices.Equal(now, calls) {
+			g.t.Errorf("%s: callbacks were %q and are %q", m.Name, calls, now)
 		}
 	}
 }
@@ -188,12 +188,12 @@ func staticDuplicate(t *testing.T, c *realCluster) {
 	g.share(a)
 	check := g.undisturbed(a)
 	b := g.join("b", withInstance("same"), func(cfg *consumer.Config) { cfg.LeaveOnClose = consumer.LeaveAlways })
-	b.sees("the refused join", func(e consumer.Event) bool {
+	b.Sees("the refused join", func(e consumer.Event) bool {
 		trouble, ok := e.(consumer.GroupTrouble)
 		return ok && errors.Is(trouble.Err, wire.UnreleasedInstanceID)
 	})
-	if err := b.close(); err != nil || len(b.noted()) > 0 {
-		t.Errorf("Run returned %v after callbacks %q", err, b.noted())
+	if err := b.close(); err != nil || len(b.Noted()) > 0 {
+		t.Errorf("Run returned %v after callbacks %q", err, b.Noted())
 	}
 	g.share(a)
 	check()
@@ -219,7 +219,7 @@ func staticCrash(t *testing.T, c *realCluster) {
 	a := g.join("a", withInstance("same"))
 	eventually(t, "a refused join", func() (string, bool) {
 		epoch = hold(epoch).MemberEpoch
-		return fmt.Sprint(a.noted()), len(eventsOfType[consumer.GroupTrouble](a)) > 0
+		return fmt.Sprint(a.Noted()), len(eventsOfType[consumer.GroupTrouble](a)) > 0
 	})
 	g.share(a)
 	g.check("a") // on a stalled machine, member a's short session may expire too

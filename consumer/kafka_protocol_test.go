@@ -77,7 +77,7 @@ func (g *liveGroup) join(name string, changes ...func(*consumer.Config)) *member
 func (g *liveGroup) share(members ...*member) {
 	g.t.Helper()
 	for _, m := range members {
-		m.waitOwned(livePartitions / len(members))
+		m.WaitOwned(livePartitions / len(members))
 	}
 	for _, m := range members {
 		m.flows(g.t, m.has())
@@ -97,11 +97,11 @@ func (g *liveGroup) check(repeats ...string) {
 	g.t.Helper()
 	g.drain()
 	for _, m := range g.ours {
-		g.records.add(m.name, m.handled()...)
-		for _, call := range m.noted() {
+		g.records.add(m.Name, m.Handled()...)
+		for _, call := range m.Noted() {
 			if strings.HasPrefix(call, "lost") && strings.Contains(call, g.name+"-") &&
-				!slices.Contains(repeats, m.name) {
-				g.t.Errorf("%s: %s", m.name, call)
+				!slices.Contains(repeats, m.Name) {
+				g.t.Errorf("%s: %s", m.Name, call)
 			}
 		}
 	}
@@ -125,7 +125,7 @@ func (g *liveGroup) described(m *member) kmsg.ConsumerGroupDescribeResponseGroup
 		return d.MemberID == m.id()
 	})
 	if i < 0 {
-		g.t.Fatalf("%s is not among %+v", m.name, members)
+		g.t.Fatalf("%s is not among %+v", m.Name, members)
 	}
 	return members[i]
 }
@@ -159,7 +159,7 @@ func besideOtherClients(t *testing.T, c *realCluster) {
 	settled := func(m *member, members int) {
 		t.Helper()
 		c.waitShared(t, g.name, members, livePartitions)
-		m.waitOwned(livePartitions / members)
+		m.WaitOwned(livePartitions / members)
 		m.flows(t, m.has())
 	}
 	a := g.join("a", patient)
@@ -192,7 +192,7 @@ func serverAssignors(t *testing.T, c *realCluster) {
 	if rounds := a.rounds(); rounds[len(rounds)-1].Assignor != "range" {
 		t.Errorf("rebalances: %+v", rounds)
 	}
-	err := g.join("c", assignor("nonesuch")).ended()
+	err := g.join("c", assignor("nonesuch")).Result()
 	const unsupportedAssignor = sarama.KError(112)
 	if text := fmt.Sprint(err); !errors.Is(err, unsupportedAssignor) ||
 		!strings.Contains(text, "nonesuch") || !strings.Contains(text, "uniform") {
@@ -210,14 +210,14 @@ func firstStartTogether(t *testing.T, c *realCluster) {
 	c.Create(t, name+"-other", 1)
 	c.Create(t, name, 2)
 	c.fill(t, name, 2, 5)
-	start(t, "other", c.config(name, name+"-other"), nil).waitOwned(1) // starts the broker's assignment interval
+	start(t, "other", c.config(name, name+"-other"), nil).WaitOwned(1) // starts the broker's assignment interval
 	cfg := c.config(name, name)
 	cfg.Start.From, cfg.HandOver.Off = callbacks.FromLatest, true
 	fast := start(t, "fast", cfg, nil)
 	cfg.HeartbeatInterval = 3 * time.Second
 	slow := start(t, "slow", cfg, nil)
 	c.waitCommitted(t, name, name, 2)
-	if got := append(fast.handled(), slow.handled()...); len(got) > 0 {
+	if got := append(fast.Handled(), slow.Handled()...); len(got) > 0 {
 		t.Errorf("records from before the start were processed: %q", got)
 	}
 }
@@ -232,10 +232,10 @@ func requestQuota(t *testing.T, c *realCluster) {
 	g := c.live(t)
 	limited := func(cfg *consumer.Config) { cfg.Sarama.ClientID = "limited" }
 	a := g.join("a", limited)
-	a.sees("throttling", func(e consumer.Event) bool { _, ok := e.(consumer.Throttled); return ok })
+	a.Sees("throttling", func(e consumer.Event) bool { _, ok := e.(consumer.Throttled); return ok })
 	b := g.join("b", limited)
-	a.waitOwned(livePartitions / 2)
-	b.waitOwned(livePartitions / 2)
+	a.WaitOwned(livePartitions / 2)
+	b.WaitOwned(livePartitions / 2)
 	quota.Remove = true // a throttled fetch returns no records
 	if err := c.Admin.AlterClientQuotas(entity, quota, false); err != nil {
 		t.Fatal(err)
@@ -254,7 +254,7 @@ func protocolOff(t *testing.T, c *realCluster) {
 
 // id returns the member id, which the consumer protocol never changes.
 func (m *member) id() string {
-	m.t.Helper()
+	m.T.Helper()
 	m.polls("the end of a rebalance", func() bool { return len(m.rounds()) > 0 })
 	return m.rounds()[0].MemberID
 }

@@ -100,7 +100,7 @@ func kafkaReader(t *testing.T, c *realCluster) {
 		member := start(t, "a", config(c.Addrs(), "copy", "stored"), nil)
 		embeddedtest.Eventually(t, "the group has a member", func() bool { return len(member.Owned()) > 0 })
 		cfg.Ranges[0].From = earliest
-		if err := read(t, cfg, nil).ends(); !errors.Is(err, consumer.ErrGroupHasMembers) {
+		if err := read(t, cfg, nil).Result(); !errors.Is(err, consumer.ErrGroupHasMembers) {
 			t.Errorf("it ends with %v", err)
 		}
 	})
@@ -110,7 +110,7 @@ func kafkaReader(t *testing.T, c *realCluster) {
 		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "anew"})
 		cfg.WaitMissing = true
 		r := read(t, cfg, nil)
-		r.awaits("it has caught up", func() bool { return len(r.noted()) == 2 })
+		r.awaits("it has caught up", func() bool { return len(r.Noted()) == 2 })
 		if err := c.Admin.DeleteTopic("anew"); err != nil {
 			t.Fatal(err)
 		}

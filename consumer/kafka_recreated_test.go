@@ -49,6 +49,6 @@ func lateCommit(t *testing.T, c *realCluster) {
 	_ = a.Close() // Close reports the rejected commit, unless the member has noticed the new topic
 	b := start(t, "b", cfg, nil)
 	eventually(t, "all records of the new topic", func() (string, bool) {
-		return fmt.Sprint(b.handled()), len(b.handled()) == 30
+		return fmt.Sprint(b.Handled()), len(b.Handled()) == 30
 	})
 }

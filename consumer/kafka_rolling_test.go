@@ -38,15 +38,15 @@ func kafkaRolling(t *testing.T, c *realCluster) {
 		next := running[n]
 		if surge {
 			next = begin(n, lives)
-			next.waitOwned(partitions / (size + 1))
+			next.WaitOwned(partitions / (size + 1))
 		}
 		if n%2 == 1 {
 			if err := running[n].Drain(t.Context()); err != nil {
-				t.Errorf("%s: %v", running[n].name, err)
+				t.Errorf("%s: %v", running[n].Name, err)
 			}
 		}
 		if err := running[n].close(); err != nil {
-			t.Errorf("%s: %v", running[n].name, err)
+			t.Errorf("%s: %v", running[n].Name, err)
 		}
 		if !surge {
 			next = begin(n, lives)
@@ -59,12 +59,12 @@ func kafkaRolling(t *testing.T, c *realCluster) {
 	c.waitCommitted(t, topic, topic, partitions)
 	read := newTally()
 	for _, m := range all {
-		for _, call := range m.noted() {
+		for _, call := range m.Noted() {
 			if strings.HasPrefix(call, "lost") {
-				t.Errorf("%s: %s", m.name, call)
+				t.Errorf("%s: %s", m.Name, call)
 			}
 		}
-		read.add(m.name, m.handled()...)
+		read.add(m.Name, m.Handled()...)
 	}
 	read.once(t, topic, c.ends(t, topic, partitions))
 	t.Logf("%d restarts", lives-1)

@@ -81,7 +81,7 @@ func kafkaSoak(t *testing.T, c *realCluster) {
 	s.c.waitCommitted(t, soakTopic, soakTopic, soakPartitions)
 	for _, m := range s.alive {
 		if err := m.close(); err != nil {
-			t.Errorf("%s: %v", m.name, err)
+			t.Errorf("%s: %v", m.Name, err)
 		}
 	}
 	s.check()
@@ -95,13 +95,13 @@ func (s *soak) act() {
 		s.start()
 	case n < 5 && len(s.alive) > 1:
 		m := s.take()
-		s.t.Logf("%s leaves", m.name)
+		s.t.Logf("%s leaves", m.Name)
 		if err := m.close(); err != nil {
-			s.t.Errorf("%s: %v", m.name, err)
+			s.t.Errorf("%s: %v", m.Name, err)
 		}
 	case n < 6 && len(s.alive) > 1:
 		m := s.take()
-		s.t.Logf("%s is cut off", m.name)
+		s.t.Logf("%s is cut off", m.Name)
 		m.line.cut()
 	case n < 8 && s.dead < 0:
 		s.dead = s.rand.IntN(3)
@@ -229,11 +229,11 @@ func (s *soak) check() {
 	closing.Wait()
 	read := map[string]bool{}
 	for _, m := range s.all {
-		for _, r := range m.handled() {
+		for _, r := range m.Handled() {
 			read[r] = true
 		}
 		if left := m.has(); len(left) > 0 {
-			s.t.Errorf("%s: no end of %q; callbacks %q", m.name, left, m.noted())
+			s.t.Errorf("%s: no end of %q; callbacks %q", m.Name, left, m.Noted())
 		}
 	}
 	missing, total := 0, 0
@@ -247,7 +247,7 @@ func (s *soak) check() {
 	}
 	handled := 0
 	for _, m := range s.all {
-		handled += len(m.handled())
+		handled += len(m.Handled())
 	}
 	s.t.Logf("%d records, handled %d times by %d members, %d assignments of a partition", total, handled, len(s.all), len(s.spans))
 	if missing > 0 {

@@ -254,11 +254,11 @@ func named(c *realCluster, id, group string, topics ...string) consumer.Config {
 
 // The has method returns the member's partitions, sorted.
 func (m *member) has() []string {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.Mu.Lock()
+	defer m.Mu.Unlock()
 	var list []string
-	for _, p := range slices.Sorted(maps.Keys(m.owned)) {
-		if m.owned[p] > 0 {
+	for _, p := range slices.Sorted(maps.Keys(m.Held)) {
+		if m.Held[p] > 0 {
 			list = append(list, p)
 		}
 	}
@@ -267,10 +267,10 @@ func (m *member) has() []string {
 
 // rounds returns the rebalances that have ended.
 func (m *member) rounds() []consumer.RebalanceEnded {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.Mu.Lock()
+	defer m.Mu.Unlock()
 	var list []consumer.RebalanceEnded
-	for _, e := range m.events {
+	for _, e := range m.Events {
 		if r, ok := e.(consumer.RebalanceEnded); ok {
 			list = append(list, r)
 		}

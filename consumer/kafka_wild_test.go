@@ -43,29 +43,29 @@ func commitsRaceRebalances(t *testing.T, c *realCluster) {
 		return cfg
 	}
 	a := start(t, "a", busy("a"), nil)
-	a.waitOwned(n)
+	a.WaitOwned(n)
 	records := newTally()
 	for i := range 5 {
 		name := fmt.Sprint("b", i)
 		b := start(t, name, busy(name), nil)
 		c.waitShared(t, topic, 2, n)
 		b.closes()
-		records.add(name, b.handled()...)
-		if log := strings.Join(b.noted(), " "); strings.Contains(log, "lost") {
+		records.add(name, b.Handled()...)
+		if log := strings.Join(b.Noted(), " "); strings.Contains(log, "lost") {
 			t.Errorf("%s: %s", name, log)
 		}
 		c.waitShared(t, topic, 1, n)
 	}
 	w.stop()
 	c.waitCommitted(t, topic, topic, n)
-	if log := strings.Join(a.noted(), " "); strings.Contains(log, "lost") {
+	if log := strings.Join(a.Noted(), " "); strings.Contains(log, "lost") {
 		t.Errorf("a: %s", log)
 	}
-	records.add("a", a.handled()...)
+	records.add("a", a.Handled()...)
 	records.once(t, topic, c.ends(t, topic, n))
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, e := range a.events {
+	a.Mu.Lock()
+	defer a.Mu.Unlock()
+	for _, e := range a.Events {
 		if f, ok := e.(consumer.CommitFailed); ok {
 			t.Error(f.Err)
 		}
@@ -83,12 +83,12 @@ func staticLeaves(t *testing.T, c *realCluster) {
 		return cfg
 	}
 	a := start(t, "a", static("one"), nil)
-	a.waitOwned(n)
+	a.WaitOwned(n)
 	b := start(t, "b", static("two"), nil)
-	b.waitOwned(n / 2)
+	b.WaitOwned(n / 2)
 	c.waitShared(t, topic, 2, n)
 	a.closes()
-	b.waitOwned(n) // member b takes over long before a's session would expire
+	b.WaitOwned(n) // member b takes over long before a's session would expire
 	c.waitShared(t, topic, 1, n)
 }
 
@@ -116,7 +116,7 @@ func quickSuccession(t *testing.T, c *realCluster) {
 	c.waitCommitted(t, topic, topic, n) // proves that every partition is being read
 	records := newTally()
 	for _, m := range all {
-		records.add(m.name, m.handled()...)
+		records.add(m.Name, m.Handled()...)
 	}
 	records.once(t, topic, c.ends(t, topic, n))
 }

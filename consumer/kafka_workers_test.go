@@ -35,7 +35,7 @@ func TestKafkaWorkers(t *testing.T) {
 			return nil
 		})
 		finished := records/2 + 1
-		a.waitRecords(finished)
+		a.WaitRecords(finished)
 		a.closes()
 		b := start(t, "b", cfg, nil)
 		eventually(t, "the commit of all records", func() (string, bool) {
@@ -45,7 +45,7 @@ func TestKafkaWorkers(t *testing.T) {
 		b.closes()
 		if topic == "fits" {
 			onceEach(t, records, a, b)
-		} else if repeats := finished + len(b.handled()) - records; repeats <= 0 || repeats >= finished-1 {
+		} else if repeats := finished + len(b.Handled()) - records; repeats <= 0 || repeats >= finished-1 {
 			t.Errorf("%d of %d records were repeated, want only those that did not fit", repeats, finished)
 		}
 	}

@@ -29,11 +29,11 @@ func TestLeaveOnClose(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			b := start(t, "b", cfg, nil)
-			b.waitOwned(2)
+			b.WaitOwned(2)
 			cfg.InstanceID, cfg.LeaveOnClose, cfg.SessionTimeout = test.instance, test.leave, 8*time.Second
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(1)
-			b.waitOwned(1)
+			a.WaitOwned(1)
+			b.WaitOwned(1)
 			a.closes()
 			admin := embeddedtest.Admin(t, cluster)
 			groups, err := admin.DescribeConsumerGroups([]string{"g"})
@@ -47,10 +47,10 @@ func TestLeaveOnClose(t *testing.T) {
 			if n := len(groups[0].Members); n != members {
 				t.Errorf("the group has %d members, want %d", n, members)
 			}
-			b.waitOwned(2)
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			if _, ok := b.marks["lost(expired) orders-0"]; ok {
+			b.WaitOwned(2)
+			b.Mu.Lock()
+			defer b.Mu.Unlock()
+			if _, ok := b.Marks["lost(expired) orders-0"]; ok {
 				t.Error("the other one has lost something")
 			}
 		})

@@ -43,8 +43,8 @@ func TestLogFollowsAMember(t *testing.T) {
 		cfg.Start = callbacks.Start{From: callbacks.FromLatest}
 		log := logTo(&cfg)
 		a := start(t, "a", cfg, nil)
-		a.waitOwned(6)
-		start(t, "b", config(addrs, "g", "orders"), nil).waitOwned(3)
+		a.WaitOwned(6)
+		start(t, "b", config(addrs, "g", "orders"), nil).WaitOwned(3)
 		a.closes()
 		const member = ` group=g member=\S{10,} `
 		log.hasInOrder(t,
@@ -78,7 +78,7 @@ func TestFirstConnectionIsLogged(t *testing.T) {
 		a := start(t, "a", cfg, nil)
 		a.polls("a warning", func() bool { return strings.Contains(log.String(), "retrying") })
 		log.hasInOrder(t, `WARN msg="connecting to the brokers failed; retrying".*`+want)
-		if len(a.result) > 0 || strings.Contains(log.String(), "TLS") {
+		if a.Ended() || strings.Contains(log.String(), "TLS") {
 			t.Errorf("Run has returned, or TLS is blamed:\n%s", log)
 		}
 	}
@@ -92,7 +92,7 @@ func testConnectErrorBeginsWithItsCause(t *testing.T) {
 	cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")
 	cfg.Sarama = embeddedtest.NewConfig()
 	cfg.Sarama.Metadata.Timeout = 200 * time.Millisecond
-	err := start(t, "a", cfg, nil).ended()
+	err := start(t, "a", cfg, nil).Result()
 	if text := err.Error(); !errors.Is(err, context.DeadlineExceeded) ||
 		strings.Index(text, "deadline exceeded") < strings.Index(text, "connecting to broker") {
 		t.Errorf("Run returned %v", err)

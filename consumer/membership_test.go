@@ -26,9 +26,9 @@ func TestForeignCommitIsNotSent(t *testing.T) {
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Commits = consumer.CommitManual
 		a := start(t, "a", cfg, nil)
-		a.waitOwned(2)
+		a.WaitOwned(2)
 		b := start(t, "b", cfg, nil)
-		b.waitOwned(1)
+		b.WaitOwned(1)
 		b.becomesReady()
 		sent := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1})
 		moved := map[strategy.TopicPartition]callbacks.Offset{
@@ -52,10 +52,10 @@ func TestStaticRestart(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
 		cfg := config(cluster.Addrs(), "g", "orders")
 		other := start(t, "other", cfg, nil)
-		other.waitRecords(20)
+		other.WaitRecords(20)
 		cfg.InstanceID = "one"
 		first := start(t, "first", cfg, nil)
-		first.waitOwned(2)
+		first.WaitOwned(2)
 		had := text(first.Owned())
 		first.closes()
 		for p := range int32(4) {
@@ -63,8 +63,8 @@ func TestStaticRestart(t *testing.T) {
 		}
 		second := start(t, "second", cfg, nil)
 		onceEach(t, 24, other, first, second)
-		if got := text(second.Owned()); got != had || len(other.noted()) != 2 {
-			t.Errorf("had %s and has %s; the other member's callbacks: %q", had, got, other.noted())
+		if got := text(second.Owned()); got != had || len(other.Noted()) != 2 {
+			t.Errorf("had %s and has %s; the other member's callbacks: %q", had, got, other.Noted())
 		}
 	})
 }
@@ -83,37 +83,37 @@ func TestRebalanceEventsPairUp(t *testing.T) {
 			return nil
 		}}
 		a := start(t, "a", traced, nil)
-		a.waitOwned(6)
+		a.WaitOwned(6)
 		b, c := start(t, "b", cfg, nil), start(t, "c", cfg, nil)
 		for _, m := range []*member{a, b, c} {
-			m.waitOwned(2)
+			m.WaitOwned(2)
 		}
 		b.closes()
 		c.closes()
-		a.waitOwned(6)
-		a.wait("rebalances that add up to six partitions", func() bool {
+		a.WaitOwned(6)
+		a.Wait("rebalances that add up to six partitions", func() bool {
 			owned := 0
 			for _, e := range a.ends() {
 				owned += strategy.Count(e.Added) - strategy.Count(e.Removed)
 			}
 			return owned == 6 && len(a.ends()) > 2
 		})
-		a.cancel()
-		if err := a.ended(); err != nil {
+		a.Cancel()
+		if err := a.Result(); err != nil {
 			t.Fatal(err)
 		}
 		for _, m := range []*member{a, b, c} {
 			open := false
-			for _, e := range m.events {
+			for _, e := range m.Events {
 				_, began := e.(consumer.RebalanceBegan)
 				if _, ended := e.(consumer.RebalanceEnded); began && open || ended && !open {
-					t.Fatalf("%s: events %v", m.name, m.eventNames())
+					t.Fatalf("%s: events %v", m.Name, m.EventNames())
 				} else if began || ended {
 					open = began
 				}
 			}
 			if open && m == a {
-				t.Errorf("the last rebalance did not end: %v", m.eventNames())
+				t.Errorf("the last rebalance did not end: %v", m.EventNames())
 			}
 		}
 		list, ends := recorded(t, &lines), a.ends()

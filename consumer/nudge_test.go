@@ -44,18 +44,18 @@ func TestNudgedByWhoLeaves(t *testing.T) {
 	for _, prompt := range []bool{true, false} {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 		a := start(t, "a", seldom(cluster.Addrs()), nil)
-		a.waitOwned(4)
+		a.WaitOwned(4)
 		quick := seldom(cluster.Addrs())
 		quick.CloseTimeout = 5 * time.Minute // a hand-over may take a third of CloseTimeout
 		b := newMember(t, "b", quick)
 		joinBeside(t, a, b)
 		if prompt {
-			b.cancel()
+			b.Cancel()
 		} else {
 			go func() { _ = b.Close() }()
 		}
-		a.waitOwned(4)
-		if err := b.ended(); err != nil {
+		a.WaitOwned(4)
+		if err := b.Result(); err != nil {
 			t.Error(err)
 		}
 	}
@@ -67,8 +67,8 @@ func joinBeside(t *testing.T, a, b *member) {
 	t.Helper()
 	b.run(nil)
 	a.polls("a round", func() bool { return a.Rejoin("somebody has come") == nil && b.Ready() == nil })
-	b.waitOwned(2)
-	a.waitOwned(2)
+	b.WaitOwned(2)
+	a.WaitOwned(2)
 }
 
 // Datagrams from outside the group are ignored.
@@ -79,7 +79,7 @@ func TestNudgesOfStrangers(t *testing.T) {
 	cfg := seldom(cluster.Addrs())
 	cfg.Nudge.Listen = freeUDP(t)
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	b := newMember(t, "b", seldom(cluster.Addrs()))
 	joinBeside(t, a, b)
 	to := []netip.AddrPort{netip.MustParseAddrPort(cfg.Nudge.Listen)}
@@ -98,8 +98,8 @@ func TestNudgesOfStrangers(t *testing.T) {
 			t.Fatalf("heartbeats followed the datagrams in all %d attempts", attempt)
 		}
 	}
-	b.cancel() // when member a gets b's leave notification, it has received all earlier datagrams
-	a.waitOwned(4)
+	b.Cancel() // when member a gets b's leave notification, it has received all earlier datagrams
+	a.WaitOwned(4)
 }
 
 func freeUDP(t *testing.T) string {
@@ -125,11 +125,11 @@ func testNudgesUnheard(t *testing.T) {
 	defer taken.Close()
 	cfg.Nudge.Listen, cfg.Nudge.Advertise = taken.LocalAddr().String(), taken.LocalAddr().String()
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitOwned(2)
+	b.WaitOwned(2)
 	a.closes()
-	b.waitOwned(4)
+	b.WaitOwned(4)
 }
 
 func TestNudgeConfig(t *testing.T) {

@@ -47,17 +47,17 @@ func TestPatternFollowsTopics(t *testing.T) {
 				cfg.ServerAssignor = "range" // gives each member a part of each topic
 			}
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(2)
+			a.WaitOwned(2)
 			b := start(t, "b", cfg, nil)
-			a.waitOwned(1)
-			b.waitOwned(1)
+			a.WaitOwned(1)
+			b.WaitOwned(1)
 
 			// A new topic is read from its beginning, although Start is latest.
 			create(t, cluster, embedded.Topic{Name: "tenant-c", Partitions: 2, Records: []int{5}})
-			a.waitOwned(2)
-			b.waitOwned(2)
+			a.WaitOwned(2)
+			b.WaitOwned(2)
 			onceEach(t, 10, a, b)
-			a.sees("the news", func(e consumer.Event) bool {
+			a.Sees("the news", func(e consumer.Event) bool {
 				m, ok := e.(consumer.TopicsMatched)
 				return ok && slices.Equal(m.Topics, []string{"tenant-a", "tenant-c"}) && slices.Equal(m.Added, []string{"tenant-c"}) && len(m.Removed) == 0
 			})
@@ -69,17 +69,17 @@ func TestPatternFollowsTopics(t *testing.T) {
 			if err := admin.CreatePartitions("tenant-c", 4, nil, false); err != nil {
 				t.Fatal(err)
 			}
-			a.waitOwned(3)
-			b.waitOwned(3)
+			a.WaitOwned(3)
+			b.WaitOwned(3)
 
 			deleteTopic(t, cluster, "tenant-a")
 			for _, m := range []*member{a, b} {
-				m.wait("the loss", func() bool {
-					return slices.ContainsFunc(m.log, func(l string) bool { return strings.HasPrefix(l, "lost(deleted) tenant-a-") })
+				m.Wait("the loss", func() bool {
+					return slices.ContainsFunc(m.Log, func(l string) bool { return strings.HasPrefix(l, "lost(deleted) tenant-a-") })
 				})
-				m.waitOwned(2)
+				m.WaitOwned(2)
 			}
-			a.sees("the news", func(e consumer.Event) bool {
+			a.Sees("the news", func(e consumer.Event) bool {
 				m, ok := e.(consumer.TopicsMatched)
 				return ok && slices.Equal(m.Topics, []string{"tenant-c"}) && slices.Equal(m.Removed, []string{"tenant-a"})
 			})
@@ -90,9 +90,9 @@ func TestPatternFollowsTopics(t *testing.T) {
 					t.Error(err)
 				}
 				m.closes()
-				for _, l := range m.noted() {
+				for _, l := range m.Noted() {
 					if strings.Contains(l, "dead") || strings.Contains(l, "other") || strings.Contains(l, "my-tenant") {
-						t.Errorf("%s: %s", m.name, l)
+						t.Errorf("%s: %s", m.Name, l)
 					}
 				}
 			}
@@ -108,15 +108,15 @@ func testPatternRecreatedTopic(t *testing.T) {
 	cfg := patternConfig(cluster)
 	cfg.TopicInterval = time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	deleteTopic(t, cluster, "tenant-a")
 	create(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{7}})
 	if err := a.RefreshTopics(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	const loss = "lost(deleted) tenant-a-0 tenant-a-1"
-	a.wait("the loss", func() bool { return slices.Contains(a.log, loss) })
-	a.wait("all of the new one", func() bool { return len(a.records)-a.marks[loss] >= 14 })
+	a.Wait("the loss", func() bool { return slices.Contains(a.Log, loss) })
+	a.Wait("all of the new one", func() bool { return len(a.Records)-a.Marks[loss] >= 14 })
 	a.closes()
 }
 
@@ -128,7 +128,7 @@ func testPatternMatchesNothing(t *testing.T) {
 	a := start(t, "a", patternConfig(cluster), nil)
 	b := start(t, "b", patternConfig(cluster), nil)
 	for _, m := range []*member{a, b} {
-		m.sees("that nothing matches", func(e consumer.Event) bool {
+		m.Sees("that nothing matches", func(e consumer.Event) bool {
 			matched, ok := e.(consumer.TopicsMatched)
 			return ok && len(matched.Topics) == 0
 		})
@@ -139,8 +139,8 @@ func testPatternMatchesNothing(t *testing.T) {
 	}
 	create(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{4}})
 	onceEach(t, 8, a, b)
-	a.waitOwned(1)
-	b.waitOwned(1)
+	a.WaitOwned(1)
+	b.WaitOwned(1)
 	a.closes()
 	b.closes()
 }
@@ -156,14 +156,14 @@ func testPatternBesideTopics(t *testing.T) {
 	cfg.Topics = []string{"tenant-b-dead", "__internal", "later"}
 	cfg.Pattern.Match = []string{".*"}
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(3)
-	a.sees("that one is missing", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "later"} })
+	a.WaitRecords(3)
+	a.Sees("that one is missing", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "later"} })
 	create(t, cluster, embedded.Topic{Name: "later", Partitions: 1, Records: []int{1}})
-	a.waitRecords(4)
-	a.sees("that it is there", func(e consumer.Event) bool { return e == consumer.TopicFound{Topic: "later", Partitions: 1} })
+	a.WaitRecords(4)
+	a.Sees("that it is there", func(e consumer.Event) bool { return e == consumer.TopicFound{Topic: "later", Partitions: 1} })
 	deleteTopic(t, cluster, "later")
-	a.wait("the loss", func() bool { return slices.Contains(a.log, "lost(deleted) later-0") })
-	a.sees("that only the pattern's are the pattern's", func(e consumer.Event) bool {
+	a.Wait("the loss", func() bool { return slices.Contains(a.Log, "lost(deleted) later-0") })
+	a.Sees("that only the pattern's are the pattern's", func(e consumer.Event) bool {
 		m, ok := e.(consumer.TopicsMatched)
 		return ok && slices.Equal(m.Topics, []string{"tenant-a"})
 	})
@@ -178,16 +178,16 @@ func testRefreshTopics(t *testing.T) {
 	cfg := patternConfig(cluster)
 	cfg.TopicInterval = time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	b := start(t, "b", cfg, nil)
-	a.waitOwned(1)
-	b.waitOwned(1)
+	a.WaitOwned(1)
+	b.WaitOwned(1)
 	create(t, cluster, embedded.Topic{Name: "tenant-b", Partitions: 2, Records: []int{3}})
 	if err := a.RefreshTopics(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	a.waitOwned(2)
-	b.waitOwned(2)
+	a.WaitOwned(2)
+	b.WaitOwned(2)
 	onceEach(t, 6, a, b)
 
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -212,7 +212,7 @@ func testRefreshTopicsEndsWithRun(t *testing.T) {
 	cfg := patternConfig(cluster)
 	cfg.TopicInterval = time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	asked, release := hold(cluster.Fake(), kmsg.Metadata)
 	defer close(release)
 	result := make(chan error, 1)
@@ -240,7 +240,7 @@ func testPatternAsksOnce(t *testing.T) {
 	cfg := patternConfig(cluster)
 	cfg.TopicInterval = 20 * time.Millisecond
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(1) // from here on, only topic refreshes request metadata
+	a.WaitRecords(1) // from here on, only topic refreshes request metadata
 	fake := cluster.Fake()
 	all := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
 	named := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1, When: func(r kmsg.Request) bool { return r.(*kmsg.MetadataRequest).Topics != nil }})

@@ -31,22 +31,22 @@ func eager(cluster *embedded.Cluster) consumer.Config {
 
 // comesBack revokes the member's only partition and assigns it again.
 func (m *member) comesBack() {
-	m.t.Helper()
+	m.T.Helper()
 	assigned := func() (n int) {
-		for _, what := range m.log {
+		for _, what := range m.Log {
 			if strings.HasPrefix(what, "assign ") {
 				n++
 			}
 		}
 		return n
 	}
-	m.mu.Lock()
+	m.Mu.Lock()
 	before := assigned()
-	m.mu.Unlock()
+	m.Mu.Unlock()
 	if err := m.Rejoin("to have it back"); err != nil {
-		m.t.Fatal(err)
+		m.T.Fatal(err)
 	}
-	m.wait("the partition to come back", func() bool { return assigned() > before })
+	m.Wait("the partition to come back", func() bool { return assigned() > before })
 	m.polls("it to be read", func() bool { return len(m.Stats().Partitions) == 1 })
 }
 
@@ -59,13 +59,13 @@ func TestPauseIsOverWhenItComesBack(t *testing.T) {
 func testPauseIsOverWhenItComesBack(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	a := start(t, "a", eager(cluster), nil)
-	a.waitRecords(1)
+	a.WaitRecords(1)
 	if err := a.Pause(at(0)); err != nil {
 		t.Fatal(err)
 	}
 	a.comesBack()
 	embeddedtest.Produce(t, cluster, "orders", 0, 1)
-	a.waitRecords(2)
+	a.WaitRecords(2)
 }
 
 // A revocation discards an uncommitted seek. The partition resumes at the
@@ -79,7 +79,7 @@ func testSeekIsOverWhenItComesBack(t *testing.T) {
 	cfg := eager(cluster)
 	cfg.Commits = consumer.CommitManual
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	commit := func(offset int64) {
 		t.Helper()
 		if err := a.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: offset}}); err != nil {
@@ -98,7 +98,7 @@ func testSeekIsOverWhenItComesBack(t *testing.T) {
 	commit(11)
 	commit(5) // a lower commit has no effect
 	a.closes()
-	if got := a.handled(); len(got) != 10 {
+	if got := a.Handled(); len(got) != 10 {
 		t.Errorf("handled %q", got)
 	}
 	embeddedtest.Produce(t, cluster, "orders", 0, 2)
@@ -123,8 +123,8 @@ func testSeekInOnAssignThatFails(t *testing.T) {
 	}}
 	a = newMember(t, "a", cfg)
 	a.run(nil)
-	a.waitRecords(10)
-	if got := a.handled(); got[0] != "orders-0@0" {
+	a.WaitRecords(10)
+	if got := a.Handled(); got[0] != "orders-0@0" {
 		t.Errorf("it begins with %s", got[0])
 	}
 }
@@ -152,7 +152,7 @@ func testSeekWhileItGoes(t *testing.T) {
 	a.polls("the end", func() bool { return a.Ready() != nil })
 	close(stopping)
 	close(release)
-	if err := a.ended(); err != nil {
+	if err := a.Result(); err != nil {
 		t.Error(err)
 	}
 }
@@ -167,9 +167,9 @@ func testSeekBackToWhatIsNotKnown(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	start(t, "before", config(cluster.Addrs(), "g", "orders"), nil).waitRecordsAndClose(10)
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	embeddedtest.Produce(t, cluster, "orders", 0, 5)
-	a.waitRecords(5)
+	a.WaitRecords(5)
 	if err := errors.Join(a.Pause(at(0)), a.Seek(at(0), callbacks.Start{From: callbacks.FromEarliest})); err != nil {
 		t.Fatal(err)
 	}
@@ -187,13 +187,13 @@ func TestSeekBackIsCommittedAgain(t *testing.T) {
 func testSeekBackIsCommittedAgain(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	a.polls("it to be committed", func() bool { return a.Stats().Partitions[0].Committed == 10 })
 	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.OffsetMetadataTooLarge, Count: 1})
 	if err := errors.Join(a.Pause(at(0)), a.Seek(at(0), from(3))); err != nil {
 		t.Fatal(err)
 	}
-	a.sees("the refusal", func(e consumer.Event) bool { _, ok := e.(consumer.CommitFailed); return ok })
+	a.Sees("the refusal", func(e consumer.Event) bool { _, ok := e.(consumer.CommitFailed); return ok })
 	a.polls("the new place to be committed", func() bool { return a.Stats().Partitions[0].Committed == 3 })
 	a.closes()
 	nextBegins(t, cluster, "orders-0@3")

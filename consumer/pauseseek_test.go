@@ -36,10 +36,10 @@ func TestPause(t *testing.T) { embeddedtest.Virtual(t, testPause) }
 func testPause(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitRecords(20)
+	a.WaitRecords(20)
 	refused(t, "a pause", a.Pause(at(0), at(7)))
 	embeddedtest.Produce(t, cluster, "orders", 0, 10) // these records arrive, because the failed call paused nothing
-	a.waitRecords(30)
+	a.WaitRecords(30)
 	for range 2 {
 		if err := a.Pause(at(0)); err != nil {
 			t.Fatal(err)
@@ -49,9 +49,9 @@ func testPause(t *testing.T) {
 		embeddedtest.Produce(t, cluster, "orders", 0, 1)
 		embeddedtest.Produce(t, cluster, "orders", 1, 1)
 	}
-	a.waitRecords(40)
+	a.WaitRecords(40)
 	a.polls("what is paused to be read ahead", func() bool { lag, known := a.Lag(at(0)); return known && lag == 10 })
-	if got := a.handled(); len(got) != 40 || slices.Contains(got, "orders-0@20") {
+	if got := a.Handled(); len(got) != 40 || slices.Contains(got, "orders-0@20") {
 		t.Errorf("%d records were handled", len(got))
 	}
 	if err := a.Ready(); err != nil {
@@ -64,21 +64,21 @@ func testPause(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := 0
-	a.sees("another rebalance", func(e consumer.Event) bool {
+	a.Sees("another rebalance", func(e consumer.Event) bool {
 		if _, ok := e.(consumer.RebalanceEnded); ok {
 			n++
 		}
 		return n > 1
 	})
 	time.Sleep(50 * time.Millisecond) // time for the pause to be dropped by mistake
-	if got := a.handled(); len(got) != 40 {
+	if got := a.Handled(); len(got) != 40 {
 		t.Errorf("%d records were handled", len(got))
 	}
 	if err := a.Resume(at(0), at(1)); err != nil {
 		t.Fatal(err)
 	}
-	a.waitRecords(50)
-	inOrder(t, a.handled())
+	a.WaitRecords(50)
+	inOrder(t, a.Handled())
 	if err := a.Pause(at(0), at(1)); err != nil { // a pause must not block shutdown
 		t.Error(err)
 	}
@@ -112,17 +112,17 @@ func testPauseBetweenRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	close(release)
-	a.sees("the failure", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerFailed); return ok })
+	a.Sees("the failure", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerFailed); return ok })
 	time.Sleep(2 * cfg.StuckAfter) // time for a wrong retry or a false HandlerStuck
-	if got := a.handled(); len(got) != 2 {
+	if got := a.Handled(); len(got) != 2 {
 		t.Errorf("handled %q", got)
 	}
 	a.becomesReady()
 	if err := a.Resume(at(0)); err != nil {
 		t.Fatal(err)
 	}
-	a.waitRecords(10)
-	inOrder(t, a.handled())
+	a.WaitRecords(10)
+	inOrder(t, a.Handled())
 }
 
 // A paused partition moves away and comes back.
@@ -133,21 +133,21 @@ func TestPauseEndsWithThePartition(t *testing.T) {
 func testPauseEndsWithThePartition(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitRecords(1)
+	a.WaitRecords(1)
 	if err := a.Pause(at(0)); err != nil {
 		t.Fatal(err)
 	}
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
+	b.Sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
 	go func() { _ = a.Drain(context.WithoutCancel(t.Context())) }()
-	b.waitOwned(1)
-	a.waitOwned(0)
+	b.WaitOwned(1)
+	a.WaitOwned(0)
 	refused(t, "a pause", a.Pause(at(0)))
 	c := start(t, "c", config(cluster.Addrs(), "g", "orders"), nil)
 	b.closes()
-	c.waitOwned(1)
+	c.WaitOwned(1)
 	embeddedtest.Produce(t, cluster, "orders", 0, 1)
-	c.waitRecords(1)
+	c.WaitRecords(1)
 }
 
 // A partition that OnAssign pauses delivers no record until Resume.
@@ -160,15 +160,15 @@ func testPauseInOnAssign(t *testing.T) {
 	cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error { return a.Pause(at(1)) }}
 	a = newMember(t, "a", cfg)
 	a.run(nil)
-	a.waitRecords(5)
+	a.WaitRecords(5)
 	a.polls("it to be read ahead", func() bool { lag, known := a.Lag(at(1)); return known && lag == 5 })
-	if got := a.handled(); len(got) != 5 || slices.Contains(got, "orders-1@0") {
+	if got := a.Handled(); len(got) != 5 || slices.Contains(got, "orders-1@0") {
 		t.Errorf("handled %q", got)
 	}
 	if err := a.Resume(at(1)); err != nil {
 		t.Fatal(err)
 	}
-	a.waitRecords(10)
+	a.WaitRecords(10)
 }
 
 // A seeker receives records through one of the delivery APIs.
@@ -181,13 +181,13 @@ func seekers() []seeker {
 	return []seeker{
 		{"Run", func(m *member) { m.run(nil) }},
 		{"RunBatches", func(m *member) {
-			go func() {
-				m.result <- m.RunBatches(context.WithoutCancel(m.t.Context()), func(_ context.Context, b *consumer.Batch) error {
+			m.Go(func(ctx context.Context) error {
+				return m.RunBatches(ctx, func(_ context.Context, b *consumer.Batch) error {
 					m.took([]*consumer.Batch{b})
 					return nil
 				})
-			}()
-			m.t.Cleanup(func() { _ = m.Close() })
+			})
+			m.T.Cleanup(func() { _ = m.Close() })
 		}},
 		{"Poll", func(m *member) { m.pollLoop(3) }},
 	}
@@ -201,7 +201,7 @@ func TestSeek(t *testing.T) {
 			a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 			s.run(a)
 			want := 10
-			a.waitRecords(want)
+			a.WaitRecords(want)
 			for _, c := range []struct {
 				to    callbacks.Start
 				first int64
@@ -226,11 +226,11 @@ func TestSeek(t *testing.T) {
 				if c.to == from(0) {
 					want += 5
 				}
-				a.waitRecords(want)
-				if got := a.handled()[before]; got != fmt.Sprintf("orders-0@%d", c.first) {
+				a.WaitRecords(want)
+				if got := a.Handled()[before]; got != fmt.Sprintf("orders-0@%d", c.first) {
 					t.Errorf("from %v it goes on with %s", c.to, got)
 				}
-				inOrder(t, a.handled()[before:])
+				inOrder(t, a.Handled()[before:])
 			}
 			if p, err := a.Position(at(0)); err != nil || p != 15 {
 				t.Errorf("the position is %d (%v)", p, err)
@@ -255,7 +255,7 @@ func testSeekIsRefused(t *testing.T) {
 		t.Errorf("a lag before Run: %d", lag)
 	}
 	a.run(nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	refused(t, "a seek", a.Seek(at(1), from(0)))
 	_, err := a.Position(at(1))
 	refused(t, "the position", err)
@@ -270,7 +270,7 @@ func testSeekIsRefused(t *testing.T) {
 	}
 	s := saramaHandlerNew(t, "s", config(cluster.Addrs(), "other", "orders"))
 	s.start()
-	s.waitOwned(1)
+	s.WaitOwned(1)
 	if err := s.Seek(at(0), from(0)); err == nil || !strings.Contains(err.Error(), "ResetOffset") {
 		t.Errorf("a seek beside a handler of Sarama's: %v", err)
 	}
@@ -298,8 +298,8 @@ func testSeekInHandler(t *testing.T) {
 		}
 		return nil
 	})
-	a.waitRecords(6 + 8)
-	if got := a.handled(); got[5] != "orders-0@5" || got[6] != "orders-0@2" {
+	a.WaitRecords(6 + 8)
+	if got := a.Handled(); got[5] != "orders-0@5" || got[6] != "orders-0@2" {
 		t.Errorf("handled %q", got)
 	}
 	a.closes()
@@ -319,11 +319,11 @@ func testSeekEndsRetries(t *testing.T) {
 		}
 		return nil
 	})
-	a.sees("the failure", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerFailed); return ok })
+	a.Sees("the failure", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerFailed); return ok })
 	if err := a.Seek(at(0), from(4)); err != nil {
 		t.Fatal(err)
 	}
-	a.waitRecords(9)
+	a.WaitRecords(9)
 	a.closes()
 	nextIsNone(t, cluster)
 }
@@ -345,15 +345,15 @@ func testSeekInOnAssign(t *testing.T) {
 	}}
 	a = newMember(t, "a", cfg)
 	a.run(nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	a.polls("the new place to be committed", func() bool { s := a.Stats().Partitions; return len(s) == 1 && s[0].Committed == 4 })
 	a.closes()
 	nextBegins(t, cluster, "orders-0@4")
 }
 
 func (m *member) waitRecordsAndClose(n int) {
-	m.t.Helper()
-	m.waitRecords(n)
+	m.T.Helper()
+	m.WaitRecords(n)
 	m.closes()
 }
 
@@ -365,7 +365,7 @@ func TestSeekBackIsCommitted(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 			a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 			s.run(a)
-			a.waitRecords(10)
+			a.WaitRecords(10)
 			a.polls("it to be committed", func() bool { return a.Stats().Partitions[0].Committed == 10 })
 			if err := errors.Join(a.Pause(at(0)), a.Seek(at(0), from(3))); err != nil {
 				t.Fatal(err)
@@ -460,21 +460,21 @@ func testPauseSarama(t *testing.T) {
 	cfg.Sarama = embeddedtest.NewConfig()
 	s := saramaHandlerNew(t, "a", cfg)
 	s.start()
-	s.waitRecords(5)
+	s.WaitRecords(5)
 	if err := s.Pause(at(0)); err != nil {
 		t.Fatal(err)
 	}
 	embeddedtest.Produce(t, cluster, "orders", 0, 5)
 	s.polls("it to be read ahead", func() bool { return s.Stats().Partitions[0].End == 10 })
 	time.Sleep(50 * time.Millisecond) // time for a record to be delivered by mistake
-	if got := s.handled(); len(got) != 5 {
+	if got := s.Handled(); len(got) != 5 {
 		t.Errorf("handled %q", got)
 	}
 	if err := s.Resume(at(0)); err != nil {
 		t.Fatal(err)
 	}
-	s.waitRecords(10)
-	inOrder(t, s.handled())
+	s.WaitRecords(10)
+	inOrder(t, s.Handled())
 }
 
 // A loopStop blocks the event loop at the first log line that contains a text.
@@ -520,18 +520,15 @@ func TestPausedAtTheEnd(t *testing.T) {
 				defer close(called)
 				return errors.Join(a.Pause(at(0)), test.result)
 			}
-			ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-			defer cancel()
-			go func() {
+			a.Start(func(ctx context.Context) error {
 				if test.way == "Run" {
-					a.result <- a.Run(ctx, func(context.Context, *consumer.Message) error { return once() })
-				} else {
-					a.result <- a.RunBatches(ctx, func(context.Context, *consumer.Batch) error { return once() })
+					return a.Run(ctx, func(context.Context, *consumer.Message) error { return once() })
 				}
-			}()
+				return a.RunBatches(ctx, func(context.Context, *consumer.Batch) error { return once() })
+			})
 			<-called
 			if test.result != nil {
-				a.sees("the failure", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerFailed); return ok })
+				a.Sees("the failure", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerFailed); return ok })
 			}
 			a.polls("the position", func() bool { p, err := a.Position(at(0)); return err == nil && p == test.next })
 			if err := a.Rejoin("to stop it there"); err != nil {
@@ -539,10 +536,10 @@ func TestPausedAtTheEnd(t *testing.T) {
 			}
 			<-loop.stopped
 			time.Sleep(20 * time.Millisecond) // let the partition's goroutine start waiting for Resume
-			cancel()
+			a.Cancel()
 			time.Sleep(20 * time.Millisecond) // time for the partition to continue by mistake
 			close(loop.goesOn)
-			if err := a.ended(); err != nil {
+			if err := a.Result(); err != nil {
 				t.Errorf("Run returned %v", err)
 			}
 			embeddedtest.Produce(t, cluster, "orders", 0, 1) // so that the next member always gets a record

@@ -43,7 +43,7 @@ func heldGroup(t *testing.T) (*embedded.Cluster, consumer.Config) {
 		embedded.Topic{Name: "other", Partitions: 1, Records: []int{3}})
 	cfg := config(cluster.Addrs(), "g", "held", "other")
 	first := start(t, "first", cfg, nil)
-	first.waitRecords(9)
+	first.WaitRecords(9)
 	first.closes()
 	embeddedtest.Produce(t, cluster, "held", 0, 1)
 	embeddedtest.Produce(t, cluster, "held", 1, 1)
@@ -64,13 +64,6 @@ func inBothProtocols(t *testing.T, test func(*testing.T, *embedded.Cluster, cons
 	}
 }
 
-func (m *member) noteRecord(topic string, partition int32, offset int64) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.records = append(m.records, fmt.Sprintf("%s-%d@%d", topic, partition, offset))
-	m.changed.Broadcast()
-}
-
 // A heldHandler expects every claim to start at offset 3 or later.
 type heldHandler struct {
 	*member
@@ -87,10 +80,10 @@ func (heldHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (h heldHandler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
 	if c.InitialOffset() < 3 {
-		h.t.Errorf("the initial offset of %s-%d is %d", c.Topic(), c.Partition(), c.InitialOffset())
+		h.T.Errorf("the initial offset of %s-%d is %d", c.Topic(), c.Partition(), c.InitialOffset())
 	}
 	for r := range c.Messages() {
-		h.noteRecord(r.Topic, r.Partition, r.Offset)
+		h.NoteRecord(r.Topic, r.Partition, r.Offset)
 		s.MarkMessage(r, "")
 	}
 	return nil
@@ -105,25 +98,26 @@ func startVia(t *testing.T, via string, cfg consumer.Config) (m *member, setups 
 	m, setups = newMember(t, via, cfg), make(chan int, 10)
 	note := func(_ context.Context, b *consumer.Batch) error {
 		for i := range b.Messages {
-			m.noteRecord(b.At().Topic, b.At().Partition, b.Messages[i].Offset)
+			m.NoteRecord(b.At().Topic, b.At().Partition, b.Messages[i].Offset)
 		}
 		return nil
 	}
-	ctx := context.WithoutCancel(t.Context())
 	switch via {
 	case "RunBatches":
-		go func() { m.result <- m.RunBatches(ctx, note) }()
+		m.Go(func(ctx context.Context) error { return m.RunBatches(ctx, note) })
 	case "SaramaHandler":
-		go func() { m.result <- consumer.SaramaHandler(heldHandler{m, setups}).Run(ctx, m.Consumer) }()
+		m.Go(func(ctx context.Context) error {
+			return consumer.SaramaHandler(heldHandler{m, setups}).Run(ctx, m.Consumer)
+		})
 	case "Poll":
-		go func() {
+		m.Go(func(ctx context.Context) error {
 			for batches, err := m.Poll(ctx, 10); err == nil; batches, err = m.Poll(ctx, 10) {
 				for _, b := range batches {
 					_ = note(ctx, b)
 				}
 			}
-			m.result <- m.Close()
-		}()
+			return m.Close()
+		})
 	default:
 		m.run(nil)
 	}
@@ -152,7 +146,7 @@ func expectWaiting(t *testing.T, ready func() error) {
 
 func expectRecords(t *testing.T, m *member, want ...string) {
 	t.Helper()
-	if got := slices.Sorted(slices.Values(m.handled())); !slices.Equal(got, want) {
+	if got := slices.Sorted(slices.Values(m.Handled())); !slices.Equal(got, want) {
 		t.Errorf("handled %q, want %q", got, want)
 	}
 }
@@ -164,21 +158,21 @@ func TestPendingOffsetDelaysOnlyItsPartition(t *testing.T) {
 				cfg.Callbacks, cfg.TopicInterval = needsOffsets(t), 0
 				transaction := holdOffset(cluster)
 				m, _ := startVia(t, via, cfg)
-				m.waitRecords(2)
+				m.WaitRecords(2)
 				expectWaiting(t, m.Ready)
 				if err := m.Subscribe([]string{"held"}, consumer.Pattern{}); err != nil {
 					t.Fatal(err)
 				}
-				m.wait("the revocation", func() bool { return slices.Contains(m.log, "revoke other-0") })
+				m.Wait("the revocation", func() bool { return slices.Contains(m.Log, "revoke other-0") })
 				time.Sleep(3 * time.Minute)
 				expectWaiting(t, m.Ready)
 				transaction.Remove()
-				takesAtMost(t, time.Second, "starting", func() { m.waitRecords(3) })
+				takesAtMost(t, time.Second, "starting", func() { m.WaitRecords(3) })
 				m.polls("readiness", func() bool { return m.Ready() == nil })
 				m.closes()
 				expectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
 				want := []string{"assign held-1 other-0", "revoke other-0", "assign held-0", "revoke held-0 held-1"}
-				if got := m.noted(); !slices.Equal(got, want) {
+				if got := m.Noted(); !slices.Equal(got, want) {
 					t.Errorf("callbacks %q, want %q", got, want)
 				}
 			})
@@ -192,8 +186,8 @@ func TestBrieflyPendingOffsetKeepsAssignmentWhole(t *testing.T) {
 			Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Err: kerr.UnstableOffsetCommit, Count: 4,
 		})
 		m := start(t, "a", cfg, nil)
-		m.waitRecords(3)
-		if got := m.noted(); len(got) != 1 {
+		m.WaitRecords(3)
+		if got := m.Noted(); len(got) != 1 {
 			t.Errorf("callbacks %q, want one", got)
 		}
 	})
@@ -203,7 +197,7 @@ func TestPartitionWithPendingOffsetLeavesWithoutCallbacks(t *testing.T) {
 	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
 		transaction := holdOffset(cluster)
 		closed := start(t, "closed", cfg, nil)
-		closed.waitRecords(2)
+		closed.WaitRecords(2)
 		takesAtMost(t, time.Second, "Close", closed.closes)
 		m := start(t, "a", cfg, nil)
 		expectWaiting(t, m.Ready)
@@ -213,7 +207,7 @@ func TestPartitionWithPendingOffsetLeavesWithoutCallbacks(t *testing.T) {
 		m.polls("readiness", func() bool { return m.Ready() == nil })
 		transaction.Remove()
 		time.Sleep(time.Minute)
-		if log := strings.Join(append(closed.noted(), m.noted()...), ", "); strings.Contains(log, "held-0") {
+		if log := strings.Join(append(closed.Noted(), m.Noted()...), ", "); strings.Contains(log, "held-0") {
 			t.Errorf("callbacks: %s", log)
 		}
 	})
@@ -226,13 +220,13 @@ func TestPendingOffsetInEagerGroup(t *testing.T) {
 		cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
 		transaction := holdOffset(cluster)
 		m, setups := startVia(t, "SaramaHandler", cfg)
-		m.waitRecords(2)
+		m.WaitRecords(2)
 		transaction.Remove()
-		takesAtMost(t, time.Second, "starting", func() { m.waitRecords(3) })
+		takesAtMost(t, time.Second, "starting", func() { m.WaitRecords(3) })
 		m.closes()
 		expectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
 		if len(setups) != 2 || <-setups != 2 || <-setups != 3 {
-			t.Errorf("want a session of two partitions and one of three; callbacks %q", m.noted())
+			t.Errorf("want a session of two partitions and one of three; callbacks %q", m.Noted())
 		}
 	})
 }
@@ -248,10 +242,10 @@ func TestDeferredOnAssignFails(t *testing.T) {
 		}}
 		transaction := holdOffset(cluster)
 		m := start(t, "a", cfg, nil)
-		m.waitRecords(2)
+		m.WaitRecords(2)
 		transaction.Remove()
-		if err := m.ended(); !errors.Is(err, failure) || m.count() != 0 || len(m.handled()) != 2 {
-			t.Errorf("Run returned %v after the callbacks %q and the records %q", err, m.noted(), m.handled())
+		if err := m.Result(); !errors.Is(err, failure) || m.Count() != 0 || len(m.Handled()) != 2 {
+			t.Errorf("Run returned %v after the callbacks %q and the records %q", err, m.Noted(), m.Handled())
 		}
 	})
 }
@@ -270,9 +264,9 @@ func TestLossCancelsDeferredOnAssign(t *testing.T) {
 		}}
 		transaction := holdOffset(cluster)
 		m := start(t, "a", cfg, nil)
-		m.waitRecords(2)
+		m.WaitRecords(2)
 		transaction.Remove()
-		m.wait("the loss", func() bool { return slices.Contains(m.log, "lost(expired) held-0 held-1 other-0") })
+		m.Wait("the loss", func() bool { return slices.Contains(m.Log, "lost(expired) held-0 held-1 other-0") })
 	})
 }
 
@@ -297,21 +291,21 @@ func TestRevocationOvertakesFailingAssignment(t *testing.T) {
 					When: func(kmsg.Request) bool { return fails("OffsetFetch") },
 				})
 				m := start(t, "a", cfg, nil)
-				m.waitRecords(1)
+				m.WaitRecords(1)
 				failing.Store(true)
 				_ = m.Subscribe([]string{"held", "other"}, consumer.Pattern{})
 				m.polls("retries", func() bool { return attempts.Load() > 2 })
 				_ = m.Subscribe([]string{"held"}, consumer.Pattern{})
-				m.wait("the revocation", func() bool { return slices.Contains(m.log, "revoke other-0") })
+				m.Wait("the revocation", func() bool { return slices.Contains(m.Log, "revoke other-0") })
 				if time.Sleep(2 * time.Minute); m.Ready() == nil ||
 					attempts.Load() > map[string]int32{"OnAssign": 25, "OffsetFetch": 400}[fault] {
 					t.Errorf("after %d attempts, Ready returns %v", attempts.Load(), m.Ready())
 				}
 				failing.Store(false)
-				m.waitRecords(3)
+				m.WaitRecords(3)
 				m.polls("readiness", func() bool { return m.Ready() == nil })
 				expectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
-				if log := strings.Join(m.noted(), ", "); strings.Contains(log, "lost") {
+				if log := strings.Join(m.Noted(), ", "); strings.Contains(log, "lost") {
 					t.Errorf("callbacks: %s", log)
 				}
 			})
@@ -331,13 +325,13 @@ func TestPendingOffsetAmongRefusedOnes(t *testing.T) {
 		}}
 		acl := refuse(cluster, "held")
 		m := start(t, "a", cfg, nil)
-		m.waitRecords(1)
+		m.WaitRecords(1)
 		transaction := holdOffset(cluster)
 		acl.Remove()
-		m.waitRecords(2)
+		m.WaitRecords(2)
 		expectWaiting(t, m.Ready)
 		transaction.Remove()
-		m.waitRecords(3)
+		m.WaitRecords(3)
 		if expectRecords(t, m, "held-0@3", "held-1@3", "other-0@3"); refused.Load() != 2 {
 			t.Errorf("OnAssign was told of %d refused offsets, want 2", refused.Load())
 		}
@@ -353,12 +347,7 @@ func startHeldReader(t *testing.T, cfg consumer.Config, ranges ...consumer.Range
 		t.Fatal(err)
 	}
 	m := newMember(t, "reader", cfg) // this member never runs; it only collects the reader's records
-	go func() {
-		m.result <- reader.Run(context.WithoutCancel(t.Context()), func(_ context.Context, r *consumer.Message) error {
-			m.noteRecord(r.Topic, r.Partition, r.Offset)
-			return nil
-		})
-	}()
+	m.Go(func(ctx context.Context) error { return reader.Run(ctx, m.Recording(nil)) })
 	t.Cleanup(func() { _ = reader.Close() })
 	return reader, m
 }
@@ -368,7 +357,7 @@ func TestReaderWithPendingOffset(t *testing.T) {
 		cluster, cfg := heldGroup(t)
 		transaction := holdOffset(cluster)
 		reader, m := startHeldReader(t, cfg, consumer.Range{Topic: "held"})
-		m.waitRecords(1)
+		m.WaitRecords(1)
 		expectWaiting(t, reader.Ready)
 		time.Sleep(time.Second)
 		renewals := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1})
@@ -376,7 +365,7 @@ func TestReaderWithPendingOffset(t *testing.T) {
 			t.Errorf("the offset of held-1 was renewed %d times in a minute", renewals.Hits())
 		}
 		transaction.Remove()
-		takesAtMost(t, time.Second, "starting", func() { m.waitRecords(2) })
+		takesAtMost(t, time.Second, "starting", func() { m.WaitRecords(2) })
 		expectRecords(t, m, "held-0@3", "held-1@3")
 	})
 }
@@ -389,9 +378,9 @@ func TestReaderStartsOtherRangesWithoutCoordinator(t *testing.T) {
 		})
 		_, m := startHeldReader(t, cfg, consumer.Range{Topic: "held"},
 			consumer.Range{Topic: "other", From: callbacks.Start{From: callbacks.FromOffset, Offset: 3}})
-		m.waitRecords(1)
+		m.WaitRecords(1)
 		outage.Remove()
-		m.waitRecords(3)
+		m.WaitRecords(3)
 	})
 }
 
@@ -446,14 +435,14 @@ func TestOmittedOffsetDelaysOnlyItsPartition(t *testing.T) {
 					m, _ = startVia(t, via, cfg)
 					client = m
 				}
-				m.waitRecords(1)
+				m.WaitRecords(1)
 				time.Sleep(time.Minute)
 				text := fmt.Sprint(client.Ready())
 				if !strings.Contains(text, "held-0") || !strings.Contains(text, "OffsetFetch") {
 					t.Errorf("Ready returned %s", text)
 				}
 				restore()
-				m.waitRecords(2)
+				m.WaitRecords(2)
 				expectRecords(t, m, "held-0@3", "held-1@3")
 			})
 		})

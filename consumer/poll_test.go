@@ -21,49 +21,44 @@ import (
 
 // pollOnce waits for records, and notes them as handled.
 func (m *member) pollOnce(most int) []*consumer.Batch {
-	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), embeddedtest.Patience)
+	m.T.Helper()
+	ctx, cancel := context.WithTimeout(m.T.Context(), embeddedtest.Patience)
 	defer cancel()
 	batches, err := m.Poll(ctx, most)
 	if err != nil {
-		m.t.Fatalf("%s: polling: %v; callbacks %q", m.name, err, m.noted())
+		m.T.Fatalf("%s: polling: %v; callbacks %q", m.Name, err, m.Noted())
 	}
 	m.took(batches)
 	return batches
 }
 
 func (m *member) took(batches []*consumer.Batch) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	for _, b := range batches {
 		for i := range b.Messages {
-			m.records = append(m.records, fmt.Sprintf("%s-%d@%d", b.Topic, b.Partition, b.Messages[i].Offset))
+			m.NoteRecord(b.Topic, b.Partition, b.Messages[i].Offset)
 		}
 	}
-	m.changed.Broadcast()
 }
 
-// pollLoop polls in the background until the consumer stops. member.ended
-// returns the result.
+// pollLoop polls in the background until the consumer stops.
 func (m *member) pollLoop(most int) {
-	go func() {
+	m.Go(func(ctx context.Context) error {
 		for {
-			batches, err := m.Poll(context.WithoutCancel(m.t.Context()), most)
+			batches, err := m.Poll(ctx, most)
 			if err != nil {
-				m.result <- err
-				return
+				return err
 			}
 			m.took(batches)
 		}
-	}()
-	m.t.Cleanup(func() { _ = m.Close() })
+	})
+	m.T.Cleanup(func() { _ = m.Close() })
 }
 
 // closePolled closes a polling member without held records.
 func (m *member) closePolled() {
-	m.t.Helper()
+	m.T.Helper()
 	if err := m.Close(); err != nil {
-		m.t.Errorf("%s: Close returned %v", m.name, err)
+		m.T.Errorf("%s: Close returned %v", m.Name, err)
 	}
 }
 
@@ -129,7 +124,7 @@ func TestPoll(t *testing.T) { embeddedtest.Virtual(t, testPoll) }
 func testPoll(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{100}})
 	a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
-	for len(a.handled()) < 300 {
+	for len(a.Handled()) < 300 {
 		n := 0
 		for _, b := range a.pollOnce(70) {
 			n += len(b.Messages)
@@ -138,7 +133,7 @@ func testPoll(t *testing.T) {
 			t.Errorf("a poll of 70 records returned %d", n)
 		}
 	}
-	inOrder(t, a.handled())
+	inOrder(t, a.Handled())
 	if err := a.Ready(); err != nil {
 		t.Error(err)
 	}
@@ -155,19 +150,19 @@ func testPoll(t *testing.T) {
 	if _, err := a.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) {
 		t.Errorf("a poll after the end: %v", err)
 	}
-	if got, want := a.noted(), []string{"assign orders-0 orders-1 orders-2", "revoke orders-0 orders-1 orders-2"}; !slices.Equal(got, want) {
+	if got, want := a.Noted(), []string{"assign orders-0 orders-1 orders-2", "revoke orders-0 orders-1 orders-2"}; !slices.Equal(got, want) {
 		t.Errorf("callbacks %q, want %q", got, want)
 	}
 
 	// Everything was committed, so the next member gets only new records.
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitOwned(3)
+	b.WaitOwned(3)
 	if _, err := b.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrRan) {
 		t.Errorf("a poll beside Run: %v", err)
 	}
 	embeddedtest.Produce(t, cluster, "orders", 1, 1)
-	b.waitRecords(1)
-	if got := b.handled(); !slices.Equal(got, []string{"orders-1@100"}) {
+	b.WaitRecords(1)
+	if got := b.Handled(); !slices.Equal(got, []string{"orders-1@100"}) {
 		t.Errorf("handled %q", got)
 	}
 	never := newMember(t, "never", config(cluster.Addrs(), "g", "orders"))
@@ -244,7 +239,7 @@ func testPollIsFair(t *testing.T) {
 	if got := counts(m.pollOnce(1000)); got[0]+got[3] != 200-29 {
 		t.Errorf("a poll of 1000 records returned, by partition, %v", got)
 	}
-	inOrder(t, m.handled())
+	inOrder(t, m.Handled())
 }
 
 // GiveBack makes Poll return unprocessed records again.
@@ -296,15 +291,15 @@ func testRevokeWaitsForPoll(t *testing.T) {
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 20)
 	m.pollOnce(4)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
+	b.Sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
 	time.Sleep(100 * time.Millisecond) // time for OnRevoke to run too early
-	if got := m.noted(); len(got) != 1 {
+	if got := m.Noted(); len(got) != 1 {
 		t.Errorf("callbacks while records are in hand: %q", got)
 	}
 	m.Processed()
-	b.waitOwned(1)
-	b.waitRecords(8)
-	for len(m.handled()) < 12 {
+	b.WaitOwned(1)
+	b.WaitRecords(8)
+	for len(m.Handled()) < 12 {
 		m.pollOnce(100)
 	}
 	onceEach(t, 20, m, b)
@@ -324,12 +319,12 @@ func testSlowPoll(t *testing.T) {
 	batch := m.pollOnce(4)[0]
 	go func() { _ = m.Drain(context.WithoutCancel(t.Context())) }()
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitRecords(10) // the new owner gets all records, including the four already polled
-	m.sees("that the poll is slow", func(e consumer.Event) bool {
+	b.WaitRecords(10) // the new owner gets all records, including the four already polled
+	m.Sees("that the poll is slow", func(e consumer.Event) bool {
 		s, ok := e.(consumer.PollerSlow)
 		return ok && s.Partition == at(0) && s.Offset == 0 && s.After >= cfg.RevokeTimeout && s.Held >= s.After
 	})
-	m.wait("the loss", func() bool { return slices.Contains(m.log, "lost(undrained) orders-0") })
+	m.Wait("the loss", func() bool { return slices.Contains(m.Log, "lost(undrained) orders-0") })
 	if err := batch.Commit(t.Context()); !errors.Is(err, consumer.ErrNotOwned) {
 		t.Errorf("a commit of what is lost: %v", err)
 	}
@@ -339,7 +334,7 @@ func testSlowPoll(t *testing.T) {
 	if _, err := m.Poll(ended(), 10); !errors.Is(err, context.Canceled) {
 		t.Errorf("a poll returned %v", err)
 	}
-	m.sees("the return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
+	m.Sees("the return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
 	m.becomesReady()
 	m.closePolled()
 }
@@ -355,9 +350,9 @@ func testNobodyPolls(t *testing.T) {
 	m := readAhead(t, cluster, cfg, 20)
 	stuck := func(n int, offset int64) {
 		t.Helper()
-		m.wait(fmt.Sprintf("%d reports from offset %d on", n, offset), func() bool {
+		m.Wait(fmt.Sprintf("%d reports from offset %d on", n, offset), func() bool {
 			count := 0
-			for _, e := range m.events {
+			for _, e := range m.Events {
 				if s, ok := e.(consumer.HandlerStuck); ok && !s.Lost && s.Err.Offset == offset && s.Err.For >= cfg.StuckAfter && strings.Contains(s.Err.Error(), "Poll") {
 					count++
 				}
@@ -401,15 +396,15 @@ func testTwoPolls(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 	m.pollLoop(1)
-	m.waitOwned(1)
+	m.WaitOwned(1)
 	if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrPolling) {
 		t.Errorf("a second poll returned %v", err)
 	}
 	m.Processed() // has no effect while a Poll is running
 	embeddedtest.Produce(t, cluster, "orders", 0, 3)
-	m.waitRecords(3)
+	m.WaitRecords(3)
 	m.Stop()
-	if err := m.ended(); !errors.Is(err, consumer.ErrNotRunning) {
+	if err := m.Result(); !errors.Is(err, consumer.ErrNotRunning) {
 		t.Errorf("the poll ended with %v", err)
 	}
 	nextIsNone(t, cluster)
@@ -420,9 +415,9 @@ func nextIsNone(t *testing.T, cluster *embedded.Cluster) {
 	t.Helper()
 	embeddedtest.Produce(t, cluster, "orders", 0, 1)
 	next := start(t, "next", config(cluster.Addrs(), "g", "orders"), nil)
-	next.waitRecords(1)
-	if s := next.Stats().Partitions; next.handled()[0] != fmt.Sprintf("orders-0@%d", s[0].End-1) {
-		t.Errorf("the next member begins with %s", next.handled()[0])
+	next.WaitRecords(1)
+	if s := next.Stats().Partitions; next.Handled()[0] != fmt.Sprintf("orders-0@%d", s[0].End-1) {
+		t.Errorf("the next member begins with %s", next.Handled()[0])
 	}
 }
 
@@ -439,7 +434,7 @@ func testCloseWithRecordsInHand(t *testing.T) {
 	if err := m.Close(); !errors.Is(err, consumer.ErrUnclean) || !strings.Contains(err.Error(), "GiveBack") {
 		t.Errorf("Close returned %v", err)
 	}
-	m.sees("that the poll is slow", func(e consumer.Event) bool { _, ok := e.(consumer.PollerSlow); return ok })
+	m.Sees("that the poll is slow", func(e consumer.Event) bool { _, ok := e.(consumer.PollerSlow); return ok })
 	m.Processed() // has no effect after Close
 	if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) {
 		t.Errorf("a poll returned %v", err)

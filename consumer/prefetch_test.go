@@ -55,11 +55,11 @@ func testReadAheadOutOfRange(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := start(t, "b", cfg, nil)
-	b.sees("an offset that is out of range", func(e consumer.Event) bool { _, ok := e.(consumer.OffsetOutOfRange); return ok })
+	b.Sees("an offset that is out of range", func(e consumer.Event) bool { _, ok := e.(consumer.OffsetOutOfRange); return ok })
 	// Wait for the rebalance, so that member a stops after its current record.
 	a.polls("the round", func() bool { return a.Stats().State != "stable" })
 	close(gate)
-	b.waitOwned(1)
+	b.WaitOwned(1)
 	onceEach(t, 100, a, b)
 }
 
@@ -72,7 +72,7 @@ func testReadAheadEnds(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.HandOver.After = time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	cfg.Sarama = embeddedtest.NewConfig()
 	cfg.Sarama.RackID = "of b" // identifies b's requests
 	cfg.Sarama.Consumer.MaxWaitTime = 10 * time.Millisecond
@@ -86,7 +86,7 @@ func testReadAheadEnds(t *testing.T) {
 	if err := b.Drain(began); !errors.Is(err, context.Canceled) { // the drain has begun, and waits for a rebalance
 		t.Fatal(err)
 	}
-	start(t, "c", config(cluster.Addrs(), "g", "orders"), nil).waitOwned(1) // triggers that rebalance
+	start(t, "c", config(cluster.Addrs(), "g", "orders"), nil).WaitOwned(1) // triggers that rebalance
 	if err := b.Drain(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +95,7 @@ func testReadAheadEnds(t *testing.T) {
 		time.Sleep(200 * time.Millisecond)
 		return reads.Hits() == before
 	})
-	if log := b.noted(); len(log) > 0 {
+	if log := b.Noted(); len(log) > 0 {
 		t.Errorf("callbacks %q", log)
 	}
 }

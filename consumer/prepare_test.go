@@ -106,7 +106,7 @@ func prepareGroup(t *testing.T) (*embedded.Cluster, consumer.Config, *member) {
 		cfg.HandOver.After = 5 * time.Second // under the consumer protocol, moves do not wait for OnPrepare
 	}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	return cluster, cfg, a
 }
 
@@ -125,13 +125,13 @@ func TestPrepareWhileOldOwnerProcesses(t *testing.T) {
 			for p := range int32(4) {
 				embeddedtest.Produce(t, cluster, "orders", p, 1)
 			}
-			a.waitRecords(4)
-			b.waitOwned(2)
+			a.WaitRecords(4)
+			b.WaitOwned(2)
 			if late := time.Since(ready); late > 700*time.Millisecond+warm/10 {
 				t.Errorf("the partitions moved %v after they were prepared", late)
 			}
 			w.await(t, 2, "prepare", "done", "assign")
-			b.sees("the callback's event", func(e consumer.Event) bool {
+			b.Sees("the callback's event", func(e consumer.Event) bool {
 				r, ok := e.(consumer.CallbackReturned)
 				return ok && r.Callback == "prepare" && r.Took == warm && r.Err == nil
 			})
@@ -151,8 +151,8 @@ func TestPrepareThatFails(t *testing.T) {
 			cfg, _ = warmUpWith(cfg, f)
 			cfg.PrepareTimeout = 2 * time.Second
 			b := start(t, "b", cfg, nil)
-			b.waitOwned(2)
-			b.sees("the failure", func(e consumer.Event) bool {
+			b.WaitOwned(2)
+			b.Sees("the failure", func(e consumer.Event) bool {
 				r, ok := e.(consumer.CallbackReturned)
 				return ok && r.Callback == "prepare" && r.Err != nil
 			})
@@ -186,9 +186,9 @@ func TestPrepareHoldsUpNoOtherMove(t *testing.T) {
 			return takes(warm)(ctx, p)
 		})
 		b := start(t, "b", cfg, nil)
-		b.waitOwned(1)
+		b.WaitOwned(1)
 		w.await(t, 1, "prepare")
-		start(t, "c", plain, nil).waitOwned(1)
+		start(t, "c", plain, nil).WaitOwned(1)
 	})
 }
 
@@ -205,7 +205,7 @@ func TestPrepareInterrupted(t *testing.T) {
 				t.Error(err)
 			}
 		}, calledOff},
-		"old owner is cancelled": {func(_ *testing.T, _ consumer.Config, a, _ *member) { a.cancel() }, early},
+		"old owner is cancelled": {func(_ *testing.T, _ consumer.Config, a, _ *member) { a.Cancel() }, early},
 	} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			_, plain, a := prepareGroup(t)
@@ -214,7 +214,7 @@ func TestPrepareInterrupted(t *testing.T) {
 			w.await(t, 2, "prepare")
 			c.event(t, plain, a, b)
 			w.await(t, 2, c.calls...)
-			if got := a.noted(); slices.Equal(c.calls, calledOff) && len(got) != 1 {
+			if got := a.Noted(); slices.Equal(c.calls, calledOff) && len(got) != 1 {
 				t.Errorf("the old owner's callbacks: %q", got)
 			}
 		})
@@ -235,7 +235,7 @@ func TestCloseWaitsForPrepare(t *testing.T) {
 				return takes(warm)(ctx, p)
 			})
 			b := start(t, "b", cfg, nil)
-			b.waitOwned(2)
+			b.WaitOwned(2)
 			w.await(t, 2, "prepare", "done", "assign")
 			w.mu.Lock()
 			clear(w.calls)
@@ -261,7 +261,7 @@ func TestPrepareIsSkipped(t *testing.T) {
 		_, plain, _ := prepareGroup(t)
 		cfg, w := warmUpWith(plain, takes(time.Hour))
 		plain.HandOver.Off = true
-		start(t, "off", plain, nil).waitOwned(2)
+		start(t, "off", plain, nil).WaitOwned(2)
 		start(t, "b", cfg, nil)
 		w.await(t, 1, "assign")
 	})
@@ -274,7 +274,7 @@ func TestCloseInPrepare(t *testing.T) {
 		cfg, _ = warmUpWith(cfg, func(context.Context, *callbacks.Preparation) error { return b.Close() })
 		b = newMember(t, "b", cfg)
 		b.run(nil)
-		if err := b.ended(); err != nil {
+		if err := b.Result(); err != nil {
 			t.Error(err)
 		}
 	})

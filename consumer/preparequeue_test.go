@@ -26,7 +26,7 @@ var prepareWrappers = map[string]func(callbacks.Callbacks) callbacks.Callbacks{
 func moveFour(t *testing.T, wrapper string, prepare func(context.Context) error) int32 {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 8})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	start(t, "a", cfg, nil).waitOwned(8)
+	start(t, "a", cfg, nil).WaitOwned(8)
 	var used atomic.Int32
 	cfg.PrepareTimeout = 5 * time.Second
 	cfg.Callbacks = prepareWrappers[wrapper](&callbacks.PartitionState[int]{
@@ -36,7 +36,7 @@ func moveFour(t *testing.T, wrapper string, prepare func(context.Context) error)
 			return int(used.Add(1)), nil
 		},
 	})
-	start(t, "b", cfg, nil).waitOwned(4)
+	start(t, "b", cfg, nil).WaitOwned(4)
 	time.Sleep(2 * time.Second)
 	return used.Load()
 }

@@ -193,7 +193,7 @@ func testNotReadyInAnEndlessRebalance(t *testing.T) {
 	cfg := config(o.cluster.Addrs(), "g", "orders")
 	cfg.RebalanceTimeout = time.Second
 	m := start(t, "a", cfg, nil)
-	m.waitRecords(3)
+	m.WaitRecords(3)
 	o.refuse(kmsg.JoinGroup, kerr.RebalanceInProgress)
 	o.cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.RebalanceInProgress})
 	o.overcome(t, m.Ready, "rebalance has not ended")
@@ -211,7 +211,7 @@ func testLeaderReportsUnassignedPartitions(t *testing.T) {
 	}
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Assignors = []strategy.Assignor{policy}
-	start(t, "a", cfg, nil).sees("unassigned partitions", func(e consumer.Event) bool {
+	start(t, "a", cfg, nil).Sees("unassigned partitions", func(e consumer.Event) bool {
 		u, ok := e.(consumer.PartitionsUnassigned)
 		return ok && text(u.Partitions) == "orders-1 orders-2 orders-3" && u.Reasons[strategy.ReasonIneligible] == 3
 	})

@@ -110,14 +110,14 @@ func TestReaderRefuses(t *testing.T) {
 			if test.fault != nil {
 				test.fault(c.Fake())
 			}
-			err := read(t, readerConfig(c.Addrs(), test.ask), nil).ends()
+			err := read(t, readerConfig(c.Addrs(), test.ask), nil).Result()
 			if _, ok := errors.AsType[*consumer.RangeError](err); !ok || !errors.Is(err, test.is) || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("it ends with %v, wanted %q", err, test.want)
 			}
 		})
 	}
 	embeddedtest.RunVirtual(t, "nobody there", func(t *testing.T) {
-		err := read(t, readerConfig([]string{embeddedtest.Nobody(t)}, consumer.Range{Topic: "orders"}), nil).ends()
+		err := read(t, readerConfig([]string{embeddedtest.Nobody(t)}, consumer.Range{Topic: "orders"}), nil).Result()
 		if err == nil || !strings.Contains(err.Error(), "none of the brokers") {
 			t.Errorf("it ends with %v", err)
 		}
@@ -140,7 +140,7 @@ func testReaderOutOfRange(t *testing.T) {
 		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", Partitions: []int32{0}, From: fromOffset(2), To: now})
 		cfg.OutOfRange = test.out
 		r := read(t, cfg, nil)
-		err := r.ends()
+		err := r.Result()
 		if failed, ok := errors.AsType[*consumer.ReadError](err); ok != (test.out == consumer.OutOfRangeFail) || ok && failed.Offset != 2 {
 			t.Errorf("%d: %v", test.out, err)
 		}
@@ -180,8 +180,8 @@ func TestReaderEndsBehindWhatIsGone(t *testing.T) {
 			if got := r.of("orders-0"); len(got) > 4 {
 				t.Errorf("it has read %v", got)
 			}
-			if !slices.Contains(r.noted(), fmt.Sprintf("caught up orders-0@%d", len(r.of("orders-0")))) && to == now {
-				t.Errorf("it was told %q", r.noted())
+			if !slices.Contains(r.Noted(), fmt.Sprintf("caught up orders-0@%d", len(r.of("orders-0")))) && to == now {
+				t.Errorf("it was told %q", r.Noted())
 			}
 		})
 	}
@@ -202,7 +202,7 @@ func testReaderFailures(t *testing.T) {
 	}
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: now})
 	r := read(t, cfg, fails)
-	if e, ok := errors.AsType[*consumer.HandlerError](r.ends()); !ok || e.Offset != 2 || !errors.Is(e, broken) {
+	if e, ok := errors.AsType[*consumer.HandlerError](r.Result()); !ok || e.Offset != 2 || !errors.Is(e, broken) {
 		t.Errorf("it ends with %v", e)
 	}
 	r.wants("orders-0", 0, 2)

@@ -18,6 +18,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -48,33 +49,23 @@ func readerConfig(brokers []string, ranges ...consumer.Range) consumer.ReaderCon
 // handled records and events.
 type reading struct {
 	*consumer.Reader
-	t      *testing.T
-	cancel context.CancelFunc
-	result chan error
-
-	mu      sync.Mutex
-	records map[string][]int64 // topic-partition -> offsets, in the order of handling
-	log     []string           // calls of the hooks
-	events  []consumer.Event
+	*membertest.Member
+	records map[string][]int64 // topic-partition -> offsets, in the order of handling; guarded by Mu
 }
 
 // newReading makes a reader whose hooks and events are noted.
 func newReading(t *testing.T, cfg consumer.ReaderConfig) *reading {
 	t.Helper()
-	r := &reading{t: t, result: make(chan error, 1), records: map[string][]int64{}}
+	r := &reading{Member: membertest.New(t, "reader"), records: map[string][]int64{}}
 	note := func(what string) func(strategy.TopicPartition) {
 		return func(p strategy.TopicPartition) {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			r.log = append(r.log, fmt.Sprintf("%s %s-%d@%d", what, p.Topic, p.Partition, len(r.records[fmt.Sprintf("%s-%d", p.Topic, p.Partition)])))
+			r.Mu.Lock()
+			defer r.Mu.Unlock()
+			r.Log = append(r.Log, fmt.Sprintf("%s %s-%d@%d", what, p.Topic, p.Partition, len(r.records[fmt.Sprintf("%s-%d", p.Topic, p.Partition)])))
 		}
 	}
 	cfg.OnCaughtUp, cfg.OnDeleted = note("caught up"), note("deleted")
-	cfg.Observer = consumer.ObserverFunc(func(e consumer.Event) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.events = append(r.events, e)
-	})
+	cfg.Observer = r.Watch(consumer.Config{}).Observer
 	var err error
 	if r.Reader, err = consumer.NewReader(cfg); err != nil {
 		t.Fatal(err)
@@ -83,8 +74,8 @@ func newReading(t *testing.T, cfg consumer.ReaderConfig) *reading {
 }
 
 func (r *reading) note(m *consumer.Message) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
 	key := fmt.Sprintf("%s-%d", m.Topic, m.Partition)
 	r.records[key] = append(r.records[key], m.Offset)
 }
@@ -94,10 +85,8 @@ func (r *reading) note(m *consumer.Message) {
 func read(t *testing.T, cfg consumer.ReaderConfig, h consumer.Handler) *reading {
 	t.Helper()
 	r := newReading(t, cfg)
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	r.cancel = cancel
-	go func() {
-		r.result <- r.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
+	r.Start(func(ctx context.Context) error {
+		return r.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
 			if h != nil {
 				if err := h(ctx, m); err != nil {
 					return err
@@ -106,55 +95,33 @@ func read(t *testing.T, cfg consumer.ReaderConfig, h consumer.Handler) *reading 
 			r.note(m)
 			return nil
 		})
-	}()
-	t.Cleanup(func() {
-		cancel()
-		_ = r.Close()
 	})
 	return r
-}
-
-// The ends method waits until Run has returned.
-func (r *reading) ends() error {
-	r.t.Helper()
-	select {
-	case err := <-r.result:
-		return err
-	case <-time.After(embeddedtest.Patience):
-		r.t.Fatalf("the reader does not end: %+v, %v", r.Progress(), r.noted())
-		return nil
-	}
 }
 
 // The completes method waits for Run to return, and checks that all ranges were
 // read to their ends.
 func (r *reading) completes() {
-	r.t.Helper()
-	if err := r.ends(); err != nil {
-		r.t.Fatalf("the reader ends with %v", err)
+	r.T.Helper()
+	if err := r.Result(); err != nil {
+		r.T.Fatalf("the reader ends with %v", err)
 	}
 	for _, p := range r.Progress() {
 		if left, known := p.Left(); !p.Done || left != 0 || !known {
-			r.t.Errorf("%+v", p)
+			r.T.Errorf("%+v", p)
 		}
 	}
 }
 
 func (r *reading) of(partition string) []int64 {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
 	return slices.Clone(r.records[partition])
-}
-
-func (r *reading) noted() []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.log)
 }
 
 // The wants method checks that a partition's handled offsets are [first, last).
 func (r *reading) wants(partition string, first, last int64) {
-	r.t.Helper()
+	r.T.Helper()
 	want := []int64{}
 	for o := first; o < last; o++ {
 		want = append(want, o)
@@ -163,21 +130,21 @@ func (r *reading) wants(partition string, first, last int64) {
 		if len(got) > 20 {
 			got = append(got[:10], got[len(got)-10:]...)
 		}
-		r.t.Errorf("of %s it has handled %v, wanted %d to %d", partition, got, first, last)
+		r.T.Errorf("of %s it has handled %v, wanted %d to %d", partition, got, first, last)
 	}
 }
 
 func (r *reading) awaits(what string, is func() bool) {
-	r.t.Helper()
-	embeddedtest.Eventually(r.t, what, is)
+	r.T.Helper()
+	embeddedtest.Eventually(r.T, what, is)
 }
 
 // told reports whether the reader has emitted an event of type E that matches
 // the predicate.
 func told[E consumer.Event](r *reading, is func(E) bool) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.ContainsFunc(r.events, func(e consumer.Event) bool {
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
+	return slices.ContainsFunc(r.Events, func(e consumer.Event) bool {
 		of, ok := e.(E)
 		return ok && is(of)
 	})
@@ -253,7 +220,7 @@ func testReaderEndsInTheFuture(t *testing.T) {
 		t.Error("it has ended before the time")
 	}
 	if !told(r, func(e consumer.RangeEnded) bool { return e.Partition.Partition == 1 && e.Next == 6 }) {
-		t.Errorf("it was not told that partition 1 has ended: %v", r.events)
+		t.Errorf("it was not told that partition 1 has ended: %v", r.Events)
 	}
 }
 
@@ -267,8 +234,8 @@ func testReaderFollows(t *testing.T) {
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
 	cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	r := read(t, cfg, nil)
-	r.awaits("it has caught up", func() bool { return len(r.noted()) == 2 })
-	if got := r.noted(); !slices.Contains(got, "caught up orders-0@5") || !slices.Contains(got, "caught up orders-1@0") {
+	r.awaits("it has caught up", func() bool { return len(r.Noted()) == 2 })
+	if got := r.Noted(); !slices.Contains(got, "caught up orders-0@5") || !slices.Contains(got, "caught up orders-1@0") {
 		t.Errorf("noted: %v", got)
 	}
 	embeddedtest.Produce(t, c, "orders", 1, 3)
@@ -276,8 +243,8 @@ func testReaderFollows(t *testing.T) {
 	if err := r.Close(); err != nil {
 		t.Error(err)
 	}
-	if len(r.noted()) != 2 {
-		t.Errorf("noted: %v", r.noted())
+	if len(r.Noted()) != 2 {
+		t.Errorf("noted: %v", r.Noted())
 	}
 	if strings.Contains(logged.String(), "WARN") { // closing its own connections must not cause a warning
 		t.Errorf("logged:\n%s", &logged)

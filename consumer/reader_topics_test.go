@@ -44,7 +44,7 @@ func testReaderWaits(t *testing.T) {
 	r.wants("later-1", 0, 4)
 	r.wants("orders-2", 0, 3)
 	if !told(r, func(e consumer.TopicFound) bool { return e.Topic == "later" && e.Partitions == 2 }) {
-		t.Errorf("it was not told that the topic was found: %v", r.events)
+		t.Errorf("it was not told that the topic was found: %v", r.Events)
 	}
 }
 
@@ -56,7 +56,7 @@ func testReaderCatchesUp(t *testing.T) {
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "later"}, consumer.Range{Topic: "orders", Partitions: []int32{0}})
 	cfg.WaitMissing = true
 	r := read(t, cfg, nil)
-	r.awaits("what is there is read", func() bool { return slices.Contains(r.noted(), "caught up orders-0@3") })
+	r.awaits("what is there is read", func() bool { return slices.Contains(r.Noted(), "caught up orders-0@3") })
 	if r.CaughtUp() {
 		t.Error("it has caught up with a topic that is not there")
 	}
@@ -77,7 +77,7 @@ func testReaderGrows(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
 	follows := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: latest}), nil)
 	ends := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(5)}), nil)
-	follows.awaits("it is at the end", func() bool { return slices.Contains(follows.noted(), "caught up orders-0@0") })
+	follows.awaits("it is at the end", func() bool { return slices.Contains(follows.Noted(), "caught up orders-0@0") })
 	ends.awaits("it reads", func() bool { return len(ends.of("orders-0")) == 3 })
 	admin := embeddedtest.Admin(t, c)
 	if err := admin.CreatePartitions("orders", 3, nil, false); err != nil {
@@ -129,7 +129,7 @@ func TestReaderDeleted(t *testing.T) {
 			} else if err := admin.DeleteTopic("orders"); err != nil {
 				t.Fatal(err)
 			}
-			if err := r.ends(); !errors.Is(err, consumer.ErrTopicGone) {
+			if err := r.Result(); !errors.Is(err, consumer.ErrTopicGone) {
 				t.Errorf("it ends with %v", err)
 			}
 		})
@@ -139,12 +139,12 @@ func TestReaderDeleted(t *testing.T) {
 		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
 		cfg.WaitMissing = true
 		r := read(t, cfg, nil)
-		r.awaits("it reads", func() bool { return len(r.noted()) == 3 })
+		r.awaits("it reads", func() bool { return len(r.Noted()) == 3 })
 		admin := embeddedtest.Admin(t, c)
 		if err := admin.DeleteTopic("orders"); err != nil {
 			t.Fatal(err)
 		}
-		r.awaits("it is told", func() bool { return len(r.noted()) == 6 })
+		r.awaits("it is told", func() bool { return len(r.Noted()) == 6 })
 		if !told(r, func(e consumer.TopicMissing) bool { return e.Topic == "orders" }) {
 			t.Error("it is not told that the topic is missing")
 		}
@@ -244,7 +244,7 @@ func testReaderStalls(t *testing.T) {
 	r.completes()
 	r.wants("orders-0", 0, 10)
 	if !told(r, func(e consumer.FetchRestarted) bool { return e.Partition == partitionOf("orders", 0) }) {
-		t.Errorf("it was not told: %v", r.events)
+		t.Errorf("it was not told: %v", r.Events)
 	}
 }
 
@@ -377,7 +377,7 @@ func testReaderCommits(t *testing.T) {
 	member := start(t, "a", config(c.Addrs(), "copy", "orders"), nil)
 	embeddedtest.Eventually(t, "the group has a member", func() bool { return len(member.Owned()) > 0 })
 	cfg.Ranges[0] = consumer.Range{Topic: "orders", From: earliest}
-	if err := read(t, cfg, nil).ends(); !errors.Is(err, consumer.ErrGroupHasMembers) {
+	if err := read(t, cfg, nil).Result(); !errors.Is(err, consumer.ErrGroupHasMembers) {
 		t.Errorf("it ends with %v", err)
 	}
 	manual.Ranges[0].To = consumer.End{}

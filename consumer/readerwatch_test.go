@@ -32,13 +32,13 @@ func testReaderStuck(t *testing.T) {
 	r.awaits("the other partition is read", func() bool { return len(r.of("orders-0")) == 3 })
 	time.Sleep(2 * cfg.StuckAfter) // time for a duplicate report
 	close(release)
-	if err := r.ends(); err != nil {
+	if err := r.Result(); err != nil {
 		t.Error(err)
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.Mu.Lock()
+	defer r.Mu.Unlock()
 	reports := 0
-	for _, e := range r.events {
+	for _, e := range r.Events {
 		if _, ok := e.(consumer.HandlerStuck); ok {
 			reports++
 		}

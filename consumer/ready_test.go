@@ -30,15 +30,15 @@ func blocking(release <-chan struct{}) consumer.Handler {
 
 // becomesReady waits until Ready returns nil.
 func (m *member) becomesReady() {
-	m.t.Helper()
+	m.T.Helper()
 	m.polls("to be ready", func() bool { return m.Ready() == nil })
 }
 
 // notReady checks that Ready fails with the given reason.
 func (m *member) notReady(why string) {
-	m.t.Helper()
+	m.T.Helper()
 	if err := m.Ready(); err == nil || !strings.Contains(err.Error(), why) {
-		m.t.Errorf("ready: %v; want %q", err, why)
+		m.T.Errorf("ready: %v; want %q", err, why)
 	}
 }
 
@@ -71,7 +71,7 @@ func testReadyOnlyWhileItRuns(t *testing.T) {
 	<-entered
 	m.notReady("has not joined the group yet")
 	close(release)
-	m.waitOwned(1)
+	m.WaitOwned(1)
 	m.becomesReady()
 	m.closes()
 	if err := m.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
@@ -86,10 +86,10 @@ func testReadyFenced(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.InstanceID = "one"
 	m := start(t, "a", cfg, nil)
-	m.waitOwned(1)
+	m.WaitOwned(1)
 	m.becomesReady()
 	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.FencedInstanceID})
-	if err := m.ended(); !errors.Is(err, consumer.ErrFenced) {
+	if err := m.Result(); !errors.Is(err, consumer.ErrFenced) {
 		t.Errorf("Run returned %v", err)
 	}
 	if err := m.Ready(); !errors.Is(err, consumer.ErrFenced) || !errors.Is(err, consumer.ErrNotRunning) {
@@ -105,15 +105,15 @@ func testReadyExpired(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RebalanceTimeout = time.Second // the group waits this long for the old member id
 	m := start(t, "a", cfg, nil)
-	m.waitOwned(1)
+	m.WaitOwned(1)
 	m.becomesReady()
 	entered, release := hold(cluster.Fake(), kmsg.JoinGroup)
 	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
-	m.wait("the loss", func() bool { return len(m.log) > 1 && m.log[1] == "lost(expired) orders-0" })
+	m.Wait("the loss", func() bool { return len(m.Log) > 1 && m.Log[1] == "lost(expired) orders-0" })
 	<-entered
 	m.notReady("removed from the group")
 	close(release)
-	m.waitOwned(1)
+	m.WaitOwned(1)
 	m.becomesReady()
 }
 
@@ -142,14 +142,14 @@ func TestReadyAfterADeletion(t *testing.T) { embeddedtest.Virtual(t, testReadyAf
 func testReadyAfterADeletion(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1}, embedded.Topic{Name: "gone", Partitions: 1})
 	m := start(t, "a", config(cluster.Addrs(), "g", "orders", "gone"), nil)
-	m.waitOwned(2)
+	m.WaitOwned(2)
 	deleteTopic(t, cluster, "gone")
-	m.sees("the trouble", func(e consumer.Event) bool { // A fetch or a metadata refresh may notice the deletion first.
+	m.Sees("the trouble", func(e consumer.Event) bool { // A fetch or a metadata refresh may notice the deletion first.
 		r, ok := e.(consumer.ReadTrouble)
 		_, missing := e.(consumer.TopicMissing)
 		return missing || ok && r.Partition.Topic == "gone" && r.Err != nil
 	})
-	m.waitOwned(1)
+	m.WaitOwned(1)
 	m.notReady("topic gone does not exist")
 	if err := m.Subscribe([]string{"orders"}, consumer.Pattern{}); err != nil {
 		t.Fatal(err)

@@ -39,10 +39,10 @@ func testTrace(t *testing.T) {
 	cfg.Trace = &lines
 	cfg.Labels = map[string]string{"tier": "gold"}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	cfg.Trace, cfg.Labels = &others, nil
 	b := start(t, "b", cfg, nil)
-	b.waitOwned(2)
+	b.WaitOwned(2)
 	b.closes()
 	a.closes()
 	list := recorded(t, &lines)
@@ -115,16 +115,16 @@ func TestTraceOfFailures(t *testing.T) {
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.Trace, cfg.Assignors = &lines, []strategy.Assignor{test.assignor}
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(4)
+			a.WaitOwned(4)
 			a.closes()
 			r := recorded(t, &lines)[0]
 			if r.Mode != test.mode || r.Spec != test.decided || !slices.Equal(r.Failures, test.failures) {
 				t.Errorf("mode %q, decided by %q after %+v", r.Mode, r.Spec, r.Failures)
 			}
-			a.mu.Lock()
-			defer a.mu.Unlock()
+			a.Mu.Lock()
+			defer a.Mu.Unlock()
 			var told []trace.Failure
-			for _, e := range a.events {
+			for _, e := range a.Events {
 				if f, ok := e.(consumer.AssignorFailed); ok && f.Failure.Generation == 1 {
 					told = append(told, trace.Failure{Assignor: f.Failure.Assignor, Cause: string(f.Failure.Cause), Error: f.Failure.Err.Error()})
 				}

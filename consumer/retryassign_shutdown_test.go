@@ -16,7 +16,7 @@ func TestEndWhileAssignIsRetried(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		end  func(*member)
-	}{{"Close", func(*member) {}}, {"context", func(m *member) { m.cancel() }}} {
+	}{{"Close", func(*member) {}}, {"context", func(m *member) { m.Cancel() }}} {
 		embeddedtest.RunVirtual(t, c.name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 			cfg := config(cluster.Addrs(), "g", "orders")
@@ -31,7 +31,7 @@ func TestEndWhileAssignIsRetried(t *testing.T) {
 			<-tries
 			c.end(a)
 			a.Stop()
-			if err := a.ended(); err != nil {
+			if err := a.Result(); err != nil {
 				t.Error(err)
 			}
 		})

@@ -37,7 +37,7 @@ func testRoundsSeeTheSame(t *testing.T) {
 	cfg := signalConfig(cluster, s, mood)
 	cfg.Signals.Interval = time.Millisecond
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(6)
+	a.WaitOwned(6)
 	b := start(t, "b", cfg, nil)
 	embeddedtest.Eventually(t, "all is assigned", func() bool { return strategy.Count(a.Owned()) == 3 && strategy.Count(b.Owned()) == 3 })
 	var rounds []*strategy.Group
@@ -90,12 +90,12 @@ func testNoTryBeforeAPlan(t *testing.T) {
 	cfg := signalConfig(cluster, s, mood)
 	cfg.Signals.HoldDown = time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	<-measuring
 	tries := s.tries.Load()
 	b := start(t, "b", cfg, nil)
-	a.waitOwned(1)
-	b.waitOwned(1)
+	a.WaitOwned(1)
+	b.WaitOwned(1)
 	if n := s.tries.Load(); n > tries {
 		t.Errorf("the group as it was before is tried %d times", n-tries)
 	}
@@ -133,7 +133,7 @@ func testTriesOfAChainThatHangs(t *testing.T) {
 	}})
 	cfg.Signals.HoldDown = time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	embeddedtest.Eventually(t, "measurements", func() bool { return calls.Load() > 10 })
 	if n := s.asked.Load(); n != 2 {
 		t.Errorf("it was asked %d times, for one plan", n)
@@ -174,7 +174,7 @@ func testGenerationsDuringCallback(t *testing.T) {
 		return nil
 	}}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	for _, next := range []int32{2, 3} {
 		if err := a.Rejoin(fmt.Sprint("for ", next)); err != nil {
 			t.Fatal(err)
@@ -183,9 +183,9 @@ func testGenerationsDuringCallback(t *testing.T) {
 	}
 	release()
 	var got []string
-	a.wait("three rebalances", func() bool {
+	a.Wait("three rebalances", func() bool {
 		got = nil
-		for _, e := range a.events {
+		for _, e := range a.Events {
 			switch e := e.(type) {
 			case consumer.RebalanceBegan:
 				got = append(got, e.Reason)

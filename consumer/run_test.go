@@ -54,7 +54,7 @@ func TestAskedWhileItBegins(t *testing.T) {
 		}
 	}()
 	m.run(nil)
-	m.waitOwned(1)
+	m.WaitOwned(1)
 	close(stop)
 	<-done
 	m.closes()
@@ -65,13 +65,13 @@ func TestRun(t *testing.T) { embeddedtest.Virtual(t, testRun) }
 func testRun(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{100}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitRecords(300)
-	inOrder(t, a.handled())
+	a.WaitRecords(300)
+	inOrder(t, a.Handled())
 	if err := a.Ready(); err != nil {
 		t.Error(err)
 	}
 	a.closes()
-	if got, want := a.noted(), []string{"assign orders-0 orders-1 orders-2", "revoke orders-0 orders-1 orders-2"}; !slices.Equal(got, want) {
+	if got, want := a.Noted(), []string{"assign orders-0 orders-1 orders-2", "revoke orders-0 orders-1 orders-2"}; !slices.Equal(got, want) {
 		t.Errorf("callbacks %q, want %q", got, want)
 	}
 	if err := a.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil }); !errors.Is(err, consumer.ErrRan) {
@@ -80,10 +80,10 @@ func testRun(t *testing.T) {
 
 	// The next member resumes where the first one stopped.
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitOwned(3)
+	b.WaitOwned(3)
 	embeddedtest.Produce(t, cluster, "orders", 1, 1)
-	b.waitRecords(1)
-	if got := b.handled(); !slices.Equal(got, []string{"orders-1@100"}) {
+	b.WaitRecords(1)
+	if got := b.Handled(); !slices.Equal(got, []string{"orders-1@100"}) {
 		t.Errorf("handled %q", got)
 	}
 }
@@ -95,21 +95,21 @@ func TestMembersComeAndGo(t *testing.T) { embeddedtest.Virtual(t, testMembersCom
 func testMembersComeAndGo(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6, Records: []int{10}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitOwned(6)
+	a.WaitOwned(6)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitOwned(3)
-	a.waitOwned(3)
+	b.WaitOwned(3)
+	a.WaitOwned(3)
 	c := start(t, "c", config(cluster.Addrs(), "g", "orders"), nil)
 	for _, m := range []*member{a, b, c} {
-		m.waitOwned(2)
+		m.WaitOwned(2)
 	}
 	a.closes()
-	b.waitOwned(3)
-	c.waitOwned(3)
+	b.WaitOwned(3)
+	c.WaitOwned(3)
 	for p := range int32(6) {
 		embeddedtest.Produce(t, cluster, "orders", p, 10)
 	}
-	all := func() []string { return slices.Concat(a.handled(), b.handled(), c.handled()) }
+	all := func() []string { return slices.Concat(a.Handled(), b.Handled(), c.Handled()) }
 	deadline := time.Now().Add(embeddedtest.Patience)
 	for len(all()) < 120 && time.Now().Before(deadline) {
 		time.Sleep(5 * time.Millisecond)
@@ -119,7 +119,7 @@ func testMembersComeAndGo(t *testing.T) {
 	if unique := slices.Compact(slices.Clone(got)); len(got) != 120 || len(unique) != 120 {
 		t.Errorf("%d records were handled, %d of them different; want 120", len(got), len(unique))
 	}
-	if log := a.noted(); len(log) != 4 { // one assignment of six partitions; revocations of three, one and two
+	if log := a.Noted(); len(log) != 4 { // one assignment of six partitions; revocations of three, one and two
 		t.Errorf("the callbacks of a: %q", log)
 	}
 }
@@ -129,16 +129,16 @@ func TestDrain(t *testing.T) { embeddedtest.Virtual(t, testDrain) }
 func testDrain(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitOwned(2)
+	b.WaitOwned(2)
 	if err := a.Drain(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if a.Owned() != nil {
 		t.Errorf("drained, and owns %v", a.Owned())
 	}
-	b.waitOwned(4)
+	b.WaitOwned(4)
 	a.closes()
 	if err := a.Drain(t.Context()); !errors.Is(err, consumer.ErrNotRunning) {
 		t.Errorf("draining after the end: %v", err)
@@ -172,30 +172,30 @@ func testHandlerOutlivesTheDrain(t *testing.T) {
 		return nil
 	})
 	stuck := <-entered
-	a.waitRecords(5 + 2)
+	a.WaitRecords(5 + 2)
 	// This rebalance moves no partition, so the stuck handler does not matter
 	// yet.
 	if err := a.Rejoin("to see it"); err != nil && !brokerAssigns(t) {
 		t.Error(err)
 	}
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitOwned(1)
+	b.WaitOwned(1)
 	if b.Owned()[0].Partitions[0] == 1 { // member a kept the stuck partition, so drain a to move it
 		if err := a.Drain(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
-	a.wait("a loss", func() bool { return slices.Contains(a.log, "lost(undrained) orders-0") })
+	a.Wait("a loss", func() bool { return slices.Contains(a.Log, "lost(undrained) orders-0") })
 	if err := a.Ready(); err == nil || !strings.Contains(err.Error(), "orders-0") {
 		t.Errorf("ready: %v", err)
 	}
 	if err := stuck.Commit(t.Context()); !errors.Is(err, consumer.ErrNotOwned) {
 		t.Errorf("a commit of what was given up: %v", err)
 	}
-	b.wait("the record that hung", func() bool { return slices.Contains(b.records, "orders-0@2") })
+	b.Wait("the record that hung", func() bool { return slices.Contains(b.Records, "orders-0@2") })
 	hang.Store(false)
 	close(release)
-	a.sees("the handler's return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
+	a.Sees("the handler's return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
 	if err := a.Ready(); err != nil {
 		t.Errorf("ready: %v", err)
 	}
@@ -215,8 +215,8 @@ func testUnclean(t *testing.T) {
 		return nil
 	})
 	<-working
-	a.cancel()
-	if err := a.ended(); !errors.Is(err, consumer.ErrUnclean) {
+	a.Cancel()
+	if err := a.Result(); !errors.Is(err, consumer.ErrUnclean) {
 		t.Errorf("Run returned %v", err)
 	}
 	close(release)
@@ -238,12 +238,12 @@ func testStuckHandler(t *testing.T) {
 		return nil
 	})
 	var stuck *consumer.StuckError
-	if err := a.ended(); !errors.As(err, &stuck) || stuck.Offset != 2 {
+	if err := a.Result(); !errors.As(err, &stuck) || stuck.Offset != 2 {
 		t.Errorf("Run returned %v", err)
 	}
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitRecords(3)
-	if got := b.handled()[0]; got != "orders-0@2" {
+	b.WaitRecords(3)
+	if got := b.Handled()[0]; got != "orders-0@2" {
 		t.Errorf("the next member begins with %s", got)
 	}
 }
@@ -258,11 +258,11 @@ func testEagerGroup(t *testing.T) {
 		return cfg
 	}
 	a := start(t, "a", eager(), nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	b := start(t, "b", eager(), nil)
-	b.waitOwned(2)
-	a.waitOwned(2)
-	if got, want := a.noted()[:3], []string{"assign orders-0 orders-1 orders-2 orders-3", "revoke orders-0 orders-1 orders-2 orders-3"}; !slices.Equal(got[:2], want) {
+	b.WaitOwned(2)
+	a.WaitOwned(2)
+	if got, want := a.Noted()[:3], []string{"assign orders-0 orders-1 orders-2 orders-3", "revoke orders-0 orders-1 orders-2 orders-3"}; !slices.Equal(got[:2], want) {
 		t.Errorf("callbacks %q", got)
 	}
 }
@@ -280,21 +280,21 @@ func TestHandlerFails(t *testing.T) {
 	embeddedtest.RunVirtual(t, "stop", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 		a := start(t, "a", config(cluster.Addrs(), "g", "orders"), at(3))
-		err := a.ended()
+		err := a.Result()
 		var h *consumer.HandlerError
 		if !errors.As(err, &h) || h.Offset != 3 || h.Partition.Topic != "orders" || !errors.Is(err, broken) {
 			t.Errorf("Run returned %v", err)
 		}
 		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-		b.waitRecords(7)
-		if got := b.handled()[0]; got != "orders-0@3" {
+		b.WaitRecords(7)
+		if got := b.Handled()[0]; got != "orders-0@3" {
 			t.Errorf("the next member begins with %s", got)
 		}
 	})
 	embeddedtest.RunVirtual(t, "panic", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 		a := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(context.Context, *consumer.Message) error { panic(broken) })
-		err := a.ended()
+		err := a.Result()
 		var p *strategy.PanicError
 		if !errors.As(err, &p) || !errors.Is(err, broken) || len(p.Stack) == 0 {
 			t.Errorf("Run returned %v", err)
@@ -305,8 +305,8 @@ func TestHandlerFails(t *testing.T) {
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Failure = consumer.FailurePolicy{Retries: 1, Backoff: time.Millisecond, Then: consumer.ThenSkip}
 		a := start(t, "a", cfg, at(3))
-		a.waitRecords(9)
-		a.sees("the skip", func(e consumer.Event) bool {
+		a.WaitRecords(9)
+		a.Sees("the skip", func(e consumer.Event) bool {
 			f, ok := e.(consumer.HandlerFailed)
 			return ok && f.Attempt == 2 && f.Next == "skip"
 		})
@@ -323,7 +323,7 @@ func TestHandlerFails(t *testing.T) {
 			return nil
 		}
 		a := start(t, "a", cfg, at(3))
-		a.waitRecords(9)
+		a.WaitRecords(9)
 		if got := <-dead; got != 3 {
 			t.Errorf("offset %d was the dead letter", got)
 		}
@@ -340,11 +340,11 @@ func TestHandlerFails(t *testing.T) {
 			}
 			return nil
 		})
-		a.waitRecords(13) // the other partition goes on
-		a.wait("retries", func() bool { return tries.Load() > 3 })
+		a.WaitRecords(13) // the other partition goes on
+		a.Wait("retries", func() bool { return tries.Load() > 3 })
 		heal.Store(1)
-		a.waitRecords(20)
-		inOrder(t, a.handled())
+		a.WaitRecords(20)
+		inOrder(t, a.Handled())
 	})
 }
 
@@ -363,14 +363,14 @@ func testNothingIsCommittedPastAnUnprocessedRecord(t *testing.T) {
 		}
 		return nil
 	})
-	a.waitRecords(4)
-	a.cancel()
-	if err := a.ended(); err != nil {
+	a.WaitRecords(4)
+	a.Cancel()
+	if err := a.Result(); err != nil {
 		t.Errorf("Run returned %v", err)
 	}
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitRecords(6)
-	if got := b.handled()[0]; got != "orders-0@4" {
+	b.WaitRecords(6)
+	if got := b.Handled()[0]; got != "orders-0@4" {
 		t.Errorf("the next member begins with %s", got)
 	}
 }
@@ -392,7 +392,7 @@ func testManualCommits(t *testing.T) {
 		}
 		return nil
 	})
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	if err := <-async; err != nil {
 		t.Error(err)
 	}
@@ -406,8 +406,8 @@ func testManualCommits(t *testing.T) {
 		t.Errorf("a commit after the end: %v", err)
 	}
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitRecords(4)
-	if got := b.handled()[0]; got != "orders-0@6" {
+	b.WaitRecords(4)
+	if got := b.Handled()[0]; got != "orders-0@6" {
 		t.Errorf("the next member begins with %s", got)
 	}
 }
@@ -459,10 +459,10 @@ func TestCloseInACallback(t *testing.T) {
 			m = newMember(t, "a", cfg)
 			m.run(func(context.Context, *consumer.Message) error { closes("handler"); return nil })
 			if where == "revoke" {
-				m.waitOwned(1)
+				m.WaitOwned(1)
 				m.Stop()
 			}
-			if err := m.ended(); err != nil {
+			if err := m.Result(); err != nil {
 				t.Error(err)
 			}
 		})
@@ -476,13 +476,13 @@ func testTopicThatComesLater(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders", "later")
 	cfg.Start.From = callbacks.FromLatest
 	a := start(t, "a", cfg, nil)
-	a.sees("a missing topic", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "later"} })
-	a.waitOwned(1)
+	a.Sees("a missing topic", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "later"} })
+	a.WaitOwned(1)
 	if err := cluster.Create(t.Context(), embedded.Topic{Name: "later", Partitions: 2, Records: []int{5}}); err != nil {
 		t.Fatal(err)
 	}
-	a.waitOwned(3)
-	a.waitRecords(10) // a new topic is read from its beginning
+	a.WaitOwned(3)
+	a.WaitRecords(10) // a new topic is read from its beginning
 }
 
 // OnAssign blocks until its context ends. The retry gets a new context.
@@ -503,7 +503,7 @@ func testAssignIsRetriedPastItsTime(t *testing.T) {
 		return context.Cause(ctx)
 	}}
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(1)
+	a.WaitRecords(1)
 }
 
 func TestAssignFails(t *testing.T) { embeddedtest.Virtual(t, testAssignFails) }
@@ -520,18 +520,18 @@ func testAssignFails(t *testing.T) {
 		return nil
 	}}
 	a := start(t, "a", cfg, nil)
-	if err := a.ended(); !errors.Is(err, broken) {
+	if err := a.Result(); !errors.Is(err, broken) {
 		t.Errorf("Run returned %v", err)
 	}
-	if n := len(a.handled()); n > 0 {
+	if n := len(a.Handled()); n > 0 {
 		t.Errorf("%d records were delivered", n)
 	}
 	calls.Store(0)
 	cfg.RetryAssign = true
 	b := start(t, "b", cfg, nil)
-	b.waitRecords(1)
+	b.WaitRecords(1)
 	want := []string{"assign orders-0", "revoke orders-0", "assign orders-0", "revoke orders-0", "assign orders-0"}
-	if got := b.noted(); !slices.Equal(got, want) {
+	if got := b.Noted(); !slices.Equal(got, want) {
 		t.Errorf("callbacks %q", got)
 	}
 }

@@ -32,15 +32,8 @@ type saramaHandlerMember struct {
 	claims  atomic.Int32 // running ConsumeClaim calls
 }
 
-func (m *saramaHandlerMember) say(format string, args ...any) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.log = append(m.log, fmt.Sprintf(format, args...))
-	m.changed.Broadcast()
-}
-
 func (m *saramaHandlerMember) Setup(s sarama.ConsumerGroupSession) error {
-	m.say("setup %d", len(s.Claims()["orders"]))
+	m.Notef("setup %d", len(s.Claims()["orders"]))
 	if m.setup != nil {
 		return m.setup(s)
 	}
@@ -49,12 +42,12 @@ func (m *saramaHandlerMember) Setup(s sarama.ConsumerGroupSession) error {
 
 func (m *saramaHandlerMember) Cleanup(s sarama.ConsumerGroupSession) error {
 	if n := m.claims.Load(); n != 0 {
-		m.t.Errorf("cleanup while %d claims run", n)
+		m.T.Errorf("cleanup while %d claims run", n)
 	}
 	if s.Context().Err() == nil {
-		m.t.Error("cleanup in a session whose context goes on")
+		m.T.Error("cleanup in a session whose context goes on")
 	}
-	m.say("cleanup %d", len(s.Claims()["orders"]))
+	m.Notef("cleanup %d", len(s.Claims()["orders"]))
 	if m.cleanup != nil {
 		return m.cleanup(s)
 	}
@@ -64,7 +57,7 @@ func (m *saramaHandlerMember) Cleanup(s sarama.ConsumerGroupSession) error {
 func (m *saramaHandlerMember) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
 	m.claims.Add(1)
 	defer m.claims.Add(-1)
-	m.say("claim %s-%d from %d", c.Topic(), c.Partition(), c.InitialOffset())
+	m.Notef("claim %s-%d from %d", c.Topic(), c.Partition(), c.InitialOffset())
 	for {
 		select {
 		case r, ok := <-c.Messages():
@@ -76,10 +69,7 @@ func (m *saramaHandlerMember) ConsumeClaim(s sarama.ConsumerGroupSession, c sara
 			} else if err := m.accept(s, c, r); err != nil {
 				return err
 			}
-			m.mu.Lock()
-			m.records = append(m.records, fmt.Sprintf("%s-%d@%d", r.Topic, r.Partition, r.Offset))
-			m.changed.Broadcast()
-			m.mu.Unlock()
+			m.NoteRecord(r.Topic, r.Partition, r.Offset)
 		case <-s.Context().Done():
 			return nil
 		}
@@ -92,13 +82,7 @@ func saramaHandlerNew(t *testing.T, name string, cfg consumer.Config) *saramaHan
 }
 
 func (m *saramaHandlerMember) start() {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(m.t.Context()))
-	m.cancel = cancel
-	go func() { m.result <- consumer.SaramaHandler(m).Run(ctx, m.Consumer) }()
-	m.t.Cleanup(func() {
-		cancel()
-		_ = m.Close()
-	})
+	m.Start(func(ctx context.Context) error { return consumer.SaramaHandler(m).Run(ctx, m.Consumer) })
 }
 
 // saramaHandlerStart returns the offset at which the group's next member starts
@@ -141,14 +125,14 @@ func testSaramaHandlerConsumesAll(t *testing.T) {
 		return nil
 	}
 	a.start()
-	a.waitRecords(1500)
-	inOrder(t, a.handled())
-	a.wait("a claim without records", func() bool { return slices.Contains(a.log, "claim orders-2 from -2") })
+	a.WaitRecords(1500)
+	inOrder(t, a.Handled())
+	a.Wait("a claim without records", func() bool { return slices.Contains(a.Log, "claim orders-2 from -2") })
 	if got := highest.Load(); got != 1000 {
 		t.Errorf("the high watermark is %d", got)
 	}
 	a.closes()
-	log := a.noted()
+	log := a.Noted()
 	slices.Sort(log[2:5])
 	if want := []string{
 		"assign orders-0 orders-1 orders-2", "setup 3", "claim orders-0 from -2", "claim orders-1 from -2", "claim orders-2 from -2",
@@ -172,25 +156,25 @@ func testSaramaHandlerRebalances(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{50}})
 	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
 	a.start()
-	a.waitRecords(200)
+	a.WaitRecords(200)
 	b := saramaHandlerNew(t, "b", config(cluster.Addrs(), "g", "orders"))
 	b.start()
-	b.waitOwned(2)
-	b.wait("claims", func() bool { return b.claims.Load() == 2 })
-	a.wait("claims", func() bool { return a.claims.Load() == 2 })
+	b.WaitOwned(2)
+	b.Wait("claims", func() bool { return b.claims.Load() == 2 })
+	a.Wait("claims", func() bool { return a.claims.Load() == 2 })
 	for p := range int32(4) {
 		embeddedtest.Produce(t, cluster, "orders", p, 50)
 	}
-	b.waitRecords(100) // no repeats and no gaps
-	a.waitRecords(300)
+	b.WaitRecords(100) // no repeats and no gaps
+	a.WaitRecords(300)
 	b.closes()
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	for p := range int32(4) {
 		embeddedtest.Produce(t, cluster, "orders", p, 1)
 	}
-	a.waitRecords(304)
+	a.WaitRecords(304)
 	a.closes()
-	if all := append(a.handled(), b.handled()...); len(all) != 404 {
+	if all := append(a.Handled(), b.Handled()...); len(all) != 404 {
 		t.Errorf("%d records were handled; want 404", len(all))
 	}
 	count := func(log []string, what string) (n int) {
@@ -201,10 +185,10 @@ func testSaramaHandlerRebalances(t *testing.T) {
 		}
 		return n
 	}
-	if log := a.noted(); count(log, "setup") != 1 || count(log, "cleanup") != 1 || count(log, "claim ") != 6 {
+	if log := a.Noted(); count(log, "setup") != 1 || count(log, "cleanup") != 1 || count(log, "claim ") != 6 {
 		t.Errorf("a: %q", log)
 	}
-	if log := b.noted(); count(log, "setup") != 1 || count(log, "cleanup") != 1 || count(log, "claim ") != 2 {
+	if log := b.Noted(); count(log, "setup") != 1 || count(log, "cleanup") != 1 || count(log, "claim ") != 2 {
 		t.Errorf("b: %q", log)
 	}
 }
@@ -218,13 +202,13 @@ func testSaramaHandlerEager(t *testing.T) {
 	cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
 	a := saramaHandlerNew(t, "a", cfg)
 	a.start()
-	a.waitRecords(20)
+	a.WaitRecords(20)
 	b := saramaHandlerNew(t, "b", cfg)
 	b.start()
-	b.waitOwned(2)
-	a.waitOwned(2)
-	a.wait("a second session", func() bool { return slices.Contains(a.log, "cleanup 4") && slices.Contains(a.log, "setup 2") })
-	if got := len(b.handled()); got != 0 {
+	b.WaitOwned(2)
+	a.WaitOwned(2)
+	a.Wait("a second session", func() bool { return slices.Contains(a.Log, "cleanup 4") && slices.Contains(a.Log, "setup 2") })
+	if got := len(b.Handled()); got != 0 {
 		t.Errorf("%d records were handled again", got)
 	}
 }
@@ -252,7 +236,7 @@ func testSaramaHandlerMarks(t *testing.T) {
 		}
 	})
 	a.start()
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	a.closes()
 	if got := saramaHandlerStart(t, cluster, 0); got != 4 {
 		t.Errorf("of ten records the fourth was marked, and %d committed", got)
@@ -276,7 +260,7 @@ func testSaramaHandlerMarks(t *testing.T) {
 		return nil
 	}
 	b.start()
-	b.waitRecords(6)
+	b.WaitRecords(6)
 	b.closes()
 	if got := saramaHandlerStart(t, cluster, 0); got != 1 {
 		t.Errorf("committed was %d after resetting to 1", got)
@@ -303,7 +287,7 @@ func testSaramaHandlerCommitsByItself(t *testing.T) {
 		return nil
 	}
 	a.start()
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	a.closes()
 	if got := saramaHandlerStart(t, cluster, 0); got != 7 {
 		t.Errorf("committed was %d", got)
@@ -417,14 +401,14 @@ func testSaramaHandlerRetries(t *testing.T) {
 		return nil
 	}
 	a.start()
-	a.waitRecords(6 + 6 + 2)
+	a.WaitRecords(6 + 6 + 2)
 	a.closes()
 	mu.Lock()
 	if got, want := fmt.Sprint(tries), "map[0:3 1:1 2:1 3:3 4:3 5:3]"; got != want {
 		t.Errorf("records were given out %s times, want %s", got, want)
 	}
 	mu.Unlock()
-	if log := a.noted(); !slices.Contains(log, "claim orders-0 from 3") || !slices.Contains(log, "claim orders-0 from 5") {
+	if log := a.Noted(); !slices.Contains(log, "claim orders-0 from 3") || !slices.Contains(log, "claim orders-0 from 5") {
 		t.Errorf("claims began %q", log)
 	}
 	if got := saramaHandlerStart(t, cluster, 0); got != 6 {
@@ -440,13 +424,13 @@ func testSaramaHandlerSetup(t *testing.T) {
 	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
 	a.setup = func(sarama.ConsumerGroupSession) error { return broken }
 	a.start()
-	if err := a.ended(); !errors.Is(err, broken) {
+	if err := a.Result(); !errors.Is(err, broken) {
 		t.Errorf("Run returned %v", err)
 	}
-	if log := a.noted(); !slices.Equal(log, []string{"assign orders-0", "setup 1", "cleanup 1", "revoke orders-0"}) {
+	if log := a.Noted(); !slices.Equal(log, []string{"assign orders-0", "setup 1", "cleanup 1", "revoke orders-0"}) {
 		t.Errorf("it went %q", log)
 	}
-	if got := len(a.handled()); got != 0 {
+	if got := len(a.Handled()); got != 0 {
 		t.Errorf("%d records were handled", got)
 	}
 
@@ -468,7 +452,7 @@ func testSaramaHandlerSetup(t *testing.T) {
 		return nil
 	}
 	b.start()
-	b.waitRecords(1)
+	b.WaitRecords(1)
 	b.closes()
 	if got := saramaHandlerStart(t, cluster, 0); got != 1 {
 		t.Errorf("committed was %d", got)
@@ -494,20 +478,20 @@ func TestSaramaHandlerOutlivesTheDrain(t *testing.T) {
 			if err := m.Drain(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			b.waitOwned(1)
-			b.waitRecords(records)
-			m.sees("a stuck handler", func(e consumer.Event) bool { s, ok := e.(consumer.HandlerStuck); return ok && s.Lost })
-			if log := m.noted(); slices.Contains(log, "lost(undrained) orders-0") != (records > 0) {
+			b.WaitOwned(1)
+			b.WaitRecords(records)
+			m.Sees("a stuck handler", func(e consumer.Event) bool { s, ok := e.(consumer.HandlerStuck); return ok && s.Lost })
+			if log := m.Noted(); slices.Contains(log, "lost(undrained) orders-0") != (records > 0) {
 				t.Errorf("what works on a record is lost, what does not is revoked: %q", log)
 			}
-			if log := m.noted(); slices.Contains(log, "cleanup 1") {
+			if log := m.Noted(); slices.Contains(log, "cleanup 1") {
 				t.Errorf("Cleanup did not wait: %q", log)
 			}
 			close(h.release) // the handler's late mark is ignored
 			// Losing a partition ends the session, but a cooperative revocation
 			// does not.
-			m.wait("Cleanup", func() bool { return slices.Contains(m.log, "cleanup 1") == (records > 0) })
-			m.sees("its return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
+			m.Wait("Cleanup", func() bool { return slices.Contains(m.Log, "cleanup 1") == (records > 0) })
+			m.Sees("its return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
 			if err := errors.Join(b.close(), m.Close(), <-result); err != nil {
 				t.Error(err)
 			}
@@ -548,22 +532,22 @@ func testSaramaHandlerComesBack(t *testing.T) {
 	h := &saramaHandlerLate{saramaHandlerMember: m, release: make(chan struct{}), begun: map[int32]int{}}
 	result := make(chan error, 1)
 	go func() { result <- consumer.SaramaHandler(h).Run(context.WithoutCancel(t.Context()), m.Consumer) }()
-	m.wait("both claims", func() bool { return h.begun[0] == 1 && h.begun[1] == 1 })
+	m.Wait("both claims", func() bool { return h.begun[0] == 1 && h.begun[1] == 1 })
 	manual := config(cluster.Addrs(), "g", "orders")
 	manual.Commits = consumer.CommitManual
 	b := start(t, "b", manual, nil)
-	b.waitOwned(1)
-	moved := b.noted()[0]
+	b.WaitOwned(1)
+	moved := b.Noted()[0]
 	b.closes()
-	m.waitOwned(2)
-	m.wait("its assignment", func() bool { return strings.HasSuffix(m.log[len(m.log)-1], moved) })
-	m.mu.Lock()
+	m.WaitOwned(2)
+	m.Wait("its assignment", func() bool { return strings.HasSuffix(m.Log[len(m.Log)-1], moved) })
+	m.Mu.Lock()
 	if h.begun[0]+h.begun[1] != 2 {
 		t.Errorf("claims that began: %v", h.begun)
 	}
-	m.mu.Unlock()
+	m.Mu.Unlock()
 	close(h.release)
-	m.wait("the third claim", func() bool { return h.begun[0]+h.begun[1] == 3 })
+	m.Wait("the third claim", func() bool { return h.begun[0]+h.begun[1] == 3 })
 	if err := errors.Join(m.Close(), <-result); err != nil {
 		t.Error(err)
 	}
@@ -583,11 +567,11 @@ type saramaHandlerLate struct {
 }
 
 func (h *saramaHandlerLate) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
-	h.mu.Lock()
-	h.begun[c.Partition()]++
-	first := h.begun[c.Partition()] == 1
-	h.changed.Broadcast()
-	h.mu.Unlock()
+	var first bool
+	h.Update(func() {
+		h.begun[c.Partition()]++
+		first = h.begun[c.Partition()] == 1
+	})
 	if first {
 		<-h.release
 		s.MarkOffset("orders", c.Partition(), 9, "")
@@ -605,9 +589,9 @@ func testSaramaHandlerCancelled(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
 	a.start()
-	a.waitRecords(10)
-	a.cancel()
-	if err := a.ended(); err != nil {
+	a.WaitRecords(10)
+	a.Cancel()
+	if err := a.Result(); err != nil {
 		t.Error(err)
 	}
 	if got := saramaHandlerStart(t, cluster, 0); got != 10 {
@@ -619,10 +603,10 @@ func testSaramaHandlerCancelled(t *testing.T) {
 		return b.Close()
 	}
 	b.start()
-	if err := b.ended(); err != nil {
+	if err := b.Result(); err != nil {
 		t.Error(err)
 	}
-	if got := b.handled(); !slices.Equal(got, []string{"orders-0@10"}) {
+	if got := b.Handled(); !slices.Equal(got, []string{"orders-0@10"}) {
 		t.Errorf("handled %q", got)
 	}
 }

@@ -35,7 +35,7 @@ func TestSaramaHandlerInitialOffset(t *testing.T) {
 func testSaramaHandlerInitialOffset(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 5, Records: []int{10}})
 	before := start(t, "before", config(cluster.Addrs(), "g", "orders"), nil)
-	before.waitRecords(50)
+	before.WaitRecords(50)
 	before.closes()
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Callbacks = callbacks.Funcs{OnAssign: setStarts}
@@ -47,10 +47,10 @@ func testSaramaHandlerInitialOffset(t *testing.T) {
 		return nil
 	}
 	a.start()
-	a.waitRecords(7 + 10 + 10)
-	a.wait("all claims", func() bool { return a.claims.Load() == 5 })
+	a.WaitRecords(7 + 10 + 10)
+	a.Wait("all claims", func() bool { return a.claims.Load() == 5 })
 	a.closes()
-	log := a.noted()
+	log := a.Noted()
 	slices.Sort(log)
 	want := []string{"claim orders-0 from 3", "claim orders-1 from -2", "claim orders-2 from -1", "claim orders-3 from -2", "claim orders-4 from 10"}
 	if got := log[1:6]; !slices.Equal(got, want) {

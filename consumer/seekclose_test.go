@@ -32,7 +32,7 @@ func TestSeekOutlivesClose(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			m := start(t, "a", cfg, nil)
-			m.waitRecords(10)
+			m.WaitRecords(10)
 			if err := errors.Join(m.Pause(at), cluster.Produce(t.Context(), "orders", 0, 5),
 				m.Seek(at, c.to)); err != nil {
 				t.Fatal(err)
@@ -51,7 +51,7 @@ func TestSeekOutlivesClose(t *testing.T) {
 			}}
 			m = newMember(t, "a", cfg)
 			m.run(nil)
-			if err := m.ended(); err != nil {
+			if err := m.Result(); err != nil {
 				t.Error(err)
 			}
 			if got := saramaHandlerStart(t, cluster, 0); got != c.want {
@@ -76,7 +76,7 @@ func loseSeek(t *testing.T, fault kfake.Fault) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.CloseTimeout = 2 * time.Second
 	m := start(t, "a", cfg, nil)
-	m.waitRecords(10)
+	m.WaitRecords(10)
 	cluster.Fake().Fault(fault)
 	if err := m.Seek(strategy.TopicPartition{Topic: "orders"},
 		callbacks.Start{From: callbacks.FromEarliest}); err != nil {

@@ -125,10 +125,10 @@ func calm(cfg consumer.Config) consumer.Config {
 // The asked method counts the rebalances that the member has triggered because
 // of signals.
 func (m *member) asked() int {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	m.Mu.Lock()
+	defer m.Mu.Unlock()
 	n := 0
-	for _, e := range m.events {
+	for _, e := range m.Events {
 		if b, ok := e.(consumer.RebalanceBegan); ok && b.Cause == "signals" {
 			n++
 		}
@@ -139,7 +139,7 @@ func (m *member) asked() int {
 // The ends method returns the member's RebalanceEnded events. The caller must
 // hold m.mu.
 func (m *member) ends() (list []consumer.RebalanceEnded) {
-	for _, e := range m.events {
+	for _, e := range m.Events {
 		if r, ok := e.(consumer.RebalanceEnded); ok {
 			list = append(list, r)
 		}
@@ -149,8 +149,8 @@ func (m *member) ends() (list []consumer.RebalanceEnded) {
 
 // The missing method waits for a SignalMissing event about the named signal.
 func (m *member) missing(signal string) (found consumer.SignalMissing) {
-	m.t.Helper()
-	m.sees("a plan without "+signal, func(e consumer.Event) bool {
+	m.T.Helper()
+	m.Sees("a plan without "+signal, func(e consumer.Event) bool {
 		x, ok := e.(consumer.SignalMissing)
 		if ok = ok && x.Signal == signal; ok {
 			found = x

@@ -65,18 +65,18 @@ func TestBadSignals(t *testing.T) {
 				cfg.Signals.Timeout = 50 * time.Millisecond
 			}
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(2)
-			a.sees("why it is not measured", func(e consumer.Event) bool {
+			a.WaitOwned(2)
+			a.Sees("why it is not measured", func(e consumer.Event) bool {
 				x, ok := e.(consumer.SignalTrouble)
 				return ok && x.Signal == "mood" && x.Err != nil && strings.Contains(x.Err.Error(), c.says)
 			})
 			if x := a.missing("mood"); !slices.Equal(x.Topics, []string{"orders"}) {
 				t.Errorf("missing is %+v", x)
 			}
-			a.waitRecords(6)
+			a.WaitRecords(6)
 			b := start(t, "b", cfg, nil)
-			a.waitOwned(1)
-			b.waitOwned(1)
+			a.WaitOwned(1)
+			b.WaitOwned(1)
 			if most.Load() > 0 {
 				t.Error("the function is called while it runs")
 			}
@@ -87,9 +87,9 @@ func TestBadSignals(t *testing.T) {
 			}
 			embeddedtest.Eventually(t, "it is not called again", func() bool {
 				_ = a.Rejoin("to see why a plan is made without it")
-				a.mu.Lock()
-				defer a.mu.Unlock()
-				return slices.ContainsFunc(a.events, func(e consumer.Event) bool {
+				a.Mu.Lock()
+				defer a.Mu.Unlock()
+				return slices.ContainsFunc(a.Events, func(e consumer.Event) bool {
 					x, ok := e.(consumer.SignalMissing)
 					return ok && x.Err != nil &&
 						strings.Contains(x.Err.Error(), "has not returned from its previous call")
@@ -114,11 +114,11 @@ func testSignalComesBack(t *testing.T) {
 		return map[string][]float64{"orders": {1, 2}}, nil
 	}})
 	a := start(t, "a", cfg, nil)
-	a.sees("it comes back", func(e consumer.Event) bool { return e == consumer.SignalTrouble{Signal: "mood"} })
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	a.Sees("it comes back", func(e consumer.Event) bool { return e == consumer.SignalTrouble{Signal: "mood"} })
+	a.Mu.Lock()
+	defer a.Mu.Unlock()
 	n := 0
-	for _, e := range a.events {
+	for _, e := range a.Events {
 		if x, ok := e.(consumer.SignalTrouble); ok && x.Err != nil {
 			n++
 		}
@@ -137,7 +137,7 @@ func testUnmeasuredSignal(t *testing.T) {
 	if x := a.missing("mood"); x.Err == nil || !strings.Contains(x.Err.Error(), "Config.Signals.Measure") {
 		t.Errorf("it is said to be missing as %v", x.Err)
 	}
-	a.waitOwned(2)
+	a.WaitOwned(2)
 }
 
 // One of three brokers does not respond to ListOffsets. Its partitions are
@@ -168,7 +168,7 @@ func testSilentBroker(t *testing.T) {
 	if !slices.Equal(x.Partly, []string{"orders"}) || len(x.Topics) > 0 {
 		t.Errorf("missing is %+v", x)
 	}
-	a.waitOwned(3)
+	a.WaitOwned(3)
 	if got := s.signal(strategy.SignalLag); !slices.Equal(got, []float64{2, 4, 3}) {
 		t.Errorf("the leader sees %v", got)
 	}
@@ -187,15 +187,15 @@ func testLeaderMovesBetweenMeasurements(t *testing.T) {
 	cfg := signalConfig(cluster, s)
 	cfg.Signals.HoldDown, cfg.TopicInterval = time.Hour, time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	embeddedtest.Eventually(t, "the lag is seen", func() bool { return slices.Equal(s.signal(strategy.SignalLag), []float64{2, 2}) })
 	embeddedtest.Produce(t, cluster, "orders", 0, 3)
 	embeddedtest.Move(t, cluster, "orders", 0, 1)
 	embeddedtest.Produce(t, cluster, "orders", 1, 1)
 	embeddedtest.Eventually(t, "the lag at the new leader is seen", func() bool { return slices.Equal(s.signal(strategy.SignalLag), []float64{5, 3}) })
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, e := range a.events {
+	a.Mu.Lock()
+	defer a.Mu.Unlock()
+	for _, e := range a.Events {
 		if x, ok := e.(consumer.SignalTrouble); ok {
 			t.Errorf("it is told that %v", x.Err)
 		}
@@ -214,7 +214,7 @@ func testCommittedOffsetsAreRefused(t *testing.T) {
 	}})
 	s := newSpy(strategy.SignalLag)
 	a := start(t, "a", calm(signalConfig(cluster, s)), nil)
-	a.waitRecords(6)
+	a.WaitRecords(6)
 	if x := a.missing(strategy.SignalLag); !slices.Equal(x.Topics, []string{"orders"}) || x.Err == nil || !strings.Contains(x.Err.Error(), "an ACL is missing: Read on Group g") {
 		t.Errorf("missing is %+v", x)
 	}
@@ -238,10 +238,10 @@ func testLessIsKnown(t *testing.T) {
 	}})
 	cfg.Signals.MaxAge, cfg.Signals.HoldDown = 300*time.Millisecond, time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	embeddedtest.Eventually(t, "tries", func() bool { return calls.Load() > 3 })
 	failing.Store(1)
-	a.sees("that it fails", func(e consumer.Event) bool { x, ok := e.(consumer.SignalTrouble); return ok && x.Err != nil })
+	a.Sees("that it fails", func(e consumer.Event) bool { x, ok := e.(consumer.SignalTrouble); return ok && x.Err != nil })
 	for before := calls.Load(); calls.Load() < before+20; time.Sleep(5 * time.Millisecond) {
 		if s.signal("mood") == nil {
 			t.Fatal("the assignor is tried without a signal that it decided by")
@@ -271,7 +271,7 @@ func testCommittedOffsetsAreSilent(t *testing.T) {
 	cfg := calm(signalConfig(cluster, s))
 	cfg.Signals.Timeout = 100 * time.Millisecond
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(6)
+	a.WaitRecords(6)
 	if x := a.missing(strategy.SignalLag); !slices.Equal(x.Topics, []string{"orders"}) {
 		t.Errorf("missing is %+v", x)
 	}
@@ -292,7 +292,7 @@ func testTriesThatHang(t *testing.T) {
 	}})
 	cfg.Signals.HoldDown, cfg.AssignTimeout = time.Hour, 50*time.Millisecond
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	embeddedtest.Eventually(t, "measurements", func() bool { return calls.Load() > 10 })
 	if n := h.tries.Load(); n != 1 {
 		t.Errorf("it was tried %d times", n)

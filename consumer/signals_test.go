@@ -37,7 +37,7 @@ func TestLag(t *testing.T) {
 			cfg.Signals.MaxAge = time.Millisecond // so that each rebalance measures the lag again
 			cfg.Start = c.start
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(3)
+			a.WaitOwned(3)
 			if err := a.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders", Partition: 0}: {Offset: 4}}); err != nil {
 				t.Fatal(err)
 			}
@@ -57,7 +57,7 @@ func testRate(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
 	s := newSpy(strategy.SignalRate)
 	a := start(t, "a", signalConfig(cluster, s), nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	if x := a.missing(strategy.SignalRate); x.Err != nil || !slices.Equal(x.Topics, []string{"orders"}) {
 		t.Errorf("before there is a second measurement: %+v", x)
 	}
@@ -115,7 +115,7 @@ func testSignalsHaveTheGroupRebalance(t *testing.T) {
 	}
 	settled(2)                                          // the members' partitions have lags 40+10 and 30+20
 	embeddedtest.Produce(t, cluster, "orders", 0, 1000) // the best split is now 1040 and 30+20+10
-	a.sees("a rebalance", func(e consumer.Event) bool {
+	a.Sees("a rebalance", func(e consumer.Event) bool {
 		r, ok := e.(consumer.RebalanceEnded)
 		return ok && r.Cause == "signals" && r.Leader && strings.HasPrefix(r.Reason, "by count, lag, 1 partitions")
 	})
@@ -154,10 +154,10 @@ func testActive(t *testing.T) {
 	cfg := signalConfig(cluster, s, active)
 	cfg.Signals.HoldDown, cfg.Signals.Timeout = time.Nanosecond, time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	b := start(t, "b", cfg, nil)
-	a.waitOwned(1)
-	b.waitOwned(1)
+	a.WaitOwned(1)
+	b.WaitOwned(1)
 	if !reflect.DeepEqual(s.signal(strategy.SignalActive), []float64{1, 0}) {
 		t.Errorf("the leader sees %v", s.signal(strategy.SignalActive))
 	}
@@ -187,22 +187,22 @@ func testNothingIsMeasuredInVain(t *testing.T) {
 	}
 	s := newSpy("mood")
 	a := start(t, "a", signalConfig(cluster, s, counts(0)), nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	b := start(t, "b", signalConfig(cluster, s, counts(1)), nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	before := calls[0].Load()
 	embeddedtest.Eventually(t, "the leader measures", func() bool { return calls[0].Load() > before+3 })
 	if n := calls[1].Load(); n > 0 {
 		t.Errorf("one that does not lead has measured %d times", n)
 	}
 	a.closes() // member b becomes the leader
-	b.waitOwned(2)
+	b.WaitOwned(2)
 	embeddedtest.Eventually(t, "the next leader measures", func() bool { return calls[1].Load() > 3 })
 	b.closes()
 	before = calls[1].Load()
 	cfg := signalConfig(cluster, strategy.Cooperative(sticky.Assignor{}), counts(1))
 	c := start(t, "c", cfg, nil)
-	c.waitOwned(2)
+	c.WaitOwned(2)
 	c.closes()
 	if calls[1].Load() != before {
 		t.Error("what nobody looks at is measured")
@@ -216,10 +216,10 @@ func testUptime(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	s := newSpy(strategy.SignalUptime)
 	a := start(t, "a", calm(signalConfig(cluster, s)), nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	b := start(t, "b", calm(signalConfig(cluster, newSpy(strategy.SignalLag))), nil)
-	a.waitOwned(1)
-	b.waitOwned(1)
+	a.WaitOwned(1)
+	b.WaitOwned(1)
 	x := a.missing(strategy.SignalUptime)
 	if !slices.Equal(x.Members, []string{b.Stats().Member}) {
 		t.Errorf("missing is %+v", x)
@@ -251,10 +251,10 @@ func testPlanTakesWhatIsKnown(t *testing.T) {
 	}}))
 	cfg.Signals.Timeout = time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	ended := func(n int) {
 		t.Helper()
-		a.wait("the end of a rebalance", func() bool { return a.count() == 2 && len(a.ends()) == n })
+		a.Wait("the end of a rebalance", func() bool { return a.Count() == 2 && len(a.ends()) == n })
 	}
 	for round := range 2 {
 		ended(round + 1)
@@ -282,7 +282,7 @@ func testAssignorLooksElsewhere(t *testing.T) {
 	}})
 	cfg.Signals.HoldDown = time.Hour
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(2)
+	a.WaitOwned(2)
 	if calls.Load() > 0 {
 		t.Error("what nobody looks at is measured")
 	}

@@ -10,16 +10,17 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
 
 // stalling returns a configuration in which only a fetch restart recovers from
 // a silent broker.
-func stalling(cluster *embedded.Cluster) (consumer.Config, *embeddedtest.Network) {
+func stalling(cluster *embedded.Cluster) (consumer.Config, *faultnet.Proxy) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Sarama = sarama.NewConfig()
 	cfg.Sarama.Consumer.MaxWaitTime = 50 * time.Millisecond
 	cfg.StalledAfter = 500 * time.Millisecond
-	return cfg, embeddedtest.Through(cfg.Sarama)
+	return cfg, faultnet.Through(cfg.Sarama)
 }
 
 // A broker stops responding, but its connections stay open.
@@ -36,20 +37,20 @@ func TestStalledReadingIsBegunAnew(t *testing.T) {
 				s.start()
 				a = s.member
 			}
-			a.waitRecords(10)
+			a.WaitRecords(10)
 			net.Mute(false)
 			for p := range int32(2) {
 				embeddedtest.Produce(t, cluster, "orders", p, 5)
 			}
-			a.waitRecords(20)
-			inOrder(t, a.handled())
-			a.sees("the restart", func(e consumer.Event) bool {
+			a.WaitRecords(20)
+			inOrder(t, a.Handled())
+			a.Sees("the restart", func(e consumer.Event) bool {
 				r, ok := e.(consumer.FetchRestarted)
 				return ok && r.Partition.Topic == "orders" && r.Next == 5 && r.For >= cfg.StalledAfter
 			})
 			a.becomesReady()
 			a.closes()
-			if n := len(a.handled()); n != 20 {
+			if n := len(a.Handled()); n != 20 {
 				t.Errorf("%d records were handled; want 20", n)
 			}
 		})
@@ -62,12 +63,12 @@ func testReadyStalled(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg, net := stalling(cluster)
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(5)
+	a.WaitRecords(5)
 	if err := a.Ready(); err != nil {
 		t.Error(err)
 	}
 	net.Mute(true)
-	a.sees("the restart", func(e consumer.Event) bool { _, ok := e.(consumer.FetchRestarted); return ok })
+	a.Sees("the restart", func(e consumer.Event) bool { _, ok := e.(consumer.FetchRestarted); return ok })
 	if err := a.Ready(); err == nil || !strings.Contains(err.Error(), "orders-0 is stalled") {
 		t.Errorf("ready: %v", err)
 	}
@@ -89,9 +90,9 @@ func testFullIsNotStalled(t *testing.T) {
 		return len(list) == 1 && list[0].Buffered >= cfg.PartitionBuffer
 	})
 	restarts := func() (n int) {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		for _, e := range a.events {
+		a.Mu.Lock()
+		defer a.Mu.Unlock()
+		for _, e := range a.Events {
 			if _, ok := e.(consumer.FetchRestarted); ok {
 				n++
 			}
@@ -107,5 +108,5 @@ func testFullIsNotStalled(t *testing.T) {
 		t.Errorf("it was begun anew %d times", now-before)
 	}
 	close(release)
-	a.waitRecords(50)
+	a.WaitRecords(50)
 }

@@ -32,6 +32,6 @@ func TestStartTimeKeepsARecordWrittenMeanwhile(t *testing.T) {
 		<-second
 		embeddedtest.Produce(t, cluster, "orders", 0, 1)
 		close(written)
-		a.waitRecords(1)
+		a.WaitRecords(1)
 	})
 }

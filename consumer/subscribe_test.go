@@ -30,10 +30,10 @@ func modes() map[string]func(*consumer.Config) {
 
 // waitPartitions waits until a member owns exactly these partitions.
 func (m *member) waitPartitions(want ...string) {
-	m.t.Helper()
-	m.wait(strings.Join(want, " "), func() bool {
+	m.T.Helper()
+	m.Wait(strings.Join(want, " "), func() bool {
 		var have []string
-		for p, n := range m.owned {
+		for p, n := range m.Held {
 			if n > 0 {
 				have = append(have, p)
 			}
@@ -54,18 +54,18 @@ func TestSubscribe(t *testing.T) {
 			cfg.TopicInterval, cfg.CommitInterval = time.Hour, time.Hour
 			mode(&cfg)
 			a := start(t, "a", cfg, nil)
-			a.waitRecords(3)
+			a.WaitRecords(3)
 			id := a.Stats().Member
 			if err := a.Subscribe([]string{"payments"}, consumer.Pattern{}); err != nil {
 				t.Fatal(err)
 			}
 			a.waitPartitions("payments-0")
-			a.waitRecords(7)
+			a.WaitRecords(7)
 			if err := a.Subscribe([]string{"payments", "payments"}, consumer.Pattern{Match: []string{"tenant-.*"}}); err != nil {
 				t.Fatal(err)
 			}
 			a.waitPartitions("payments-0", "tenant-a-0")
-			a.waitRecords(12)
+			a.WaitRecords(12)
 			if got := a.Stats(); !slices.Equal(got.Topics, []string{"payments", "tenant-a"}) || got.Member != id {
 				t.Errorf("%s was %s; %v", got.Member, id, got.Topics)
 			}
@@ -74,7 +74,7 @@ func TestSubscribe(t *testing.T) {
 			}
 			a.waitPartitions("orders-0", "tenant-a-0")
 			a.closes()
-			if log := strings.Join(a.noted(), "; "); strings.Contains(log, "lost") {
+			if log := strings.Join(a.Noted(), "; "); strings.Contains(log, "lost") {
 				t.Error(log)
 			}
 			onceEach(t, 12, a) // the resubscribed topic repeats no record
@@ -93,7 +93,7 @@ func testSubscribeRefused(t *testing.T) {
 		t.Errorf("before Run: %v", err)
 	}
 	a.run(nil)
-	a.waitRecords(1)
+	a.WaitRecords(1)
 	for want, wrong := range map[string]struct {
 		topics  []string
 		pattern consumer.Pattern
@@ -163,7 +163,7 @@ func TestSubscribeConcurrently(t *testing.T) { embeddedtest.Virtual(t, testSubsc
 func testSubscribeConcurrently(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}, embedded.Topic{Name: "payments", Partitions: 1, Records: []int{1}})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitRecords(1)
+	a.WaitRecords(1)
 	before := a.Stats().Generation
 	began := time.Now()
 	var changes sync.WaitGroup
@@ -182,7 +182,7 @@ func testSubscribeConcurrently(t *testing.T) {
 	}
 	took := time.Since(began)
 	a.waitPartitions("payments-0")
-	a.waitRecords(2)
+	a.WaitRecords(2)
 	// The consumer combines the changes made within 100 ms. Each revocation
 	// needs a second rebalance round.
 	if n, most := a.Stats().Generation-before, 2*int32(2+took/(100*time.Millisecond)); n > most {
@@ -256,8 +256,8 @@ func TestSubscribeWhileOthersComeAndGo(t *testing.T) {
 				m.closes()
 			}
 			for _, m := range all {
-				if log := strings.Join(m.noted(), "; "); strings.Contains(log, "lost") {
-					t.Errorf("%s: %s", m.name, log)
+				if log := strings.Join(m.Noted(), "; "); strings.Contains(log, "lost") {
+					t.Errorf("%s: %s", m.Name, log)
 				}
 			}
 		})

@@ -46,7 +46,7 @@ func testTopicGrows(t *testing.T) {
 		return nil
 	}}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(1)
+	a.WaitOwned(1)
 	admin, err := sarama.NewClusterAdmin(cluster.Addrs(), cluster.Config("admin"))
 	if err != nil {
 		t.Fatal(err)
@@ -55,8 +55,8 @@ func testTopicGrows(t *testing.T) {
 	if err := admin.CreatePartitions("orders", 3, nil, false); err != nil {
 		t.Fatal(err)
 	}
-	a.waitOwned(3)
-	a.waitRecords(4)
+	a.WaitOwned(3)
+	a.WaitRecords(4)
 }
 
 // A broker wrongly reports a topic as unknown, once.
@@ -67,19 +67,19 @@ func testBrokerThatIsBehind(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.TopicInterval = 20 * time.Millisecond
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(1) // from here on, only topic refreshes request metadata
+	a.WaitRecords(1) // from here on, only topic refreshes request metadata
 	fake := cluster.Fake()
 	behind := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.UnknownTopicOrPartition})
 	a.polls("the wrong answer", func() bool { return behind.Hits() == 1 })
 	looks := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
 	a.polls("more looks", func() bool { return looks.Hits() > 3 })
-	if log := a.noted(); len(log) != 1 {
+	if log := a.Noted(); len(log) != 1 {
 		t.Errorf("callbacks %q", log)
 	}
 	if err := a.close(); err != nil {
 		t.Error(err)
 	}
-	if slices.Contains(a.events, consumer.Event(consumer.TopicMissing{Topic: "orders"})) {
+	if slices.Contains(a.Events, consumer.Event(consumer.TopicMissing{Topic: "orders"})) {
 		t.Error("the topic is told to be missing")
 	}
 }
@@ -97,28 +97,28 @@ func TestDeletedTopicIsLostByAll(t *testing.T) {
 				cfg.ServerAssignor = "range" // gives each member a part of each topic
 			}
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(4)
+			a.WaitOwned(4)
 			cfg.TopicInterval = time.Hour
 			b := start(t, "b", cfg, nil)
-			a.waitOwned(2)
-			b.waitOwned(2)
+			a.WaitOwned(2)
+			b.WaitOwned(2)
 			lost := func(m *member) string {
-				m.mu.Lock()
-				defer m.mu.Unlock()
-				for p, n := range m.owned {
+				m.Mu.Lock()
+				defer m.Mu.Unlock()
+				for p, n := range m.Held {
 					if n > 0 && (p == "gone-0" || p == "gone-1") {
 						return "lost(deleted) " + p
 					}
 				}
-				t.Fatalf("%s has nothing of the topic: %q", m.name, m.log)
+				t.Fatalf("%s has nothing of the topic: %q", m.Name, m.Log)
 				return ""
 			}
 			lostByA, lostByB := lost(a), lost(b)
 			deleteTopic(t, cluster, "gone")
-			a.wait("the loss", func() bool { return slices.Contains(a.log, lostByA) })
-			b.wait("the loss", func() bool { return slices.Contains(b.log, lostByB) })
-			a.waitOwned(1)
-			b.waitOwned(1)
+			a.Wait("the loss", func() bool { return slices.Contains(a.Log, lostByA) })
+			b.Wait("the loss", func() bool { return slices.Contains(b.Log, lostByB) })
+			a.WaitOwned(1)
+			b.WaitOwned(1)
 
 			// The recreated topic is read from its beginning, although Start is
 			// latest.
@@ -143,24 +143,24 @@ func TestRecreatedTopic(t *testing.T) {
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.Start.From, cfg.CommitInterval = from, time.Millisecond
 			a := start(t, "a", cfg, nil)
-			a.waitOwned(2)
+			a.WaitOwned(2)
 			if from == callbacks.FromEarliest {
-				a.waitRecords(10)
+				a.WaitRecords(10)
 			}
 			deleteTopic(t, cluster, "orders")
 			if err := cluster.Create(t.Context(), embedded.Topic{Name: "orders", Partitions: 2, Records: []int{7}}); err != nil {
 				t.Fatal(err)
 			}
 			const loss = "lost(deleted) orders-0 orders-1"
-			a.wait("the loss", func() bool { return slices.Contains(a.log, loss) })
-			a.waitOwned(2)
+			a.Wait("the loss", func() bool { return slices.Contains(a.Log, loss) })
+			a.WaitOwned(2)
 			for p := range 2 { // all records are handled after OnLost
 				for offset := range int64(7) {
 					record := fmt.Sprintf("orders-%d@%d", p, offset)
-					a.wait(record, func() bool { return slices.Contains(a.records[a.marks[loss]:], record) })
+					a.Wait(record, func() bool { return slices.Contains(a.Records[a.Marks[loss]:], record) })
 				}
 			}
-			a.sees("the news", func(e consumer.Event) bool {
+			a.Sees("the news", func(e consumer.Event) bool {
 				_, found := e.(consumer.TopicFound)
 				return found || e == consumer.TopicRecreated{Topic: "orders", Partitions: 2}
 			})
@@ -179,7 +179,7 @@ func TestDeletionSeenFirstByTheCoordinator(t *testing.T) {
 			cfg := assignedByBroker(cluster.Addrs())
 			cfg.TopicInterval, cfg.HandOver.Off = time.Hour, off
 			a := start(t, "a", cfg, nil)
-			a.waitRecords(1)
+			a.WaitRecords(1)
 			admin, fake := embeddedtest.Admin(t, cluster), cluster.Fake()
 			fake.ControlKey(int16(kmsg.Metadata), func(kmsg.Request) (kmsg.Response, error, bool) {
 				fake.SleepControl(func() { time.Sleep(4 * cfg.HeartbeatInterval) })
@@ -188,8 +188,8 @@ func TestDeletionSeenFirstByTheCoordinator(t *testing.T) {
 			if err := admin.DeleteTopic("orders"); err != nil {
 				t.Fatal(err)
 			}
-			a.waitOwned(0)
-			if got := a.noted()[1]; got != "lost(deleted) orders-0" {
+			a.WaitOwned(0)
+			if got := a.Noted()[1]; got != "lost(deleted) orders-0" {
 				t.Errorf("the callback is %q", got)
 			}
 		})
@@ -204,13 +204,13 @@ func TestCommitReachesRecreatedTopic(t *testing.T) {
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Commits = consumer.CommitManual
 		a := start(t, "a", cfg, nil)
-		a.waitRecords(5)
+		a.WaitRecords(5)
 		entered, release := hold(cluster.Fake(), kmsg.OffsetCommit)
 		a.CommitAsync(map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: 5}}, nil)
 		<-entered
 		deleteTopic(t, cluster, "orders")
 		create(t, cluster, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{7}})
 		close(release)
-		a.waitRecords(5 + 7)
+		a.WaitRecords(5 + 7)
 	})
 }

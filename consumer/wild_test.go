@@ -47,10 +47,10 @@ func testWild01and02SecondRebalanceBeforeOffsetsAreFetched(t *testing.T) {
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	<-asked
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
+	b.Sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
 	close(release)
-	a.waitOwned(2)
-	b.waitOwned(2)
+	a.WaitOwned(2)
+	b.WaitOwned(2)
 	onceEach(t, 20, a, b)
 }
 
@@ -68,10 +68,10 @@ func TestWild03NoLossBeforeAnAssignment(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 			cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{keyFor(t, kmsg.JoinGroup)}, Err: code})
 			a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-			if err := a.ended(); !errors.Is(err, want) || !errors.Is(err, sarama.KError(code.Code)) {
+			if err := a.Result(); !errors.Is(err, want) || !errors.Is(err, sarama.KError(code.Code)) {
 				t.Errorf("Run returned %v", err)
 			}
-			if log := a.noted(); len(log) > 0 {
+			if log := a.Noted(); len(log) > 0 {
 				t.Errorf("callbacks %q", log)
 			}
 		})
@@ -92,16 +92,16 @@ func testWild03NoLossOfWhatWasNotAnnounced(t *testing.T) {
 	a := start(t, "a", cfg, nil)
 	<-fetching
 	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
-	a.sees("another round", func(e consumer.Event) bool {
+	a.Sees("another round", func(e consumer.Event) bool {
 		r, ok := e.(consumer.RebalanceBegan)
 		return ok && strings.Contains(r.Reason, "does not know the member")
 	})
-	if log := a.noted(); len(log) > 0 {
+	if log := a.Noted(); len(log) > 0 {
 		t.Errorf("callbacks %q", log)
 	}
 	close(release)
-	a.waitRecords(5)
-	if log := a.noted(); len(log) != 1 {
+	a.WaitRecords(5)
+	if log := a.Noted(); len(log) != 1 {
 		t.Errorf("callbacks %q", log)
 	}
 }
@@ -128,15 +128,15 @@ func testWild04and05ContextEndsInARevocation(t *testing.T) {
 		return nil
 	}}
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 	<-revoking
-	a.cancel()
+	a.Cancel()
 	close(release)
-	if err := a.ended(); err != nil {
+	if err := a.Result(); err != nil {
 		t.Error(err)
 	}
-	b.waitOwned(2)
+	b.WaitOwned(2)
 	for p := range int32(2) {
 		embeddedtest.Produce(t, cluster, "orders", p, 1)
 	}
@@ -152,14 +152,14 @@ func testWild07and08MixedLists(t *testing.T) {
 	both := config(cluster.Addrs(), "g", "orders")
 	both.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{}), rangeassign.Assignor{}}
 	a := start(t, "a", both, nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	eager := config(cluster.Addrs(), "g", "orders")
 	eager.Assignors = []strategy.Assignor{rangeassign.Assignor{}}
 	b := start(t, "b", eager, nil)
-	b.waitOwned(2)
-	a.waitOwned(2)
+	b.WaitOwned(2)
+	a.WaitOwned(2)
 	onceEach(t, 20, a, b)
-	if log := a.noted(); len(log) != 3 || log[1] != "revoke orders-0 orders-1 orders-2 orders-3" {
+	if log := a.Noted(); len(log) != 3 || log[1] != "revoke orders-0 orders-1 orders-2 orders-3" {
 		t.Errorf("callbacks %q", log)
 	}
 }
@@ -175,7 +175,7 @@ func testWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(5)
+	a.WaitRecords(5)
 	fake := cluster.Fake()
 	searching, release := hold(fake, kmsg.FindCoordinator)
 	fake.Fault(kfake.Fault{Keys: heartbeats, Err: kerr.NotCoordinator})
@@ -185,19 +185,19 @@ func testWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
 	go func() {
 		result <- a.Commit(ctx, map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: 3}})
 	}()
-	a.sees("the search", func(e consumer.Event) bool { _, ok := e.(consumer.CoordinatorLost); return ok })
+	a.Sees("the search", func(e consumer.Event) bool { _, ok := e.(consumer.CoordinatorLost); return ok })
 	cancel()
 	if err := <-result; !errors.Is(err, context.Canceled) {
 		t.Errorf("the commit returned %v", err)
 	}
 	close(release)
-	a.sees("the coordinator", func(e consumer.Event) bool { _, ok := e.(consumer.CoordinatorFound); return ok })
+	a.Sees("the coordinator", func(e consumer.Event) bool { _, ok := e.(consumer.CoordinatorFound); return ok })
 	beats := fake.Fault(kfake.Fault{Keys: heartbeats, Observe: true, TopLevel: true, Count: -1})
 	a.polls("heartbeats", func() bool { return beats.Hits() > 3 })
 	if err := a.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: 5}}); err != nil {
 		t.Error(err)
 	}
-	if log := a.noted(); len(log) != 1 {
+	if log := a.Noted(); len(log) != 1 {
 		t.Errorf("callbacks %q", log)
 	}
 }
@@ -213,7 +213,7 @@ func testWild10CallerGivesACommitUp(t *testing.T) {
 	cfg.Commits = consumer.CommitManual
 	entered, release := hold(cluster.Fake(), kmsg.OffsetCommit)
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(5)
+	a.WaitRecords(5)
 	ctx, cancel := context.WithCancel(t.Context())
 	result := make(chan error, 1)
 	go func() {
@@ -241,13 +241,13 @@ func TestWild11CommitSaysThatTheMemberIsOut(t *testing.T) {
 			cfg.HeartbeatInterval, cfg.SessionTimeout = time.Minute, 4*time.Minute
 			cfg.Commits = consumer.CommitManual
 			a := start(t, "a", cfg, nil)
-			a.waitRecords(5)
+			a.WaitRecords(5)
 			cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: code})
 			err := a.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: 3}})
 			if !errors.Is(err, consumer.ErrNotOwned) {
 				t.Errorf("the commit returned %v", err)
 			}
-			a.wait("the loss", func() bool { return slices.Contains(a.log, "lost("+name+") orders-0") })
+			a.Wait("the loss", func() bool { return slices.Contains(a.Log, "lost("+name+") orders-0") })
 		})
 	}
 }
@@ -263,7 +263,7 @@ func testWild13CommitsOvertakeEachOther(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	var answers sync.WaitGroup
 	for _, offset := range []int64{4, 8, 6, 5} {
 		answers.Add(1)
@@ -277,8 +277,8 @@ func testWild13CommitsOvertakeEachOther(t *testing.T) {
 	answers.Wait()
 	a.closes()
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitRecords(2)
-	if got := b.handled()[0]; got != "orders-0@8" {
+	b.WaitRecords(2)
+	if got := b.Handled()[0]; got != "orders-0@8" {
 		t.Errorf("the next member begins with %s", got)
 	}
 }
@@ -299,9 +299,7 @@ func testWild16and22and23RevocationInABatch(t *testing.T) {
 			entered <- struct{}{}
 			<-release
 			for _, m := range b.Messages {
-				a.mu.Lock()
-				a.records = append(a.records, fmt.Sprintf("%s-%d@%d", m.Topic, m.Partition, m.Offset))
-				a.mu.Unlock()
+				a.NoteRecord(m.Topic, m.Partition, m.Offset)
 			}
 			return nil
 		})
@@ -309,9 +307,9 @@ func testWild16and22and23RevocationInABatch(t *testing.T) {
 	<-entered
 	<-entered
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
+	b.Sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
 	close(release)
-	b.waitOwned(1)
+	b.WaitOwned(1)
 	for p := range int32(2) {
 		embeddedtest.Produce(t, cluster, "orders", p, 5)
 	}
@@ -327,7 +325,7 @@ func testWild16and22and23RevocationInABatch(t *testing.T) {
 func TestWild17CloseAtAnyTime(t *testing.T) {
 	t.Parallel()
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 256})
-	start(t, "stays", config(cluster.Addrs(), "g", "orders"), nil).waitOwned(256)
+	start(t, "stays", config(cluster.Addrs(), "g", "orders"), nil).WaitOwned(256)
 	for i := range 12 {
 		m := start(t, fmt.Sprint("goes", i), config(cluster.Addrs(), "g", "orders"), nil)
 		time.Sleep(time.Duration(i*7) * time.Millisecond) // close each member at a different stage of its join
@@ -364,12 +362,12 @@ func testWild25CallbacksTellTheWholeToo(t *testing.T) {
 		OnRevoke: func(_ context.Context, r *callbacks.Revocation) error { check(r.Event, r.Removed, false); return nil },
 	}
 	a := start(t, "a", cfg, nil)
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitOwned(2)
-	b.waitOwned(2)
+	a.WaitOwned(2)
+	b.WaitOwned(2)
 	b.closes()
-	a.waitOwned(4)
+	a.WaitOwned(4)
 	a.closes()
 }
 
@@ -381,15 +379,15 @@ func testWild27RebalancesEnd(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 64})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	a.waitOwned(32)
-	b.waitOwned(32)
-	before := len(a.noted()) + len(b.noted())
+	a.WaitOwned(32)
+	b.WaitOwned(32)
+	before := len(a.Noted()) + len(b.Noted())
 	for range 20 { // wait for several heartbeats
 		embeddedtest.Produce(t, cluster, "orders", 0, 1)
 		time.Sleep(10 * time.Millisecond)
 	}
-	if now := len(a.noted()) + len(b.noted()); now != before {
-		t.Errorf("callbacks go on: %q, %q", a.noted(), b.noted())
+	if now := len(a.Noted()) + len(b.Noted()); now != before {
+		t.Errorf("callbacks go on: %q, %q", a.Noted(), b.Noted())
 	}
 }
 
@@ -438,13 +436,13 @@ func testWild29CallbacksBeforeRecords(t *testing.T) {
 	}
 	cfgA, handleA := configured("a")
 	a := start(t, "a", cfgA, handleA)
-	a.waitRecords(10)
+	a.WaitRecords(10)
 	cfgB, handleB := configured("b")
 	b := start(t, "b", cfgB, handleB)
-	b.waitOwned(1)
+	b.WaitOwned(1)
 	onceEach(t, 100, a, b)
 	a.closes()
-	b.waitOwned(2)
+	b.WaitOwned(2)
 }
 
 // In another client, an idle member left the group and so never got partitions
@@ -455,15 +453,15 @@ func testWild32IdleMembersStay(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	a := start(t, "a", cfg, nil)
-	a.waitRecords(5)
+	a.WaitRecords(5)
 	b := start(t, "b", cfg, nil)
-	b.sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
+	b.Sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
 	time.Sleep(10 * cfg.HeartbeatInterval)
 	if err := b.Ready(); err != nil {
 		t.Error(err)
 	}
 	a.closes()
-	b.waitOwned(1)
+	b.WaitOwned(1)
 }
 
 // Another client silently interrupted handlers at each rebalance, so their work
@@ -487,16 +485,16 @@ func testWild33DrainsThatTakeTooLongAreTold(t *testing.T) {
 	})
 	<-entered
 	a.closes()
-	if log := a.noted(); len(log) != 2 || log[1] != "revoke orders-0" {
+	if log := a.Noted(); len(log) != 2 || log[1] != "revoke orders-0" {
 		t.Errorf("callbacks %q", log)
 	}
-	a.sees("what was cut off", func(e consumer.Event) bool {
+	a.Sees("what was cut off", func(e consumer.Event) bool {
 		c, ok := e.(consumer.HandlerCancelled)
 		return ok && c.Partition == strategy.TopicPartition{Topic: "orders"} && c.Offset == 2 && c.After >= cfg.RevokeTimeout
 	})
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.waitRecords(3)
-	if got := b.handled()[0]; got != "orders-0@2" {
+	b.WaitRecords(3)
+	if got := b.Handled()[0]; got != "orders-0@2" {
 		t.Errorf("the next member begins with %s", got)
 	}
 }

@@ -19,8 +19,8 @@ import (
 func nextBegins(t *testing.T, cluster *embedded.Cluster, record string) {
 	t.Helper()
 	next := start(t, "next", config(cluster.Addrs(), "g", "orders"), nil)
-	next.waitRecords(1)
-	if got := next.handled()[0]; got != record {
+	next.WaitRecords(1)
+	if got := next.Handled()[0]; got != record {
 		t.Errorf("the next member begins with %s, want %s", got, record)
 	}
 }
@@ -48,7 +48,7 @@ func testStopIsAfterTheRecordInWork(t *testing.T) {
 	if err := a.close(); err != nil {
 		t.Error(err)
 	}
-	if got := a.handled(); len(got) != 3 {
+	if got := a.Handled(); len(got) != 3 {
 		t.Errorf("handled %q; want three records", got)
 	}
 	nextBegins(t, cluster, "orders-0@3")
@@ -67,7 +67,7 @@ func testRetryIsCutShort(t *testing.T) {
 		}
 		return nil
 	})
-	a.sees("the failure", func(e consumer.Event) bool { f, ok := e.(consumer.HandlerFailed); return ok && f.Next == "retry" })
+	a.Sees("the failure", func(e consumer.Event) bool { f, ok := e.(consumer.HandlerFailed); return ok && f.Next == "retry" })
 	if err := a.close(); err != nil {
 		t.Error(err)
 	}
@@ -88,7 +88,7 @@ func TestDeadLetter(t *testing.T) {
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Failure.DeadLetter = func(context.Context, *consumer.Message, error) error { return full }
 		a := start(t, "a", cfg, fails)
-		a.wait("the end, or what is behind the record", func() bool { return len(a.log) > 1 || len(a.records) > 3 })
+		a.Wait("the end, or what is behind the record", func() bool { return len(a.Log) > 1 || len(a.Records) > 3 })
 		if err := a.close(); !errors.Is(err, broken) || !errors.Is(err, full) {
 			t.Errorf("Run returned %v", err)
 		}
@@ -105,8 +105,8 @@ func TestDeadLetter(t *testing.T) {
 		}
 		a := start(t, "a", cfg, fails)
 		<-storing
-		a.cancel()
-		if err := a.ended(); err != nil {
+		a.Cancel()
+		if err := a.Result(); err != nil {
 			t.Error(err)
 		}
 		nextBegins(t, cluster, "orders-0@3")
@@ -139,17 +139,17 @@ func testComesBackWhileItsHandlerWorks(t *testing.T) {
 	manual := config(cluster.Addrs(), "g", "orders") // member b commits nothing, so the record is redelivered
 	manual.Commits = consumer.CommitManual
 	b := start(t, "b", manual, nil)
-	b.waitOwned(1)
-	moved := strings.TrimPrefix(b.noted()[0], "assign ")
+	b.WaitOwned(1)
+	moved := strings.TrimPrefix(b.Noted()[0], "assign ")
 	if err := b.close(); err != nil {
 		t.Error(err)
 	}
-	a.wait("the partition", func() bool { return slices.Index(a.log, "lost(undrained) "+moved) >= 0 && a.owned[moved] == 1 })
+	a.Wait("the partition", func() bool { return slices.Index(a.Log, "lost(undrained) "+moved) >= 0 && a.Held[moved] == 1 })
 	time.Sleep(100 * time.Millisecond) // time for a second handler to start too early
 	close(release)
-	a.wait("its record, once more", func() bool {
+	a.Wait("its record, once more", func() bool {
 		n := 0
-		for _, r := range a.records {
+		for _, r := range a.Records {
 			if r == moved+"@0" {
 				n++
 			}

@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/health"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -33,7 +34,7 @@ func TestProbesFollowAMember(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
 		conf, history := cluster.Config("a"), health.NewHistory(nil)
-		network := embeddedtest.Through(conf)
+		network := faultnet.Through(conf)
 		c, err := consumer.New(consumer.Config{
 			Brokers: cluster.Addrs(), Group: "g", Topics: []string{"orders"}, Sarama: conf,
 			Observer: history, Logger: slog.New(slog.DiscardHandler),

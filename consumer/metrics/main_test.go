@@ -2,18 +2,16 @@ package metrics_test
 
 import (
 	"context"
-	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/metrics"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
 )
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
@@ -22,53 +20,34 @@ func TestMain(m *testing.M) { embeddedtest.Main(m) }
 // separate process.
 type member struct {
 	*consumer.Consumer
-	t       *testing.T
+	*membertest.Member
 	metrics *metrics.Collector
 	reg     *prometheus.Registry
 }
 
-// config returns a configuration with short intervals.
-func config(brokers []string, group string, topics ...string) consumer.Config {
-	return consumer.Config{
-		Brokers: brokers, Group: group, Topics: topics, Sarama: embeddedtest.ConfigFor(brokers),
-		HeartbeatInterval: 50 * time.Millisecond, CommitInterval: 50 * time.Millisecond, TopicInterval: 100 * time.Millisecond,
-		Logger: slog.New(slog.DiscardHandler),
-	}
-}
+var config = membertest.Config
 
 // start runs a member until the test ends. A nil handler accepts everything.
 func start(t *testing.T, client string, cfg consumer.Config, h consumer.Handler) *member {
 	t.Helper()
-	m := &member{t: t, metrics: metrics.New(metrics.Config{Group: cfg.Group, Client: client}), reg: prometheus.NewPedanticRegistry()}
-	cfg.Observer, cfg.GroupProtocol = m.metrics, consumer.GroupProtocol(embeddedtest.Protocol(t))
-	var err error
-	if m.Consumer, err = consumer.New(cfg); err != nil {
-		t.Fatal(err)
-	}
+	m := &member{Member: membertest.New(t, client), reg: prometheus.NewPedanticRegistry()}
+	m.metrics = metrics.New(metrics.Config{Group: cfg.Group, Client: client})
+	cfg.Observer = m.metrics
+	m.Consumer = m.NewConsumer(cfg)
 	if err := m.metrics.Watch(m.Consumer); err != nil {
 		t.Fatal(err)
 	}
 	if err := m.reg.Register(m.metrics); err != nil {
 		t.Fatal(err)
 	}
-	if h == nil {
-		h = func(context.Context, *consumer.Message) error { return nil }
-	}
-	ended := make(chan error, 1)
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	go func() { ended <- m.Run(ctx, h) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Errorf("%s: Run returned %v", client, err)
-		}
-	})
+	m.Go(func(ctx context.Context) error { return m.Run(ctx, m.Recording(h)) })
+	t.Cleanup(func() { m.Finish(m.Cancel) })
 	return m
 }
 
 // series returns a metric's values, keyed by all labels except "group" and
 // "client".
-func (m *member) series(name string) map[string]float64 { return series(m.t, m.reg, name) }
+func (m *member) series(name string) map[string]float64 { return series(m.T, m.reg, name) }
 
 func series(t *testing.T, from prometheus.Gatherer, name string) map[string]float64 {
 	t.Helper()
@@ -110,10 +89,10 @@ func labels[L named](list []L) string {
 
 // partitions returns the partitions that appear in any metric.
 func (m *member) partitions() []string {
-	m.t.Helper()
+	m.T.Helper()
 	families, err := m.reg.Gather()
 	if err != nil {
-		m.t.Fatal(err)
+		m.T.Fatal(err)
 	}
 	var list []string
 	for _, f := range families {
@@ -132,14 +111,7 @@ func (m *member) partitions() []string {
 }
 
 // owned returns the member's partitions as "topic-partition" strings.
-func (m *member) owned() (list []string) {
-	for _, tp := range m.Owned() {
-		for _, p := range tp.Partitions {
-			list = append(list, fmt.Sprintf("%s-%d", tp.Topic, p))
-		}
-	}
-	return list
-}
+func (m *member) owned() []string { return strings.Fields(membertest.Names(m.Owned())) }
 
 func TestConsumerProtocol(t *testing.T) {
 	embeddedtest.Rerun(t, TestLagFalls, TestWild24SeriesOfReleasedPartitionsDisappear, TestPositionBehindAHandOver,

@@ -17,9 +17,14 @@ import (
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	tune.Parallel(16)
+	embeddedtest.Main(m)
+}
 
 type (
 	session = sarama.ConsumerGroupSession
@@ -136,19 +141,17 @@ func (r *rig) consume(ctx context.Context, g sarama.ConsumerGroup, h *handler) {
 // loop calls Consume in a loop in the background. The returned function closes
 // the group and waits for the loop.
 func (r *rig) loop(g sarama.ConsumerGroup, h sarama.ConsumerGroupHandler) (stop func()) {
-	var running sync.WaitGroup
-	running.Go(func() {
-		for {
-			err := g.Consume(context.WithoutCancel(r.Context()), []string{r.name}, h)
-			if errors.Is(err, sarama.ErrClosedConsumerGroup) {
-				return
-			} else if err != nil {
-				r.Errorf("Consume returned %v", err)
-				return
-			}
+	m := membertest.New(r.T, "member")
+	m.Go(func(ctx context.Context) (err error) {
+		for err == nil {
+			err = g.Consume(ctx, []string{r.name}, h)
 		}
+		if errors.Is(err, sarama.ErrClosedConsumerGroup) {
+			return nil
+		}
+		return err
 	})
-	stop = func() { _ = g.Close(); running.Wait() }
+	stop = func() { m.Finish(func() { _ = g.Close() }) }
 	r.Cleanup(stop)
 	return stop
 }

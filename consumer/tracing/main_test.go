@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/consumertest"
 	"github.com/assignkit/assignkit/consumer/tracing"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
 )
 
 // A rig holds a tracer, its finished spans, and a cluster with the topic
@@ -51,14 +52,9 @@ func (r *rig) consumer(cfg consumer.Config) *consumer.Consumer {
 
 // run runs a consumer until stop is called or the test ends.
 func (r *rig) run(c *consumer.Consumer, h consumer.Handler) (stop func()) {
-	result := make(chan error, 1)
-	go func() { result <- c.Run(ambient(), r.Handler(h)) }()
-	stop = sync.OnceFunc(func() {
-		c.Stop()
-		if err := <-result; err != nil {
-			r.t.Error(err)
-		}
-	})
+	m := membertest.New(r.t, "member")
+	m.Go(func(context.Context) error { return c.Run(ambient(), r.Handler(h)) })
+	stop = sync.OnceFunc(func() { m.Finish(c.Stop) })
 	r.t.Cleanup(stop)
 	return stop
 }

@@ -23,7 +23,7 @@ func TestCloseReturnsTheLastTransaction(t *testing.T) {
 		<-midway
 		closed := a.Consumer().Close()
 		close(release)
-		for name, err := range map[string]error{"Close": closed, "Run": a.wait()} {
+		for name, err := range map[string]error{"Close": closed, "Run": a.Result()} {
 			if _, ok := errors.AsType[*callbacks.CommitError](err); !ok || !errors.Is(err, consumer.ErrUnclean) {
 				t.Errorf("%s returned %v, want a CommitError and ErrUnclean", name, err)
 			}

@@ -42,7 +42,7 @@ func TestStopDuringTheFirstConnection(t *testing.T) {
 			time.Sleep(time.Second)
 			began := time.Now()
 			stop(a.Session)
-			if err := a.wait(); err != nil || time.Since(began) > 0 {
+			if err := a.Result(); err != nil || time.Since(began) > 0 {
 				t.Errorf("Run returned %v after %v", err, time.Since(began))
 			}
 		})

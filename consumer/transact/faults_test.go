@@ -120,7 +120,7 @@ func TestWriteFails(t *testing.T) {
 	embeddedtest.RunVirtual(t, "refused for good", func(t *testing.T) {
 		c := startCluster(t, 1, 10)
 		answer(c, kmsg.Produce, 1<<30, produce(kerr.MessageTooLarge))
-		err := start(t, config(c, "a"), copying).wait()
+		err := start(t, config(c, "a"), copying).Result()
 		if e, ok := errors.AsType[*transact.ProduceError](err); !ok || e.Topic != out || e.From.Topic != in || !errors.Is(err, sarama.ErrMessageSizeTooLarge) {
 			t.Errorf("%v", err)
 		}
@@ -307,7 +307,7 @@ func TestGoesUncommitted(t *testing.T) {
 	a := start(t, cfg, copying)
 	embeddedtest.Eventually(t, "a commit that fails", func() bool { return answered.Load() > 0 })
 	a.Stop()
-	if err := a.wait(); !errors.As(err, new(*callbacks.CommitError)) {
+	if err := a.Result(); !errors.As(err, new(*callbacks.CommitError)) {
 		t.Errorf("Run returned %v, want a CommitError", err)
 	}
 	if got := a.noted(); !slices.Equal(got, []string{"assign 1", "lost(failed) 1"}) {
@@ -323,19 +323,19 @@ func TestCannotBegin(t *testing.T) {
 	embeddedtest.RunVirtual(t, "unauthorised", func(t *testing.T) {
 		c := startCluster(t, 1, 1)
 		answer(c, kmsg.InitProducerID, 1, initProducer(kerr.TransactionalIDAuthorizationFailed))
-		if err := start(t, config(c, "a"), copying).wait(); !errors.Is(err, transact.ErrUnauthorized) {
+		if err := start(t, config(c, "a"), copying).Result(); !errors.Is(err, transact.ErrUnauthorized) {
 			t.Errorf("%v", err)
 		}
 	})
 	embeddedtest.RunVirtual(t, "time-out", func(t *testing.T) {
 		c := embeddedtest.Start(t, embedded.Options{Fake: []kfake.Opt{kfake.BrokerConfigs(map[string]string{"transaction.max.timeout.ms": "5000"})}})
-		if err := start(t, config(c, "a"), copying).wait(); !errors.Is(err, transact.ErrTransactionTimeout) {
+		if err := start(t, config(c, "a"), copying).Result(); !errors.Is(err, transact.ErrTransactionTimeout) {
 			t.Errorf("%v", err)
 		}
 	})
 	embeddedtest.RunVirtual(t, "old", func(t *testing.T) {
 		c := embeddedtest.Start(t, embedded.Options{Fake: []kfake.Opt{kfake.MaxVersions(kversion.V2_4_0())}})
-		if err := start(t, config(c, "a"), copying).wait(); !errors.Is(err, transact.ErrOldBrokers) {
+		if err := start(t, config(c, "a"), copying).Result(); !errors.Is(err, transact.ErrOldBrokers) {
 			t.Errorf("%v", err)
 		}
 	})
@@ -343,7 +343,7 @@ func TestCannotBegin(t *testing.T) {
 		c := startCluster(t, 1, 1)
 		cfg := config(c, "a")
 		cfg.Consumer.Brokers = []string{embeddedtest.Nobody(t)}
-		if err := start(t, cfg, copying).wait(); err == nil || !strings.Contains(err.Error(), cfg.Consumer.Brokers[0]) {
+		if err := start(t, cfg, copying).Result(); err == nil || !strings.Contains(err.Error(), cfg.Consumer.Brokers[0]) {
 			t.Errorf("%v", err)
 		}
 	})
@@ -353,7 +353,7 @@ func TestCannotBegin(t *testing.T) {
 		cfg.Consumer.Brokers = []string{embeddedtest.Silent(t)}
 		a := start(t, cfg, copying)
 		a.Stop()
-		if err := a.wait(); err != nil {
+		if err := a.Result(); err != nil {
 			t.Errorf("%v", err)
 		}
 	})
@@ -371,7 +371,7 @@ func TestCannotWrite(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			err := start(t, config(c, "a"), func(_ context.Context, b *consumer.Batch, o *transact.Output) error {
 				return o.Produce(produced(&b.Messages[0]), m)
-			}).wait()
+			}).Result()
 			if _, ok := errors.AsType[*transact.ProduceError](err); !ok {
 				t.Errorf("%v", err)
 			}

@@ -75,7 +75,7 @@ func TestOldCoordinator(t *testing.T) {
 			})
 			return response, nil, requests.Add(1) > 1
 		})
-		if err := start(t, config(c, "a"), copying).wait(); !errors.Is(err, transact.ErrOldBrokers) {
+		if err := start(t, config(c, "a"), copying).Result(); !errors.Is(err, transact.ErrOldBrokers) {
 			t.Errorf("Run returned %v", err)
 		}
 		if results := read(t, c.Addrs(), c.Config("reader"), sarama.ReadCommitted); len(results) > 0 {

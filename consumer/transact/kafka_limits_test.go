@@ -51,7 +51,7 @@ func TestKafkaLimits(t *testing.T) {
 		}
 	}
 	wantFatal := func(t *testing.T, r *run, topic string, cause error) {
-		err := r.wait()
+		err := r.Result()
 		if e, ok := errors.AsType[*transact.ProduceError](err); !ok || e.Topic != topic || !errors.Is(err, cause) {
 			t.Errorf("Run returns %v", err)
 		}

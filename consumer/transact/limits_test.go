@@ -42,8 +42,8 @@ func pad(m *sarama.ProducerMessage, bytes int) {
 
 // awaitUnready waits until Ready returns an error that has all the words.
 func (r *run) awaitUnready(words ...string) {
-	r.t.Helper()
-	embeddedtest.Eventually(r.t, "not ready: "+strings.Join(words, ", "), func() bool {
+	r.T.Helper()
+	embeddedtest.Eventually(r.T, "not ready: "+strings.Join(words, ", "), func() bool {
 		err := r.Consumer().Ready()
 		for _, word := range words {
 			if err == nil || !strings.Contains(err.Error(), word) {
@@ -56,8 +56,8 @@ func (r *run) awaitUnready(words ...string) {
 
 // awaitCaughtUp waits until the session is ready and has no lag.
 func (r *run) awaitCaughtUp() {
-	r.t.Helper()
-	embeddedtest.Eventually(r.t, "ready, without lag", func() bool {
+	r.T.Helper()
+	embeddedtest.Eventually(r.T, "ready, without lag", func() bool {
 		lag, known := r.Consumer().Lag(strategy.TopicPartition{Topic: in})
 		return known && lag == 0 && r.Consumer().Ready() == nil
 	})
@@ -193,7 +193,7 @@ func testFatalErrorAbortsTransaction(t *testing.T) {
 	c := startCluster(t, 1, 10)
 	answer(c, kmsg.TxnOffsetCommit, 1, offsetCommit(kerr.GroupAuthorizationFailed))
 	a := start(t, config(c, "a"), copying)
-	if err := a.wait(); !errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
+	if err := a.Result(); !errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
 		t.Fatal(err)
 	}
 	if err := a.Consumer().Ready(); !errors.Is(err, sarama.ErrGroupAuthorizationFailed) {

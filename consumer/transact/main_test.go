@@ -10,19 +10,17 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
-	"github.com/assignkit/assignkit/strategy"
 )
 
 // The input and output topics.
@@ -57,13 +55,7 @@ func copying(_ context.Context, b *consumer.Batch, o *transact.Output) error {
 
 type run struct {
 	*transact.Session
-	t      *testing.T
-	cancel context.CancelFunc
-	ended  chan struct{}
-	err    error
-
-	mu  sync.Mutex
-	log []string // the callbacks called so far
+	*membertest.Member
 }
 
 // start runs a session until the test ends.
@@ -76,65 +68,30 @@ func start(t *testing.T, cfg transact.Config, h transact.Handler) *run {
 // running it.
 func startWith(t *testing.T, cfg transact.Config, h transact.Handler, before func(*transact.Session)) *run {
 	t.Helper()
-	r := &run{t: t, ended: make(chan struct{})}
-	cfg.Consumer.GroupProtocol = consumer.GroupProtocol(embeddedtest.Protocol(t))
-	cfg.Consumer.Callbacks = callbacks.Funcs{
-		OnAssign: func(_ context.Context, a *callbacks.Assignment) error { r.note("assign", a.Added); return nil },
-		OnRevoke: func(_ context.Context, v *callbacks.Revocation) error { r.note("revoke", v.Removed); return nil },
-		OnLost: func(_ context.Context, l *callbacks.Loss) error {
-			r.note("lost("+string(l.Reason)+")", l.Removed)
-			return nil
-		},
-	}
+	r := &run{Member: membertest.New(t, "session")}
+	cfg.Consumer = r.Watch(cfg.Consumer)
 	var err error
 	if r.Session, err = transact.New(cfg); err != nil {
 		t.Fatal(err)
 	}
 	before(r.Session)
-	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	r.cancel = cancel
-	go func() {
-		defer close(r.ended)
-		r.err = r.Run(ctx, h)
-	}()
-	t.Cleanup(func() {
-		cancel()
-		<-r.ended
-	})
+	r.Start(func(ctx context.Context) error { return r.Run(ctx, h) })
 	return r
 }
 
-func (r *run) note(what string, list []strategy.TopicPartitions) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.log = append(r.log, fmt.Sprint(what, " ", strategy.Count(list)))
-}
-
-func (r *run) noted() []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clone(r.log)
-}
-
-// wait returns Run's result.
-func (r *run) wait() error {
-	r.t.Helper()
-	select {
-	case <-r.ended:
-		return r.err
-	case <-time.After(2 * embeddedtest.Patience):
-		r.t.Fatalf("Run does not return; callbacks %q", r.noted())
-		return nil
+// noted lists the callbacks so far, each with its number of partitions.
+func (r *run) noted() (list []string) {
+	for _, entry := range r.Noted() {
+		words := strings.Fields(entry)
+		list = append(list, fmt.Sprint(words[0], " ", len(words)-1))
 	}
+	return list
 }
 
 // closes shuts the session down cleanly.
 func (r *run) closes() {
-	r.t.Helper()
-	r.Stop()
-	if err := r.wait(); err != nil {
-		r.t.Errorf("Run returned %v", err)
-	}
+	r.T.Helper()
+	r.Finish(r.Stop)
 }
 
 // committed returns the sum of the group's committed offsets.

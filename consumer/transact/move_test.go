@@ -23,7 +23,7 @@ func TestMoveToAnotherClusterEndsRun(t *testing.T) {
 			return response
 		})
 		time.Sleep(30 * time.Second)
-		err := a.wait()
+		err := a.Result()
 		if !errors.Is(err, consumer.ErrClusterChanged) {
 			t.Errorf("Run: %v, want ErrClusterChanged", err)
 		}

@@ -59,7 +59,7 @@ func TestRefusedFirstLoginEndsRun(t *testing.T) {
 		refuse.Store(true)
 		cfg := withLogin(startCluster(t, 1, 0), &refuse)
 		began := time.Now()
-		err := start(t, cfg, copying).wait()
+		err := start(t, cfg, copying).Result()
 		if !errors.Is(err, sarama.ErrSASLAuthenticationFailed) || time.Since(began) > time.Second {
 			t.Errorf("Run returned %v after %v", err, time.Since(began))
 		}

@@ -104,8 +104,8 @@ func testEndsBehindHandlers(t *testing.T) {
 	if n := committed(t, c, 1); n != 0 {
 		t.Errorf("%d records are committed before the interval is over", n)
 	}
-	a.cancel()
-	if err := a.wait(); err != nil {
+	a.Cancel()
+	if err := a.Result(); err != nil {
 		t.Errorf("Run returned %v", err)
 	}
 	once(t, c.Addrs(), c.Config("reader"), map[int32]int{0: 10})

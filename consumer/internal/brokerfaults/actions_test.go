@@ -123,7 +123,7 @@ func (r *run) silence() {
 	keys := pick(r, nil, []kmsg.Key{kmsg.Fetch}, []kmsg.Key{kmsg.OffsetCommit},
 		[]kmsg.Key{kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat},
 		[]kmsg.Key{kmsg.Metadata}, []kmsg.Key{kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch})
-	r.note("connections of %s go silent; request keys %d", m.name, keys)
+	r.note("connections of %s go silent; request keys %d", m.Name, keys)
 	m.network.Silence(keys...)
 }
 
@@ -251,16 +251,16 @@ func (r *run) leave() {
 	i := r.random.IntN(len(r.members))
 	m := r.members[i]
 	r.members = slices.Delete(r.members, i, i+1)
-	ended := m.done
+	ended := m.Done
 	switch way := r.random.IntN(4); {
 	case way == 0 && !r.Clean:
-		r.note("%s crashes", m.name)
+		r.note("%s crashes", m.Name)
 		m.crash()
 	case way == 1 && !r.Clean:
-		r.note("the context of %s is cancelled", m.name)
-		m.cancel()
+		r.note("the context of %s is cancelled", m.Name)
+		m.Cancel()
 	default:
-		r.note("%s is closed", m.name)
+		r.note("%s is closed", m.Name)
 		go m.close()
 		if m.api == viaPoll { // time only Close, because the application's poll loop may be blocked for longer
 			closed := make(chan struct{})

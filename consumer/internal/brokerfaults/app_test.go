@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/transact"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -60,19 +61,15 @@ type setup struct {
 // An app is a running application. With CommitManual it commits each record.
 type app struct {
 	setup
+	*membertest.Member
 	world    *world
-	name     string
 	network  *sim.Client
 	consumer *consumer.Consumer // nil for a Reader
 	session  *transact.Session  // nil for other APIs
 	close    func() error
-	cancel   context.CancelFunc
-	done     chan struct{}
-	err      error       // Run's result; valid once the done channel is closed
 	polled   atomic.Bool // the last Poll has returned
 
 	mu     sync.Mutex
-	events []consumer.Event
 	losses []callbacks.LossReason
 }
 
@@ -86,40 +83,35 @@ func forEach(t *testing.T, apis []api, test func(t *testing.T, via api)) {
 // start runs an application, and returns when it has connected.
 func (w *world) start(s setup) *app {
 	w.t.Helper()
-	a := &app{setup: s, world: w, name: fmt.Sprintf("app%d", len(w.apps)), done: make(chan struct{})}
+	a := &app{setup: s, world: w, Member: membertest.New(w.t, fmt.Sprintf("app%d", len(w.apps)))}
 	if s.outside != nil {
-		a.name = "reader"
+		a.Name = "reader"
 	}
-	a.network = w.NewClient(a.name)
+	a.network = w.NewClient(a.Name)
 	run, err := a.build()
 	if err != nil {
 		w.t.Fatal(err)
 	}
 	w.apps = append(w.apps, a)
-	w.note("%s starts", a.name)
-	ctx, cancel := context.WithCancel(context.Background())
-	a.cancel = cancel
-	go func() {
-		defer close(a.done)
-		a.err = run(cmp.Or(s.context, ctx))
-		w.note("%s has ended: %v", a.name, a.err)
-	}()
+	w.note("%s starts", a.Name)
+	a.Go(func(ctx context.Context) error {
+		err := run(cmp.Or(s.context, ctx))
+		w.note("%s has ended: %v", a.Name, err)
+		return err
+	})
 	synctest.Wait()
 	return a
 }
 
 func (a *app) build() (run func(context.Context) error, err error) {
-	cfg := a.config
+	cfg := a.Watch(a.config)
 	cfg.Group, cfg.Sarama = group, saramaConfig(a.network)
 	if cfg.Brokers == nil {
 		cfg.Brokers = []string{sim.Bootstrap}
 	}
-	if cfg.Observer == nil {
-		cfg.Observer = consumer.ObserverFunc(a.observe)
-	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if a.world.verbose {
-		cfg.Logger = slog.New(slog.NewTextHandler(a.world.t.Output(), nil)).With("app", a.name)
+		cfg.Logger = slog.New(slog.NewTextHandler(a.world.t.Output(), nil)).With("app", a.Name)
 	}
 	if a.config.Sarama != nil {
 		cfg.Sarama.Consumer.Interceptors = a.config.Sarama.Consumer.Interceptors
@@ -266,14 +258,8 @@ func (a *app) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Con
 	return nil
 }
 
-func (a *app) observe(e consumer.Event) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.events = append(a.events, e)
-}
-
 func (a *app) lost(_ context.Context, l *callbacks.Loss) error {
-	a.world.note("%s loses %v: %s", a.name, l.Removed, l.Reason)
+	a.world.note("%s loses %v: %s", a.Name, l.Removed, l.Reason)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.losses = append(a.losses, l.Reason)
@@ -281,23 +267,14 @@ func (a *app) lost(_ context.Context, l *callbacks.Loss) error {
 }
 
 // eventsOf returns the events of one type that an application has observed.
-func eventsOf[E consumer.Event](a *app) (events []E) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, e := range a.events {
-		if e, ok := e.(E); ok {
-			events = append(events, e)
-		}
-	}
-	return events
-}
+func eventsOf[E consumer.Event](a *app) []E { return membertest.EventsOf[E](a.Member) }
 
 func (a *app) expectNoLoss() {
 	a.world.t.Helper()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.losses) > 0 {
-		a.world.t.Errorf("%s lost partitions: %v", a.name, a.losses)
+		a.world.t.Errorf("%s lost partitions: %v", a.Name, a.losses)
 	}
 }
 
@@ -307,28 +284,19 @@ func (a *app) owns(p strategy.TopicPartition) bool {
 	})
 }
 
-func (a *app) ended() bool {
-	select {
-	case <-a.done:
-		return true
-	default:
-		return false
-	}
-}
-
 // stop shuts the application down gracefully and waits until it has ended.
 func (a *app) stop() {
 	a.world.t.Helper()
 	if err := a.close(); err != nil {
-		a.world.t.Errorf("closing %s: %v", a.name, err)
+		a.world.t.Errorf("closing %s: %v", a.Name, err)
 	}
-	<-a.done
+	<-a.Done
 }
 
 // crash ends the application without a last commit or a LeaveGroup request.
 func (a *app) crash() {
 	a.network.Cut()
-	a.cancel()
+	a.Cancel()
 }
 
 // A reference is a franz-go client that reads topics from their beginning.

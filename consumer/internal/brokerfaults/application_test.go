@@ -31,13 +31,13 @@ func withPolicy(t *testing.T, records int, test func(w *world, s setup)) {
 func (a *app) expectFailure(cause string) {
 	a.world.t.Helper()
 	a.world.within(time.Minute, func() error {
-		if !a.ended() {
+		if !a.Ended() {
 			return errors.New("Run goes on")
 		}
 		return nil
 	})
-	if !strings.Contains(fmt.Sprint(a.err), cause) {
-		a.world.t.Errorf("Run returned %v, want %q", a.err, cause)
+	if !strings.Contains(fmt.Sprint(a.Result()), cause) {
+		a.world.t.Errorf("Run returned %v, want %q", a.Result(), cause)
 	}
 	if c := a.world.Committed(group, at(0)); c.Offset > 0 {
 		a.world.t.Errorf("offset %d was committed", c.Offset)

@@ -22,8 +22,8 @@ func inEachShutdown(t *testing.T, test func(w *world, s setup, stop func(*app)))
 				}
 				test(w, s, func(a *app) {
 					if how == "cancel" {
-						a.cancel()
-						<-a.done
+						a.Cancel()
+						<-a.Done
 					} else {
 						a.stop()
 					}

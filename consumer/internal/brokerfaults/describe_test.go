@@ -15,7 +15,7 @@ import (
 func (a *app) expectOneTrouble(want string) {
 	a.world.t.Helper()
 	if got := eventsOf[consumer.GroupTrouble](a); len(got) != 1 || !strings.Contains(got[0].Err.Error(), want) {
-		a.world.t.Errorf("%s reported %v, want %q", a.name, got, want)
+		a.world.t.Errorf("%s reported %v, want %q", a.Name, got, want)
 	}
 }
 
@@ -30,7 +30,7 @@ func TestUnansweredDescribeKeepsCoordinator(t *testing.T) {
 		w.expectHandled(time.Second, w.produceAll(6, 1))
 		for _, a := range w.apps {
 			if got := eventsOf[consumer.CoordinatorLost](a); len(got) > 0 {
-				t.Errorf("%s lost the coordinator %d times", a.name, len(got))
+				t.Errorf("%s lost the coordinator %d times", a.Name, len(got))
 			}
 			a.expectNoLoss()
 			a.expectOneTrouble("without hand-over")

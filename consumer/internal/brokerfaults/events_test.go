@@ -50,12 +50,12 @@ func TestTruncationEndsRunWithOutOfRangeFail(t *testing.T) {
 			s := setup{api: via, config: consumer.Config{OutOfRange: consumer.OutOfRangeFail}}
 			expectEnd := func(a *app) {
 				time.Sleep(10 * time.Second)
-				if !a.ended() {
-					w.t.Fatalf("%s still runs", a.name)
+				if !a.Ended() {
+					w.t.Fatalf("%s still runs", a.Name)
 				}
-				_, ok := errors.AsType[*consumer.ReadError](a.err)
-				if !ok || !errors.Is(a.err, consumer.ErrLogTruncated) {
-					w.t.Errorf("%s ended with %v, want a ReadError that wraps ErrLogTruncated", a.name, a.err)
+				_, ok := errors.AsType[*consumer.ReadError](a.Result())
+				if !ok || !errors.Is(a.Result(), consumer.ErrLogTruncated) {
+					w.t.Errorf("%s ended with %v, want a ReadError that wraps ErrLogTruncated", a.Name, a.Result())
 				}
 				expectTruncationEvent(a, -1)
 			}

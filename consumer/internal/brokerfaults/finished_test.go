@@ -186,8 +186,8 @@ func TestApplicationMetadataSurvivesWorkers(t *testing.T) {
 		ack(0, nil)
 		ack(3, nil)
 		calls.expect(w, 2, 5)
-		a.cancel()
-		<-a.done
+		a.Cancel()
+		<-a.Done
 		for _, cfg := range []consumer.Config{keyed(4, 2), {}} {
 			if w.Metadata(group, at(0)) == own {
 				t.Error("no offsets were finished beyond the commit")

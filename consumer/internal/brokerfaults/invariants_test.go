@@ -77,8 +77,8 @@ type stall struct {
 // a stalled member does not report ready.
 func (r *run) checkMembers(elapsed time.Duration) {
 	for _, m := range slices.Concat(r.members, []*app{r.reader}) {
-		if m.ended() && !r.program.mayEnd(m) {
-			r.fail("Run ended", "%s: %v", m.name, m.err)
+		if m.Ended() && !r.program.mayEnd(m) {
+			r.fail("Run ended", "%s: %v", m.Name, m.Result())
 		}
 	}
 	stalls := map[strategy.TopicPartition]*stall{}
@@ -120,7 +120,7 @@ func (r *run) checkShutdown(m *app, ended <-chan struct{}) {
 	select {
 	case <-ended:
 	case <-time.After(limit):
-		r.fail("slow shutdown", "%s still runs after %v", m.name, limit)
+		r.fail("slow shutdown", "%s still runs after %v", m.Name, limit)
 	}
 }
 
@@ -189,7 +189,7 @@ func (r *run) caughtUp(report func(kind, format string, args ...any)) bool {
 	}
 	for _, m := range r.members {
 		if err := m.consumer.Ready(); err != nil {
-			amiss("not ready", "%s: %v", m.name, err)
+			amiss("not ready", "%s: %v", m.Name, err)
 		}
 	}
 	return ok

@@ -108,7 +108,7 @@ func (w *world) shutDown() {
 	}
 	w.Close()
 	for _, a := range w.apps {
-		<-a.done
+		<-a.Done
 	}
 	time.Sleep(5 * time.Minute) // let goroutines finish their backoff and exit
 }

@@ -88,9 +88,9 @@ func TestBatchPastTheLimitEndsRun(t *testing.T) {
 				w.Produce(at(0), sim.BatchRecords)
 				w.Produce(at(0), 1)
 				a := w.start(s)
-				<-a.done
-				if !errors.Is(a.err, consumer.ErrBatchTooLarge) || !strings.Contains(a.err.Error(), "orders-0") {
-					w.t.Errorf("Run returned %v, want ErrBatchTooLarge with the partition", a.err)
+				<-a.Done
+				if !errors.Is(a.Result(), consumer.ErrBatchTooLarge) || !strings.Contains(a.Result().Error(), "orders-0") {
+					w.t.Errorf("Run returned %v, want ErrBatchTooLarge with the partition", a.Result())
 				}
 				w.expectHandled(0, small)
 				w.expectCommitted(at(0), 2)

@@ -310,8 +310,8 @@ func TestMoveEndsARangeOfOffsets(t *testing.T) {
 		w.stranger()
 		w.Misroute(true, w.addrs()...)
 		time.Sleep(moveLimit)
-		if !a.ended() || !errors.Is(a.err, consumer.ErrClusterChanged) {
-			w.t.Errorf("Run: %v, want ErrClusterChanged", a.err)
+		if !a.Ended() || !errors.Is(a.Result(), consumer.ErrClusterChanged) {
+			w.t.Errorf("Run: %v, want ErrClusterChanged", a.Result())
 		}
 	})
 }

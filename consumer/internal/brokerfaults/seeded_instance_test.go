@@ -88,7 +88,7 @@ func (p *program) startInstance(s setup) *app {
 	s.serve = func(ctx context.Context, a *app) error {
 		defer raise()
 		i.client, i.running, i.signal = a.consumer, ctx, signal
-		p.instances.Store(a.name, i)
+		p.instances.Store(a.Name, i)
 		a.consumer.CloseOn(signal, nil)
 		err := i.serve(ctx, a)
 		i.checkEnd(a, err)
@@ -459,19 +459,19 @@ func (i *instance) lost(_ context.Context, l *callbacks.Loss) error {
 func (i *instance) checkEnd(a *app, err error) {
 	if err != nil {
 		if i.Clean && i.running.Err() == nil && (i.Policy != stopping || !i.has(watchesOwn)) {
-			i.fail("clean shutdown failed", "%s: %v", a.name, err)
+			i.fail("clean shutdown failed", "%s: %v", a.Name, err)
 		}
 		return
 	}
 	i.lock.Lock()
 	defer i.lock.Unlock()
 	for p := range i.owned {
-		i.fail("callback skipped", "%s ended without OnRevoke or OnLost for %s", a.name, name(p))
+		i.fail("callback skipped", "%s ended without OnRevoke or OnLost for %s", a.Name, name(p))
 	}
 	for p, want := range i.last {
 		if got, _ := i.committed.Load(p); !i.Manual && !i.seeks() && (got == nil || got.(int64) < want) {
 			i.fail("Close hid a failed commit", "%s had to commit %d for %s, and committed %v",
-				a.name, want, name(p), got)
+				a.Name, want, name(p), got)
 		}
 	}
 }

@@ -194,7 +194,7 @@ func (p *program) habitOf(id sim.RecordID) habit {
 }
 
 func (p *program) instanceOf(m *app) *instance {
-	i, _ := p.instances.Load(m.name)
+	i, _ := p.instances.Load(m.Name)
 	return i.(*instance)
 }
 
@@ -209,9 +209,9 @@ func (p *program) mayEnd(m *app) bool {
 func (p *program) operate() {
 	for _, m := range slices.Clone(p.members) {
 		i := p.instanceOf(m)
-		if m.ended() && p.mayEnd(m) {
-			if _, named := errors.AsType[*consumer.HandlerError](m.err); !named && i.mustReport.Load() {
-				p.fail("Run hid a failure", "%s returned %v", m.name, m.err)
+		if m.Ended() && p.mayEnd(m) {
+			if _, named := errors.AsType[*consumer.HandlerError](m.Result()); !named && i.mustReport.Load() {
+				p.fail("Run hid a failure", "%s returned %v", m.Name, m.Result())
 			}
 			p.members = slices.DeleteFunc(p.members, func(other *app) bool { return other == m })
 			p.join()
@@ -225,7 +225,7 @@ func (p *program) operate() {
 		// Without leader hints, two elections in a row fail a fetch twice.
 		misled := p.Service != sim.Kafka && errors.Is(err, sarama.ErrNotLeaderForPartition)
 		if p.Clean && err != nil && i.wasReady && !failing && !misled && !p.excused {
-			p.fail("not ready without a reason", "%s: %v", m.name, err)
+			p.fail("not ready without a reason", "%s: %v", m.Name, err)
 		}
 		i.wasReady = err == nil
 		for _, s := range m.consumer.Stats().Partitions {
@@ -294,7 +294,7 @@ func (r *run) ownerOf(p strategy.TopicPartition) *app {
 func (r *run) pause() {
 	p, d := pick(r, r.partitions()...), pick(r, time.Millisecond, 5*time.Second)
 	if m := r.ownerOf(p); m != nil && m.consumer.Pause(p) == nil {
-		r.note("%s pauses %s for %v", m.name, name(p), d)
+		r.note("%s pauses %s for %v", m.Name, name(p), d)
 		time.AfterFunc(d, func() { m.consumer.Resume(p) })
 	}
 }
@@ -303,7 +303,7 @@ func (r *run) rewind() {
 	p, back := pick(r, r.partitions()...), r.random.Int64N(10)
 	if m := r.ownerOf(p); m != nil && r.API != viaSarama {
 		if to := r.Committed(group, p).Offset - back; to >= 0 {
-			r.note("%s seeks %s back to %d", m.name, name(p), to)
+			r.note("%s seeks %s back to %d", m.Name, name(p), to)
 			m.consumer.Seek(p, offset(to))
 		}
 	}

@@ -96,7 +96,7 @@ func (r *run) learnLate() {
 	}
 	r.pass(10 * time.Second)
 	slow := pick(r, r.members...)
-	r.note("%s is created, and %s learns of it late", lateTopic, slow.name)
+	r.note("%s is created, and %s learns of it late", lateTopic, slow.Name)
 	catchUp := slow.network.FreezeMetadata()
 	r.CreateTopic(lateTopic, maxMembers)
 	r.Produce(strategy.TopicPartition{Topic: lateTopic}, 3)

@@ -52,7 +52,7 @@ func TestShutdownWaitsInAnotherConsumersCallback(t *testing.T) {
 				time.Sleep(20 * time.Second)
 				w.Produce(at(0), 1)
 				<-began
-				other.cancel()
+				other.Cancel()
 				w.must(other.consumer.Shutdown(w.t.Context()))
 				select {
 				case <-finished:

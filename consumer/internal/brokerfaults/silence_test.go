@@ -95,7 +95,7 @@ func TestCloseWithSilentCluster(t *testing.T) {
 			time.Sleep(15 * time.Second)
 			began := time.Now()
 			a.close() // ignore the error, because shutdown may time out
-			<-a.done
+			<-a.Done
 			if took := time.Since(began); took > 31*time.Second {
 				w.t.Errorf("Close took %v; CloseTimeout is 30s", took)
 			}

@@ -87,7 +87,7 @@ func TestStartOfOnAssignIsStored(t *testing.T) {
 
 func TestQuietPartitionKeepsItsStart(t *testing.T) {
 	for how, change := range map[string]func(*world, *app){
-		"restart": func(_ *world, a *app) { a.close(); <-a.done },
+		"restart": func(_ *world, a *app) { a.close(); <-a.Done },
 		"crash":   func(_ *world, a *app) { time.Sleep(time.Minute); a.crash() },
 		"join":    func(*world, *app) {},
 	} {

@@ -253,7 +253,7 @@ func TestPollReturnsWhileOnResetRuns(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		close(handle)
 		time.Sleep(time.Second)
-		a.cancel()
+		a.Cancel()
 		time.Sleep(time.Second)
 		if !a.polled.Load() {
 			w.t.Error("Poll ignores its context")

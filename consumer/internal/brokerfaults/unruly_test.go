@@ -24,7 +24,7 @@ func TestDeadLetterEndsAtItsCallersDeadline(t *testing.T) {
 		}
 		a := w.start(s)
 		a.expectFailure("producing a dead letter")
-		w.expectWrapped(a.err, sarama.ErrOutOfBrokers, context.DeadlineExceeded)
+		w.expectWrapped(a.Result(), sarama.ErrOutOfBrokers, context.DeadlineExceeded)
 	})
 }
 

@@ -213,9 +213,9 @@ func TestFailureOnAWorkerEndsRun(t *testing.T) {
 				panic(errSink)
 			}
 		}})
-		<-a.done
-		if failure, ok := errors.AsType[*consumer.HandlerError](a.err); !ok || failure.Offset != 2 {
-			t.Errorf("Run returned %v, want the failure at offset 2", a.err)
+		<-a.Done
+		if failure, ok := errors.AsType[*consumer.HandlerError](a.Result()); !ok || failure.Offset != 2 {
+			t.Errorf("Run returned %v, want the failure at offset 2", a.Result())
 		}
 		var calls callLog
 		w.start(setup{config: keyed(4, 2), handle: calls.handle})
@@ -243,9 +243,9 @@ func TestGoexitOnAWorkerEndsRun(t *testing.T) {
 					}
 					return errSink
 				}})
-				<-a.done
-				if failure, ok := errors.AsType[*consumer.HandlerError](a.err); !ok || failure.Offset != 2 {
-					t.Errorf("Run returned %v, want the failure at offset 2", a.err)
+				<-a.Done
+				if failure, ok := errors.AsType[*consumer.HandlerError](a.Result()); !ok || failure.Offset != 2 {
+					t.Errorf("Run returned %v, want the failure at offset 2", a.Result())
 				}
 				a.expectNoLoss()
 				var calls callLog
@@ -261,8 +261,8 @@ func TestPanicInKeyEndsRun(t *testing.T) {
 		cfg := consumer.Config{Workers: 2, Failure: consumer.FailurePolicy{Retries: -1}}
 		cfg.Parallel.Key = func(*consumer.Message) []byte { panic(errSink) }
 		a := w.start(setup{config: cfg})
-		if <-a.done; !errors.Is(a.err, errSink) || w.Committed(group, at(0)).Offset > 0 {
-			t.Errorf("Run returned %v and committed %+v", a.err, w.Committed(group, at(0)))
+		if <-a.Done; !errors.Is(a.Result(), errSink) || w.Committed(group, at(0)).Offset > 0 {
+			t.Errorf("Run returned %v and committed %+v", a.Result(), w.Committed(group, at(0)))
 		}
 	})
 }
@@ -272,8 +272,8 @@ func TestCloseInsideAWorker(t *testing.T) {
 		var member atomic.Pointer[app]
 		member.Store(w.start(setup{config: keyed(2, 1), handle: func(*consumer.Message) { member.Load().close() }}))
 		w.Produce(at(0), 1)
-		<-member.Load().done
-		w.must(member.Load().err)
+		<-member.Load().Done
+		w.must(member.Load().Result())
 		w.expectCommitted(at(0), 1)
 	})
 }
@@ -406,9 +406,9 @@ func TestSeekWaitsForAcknowledgementsAndDropsTheRest(t *testing.T) {
 func TestDeferWithoutWorkersSkipsNothing(t *testing.T) {
 	withOrders(t, 1, 3, func(w *world) {
 		a, _ := w.deferring(consumer.Config{Failure: consumer.FailurePolicy{Then: consumer.ThenSkip}}, &callLog{})
-		<-a.done
-		if !strings.Contains(fmt.Sprint(a.err), "Config.Workers") || w.Committed(group, at(0)).Offset > 0 {
-			t.Errorf("Run returned %v and committed %+v", a.err, w.Committed(group, at(0)))
+		<-a.Done
+		if !strings.Contains(fmt.Sprint(a.Result()), "Config.Workers") || w.Committed(group, at(0)).Offset > 0 {
+			t.Errorf("Run returned %v and committed %+v", a.Result(), w.Committed(group, at(0)))
 		}
 	})
 }

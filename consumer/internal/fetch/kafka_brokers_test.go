@@ -13,7 +13,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
-	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
@@ -110,7 +110,7 @@ func (k *kafka) rack() {
 	rack := fmt.Sprintf("rack-%d", near)
 	conf := sarama.NewConfig()
 	conf.Version = sarama.MaxVersion
-	d := embeddedtest.Through(conf)
+	d := faultnet.Through(conf)
 	s := fetcher(t, conf, k.Addrs(), fetch.Config{Rack: rack, MaxWait: 100 * time.Millisecond})
 	p := s.open("near", 0, earliest)
 	value := bytes.Repeat([]byte("x"), 1000)

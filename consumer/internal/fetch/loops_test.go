@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
 
 // A newly opened partition must not wait for the long poll of idle partitions.
@@ -146,7 +147,7 @@ func TestLargeRecord(t *testing.T) {
 func TestCloseHung(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{1}})
 	conf := c.Config("test")
-	d := embeddedtest.Through(conf)
+	d := faultnet.Through(conf)
 	s := fetcher(t, conf, c.Addrs(), fetch.Config{})
 	p := s.open("orders", 0, earliest)
 	wantOffsets(t, offsets(t, p, 1), 0, 1)
@@ -175,7 +176,7 @@ func TestSilentBroker(t *testing.T) { embeddedtest.Virtual(t, testSilentBroker) 
 func testSilentBroker(t *testing.T) {
 	c := twoLeaders(t)
 	conf := c.Config("test")
-	d := embeddedtest.Through(conf)
+	d := faultnet.Through(conf)
 	s := fetcher(t, conf, c.Addrs(), fetch.Config{MaxWait: 50 * time.Millisecond})
 	lost, other := s.open("orders", 0, earliest), s.open("orders", 1, earliest)
 	wantOffsets(t, offsets(t, lost, 5), 0, 5)

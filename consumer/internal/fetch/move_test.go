@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
 
 // TestMoves moves leaders at random. Meanwhile, readers open partitions at
@@ -101,7 +102,7 @@ func TestMoved(t *testing.T) {
 func TestBrokerGoes(t *testing.T) {
 	c := twoLeaders(t)
 	conf := c.Config("test")
-	d := embeddedtest.Through(conf)
+	d := faultnet.Through(conf)
 	s := fetcher(t, conf, c.Addrs(), fetch.Config{MaxWait: 20 * time.Millisecond})
 	kept, lost := s.open("orders", 0, earliest), s.open("orders", 1, earliest)
 	wantOffsets(t, offsets(t, kept, 5), 0, 5)

@@ -105,7 +105,7 @@ func fetchErrorRows() []row {
 		check: func(s *stage) {
 			want := consumer.ReadTrouble{Partition: victim, Err: consumer.ErrTopicUnauthorized}
 			if got := events[consumer.ReadTrouble](s); !slices.Contains(got, want) {
-				s.t.Errorf("got %v, want %v", got, want)
+				s.T.Errorf("got %v, want %v", got, want)
 			}
 		},
 	}, {
@@ -137,7 +137,7 @@ func fetchErrorRows() []row {
 // sessionError returns a fault that refuses every incremental request.
 func sessionError(name string, code *kerr.Error) fault {
 	return fault{name: name, edit: func(s *stage, x *exchange) {
-		if x.request.(*kmsg.FetchRequest).SessionEpoch > 0 {
+		if x.Request.(*kmsg.FetchRequest).SessionEpoch > 0 {
 			refusals(code)[0].edit(s, x)
 		}
 	}}
@@ -146,7 +146,7 @@ func sessionError(name string, code *kerr.Error) fault {
 // oddRequest returns a fault that changes a fetch request before the broker
 // receives it.
 func oddRequest(name string, change func(*kmsg.FetchRequest)) fault {
-	return fault{name: name, edit: func(_ *stage, x *exchange) { change(x.request.(*kmsg.FetchRequest)) }}
+	return fault{name: name, edit: func(_ *stage, x *exchange) { change(x.Request.(*kmsg.FetchRequest)) }}
 }
 
 func fetchOddRows() []row {
@@ -170,10 +170,10 @@ func fetchOddRows() []row {
 		times: 20, java: "waits for the throttle time", franz: "the same", want: flows,
 		check: func(s *stage) {
 			if got := events[consumer.ReadTrouble](s); len(got) > 0 {
-				s.t.Errorf("throttling was reported as an error: %v", got)
+				s.T.Errorf("throttling was reported as an error: %v", got)
 			}
 			if got := events[consumer.Throttled](s); len(got) == 0 || got[0].For != 300*time.Millisecond {
-				s.t.Errorf("Throttled events: %v", got)
+				s.T.Errorf("Throttled events: %v", got)
 			}
 		},
 	}, {

@@ -108,8 +108,8 @@ func TestJoinGroup(t *testing.T) {
 			refused(kerr.UnsupportedVersion, sarama.ErrUnsupportedVersion),
 			row{
 				faults: one(fault{name: "MEMBER_ID_REQUIRED every time", edit: func(_ *stage, x *exchange) {
-					r := x.request.ResponseKind().(response)
-					r.ErrorCode, r.MemberID, x.response = kerr.MemberIDRequired.Code, "another", r
+					r := x.Request.ResponseKind().(response)
+					r.ErrorCode, r.MemberID, x.Response = kerr.MemberIDRequired.Code, "another", r
 				}}),
 				onlyAtStart: true, java: "joins again at once", franz: "the same",
 			},
@@ -238,7 +238,7 @@ func TestOffsetCommit(t *testing.T) {
 	othersCommitted := func(s *stage) {
 		for _, p := range partitions[1:] {
 			if got := s.committed(p); got < s.end-1 {
-				s.t.Errorf("%s is committed up to offset %d of %d", name(p), got, s.end)
+				s.T.Errorf("%s is committed up to offset %d of %d", name(p), got, s.end)
 			}
 		}
 	}
@@ -273,7 +273,7 @@ func TestOffsetCommit(t *testing.T) {
 			check: func(s *stage) {
 				othersCommitted(s)
 				if len(events[consumer.CommitFailed](s)) == 0 {
-					s.t.Error("no CommitFailed")
+					s.T.Error("no CommitFailed")
 				}
 			},
 		}, {

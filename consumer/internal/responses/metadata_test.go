@@ -12,14 +12,14 @@ func TestApiVersions(t *testing.T) {
 	// A broker rejects an unsupported ApiVersions version with a v0 response.
 	tooNew := func(name string, keys ...kmsg.ApiVersionsResponseApiKey) fault {
 		return fault{name: name, edit: func(_ *stage, x *exchange) {
-			if x.request.GetVersion() > 2 {
-				x.response = &kmsg.ApiVersionsResponse{ErrorCode: kerr.UnsupportedVersion.Code, ApiKeys: keys}
+			if x.Request.GetVersion() > 2 {
+				x.Response = &kmsg.ApiVersionsResponse{ErrorCode: kerr.UnsupportedVersion.Code, ApiKeys: keys}
 			}
 		}}
 	}
 	table{
 		key: kmsg.ApiVersions, atStart: true, running: true, bootstrap: true,
-		trigger: func(s *stage) { s.disconnect() },
+		trigger: func(s *stage) { s.Disconnect() },
 		rows: []row{{
 			faults: []fault{
 				tooNew("version too new",
@@ -78,7 +78,7 @@ func TestMetadata(t *testing.T) {
 	table{
 		key: kmsg.Metadata, atStart: true, running: true, bootstrap: true,
 		// Dropping the connections makes the fetcher request metadata too.
-		trigger: func(s *stage) { s.disconnect() },
+		trigger: func(s *stage) { s.Disconnect() },
 		rows: []row{{
 			// The consumer treats the topic as deleted, so it may drop the
 			// topic's last commit.

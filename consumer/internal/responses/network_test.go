@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
 
 // Net.Proxy needs no test of its own, because these tests can reach the cluster
@@ -30,7 +31,7 @@ import (
 
 // firstTrouble waits for a BrokerTrouble, and returns how long that took.
 func (s *stage) firstTrouble() time.Duration {
-	s.t.Helper()
+	s.T.Helper()
 	began := time.Now()
 	s.await(func() error {
 		if len(events[consumer.BrokerTrouble](s)) == 0 {
@@ -44,7 +45,7 @@ func (s *stage) firstTrouble() time.Duration {
 // A deafDialer makes connections on which writes block while the deaf flag is
 // set.
 type deafDialer struct {
-	*proxy
+	*faultnet.Proxy
 	deaf atomic.Bool
 }
 
@@ -55,7 +56,7 @@ type deafConn struct {
 }
 
 func (d *deafDialer) Dial(network, addr string) (net.Conn, error) {
-	c, err := d.proxy.Dial(network, addr)
+	c, err := d.Proxy.Dial(network, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +87,7 @@ func TestTimeoutSettings(t *testing.T) {
 	}
 	for _, takes := range []time.Duration{4 * time.Second, 20 * time.Second} {
 		setting(t, fmt.Sprint("DialTimeout allows ", takes), func(_ *testing.T, s *stage, _ *sarama.Config) {
-			s.setOnDial(slowDial(takes)) // the default is 30 s
+			s.SetOnDial(slowDial(takes)) // the default is 30 s
 			s.start()
 			s.await(s.settled)
 			s.checkRecords(false)
@@ -94,29 +95,29 @@ func TestTimeoutSettings(t *testing.T) {
 	}
 	setting(t, "DialTimeout bounds the first dials", func(t *testing.T, s *stage, c *sarama.Config) {
 		c.Net.DialTimeout = time.Second
-		s.setOnDial(slowDial(2 * time.Second))
+		s.SetOnDial(slowDial(2 * time.Second))
 		s.start()
 		time.Sleep(time.Minute)
-		if s.running() || s.result == nil || len(s.sent(always)) > 0 {
-			t.Errorf("%d requests were sent; Ready: %v", len(s.sent(always)), s.Ready())
+		if !s.Ended() || s.Result() == nil || len(s.Sent(always)) > 0 {
+			t.Errorf("%d requests were sent; Ready: %v", len(s.Sent(always)), s.Ready())
 		}
 	})
 	setting(t, "DialTimeout bounds later dials", func(t *testing.T, s *stage, c *sarama.Config) {
 		c.Net.DialTimeout = time.Second
 		s.read()
-		s.setOnDial(slowDial(2 * time.Second))
-		s.disconnect()
+		s.SetOnDial(slowDial(2 * time.Second))
+		s.Disconnect()
 		time.Sleep(time.Millisecond)
 		began := time.Now()
-		if time.Sleep(20 * time.Second); len(s.sent(began)) > 0 {
-			t.Errorf("%d requests were sent", len(s.sent(began)))
+		if time.Sleep(20 * time.Second); len(s.Sent(began)) > 0 {
+			t.Errorf("%d requests were sent", len(s.Sent(began)))
 		}
-		s.setOnDial(nil)
+		s.SetOnDial(nil)
 		s.produce()
 		s.await(s.settled)
 	})
 	slow := func(d time.Duration) fault {
-		return fault{edit: func(_ *stage, x *exchange) { x.forward(); x.wait(d) }}
+		return fault{edit: func(_ *stage, x *exchange) { x.Forward(); x.Wait(d) }}
 	}
 	for _, key := range []kmsg.Key{
 		kmsg.Fetch, kmsg.ListOffsets, kmsg.OffsetFetch, kmsg.OffsetCommit, kmsg.FindCoordinator,
@@ -142,7 +143,7 @@ func TestTimeoutSettings(t *testing.T) {
 		}
 	})
 	setting(t, "WriteTimeout", func(t *testing.T, s *stage, c *sarama.Config) {
-		dialer := &deafDialer{proxy: s.proxy}
+		dialer := &deafDialer{Proxy: s.Proxy}
 		c.Net.WriteTimeout, c.Net.Proxy.Dialer = 200*time.Millisecond, dialer
 		s.read()
 		dialer.deaf.Store(true)
@@ -177,18 +178,18 @@ func TestSecuritySettings(t *testing.T) {
 	setting(t, "TLS", func(_ *testing.T, s *stage, c *sarama.Config) {
 		server, roots := certificate(s)
 		server.ClientAuth = tls.RequireAnyClientCert
-		s.tls = server
+		s.TLS = server
 		c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{RootCAs: roots, Certificates: server.Certificates}
 		s.read()
 		s.checkRecords(false)
 	})
 	setting(t, "TLS verifies the broker", func(t *testing.T, s *stage, c *sarama.Config) {
-		s.tls, _ = certificate(s)
+		s.TLS, _ = certificate(s)
 		c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{RootCAs: x509.NewCertPool()}
 		s.start()
 		time.Sleep(time.Minute)
 		s.checkFatal(row{says: "certificate"})
-		if n := len(s.sent(always)); n > 0 {
+		if n := len(s.Sent(always)); n > 0 {
 			t.Errorf("%d requests were sent", n)
 		}
 	})
@@ -204,7 +205,7 @@ func TestSecuritySettings(t *testing.T) {
 			c.Net.SASL.Enable, c.Net.SASL.User, c.Net.SASL.Password = true, "alice", "pw"
 			if secure {
 				c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{}
-				s.tls, c.Net.TLS.Config.RootCAs = certificate(s)
+				s.TLS, c.Net.TLS.Config.RootCAs = certificate(s)
 			}
 			s.read()
 			s.produceFor(time.Minute)
@@ -219,20 +220,20 @@ func TestSecuritySettings(t *testing.T) {
 // that a fetch connection has re-authenticated several times.
 func (s *stage) checkLogins(lifetime time.Duration) {
 	logins, renewed := map[int][]time.Time{}, false
-	for _, r := range s.sent(always) {
-		key, times := kmsg.Key(r.Key()), logins[r.link]
+	for _, r := range s.Sent(always) {
+		key, times := kmsg.Key(r.Key()), logins[r.Link]
 		switch {
 		case key == kmsg.SASLAuthenticate:
-			logins[r.link] = append(times, r.at)
+			logins[r.Link] = append(times, r.At)
 		case key == kmsg.ApiVersions, key == kmsg.SASLHandshake:
-		case len(times) == 0 || r.at.Sub(times[len(times)-1]) >= lifetime:
-			s.t.Fatalf("%s was sent at %v, after logins at %v", key.Name(), r.at, times)
+		case len(times) == 0 || r.At.Sub(times[len(times)-1]) >= lifetime:
+			s.T.Fatalf("%s was sent at %v, after logins at %v", key.Name(), r.At, times)
 		case key == kmsg.Fetch && len(times) > 3:
 			renewed = true
 		}
 	}
 	if got := events[consumer.BrokerTrouble](s); !renewed || len(got) > 0 {
-		s.t.Errorf("a fetch connection has renewed its login: %t; BrokerTrouble: %v", renewed, got)
+		s.T.Errorf("a fetch connection has renewed its login: %t; BrokerTrouble: %v", renewed, got)
 	}
 }
 
@@ -252,12 +253,12 @@ func TestResolveCanonicalBootstrapServers(t *testing.T) {
 	s.config.Sarama.Net.ResolveCanonicalBootstrapServers = true
 	s.start()
 	s.await(func() error {
-		if len(s.dialled(always)) == 0 {
+		if len(s.Dialled(always)) == 0 {
 			return errors.New("nothing was dialled")
 		}
 		return nil
 	})
-	if got := s.dialled(always)[0].addr; got != want {
+	if got := s.Dialled(always)[0].Addr; got != want {
 		t.Errorf("the first dial went to %s, want %s", got, want)
 	}
 }

@@ -54,7 +54,7 @@ func eachCode[P any](odd func(string, listEdit[P]) fault, set func(*P, int16), c
 
 // emptyResponse is a fault that returns a response without topics or an error
 // code.
-var emptyResponse = fault{name: "empty", edit: func(_ *stage, x *exchange) { x.response = x.request.ResponseKind() }}
+var emptyResponse = fault{name: "empty", edit: func(_ *stage, x *exchange) { x.Response = x.Request.ResponseKind() }}
 
 // leaderCodes lists the errors that a broker returns when it temporarily cannot
 // serve a partition.

@@ -22,14 +22,14 @@ import (
 // sentOf returns the requests of type R that were sent since the given time. It
 // fails the test if there are none.
 func sentOf[R kmsg.Request](s *stage, since time.Time) (list []R, times []time.Time) {
-	s.t.Helper()
-	for _, r := range s.sent(since) {
+	s.T.Helper()
+	for _, r := range s.Sent(since) {
 		if req, ok := r.Request.(R); ok {
-			list, times = append(list, req), append(times, r.at)
+			list, times = append(list, req), append(times, r.At)
 		}
 	}
 	if len(list) == 0 {
-		s.t.Fatalf("no %T was sent", *new(R))
+		s.T.Fatalf("no %T was sent", *new(R))
 	}
 	return list, times
 }
@@ -46,17 +46,17 @@ func gaps(times []time.Time) []time.Duration {
 // checkGaps checks that the last three intervals between the times are within
 // 25% of want. The tolerance allows for jitter.
 func (s *stage) checkGaps(what string, times []time.Time, want time.Duration) {
-	s.t.Helper()
+	s.T.Helper()
 	got := gaps(times)
 	off := func(d time.Duration) bool { return (d - want).Abs() > want/4 }
 	if len(got) < 3 || slices.ContainsFunc(got[len(got)-3:], off) {
-		s.t.Errorf("%s: gaps of %v, want %v", what, got[max(0, len(got)-10):], want)
+		s.T.Errorf("%s: gaps of %v, want %v", what, got[max(0, len(got)-10):], want)
 	}
 }
 
 // read starts the consumer, and has it read a backlog and then new records.
 func (s *stage) read() {
-	s.t.Helper()
+	s.T.Helper()
 	s.start()
 	s.await(s.caughtUp)
 	s.produceFor(10 * time.Second)
@@ -78,9 +78,9 @@ func TestClientSettings(t *testing.T) {
 	setting(t, "ClientID", func(t *testing.T, s *stage, c *sarama.Config) {
 		c.ClientID = "billing"
 		s.read()
-		for _, r := range s.sent(always) {
-			if r.clientID != c.ClientID {
-				t.Fatalf("%s has client id %q", kmsg.NameForKey(r.Key()), r.clientID)
+		for _, r := range s.Sent(always) {
+			if r.ClientID != c.ClientID {
+				t.Fatalf("%s has client id %q", kmsg.NameForKey(r.Key()), r.ClientID)
 			}
 		}
 	})
@@ -103,7 +103,7 @@ func TestClientSettings(t *testing.T) {
 			s.read()
 			s.must(s.Close())
 			newest := map[int16]int16{}
-			for _, r := range s.sent(always) {
+			for _, r := range s.Sent(always) {
 				newest[r.Key()] = max(newest[r.Key()], r.GetVersion())
 			}
 			// Metadata requests always use the newest version, in order to get
@@ -125,7 +125,7 @@ func TestClientSettings(t *testing.T) {
 	})
 	setting(t, "MetricRegistry", func(t *testing.T, s *stage, c *sarama.Config) {
 		s.read()
-		s.disconnect() // closing a connection must not unregister the metrics
+		s.Disconnect() // closing a connection must not unregister the metrics
 		s.produceFor(10 * time.Second)
 		s.await(s.caughtUp)
 		for _, name := range []string{
@@ -196,11 +196,11 @@ func TestFetchSettings(t *testing.T) {
 	// The each function runs the consumer and checks every fetch request that
 	// it sent.
 	each := func(s *stage, check func(*kmsg.FetchRequest) bool) {
-		s.t.Helper()
+		s.T.Helper()
 		s.read()
 		fetches, _ := sentOf[*kmsg.FetchRequest](s, always)
 		if i := slices.IndexFunc(fetches, func(r *kmsg.FetchRequest) bool { return !check(r) }); i >= 0 {
-			s.t.Errorf("sent %+v", fetches[i])
+			s.T.Errorf("sent %+v", fetches[i])
 		}
 	}
 	setting(t, "Fetch.Default", func(_ *testing.T, s *stage, c *sarama.Config) {
@@ -221,7 +221,7 @@ func TestFetchSettings(t *testing.T) {
 		c.Consumer.IsolationLevel = sarama.ReadCommitted
 		each(s, func(r *kmsg.FetchRequest) bool { return r.IsolationLevel == 1 })
 		if lists, _ := sentOf[*kmsg.ListOffsetsRequest](s, always); lists[0].IsolationLevel != 1 {
-			s.t.Errorf("sent %+v", lists[0])
+			s.T.Errorf("sent %+v", lists[0])
 		}
 	})
 	setting(t, "Fetch.Min and MaxWaitTime", func(t *testing.T, s *stage, c *sarama.Config) {
@@ -245,8 +245,8 @@ func TestFetchSettings(t *testing.T) {
 			s.read()
 			var times []time.Time
 			f := *victimCodes(kerr.KafkaStorageError)[0].broker
-			s.setEdit(func(x *exchange) {
-				if x.request.Key() == kmsg.Fetch.Int16() {
+			s.SetEdit(func(x *exchange) {
+				if x.Request.Key() == kmsg.Fetch.Int16() {
 					oddVictim("", func(s *stage, _ *fetchPartition) {
 						s.mu.Lock()
 						defer s.mu.Unlock()
@@ -279,8 +279,8 @@ func TestMetadataSettings(t *testing.T) {
 	failedLookups := func(s *stage) []time.Time {
 		s.inject(kmsg.Metadata, connectionRows(kmsg.Metadata)[0].faults[0], 0)
 		s.start()
-		if <-s.ended; s.result == nil {
-			s.t.Error("Run returned nil")
+		if <-s.Done; s.Result() == nil {
+			s.T.Error("Run returned nil")
 		}
 		_, times := sentOf[*kmsg.MetadataRequest](s, always)
 		return slices.Compact(times) // one attempt may try several brokers
@@ -304,7 +304,7 @@ func TestMetadataSettings(t *testing.T) {
 			began := time.Now()
 			failedLookups(s)
 			if took := time.Since(began); (took - timeout).Abs() > time.Second/2 {
-				t.Errorf("Run returned after %v: %v", took, s.result)
+				t.Errorf("Run returned after %v: %v", took, s.Result())
 			}
 		})
 	}
@@ -334,11 +334,11 @@ func TestGroupSettings(t *testing.T) {
 		s.must(s.cluster.DeleteRecords(victim.Topic, victim.Partition, 3))
 		s.start()
 		time.Sleep(time.Minute)
-		if s.running() {
+		if !s.Ended() {
 			t.Fatal("Run goes on")
 		}
-		if e, ok := errors.AsType[*consumer.ReadError](s.result); !ok || e.Partition != victim {
-			t.Errorf("Run returned %v", s.result)
+		if e, ok := errors.AsType[*consumer.ReadError](s.Result()); !ok || e.Partition != victim {
+			t.Errorf("Run returned %v", s.Result())
 		}
 	})
 	setting(t, "AutoCommit.Enable", func(t *testing.T, s *stage, c *sarama.Config) {

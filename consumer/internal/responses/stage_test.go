@@ -20,6 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -49,12 +51,15 @@ var (
 
 func name(p strategy.TopicPartition) string { return fmt.Sprintf("%s-%d", p.Topic, p.Partition) }
 
+type exchange = faultnet.Exchange
+
 // A stage is a test fixture with two brokers, a producer, and one consumer
 // behind a proxy. Call its methods only from the test's goroutine.
 type stage struct {
-	*proxy
+	*faultnet.Proxy
+	*membertest.Member
 	*consumer.Consumer
-	t        *testing.T
+	network  *kfake.VirtualNetwork
 	cluster  *kfake.Cluster
 	producer *kgo.Client
 	config   consumer.Config // tests may change this before they start the consumer
@@ -63,12 +68,8 @@ type stage struct {
 	end      int64       // the log end offset, which is the same for all partitions
 	damaged  atomic.Bool // a one-time fault has been injected
 
-	ended  chan struct{}
-	result error // Run's result; valid once the ended channel is closed
-
 	mu      sync.Mutex
 	handled map[strategy.TopicPartition][]int64
-	events  []consumer.Event
 	log     []string
 }
 
@@ -79,9 +80,11 @@ func newStage(t *testing.T, opts ...kfake.Opt) *stage { return newSecureStage(t,
 func newSecureStage(t *testing.T, login []kgo.Opt, opts ...kfake.Opt) *stage {
 	t.Helper()
 	s := &stage{
-		t: t, proxy: &proxy{network: &kfake.VirtualNetwork{}},
-		ended: make(chan struct{}), handled: map[strategy.TopicPartition][]int64{},
+		Member: membertest.New(t, "member"), network: &kfake.VirtualNetwork{},
+		handled: map[strategy.TopicPartition][]int64{},
 	}
+	s.Proxy = faultnet.New(s.network.DialContext)
+	s.Brakes = true
 	var err error
 	s.cluster, err = kfake.NewCluster(append(opts,
 		kfake.Ports(9092, 9093), kfake.ListenFn(s.network.Listen), kfake.SeedTopics(2, "a", "b"))...)
@@ -97,10 +100,10 @@ func newSecureStage(t *testing.T, login []kgo.Opt, opts ...kfake.Opt) *stage {
 	s.must(err)
 	t.Cleanup(s.close)
 	conf := sarama.NewConfig()
-	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, s.proxy
+	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, s.Proxy
 	s.config = consumer.Config{
 		Brokers: s.cluster.ListenAddrs(), Group: group, Topics: []string{"a", "b"}, Sarama: conf,
-		Logger: slog.New(slog.NewTextHandler(s, nil)), Observer: s,
+		Logger: slog.New(slog.NewTextHandler(s, nil)),
 	}
 	for range 5 {
 		s.produce()
@@ -109,24 +112,24 @@ func newSecureStage(t *testing.T, login []kgo.Opt, opts ...kfake.Opt) *stage {
 }
 
 func (s *stage) must(err error) {
-	if s.t.Helper(); err != nil {
-		s.t.Fatal(err)
+	if s.T.Helper(); err != nil {
+		s.T.Fatal(err)
 	}
 }
 
 func (s *stage) close() {
-	if s.t.Failed() {
+	if s.T.Failed() {
 		s.mu.Lock()
-		s.t.Logf("the consumer's last lines:\n%s", strings.Join(s.log[max(0, len(s.log)-12):], ""))
+		s.T.Logf("the consumer's last lines:\n%s", strings.Join(s.log[max(0, len(s.log)-12):], ""))
 		s.mu.Unlock()
 	}
-	s.setEdit(nil)
-	s.setOnDial(nil)
+	s.SetEdit(nil)
+	s.SetOnDial(nil)
 	if s.Consumer != nil {
 		_ = s.Close()
-		<-s.ended
+		<-s.Done
 	}
-	s.disconnect()
+	s.Disconnect()
 	s.producer.Close()
 	s.cluster.Close()
 }
@@ -139,58 +142,28 @@ func (s *stage) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Observe implements consumer.Observer.
-func (s *stage) Observe(e consumer.Event) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.events = append(s.events, e)
-}
-
-// events returns the events of one type.
-func events[E consumer.Event](s *stage) []E {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	var list []E
-	for _, e := range s.events {
-		if e, ok := e.(E); ok {
-			list = append(list, e)
-		}
-	}
-	return list
-}
+func events[E consumer.Event](s *stage) []E { return membertest.EventsOf[E](s.Member) }
 
 // start runs the consumer until the end of the test.
 func (s *stage) start() {
-	s.t.Helper()
-	c, err := consumer.New(s.config)
-	s.must(err)
-	s.Consumer = c
-	go func() {
-		defer close(s.ended)
-		s.result = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
+	s.T.Helper()
+	s.Consumer = s.NewConsumer(s.config)
+	s.Go(func(ctx context.Context) error {
+		return s.Run(ctx, func(_ context.Context, m *consumer.Message) error {
 			if want := fmt.Sprintf("%s@%d", name(m.At()), m.Offset); string(m.Value) != want {
-				s.t.Errorf("record %s has the value %q", want, m.Value)
+				s.T.Errorf("record %s has the value %q", want, m.Value)
 			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.handled[m.At()] = append(s.handled[m.At()], m.Offset)
 			return nil
 		})
-	}()
-}
-
-func (s *stage) running() bool {
-	select {
-	case <-s.ended:
-		return false
-	default:
-		return true
-	}
+	})
 }
 
 // produce appends a batch of one record to each partition.
 func (s *stage) produce() {
-	s.t.Helper()
+	s.T.Helper()
 	var records []*kgo.Record
 	for _, p := range partitions {
 		value := fmt.Appendf(nil, "%s@%d", name(p), s.end)
@@ -203,8 +176,8 @@ func (s *stage) produce() {
 // produceFor produces records every two seconds, until d has passed or Run
 // returns.
 func (s *stage) produceFor(d time.Duration) {
-	s.t.Helper()
-	for until := time.Now().Add(d); time.Now().Before(until) && s.running(); time.Sleep(2 * time.Second) {
+	s.T.Helper()
+	for until := time.Now().Add(d); time.Now().Before(until) && !s.Ended(); time.Sleep(2 * time.Second) {
 		s.produce()
 	}
 }
@@ -212,7 +185,7 @@ func (s *stage) produceFor(d time.Duration) {
 // commit commits the same offset for all partitions. Call it before the
 // consumer starts.
 func (s *stage) commit(offset int64) {
-	s.t.Helper()
+	s.T.Helper()
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Group = group
 	for _, topic := range s.config.Topics {
@@ -226,7 +199,7 @@ func (s *stage) commit(offset int64) {
 	_, err := req.RequestWith(context.Background(), s.producer)
 	s.must(err)
 	if s.first = offset; s.committed(victim) != offset {
-		s.t.Fatalf("offset %d was not committed", offset)
+		s.T.Fatalf("offset %d was not committed", offset)
 	}
 }
 
@@ -256,16 +229,16 @@ func (s *stage) position(p strategy.TopicPartition) int64 {
 
 // await waits until check returns nil. Run must not return meanwhile.
 func (s *stage) await(check func() error) {
-	s.t.Helper()
+	s.T.Helper()
 	for deadline := time.Now().Add(patience); ; time.Sleep(250 * time.Millisecond) {
 		err := check()
 		switch {
-		case !s.running():
-			s.t.Fatalf("Run returned: %v", s.result)
+		case s.Ended():
+			s.T.Fatalf("Run returned: %v", s.Result())
 		case err == nil:
 			return
 		case time.Now().After(deadline):
-			s.t.Fatalf("after %v: %v", patience, err)
+			s.T.Fatalf("after %v: %v", patience, err)
 		}
 	}
 }
@@ -296,12 +269,12 @@ func (s *stage) settled() error {
 // checkRecords checks that every record was handled, in order. Unless repeats
 // are allowed, each must have been handled once.
 func (s *stage) checkRecords(repeats bool) {
-	s.t.Helper()
+	s.T.Helper()
 	for _, p := range partitions {
 		got, next := s.offsets(p), s.first
 		for _, offset := range got {
 			if offset != next && (!repeats || offset > next || offset < s.first) {
-				s.t.Errorf("%s: offset %d was handled in place of %d: %v", name(p), offset, next, got)
+				s.T.Errorf("%s: offset %d was handled in place of %d: %v", name(p), offset, next, got)
 				break
 			}
 			next = offset + 1

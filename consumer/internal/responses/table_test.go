@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -93,7 +94,7 @@ var errUnassigned = &kerr.Error{Message: "UNASSIGNED_CODE", Code: 999}
 
 // odd returns a fault that changes the broker's response.
 func odd[R kmsg.Response](name string, change func(*stage, R)) fault {
-	return fault{name: name, edit: func(s *stage, x *exchange) { change(s, x.forward().(R)) }}
+	return fault{name: name, edit: func(s *stage, x *exchange) { change(s, x.Forward().(R)) }}
 }
 
 // withCodes returns one fault per error code. The set function writes the code
@@ -112,8 +113,8 @@ func refusals(codes ...*kerr.Error) []fault {
 	var list []fault
 	for _, code := range codes {
 		list = append(list, fault{name: code.Message, edit: func(_ *stage, x *exchange) {
-			x.response = x.request.ResponseKind()
-			reflect.ValueOf(x.response).Elem().FieldByName("ErrorCode").SetInt(int64(code.Code))
+			x.Response = x.Request.ResponseKind()
+			reflect.ValueOf(x.Response).Elem().FieldByName("ErrorCode").SetInt(int64(code.Code))
 		}})
 	}
 	return list
@@ -141,10 +142,10 @@ func connectionRows(key kmsg.Key) []row {
 			// Sarama holds a mutex while it waits for the rest of a garbled
 			// response, which stops virtual time. For Sarama's own connections,
 			// close the connection instead.
-			if r, ok := x.request.(*kmsg.ApiVersionsRequest); ok && r.ClientSoftwareName != "assignkit" {
-				x.link.close()
+			if r, ok := x.Request.(*kmsg.ApiVersionsRequest); ok && r.ClientSoftwareName != "assignkit" {
+				x.Close()
 			}
-			x.frame = change
+			x.Frame = change
 		}}
 	}
 	oversized := row{
@@ -159,18 +160,18 @@ func connectionRows(key kmsg.Key) []row {
 	blocks := key == kmsg.JoinGroup || key == kmsg.SyncGroup
 	return []row{{
 		faults: []fault{
-			{name: "closed before the request", edit: func(_ *stage, x *exchange) { x.link.close() }},
-			{name: "closed before the response", edit: func(_ *stage, x *exchange) { x.forward(); x.link.close() }},
+			{name: "closed before the request", edit: func(_ *stage, x *exchange) { x.Close() }},
+			{name: "closed before the response", edit: func(_ *stage, x *exchange) { x.Forward(); x.Close() }},
 		},
 		java: "reconnects after a backoff", franz: "the same",
 	}, {
 		faults: []fault{
-			{name: "no response", edit: func(_ *stage, x *exchange) { <-x.link.done }},
+			{name: "no response", edit: func(_ *stage, x *exchange) { <-x.Closed() }},
 			garbled("half a response", func(b []byte) []byte { return b[:len(b)/2] }),
 		},
 		java: "reconnects after request.timeout.ms", franz: "reconnects after its read timeout", repeats: blocks,
 	}, {
-		faults: one(fault{name: "late", edit: func(_ *stage, x *exchange) { x.forward(); x.wait(4 * time.Second) }}),
+		faults: one(fault{name: "late", edit: func(_ *stage, x *exchange) { x.Forward(); x.Wait(4 * time.Second) }}),
 		java:   "waits", franz: "waits",
 	}, {
 		faults: []fault{
@@ -185,7 +186,7 @@ func connectionRows(key kmsg.Key) []row {
 		java: "throws", franz: "closes the connection",
 	}, {
 		faults: []fault{
-			garbled("body cut off", func(b []byte) []byte { return sized(b[:8+(len(b)-8)/2]) }),
+			garbled("body cut off", func(b []byte) []byte { return faultnet.Sized(b[:8+(len(b)-8)/2]) }),
 			garbled("negative size", func(b []byte) []byte { b[0] = 0xff; return b }),
 		},
 		java: "throws or disconnects", franz: "fails the request",
@@ -237,15 +238,15 @@ func (s *stage) inject(key kmsg.Key, f fault, times int64) (remove func() int64)
 		return func() int64 { h.Remove(); return int64(h.Hits()) }
 	}
 	var hits atomic.Int64
-	s.setEdit(func(x *exchange) {
-		if x.request.Key() != key.Int16() {
+	s.SetEdit(func(x *exchange) {
+		if x.Request.Key() != key.Int16() {
 			return
 		}
 		if n := hits.Add(1); times == 0 || n <= times {
 			f.edit(s, x)
 		}
 	})
-	return func() int64 { s.setEdit(nil); return hits.Load() }
+	return func() int64 { s.SetEdit(nil); return hits.Load() }
 }
 
 func (tb table) play(t *testing.T, r row, f fault, atStart bool) {
@@ -287,8 +288,8 @@ func (tb table) play(t *testing.T, r row, f fault, atStart bool) {
 		s.checkFatal(r)
 		return
 	}
-	if !s.running() {
-		t.Fatalf("Run returned: %v", s.result)
+	if s.Ended() {
+		t.Fatalf("Run returned: %v", s.Result())
 	}
 	if lasts == faultLasts {
 		s.checkProgress(r, early)
@@ -314,12 +315,12 @@ func (tb table) play(t *testing.T, r row, f fault, atStart bool) {
 
 func (s *stage) checkFatal(r row) {
 	switch {
-	case s.running():
-		s.t.Errorf("Run goes on; Ready: %v", s.Ready())
-	case s.result == nil, r.err != nil && !errors.Is(s.result, r.err), !strings.Contains(s.result.Error(), r.says):
-		s.t.Errorf("Run returned %v; want %v, with the text %q", s.result, r.err, r.says)
+	case !s.Ended():
+		s.T.Errorf("Run goes on; Ready: %v", s.Ready())
+	case s.Result() == nil, r.err != nil && !errors.Is(s.Result(), r.err), !strings.Contains(s.Result().Error(), r.says):
+		s.T.Errorf("Run returned %v; want %v, with the text %q", s.Result(), r.err, r.says)
 	case s.Ready() == nil:
-		s.t.Error("ready after Run has returned")
+		s.T.Error("ready after Run has returned")
 	}
 }
 
@@ -334,16 +335,16 @@ func (s *stage) checkProgress(r row, early int64) {
 		switch {
 		case at >= s.end-1:
 		case r.want == flows, r.want == isolated && !hit:
-			s.t.Errorf("%s is held up at offset %d of %d; Ready: %v", name(p), at, s.end, ready)
+			s.T.Errorf("%s is held up at offset %d of %d; Ready: %v", name(p), at, s.end, ready)
 		case at > early+1: // slow, but not stalled
 		case slices.Contains(events[consumer.TopicMissing](s), consumer.TopicMissing{Topic: p.Topic}):
 		case ready == nil:
-			s.t.Errorf("ready, although %s has stalled at offset %d of %d", name(p), at, s.end)
+			s.T.Errorf("ready, although %s has stalled at offset %d of %d", name(p), at, s.end)
 		// The errors name only the topic, because the consumer does not know
 		// its partitions.
 		case strings.Contains(ready.Error(), "topic "+p.Topic) && s.named(wholeTopic):
 		case r.want == isolated && (!strings.Contains(ready.Error(), name(p)) || !s.named(p)):
-			s.t.Errorf("%s has stalled and is not named; ReadTrouble: %v; Ready: %v",
+			s.T.Errorf("%s has stalled and is not named; ReadTrouble: %v; Ready: %v",
 				name(p), events[consumer.ReadTrouble](s), ready)
 		}
 	}
@@ -361,8 +362,8 @@ func (s *stage) named(p strategy.TopicPartition) bool {
 
 // checkRates checks that no request or dial was retried in a busy loop.
 func (s *stage) checkRates(since time.Time, rejoins, alternates bool) {
-	counts := map[string]int{"dial": len(s.dialled(since))}
-	for _, r := range s.sent(since) {
+	counts := map[string]int{"dial": len(s.Dialled(since))}
+	for _, r := range s.Sent(since) {
 		if m, ok := r.Request.(*kmsg.MetadataRequest); ok && m.Topics != nil && len(m.Topics) == 0 {
 			counts["the check of the cluster id"]++ // one for each dial
 			continue
@@ -382,7 +383,7 @@ func (s *stage) checkRates(since time.Time, rejoins, alternates bool) {
 			most *= 2 // two requests per backoff
 		}
 		if float64(n) > most*seconds {
-			s.t.Errorf("%s spins: %d times in %.0f s", what, n, seconds)
+			s.T.Errorf("%s spins: %d times in %.0f s", what, n, seconds)
 		}
 	}
 }
@@ -390,12 +391,10 @@ func (s *stage) checkRates(since time.Time, rejoins, alternates bool) {
 // checkNoReset checks that the consumer did not mistake a fault for an
 // out-of-range offset, a log truncation or a recreated topic.
 func (s *stage) checkNoReset() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, e := range s.events {
+	for _, e := range events[consumer.Event](s) {
 		switch e.(type) {
 		case consumer.OffsetOutOfRange, consumer.LogTruncated, consumer.TopicRecreated:
-			s.t.Errorf("the log is intact, but there was a %T: %+v", e, e)
+			s.T.Errorf("the log is intact, but there was a %T: %+v", e, e)
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package embeddedtest has helpers for tests that use an embedded cluster:
-// starting the cluster, breaking connections and waiting for conditions.
+// starting the cluster and waiting for conditions.
 package embeddedtest
 
 import (

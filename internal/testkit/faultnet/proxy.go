@@ -1,0 +1,235 @@
+// Package faultnet is a dialer for tests that breaks connections, and drops or
+// changes responses.
+package faultnet
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/testkit/memconn"
+)
+
+// A Proxy is the client's dialer. It records every request, and lets a test
+// change requests and responses. It is safe for concurrent use.
+type Proxy struct {
+	TLS    *tls.Config // if set, the proxy terminates TLS
+	Brakes bool        // slow down a client that is in a busy loop on virtual time
+
+	upstream DialFunc
+
+	mu       sync.Mutex
+	edit     func(*Exchange)
+	onDial   func(addr string) error
+	requests []Request
+	dials    []Dial
+	links    []*link
+	second   int64 // the second of virtual time in which p.burst counts requests and dials
+	burst    int
+
+	mutesFetches bool
+	frozen, down map[string]bool // by broker address
+	bytes        map[string]int
+}
+
+// A DialFunc connects to a broker.
+// A Dial records a connection attempt.
+type DialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
+
+// New returns a proxy without faults.
+func New(upstream DialFunc) *Proxy {
+	return &Proxy{upstream: upstream, frozen: map[string]bool{}, down: map[string]bool{}, bytes: map[string]int{}}
+}
+
+// A Request records a Kafka request that the client has sent.
+type Request struct {
+	kmsg.Request
+	At       time.Time
+	Link     int // identifies the connection that carried the request
+	ClientID string
+}
+
+type Dial struct {
+	At   time.Time
+	Addr string
+}
+
+// A link pairs a connection from the client with the proxy's connection to a
+// broker.
+type link struct {
+	number         int
+	client, broker net.Conn
+	done           chan struct{}
+	close          func()
+	addr           string
+
+	fetches, muted bool // guarded by Proxy.mu
+}
+
+// SetEdit sets the function that sees each exchange. It may be nil.
+func (p *Proxy) SetEdit(edit func(*Exchange)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.edit = edit
+}
+
+// SetOnDial sets a function that can delay or fail each dial. It may be nil.
+func (p *Proxy) SetOnDial(f func(addr string) error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.onDial = f
+}
+
+// Dial implements Sarama's proxy dialer.
+func (p *Proxy) Dial(network, addr string) (net.Conn, error) {
+	p.mu.Lock()
+	p.dials = append(p.dials, Dial{time.Now(), addr})
+	onDial := p.onDial
+	p.mu.Unlock()
+	p.brake()
+	if onDial != nil {
+		if err := onDial(addr); err != nil {
+			return nil, err
+		}
+	}
+	broker, err := p.upstream(context.Background(), network, addr)
+	if err != nil {
+		return nil, err
+	}
+	theirs, ours := memconn.Pair(memconn.Addr("client"), memconn.Addr(addr))
+	l := &link{addr: addr, client: ours, broker: broker, done: make(chan struct{})}
+	l.close = sync.OnceFunc(func() {
+		close(l.done)
+		_ = ours.Close()
+		_ = broker.Close()
+	})
+	if p.TLS != nil {
+		l.client = tls.Server(ours, p.TLS)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.down[addr] {
+		l.close()
+		return nil, syscall.ECONNREFUSED
+	}
+	l.number = len(p.links)
+	p.links = append(p.links, l)
+	go p.serve(l)
+	return theirs, nil
+}
+
+// brake sleeps if the client is in a busy loop. Without the sleep, virtual
+// time would not advance, and the test would hang instead of failing.
+func (p *Proxy) brake() {
+	p.mu.Lock()
+	if now := time.Now().Unix(); now != p.second {
+		p.second, p.burst = now, 0
+	}
+	p.burst++
+	spins := p.Brakes && p.burst > 300
+	p.mu.Unlock()
+	if spins {
+		time.Sleep(100 * time.Millisecond)
+	}
+}
+
+// Disconnect closes all connections that are open.
+func (p *Proxy) Disconnect() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, l := range p.links {
+		l.close()
+	}
+}
+
+// Sent returns the requests that were sent at or after the given time.
+func (p *Proxy) Sent(since time.Time) []Request {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(p.requests), func(r Request) bool { return r.At.Before(since) })
+}
+
+// Dialled returns the connection attempts made at or after the given time.
+func (p *Proxy) Dialled(since time.Time) []Dial {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(p.dials), func(d Dial) bool { return d.At.Before(since) })
+}
+
+func (p *Proxy) serve(l *link) {
+	defer l.close()
+	frames := make(chan []byte, 16) // read ahead, to detect a closed connection while a response is delayed
+	go func() {
+		defer close(frames)
+		defer l.close()
+		for {
+			frame, err := readFrame(l.client)
+			if err != nil {
+				return
+			}
+			select {
+			case frames <- frame:
+			case <-l.done:
+				return
+			}
+		}
+	}()
+	for frame := range frames {
+		if p.relay(l, frame) != nil {
+			return
+		}
+	}
+}
+
+// relay forwards one request to the broker, and returns the response to the
+// client.
+func (p *Proxy) relay(l *link, frame []byte) error {
+	r := kbin.Reader{Src: frame}
+	key, version, _, clientID := r.Int16(), r.Int16(), r.Int32(), r.NullableString()
+	req := kmsg.RequestForKey(key)
+	if req == nil || clientID == nil {
+		return errors.New("not a Kafka request")
+	}
+	req.SetVersion(version)
+	if req.IsFlexible() {
+		kmsg.SkipTags(&r)
+	}
+	if err := req.ReadFrom(r.Src); err != nil {
+		return err
+	}
+	p.mu.Lock()
+	p.requests = append(p.requests, Request{req, time.Now(), l.number, *clientID})
+	p.noteFetchLocked(l, req)
+	edit := p.edit
+	p.mu.Unlock()
+	p.brake()
+
+	x := &Exchange{Request: req, link: l, header: frame[:len(frame)-len(r.Src)]}
+	if edit != nil {
+		edit(x)
+	}
+	var out []byte
+	if x.Response == nil && x.Frame == nil { // the test does not change this response, so skip decoding it
+		out = append(make([]byte, 4), x.roundTrip()...)
+	} else {
+		response := x.Forward()
+		out = append(make([]byte, 4, 512), frame[4:8]...) // size, correlation id
+		if hasTaggedHeader(response) {
+			out = append(out, 0)
+		}
+		out = response.AppendTo(out)
+	}
+	out = Sized(out)
+	if x.Frame != nil {
+		out = x.Frame(out)
+	}
+	return p.deliver(l, out)
+}
