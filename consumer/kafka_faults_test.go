@@ -219,7 +219,8 @@ func fenced(t *testing.T, c *realCluster) {
 	if err := a.Result(); !errors.Is(err, consumer.ErrFenced) {
 		t.Errorf("Run returned %v", err)
 	}
-	if got, want := a.Noted(), []string{"assign fenced-0 fenced-1 fenced-2", "lost(fenced) fenced-0 fenced-1 fenced-2"}; !slices.Equal(got, want) {
+	if got, want := a.Noted(), []string{"assign fenced-0 fenced-1 fenced-2",
+		"lost(fenced) fenced-0 fenced-1 fenced-2"}; !slices.Equal(got, want) {
 		t.Errorf("callbacks %q, want %q", got, want)
 	}
 	b.WaitOwned(3)
@@ -317,13 +318,16 @@ func deleted(t *testing.T, c *realCluster) {
 		m.Wait("the loss", func() bool {
 			return m.Held["gone-0"]+m.Held["gone-1"]+m.Held["gone-2"]+m.Held["gone-3"] == 0
 		})
-		if log := strings.Join(m.Noted()[before[m]:], ", "); !strings.Contains(log, "lost(deleted) gone-") || strings.Contains(log, "revoke gone-") {
+		if log := strings.Join(m.Noted()[before[m]:], ", "); !strings.Contains(log, "lost(deleted) gone-") ||
+			strings.Contains(log, "revoke gone-") {
 			t.Errorf("%s was not told that the topic is deleted: %s", m.Name, log)
 		}
 	}
 	c.waitShared(t, "deleted", 2, 2)
 	handled := len(a.Handled()) + len(b.Handled())
-	eventually(t, "more records", func() (string, bool) { return "none", len(a.Handled())+len(b.Handled()) > handled+20 })
+	eventually(t, "more records", func() (string, bool) {
+		return "none", len(a.Handled())+len(b.Handled()) > handled+20
+	})
 	for _, m := range []*member{a, b} {
 		m.polls("the missing topic", func() bool {
 			return strings.Contains(fmt.Sprint(m.Ready()), "topic gone does not exist")

@@ -75,7 +75,9 @@ func TestPatternFollowsTopics(t *testing.T) {
 			deleteTopic(t, cluster, "tenant-a")
 			for _, m := range []*member{a, b} {
 				m.Wait("the loss", func() bool {
-					return slices.ContainsFunc(m.Log, func(l string) bool { return strings.HasPrefix(l, "lost(deleted) tenant-a-") })
+					return slices.ContainsFunc(m.Log, func(l string) bool {
+						return strings.HasPrefix(l, "lost(deleted) tenant-a-")
+					})
 				})
 				m.WaitOwned(2)
 			}
@@ -160,7 +162,9 @@ func testPatternBesideTopics(t *testing.T) {
 	a.Sees("that one is missing", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "later"} })
 	create(t, cluster, embedded.Topic{Name: "later", Partitions: 1, Records: []int{1}})
 	a.WaitRecords(4)
-	a.Sees("that it is there", func(e consumer.Event) bool { return e == consumer.TopicFound{Topic: "later", Partitions: 1} })
+	a.Sees("that it is there", func(e consumer.Event) bool {
+		return e == consumer.TopicFound{Topic: "later", Partitions: 1}
+	})
 	deleteTopic(t, cluster, "later")
 	a.Wait("the loss", func() bool { return slices.Contains(a.Log, "lost(deleted) later-0") })
 	a.Sees("that only the pattern's are the pattern's", func(e consumer.Event) bool {

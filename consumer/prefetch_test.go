@@ -55,7 +55,8 @@ func testReadAheadOutOfRange(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := start(t, "b", cfg, nil)
-	b.Sees("an offset that is out of range", func(e consumer.Event) bool { _, ok := e.(consumer.OffsetOutOfRange); return ok })
+	b.Sees("an offset that is out of range",
+		func(e consumer.Event) bool { _, ok := e.(consumer.OffsetOutOfRange); return ok })
 	// Wait for the rebalance, so that member a stops after its current record.
 	a.polls("the round", func() bool { return a.Stats().State != "stable" })
 	close(gate)

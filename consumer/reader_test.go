@@ -61,7 +61,8 @@ func newReading(t *testing.T, cfg consumer.ReaderConfig) *reading {
 		return func(p strategy.TopicPartition) {
 			r.Mu.Lock()
 			defer r.Mu.Unlock()
-			r.Log = append(r.Log, fmt.Sprintf("%s %s-%d@%d", what, p.Topic, p.Partition, len(r.records[fmt.Sprintf("%s-%d", p.Topic, p.Partition)])))
+			r.Log = append(r.Log, fmt.Sprintf("%s %s-%d@%d", what, p.Topic, p.Partition,
+				len(r.records[fmt.Sprintf("%s-%d", p.Topic, p.Partition)])))
 		}
 	}
 	cfg.OnCaughtUp, cfg.OnDeleted = note("caught up"), note("deleted")
@@ -235,7 +236,8 @@ func testReaderFollows(t *testing.T) {
 	cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
 	r := read(t, cfg, nil)
 	r.awaits("it has caught up", func() bool { return len(r.Noted()) == 2 })
-	if got := r.Noted(); !slices.Contains(got, "caught up orders-0@5") || !slices.Contains(got, "caught up orders-1@0") {
+	if got := r.Noted(); !slices.Contains(got, "caught up orders-0@5") ||
+		!slices.Contains(got, "caught up orders-1@0") {
 		t.Errorf("noted: %v", got)
 	}
 	embeddedtest.Produce(t, c, "orders", 1, 3)

@@ -207,7 +207,9 @@ func testSaramaHandlerEager(t *testing.T) {
 	b.start()
 	b.WaitOwned(2)
 	a.WaitOwned(2)
-	a.Wait("a second session", func() bool { return slices.Contains(a.Log, "cleanup 4") && slices.Contains(a.Log, "setup 2") })
+	a.Wait("a second session", func() bool {
+		return slices.Contains(a.Log, "cleanup 4") && slices.Contains(a.Log, "setup 2")
+	})
 	if got := len(b.Handled()); got != 0 {
 		t.Errorf("%d records were handled again", got)
 	}
@@ -408,7 +410,8 @@ func testSaramaHandlerRetries(t *testing.T) {
 		t.Errorf("records were given out %s times, want %s", got, want)
 	}
 	mu.Unlock()
-	if log := a.Noted(); !slices.Contains(log, "claim orders-0 from 3") || !slices.Contains(log, "claim orders-0 from 5") {
+	if log := a.Noted(); !slices.Contains(log, "claim orders-0 from 3") ||
+		!slices.Contains(log, "claim orders-0 from 5") {
 		t.Errorf("claims began %q", log)
 	}
 	if got := saramaHandlerStart(t, cluster, 0); got != 6 {
@@ -480,7 +483,8 @@ func TestSaramaHandlerOutlivesTheDrain(t *testing.T) {
 			}
 			b.WaitOwned(1)
 			b.WaitRecords(records)
-			m.Sees("a stuck handler", func(e consumer.Event) bool { s, ok := e.(consumer.HandlerStuck); return ok && s.Lost })
+			m.Sees("a stuck handler",
+				func(e consumer.Event) bool { s, ok := e.(consumer.HandlerStuck); return ok && s.Lost })
 			if log := m.Noted(); slices.Contains(log, "lost(undrained) orders-0") != (records > 0) {
 				t.Errorf("what works on a record is lost, what does not is revoked: %q", log)
 			}

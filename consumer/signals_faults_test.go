@@ -241,7 +241,11 @@ func testLessIsKnown(t *testing.T) {
 	a.WaitOwned(2)
 	embeddedtest.Eventually(t, "tries", func() bool { return calls.Load() > 3 })
 	failing.Store(1)
-	a.Sees("that it fails", func(e consumer.Event) bool { x, ok := e.(consumer.SignalTrouble); return ok && x.Err != nil })
+	a.Sees("that it fails", func(e consumer.Event) bool {
+		x, ok := e.(consumer.SignalTrouble)
+		return ok &&
+			x.Err != nil
+	})
 	for before := calls.Load(); calls.Load() < before+20; time.Sleep(5 * time.Millisecond) {
 		if s.signal("mood") == nil {
 			t.Fatal("the assignor is tried without a signal that it decided by")

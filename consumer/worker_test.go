@@ -67,7 +67,11 @@ func testRetryIsCutShort(t *testing.T) {
 		}
 		return nil
 	})
-	a.Sees("the failure", func(e consumer.Event) bool { f, ok := e.(consumer.HandlerFailed); return ok && f.Next == "retry" })
+	a.Sees("the failure", func(e consumer.Event) bool {
+		f, ok := e.(consumer.HandlerFailed)
+		return ok &&
+			f.Next == "retry"
+	})
 	if err := a.close(); err != nil {
 		t.Error(err)
 	}
@@ -144,7 +148,9 @@ func testComesBackWhileItsHandlerWorks(t *testing.T) {
 	if err := b.close(); err != nil {
 		t.Error(err)
 	}
-	a.Wait("the partition", func() bool { return slices.Index(a.Log, "lost(undrained) "+moved) >= 0 && a.Held[moved] == 1 })
+	a.Wait("the partition", func() bool {
+		return slices.Index(a.Log, "lost(undrained) "+moved) >= 0 && a.Held[moved] == 1
+	})
 	time.Sleep(100 * time.Millisecond) // time for a second handler to start too early
 	close(release)
 	a.Wait("its record, once more", func() bool {

@@ -343,7 +343,8 @@ func TestCannotBegin(t *testing.T) {
 		c := startCluster(t, 1, 1)
 		cfg := config(c, "a")
 		cfg.Consumer.Brokers = []string{embeddedtest.Nobody(t)}
-		if err := start(t, cfg, copying).Result(); err == nil || !strings.Contains(err.Error(), cfg.Consumer.Brokers[0]) {
+		if err := start(t, cfg, copying).Result(); err == nil ||
+			!strings.Contains(err.Error(), cfg.Consumer.Brokers[0]) {
 			t.Errorf("%v", err)
 		}
 	})

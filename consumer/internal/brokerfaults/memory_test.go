@@ -89,7 +89,8 @@ func TestBatchPastTheLimitEndsRun(t *testing.T) {
 				w.Produce(at(0), 1)
 				a := w.start(s)
 				<-a.Done
-				if !errors.Is(a.Result(), consumer.ErrBatchTooLarge) || !strings.Contains(a.Result().Error(), "orders-0") {
+				if !errors.Is(a.Result(), consumer.ErrBatchTooLarge) ||
+					!strings.Contains(a.Result().Error(), "orders-0") {
 					w.t.Errorf("Run returned %v, want ErrBatchTooLarge with the partition", a.Result())
 				}
 				w.expectHandled(0, small)

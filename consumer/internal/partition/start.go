@@ -29,7 +29,7 @@ type Offsets struct {
 	Committed     map[strategy.TopicPartition]groupclient.Offset
 	Refused       map[strategy.TopicPartition]error
 	Pending       map[strategy.TopicPartition]error // partitions whose offsets are in an open transaction
-	starts.Result                                   // the default starts of the other partitions, as far as they are known
+	starts.Result                                   // the default starts of the others, if known
 }
 
 // FetchOffsets fetches committed offsets, and retries until ctx ends. It waits

@@ -317,7 +317,8 @@ func (s *stage) checkFatal(r row) {
 	switch {
 	case !s.Ended():
 		s.T.Errorf("Run goes on; Ready: %v", s.Ready())
-	case s.Result() == nil, r.err != nil && !errors.Is(s.Result(), r.err), !strings.Contains(s.Result().Error(), r.says):
+	case s.Result() == nil, r.err != nil && !errors.Is(s.Result(), r.err),
+		!strings.Contains(s.Result().Error(), r.says):
 		s.T.Errorf("Run returned %v; want %v, with the text %q", s.Result(), r.err, r.says)
 	case s.Ready() == nil:
 		s.T.Error("ready after Run has returned")

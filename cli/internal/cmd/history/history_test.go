@@ -57,7 +57,8 @@ func says(t *testing.T, c *embedded.Cluster, texts ...string) {
 }
 
 func TestOddRecords(t *testing.T) {
-	c := cluster(t, embedded.Generation{Number: 7, At: time.Hour, Members: []string{"a-1"}}, embedded.Generation{Number: 8, At: time.Minute, Members: []string{"a-1", "b\x1b[2J-1"}})
+	c := cluster(t, embedded.Generation{Number: 7, At: time.Hour, Members: []string{"a-1"}},
+		embedded.Generation{Number: 8, At: time.Minute, Members: []string{"a-1", "b\x1b[2J-1"}})
 	key := (&kmsg.GroupMetadataKey{Version: 2, Group: "g"}).AppendTo(nil)
 	for _, value := range [][]byte{{0, 99}, {0, 99}, {0, 3, 0}, nil} {
 		if err := c.StoreRecord("g", key, value); err != nil {
@@ -86,8 +87,10 @@ func TestMuchIsSummedUp(t *testing.T) {
 func TestDenied(t *testing.T) {
 	for key, acl := range map[kmsg.Key]string{kmsg.Metadata: "Describe", kmsg.Fetch: "Read"} {
 		c := cluster(t, embedded.Generation{Number: 1})
-		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
-		if out, err := execute(t, c); !errors.Is(err, connect.ErrDenied) || !strings.Contains(err.Error(), acl+" on Topic __consumer_offsets") || out != "" {
+		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed,
+			Count: -1})
+		if out, err := execute(t, c); !errors.Is(err, connect.ErrDenied) ||
+			!strings.Contains(err.Error(), acl+" on Topic __consumer_offsets") || out != "" {
 			t.Errorf("%s: %v\n%s", key.Name(), err, out)
 		}
 	}
