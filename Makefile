@@ -4,11 +4,20 @@ PKG ?= ./strategies/sticky
 BENCH ?= Assign/half/topics=100$$
 BASE ?= origin/main
 COUNT ?= 6
+# QUICK selects the packages of the edit loop.
+QUICK ?= ./consumer/... ./strategy/... ./strategies/... ./callbacks/... ./internal/group/...
 
-.PHONY: test lint check bench mutate
+.PHONY: quick test e2e lint check bench mutate
+
+# Without debug information, linking is a third faster.
+quick:
+	go test -short -vet=off -ldflags=-w $(QUICK)
 
 test:
 	go test ./...
+
+e2e:
+	go test -tags e2e ./...
 
 lint:
 	.ci/run formatted width tidy vet lint python_lint api

@@ -47,11 +47,13 @@ func TestMain(m *testing.M) {
 //	                        put a plugin into a folder, under a name that package testplugin knows
 //	nothingleft             fail if something is left of a plugin that has run
 //	documented PAGE...      run every command that a page of the project shows, and compare what it prints
-func TestScripts(t *testing.T) {
+func TestScripts(t *testing.T) { runScripts(t, scripts(t, false)) }
+
+func runScripts(t *testing.T, files []string) {
 	t.Parallel()
 	goEnv := goEnvironment()
 	testscript.Run(t, testscript.Params{
-		Files:               scripts(t),
+		Files:               files,
 		UpdateScripts:       *update,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
@@ -73,9 +75,12 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// scripts lists the scripts. The slowest come first, so that they do not run
-// alone at the end.
-func scripts(t *testing.T) []string {
+// endToEnd matches the commands that build a program or replay the manual.
+var endToEnd = regexp.MustCompile(`(?m)^(\[\S+\] )*(exec go|executable|documented)\b`)
+
+// scripts lists either the end-to-end scripts or the others. The slowest come
+// first, so that they do not run alone at the end.
+func scripts(t *testing.T, e2e bool) []string {
 	all, err := filepath.Glob(filepath.Join("testdata", "*.txtar"))
 	if err != nil || len(all) == 0 {
 		t.Fatalf("no scripts in testdata: %v", err)
@@ -83,6 +88,14 @@ func scripts(t *testing.T) []string {
 	slow := regexp.MustCompile(`^(root_examples|demo|consume|tutorial|plugin)`)
 	var first, rest []string
 	for _, file := range slices.Backward(all) {
+		script, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		isEndToEnd := endToEnd.Match(script) || strings.Contains(file, "examples")
+		if isEndToEnd != e2e {
+			continue
+		}
 		if slow.MatchString(filepath.Base(file)) {
 			first = append(first, file)
 		} else {

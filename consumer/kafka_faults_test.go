@@ -219,8 +219,8 @@ func fenced(t *testing.T, c *realCluster) {
 	if err := a.Result(); !errors.Is(err, consumer.ErrFenced) {
 		t.Errorf("Run returned %v", err)
 	}
-	if got, want := a.Noted(), []string{"assign fenced-0 fenced-1 fenced-2",
-		"lost(fenced) fenced-0 fenced-1 fenced-2"}; !slices.Equal(got, want) {
+	want := []string{"assign fenced-0 fenced-1 fenced-2", "lost(fenced) fenced-0 fenced-1 fenced-2"}
+	if got := a.Noted(); !slices.Equal(got, want) {
 		t.Errorf("callbacks %q, want %q", got, want)
 	}
 	b.WaitOwned(3)

@@ -150,8 +150,8 @@ func testPoll(t *testing.T) {
 	if _, err := a.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) {
 		t.Errorf("a poll after the end: %v", err)
 	}
-	if got, want := a.Noted(), []string{"assign orders-0 orders-1 orders-2",
-		"revoke orders-0 orders-1 orders-2"}; !slices.Equal(got, want) {
+	want := []string{"assign orders-0 orders-1 orders-2", "revoke orders-0 orders-1 orders-2"}
+	if got := a.Noted(); !slices.Equal(got, want) {
 		t.Errorf("callbacks %q, want %q", got, want)
 	}
 

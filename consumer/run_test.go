@@ -71,8 +71,8 @@ func testRun(t *testing.T) {
 		t.Error(err)
 	}
 	a.closes()
-	if got, want := a.Noted(), []string{"assign orders-0 orders-1 orders-2",
-		"revoke orders-0 orders-1 orders-2"}; !slices.Equal(got, want) {
+	want := []string{"assign orders-0 orders-1 orders-2", "revoke orders-0 orders-1 orders-2"}
+	if got := a.Noted(); !slices.Equal(got, want) {
 		t.Errorf("callbacks %q, want %q", got, want)
 	}
 	if err := a.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil }); !errors.Is(err, consumer.ErrRan) {
@@ -263,8 +263,8 @@ func testEagerGroup(t *testing.T) {
 	b := start(t, "b", eager(), nil)
 	b.WaitOwned(2)
 	a.WaitOwned(2)
-	if got, want := a.Noted()[:3], []string{"assign orders-0 orders-1 orders-2 orders-3",
-		"revoke orders-0 orders-1 orders-2 orders-3"}; !slices.Equal(got[:2], want) {
+	want := []string{"assign orders-0 orders-1 orders-2 orders-3", "revoke orders-0 orders-1 orders-2 orders-3"}
+	if got := a.Noted()[:3]; !slices.Equal(got[:2], want) {
 		t.Errorf("callbacks %q", got)
 	}
 }

@@ -243,8 +243,7 @@ func testLessIsKnown(t *testing.T) {
 	failing.Store(1)
 	a.Sees("that it fails", func(e consumer.Event) bool {
 		x, ok := e.(consumer.SignalTrouble)
-		return ok &&
-			x.Err != nil
+		return ok && x.Err != nil
 	})
 	for before := calls.Load(); calls.Load() < before+20; time.Sleep(5 * time.Millisecond) {
 		if s.signal("mood") == nil {

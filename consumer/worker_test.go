@@ -69,8 +69,7 @@ func testRetryIsCutShort(t *testing.T) {
 	})
 	a.Sees("the failure", func(e consumer.Event) bool {
 		f, ok := e.(consumer.HandlerFailed)
-		return ok &&
-			f.Next == "retry"
+		return ok && f.Next == "retry"
 	})
 	if err := a.close(); err != nil {
 		t.Error(err)

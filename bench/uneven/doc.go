@@ -4,9 +4,9 @@
 //
 // The benchmark is a test, because virtual time needs a test binary:
 //
-//	go test ./bench/uneven -run TestReport -v -timeout 0 -report
+//	go test -tags e2e ./bench/uneven -run TestReport -v -timeout 0 -report
 //
-// It runs the real consumer against an in-memory broker. With -tags kafka it
+// It runs the real consumer against an in-memory broker. With the tag kafka it
 // starts a real broker, and all runs go side by side in real time.
 //
 // The report has a row for each workload, mode and setup, with medians over the

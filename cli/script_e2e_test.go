@@ -1,0 +1,9 @@
+//go:build e2e
+
+package cli
+
+import "testing"
+
+// TestEndToEndScripts is like TestScripts, for the scripts that build other
+// programs or replay the manual.
+func TestEndToEndScripts(t *testing.T) { runScripts(t, scripts(t, true)) }
