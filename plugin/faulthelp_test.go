@@ -176,3 +176,57 @@ func linuxOnly(t testing.TB) {
 		t.Skip("only Linux shows what is left of processes, and limits their memory")
 	}
 }
+
+// inFlight reports whether the plugin is starting, or has n calls in flight.
+func inFlight(a *Assignor, n int) bool {
+	s := a.supervisor
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.starting != nil || s.current != nil && s.current.calls == n
+}
+
+// lastOutput returns what the starting or running process last wrote.
+func lastOutput(a *Assignor) string {
+	s := a.supervisor
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.starting != nil:
+		return s.starting.out.last()
+	case s.current != nil:
+		return s.current.out.last()
+	}
+	return ""
+}
+
+// A manualDeadline is a context that times out when the test calls expire.
+type manualDeadline struct {
+	context.Context
+	done chan struct{}
+}
+
+func newManualDeadline() manualDeadline {
+	return manualDeadline{context.Background(), make(chan struct{})}
+}
+
+func (d manualDeadline) expire()               { close(d.done) }
+func (d manualDeadline) Done() <-chan struct{} { return d.done }
+
+func (d manualDeadline) Err() error {
+	select {
+	case <-d.done:
+		return context.DeadlineExceeded
+	default:
+		return nil
+	}
+}
+
+// withContext calls a plugin with a fixed context.
+type withContext struct {
+	*Assignor
+	ctx context.Context
+}
+
+func (w withContext) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	return w.Assignor.Assign(w.ctx, g)
+}

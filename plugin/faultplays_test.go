@@ -48,7 +48,7 @@ func init() {
 				_ = i
 			}
 		}),
-		"listens":     inCall(func(ctx context.Context) { <-ctx.Done() }),
+		"listens":     inCall(func(ctx context.Context) { fmt.Fprintln(os.Stderr, "the cause"); <-ctx.Done() }),
 		"recovered":   inCall(func(context.Context) { panic("the cause") }),
 		"floods":      inCall(func(context.Context) { flood() }),
 		"between":     between,

@@ -6,21 +6,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// excess is how far a call may overrun its deadline on a busy machine.
-const excess = 15 * time.Second
 
 // A fault is a test case: a plugin, an optional injected failure and the
 // expected result.
@@ -30,9 +26,11 @@ type fault struct {
 	// nil, the test makes no such first call.
 	between func(t *testing.T, a *Assignor)
 
-	deadline time.Duration // the call's timeout; 0 selects a long default
-	start    time.Duration // the start timeout; 0 selects a long default
-	memory   int64
+	// A timeout expires once the plugin hangs, not after some real time.
+	// TestTimeouts checks the durations.
+	expires timeoutKind
+	hung    string // the output that shows that the plugin hangs
+	memory  int64
 
 	answers bool   // the plugin's assignment is used, possibly after a retry
 	want    error  // the error that the failure must wrap; nil for the assignor's own errors
@@ -40,6 +38,13 @@ type fault struct {
 	tail    string // plugin output that the log line must contain; defaults to "the cause"
 	quiet   bool   // nothing is logged
 }
+
+type timeoutKind int
+
+const (
+	callTimeout timeoutKind = iota + 1
+	startTimeout
+)
 
 var faultTable = map[string]fault{
 	"crash at start": {plugin: "exits", want: ErrStart, cause: "it exited: exit status 3 before it was ready"},
@@ -73,11 +78,11 @@ var faultTable = map[string]fault{
 	"long stack in a call": {plugin: "callstack", want: ErrCrashed, cause: "it exited: exit status 2",
 		tail: "panic: the cause"},
 	"panic in a call": {plugin: "recovered", cause: "panic: the cause", tail: "panic"},
-	"stopped in a call": {plugin: "callstops", deadline: 2 * time.Second, want: ErrUnresponsive,
+	"stopped in a call": {plugin: "callstops", expires: callTimeout, hung: "the cause", want: ErrUnresponsive,
 		cause: "did not respond in time"},
-	"endless loop": {plugin: "loops", deadline: 2 * time.Second, want: ErrUnresponsive,
+	"endless loop": {plugin: "loops", expires: callTimeout, hung: "the cause", want: ErrUnresponsive,
 		cause: "did not respond in time"},
-	"heeds its context": {plugin: "listens", deadline: 2 * time.Second, want: ErrUnresponsive,
+	"heeds its context": {plugin: "listens", expires: callTimeout, hung: "the cause", want: ErrUnresponsive,
 		cause: "did not respond in time", tail: "assign"},
 	"children that live on":              {plugin: "forks", want: ErrCrashed, cause: "it exited: exit status 5"},
 	"children in a session of their own": {plugin: "forkssid", want: ErrCrashed, cause: "it exited: exit status 5"},
@@ -90,14 +95,14 @@ var faultTable = map[string]fault{
 	"1 GiB declared":         {plugin: "rawdeclared", want: ErrTooLarge, cause: "1073741824 vs. 67108864"},
 	"1 GiB streamed":         {plugin: "rawstreamed", want: ErrTooLarge, cause: "1073741824 vs. 67108864"},
 	"gzip bomb":              {plugin: "rawbomb", want: ErrTooLarge, cause: "larger than max"},
-	"answer that does not end": {plugin: "rawslow", deadline: 2 * time.Second, want: ErrUnresponsive,
+	"answer that does not end": {plugin: "rawslow", expires: callTimeout, hung: "responding", want: ErrUnresponsive,
 		cause: "did not respond in time"},
 	"long error": {plugin: "rawstatus", cause: "(512000 bytes)", tail: "xxxx"},
 	"killed between calls": {plugin: "sticky", between: killed, answers: true,
 		cause: "it exited: signal: killed", tail: "plugin=sticky"},
 	"crash between calls": {plugin: "between", between: ended, answers: true,
 		cause: "it exited: exit status 7"},
-	"stopped before a call": {plugin: "sticky", between: stopped, deadline: 2 * time.Second,
+	"stopped before a call": {plugin: "sticky", between: stopped, expires: callTimeout,
 		want: ErrUnresponsive, cause: "did not respond in time", tail: "sticky"},
 	"prints before the handshake":      {plugin: "prints", answers: true, quiet: true},
 	"prints much before the handshake": {plugin: "printslong", answers: true, quiet: true},
@@ -105,17 +110,16 @@ var faultTable = map[string]fault{
 		"limit; dropped lines", tail: "lines="},
 	"no bound on memory": {plugin: "allocates", memory: 512 << 20, want: ErrCrashed, cause: "it exited: exit status 2",
 		tail: "runtime"},
-
-	// These timeouts are longer, because the plugins must have time to start
-	// and print their message, even on a busy machine.
 	"stopped before the handshake": {
-		plugin: "stops", deadline: 4 * time.Second, want: ErrUnresponsive, cause: "it was not ready yet",
+		plugin: "stops", expires: callTimeout, hung: "the cause", want: ErrUnresponsive, cause: "it was not ready yet",
 	},
 	"start too slow": {
-		plugin: "sleeps", start: 4 * time.Second, want: ErrStart, cause: "it was not ready within 4s",
+		plugin: "sleeps", expires: startTimeout, hung: "the cause", want: ErrStart,
+		cause: "it was not ready within 30s",
 	},
 	"silence on the socket": {
-		plugin: "rawsilent", start: 4 * time.Second, want: ErrStart, cause: "it was not ready within 4s",
+		plugin: "rawsilent", expires: startTimeout, hung: "accepted", want: ErrStart,
+		cause: "it was not ready within 30s",
 	},
 }
 
@@ -148,12 +152,7 @@ func awaitFailure(t *testing.T, a *Assignor, before Stats) {
 func TestFaults(t *testing.T) {
 	linuxOnly(t)
 	t.Parallel()
-	// Start the cases that wait for a timeout first, so that the other cases
-	// run during the wait.
-	waits := func(name string) time.Duration { return faultTable[name].deadline + faultTable[name].start }
-	longestFirst := func(a, b string) int { return cmp.Compare(waits(b), waits(a)) }
-	for _, name := range slices.SortedFunc(maps.Keys(faultTable), longestFirst) {
-		f := faultTable[name]
+	for name, f := range faultTable {
 		t.Run(name, func(t *testing.T) {
 			if f.memory != 0 && raceEnabled {
 				t.Skip("the race detector maps more than any limit")
@@ -173,21 +172,14 @@ func TestFaults(t *testing.T) {
 // cleanup.
 func checkFault(t *testing.T, f fault) {
 	s := newStage(t)
-	deadline, start := f.deadline, f.start
-	if deadline == 0 {
-		deadline = patience
-	}
-	if start == 0 {
-		start = patience
-	}
-	a := s.plugin(t, Config{StartTimeout: start, CallTimeout: patience, Memory: f.memory}, f.plugin)
+	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience, Memory: f.memory}, f.plugin)
 	var failures []strategy.Failure
 	assignor := &strategy.FallbackAssignor{
 		First: a, Then: []strategy.Assignor{second{}}, Timeout: patience, Logger: a.supervisor.log,
 		OnFailure: func(x strategy.Failure) { failures = append(failures, x) },
 	}
 	g := smallGroup()
-	if f.deadline > 0 && f.plugin != "stops" {
+	if f.expires == callTimeout && f.plugin != "stops" {
 		warm(t, a)
 	}
 	if f.between != nil {
@@ -196,20 +188,24 @@ func checkFault(t *testing.T, f fault) {
 		}
 		f.between(t, a)
 	}
-	assignor.Timeout = deadline
-	began := time.Now()
-	got, err := assignor.Assign(context.Background(), g)
-	took := time.Since(began)
+	deadline := newManualDeadline()
+	switch f.expires {
+	case callTimeout:
+		assignor.First = withContext{a, deadline}
+	case startTimeout:
+		a.supervisor.startProcess = func(l *launch, _ context.Context) (*process, error) { return l.start(deadline) }
+	}
+	var got strategy.Assignment
+	var err error
+	var calling sync.WaitGroup
+	calling.Go(func() { got, err = assignor.Assign(context.Background(), g) })
+	if f.expires != 0 {
+		until(t, "the plugin hangs", func() bool { return inFlight(a, 1) && strings.Contains(lastOutput(a), f.hung) })
+		deadline.expire()
+	}
+	calling.Wait()
 	if err != nil {
 		t.Fatal(err)
-	}
-	if took > deadline+excess {
-		t.Errorf("the answer came %s after the deadline of %s", took-deadline, deadline)
-	}
-	if f.deadline > 0 {
-		t.Logf("%s behind the deadline of %s", (took - deadline).Round(100*time.Microsecond), deadline)
-	} else {
-		t.Logf("answered after %s", took.Round(100*time.Microsecond))
 	}
 	by := strategy.Assignor(second{})
 	if f.answers {
@@ -218,26 +214,13 @@ func checkFault(t *testing.T, f fault) {
 	if want, _ := by.Assign(context.Background(), g); !reflect.DeepEqual(got, want) {
 		t.Errorf("the answer is %v, and that of the right assignor %v", got, want)
 	}
-	// On a busy machine, the fallback's timeout can expire before the plugin's
-	// error arrives.
-	late := len(failures) == 1 && errors.Is(failures[0].Err, strategy.ErrUnanswered)
-	if f.want != nil && !late && (len(failures) != 1 || !errors.Is(failures[0].Err, f.want)) {
+	if f.want != nil && (len(failures) != 1 || !errors.Is(failures[0].Err, f.want)) {
 		t.Errorf("failures %v, want one that is %v", failures, f.want)
 	}
 	if err := a.Close(); err != nil {
 		t.Error(err)
 	}
 	s.gone(t)
-	// On a busy machine, the timeout can expire before the plugin prints.
-	f.tail = cmp.Or(f.tail, "the cause")
-	printed := strings.Contains(strings.Join(s.log.alarms(), "\n"), f.tail)
-	if limit := f.deadline + f.start; !printed && limit > 0 && 2*limit < patience {
-		t.Logf("no output within %v; doubling the timeout", limit)
-		f.deadline, f.start = 2*f.deadline, 2*f.start
-		f.cause = strings.Replace(f.cause, limit.String(), (2 * limit).String(), 1)
-		checkFault(t, f)
-		return
-	}
 	checkAlarms(t, f, s.log)
 }
 
@@ -253,7 +236,11 @@ func warm(t *testing.T, a *Assignor) {
 // checkAlarms expects one log line with the cause and the plugin's last output.
 func checkAlarms(t *testing.T, f fault, log *logBook) {
 	t.Helper()
-	alarms := slices.DeleteFunc(log.alarms(), func(l string) bool { return strings.Contains(l, strategy.ErrUnanswered.Error()) })
+	f.tail = cmp.Or(f.tail, "the cause")
+	alarms := log.alarms()
+	if f.expires == callTimeout { // a call cannot end ahead of a manual deadline
+		alarms = slices.DeleteFunc(alarms, func(l string) bool { return strings.Contains(l, "the caller's deadline") })
+	}
 	if f.plugin == "floods" && len(alarms) > 1 {
 		alarms = alarms[:1] // the warning repeats if the output lasts more than a second
 	}

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -199,16 +200,19 @@ func TestTooLarge(t *testing.T) {
 }
 
 func TestCallTime(t *testing.T) {
-	for left, want := range map[time.Duration]time.Duration{
-		time.Hour: time.Minute, 10 * time.Second: 10*time.Second - lead, 100 * time.Millisecond: 90 * time.Millisecond, -time.Second: 0,
-	} {
-		ctx, cancel := context.WithTimeout(context.Background(), left)
-		if got := callTime(ctx, time.Minute); got > want || left > 0 && got < want-time.Second*5 {
-			t.Errorf("%s of %s, want %s", got, left, want)
+	tune.Bubble(t, func(t *testing.T) {
+		for left, want := range map[time.Duration]time.Duration{
+			time.Hour: time.Minute, 10 * time.Second: 10*time.Second - lead,
+			100 * time.Millisecond: 90 * time.Millisecond, -time.Second: 0,
+		} {
+			ctx, cancel := context.WithTimeout(context.Background(), left)
+			if got := callTime(ctx, time.Minute); got > want || left > 0 && got != want {
+				t.Errorf("%s of %s, want %s", got, left, want)
+			}
+			cancel()
 		}
-		cancel()
-	}
-	if got := callTime(context.Background(), time.Minute); got != time.Minute {
-		t.Error(got)
-	}
+		if got := callTime(context.Background(), time.Minute); got != time.Minute {
+			t.Error(got)
+		}
+	})
 }

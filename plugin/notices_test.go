@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -43,26 +44,31 @@ func TestNoticesInOrder(t *testing.T) {
 // If a plugin hangs in OnAssignment, the caller is not blocked and UserData
 // times out.
 func TestNoticesHang(t *testing.T) {
-	linuxOnly(t)
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience, NoticeTimeout: 200 * time.Millisecond}, "remembering")
-	warm(t, a)
-	a.said.onAssignment, a.said.userData = true, true
-	began := time.Now()
-	for i := range 2 * noticesMost {
-		a.OnAssignment(strategy.Received{Group: "1h", Generation: int32(i)})
-	}
-	if took := time.Since(began); took > patience {
-		t.Errorf("it took %s to tell nobody", took)
-	}
-	if _, err := a.UserData(nil); !errors.Is(err, ErrUnresponsive) {
-		t.Error(err)
-	}
-	if len(s.log.all("dropped the oldest assignment notification")) == 0 {
-		t.Error("nothing says that notices were left out")
-	}
-	_ = a.Close()
-	s.gone(t)
+	tune.Bubble(t, func(t *testing.T) {
+		s := newStage(t)
+		a := s.plugin(t, Config{StartTimeout: patience, NoticeTimeout: 200 * time.Millisecond}, "remembering")
+		useFakes(t, a, func(*fakeProcess) strategy.Assignor { return &remembering{} })
+		warm(t, a)
+		a.said.onAssignment, a.said.userData = true, true
+		began := time.Now()
+		for i := range 2 * noticesMost {
+			a.OnAssignment(strategy.Received{Group: "1h", Generation: int32(i)})
+		}
+		if took := time.Since(began); took != 0 {
+			t.Errorf("OnAssignment blocked for %s", took)
+		}
+		time.Sleep(time.Millisecond) // keeps the timeouts of the two hooks apart
+		began = time.Now()
+		if _, err := a.UserData(nil); !errors.Is(err, ErrUnresponsive) {
+			t.Error(err)
+		}
+		if took := time.Since(began); took != 200*time.Millisecond {
+			t.Errorf("UserData took %s, want the notice timeout", took)
+		}
+		if len(s.log.all("dropped the oldest assignment notification")) == 0 {
+			t.Error("nothing says that notices were left out")
+		}
+	})
 }
 
 func TestUserDataPanics(t *testing.T) {

@@ -68,8 +68,6 @@ type process struct {
 // start starts a plugin process and calls Describe. It returns within the start
 // timeout, and cleans up if it fails.
 func (l *launch) start(ctx context.Context) (*process, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.timeout)
-	defer cancel()
 	tlsConfig, certificate, err := newCertificate(time.Now())
 	if err != nil {
 		return nil, fmt.Errorf("%w: creating a certificate: %w", ErrStart, err)
@@ -98,11 +96,18 @@ func (l *launch) start(ctx context.Context) (*process, error) {
 			return p.runner, nil
 		},
 	})
-	var connected error
+	return l.awaitReady(ctx, p, p.connect)
+}
+
+// awaitReady runs connect within the start timeout, and kills p if that fails.
+func (l *launch) awaitReady(ctx context.Context, p *process, connect func(context.Context) error) (*process, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.timeout)
+	defer cancel()
+	var connected, err error
 	ready := make(chan struct{})
 	go func() {
 		defer close(ready)
-		connected = p.connect(ctx)
+		connected = connect(ctx)
 	}()
 	select {
 	case <-ready:

@@ -17,6 +17,8 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // The host blocks go-plugin's connection broker stream, and closes the
@@ -107,36 +109,35 @@ func TestHandshakeEnvironment(t *testing.T) {
 // If an upgrade hangs in its self-test, the old process keeps running. The
 // upgrade ends on timeout or when the supervisor closes.
 func TestUpgradeHangs(t *testing.T) {
-	linuxOnly(t)
-	if ranInSubprocess(t) {
-		return
-	}
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience}, "sticky")
-	warm(t, a)
-	first := pid(t, a)
-	i := a.supervisor.image
-	hanging := func() *image {
-		path, sum := starter(t, "loops")
-		return &image{cfg: i.cfg, private: i.private, path: path, copied: path, sum: sum}
-	}
-	err := a.supervisor.replace(context.Background(), hanging(), 300*time.Millisecond)
-	if e, ok := errors.AsType[*Error](err); !ok || !errors.Is(err, ErrUnresponsive) {
-		t.Errorf("%v, %+v", err, e)
-	}
-	if pid(t, a) != first {
-		t.Error("the old process does not go on")
-	}
-	eventually(t, "the new process runs on", func() []string { return marked(s.dir)[1:] })
-	done := make(chan error, 1)
-	go func() { done <- a.supervisor.replace(context.Background(), hanging(), time.Hour) }()
-	until(t, "another one is tried", func() bool { return len(marked(s.dir)) == 2 })
-	_ = a.Close()
-	if err := <-done; err == nil {
-		t.Error("a closed plugin was upgraded")
-	}
-	if err := a.supervisor.replace(context.Background(), hanging(), time.Hour); !errors.Is(err, ErrClosed) {
-		t.Error(err)
-	}
-	s.gone(t)
+	tune.Bubble(t, func(t *testing.T) {
+		s := newStage(t)
+		a := s.plugin(t, Config{StartTimeout: patience}, "sticky")
+		system := useFakes(t, a, hangsInCall)
+		warm(t, a)
+		i := a.supervisor.image
+		hanging := func() *image {
+			path, sum := starter(t, "loops")
+			return &image{cfg: i.cfg, private: i.private, path: path, copied: path, sum: sum}
+		}
+		err := a.supervisor.replace(context.Background(), hanging(), 300*time.Millisecond)
+		if e, ok := errors.AsType[*Error](err); !ok || !errors.Is(err, ErrUnresponsive) {
+			t.Errorf("%v, %+v", err, e)
+		}
+		if system.all()[0].exited() || a.Stats().Starts != 1 {
+			t.Error("the old process does not go on")
+		}
+		if system.running() != 1 {
+			t.Error("the new process runs on")
+		}
+		done := make(chan error, 1)
+		go func() { done <- a.supervisor.replace(context.Background(), hanging(), time.Hour) }()
+		until(t, "another one is tried", func() bool { return system.running() == 2 })
+		_ = a.Close()
+		if err := <-done; err == nil {
+			t.Error("a closed plugin was upgraded")
+		}
+		if err := a.supervisor.replace(context.Background(), hanging(), time.Hour); !errors.Is(err, ErrClosed) {
+			t.Error(err)
+		}
+	})
 }

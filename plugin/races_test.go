@@ -7,10 +7,12 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -52,119 +54,108 @@ func TestManyGroups(t *testing.T) {
 // If the host kills the process because one call hangs, the other calls in
 // flight are retried.
 func TestHangAmongOthers(t *testing.T) {
-	linuxOnly(t)
-	if ranInSubprocess(t) {
-		return
-	}
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
-	warm(t, a)
-	var asking sync.WaitGroup
-	asking.Go(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
-		defer cancel()
-		if _, err := a.Assign(ctx, lasting(time.Hour)); !errors.Is(err, ErrUnresponsive) {
-			t.Error(err)
-		}
-	})
-	for range 4 {
+	tune.Bubble(t, func(t *testing.T) {
+		s := newStage(t)
+		a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
+		useFakes(t, a, serving(busy{}))
+		warm(t, a)
+		var asking sync.WaitGroup
 		asking.Go(func() {
-			if _, err := a.Assign(context.Background(), lasting(500*time.Millisecond)); err != nil {
+			ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
+			defer cancel()
+			if _, err := a.Assign(ctx, lasting(time.Hour)); !errors.Is(err, ErrUnresponsive) {
 				t.Error(err)
 			}
 		})
-	}
-	asking.Wait()
-	_ = a.Close()
-	s.gone(t)
+		for range 4 {
+			asking.Go(func() {
+				if _, err := a.Assign(context.Background(), lasting(500*time.Millisecond)); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		asking.Wait()
+		if st := a.Stats(); st.Starts != 2 || st.Failures != 1 {
+			t.Errorf("%+v", st)
+		}
+	})
 }
 
 // Cancelling a call does not count as a plugin failure, and the process
 // finishes its other calls.
 func TestCancelled(t *testing.T) {
-	linuxOnly(t)
-	if ranInSubprocess(t) {
-		return
-	}
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
-	warm(t, a)
-	first := pid(t, a)
-	stopped(t, a) // keeps both calls in flight
-	var asking sync.WaitGroup
-	asking.Go(func() {
-		if _, err := a.Assign(context.Background(), lasting(700*time.Millisecond)); err != nil {
+	tune.Bubble(t, func(t *testing.T) {
+		s := newStage(t)
+		a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
+		system := useFakes(t, a, serving(busy{}))
+		warm(t, a)
+		var asking sync.WaitGroup
+		asking.Go(func() {
+			if _, err := a.Assign(context.Background(), lasting(700*time.Millisecond)); err != nil {
+				t.Error(err)
+			}
+		})
+		ctx, cancel := context.WithCancel(context.Background())
+		asking.Go(func() {
+			_, err := a.Assign(ctx, lasting(time.Hour))
+			if !errors.Is(err, context.Canceled) || errors.Is(err, ErrUnresponsive) {
+				t.Error(err)
+			}
+		})
+		synctest.Wait() // both calls are in flight
+		cancel()
+		asking.Wait()
+		if _, err := a.Assign(context.Background(), smallGroup()); err != nil {
 			t.Error(err)
 		}
-	})
-	ctx, cancel := context.WithCancel(context.Background())
-	asking.Go(func() {
-		_, err := a.Assign(ctx, lasting(time.Hour))
-		if !errors.Is(err, context.Canceled) || errors.Is(err, ErrUnresponsive) {
-			t.Error(err)
+		if !system.all()[0].exited() {
+			t.Error("the process that may still be busy keeps running")
 		}
-		_ = syscall.Kill(first, syscall.SIGCONT)
+		if st := a.Stats(); st.Failures != 0 || st.Starts != 2 {
+			t.Errorf("%+v", st)
+		}
+		if alarms := s.log.alarms(); len(alarms) > 0 {
+			t.Error(alarms)
+		}
 	})
-	until(t, "both calls are in flight", func() bool {
-		a.supervisor.mu.Lock()
-		defer a.supervisor.mu.Unlock()
-		return a.supervisor.current.calls == 2
-	})
-	cancel()
-	asking.Wait()
-	if _, err := a.Assign(context.Background(), smallGroup()); err != nil {
-		t.Error(err)
-	}
-	if again := pid(t, a); again == first {
-		t.Error("the process that may still be busy was asked")
-	}
-	if st := a.Stats(); st.Failures != 0 || st.Starts != 2 {
-		t.Errorf("%+v", st)
-	}
-	if alarms := s.log.alarms(); len(alarms) > 0 {
-		t.Error(alarms)
-	}
-	_ = a.Close()
-	s.gone(t)
 }
 
 // Several callers wait for the same process to start. If one caller times out
 // or cancels, the remaining caller still succeeds.
 func TestOneStart(t *testing.T) {
-	linuxOnly(t)
-	if ranInSubprocess(t) {
-		return
-	}
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "slowstart")
-	var asking, impatient sync.WaitGroup
-	asking.Go(func() {
-		if _, err := a.Assign(context.Background(), smallGroup()); err != nil {
-			t.Error(err)
-		}
-	})
-	for _, end := range []context.CancelFunc{nil, func() {}} {
-		impatient.Go(func() {
-			ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
-			defer cancel()
-			want := ErrUnresponsive
-			if end != nil {
-				cancel()
-				want = context.Canceled
-			}
-			if _, err := a.Assign(ctx, smallGroup()); !errors.Is(err, want) {
-				t.Errorf("%v, want %v", err, want)
+	tune.Bubble(t, func(t *testing.T) {
+		s := newStage(t)
+		a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "slowstart")
+		useFakes(t, a, func(*fakeProcess) strategy.Assignor {
+			time.Sleep(time.Second)
+			return sticky.Assignor{}
+		})
+		var asking, impatient sync.WaitGroup
+		asking.Go(func() {
+			if _, err := a.Assign(context.Background(), smallGroup()); err != nil {
+				t.Error(err)
 			}
 		})
-	}
-	impatient.Wait()
-	openGate(t, a)
-	asking.Wait()
-	if st := a.Stats(); st.Starts != 1 || st.Failures != 0 {
-		t.Errorf("%+v", st)
-	}
-	_ = a.Close()
-	s.gone(t)
+		for _, end := range []context.CancelFunc{nil, func() {}} {
+			impatient.Go(func() {
+				ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
+				defer cancel()
+				want := ErrUnresponsive
+				if end != nil {
+					cancel()
+					want = context.Canceled
+				}
+				if _, err := a.Assign(ctx, smallGroup()); !errors.Is(err, want) {
+					t.Errorf("%v, want %v", err, want)
+				}
+			})
+		}
+		impatient.Wait()
+		asking.Wait()
+		if st := a.Stats(); st.Starts != 1 || st.Failures != 0 {
+			t.Errorf("%+v", st)
+		}
+	})
 }
 
 // TestClose closes a plugin in each of its states, while calls are in flight.
@@ -202,7 +193,7 @@ func TestClose(t *testing.T) {
 						}
 					})
 				}
-				time.Sleep(50 * time.Millisecond)
+				until(t, "the calls have begun", func() bool { return inFlight(a, 4) || a.Stats().Assigns > 4 })
 			}
 			for range 2 {
 				asking.Go(func() {
@@ -229,46 +220,33 @@ func TestClose(t *testing.T) {
 	}
 }
 
-// backOff makes a plugin fail until its restart is delayed.
-func backOff(t *testing.T, a *Assignor) {
-	for range 100 {
-		_, err := a.Assign(context.Background(), smallGroup())
-		if errors.Is(err, ErrBackoff) {
-			if !errors.Is(err, ErrStart) {
-				t.Errorf("the failure before is not in %v", err)
-			}
-			return
-		}
-		if !errors.Is(err, ErrStart) {
-			t.Fatal(err)
-		}
-	}
-	t.Error("the plugin is started again and again")
-}
-
-// backOffForLong is like backOff, but the delay outlasts the test.
+// backOffForLong fails one start, and delays the next beyond the test.
 func backOffForLong(t *testing.T, a *Assignor) {
-	backOff(t, a)
+	err := ask(a)
+	if !errors.Is(err, ErrStart) {
+		t.Fatal(err)
+	}
 	a.supervisor.mu.Lock()
 	defer a.supervisor.mu.Unlock()
 	a.supervisor.backoff.until = time.Now().Add(time.Hour)
 }
 
 func TestBackoffEnds(t *testing.T) {
-	linuxOnly(t)
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience}, "exits")
-	backOff(t, a)
-	retry := a.Stats().Retry
-	eventually(t, "the plugin is not started again", func() []string {
-		if _, err := a.Assign(context.Background(), smallGroup()); errors.Is(err, ErrBackoff) {
-			return []string{err.Error()}
+	tune.Bubble(t, func(t *testing.T) {
+		a := newStage(t).plugin(t, Config{}, "fake")
+		useFakes(t, a, exitsAtStart)
+		for i, step := range []struct {
+			wait    time.Duration
+			delayed bool
+		}{{0, false}, {0, false}, {0, true}, {backoffFirst - 1, true}, {1, false}, {2*backoffFirst - 1, true}} {
+			time.Sleep(step.wait)
+			err := ask(a)
+			if !errors.Is(err, ErrStart) || errors.Is(err, ErrBackoff) != step.delayed {
+				t.Errorf("call %d: %v, want a backoff: %t", i, err, step.delayed)
+			}
 		}
-		return nil
+		if left := time.Until(a.Stats().Retry); left != 1 {
+			t.Errorf("Stats.Retry is in %v, want 1ns", left)
+		}
 	})
-	if time.Now().Before(retry) {
-		t.Error("it was started before its time")
-	}
-	_ = a.Close()
-	s.gone(t)
 }

@@ -26,7 +26,12 @@ import (
 func init() {
 	faulty["rawsocket"] = func() { playSocket(func(c net.Conn) { _, _ = io.WriteString(c, "the answer is 42\r\n\r\n") }, false) }
 	faulty["rawtls"] = func() { playSocket(func(c net.Conn) { _, _ = c.Write(bytes.Repeat([]byte{0xff}, 1<<16)) }, true) }
-	faulty["rawsilent"] = func() { playSocket(func(net.Conn) { time.Sleep(time.Hour) }, false) }
+	faulty["rawsilent"] = func() {
+		playSocket(func(c net.Conn) {
+			fmt.Fprintln(os.Stderr, "accepted")
+			_, _ = io.Copy(io.Discard, c)
+		}, false)
+	}
 	faulty["rawcloses"] = func() { playSocket(func(c net.Conn) { _ = c.Close() }, true) }
 
 	faulty["rawgarbage"] = rawAnswer(func(w io.Writer) { frame(w, 0, bytes.Repeat([]byte{0xff, 0x13}, 100)) })
@@ -45,6 +50,8 @@ func init() {
 	})
 	faulty["rawslow"] = rawAnswer(func(w io.Writer) { // a response of legal size that never completes
 		head(w, 0, 60<<20)
+		w.(http.Flusher).Flush()
+		fmt.Fprintln(os.Stderr, "responding")
 		for chunk := make([]byte, 1<<10); ; time.Sleep(time.Millisecond) {
 			if _, err := w.Write(chunk); err != nil {
 				return

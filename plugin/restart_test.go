@@ -3,54 +3,60 @@
 package plugin
 
 import (
-	"os"
-	"path/filepath"
+	"errors"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
 )
 
-func awaitStarts(t *testing.T, a *Assignor, want int) {
-	t.Helper()
-	eventually(t, "the plugin did not restart", func() []string {
-		if stats := a.Stats(); !stats.Running || int(stats.Starts) != want {
-			return []string{stats.LastFailure}
+func TestRestartsWithoutACall(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		a := newStage(t).plugin(t, Config{}, "fake")
+		system := useFakes(t, a, serving(sticky.Assignor{}))
+		warm(t, a)
+		for i, step := range []struct{ uptime, delay time.Duration }{
+			{0, 0}, {0, backoffFirst}, {backoffMost, 2 * backoffFirst},
+			{backoffMost + 1, 0}, // rare exits do not add up to a long backoff
+		} {
+			time.Sleep(step.uptime)
+			system.all()[i].exit("signal: killed")
+			time.Sleep(step.delay)
+			all := system.all()
+			if len(all) != i+2 || time.Since(all[i+1].started) != 0 || !a.Stats().Running {
+				t.Fatalf("exit %d: no restart after exactly %v: %+v", i+1, step.delay, a.Stats())
+			}
 		}
-		return nil
 	})
 }
 
-func TestRestartsWithoutACall(t *testing.T) {
-	linuxOnly(t)
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience}, "sticky")
-	warm(t, a)
-	for starts := 2; starts <= 3; starts++ { // the second restart waits for the backoff
-		killed(t, a)
-		awaitStarts(t, a, starts)
-	}
-
-	// Rare exits of an idle plugin do not add up to a long backoff.
-	a.supervisor.mu.Lock()
-	a.supervisor.backoff.failures, a.supervisor.current.adopted = 20, time.Now().Add(-time.Hour)
-	a.supervisor.mu.Unlock()
-	killed(t, a)
-	awaitStarts(t, a, 4)
-	_ = a.Close()
-	s.gone(t)
-}
-
 func TestFailedStartIsRetried(t *testing.T) {
-	linuxOnly(t)
-	a := newStage(t).plugin(t, Config{StartTimeout: patience}, "sticky")
-	interpreter := filepath.Join(filepath.Dir(a.supervisor.image.path), FilePrefix+"sticky")
-	if err := os.Rename(interpreter, interpreter+".away"); err != nil {
-		t.Fatal(err)
-	}
-	if a.Start(t.Context()) == nil {
-		t.Fatal("the plugin started without its interpreter")
-	}
-	if err := os.Rename(interpreter+".away", interpreter); err != nil {
-		t.Fatal(err)
-	}
-	awaitStarts(t, a, 1)
+	tune.Bubble(t, func(t *testing.T) {
+		a := newStage(t).plugin(t, Config{}, "fake")
+		began := time.Now()
+		system := useFakes(t, a, func(p *fakeProcess) strategy.Assignor {
+			if time.Since(began) < time.Second {
+				return exitsAtStart(p)
+			}
+			return sticky.Assignor{}
+		})
+		err := a.Start(t.Context())
+		if !errors.Is(err, ErrStart) {
+			t.Fatalf("Start returned %v", err)
+		}
+		time.Sleep(time.Minute)
+		var starts []int64
+		for _, p := range system.all() {
+			starts = append(starts, p.started.Sub(began).Milliseconds())
+		}
+		if want := []int64{0, 0, 100, 300, 700, 1500}; !slices.Equal(starts, want) {
+			t.Errorf("started after %v ms, want %v", starts, want)
+		}
+		if stats := a.Stats(); !stats.Running || stats.Starts != 1 {
+			t.Errorf("%+v", stats)
+		}
+	})
 }

@@ -37,6 +37,8 @@ type runner struct {
 	memory int64  // 0 for no limit
 	out    *output
 
+	killGroup func(pid int) // tests replace it
+
 	lines   *io.PipeReader // passes only the handshake line to go-plugin
 	linesIn *io.PipeWriter
 	exited  chan struct{} // closed when the process has ended and all that it wrote has been read
@@ -47,7 +49,7 @@ type runner struct {
 
 	mu     sync.Mutex
 	pid    int            // 0 before the start
-	stdin  *os.File       // closing it asks the plugin to exit
+	stdin  io.Closer      // closing it asks the plugin to exit
 	killed bool           // the host has killed the process
 	gone   bool           // exited, so its PID may be reused
 	shake  *handshakeLine // nil until the plugin prints its handshake
@@ -59,7 +61,7 @@ var _ hcrunner.Runner = (*runner)(nil)
 func newRunner(path, id string, memory int64, out *output) *runner {
 	cmd := exec.Command(path)
 	cmd.Dir = filepath.Dir(path)
-	r := &runner{cmd: cmd, id: id, memory: memory, out: out, exited: make(chan struct{})}
+	r := &runner{cmd: cmd, id: id, memory: memory, out: out, killGroup: killGroup, exited: make(chan struct{})}
 	r.lines, r.linesIn = io.Pipe()
 	r.stderr, r.stderrIn = io.Pipe()
 	return r
@@ -123,12 +125,12 @@ func (r *runner) run(started chan<- error) {
 }
 
 // began records the started process, and kills it if kill was already called.
-func (r *runner) began(pid int, stdin *os.File) {
+func (r *runner) began(pid int, stdin io.Closer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.pid, r.stdin = pid, stdin
 	if r.killed {
-		killGroup(pid)
+		r.killGroup(pid)
 	}
 }
 
@@ -136,7 +138,7 @@ func (r *runner) began(pid int, stdin *os.File) {
 func (r *runner) ended() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	killGroup(r.pid)
+	r.killGroup(r.pid)
 	r.gone = true
 }
 
@@ -206,7 +208,7 @@ func (r *runner) kill() {
 	}
 	r.killed = true
 	if r.pid != 0 {
-		killGroup(r.pid)
+		r.killGroup(r.pid)
 	}
 }
 

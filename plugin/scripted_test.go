@@ -21,7 +21,7 @@ import (
 type script struct {
 	version string // default "1"
 	name    string // protocol name; default "sticky"
-	fault   string // the failure to simulate; see playScripted
+	fault   string // the failure of a fake process; see followsScript
 	gate    string // Assign waits until this file exists
 	log     string // the plugin appends "started VERSION" and "asked VERSION" to this file
 	out     string // the plugin writes its environment to this file
@@ -70,13 +70,6 @@ func playScripted() {
 	if out := os.Getenv("PLAY_OUT"); out != "" {
 		_ = os.WriteFile(out, []byte(strings.Join(os.Environ(), "\x00")), 0o600)
 	}
-	switch os.Getenv("PLAY_FAULT") {
-	case "crash at start":
-		fmt.Fprintln(os.Stderr, "out of luck")
-		os.Exit(3)
-	case "hang at start":
-		time.Sleep(time.Hour)
-	}
 	Serve(scripted{})
 }
 
@@ -98,17 +91,6 @@ func (s scripted) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 		if _, err := os.Stat(gate); err == nil {
 			break
 		}
-	}
-	switch os.Getenv("PLAY_FAULT") {
-	case "crash":
-		fmt.Fprintln(os.Stderr, "out of memory")
-		os.Exit(4)
-	case "hang":
-		time.Sleep(time.Hour)
-	case "error":
-		return strategy.Assignment{}, fmt.Errorf("no such tenant")
-	case "nothing":
-		return strategy.Assignment{}, nil
 	}
 	return s.Assignor.Assign(ctx, g)
 }

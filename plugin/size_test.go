@@ -77,12 +77,8 @@ func TestSizes(t *testing.T) {
 		{"a small group again", 10, 1, ""},
 	} {
 		g := sending(c.size, c.times)
+		time.Sleep(time.Until(a.Stats().Retry)) // the previous case may have caused a backoff
 		answer, err := a.Assign(t.Context(), g)
-		// Retry until any backoff from the previous case has ended.
-		for began := time.Now(); errors.Is(err, ErrBackoff) && time.Since(began) < time.Minute; {
-			time.Sleep(10 * time.Millisecond)
-			answer, err = a.Assign(t.Context(), g)
-		}
 		switch {
 		case c.says == "" && err != nil:
 			t.Errorf("%s: %v", c.name, err)

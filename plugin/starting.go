@@ -110,7 +110,7 @@ func (s *supervisor) start(ctx context.Context, op string, i *image, out *output
 	}
 	l.out, l.clearing = out, &s.clearing
 	l.timeout = max(l.timeout, time.Duration(s.longestCall.Load()))
-	p, err := l.start(ctx)
+	p, err := s.startProcess(l, ctx)
 	if err == nil {
 		if err = i.check(p.said); err == nil {
 			p.image = i

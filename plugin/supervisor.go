@@ -24,6 +24,9 @@ type supervisor struct {
 	log   *slog.Logger
 	spell spell
 
+	// startProcess starts a process and waits until it is ready. Tests replace
+	// it.
+	startProcess func(*launch, context.Context) (*process, error)
 	// relock, if set, rereads the lock file and upgrades the plugin if its
 	// entry has changed.
 	relock func(context.Context) error
@@ -50,7 +53,7 @@ type supervisor struct {
 }
 
 func newSupervisor(name string, log *slog.Logger, i *image) *supervisor {
-	s := &supervisor{name: name, log: log, image: i, running: map[*process]bool{}}
+	s := &supervisor{name: name, log: log, startProcess: (*launch).start, image: i, running: map[*process]bool{}}
 	s.closed, s.end = context.WithCancel(context.Background())
 	return s
 }

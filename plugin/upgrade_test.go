@@ -3,7 +3,6 @@
 package plugin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -98,21 +98,21 @@ func TestUpgradeWhileACallIsInFlight(t *testing.T) {
 }
 
 func TestUpgradesThatFail(t *testing.T) {
-	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		next  script
 		entry func(*Locked)
-		time  time.Duration // the first time limit; 0 selects a long one
+		time  time.Duration // how long Reload takes
 		want  error
 		words string
 	}{
 		{name: "crashes at start", next: script{fault: "crash at start"}, want: ErrStart, words: "exit status 3 before it was ready; it wrote: out of luck"},
-		{name: "hangs at start", next: script{fault: "hang at start"}, time: 300 * time.Millisecond, want: ErrStart, words: "it was not ready yet"},
+		{name: "hangs at start", next: script{fault: "hang at start"}, time: time.Second, want: ErrStart,
+			words: "it was not ready yet"},
 		{name: "crashes when asked", next: script{fault: "crash"}, want: ErrCrashed,
 			words: "self-test: group number 1, a new group: the plugin crashed"},
 		{
-			name: "hangs when asked", next: script{fault: "hang"}, time: 1500 * time.Millisecond,
+			name: "hangs when asked", next: script{fault: "hang"}, time: time.Second,
 			want: ErrUnresponsive, words: "self-test: group number 1",
 		},
 		{name: "answers with an error", next: script{fault: "error"},
@@ -132,41 +132,41 @@ func TestUpgradesThatFail(t *testing.T) {
 			words: "plugin protocol version 2"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if ranInSubprocess(t) {
-				return
-			}
-			log := filepath.Join(t.TempDir(), "log")
-			cfg, catalog, a := upgrading(t, script{log: log})
-			if err := ask(a); err != nil {
-				t.Fatal(err)
-			}
-			c.next.version, c.next.log = "2", log
-			entry := c.next.put(t, cfg.Folders[0], "p")
-			if c.entry != nil {
-				c.entry(&entry)
-			}
-			relock(t, cfg, &Lock{Plugins: []Locked{entry}})
-			// On a busy machine, a limit can expire before the plugin hangs.
-			var err error
-			for limit := cmp.Or(c.time, patience); limit <= patience; limit *= 4 {
-				ctx, cancel := context.WithTimeout(t.Context(), limit)
-				err = catalog.Reload(ctx)
-				cancel()
-				if err == nil || strings.Contains(err.Error(), c.words) {
-					break
+			tune.Bubble(t, func(t *testing.T) {
+				cfg, catalog, a := upgrading(t, script{})
+				system := useFakes(t, a, followsScript)
+				if err := ask(a); err != nil {
+					t.Fatal(err)
 				}
-			}
-			var e *Error
-			if !errors.As(err, &e) || e.Plugin != "p" || c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
-				t.Errorf("%v, and wanted %v: %s", err, c.want, c.words)
-			}
-			if err := ask(a); err != nil || a.Stats().Version != "1" || a.Stats().Starts != 1 {
-				t.Errorf("the old one: %v, %+v", err, a.Stats())
-			}
-			kill(t, a) // the restart must use the old version
-			if err := ask(a); err != nil || a.Stats().Version != "1" {
-				t.Errorf("the old one, again: %v, %+v", err, a.Stats())
-			}
+				c.next.version = "2"
+				entry := c.next.put(t, cfg.Folders[0], "p")
+				if c.entry != nil {
+					c.entry(&entry)
+				}
+				relock(t, cfg, &Lock{Plugins: []Locked{entry}})
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				began := time.Now()
+				err := catalog.Reload(ctx)
+				if took := time.Since(began); took != c.time {
+					t.Errorf("Reload took %v, want %v", took, c.time)
+				}
+				if n := system.running(); n != 1 {
+					t.Errorf("%d processes run, want only the old one", n)
+				}
+				var e *Error
+				if !errors.As(err, &e) || e.Plugin != "p" || c.want != nil && !errors.Is(err, c.want) ||
+					!strings.Contains(err.Error(), c.words) {
+					t.Errorf("%v, and wanted %v: %s", err, c.want, c.words)
+				}
+				if err := ask(a); err != nil || a.Stats().Version != "1" || a.Stats().Starts != 1 {
+					t.Errorf("the old one: %v, %+v", err, a.Stats())
+				}
+				kill(t, a) // the restart must use the old version
+				if err := ask(a); err != nil || a.Stats().Version != "1" {
+					t.Errorf("the old one, again: %v, %+v", err, a.Stats())
+				}
+			})
 		})
 	}
 }

@@ -38,19 +38,24 @@ func TestKilled(t *testing.T) {
 	if err := syscall.Kill(first, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "another process", func() bool {
-		_, err := a.Assign(t.Context(), doing(""))
-		return err == nil && log.pid(t) != first
-	})
+	eventually(t, "another process", func() bool { return log.pid(t) != first })
+	checkRestart(t, a)
 	for _, way := range []string{`os.kill(os.getpid(), signal.SIGKILL)`, `os.abort()`, `os._exit(3)`} {
 		_, err := a.Assign(t.Context(), doing(way))
 		if !errors.Is(err, plugin.ErrCrashed) {
 			t.Errorf("%s: %v", way, err)
 		}
-		eventually(t, "an answer after "+way, func() bool {
-			_, err := a.Assign(t.Context(), doing(""))
-			return err == nil
-		})
+		checkRestart(t, a)
+	}
+}
+
+// checkRestart waits for a new process, whose first call must succeed.
+func checkRestart(t *testing.T, a *plugin.Assignor) {
+	t.Helper()
+	eventually(t, "a restart", func() bool { return a.Stats().Running })
+	_, err := a.Assign(t.Context(), doing(""))
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -79,7 +84,7 @@ func TestHangs(t *testing.T) {
 			t.Errorf("%q: %v", c.todo, err)
 		}
 		eventually(t, "the end of the process", func() bool { return gone(pid) })
-		eventually(t, "an answer", func() bool { return ask("", patience) == nil })
+		checkRestart(t, a)
 	}
 }
 
