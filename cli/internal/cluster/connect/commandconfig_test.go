@@ -110,22 +110,23 @@ func TestCancelWhileFetchingToken(t *testing.T) {
 }
 
 func TestCommandConfigAdvice(t *testing.T) {
-	t.Parallel()
-	const login = "sasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required"
-	const options = " username=a password=secret1;"
-	open := plainOnly(t, say("")) // Kafka closes the connection on a ClientHello
-	guarded := fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "a", "other"))
-	for _, test := range []struct{ addr, text, flags, want string }{
-		{open, "security.protocol=SASL_SSL\n" + login + options, "", "set security.protocol=SASL_PLAINTEXT in "},
-		{open, "security.protocol=PLAINTEXT", "--tls", "remove --tls"},
-		{guarded, "security.protocol=SASL_PLAINTEXT\n" + login + options, "", "security.protocol=SASL_PLAINTEXT in "},
-		{open, "bootstrap-server=x\nsecurity.protocol=SSL", "", "ignoring the unknown setting"},
-		{open, "security.protocl=SSL", "", "did you mean security.protocol?"},
-		{open, "security.protocol=SASL_SSL\n" + login + "\n" + options, "", "backslash"},
-	} {
-		file := write(t, "client.properties", test.text)
-		args := append(strings.Fields(test.flags), "--brokers", test.addr, "--command-config", file)
-		embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		const login = "sasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required"
+		const options = " username=a password=secret1;"
+		open := plainOnly(t, say("")) // Kafka closes the connection on a ClientHello
+		guarded := fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "a", "other"))
+		for _, test := range []struct{ addr, text, flags, want string }{
+			{open, "security.protocol=SASL_SSL\n" + login + options, "", "set security.protocol=SASL_PLAINTEXT in "},
+			{open, "security.protocol=PLAINTEXT", "--tls", "remove --tls"},
+			{guarded, "security.protocol=SASL_PLAINTEXT\n" + login + options, "",
+				"security.protocol=SASL_PLAINTEXT in "},
+			{open, "bootstrap-server=x\nsecurity.protocol=SSL", "", "ignoring the unknown setting"},
+			{open, "security.protocl=SSL", "", "did you mean security.protocol?"},
+			{open, "security.protocol=SASL_SSL\n" + login + "\n" + options, "", "backslash"},
+		} {
+			file := write(t, "client.properties", test.text)
+			args := append(strings.Fields(test.flags), "--brokers", test.addr, "--command-config", file)
+			const timeout = time.Second
 			_, warnings, err := dial(t, t.Context(), append(args, "--timeout", timeout.String())...)
 			got := fmt.Sprint(warnings, err)
 			if strings.Contains(got, "secret1") {
@@ -133,9 +134,8 @@ func TestCommandConfigAdvice(t *testing.T) {
 			}
 			flags := strings.Contains(got, "--tls") || strings.Contains(got, "--sasl")
 			if !strings.Contains(got, test.want) || flags != (test.flags != "") {
-				return fmt.Errorf("%q: got %s, want %s", test.text, got, test.want)
+				t.Fatalf("%q: got %s, want %s", test.text, got, test.want)
 			}
-			return nil
-		})
-	}
+		}
+	})
 }

@@ -48,7 +48,7 @@ func (t *target) dialEmbedded(ctx context.Context) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("starting the embedded cluster: %w", err)
 	}
-	c := &Client{target: t, gate: newGate(t.timeout), addr: cluster.Addrs()[0], cluster: cluster}
+	c := &Client{target: t, gate: t.newGate(), addr: cluster.Addrs()[0], cluster: cluster}
 	if c.Client, err = sarama.NewClient(cluster.Addrs(), t.config(nil, c.gate)); err != nil {
 		c.gate.Shut(err)
 		cluster.Close()
@@ -128,7 +128,7 @@ func (t *target) race(ctx context.Context, secured *tls.Config) (*Client, error)
 // attempt connects to one broker. It fails when ctx ends or the deadline
 // passes, and then leaves no connection open.
 func (t *target) attempt(ctx context.Context, until time.Time, secured *tls.Config, addr string) (*Client, error) {
-	g := newGate(t.timeout)
+	g := t.newGate()
 	stop := context.AfterFunc(ctx, func() { g.Shut(context.Cause(ctx)) })
 	client, err := t.connect(ctx, until, secured, g, addr)
 	if err != nil {
@@ -197,5 +197,5 @@ func (o *Options) Config(warn io.Writer) ([]string, *sarama.Config, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return t.brokers, t.config(secured, newGate(t.timeout)), nil
+	return t.brokers, t.config(secured, t.newGate()), nil
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
@@ -27,11 +29,7 @@ import (
 // stops when the test ends.
 func listen(t *testing.T, serve func(net.Conn)) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return serveOn(t, l, serve)
+	return serveOn(t, embeddedtest.Listen(t), serve)
 }
 
 func serveOn(t *testing.T, l net.Listener, serve func(net.Conn)) string {
@@ -66,12 +64,18 @@ func say(text string) func(net.Conn) {
 
 func fake(t *testing.T, opts ...kfake.Opt) string {
 	t.Helper()
-	c, err := kfake.NewCluster(append([]kfake.Opt{kfake.NumBrokers(1), kfake.SeedTopics(3, "orders")}, opts...)...)
+	return startFake(t, append(slices.Clip(opts), kfake.SeedTopics(3, "orders"))...).ListenAddrs()[0]
+}
+
+func startFake(t *testing.T, opts ...kfake.Opt) *kfake.Cluster {
+	t.Helper()
+	o := embeddedtest.OnNetwork(t, embedded.Options{Fake: append(opts, kfake.NumBrokers(1))})
+	c, err := kfake.NewCluster(o.Fake...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
-	return c.ListenAddrs()[0]
+	return c
 }
 
 func serverTLS(t *testing.T, p kafkatest.Pair) *tls.Config {
@@ -97,7 +101,55 @@ func pool(t *testing.T, a *kafkatest.Authority) *x509.CertPool {
 // Each kind of connection failure has an error that names the cause, the
 // broker's address and the fix.
 func TestDialErrors(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		for name, failure := range dialFailures(t) {
+			began := time.Now()
+			failure.check(t, name)
+			if took := time.Since(began); errors.Is(failure.kind, ErrSilent) != (took == 30*time.Second) {
+				t.Errorf("%s: failed after %v", name, took)
+			}
+		}
+	})
+}
+
+// The operating system has errors of its own, such as a connection reset.
+func TestDialErrorsOverTCP(t *testing.T) {
 	t.Parallel()
+	failures := dialFailures(t)
+	// The resolver rejects this name without asking a DNS server.
+	failures["unknown host"] = dialFailure{"no..such:9092", nil, ErrUnreachable, "cannot be resolved: "}
+	for name, failure := range failures {
+		needsTimeout := errors.Is(failure.kind, ErrSilent) || name == "has no TLS"
+		if !needsTimeout {
+			failure.check(t, name)
+		}
+	}
+}
+
+type dialFailure struct {
+	addr string
+	args []string
+	kind error
+	says string
+}
+
+func (f dialFailure) check(t *testing.T, name string) {
+	t.Helper()
+	_, _, err := dial(t, t.Context(), append([]string{"--brokers", f.addr, "--timeout", "30s"}, f.args...)...)
+	got := fmt.Sprint(err)
+	if strings.Contains(got, "wr0ng-pw") {
+		t.Errorf("%s: there is the password in %v", name, err)
+	}
+	if errors.Is(err, context.Canceled) {
+		t.Errorf("%s: looks like an interrupt: %v", name, err)
+	}
+	if !errors.Is(err, f.kind) || !strings.Contains(got, f.says) || !strings.Contains(got, "the broker at "+f.addr) {
+		t.Errorf("%s: got %q, want %v with %q", name, got, f.kind, f.says)
+	}
+}
+
+// dialFailures starts a server for each way in which connecting fails.
+func dialFailures(t *testing.T) map[string]dialFailure {
 	ca, other := kafkatest.NewAuthority(t), kafkatest.NewAuthority(t)
 	good := serverTLS(t, ca.Issue(t, "broker", time.Time{}, "127.0.0.1"))
 	mutual := good.Clone()
@@ -107,21 +159,14 @@ func TestDialErrors(t *testing.T) {
 		kfake.Superuser("SCRAM-SHA-256", "alice", "right"), kfake.Superuser("SCRAM-SHA-512", "alice", "right")}
 	password, token := write(t, "password", "wr0ng-pw\n"), write(t, "token", "a.b.c\n")
 
-	tests := map[string]struct {
-		addr string
-		args []string
-		kind error
-		says string
-	}{
+	return map[string]dialFailure{
 		"nobody there": {embeddedtest.Nobody(t), nil, ErrUnreachable, "cannot be reached: connection refused"},
-		// The resolver rejects this name without asking a DNS server.
-		"unknown host": {"no..such:9092", nil, ErrUnreachable, "cannot be resolved: "},
 		"hangs": {listen(t, hang), nil, ErrSilent, "accepted the connection but " +
-			"did not respond within TIMEOUT (--timeout); check that it is a Kafka broker; if it uses TLS, add --tls"},
+			"did not respond within 30s (--timeout); check that it is a Kafka broker; if it uses TLS, add --tls"},
 		"hangs with TLS": {listen(t, hang), []string{"--tls"}, ErrSilent,
-			"did not complete the TLS handshake within TIMEOUT"},
+			"did not complete the TLS handshake within 30s"},
 		"hangs after TLS": {tlsListen(t, good, hang), []string{"--tls-ca", ca.File}, ErrSilent,
-			"did not respond within TIMEOUT (--timeout); check that it is a Kafka broker"},
+			"did not respond within 30s (--timeout); check that it is a Kafka broker"},
 		"HTTP": {listen(t, say("HTTP/1.1 400 Bad Request\r\n\r\n")), nil, ErrNotKafka,
 			"is an HTTP server, not a Kafka broker"},
 		"HTTP, with TLS": {listen(t, say("HTTP/1.0 400 Bad Request\r\n\r\n")), []string{"--tls"}, ErrNotKafka,
@@ -174,39 +219,14 @@ func TestDialErrors(t *testing.T) {
 		"wrong SCRAM user": {fake(t, users...), []string{"--sasl", "SCRAM-SHA-256", "--sasl-user", "bob",
 			"--sasl-password-file", password}, ErrCredentials, `rejected SASL authentication of "bob"`},
 		"hangs at metadata": {silentMetadata(t), nil, ErrSilent,
-			"did not respond within TIMEOUT"},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
-				args := append([]string{"--brokers", test.addr, "--timeout", timeout.String()}, test.args...)
-				_, _, err := dial(t, t.Context(), args...)
-				got, want := fmt.Sprint(err), strings.ReplaceAll(test.says, "TIMEOUT", timeout.String())
-				if strings.Contains(got, "wr0ng-pw") {
-					t.Errorf("there is the password in %v", err)
-				}
-				if errors.Is(err, context.Canceled) {
-					t.Errorf("looks like an interrupt: %v", err)
-				}
-				named := strings.Contains(got, "the broker at "+test.addr)
-				if !errors.Is(err, test.kind) || !strings.Contains(got, want) || !named {
-					return fmt.Errorf("got %q, want %w with %q", got, test.kind, want)
-				}
-				return nil
-			})
-		})
+			"did not respond within 30s"},
 	}
 }
 
 // tlsListen is like [listen], but serves TLS connections.
 func tlsListen(t *testing.T, conf *tls.Config, serve func(net.Conn)) string {
 	t.Helper()
-	l, err := tls.Listen("tcp", "127.0.0.1:0", conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return serveOn(t, l, serve)
+	return serveOn(t, tls.NewListener(embeddedtest.Listen(t), conf), serve)
 }
 
 // quietTLS starts a TLS server that closes plain-text connections without
@@ -235,7 +255,7 @@ func plainOnly(t *testing.T, onTLS func(net.Conn)) string {
 			onTLS(conn)
 			return
 		}
-		broker, err := net.Dial("tcp", addr)
+		broker, err := embeddedtest.Dialer{}.Dial("tcp", addr)
 		if err != nil {
 			t.Error(err)
 			return
@@ -275,26 +295,24 @@ func noLogin(t *testing.T) string {
 // A broker that has responded to ApiVersions has the right TLS settings, so a
 // failed Metadata request points to SASL.
 func TestMissingSASLIsNotBlamedOnTLS(t *testing.T) {
-	hangsUp := controlled(t, kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		return nil, io.EOF, true
-	})
-	for name, addr := range map[string]string{
-		"offers SASL": fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "secret")),
-		"hangs up":    hangsUp,
-		"is silent":   silentMetadata(t),
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
-				_, _, err := dial(t, t.Context(), "--brokers", addr, "--timeout", timeout.String())
-				text := strings.ToLower(fmt.Sprint(err))
-				if !strings.Contains(text, "add --sasl") || strings.Contains(text, "tls") {
-					return fmt.Errorf("got %q, want advice on SASL and none on TLS", text)
-				}
-				return nil
-			})
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		hangsUp := controlled(t, kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			return nil, io.EOF, true
 		})
-	}
+		for name, addr := range map[string]string{
+			"offers SASL": fake(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "secret")),
+			"hangs up":    hangsUp,
+			"is silent":   silentMetadata(t),
+		} {
+			t.Log(name)
+			const timeout = time.Second
+			_, _, err := dial(t, t.Context(), "--brokers", addr, "--timeout", timeout.String())
+			text := strings.ToLower(fmt.Sprint(err))
+			if !strings.Contains(text, "add --sasl") || strings.Contains(text, "tls") {
+				t.Fatalf("got %q, want advice on SASL and none on TLS", text)
+			}
+		}
+	})
 }
 
 // silentMetadata starts a server that responds to ApiVersions and ignores all
@@ -312,57 +330,54 @@ func silentMetadata(t *testing.T) string {
 
 func controlled(t *testing.T, key int16, fn func(kmsg.Request) (kmsg.Response, error, bool)) string {
 	t.Helper()
-	c, err := kfake.NewCluster(kfake.NumBrokers(1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
+	c := startFake(t)
 	c.ControlKey(key, func(req kmsg.Request) (kmsg.Response, error, bool) { c.KeepControl(); return fn(req) })
 	return c.ListenAddrs()[0]
 }
 
 func TestDial(t *testing.T) {
-	ca := kafkatest.NewAuthority(t)
-	pair := ca.Issue(t, "broker", time.Time{}, "127.0.0.1")
-	client := ca.Issue(t, "client", time.Time{})
-	mutual := serverTLS(t, pair)
-	mutual.ClientAuth, mutual.ClientCAs = tls.RequireAndVerifyClientCert, pool(t, ca)
-	named := serverTLS(t, ca.Issue(t, "named", time.Time{}, "kafka.example"))
-	users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right"),
-		kfake.Superuser("SCRAM-SHA-256", "alice", "right"), kfake.Superuser("SCRAM-SHA-512", "alice", "right")}
-	password := write(t, "password", "right\n")
-	login := func(mechanism string) []string {
-		return []string{"--sasl", mechanism, "--sasl-user", "alice", "--sasl-password-file", password}
-	}
-	tests := map[string]struct {
-		addr  string
-		args  []string
-		warns string
-	}{
-		"plain":       {fake(t), nil, ""},
-		"2.4":         {fake(t, kfake.MaxVersions(kversion.V2_4_0())), nil, ""},
-		"2.4, as 2.4": {fake(t, kfake.MaxVersions(kversion.V2_4_0())), []string{"--kafka-version", "2.4"}, ""},
-		"4.0":         {fake(t, kfake.MaxVersions(kversion.V4_0_0())), nil, ""},
-		"TLS":         {fake(t, kfake.TLS(serverTLS(t, pair))), []string{"--tls-ca", ca.File}, ""},
-		"mTLS": {fake(t, kfake.TLS(mutual)),
-			[]string{"--tls-ca", ca.File, "--tls-cert", client.Cert, "--tls-key", client.Key}, ""},
-		"another name": {fake(t, kfake.TLS(named)), []string{"--tls-ca", ca.File, "--tls-server-name", "kafka.example"},
-			""},
-		"any certificate": {fake(t, kfake.TLS(named)), []string{"--tls-insecure"}, "assignctl: warning: " +
-			"--tls-insecure accepts any certificate; an attacker on the network can read and change all traffic, " +
-			"including credentials\n"},
-		"PLAIN": {fake(t, users...), login("plain"),
-			"assignctl: warning: PLAIN without --tls sends the credentials unencrypted\n"},
-		"PLAIN, TLS": {fake(t, append(users, kfake.TLS(serverTLS(t, pair)))...),
-			append(login("PLAIN"), "--tls-ca", ca.File), ""},
-		"SCRAM-SHA-256":     {fake(t, users...), login("SCRAM-SHA-256"), ""},
-		"SCRAM-SHA-512":     {fake(t, users...), login("SCRAM-SHA-512"), ""},
-		"one of three dead": {embeddedtest.Nobody(t) + "," + fake(t) + "," + embeddedtest.Nobody(t), nil, ""},
-		"the first hangs":   {listen(t, hang) + "," + fake(t), nil, ""},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		ca := kafkatest.NewAuthority(t)
+		pair := ca.Issue(t, "broker", time.Time{}, "127.0.0.1")
+		client := ca.Issue(t, "client", time.Time{})
+		mutual := serverTLS(t, pair)
+		mutual.ClientAuth, mutual.ClientCAs = tls.RequireAndVerifyClientCert, pool(t, ca)
+		named := serverTLS(t, ca.Issue(t, "named", time.Time{}, "kafka.example"))
+		users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right"),
+			kfake.Superuser("SCRAM-SHA-256", "alice", "right"), kfake.Superuser("SCRAM-SHA-512", "alice", "right")}
+		password := write(t, "password", "right\n")
+		login := func(mechanism string) []string {
+			return []string{"--sasl", mechanism, "--sasl-user", "alice", "--sasl-password-file", password}
+		}
+		tests := map[string]struct {
+			addr  string
+			args  []string
+			warns string
+		}{
+			"plain":       {fake(t), nil, ""},
+			"2.4":         {fake(t, kfake.MaxVersions(kversion.V2_4_0())), nil, ""},
+			"2.4, as 2.4": {fake(t, kfake.MaxVersions(kversion.V2_4_0())), []string{"--kafka-version", "2.4"}, ""},
+			"4.0":         {fake(t, kfake.MaxVersions(kversion.V4_0_0())), nil, ""},
+			"TLS":         {fake(t, kfake.TLS(serverTLS(t, pair))), []string{"--tls-ca", ca.File}, ""},
+			"mTLS": {fake(t, kfake.TLS(mutual)),
+				[]string{"--tls-ca", ca.File, "--tls-cert", client.Cert, "--tls-key", client.Key}, ""},
+			"another name": {fake(t, kfake.TLS(named)),
+				[]string{"--tls-ca", ca.File, "--tls-server-name", "kafka.example"},
+				""},
+			"any certificate": {fake(t, kfake.TLS(named)), []string{"--tls-insecure"}, "assignctl: warning: " +
+				"--tls-insecure accepts any certificate; an attacker on the network can read and change all traffic, " +
+				"including credentials\n"},
+			"PLAIN": {fake(t, users...), login("plain"),
+				"assignctl: warning: PLAIN without --tls sends the credentials unencrypted\n"},
+			"PLAIN, TLS": {fake(t, append(users, kfake.TLS(serverTLS(t, pair)))...),
+				append(login("PLAIN"), "--tls-ca", ca.File), ""},
+			"SCRAM-SHA-256":     {fake(t, users...), login("SCRAM-SHA-256"), ""},
+			"SCRAM-SHA-512":     {fake(t, users...), login("SCRAM-SHA-512"), ""},
+			"one of three dead": {embeddedtest.Nobody(t) + "," + fake(t) + "," + embeddedtest.Nobody(t), nil, ""},
+			"the first hangs":   {listen(t, hang) + "," + fake(t), nil, ""},
+		}
+		for name, test := range tests {
+			t.Log(name)
 			c, warnings, err := dial(t, t.Context(), append([]string{"--brokers", test.addr}, test.args...)...)
 			if err != nil {
 				t.Fatal(err)
@@ -390,8 +405,8 @@ func TestDial(t *testing.T) {
 			if err := c.Close(); !errors.Is(err, sarama.ErrClosedClient) {
 				t.Errorf("closed twice: %v", err)
 			}
-		})
-	}
+		}
+	})
 }
 
 func TestDialEmbedded(t *testing.T) {
@@ -416,61 +431,61 @@ func TestDialEmbedded(t *testing.T) {
 // If all brokers fail, the error lists each broker and its cause, in the order
 // of --brokers.
 func TestDialNoneOfSeveral(t *testing.T) {
-	t.Parallel()
-	first, second, third := embeddedtest.Nobody(t), listen(t, say("HTTP/1.1 400\r\n")), listen(t, hang)
-	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		first, second, third := embeddedtest.Nobody(t), listen(t, say("HTTP/1.1 400\r\n")), listen(t, hang)
+		const timeout = time.Second
 		_, _, err := dial(t, t.Context(), "--brokers", first+","+second+","+third, "--timeout", timeout.String())
 		var e *Error
 		if !errors.As(err, &e) || !errors.Is(err, ErrUnreachable) || !errors.Is(err, ErrNotKafka) ||
 			!errors.Is(err, ErrSilent) {
-			return fmt.Errorf("not all causes are in %w", err)
+			t.Fatalf("not all causes are in %v", err)
 		}
 		lines := strings.Split(err.Error(), "\n")
 		if len(lines) != 4 || lines[0] != "cannot connect to any of the 3 brokers:" ||
 			!strings.Contains(lines[1], first) || !strings.Contains(lines[2], second) ||
 			!strings.Contains(lines[3], third) {
-			return err
+			t.Fatal(err)
 		}
-		return nil
 	})
 }
 
 // Credentials that one broker rejects are not tried on the other brokers.
 func TestDialRefusedOnce(t *testing.T) {
-	t.Parallel()
-	password := write(t, "password", "wrong")
-	users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right")}
-	_, _, err := dial(t, t.Context(), "--brokers", fake(t, users...)+","+listen(t, hang),
-		"--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", password)
-	if !errors.Is(err, ErrCredentials) || errors.Is(err, ErrSilent) {
-		t.Error(err)
-	}
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		password := write(t, "password", "wrong")
+		users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right")}
+		_, _, err := dial(t, t.Context(), "--brokers", fake(t, users...)+","+listen(t, hang),
+			"--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", password)
+		if !errors.Is(err, ErrCredentials) || errors.Is(err, ErrSilent) {
+			t.Error(err)
+		}
+	})
 }
 
 // Dial returns when its context ends, at any stage of connecting.
 func TestDialCancel(t *testing.T) {
-	t.Parallel()
-	ca := kafkatest.NewAuthority(t)
-	for name, args := range map[string][]string{
-		"answer":    {"--brokers", listen(t, hang)},
-		"handshake": {"--brokers", listen(t, hang), "--tls-ca", ca.File},
-		"metadata":  {"--brokers", silentMetadata(t)},
-		"several":   {"--brokers", listen(t, hang) + "," + listen(t, hang) + "," + embeddedtest.Nobody(t)},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		ca := kafkatest.NewAuthority(t)
+		for name, args := range map[string][]string{
+			"answer":    {"--brokers", listen(t, hang)},
+			"handshake": {"--brokers", listen(t, hang), "--tls-ca", ca.File},
+			"metadata":  {"--brokers", silentMetadata(t)},
+			"several":   {"--brokers", listen(t, hang) + "," + listen(t, hang) + "," + embeddedtest.Nobody(t)},
+		} {
+			t.Log(name)
 			ctx, cancel := context.WithCancel(t.Context())
 			time.AfterFunc(100*time.Millisecond, cancel)
+			began := time.Now()
 			_, _, err := dial(t, ctx, append(args, "--timeout", "1m")...)
-			if !errors.Is(err, context.Canceled) {
-				t.Error(err)
+			if took := time.Since(began); !errors.Is(err, context.Canceled) || took != 100*time.Millisecond {
+				t.Errorf("got %v after %v", err, took)
 			}
-		})
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	if _, _, err := dial(t, ctx, "--brokers", listen(t, hang),
-		"--timeout", "1m"); !errors.Is(err, context.DeadlineExceeded) {
-		t.Error(err)
-	}
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if _, _, err := dial(t, ctx, "--brokers", listen(t, hang),
+			"--timeout", "1m"); !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
@@ -33,27 +34,25 @@ func TestExpiredClientCertificate(t *testing.T) {
 }
 
 func TestExpiredToken(t *testing.T) {
-	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cluster.Close()
-	for _, key := range []kmsg.Key{kmsg.SASLHandshake, kmsg.SASLAuthenticate} {
-		cluster.ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			cluster.KeepControl()
-			response := r.ResponseKind()
-			if refusal, ok := response.(*kmsg.SASLAuthenticateResponse); ok {
-				refusal.ErrorCode = kerr.SaslAuthenticationFailed.Code
-			}
-			return response, nil, true
-		})
-	}
-	for claims, expired := range map[string]bool{`{"exp":86400.5}`: true, `{"exp":9e9}`: false, `{}`: false} {
-		token := write(t, "token", "e30."+base64.RawURLEncoding.EncodeToString([]byte(claims))+".")
-		_, _, err := dial(t, t.Context(), "--brokers", cluster.ListenAddrs()[0], "--sasl", "OAUTHBEARER",
-			"--sasl-token-file", token)
-		if !errors.Is(err, ErrCredentials) || strings.Contains(err.Error(), "token expired at") != expired {
-			t.Errorf("%s: %v", claims, err)
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startFake(t)
+		for _, key := range []kmsg.Key{kmsg.SASLHandshake, kmsg.SASLAuthenticate} {
+			cluster.ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				cluster.KeepControl()
+				response := r.ResponseKind()
+				if refusal, ok := response.(*kmsg.SASLAuthenticateResponse); ok {
+					refusal.ErrorCode = kerr.SaslAuthenticationFailed.Code
+				}
+				return response, nil, true
+			})
 		}
-	}
+		for claims, expired := range map[string]bool{`{"exp":86400.5}`: true, `{"exp":9e9}`: false, `{}`: false} {
+			token := write(t, "token", "e30."+base64.RawURLEncoding.EncodeToString([]byte(claims))+".")
+			_, _, err := dial(t, t.Context(), "--brokers", cluster.ListenAddrs()[0], "--sasl", "OAUTHBEARER",
+				"--sasl-token-file", token)
+			if !errors.Is(err, ErrCredentials) || strings.Contains(err.Error(), "token expired at") != expired {
+				t.Errorf("%s: %v", claims, err)
+			}
+		}
+	})
 }

@@ -18,23 +18,28 @@ import (
 
 // After an authorization failure, the error names the missing ACL.
 func TestExplainDenied(t *testing.T) {
-	t.Parallel()
-	addr := fake(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"), kfake.User("PLAIN", "alice", "pw",
-		kfake.ACL{Resource: kmsg.ACLResourceTypeTopic, Name: "orders", Pattern: kmsg.ACLResourcePatternTypeLiteral, Operation: kmsg.ACLOperationWrite, Allow: true}))
-	c, _, err := dial(t, t.Context(), "--brokers", addr, "--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", write(t, "password", "pw"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	coordinator, err := c.Coordinator("billing")
-	if coordinator != nil || !errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
-		t.Fatalf("the fake lets alice in: %v", err)
-	}
-	err = c.Explain(err, Access{"Describe", Group, "billing"}, Access{"Describe", Topic, "orders"})
-	want := "alice is not authorized: missing ACL: Describe on Group billing; an administrator can add it with " +
-		"kafka-acls --add --allow-principal User:alice --operation Describe --group billing"
-	if !errors.Is(err, ErrDenied) || !errors.Is(err, sarama.ErrGroupAuthorizationFailed) || err.Error() != want {
-		t.Errorf("%v", err)
-	}
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		addr := fake(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"),
+			kfake.User("PLAIN", "alice", "pw",
+				kfake.ACL{Resource: kmsg.ACLResourceTypeTopic, Name: "orders",
+					Pattern:   kmsg.ACLResourcePatternTypeLiteral,
+					Operation: kmsg.ACLOperationWrite, Allow: true}))
+		c, _, err := dial(t, t.Context(), "--brokers", addr, "--sasl", "PLAIN", "--sasl-user", "alice",
+			"--sasl-password-file", write(t, "password", "pw"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		coordinator, err := c.Coordinator("billing")
+		if coordinator != nil || !errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
+			t.Fatalf("the fake lets alice in: %v", err)
+		}
+		err = c.Explain(err, Access{"Describe", Group, "billing"}, Access{"Describe", Topic, "orders"})
+		want := "alice is not authorized: missing ACL: Describe on Group billing; an administrator can add it with " +
+			"kafka-acls --add --allow-principal User:alice --operation Describe --group billing"
+		if !errors.Is(err, ErrDenied) || !errors.Is(err, sarama.ErrGroupAuthorizationFailed) || err.Error() != want {
+			t.Errorf("%v", err)
+		}
+	})
 }
 
 func TestExplain(t *testing.T) {
@@ -73,41 +78,41 @@ func TestExplain(t *testing.T) {
 // If a broker stops responding after Dial, the error names that broker.
 // Client.Cut aborts a pending request.
 func TestExplainSilent(t *testing.T) {
-	t.Parallel()
-	stop := make(chan struct{})
-	addr := controlled(t, int16(kmsg.ListGroups), func(kmsg.Request) (kmsg.Response, error, bool) { <-stop; return nil, io.EOF, true })
-	defer close(stop)
-	ask := func(c *Client) error {
-		_, err := c.Brokers()[0].ListGroups(&sarama.ListGroupsRequest{})
-		return c.Explain(err)
-	}
-	open := func(timeout time.Duration) (*Client, error) {
-		c, _, err := dial(t, t.Context(), "--brokers", addr, "--timeout", timeout.String())
-		if err == nil {
-			err = c.Brokers()[0].Open(c.Config())
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		stop := make(chan struct{})
+		addr := controlled(t, int16(kmsg.ListGroups),
+			func(kmsg.Request) (kmsg.Response, error, bool) { <-stop; return nil, io.EOF, true })
+		defer close(stop)
+		ask := func(c *Client) error {
+			_, err := c.Brokers()[0].ListGroups(&sarama.ListGroupsRequest{})
+			return c.Explain(err)
 		}
-		if err == nil {
-			_, err = c.Brokers()[0].Connected()
+		open := func(timeout time.Duration) (*Client, error) {
+			c, _, err := dial(t, t.Context(), "--brokers", addr, "--timeout", timeout.String())
+			if err == nil {
+				err = c.Brokers()[0].Open(c.Config())
+			}
+			if err == nil {
+				_, err = c.Brokers()[0].Connected()
+			}
+			return c, err
 		}
-		return c, err
-	}
-	long, err := open(time.Minute)
-	if err != nil {
-		t.Fatal(err)
-	}
-	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+		long, err := open(time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		const timeout = time.Second
 		short, err := open(timeout)
 		if err != nil {
-			return err
+			t.Fatal(err)
 		}
 		want := fmt.Sprint(addr, " did not respond within ", timeout)
 		if err := ask(short); !errors.Is(err, ErrSilent) || !strings.Contains(err.Error(), want) {
-			return fmt.Errorf("got %w, want %q", err, want)
+			t.Fatalf("got %v, want %q", err, want)
 		}
-		return nil
+		go long.Cut()
+		if err := ask(long); err == nil {
+			t.Error("was answered")
+		}
 	})
-	go long.Cut()
-	if err := ask(long); err == nil {
-		t.Error("was answered")
-	}
 }

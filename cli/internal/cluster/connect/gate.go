@@ -12,8 +12,11 @@ import (
 // errors name the address.
 type gate struct{ *conn.Gate }
 
-func newGate(timeout time.Duration) *gate {
-	return &gate{conn.NewGate(&net.Dialer{Timeout: timeout})}
+func (t *target) newGate() *gate {
+	if t.dialer != nil {
+		return &gate{conn.NewGate(t.dialer)}
+	}
+	return &gate{conn.NewGate(&net.Dialer{Timeout: t.timeout})}
 }
 
 // Dial implements golang.org/x/net/proxy.Dialer.

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // Options holds a command's connection flags. It contains no secrets; Dial
@@ -21,6 +22,13 @@ type Options struct {
 	file    string // --config
 
 	commandConfig string
+	dialer        conn.Dialer // nil for TCP
+}
+
+// UseNetwork makes Dial reach the brokers through dialer, for tests on virtual
+// time. The addresses replace --brokers, and need not be valid for TCP.
+func (o *Options) UseNetwork(dialer conn.Dialer, brokers []string) {
+	o.dialer, o.flags.brokers = dialer, brokers
 }
 
 // AddFlags adds the shared connection flags to a command.
@@ -61,6 +69,7 @@ func (o *Options) profileNames() []string {
 type target struct {
 	settings
 	password Secret
+	dialer   conn.Dialer // nil for TCP
 	// Both fields hold the path of the --command-config file, for hints in
 	// error messages. tlsFile is empty if flags override the file's TLS
 	// settings. saslFile is empty if flags override its SASL settings.
@@ -78,7 +87,7 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &target{settings: o.flags.or(profile)}
+	t := &target{settings: o.flags.or(profile), dialer: o.dialer}
 	if o.flags.tls == nil && !o.flags.secures() {
 		t.tlsFile = o.commandConfig
 	}

@@ -17,29 +17,32 @@ func TestMain(m *testing.M) { embeddedtest.Main(m) }
 // TestSend requests start and end offsets with old and current versions of
 // ListOffsets.
 func TestSend(t *testing.T) {
-	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5, 0}})
-	for _, version := range []sarama.KafkaVersion{sarama.V0_10_1_0, sarama.V2_4_0_0, sarama.MaxVersion} {
-		conf := c.Config("test")
-		conf.Version = version
-		b := sarama.NewBroker(c.Addrs()[0])
-		if err := b.Open(conf); err != nil {
-			t.Fatal(err)
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := embeddedtest.Start(t, embedded.Options{},
+			embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5, 0}})
+		for _, version := range []sarama.KafkaVersion{sarama.V0_10_1_0, sarama.V2_4_0_0, sarama.MaxVersion} {
+			conf := c.Config("test")
+			conf.Version = version
+			b := sarama.NewBroker(c.Addrs()[0])
+			if err := b.Open(conf); err != nil {
+				t.Fatal(err)
+			}
+			r := Request{Version: version, Committed: true}
+			for p, at := range []int64{sarama.OffsetNewest, sarama.OffsetOldest, sarama.OffsetNewest} {
+				r.Ask(strategy.TopicPartition{Topic: "orders", Partition: int32(p)}, at)
+			}
+			got, err := r.Send(b)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if fmt.Sprint(got[:2]) != "[{5 <nil>} {0 <nil>}]" || got[2].Offset != -1 || !Elsewhere(got[2].Err) {
+				t.Errorf("%v: %v", version, got)
+			}
+			if err := b.Close(); err != nil {
+				t.Error(err)
+			}
 		}
-		r := Request{Version: version, Committed: true}
-		for p, at := range []int64{sarama.OffsetNewest, sarama.OffsetOldest, sarama.OffsetNewest} {
-			r.Ask(strategy.TopicPartition{Topic: "orders", Partition: int32(p)}, at)
-		}
-		got, err := r.Send(b)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if fmt.Sprint(got[:2]) != "[{5 <nil>} {0 <nil>}]" || got[2].Offset != -1 || !Elsewhere(got[2].Err) {
-			t.Errorf("%v: %v", version, got)
-		}
-		if err := b.Close(); err != nil {
-			t.Error(err)
-		}
-	}
+	})
 }
 
 // TestAnswers decodes each form of a ListOffsets response.

@@ -68,97 +68,104 @@ func place(p *live.Placement) string {
 }
 
 func TestCoordinators(t *testing.T) {
-	t.Parallel()
-	c, client := coordinated(t, same)
-	c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		c.Fake().KeepControl()
-		resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
-		resp.Groups = []kmsg.ListGroupsResponseGroup{{Group: "coord-g1", ProtocolType: "consumer"}}
-		return resp, nil, true
-	})
-	p, names, err := live.Coordinators(t.Context(), client, []string{"coord-g1", "coord-g2", "coord-g3"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := `coord-g1: replicas 3, 3 in sync, led by 1, broker 1, agrees true true, listed true, <nil>
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := coordinated(t, same)
+		c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			c.Fake().KeepControl()
+			resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
+			resp.Groups = []kmsg.ListGroupsResponseGroup{{Group: "coord-g1", ProtocolType: "consumer"}}
+			return resp, nil, true
+		})
+		p, names, err := live.Coordinators(t.Context(), client, []string{"coord-g1", "coord-g2", "coord-g3"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		want := `coord-g1: replicas 3, 3 in sync, led by 1, broker 1, agrees true true, listed true, <nil>
 coord-g2: replicas 3, 3 in sync, led by 0, broker 0, agrees true true, listed false, <nil>
 coord-g3: replicas 3, 3 in sync, led by 2, broker 2, agrees true true, listed false, <nil>
 `
-	if got := place(p); got != want || len(p.Partitions) != 50 || fmt.Sprint(names) != "[coord-g1]" {
-		t.Errorf("%d partitions, names %q\n%swant\n%s", len(p.Partitions), names, got, want)
-	}
-	if b := p.Groups[0].Broker; b.Addr != c.Addrs()[1] || p.Of("coord-g1").Leader.Addr != b.Addr {
-		t.Errorf("%+v, not at %s", b, c.Addrs()[1])
-	}
+		if got := place(p); got != want || len(p.Partitions) != 50 || fmt.Sprint(names) != "[coord-g1]" {
+			t.Errorf("%d partitions, names %q\n%swant\n%s", len(p.Partitions), names, got, want)
+		}
+		if b := p.Groups[0].Broker; b.Addr != c.Addrs()[1] || p.Of("coord-g1").Leader.Addr != b.Addr {
+			t.Errorf("%+v, not at %s", b, c.Addrs()[1])
+		}
+	})
 }
 
 // The lookup is retried if the coordinator is unavailable or does not lead the
 // group's offsets partition. A lasting mismatch is reported.
 func TestCoordinatorsMove(t *testing.T) {
-	t.Parallel()
-	asked := 0
-	_, client := coordinated(t, func(group string, leader int32) int32 {
-		switch group {
-		case "coord-g1":
-			if asked++; asked == 1 {
-				return -int32(kerr.CoordinatorNotAvailable.Code)
-			} else if asked == 2 {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		asked := 0
+		_, client := coordinated(t, func(group string, leader int32) int32 {
+			switch group {
+			case "coord-g1":
+				if asked++; asked == 1 {
+					return -int32(kerr.CoordinatorNotAvailable.Code)
+				} else if asked == 2 {
+					return (leader + 1) % 3
+				}
+			case "coord-g2":
 				return (leader + 1) % 3
 			}
-		case "coord-g2":
-			return (leader + 1) % 3
+			return leader
+		})
+		p, _, err := live.Coordinators(t.Context(), client, []string{"coord-g1"})
+		if err != nil || asked != 3 || !strings.Contains(place(p), "agrees true true") {
+			t.Errorf("asked %d times, %s, %v", asked, place(p), err)
 		}
-		return leader
+		p, _, err = live.Coordinators(t.Context(), client, []string{"coord-g2"})
+		if err != nil || !strings.Contains(place(p), "led by 0, broker 1, agrees false true") {
+			t.Errorf("%s, %v", place(p), err)
+		}
 	})
-	p, _, err := live.Coordinators(t.Context(), client, []string{"coord-g1"})
-	if err != nil || asked != 3 || !strings.Contains(place(p), "agrees true true") {
-		t.Errorf("asked %d times, %s, %v", asked, place(p), err)
-	}
-	p, _, err = live.Coordinators(t.Context(), client, []string{"coord-g2"})
-	if err != nil || !strings.Contains(place(p), "led by 0, broker 1, agrees false true") {
-		t.Errorf("%s, %v", place(p), err)
-	}
 }
 
 // Missing ACLs are reported, and the information that the user may see is still
 // returned.
 func TestCoordinatorsDenied(t *testing.T) {
-	t.Parallel()
-	c, client := coordinated(t, func(group string, leader int32) int32 {
-		if group == "secret" {
-			return -int32(kerr.GroupAuthorizationFailed.Code)
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := coordinated(t, func(group string, leader int32) int32 {
+			if group == "secret" {
+				return -int32(kerr.GroupAuthorizationFailed.Code)
+			}
+			return leader
+		})
+		p, _, err := live.Coordinators(t.Context(), client, []string{"secret", "coord-g1"})
+		if err != nil {
+			t.Fatal(err)
 		}
-		return leader
+		if g := p.Groups[0]; !errors.Is(g.Err, connect.ErrDenied) ||
+			!strings.Contains(g.Err.Error(), "Describe on Group secret") || p.Groups[1].Broker == nil {
+			t.Errorf("%s", place(p))
+		}
+		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: grouplog.Topic,
+			Err: kerr.TopicAuthorizationFailed, Count: -1})
+		p, _, err = live.Coordinators(t.Context(), client, []string{"coord-g1"})
+		if err != nil || !errors.Is(p.Unknown, connect.ErrDenied) ||
+			!strings.Contains(p.Unknown.Error(), "Describe on Topic __consumer_offsets") {
+			t.Errorf("%+v, %v", p, err)
+		}
+		if got, want := place(p), "coord-g1: broker 1, agrees false false, listed false, <nil>\n"; got != want {
+			t.Errorf("%swant\n%s", got, want)
+		}
 	})
-	p, _, err := live.Coordinators(t.Context(), client, []string{"secret", "coord-g1"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if g := p.Groups[0]; !errors.Is(g.Err, connect.ErrDenied) || !strings.Contains(g.Err.Error(), "Describe on Group secret") || p.Groups[1].Broker == nil {
-		t.Errorf("%s", place(p))
-	}
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
-	p, _, err = live.Coordinators(t.Context(), client, []string{"coord-g1"})
-	if err != nil || !errors.Is(p.Unknown, connect.ErrDenied) || !strings.Contains(p.Unknown.Error(), "Describe on Topic __consumer_offsets") {
-		t.Errorf("%+v, %v", p, err)
-	}
-	if got, want := place(p), "coord-g1: broker 1, agrees false false, listed false, <nil>\n"; got != want {
-		t.Errorf("%swant\n%s", got, want)
-	}
 }
 
 // No FindCoordinator request is sent while __consumer_offsets is missing,
 // because the request would create that topic.
 func TestCoordinatorsOfNobody(t *testing.T) {
-	t.Parallel()
-	c, client := start(t)
-	c.Fake().ControlKey(int16(kmsg.FindCoordinator), func(kmsg.Request) (kmsg.Response, error, bool) {
-		c.Fake().KeepControl()
-		t.Error("a coordinator is asked for")
-		return nil, nil, false
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := start(t)
+		c.Fake().ControlKey(int16(kmsg.FindCoordinator), func(kmsg.Request) (kmsg.Response, error, bool) {
+			c.Fake().KeepControl()
+			t.Error("a coordinator is asked for")
+			return nil, nil, false
+		})
+		p, names, err := live.Coordinators(t.Context(), client, []string{"g"})
+		if err != nil || len(p.Partitions) != 0 || p.Unknown != nil || names != nil || p.Of("g") != nil {
+			t.Errorf("%+v, %q, %v", p, names, err)
+		}
 	})
-	p, names, err := live.Coordinators(t.Context(), client, []string{"g"})
-	if err != nil || len(p.Partitions) != 0 || p.Unknown != nil || names != nil || p.Of("g") != nil {
-		t.Errorf("%+v, %q, %v", p, names, err)
-	}
 }

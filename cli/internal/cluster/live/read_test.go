@@ -130,76 +130,84 @@ func TestNoGroup(t *testing.T) {
 // A group without members still shows its committed offsets, and reports its
 // partitions as unowned.
 func TestEmptyGroup(t *testing.T) {
-	t.Parallel()
-	c, client := start(t, embedded.Topic{Name: "t", Partitions: 2, Records: []int{5, 7}})
-	commit(t, c, "quiet", "t", 1, 3)
-	g := read(t, client, "quiet")
-	want := `quiet classic  Empty
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := start(t, embedded.Topic{Name: "t", Partitions: 2, Records: []int{5, 7}})
+		commit(t, c, "quiet", "t", 1, 3)
+		g := read(t, client, "quiet")
+		want := `quiet classic  Empty
   t (nobody reads it) 0:-1/5@-1 1:3/7@-1
   nobody: t[0 1]
 `
-	if got := show(g); got != want {
-		t.Errorf("got\n%swant\n%s", got, want)
-	}
-	s := g.Strategy()
-	if len(s.Topics) != 1 || s.Topics[0].Weights[1] != 4 || s.Topics[0].Weights[0] != 0 {
-		t.Errorf("%+v", s)
-	}
-	if err := c.Fake().DeleteTopic("t"); err != nil {
-		t.Fatal(err)
-	}
-	if g := read(t, client, "quiet"); len(g.Topics) != 0 {
-		t.Errorf("%s", show(g))
-	}
+		if got := show(g); got != want {
+			t.Errorf("got\n%swant\n%s", got, want)
+		}
+		s := g.Strategy()
+		if len(s.Topics) != 1 || s.Topics[0].Weights[1] != 4 || s.Topics[0].Weights[0] != 0 {
+			t.Errorf("%+v", s)
+		}
+		if err := c.Fake().DeleteTopic("t"); err != nil {
+			t.Fatal(err)
+		}
+		if g := read(t, client, "quiet"); len(g.Topics) != 0 {
+			t.Errorf("%s", show(g))
+		}
+	})
 }
 
 // A member with undecodable metadata is marked SetAside. The other members are
 // read normally.
 func TestOddMetadata(t *testing.T) {
-	t.Parallel()
-	c, client := start(t, embedded.Topic{Name: "t", Partitions: 3}, embedded.Topic{Name: "u", Partitions: 1})
-	envelope, err := (&protocol.UserData{Labels: map[string]string{"tier": "gold"}, Capacity: 3, Draining: true}).AppendBinary(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	good := subscription(t, protocol.Subscription{Version: 3, Topics: []string{"t", "nosuch"}, Rack: "b", UserData: envelope})
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := start(t, embedded.Topic{Name: "t", Partitions: 3}, embedded.Topic{Name: "u", Partitions: 1})
+		envelope, err := (&protocol.UserData{Labels: map[string]string{"tier": "gold"}, Capacity: 3,
+			Draining: true}).AppendBinary(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		good := subscription(t, protocol.Subscription{Version: 3, Topics: []string{"t", "nosuch"}, Rack: "b",
+			UserData: envelope})
 
-	ids := together(t, c, "odd", "range", [2][]byte{good, {0, 0, 0, 0, 0, 2, 0, 1, 'a'}},
-		[2][]byte{given(t, strategy.TopicPartitions{Topic: "t", Partitions: []int32{2, 0, 0, -4, 7}}), given(t, strategy.TopicPartitions{Topic: "t", Partitions: []int32{0}})})
-	got := show(read(t, client, "odd"))
-	for i, id := range ids {
-		got = strings.ReplaceAll(got, id, fmt.Sprintf("member-%d", i+1))
-	}
-	for _, want := range []string{
-		" reads nosuch t, has t[0 2 7]\n", `" owns t:7, which does not exist`, "has t[0], set aside, subscription: ",
-		`remark: member "member-2" is set aside: subscription: `, `remark: topic "nosuch" does not exist, though a member subscribes to it`,
-		"nobody: t[1]\n", "t:0 is assigned twice, to member ", "  nosuch (gone)\n",
-	} {
-		if !strings.Contains(got, want) {
-			t.Errorf("%s is missing in\n%s", want, got)
+		ids := together(t, c, "odd", "range", [2][]byte{good, {0, 0, 0, 0, 0, 2, 0, 1, 'a'}},
+			[2][]byte{given(t, strategy.TopicPartitions{Topic: "t", Partitions: []int32{2, 0, 0, -4, 7}}),
+				given(t, strategy.TopicPartitions{Topic: "t", Partitions: []int32{0}})})
+		got := show(read(t, client, "odd"))
+		for i, id := range ids {
+			got = strings.ReplaceAll(got, id, fmt.Sprintf("member-%d", i+1))
 		}
-	}
-	g := read(t, client, "odd")
-	for i := range g.Members {
-		m := &g.Members[i]
-		if m.ID == ids[0] && (m.Rack != "b" || m.Labels["tier"] != "gold" || m.Capacity != 3 || !m.Draining) {
-			t.Errorf("%+v", m)
+		for _, want := range []string{
+			" reads nosuch t, has t[0 2 7]\n", `" owns t:7, which does not exist`,
+			"has t[0], set aside, subscription: ",
+			`remark: member "member-2" is set aside: subscription: `,
+			`remark: topic "nosuch" does not exist, though a member subscribes to it`,
+			"nobody: t[1]\n", "t:0 is assigned twice, to member ", "  nosuch (gone)\n",
+		} {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s is missing in\n%s", want, got)
+			}
 		}
-	}
-	s := g.Strategy()
-	if _, err := strategy.Tabulate(&s); err != nil || len(s.Topics) != 1 {
-		t.Errorf("%+v: %v", s, err)
-	}
+		g := read(t, client, "odd")
+		for i := range g.Members {
+			m := &g.Members[i]
+			if m.ID == ids[0] && (m.Rack != "b" || m.Labels["tier"] != "gold" || m.Capacity != 3 || !m.Draining) {
+				t.Errorf("%+v", m)
+			}
+		}
+		s := g.Strategy()
+		if _, err := strategy.Tabulate(&s); err != nil || len(s.Topics) != 1 {
+			t.Errorf("%+v: %v", s, err)
+		}
 
-	// One member sends no metadata, and the other has a truncated assignment.
-	together(t, c, "odder", "range", [2][]byte{nil, subscription(t, protocol.Subscription{Topics: []string{"u"}})}, [2][]byte{nil, {0, 0, 0, 0, 0, 9}})
-	got = show(read(t, client, "odder"))
-	for _, want := range []string{"set aside, the member sent no metadata",
-		": cannot decode its assignment: assignment: ", "nobody: u[0]"} {
-		if !strings.Contains(got, want) {
-			t.Errorf("%s is missing in\n%s", want, got)
+		// One member sends no metadata. The other's assignment is truncated.
+		together(t, c, "odder", "range", [2][]byte{nil, subscription(t, protocol.Subscription{Topics: []string{"u"}})},
+			[2][]byte{nil, {0, 0, 0, 0, 0, 9}})
+		got = show(read(t, client, "odder"))
+		for _, want := range []string{"set aside, the member sent no metadata",
+			": cannot decode its assignment: assignment: ", "nobody: u[0]"} {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s is missing in\n%s", want, got)
+			}
 		}
-	}
+	})
 }
 
 // A topic without the Describe ACL causes a warning. Its partitions are
@@ -259,104 +267,105 @@ func TestNotReady(t *testing.T) {
 
 // Read waits a limited time for a rebalance to finish.
 func TestRebalance(t *testing.T) {
-	t.Parallel()
-	c, client := start(t, embedded.Topic{Name: "t", Partitions: 1})
-	a, b := newRaw(t, c, "g"), newRaw(t, c, "g")
-	meta := []byte{0, 0, 0, 0, 0, 1, 0, 1, 't', 0xff, 0xff, 0xff, 0xff}
-	if err := errors.Join(a.join("consumer", "range", meta), a.sync(nil)); err != nil {
-		t.Fatal(err)
-	}
-	joined := make(chan error, 1)
-	go func() { joined <- b.join("consumer", "range", meta) }()
-	waitFor(t, c, "g", "PreparingRebalance")
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := start(t, embedded.Topic{Name: "t", Partitions: 1})
+		a, b := newRaw(t, c, "g"), newRaw(t, c, "g")
+		meta := []byte{0, 0, 0, 0, 0, 1, 0, 1, 't', 0xff, 0xff, 0xff, 0xff}
+		if err := errors.Join(a.join("consumer", "range", meta), a.sync(nil)); err != nil {
+			t.Fatal(err)
+		}
+		joined := make(chan error, 1)
+		go func() { joined <- b.join("consumer", "range", meta) }()
+		waitFor(t, c, "g", "PreparingRebalance")
 
-	began := time.Now()
-	_, err := live.Read(t.Context(), client, "g", live.Options{Wait: 200 * time.Millisecond})
-	var e *live.GroupError
-	if !errors.As(err, &e) || !errors.Is(err, live.ErrRebalancing) || e.State != "PreparingRebalance" ||
-		err.Error() != `group "g" is rebalancing (PreparingRebalance) `+
-			"and did not become stable within 200ms; try again in a moment" {
-		t.Error(err)
-	}
-	if took := time.Since(began); took < 200*time.Millisecond || took > 25*time.Second { // the default wait is 30 s
-		t.Errorf("took %v", took)
-	}
-	_, err = live.Read(t.Context(), client, "g", live.Options{Wait: -1})
-	if err == nil || err.Error() != `group "g" is rebalancing (PreparingRebalance); try again in a moment` {
-		t.Error(err)
-	}
+		began := time.Now()
+		_, err := live.Read(t.Context(), client, "g", live.Options{Wait: 200 * time.Millisecond})
+		var e *live.GroupError
+		if !errors.As(err, &e) || !errors.Is(err, live.ErrRebalancing) || e.State != "PreparingRebalance" ||
+			err.Error() != `group "g" is rebalancing (PreparingRebalance) `+
+				"and did not become stable within 200ms; try again in a moment" {
+			t.Error(err)
+		}
+		if took := time.Since(began); took != 200*time.Millisecond {
+			t.Errorf("took %v", took)
+		}
+		_, err = live.Read(t.Context(), client, "g", live.Options{Wait: -1})
+		if err == nil || err.Error() != `group "g" is rebalancing (PreparingRebalance); try again in a moment` {
+			t.Error(err)
+		}
 
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	other := dial(t, c)
-	if _, err := live.Read(ctx, other, "g", live.Options{}); !errors.Is(err, context.DeadlineExceeded) {
-		t.Error(err)
-	}
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		other := dial(t, c)
+		if _, err := live.Read(ctx, other, "g", live.Options{}); !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
 
-	done := make(chan error, 1)
-	go func() {
-		_, err := live.Read(context.Background(), client, "g", live.Options{})
-		done <- err
-	}()
-	if err := errors.Join(a.join("consumer", "range", meta), <-joined); err != nil {
-		t.Fatal(err)
-	}
-	waitFor(t, c, "g", "CompletingRebalance")
-	synced := make(chan error, 1)
-	go func() { synced <- b.sync(nil) }()
-	if err := errors.Join(a.sync(map[string][]byte{a.id: nil, b.id: nil}), <-synced, <-done); err != nil {
-		t.Error(err)
-	}
+		done := make(chan error, 1)
+		go func() {
+			_, err := live.Read(context.Background(), client, "g", live.Options{})
+			done <- err
+		}()
+		if err := errors.Join(a.join("consumer", "range", meta), <-joined); err != nil {
+			t.Fatal(err)
+		}
+		waitFor(t, c, "g", "CompletingRebalance")
+		synced := make(chan error, 1)
+		go func() { synced <- b.sync(nil) }()
+		if err := errors.Join(a.sync(map[string][]byte{a.id: nil, b.id: nil}), <-synced, <-done); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // If the coordinator does not respond, Read fails after the client's timeout,
 // or earlier if the context ends.
 func TestHangingCoordinator(t *testing.T) {
-	t.Parallel()
-	c, _ := sample(t)
-	other := dial(t, c, "--timeout", "1m")
-	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
-		c.Fake().KeepControl()
-		return nil, nil, true // never respond
-	})
-	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, _ := start(t)
+		other := dial(t, c, "--timeout", "1m")
+		c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
+			c.Fake().KeepControl()
+			return nil, nil, true // never respond
+		})
+		const timeout = time.Second
 		err, want := readWithin(t, c, timeout), fmt.Sprint("did not respond within ", timeout)
 		if !errors.Is(err, connect.ErrSilent) || !strings.Contains(err.Error(), want) {
-			return fmt.Errorf("Read returned %w", err)
+			t.Fatalf("Read returned %v", err)
 		}
-		return nil
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		if _, err := live.Read(ctx, other, "billing", live.Options{}); !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+		if took := time.Since(began); took != 100*time.Millisecond {
+			t.Errorf("took %v", took)
+		}
 	})
-	began := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	if _, err := live.Read(ctx, other, "billing", live.Options{}); !errors.Is(err, context.DeadlineExceeded) {
-		t.Error(err)
-	}
-	if took := time.Since(began); took > embeddedtest.Patience {
-		t.Errorf("took %v", took)
-	}
 }
 
-// If a broker throttles the client for an hour, Read fails instead of waiting.
+// If a broker throttles the client for a minute, Read fails instead of waiting.
 func TestThrottled(t *testing.T) {
-	embeddedtest.Throttled(t)
-	c := embeddedtest.Start(t, embedded.Options{})
-	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		resp := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
-		resp.ThrottleMillis = 3_600_000
-		c.Fake().KeepControl()
-		g := kmsg.NewDescribeGroupsResponseGroup()
-		g.Group, g.State, g.ProtocolType = "billing", "Empty", "consumer"
-		resp.Groups = append(resp.Groups, g)
-		return resp, nil, true
-	})
-	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		// Sarama sleeps under a mutex, so it must wake before the cleanup.
+		defer time.Sleep(3 * time.Minute)
+		c := embeddedtest.Start(t, embedded.Options{})
+		c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			resp := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
+			resp.ThrottleMillis = 60_000
+			c.Fake().KeepControl()
+			g := kmsg.NewDescribeGroupsResponseGroup()
+			g.Group, g.State, g.ProtocolType = "billing", "Empty", "consumer"
+			resp.Groups = append(resp.Groups, g)
+			return resp, nil, true
+		})
+		const timeout = time.Second
 		want := fmt.Sprintf("%s is throttling requests for more than %v (--timeout); check its quotas",
 			c.Addrs()[0], 3*timeout)
 		if err := readWithin(t, c, timeout); !strings.Contains(fmt.Sprint(err), want) {
-			return fmt.Errorf("Read returned %w", err)
+			t.Fatalf("Read returned %v", err)
 		}
-		return nil
 	})
 }
 
@@ -372,23 +381,24 @@ func readWithin(t *testing.T, c *embedded.Cluster, timeout time.Duration) error 
 // If a response is malformed or the connection closes, the error includes the
 // broker's address.
 func TestUnreadable(t *testing.T) {
-	t.Parallel()
-	c, client := sample(t)
-	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
-		return &garbled{}, nil, true
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := start(t)
+		c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
+			return &garbled{}, nil, true
+		})
+		_, err := live.Read(t.Context(), client, "billing", live.Options{})
+		if err == nil || !strings.Contains(err.Error(), "cannot decode the response of the broker at "+c.Addrs()[0]) {
+			t.Error(err)
+		}
+		c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
+			c.Fake().KeepControl()
+			return nil, context.Canceled, true
+		})
+		_, err = live.Read(t.Context(), client, "billing", live.Options{})
+		if err == nil || !strings.Contains(err.Error(), c.Addrs()[0]+" closed the connection") {
+			t.Error(err)
+		}
 	})
-	_, err := live.Read(t.Context(), client, "billing", live.Options{})
-	if err == nil || !strings.Contains(err.Error(), "cannot decode the response of the broker at "+c.Addrs()[0]) {
-		t.Error(err)
-	}
-	c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
-		c.Fake().KeepControl()
-		return nil, context.Canceled, true
-	})
-	_, err = live.Read(t.Context(), client, "billing", live.Options{})
-	if err == nil || !strings.Contains(err.Error(), c.Addrs()[0]+" closed the connection") {
-		t.Error(err)
-	}
 }
 
 // garbled is a truncated response.

@@ -43,10 +43,11 @@ func dial(t *testing.T, c *embedded.Cluster, timeout time.Duration) (*connect.Cl
 	var o connect.Options
 	cmd := &cobra.Command{}
 	connect.AddFlags(cmd, &o)
-	flags := []string{"--brokers", strings.Join(c.Addrs(), ","), "--timeout", timeout.String()}
+	flags := []string{"--timeout", timeout.String()}
 	if err := cmd.ParseFlags(flags); err != nil {
 		t.Fatal(err)
 	}
+	o.UseNetwork(embeddedtest.Dialer{}, c.Addrs())
 	client, err := o.Dial(t.Context(), nil)
 	if err == nil {
 		t.Cleanup(func() { client.Close() })
@@ -57,22 +58,15 @@ func dial(t *testing.T, c *embedded.Cluster, timeout time.Duration) (*connect.Cl
 // write appends records to a partition. A nil value writes a tombstone.
 func write(t *testing.T, c *embedded.Cluster, partition int32, pairs ...[]byte) {
 	t.Helper()
-	conf := c.Config("writer")
-	conf.Producer.Partitioner, conf.Producer.Return.Successes = sarama.NewManualPartitioner, true
-	p, err := sarama.NewSyncProducer(c.Addrs(), conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = p.Close() }()
+	var messages []*sarama.ProducerMessage
 	for i := 0; i < len(pairs); i += 2 {
 		m := &sarama.ProducerMessage{Topic: grouplog.Topic, Partition: partition, Key: sarama.ByteEncoder(pairs[i])}
 		if pairs[i+1] != nil {
 			m.Value = sarama.ByteEncoder(pairs[i+1])
 		}
-		if _, _, err := p.SendMessage(m); err != nil {
-			t.Fatal(err)
-		}
+		messages = append(messages, m)
 	}
+	embeddedtest.Send(t, c.Addrs(), c.Config("writer"), messages...)
 }
 
 func commit(group, topic string, partition int32, offset int64) (key, value []byte) {
@@ -120,57 +114,62 @@ func read(t *testing.T, client *connect.Client, d *stored.Digest) stored.Log {
 // A digest keeps the newest record of each key. It counts misplaced, unknown
 // and malformed records.
 func TestDigest(t *testing.T) {
-	c, client := start(t)
-	write(t, c, here, all()...)
-	d := stored.NewDigest([]string{"billing", "nobody"}, here, 50)
-	if log, want := read(t, client, d), (stored.Log{Partition: here, End: 12, Records: 12}); log != want {
-		t.Errorf("%+v, want %+v", log, want)
-	}
-	g := d.Group("billing")
-	var list strings.Builder
-	for _, h := range g.Offsets() {
-		fmt.Fprintf(&list, "%s:%d@%d of %d", h.Record.At.Topic, h.Record.At.Partition, h.Offset, h.Writes)
-		if h.Record.Commit != nil {
-			fmt.Fprintf(&list, ": %d", h.Record.Commit.Offset)
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := start(t)
+		write(t, c, here, all()...)
+		d := stored.NewDigest([]string{"billing", "nobody"}, here, 50)
+		if log, want := read(t, client, d), (stored.Log{Partition: here, End: 12, Records: 12}); log != want {
+			t.Errorf("%+v, want %+v", log, want)
 		}
-		list.WriteByte('\n')
-	}
-	if want := "orders:0@4 of 2\norders:1@3 of 2: 12\n"; list.String() != want {
-		t.Errorf("got\n%swant\n%s", list.String(), want)
-	}
-	if g.State == nil || g.State.Offset != 11 || g.State.Writes != 2 || g.State.Record.State.Generation != 2 {
-		t.Errorf("%+v", g.State)
-	}
-	if want := "map[OffsetCommit:6 GroupMetadata:2 ShareGroupMemberMetadata:1]"; fmt.Sprint(g.Records) != want {
-		t.Errorf("%v, want %s", g.Records, want)
-	}
-	if !d.Group("nobody").Empty() || g.Empty() {
-		t.Error("nobody has something, or billing nothing")
-	}
-	if fmt.Sprint(d.Names()) != "[billing elsewhere]" || fmt.Sprint(d.MisplacedNames()) != "[elsewhere]" || d.Misplaced != 1 {
-		t.Errorf("%q, %q, %d", d.Names(), d.MisplacedNames(), d.Misplaced)
-	}
-	if d.Malformed != 2 || len(d.Unknown) != 2 || d.Dropped != 0 {
-		t.Errorf("%d malformed, unknown %v, %d dropped", d.Malformed, d.Unknown, d.Dropped)
-	}
+		g := d.Group("billing")
+		var list strings.Builder
+		for _, h := range g.Offsets() {
+			fmt.Fprintf(&list, "%s:%d@%d of %d", h.Record.At.Topic, h.Record.At.Partition, h.Offset, h.Writes)
+			if h.Record.Commit != nil {
+				fmt.Fprintf(&list, ": %d", h.Record.Commit.Offset)
+			}
+			list.WriteByte('\n')
+		}
+		if want := "orders:0@4 of 2\norders:1@3 of 2: 12\n"; list.String() != want {
+			t.Errorf("got\n%swant\n%s", list.String(), want)
+		}
+		if g.State == nil || g.State.Offset != 11 || g.State.Writes != 2 || g.State.Record.State.Generation != 2 {
+			t.Errorf("%+v", g.State)
+		}
+		if want := "map[OffsetCommit:6 GroupMetadata:2 ShareGroupMemberMetadata:1]"; fmt.Sprint(g.Records) != want {
+			t.Errorf("%v, want %s", g.Records, want)
+		}
+		if !d.Group("nobody").Empty() || g.Empty() {
+			t.Error("nobody has something, or billing nothing")
+		}
+		if fmt.Sprint(d.Names()) != "[billing elsewhere]" || fmt.Sprint(d.MisplacedNames()) != "[elsewhere]" ||
+			d.Misplaced != 1 {
+			t.Errorf("%q, %q, %d", d.Names(), d.MisplacedNames(), d.Misplaced)
+		}
+		if d.Malformed != 2 || len(d.Unknown) != 2 || d.Dropped != 0 {
+			t.Errorf("%d malformed, unknown %v, %d dropped", d.Malformed, d.Unknown, d.Dropped)
+		}
+	})
 }
 
 // After old records are deleted, Log.Start reports the new log start offset.
 func TestBegins(t *testing.T) {
-	c, client := start(t)
-	write(t, c, here, all()...)
-	admin := embeddedtest.Admin(t, c)
-	if err := admin.DeleteRecords(grouplog.Topic, map[int32]int64{here: 10}); err != nil {
-		t.Fatal(err)
-	}
-	d := stored.NewDigest([]string{"billing"}, here, 50)
-	if log, want := read(t, client, d), (stored.Log{Partition: here, Start: 10, End: 12, Records: 2}); log != want {
-		t.Errorf("%+v, want %+v", log, want)
-	}
-	log, err := stored.Read(t.Context(), client, here+1, func(*stored.Entry) { t.Error("there is a record") })
-	if want := (stored.Log{Partition: here + 1}); err != nil || log != want {
-		t.Errorf("%+v, %v", log, err)
-	}
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := start(t)
+		write(t, c, here, all()...)
+		admin := embeddedtest.Admin(t, c)
+		if err := admin.DeleteRecords(grouplog.Topic, map[int32]int64{here: 10}); err != nil {
+			t.Fatal(err)
+		}
+		d := stored.NewDigest([]string{"billing"}, here, 50)
+		if log, want := read(t, client, d), (stored.Log{Partition: here, Start: 10, End: 12, Records: 2}); log != want {
+			t.Errorf("%+v, want %+v", log, want)
+		}
+		log, err := stored.Read(t.Context(), client, here+1, func(*stored.Entry) { t.Error("there is a record") })
+		if want := (stored.Log{Partition: here + 1}); err != nil || log != want {
+			t.Errorf("%+v, %v", log, err)
+		}
+	})
 }
 
 // A digest limits its number of keys, so a partition of any size fits in
@@ -195,7 +194,7 @@ func TestBounded(t *testing.T) {
 
 func TestRefused(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.ListOffsets, kmsg.Fetch} {
-		t.Run(key.Name(), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, key.Name(), func(t *testing.T) {
 			c, client := start(t)
 			write(t, c, here, all()...)
 			c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: kerr.TopicAuthorizationFailed, Count: -1})
@@ -209,22 +208,22 @@ func TestRefused(t *testing.T) {
 
 // Read fails if no records arrive in time, or if its context ends.
 func TestEnds(t *testing.T) {
-	c, client := start(t)
-	write(t, c, here, all()...)
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.NotLeaderForPartition, Count: -1})
-	embeddedtest.WithTimeout(t, func(timeout time.Duration) error {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c, client := start(t)
+		write(t, c, here, all()...)
+		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.NotLeaderForPartition, Count: -1})
+		const timeout = time.Second
 		impatient, err := dial(t, c, timeout)
 		if err == nil {
 			_, err = stored.Read(t.Context(), impatient, here, func(*stored.Entry) {})
 		}
 		if !errors.Is(err, stored.ErrSilent) || !strings.Contains(err.Error(), fmt.Sprint("for ", 3*timeout)) {
-			return fmt.Errorf("Read returned %w", err)
+			t.Fatalf("Read returned %v", err)
 		}
-		return nil
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, err := stored.Read(ctx, client, here, func(*stored.Entry) {}); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("%v", err)
+		}
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, err := stored.Read(ctx, client, here, func(*stored.Entry) {}); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("%v", err)
-	}
 }
