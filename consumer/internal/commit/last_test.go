@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
@@ -24,5 +25,57 @@ func TestLostReturnsWhenTheLoopEnds(t *testing.T) {
 		defer state.Release()
 		state.Begin()
 		New(endingLoop{}, nil, nil, state, false).Lost(nil, callbacks.ErrNotOwned)
+	})
+}
+
+func TestResultOfShutdown(t *testing.T) {
+	type step func(member)
+	stores := func(offset int64) step { return func(m member) { m.commit(offset, wire.None) } }
+	fails := func(offset int64) step { return func(m member) { m.commit(offset, denied) } }
+	unsent := func(m member) { m.Unsent(p0, callbacks.Offset{Offset: 5}, errDenied) }
+	rewind := func(m member) { m.table.Rewind(p0) }
+	disown := func(m member) { m.held.Lost = both }
+	lose := func(m member) { m.Lost(m.table.Workers()[:1], errDenied) }
+	autoFails := func(m member) {
+		m.held.Post(m.Auto)
+		m.held.Respond(denied, wire.None)
+	}
+	for name, test := range map[string]struct {
+		steps []step
+		want  error
+	}{
+		"a lower offset hides nothing": {[]step{fails(7), stores(5)}, errDenied},
+		"a retry succeeds":             {[]step{fails(7), stores(7)}, nil},
+		"a seek replaces the failure":  {[]step{fails(7), rewind, stores(5)}, nil},
+		"a repetition fails":           {[]step{stores(7), fails(7)}, nil},
+		"a later commit fails":         {[]step{stores(5), fails(7)}, errDenied},
+		"not sent":                     {[]step{unsent}, errDenied},
+		"not sent again":               {[]step{stores(5), unsent}, nil},
+		"not owned":                    {[]step{disown, fails(7)}, nil},
+		"lost before its commit":       {[]step{disown, autoFails}, errDenied},
+		"lost with processed records":  {[]step{stores(5), lose}, errDenied},
+		"lost after its commit":        {[]step{stores(10), lose}, nil},
+		"deleted":                      {[]step{fails(7), func(m member) { m.Deleted(both) }}, nil},
+		"a seek is lost":               {[]step{func(m member) { m.SeekLost(p0, errDenied) }, stores(9)}, errDenied},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withMember(t, func(m member) {
+				m.Shutdown.Begin()
+				for _, do := range test.steps {
+					do(m)
+				}
+				m.Is(m.Err(), test.want)
+			})
+		})
+	}
+}
+
+func TestLastCommitThatAddsNothingMayFail(t *testing.T) {
+	withMember(t, func(m member) {
+		m.commit(10, wire.None)
+		m.Shutdown.Begin()
+		m.held.Post(m.Auto)
+		m.held.Respond(denied, wire.None)
+		m.Is(m.Err(), nil)
 	})
 }
