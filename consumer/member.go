@@ -112,7 +112,7 @@ func (m *member) wireTopics() {
 		Start: m.cfg.Start, Manual: m.cfg.Commits == CommitManual && !m.transactional(),
 		Sarama: m.conf, Topics: m.topics, Group: m.client, Log: m.log, Commit: m.loop.CommitStarts,
 		Waiting: func() bool { return m.loop.Status().Deferring },
-		Quiet:   func() []strategy.TopicPartition { return m.table.Quiet() },
+		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
 	})
 }
 

@@ -39,6 +39,7 @@ func (m *Manager) Revoke(ctx context.Context, c Change) {
 		return
 	}
 	m.callRevoke(ctx, c.Generation, drained, workers)
+	release(workers)
 	m.flushStarts(ctx, drained)
 }
 

@@ -290,3 +290,52 @@ func TestLateTopicIDIsUsed(t *testing.T) {
 		}
 	})
 }
+
+// The commit of a start gets no response, and is sent again later.
+func TestLateStartReplacesNoTransaction(t *testing.T) {
+	for how, begin := range map[string]func(*world, setup){
+		"after a refusal": func(w *world, s setup) {
+			w.RefuseCommits(int16(sarama.ErrTopicAuthorizationFailed))
+			w.startAndWait(s)
+			w.Ignore(kmsg.OffsetCommit)
+			w.RefuseCommits(0)
+			time.Sleep(6 * time.Second)
+		},
+		"with a seek": func(w *world, s setup) {
+			w.Ignore(kmsg.OffsetCommit)
+			a := w.startAndWait(s)
+			time.Sleep(time.Second)
+			w.must(a.consumer.Seek(at(0), offset(100)))
+		},
+	} {
+		t.Run(how, func(t *testing.T) {
+			withHistory(t, []api{viaTransact}, func(w *world, s setup) {
+				begin(w, s)
+				w.Produce(at(0), 5)
+				time.Sleep(time.Second)
+				w.Ignore()
+				time.Sleep(time.Minute)
+				w.expectCommitted(at(0), 105)
+			})
+		})
+	}
+}
+
+// Another client has kept a stored start's metadata in its commit.
+func TestStoredStartIsItsOffset(t *testing.T) {
+	withHistory(t, []api{viaRun}, func(w *world, s setup) {
+		w.SetCommitted(group, at(1), 100, "assignkit:first-added=1")
+		ids := w.Produce(at(1), 5)
+		w.start(s)
+		w.expectHandled(10*time.Second, ids)
+	})
+}
+
+func TestStoredStartFollowsOnAssign(t *testing.T) {
+	withHistory(t, memberAPIs, func(w *world, s setup) {
+		w.SetCommitted(group, at(0), 100, "")
+		s.config.Commits, s.config.Callbacks = consumer.CommitManual, setStart(orders, latest)
+		w.startAndWait(s).stop()
+		w.expectCommitted(at(1), 100)
+	})
+}

@@ -142,11 +142,6 @@ func (s *Positions) deliver(p strategy.TopicPartition, next, through int64) {
 	s.with(p, func(at *position) { at.delivered, at.through = next, through })
 }
 
-func (s *Positions) hasDelivered(p strategy.TopicPartition) (has bool) {
-	s.with(p, func(at *position) { has = at.delivered != NoOffset })
-	return has
-}
-
 // EpochBefore returns the epoch of the record before an offset, or -1.
 func (s *Positions) EpochBefore(p strategy.TopicPartition, offset int64) int32 {
 	epoch := int32(NoOffset)

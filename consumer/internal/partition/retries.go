@@ -32,7 +32,7 @@ func (w *Worker) awaitStart() bool {
 				opts.resumeAt(w.At, r.Offset)
 				w.table.inheritMetadata(w, r.Start)
 			} else {
-				opts.logUncommitted(opts.kindOf(r.Start.Start), w.At)
+				opts.logUncommitted(opts.Starts.Default(w.At), w.At)
 			}
 		case <-w.changed:
 		case <-w.Reading.Done():

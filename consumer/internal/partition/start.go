@@ -3,12 +3,14 @@ package partition
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/starts"
@@ -171,7 +173,7 @@ func (t *Table) SetStarts(
 			continue
 		}
 		t.opts.beginAt(p, r)
-		kind := t.opts.kindOf(r.Start.Start)
+		kind := t.opts.Starts.Default(p)
 		uncommitted[kind] = append(uncommitted[kind], p)
 	}
 }
@@ -183,14 +185,6 @@ func (o *Options) beginAt(p strategy.TopicPartition, r resolvedStart) {
 	} else {
 		o.Positions.Begin(p, NoOffset, NoOffset)
 	}
-}
-
-// kindOf returns the default start that a resolved one stands for.
-func (o *Options) kindOf(start callbacks.Start) callbacks.Start {
-	if start.From == callbacks.FromOffset && o.Starts.Active() {
-		return o.Starts.Configured()
-	}
-	return start
 }
 
 // skipsUnfinished reports whether the application's start position is just
@@ -245,13 +239,15 @@ type resolvedStart struct {
 // replace the offset of a transaction.
 func (w *Worker) commitStart() {
 	opts := &w.table.opts
-	if opts.CommitStart == nil || !w.start.first {
+	if !w.start.first || opts.CommitStart == nil && !opts.Starts.Active() {
 		return
 	}
 	f := w.Fetch.Load()
 	wait.Until(w.Reading, func() bool {
 		_, known := f.Start()
-		return known || isClosed(f.State().Err)
+		err := f.State().Err
+		_, failed := errors.AsType[*fetch.PartitionError](err)
+		return known || failed || isClosed(err) || w.Repositioned()
 	})
 	first, known := f.Start()
 	if !known {
@@ -260,6 +256,10 @@ func (w *Worker) commitStart() {
 	o := w.Positions.Offset(w.At, max(first.Offset, w.skip))
 	if o.Offset == first.Offset {
 		o.LeaderEpoch = first.Epoch
+	}
+	opts.Starts.Override(w.Reading, o)
+	if opts.CommitStart == nil {
+		return
 	}
 	codes, err := opts.CommitStart(w.Reading, []wire.Offset{o})
 	if err == nil && codes[0] != wire.None && codes[0] != wire.UnknownMemberID {

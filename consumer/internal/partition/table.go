@@ -199,16 +199,6 @@ func (t *Table) Owned() []strategy.TopicPartitions {
 // Workers returns the workers of the owned partitions, sorted.
 func (t *Table) Workers() []*Worker { return t.collect(func(e *entry) *Worker { return e.worker }) }
 
-// Quiet returns the partitions whose workers have delivered no record, sorted.
-func (t *Table) Quiet() (parts []strategy.TopicPartition) {
-	for _, w := range t.Workers() {
-		if !t.opts.Positions.hasDelivered(w.At) {
-			parts = append(parts, w.At)
-		}
-	}
-	return parts
-}
-
 // Abandoned returns the workers that were passed to [Table.Abandon] and are
 // still running, sorted.
 func (t *Table) Abandoned() []*Worker {

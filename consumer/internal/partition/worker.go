@@ -42,8 +42,9 @@ type Worker struct {
 	start Start // the start position; the worker's goroutine writes it with control.mu held
 
 	// Only the worker's goroutine uses these fields.
-	position int64 // the offset after the last batch, or NoOffset
-	skip     int64 // prefetched records before this offset are not delivered
+	position   int64 // the offset after the last batch, or NoOffset
+	delivering bool
+	skip       int64 // prefetched records before this offset are not delivered
 }
 
 // A Start is the position at which a worker begins to read.
@@ -85,7 +86,10 @@ func (w *Worker) Cancel(cause error) {
 func (w *Worker) Done() <-chan struct{} { return w.done }
 
 // Release records that OnRevoke or OnLost has returned for the partition.
-func (w *Worker) Release() { w.released.Store(true) }
+func (w *Worker) Release() {
+	w.released.Store(true)
+	w.table.opts.Starts.EndDelivery(w.At)
+}
 
 // Owned reports whether the worker's messages may still be committed. Once
 // false, it stays false, even if the partition is assigned to the member again.
@@ -132,6 +136,9 @@ func (w *Worker) run(previous *Worker) {
 			continue // the previous owner has processed this prefetched batch
 		}
 		b.Skip(w.skip)
+		if b.Len() > 0 && !w.beginDelivery() {
+			return
+		}
 		for b.Len() > 0 && !w.Repositioned() {
 			if !w.Dispatcher.Dispatch(b) {
 				return
@@ -139,6 +146,15 @@ func (w *Worker) run(previous *Worker) {
 		}
 		w.advance(b.Next)
 	}
+}
+
+// beginDelivery holds back the first record while the partition's start is being
+// stored. It returns false if the worker must stop.
+func (w *Worker) beginDelivery() bool {
+	if !w.delivering {
+		w.delivering = w.table.opts.Starts.BeginDelivery(w.Reading, w.At)
+	}
+	return w.delivering
 }
 
 // Fail makes the consumer's Run return a read error, unless the worker is

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -64,6 +65,7 @@ func playModel(t *testing.T, random *rand.Rand) {
 		})
 	}
 	feeding.Wait()
+	synctest.Wait()
 	equal(t, "memory in use", p.bytes, 0)
 }
 

@@ -26,12 +26,12 @@ var earliest = Start{callbacks.Start{From: callbacks.FromEarliest}, -1}
 type position struct {
 	offset  int64
 	epoch   int32
-	added   bool  // the offset is the first one of an added partition
+	added   bool  // the partition counted as added
 	backlog int64 // offsets up to the log's end at the time of the lookup
 }
 
 func (at position) start() Start {
-	if at.added {
+	if at.added && at.offset == 0 {
 		return earliest // retention may have moved the first offset
 	}
 	return Start{callbacks.Start{From: callbacks.FromOffset, Offset: at.offset}, at.epoch}

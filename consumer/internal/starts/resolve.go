@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -80,7 +81,7 @@ func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.topicLocked(p.Topic)
-	if s.storing[p.Partition] { // a late commit could replace the offset of a transaction
+	if s.storing[p.Partition] {
 		return Start{}, errStoring
 	}
 	if o, ok := f.offsets[p]; ok {
@@ -116,6 +117,21 @@ func (t *Tracker) warnOfGuesses(parts []strategy.TopicPartition) {
 	}
 }
 
+// Override replaces the start of an owned partition that has no committed offset
+// by the one that the application has set. Other clients would otherwise resume
+// at a start that was never used.
+func (t *Tracker) Override(ctx context.Context, o wire.Offset) {
+	if !t.Active() || !t.awaitStored(ctx, o.TopicPartition) {
+		return
+	}
+	t.mu.Lock()
+	s := t.topicLocked(o.Topic)
+	s.resolved[o.Partition] = position{offset: o.Offset, epoch: o.LeaderEpoch, added: s.isAdded(o.Partition)}
+	s.stored[o.Partition] = false
+	t.mu.Unlock()
+	t.storeOwned(ctx, []strategy.TopicPartition{o.TopicPartition})
+}
+
 // Flush stores the starts of owned partitions that Resolve could not store, or
 // did not because the application had not committed yet.
 func (t *Tracker) Flush(ctx context.Context, parts []strategy.TopicPartition) {
@@ -124,7 +140,7 @@ func (t *Tracker) Flush(ctx context.Context, parts []strategy.TopicPartition) {
 	}
 	parts = t.filter(parts, func(s *topic, p strategy.TopicPartition) bool {
 		_, resolved := s.resolved[p.Partition]
-		return resolved && !s.stored[p.Partition]
+		return resolved && !s.stored[p.Partition] && !t.delivering[p]
 	})
 	f, err := t.fetch(ctx, topics.NamesOf(parts))
 	if err != nil {

@@ -146,7 +146,8 @@ func (t *Tracker) beginStoring(parts []strategy.TopicPartition) (offsets []wire.
 	for _, p := range parts {
 		s := t.topicLocked(p.Topic)
 		at, ok := s.start(p.Partition)
-		if !ok || s.stored[p.Partition] || s.storing[p.Partition] || !t.storesLocked(s, p.Partition) {
+		busy := s.storing[p.Partition] || t.delivering[p]
+		if !ok || busy || s.stored[p.Partition] || !t.storesLocked(s, p.Partition) {
 			continue
 		}
 		s.storing[p.Partition] = true

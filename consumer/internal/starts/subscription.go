@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -37,9 +38,7 @@ func (t *Tracker) Refresh(ctx context.Context) {
 		}
 		_, _ = t.fetch(ctx, unstarted) // the member reports a wait that does not end
 	}
-	// Other partitions wait for their revocation, as the application may be
-	// committing them in a transaction of its own.
-	t.Flush(ctx, t.opts.Quiet())
+	t.Flush(ctx, slices.Collect(callbacks.Each(t.opts.Owned())))
 }
 
 // forgetOthers drops the state of all topics but the given, sorted ones.

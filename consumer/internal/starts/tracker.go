@@ -45,8 +45,8 @@ type Options struct {
 	Commit CommitFunc
 	// Waiting reports whether the member waits for other members to store starts.
 	Waiting func() bool
-	// Quiet returns the owned partitions that have delivered no record.
-	Quiet func() []strategy.TopicPartition
+	// Owned returns the member's partitions.
+	Owned func() []strategy.TopicPartitions
 }
 
 // A Tracker resolves and stores the starts of a member's partitions. It is safe
@@ -55,19 +55,19 @@ type Tracker struct {
 	opts     Options
 	refusals wait.LogLimit
 
-	mu     sync.Mutex
-	topics map[string]*topic
+	mu         sync.Mutex
+	topics     map[string]*topic
+	delivering map[strategy.TopicPartition]bool
 }
 
 // New returns a tracker, without sending a request.
-func New(opts Options) *Tracker { return &Tracker{opts: opts, topics: map[string]*topic{}} }
+func New(opts Options) *Tracker {
+	return &Tracker{opts: opts, topics: map[string]*topic{}, delivering: map[strategy.TopicPartition]bool{}}
+}
 
 // Active reports whether starts must be stored. The earliest record is the same
 // start for every member, and for added partitions too.
 func (t *Tracker) Active() bool { return t.opts.Start.From != callbacks.FromEarliest }
-
-// Configured returns the start of partitions that were not added.
-func (t *Tracker) Configured() callbacks.Start { return t.opts.Start }
 
 // Default returns the unresolved start of a partition.
 func (t *Tracker) Default(p strategy.TopicPartition) callbacks.Start {
