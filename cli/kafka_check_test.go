@@ -106,6 +106,11 @@ func (s *suite) testCheck(t *testing.T) {
 		t.Errorf("no members during the rebalance:\n%s", a.out)
 	}
 
+	// The first record waits for a producer ID, which can outlast the watch.
+	first := stalled.ProduceSync(t.Context(), &kgo.Record{Topic: "busy"})
+	if err := first.FirstErr(); err != nil {
+		t.Fatal(err)
+	}
 	ctx, stop := context.WithCancel(t.Context())
 	var producing sync.WaitGroup
 	producing.Go(func() {
@@ -113,11 +118,7 @@ func (s *suite) testCheck(t *testing.T) {
 			stalled.ProduceSync(ctx, &kgo.Record{Topic: "busy"})
 		}
 	})
-	// On a busy machine, the producer may write nothing during one watch.
-	a = s.until(t, func(a answer) bool {
-		c := decoded[checked](t, a.out)
-		return slices.Contains(c.kinds(), "stalled stalled")
-	}, "group", "check", "--watch", "2s", "-o", "json")
+	a = s.run(t, "group", "check", "--watch", "2s", "-o", "json")
 	stop()
 	producing.Wait()
 	c := decoded[checked](t, a.out)

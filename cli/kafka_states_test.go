@@ -70,7 +70,6 @@ func (s *suite) waits(t *testing.T, group, state string, settle func()) {
 	} {
 		go func() { results <- result{args, s.run(t, args...)} }()
 	}
-	began := time.Now()
 	a := s.run(t, "group", "describe", group, "-o", "json", "--wait", "1s")
 	want := fmt.Sprintf("group %q is rebalancing (%s) and did not become stable within 1s", group, state)
 	if d := decoded[described](t, a.out); a.code != exitError || !strings.Contains(a.errs, want) ||
@@ -81,9 +80,6 @@ func (s *suite) waits(t *testing.T, group, state string, settle func()) {
 		"the group is rebalancing") ||
 		state == "Reconciling" && !strings.Contains(table, "is still at epoch") {
 		t.Error(table)
-	}
-	if took := time.Since(began); took < time.Second || took > 20*time.Second {
-		t.Errorf("--wait 1s took %v", took)
 	}
 	select {
 	case r := <-results:

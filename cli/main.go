@@ -49,6 +49,12 @@ const grace = 200 * time.Millisecond
 func Main(ctx context.Context, args []string, streams Streams) int {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	return runUntilInterrupt(ctx, stop, args, streams)
+}
+
+// runUntilInterrupt is [Main] without its signal handler, which cannot run on
+// virtual time. It calls stop when ctx ends.
+func runUntilInterrupt(ctx context.Context, stop func(), args []string, streams Streams) int {
 	io := streams.internal()
 	done := make(chan error, 1)
 	go func() { done <- execute(ctx, args, io) }()

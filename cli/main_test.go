@@ -5,10 +5,12 @@ import (
 	"context"
 	"io"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -45,42 +47,62 @@ func (n never) Read([]byte) (int, error) { <-n.stop; return 0, io.EOF }
 
 // TestMainInterrupted interrupts commands that wait for input or for an assignor that does not look at its context.
 func TestMainInterrupted(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		registerStuck()
+		stop := make(chan struct{})
+		defer time.Sleep(time.Hour) // lets the abandoned assignor return
+		defer close(stop)
+		for _, args := range [][]string{
+			{"assign", "-s", "stuck"},
+			{"simulate", "-"},
+			{"simulate", "--topics", "t=3", "--members", "2", "-s", "stuck"},
+		} {
+			ctx, cancel := context.WithCancel(context.Background())
+			time.AfterFunc(20*time.Millisecond, cancel)
+			var out, errs bytes.Buffer
+			began := time.Now()
+			code := runUntilInterrupt(ctx, cancel, args, Streams{In: never{stop}, Out: &out, Err: &errs})
+			if code != exitInterrupted || out.Len() > 0 || errs.String() != "assignctl: interrupted\n" {
+				t.Errorf("%v: exit %d, printed %q and %q", args, code, out.String(), errs.String())
+			}
+			if took := time.Since(began); took > 20*time.Millisecond+grace {
+				t.Errorf("%v: ended after %v", args, took)
+			}
+		}
+	})
+}
+
+var registerStuck = sync.OnceFunc(func() {
+	strategy.Register("stuck", strategy.Definition{
+		New: func(strategy.Spec) (strategy.Assignor, error) { return stuck{}, nil },
+	})
+})
+
+func TestMainEndsWithItsContext(t *testing.T) {
 	stop := make(chan struct{})
 	defer close(stop)
-	strategy.Register("stuck", strategy.Definition{New: func(strategy.Spec) (strategy.Assignor, error) { return stuck{stop}, nil }})
-	for _, args := range [][]string{
-		{"assign", "-s", "stuck"},
-		{"simulate", "-"},
-		{"simulate", "--topics", "t=3", "--members", "2", "-s", "stuck"},
-	} {
-		ctx, cancel := context.WithCancel(context.Background())
-		time.AfterFunc(20*time.Millisecond, cancel)
-		var out, errs bytes.Buffer
-		began := time.Now()
-		code := Main(ctx, args, Streams{In: never{stop}, Out: &out, Err: &errs})
-		if code != exitInterrupted || out.Len() > 0 || errs.String() != "assignctl: interrupted\n" {
-			t.Errorf("%v: exit %d, printed %q and %q", args, code, out.String(), errs.String())
-		}
-		if took := time.Since(began); took > 30*time.Second {
-			t.Errorf("%v: ended after %v", args, took)
-		}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	code := Main(ctx, []string{"simulate", "-"}, Streams{In: never{stop}, Out: io.Discard, Err: io.Discard})
+	if code != exitInterrupted {
+		t.Errorf("exit %d", code)
 	}
 }
 
-type stuck struct{ stop chan struct{} }
+type stuck struct{}
 
 func (stuck) Name() string { return "stuck" }
 
-func (s stuck) Assign(context.Context, *strategy.Group) (strategy.Assignment, error) {
-	<-s.stop
+func (stuck) Assign(context.Context, *strategy.Group) (strategy.Assignment, error) {
+	time.Sleep(time.Hour)
 	return strategy.Assignment{}, nil
 }
 
 // A panicking assignor gives an error and no output.
 func TestMainSurvivesPanics(t *testing.T) {
-	strategy.Register("panics", strategy.Definition{New: func(strategy.Spec) (strategy.Assignor, error) { panic("out of ideas") }})
+	registerPanics()
 	var out, errs bytes.Buffer
-	code := Main(context.Background(), []string{"simulate", "--topics", "t=3", "--members", "2", "-s", "panics"},
+	code := Main(context.Background(), []string{"simulate", "--topics", "t=3", "--members", "2", "-s", "panics:x"},
 		Streams{In: strings.NewReader(""), Out: &out, Err: &errs})
 	if code != exitError || out.Len() > 0 || !strings.Contains(errs.String(), "panic: out of ideas") {
 		t.Errorf("exit %d, printed %q and %q", code, out.String(), errs.String())
@@ -171,3 +193,10 @@ func TestDeadlineIsNamed(t *testing.T) {
 		t.Errorf("exit code %d and %q, want %d and the prefix %q", code, stderr.String(), exitError, want)
 	}
 }
+
+var registerPanics = sync.OnceFunc(func() {
+	strategy.Register("panics", strategy.Definition{
+		Argument: "ANY", // keeps the command "strategies" from calling New
+		New:      func(strategy.Spec) (strategy.Assignor, error) { panic("out of ideas") },
+	})
+})

@@ -68,6 +68,7 @@ func init() {
 		TestCloseWithoutTime, TestCommitsBesideTheEnd, TestCommittedHidesWorkersMetadata,
 		TestCommittedOfOneTopicRefused, TestCommittedOffsetsAreWaitedFor, TestCommittedRefusedNotNeeded,
 		TestConnectErrorBeginsWithItsCause, TestDeadLetter, TestDeferredOnAssignFails,
+		TestConnectErrorSuggestsSecuritySettings,
 		TestDeletionSeenFirstByTheCoordinator, TestDrainInside, TestEndWhileAssignIsRetried, TestEpochIsKept,
 		TestFirstConnectionIsLogged, TestFullIsNotStalled, TestGiveBack, TestGiveBackAfterSeek, TestHandlerFails,
 		TestLeaderMovedIsTold, TestLeaveWhenNobodyPolls, TestLossCancelsDeferredOnAssign,

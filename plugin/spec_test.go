@@ -117,7 +117,7 @@ func TestSpecsShareAProcess(t *testing.T) {
 
 func TestSpecFallsBack(t *testing.T) {
 	lock := lockedFolder(t)
-	strategy.Register("behind", strategy.Definition{New: func(strategy.Spec) (strategy.Assignor, error) { return sticky.Assignor{}, nil }})
+	registerBehind()
 	a, p := parse(t, "plugin:sticky?fallback=behind", lock)
 	if err := os.Remove(filepath.Join(filepath.Dir(lock), "assignor-sticky")); err != nil {
 		t.Fatal(err)
@@ -199,3 +199,9 @@ func TestReloadAll(t *testing.T) {
 		t.Errorf("%d catalogs are left open; %v", opened(), err)
 	}
 }
+
+var registerBehind = sync.OnceFunc(func() {
+	strategy.Register("behind", strategy.Definition{
+		New: func(strategy.Spec) (strategy.Assignor, error) { return sticky.Assignor{}, nil },
+	})
+})

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // The type "does" is an assignor that runs a function.
@@ -153,35 +155,38 @@ func TestFallbackAlwaysAnswers(t *testing.T) {
 // Each assignor gets a share of the remaining time. Its context is cancelled
 // after the call.
 func TestFallbackSharesTheTime(t *testing.T) {
-	const minute = time.Minute
-	var contexts []context.Context
-	var left []time.Duration
-	broken := func(ctx context.Context, _ *Group) (Assignment, error) {
-		deadline, _ := ctx.Deadline()
-		contexts, left = append(contexts, ctx), append(left, time.Until(deadline).Round(10*minute))
-		return Assignment{}, errBroken
-	}
-	var positions []int
-	var next []string
-	f := Fallback(does{"one", broken}, does{"two", broken}, does{"three", broken})
-	f.Logger = slog.New(slog.DiscardHandler)
-	f.OnFailure = func(x Failure) { positions, next = append(positions, x.Position), append(next, x.Next) }
-	ctx, cancel := context.WithTimeout(t.Context(), 600*minute)
-	defer cancel()
-	if _, err := f.Assign(ctx, twoMembers()); err != nil {
-		t.Fatal(err)
-	}
-	if want := []time.Duration{200 * minute, 300 * minute, 600 * minute}; !slices.Equal(left, want) {
-		t.Errorf("had %v, want %v", left, want)
-	}
-	for i, ctx := range contexts {
-		if ctx.Err() == nil {
-			t.Errorf("the context of assignor %d goes on", i)
+	tune.Bubble(t, func(t *testing.T) {
+		const minute = time.Minute
+		var contexts []context.Context
+		var left []time.Duration
+		broken := func(ctx context.Context, _ *Group) (Assignment, error) {
+			deadline, _ := ctx.Deadline()
+			contexts, left = append(contexts, ctx), append(left, time.Until(deadline))
+			return Assignment{}, errBroken
 		}
-	}
-	if !slices.Equal(positions, []int{0, 1, 2}) || !slices.Equal(next, []string{"two", "three", "last resort"}) || f.Name() != "one" {
-		t.Errorf("positions %v, next %q, name %s", positions, next, f.Name())
-	}
+		var positions []int
+		var next []string
+		f := Fallback(does{"one", broken}, does{"two", broken}, does{"three", broken})
+		f.Logger = slog.New(slog.DiscardHandler)
+		f.OnFailure = func(x Failure) { positions, next = append(positions, x.Position), append(next, x.Next) }
+		ctx, cancel := context.WithTimeout(t.Context(), 600*minute)
+		defer cancel()
+		if _, err := f.Assign(ctx, twoMembers()); err != nil {
+			t.Fatal(err)
+		}
+		if want := []time.Duration{200 * minute, 300 * minute, 600 * minute}; !slices.Equal(left, want) {
+			t.Errorf("had %v, want %v", left, want)
+		}
+		for i, ctx := range contexts {
+			if ctx.Err() == nil {
+				t.Errorf("the context of assignor %d goes on", i)
+			}
+		}
+		if !slices.Equal(positions, []int{0, 1, 2}) || !slices.Equal(next, []string{"two", "three", "last resort"}) ||
+			f.Name() != "one" {
+			t.Errorf("positions %v, next %q, name %s", positions, next, f.Name())
+		}
+	})
 }
 
 // The built-in last-resort assignor prefers the member with the lowest load per

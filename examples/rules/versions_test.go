@@ -24,9 +24,10 @@ func TestMain(m *testing.M) {
 const shared = 12 // number of partitions in the topic "orders"
 
 func TestVersions(t *testing.T) {
-	t.Parallel()
-	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: shared})
-	upgrade(t, cluster.Addrs())
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: shared})
+		upgrade(t, cluster.Addrs())
+	})
 }
 
 // upgrade replaces members that have no "cpu" label with members that have it,
@@ -66,6 +67,7 @@ func (g *upgraded) join(name string, labels map[string]string) {
 	g.t.Helper()
 	c, err := consumer.New(consumer.Config{
 		Brokers: g.brokers, Group: "versions", Topics: []string{"orders"}, Assignors: []strategy.Assignor{g.assignor}, Labels: labels,
+		Sarama:            embeddedtest.ConfigFor(g.brokers),
 		HeartbeatInterval: 100 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {

@@ -40,41 +40,49 @@ func metadata(ctx context.Context, c *transport.Conn, timeout time.Duration) (*k
 }
 
 func TestVersionIsAnUpperBound(t *testing.T) {
-	_, c := dial(t, sarama.V2_4_0_0)
-	response, err := metadata(t.Context(), c, time.Minute)
-	if err != nil || response.Version != 9 || len(response.Topics) == 0 {
-		t.Errorf("got %+v, %v; want the topics in version 9", response, err)
-	}
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		_, c := dial(t, sarama.V2_4_0_0)
+		response, err := metadata(t.Context(), c, time.Minute)
+		if err != nil || response.Version != 9 || len(response.Topics) == 0 {
+			t.Errorf("got %+v, %v; want the topics in version 9", response, err)
+		}
+	})
 }
 
 func TestSilenceEndsARequest(t *testing.T) {
-	cluster, c := dial(t, sarama.MaxVersion)
-	cluster.Fake().ControlKey(kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		return nil, nil, true
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster, c := dial(t, sarama.MaxVersion)
+		cluster.Fake().ControlKey(kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			return nil, nil, true
+		})
+		if _, err := metadata(t.Context(), c, 10*time.Millisecond); !errors.Is(err, conn.ErrSilent) {
+			t.Errorf("got %v, want ErrSilent", err)
+		}
 	})
-	if _, err := metadata(t.Context(), c, 10*time.Millisecond); !errors.Is(err, conn.ErrSilent) {
-		t.Errorf("got %v, want ErrSilent", err)
-	}
 }
 
 func TestContextEndsARequest(t *testing.T) {
-	cluster, c := dial(t, sarama.MaxVersion)
-	ctx, cancel := context.WithCancel(t.Context())
-	cluster.Fake().ControlKey(kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-		cancel()
-		return nil, nil, true
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster, c := dial(t, sarama.MaxVersion)
+		ctx, cancel := context.WithCancel(t.Context())
+		cluster.Fake().ControlKey(kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			cancel()
+			return nil, nil, true
+		})
+		if _, err := metadata(ctx, c, time.Hour); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v, want context.Canceled", err)
+		}
 	})
-	if _, err := metadata(ctx, c, time.Hour); !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v, want context.Canceled", err)
-	}
 }
 
 func TestResponsePastTheLimit(t *testing.T) {
-	_, c := dial(t, sarama.MaxVersion)
-	old := sarama.MaxResponseSize
-	defer func() { sarama.MaxResponseSize = old }()
-	sarama.MaxResponseSize = 20
-	if _, err := metadata(t.Context(), c, time.Minute); !errors.Is(err, transport.ErrTooLarge) {
-		t.Errorf("got %v, want ErrTooLarge", err)
-	}
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		_, c := dial(t, sarama.MaxVersion)
+		old := sarama.MaxResponseSize
+		defer func() { sarama.MaxResponseSize = old }()
+		sarama.MaxResponseSize = 20
+		if _, err := metadata(t.Context(), c, time.Minute); !errors.Is(err, transport.ErrTooLarge) {
+			t.Errorf("got %v, want ErrTooLarge", err)
+		}
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -107,7 +108,7 @@ func TestKafkaLogins(t *testing.T) {
 	}
 }
 
-// consumerHints checks the hints in a consumer's errors on a port that needs
+// consumerHints checks the hints in a consumer's warnings on a port that needs
 // both TLS and SASL. It is in this package to reuse the broker of
 // TestKafkaLogins.
 func consumerHints(t *testing.T, addr, caFile string) {
@@ -121,25 +122,33 @@ func consumerHints(t *testing.T, addr, caFile string) {
 		conf.Net.TLS.Config.RootCAs.AppendCertsFromPEM(ca)
 		t.Run(hint, func(t *testing.T) {
 			t.Parallel()
-			// On a busy machine, the first timeout can expire before the broker
-			// rejects the connection.
-			var err error
-			for _, timeout := range []time.Duration{5 * time.Second, 30 * time.Second} {
-				attempt := *conf
-				attempt.Metadata.Timeout = timeout
-				var c *consumer.Consumer
-				c, err = consumer.New(consumer.Config{Brokers: []string{addr}, Group: "g", Topics: []string{"t"},
-					Sarama: &attempt})
-				if err == nil {
-					err = c.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil })
-				}
-				if err != nil && strings.Contains(err.Error(), hint) {
-					return
-				}
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			log := &cancellingLog{cancel: cancel}
+			c, err := consumer.New(consumer.Config{
+				Brokers: []string{addr}, Group: "g", Topics: []string{"t"}, Sarama: conf,
+				Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})),
+			})
+			if err != nil {
+				t.Fatal(err)
 			}
-			t.Errorf("Run returned %v", err)
+			err = c.Run(ctx, func(context.Context, *consumer.Message) error { return nil })
+			if !strings.Contains(log.text.String(), hint) {
+				t.Errorf("Run returned %v and logged %s", err, &log.text)
+			}
 		})
 	}
+}
+
+// A cancellingLog cancels a context at its first line.
+type cancellingLog struct {
+	text   bytes.Buffer
+	cancel context.CancelFunc
+}
+
+func (l *cancellingLog) Write(p []byte) (int, error) {
+	defer l.cancel()
+	return l.text.Write(p)
 }
 
 // unsigned writes an unsigned JWT to a file. Brokers accept such tokens unless

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
@@ -31,7 +32,7 @@ func (odd) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, er
 
 // An assignor failure is reported for its line, and later lines still work.
 func TestFaultsStayInTheirLine(t *testing.T) {
-	strategy.Register("odd", strategy.Definition{New: func(strategy.Spec) (strategy.Assignor, error) { return odd{}, nil }})
+	registerOdd()
 	want := map[string]string{
 		"panic":   `{"error":"odd panicked: out of ideas"}`,
 		"error":   `{"error":"no idea"}`,
@@ -66,9 +67,9 @@ func TestAnswersAtOnce(t *testing.T) {
 	answers, out := io.Pipe()
 	streams := &iostreams.Streams{In: in, Out: iostreams.NewWriter(out)}
 	done := make(chan error)
-	strategy.Register("prompt", strategy.Definition{New: func(strategy.Spec) (strategy.Assignor, error) { return odd{}, nil }})
+	registerOdd()
 	go func() {
-		done <- run(context.Background(), &options{io: streams, files: []string{"-"}, strategy: "prompt", format: "json"})
+		done <- run(context.Background(), &options{io: streams, files: []string{"-"}, strategy: "odd", format: "json"})
 	}()
 	buffer := make([]byte, 4096)
 	for i := range 3 {
@@ -83,3 +84,9 @@ func TestAnswersAtOnce(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+var registerOdd = sync.OnceFunc(func() {
+	strategy.Register("odd", strategy.Definition{
+		New: func(strategy.Spec) (strategy.Assignor, error) { return odd{}, nil },
+	})
+})

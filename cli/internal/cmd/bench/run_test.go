@@ -6,6 +6,7 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -36,11 +37,10 @@ func (a interrupting) Assign(ctx context.Context, g *strategy.Group) (strategy.A
 // An interrupted command prints its finished runs and their count.
 func TestInterrupted(t *testing.T) {
 	var calls atomic.Int32
-	var end context.CancelFunc
-	strategy.Register("interrupting", strategy.Definition{New: func(strategy.Spec) (strategy.Assignor, error) { return interrupting{&calls, end}, nil }})
+	registerInterrupting()
 	for _, format := range []string{"table", "json", "csv"} {
-		var ctx context.Context
-		ctx, end = context.WithCancel(t.Context())
+		ctx, end := context.WithCancel(t.Context())
+		interrupter = interrupting{&calls, end}
 		calls.Store(120)
 		streams, out, errs := iostreams.Test("")
 		cmd := NewCommand(streams, nil)
@@ -65,3 +65,12 @@ func TestInterrupted(t *testing.T) {
 		}
 	}
 }
+
+// interrupter is the assignor that the strategy "interrupting" returns.
+var interrupter interrupting
+
+var registerInterrupting = sync.OnceFunc(func() {
+	strategy.Register("interrupting", strategy.Definition{
+		New: func(strategy.Spec) (strategy.Assignor, error) { return interrupter, nil },
+	})
+})

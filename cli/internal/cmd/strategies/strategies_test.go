@@ -1,6 +1,7 @@
 package strategies
 
 import (
+	"sync"
 	"testing"
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
@@ -10,14 +11,7 @@ import (
 
 // TestDescription prints a strategy that has every optional field.
 func TestDescription(t *testing.T) {
-	strategy.Register("from-file", strategy.Definition{
-		Summary: "does what a file says", Argument: "FILE",
-		Parameters: []strategy.Parameter{
-			{Name: "mode", Kind: strategy.KindChoice, Values: []string{"strict", "loose"}, Default: "strict", Summary: "how literally it is taken"},
-			{Name: "limit", Kind: strategy.KindInt, Summary: "most partitions of a member"},
-		},
-		New: func(strategy.Spec) (strategy.Assignor, error) { panic("it cannot be made without a file") },
-	})
+	registerFromFile()
 	streams, out, _ := iostreams.Test("")
 	if err := run(&options{io: streams, name: "from-file", format: output.Table}); err != nil {
 		t.Fatal(err)
@@ -37,3 +31,15 @@ cooperative  bool          false    assign a partition in a second round if
 		t.Errorf("it printed\n%s", out)
 	}
 }
+
+var registerFromFile = sync.OnceFunc(func() {
+	strategy.Register("from-file", strategy.Definition{
+		Summary: "does what a file says", Argument: "FILE",
+		Parameters: []strategy.Parameter{
+			{Name: "mode", Kind: strategy.KindChoice, Values: []string{"strict", "loose"}, Default: "strict",
+				Summary: "how literally it is taken"},
+			{Name: "limit", Kind: strategy.KindInt, Summary: "most partitions of a member"},
+		},
+		New: func(strategy.Spec) (strategy.Assignor, error) { panic("it cannot be made without a file") },
+	})
+})
