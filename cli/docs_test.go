@@ -72,9 +72,12 @@ func TestMetricsInDocs(t *testing.T) {
 	}
 }
 
+// standardNames is read before any test registers a strategy of its own.
+var standardNames = strategy.Names()
+
 // Every strategy is in the table of docs/assignors.md.
 func TestStrategiesInDocs(t *testing.T) {
-	for _, name := range strategy.Names() {
+	for _, name := range standardNames {
 		if !strings.Contains(page(t, "docs/assignors.md"), "\n| `"+name+"` |") {
 			t.Errorf("docs/assignors.md has no row about %s", name)
 		}
