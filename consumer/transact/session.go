@@ -135,7 +135,7 @@ func (s *Session) begin(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
 		err := s.connect(ctx)
 		if err == nil || ctx.Err() != nil {
-			return nil //nolint:nilerr // cancellation is not a session failure
+			return nil // cancellation is not a session failure
 		}
 		reached = reached || !errors.Is(err, errUnreachable)
 		overdue := !reached && time.Since(began) >= patience

@@ -3,8 +3,8 @@ package brokerfaults_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -318,7 +318,7 @@ func TestMoveEndsARangeOfOffsets(t *testing.T) {
 
 func TestSaramaGroupMoves(t *testing.T) {
 	for i, mode := range groupModes {
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
 			simulate(t, sim.Options{}, func(w *world) {
 				w.CreateTopic(orders, 3)
 				p := new(saramaProgram).open(w, mode, nil)

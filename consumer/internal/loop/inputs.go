@@ -74,7 +74,9 @@ func (l *Loop) updateTopics() {
 	}
 	var unstarted []membership.Unstarted
 	if !l.viewed || l.Status().Deferring {
-		unstarted = l.parts.Starts.Unstarted()
+		for _, u := range l.parts.Starts.Unstarted() {
+			unstarted = append(unstarted, membership.Unstarted(u))
+		}
 	}
 	changed := l.viewed && !slices.Equal(view.Subscribed, l.subscribed)
 	l.subscribed, l.viewed = view.Subscribed, true

@@ -152,7 +152,7 @@ func (t *Table) SetStarts(
 		o, ok := offsets.Committed[p]
 		e.onReset, e.settled = onReset, true
 		e.commits.inherit(o.Offset, o.Metadata)
-		chosen := set[p].From != callbacks.FromCommitted && !(ok && t.opts.skipsUnfinished(p, set[p], o))
+		chosen := set[p].From != callbacks.FromCommitted && !t.opts.skipsUnfinished(p, set[p], o)
 		if chosen {
 			e.start = Start{Start: set[p], Metadata: o.Metadata, first: !ok && offsets.Refused[p] == nil}
 			e.refusal = nil

@@ -89,7 +89,7 @@ func TestSeekLimitsTheWaitForAnAcknowledgement(t *testing.T) {
 			r.Seek(by(0, int64(to)))
 			time.Sleep(limit - 1)
 			r.expect(&r.called, 0)
-			time.Sleep(1)
+			time.Sleep(time.Nanosecond)
 			r.expect(&r.called, int64(to))
 		})
 	}

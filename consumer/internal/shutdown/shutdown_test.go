@@ -43,7 +43,7 @@ func TestShares(t *testing.T) {
 			if before.Err() != nil || during.Err() != nil {
 				t.Errorf("%s ended early", name)
 			}
-			time.Sleep(1)
+			time.Sleep(time.Nanosecond)
 			synctest.Wait()
 			if !errors.Is(context.Cause(before), ErrTimeout) || during.Err() == nil {
 				t.Errorf("%s: got %v and %v at the deadline", name, context.Cause(before), during.Err())

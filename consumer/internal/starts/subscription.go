@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -69,9 +68,16 @@ func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPar
 	return slices.SortedFunc(maps.Keys(f.vacant), strategy.TopicPartition.Compare)
 }
 
+// Unstarted has the fields of membership.Unstarted.
+type Unstarted struct {
+	Topic        string
+	Partitions   []strategy.TopicPartition
+	NeedsOffsets bool
+}
+
 // Unstarted returns the partitions whose start a running member may know better
 // than this one.
-func (t *Tracker) Unstarted() (list []membership.Unstarted) {
+func (t *Tracker) Unstarted() (list []Unstarted) {
 	if !t.Active() {
 		return nil
 	}
@@ -83,7 +89,7 @@ func (t *Tracker) Unstarted() (list []membership.Unstarted) {
 			return p.Partition >= s.firstKnown
 		})
 		if len(parts) > 0 {
-			list = append(list, membership.Unstarted{
+			list = append(list, Unstarted{
 				Topic: name, Partitions: parts, NeedsOffsets: !t.opts.Manual && !s.recorded(),
 			})
 		}

@@ -41,7 +41,6 @@ type Proxy struct {
 }
 
 // A DialFunc connects to a broker.
-// A Dial records a connection attempt.
 type DialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // New returns a proxy without faults.
@@ -57,6 +56,7 @@ type Request struct {
 	ClientID string
 }
 
+// A Dial records a connection attempt.
 type Dial struct {
 	At   time.Time
 	Addr string
