@@ -57,6 +57,7 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()
+	t.abandonCommits()
 	t.lookUp(ctx, t.unstoredAdded(), departureTimeout/2)
 	err := t.storeVacant(ctx, t.opts.Group.CommitOutside, t.unstoredAdded())
 	atRisk := t.filter(t.unstoredAdded(), func(s *topic, _ strategy.TopicPartition) bool {
@@ -64,6 +65,15 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context) {
 	})
 	if len(atRisk) > 0 {
 		t.warnUnstored(atRisk, err)
+	}
+}
+
+// abandonCommits forgets the commits that the member can no longer send.
+func (t *Tracker) abandonCommits() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, s := range t.topics {
+		clear(s.storing)
 	}
 }
 
