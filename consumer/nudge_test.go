@@ -80,24 +80,21 @@ func TestNudgesOfStrangers(t *testing.T) {
 	cfg.Nudge.Listen = freeUDP(t)
 	a := start(t, "a", cfg, nil)
 	a.WaitOwned(4)
-	b := newMember(t, "b", seldom(cluster.Addrs()))
-	joinBeside(t, a, b)
 	to := []netip.AddrPort{netip.MustParseAddrPort(cfg.Nudge.Listen)}
-	// A late nudge from the last rebalance may spoil an attempt. Accepted
-	// datagrams would spoil every attempt.
-	for attempt := 1; ; attempt++ {
-		before := beats.Load()
+	flood := func() {
 		for i := range 100 {
 			nudge.Send(to, nudge.Key{byte(i)})
 		}
-		time.Sleep(300 * time.Millisecond) // nudges cause at most one heartbeat in 200 ms
-		if beats.Load() == before {
-			break
-		}
-		if attempt == 8 {
-			t.Fatalf("heartbeats followed the datagrams in all %d attempts", attempt)
-		}
 	}
+	// The member is alone, so no peer's nudge can cause a heartbeat.
+	flood()
+	time.Sleep(300 * time.Millisecond) // nudges cause at most one heartbeat in 200 ms
+	if n := beats.Load(); n != 0 {
+		t.Fatalf("%d heartbeats followed the datagrams", n)
+	}
+	b := newMember(t, "b", seldom(cluster.Addrs()))
+	joinBeside(t, a, b)
+	flood()
 	b.Cancel() // when member a gets b's leave notification, it has received all earlier datagrams
 	a.WaitOwned(4)
 }

@@ -224,12 +224,8 @@ func testPollIsFair(t *testing.T) {
 		}
 		return got
 	}
-	var m *member
-	var got map[int32]int
-	for try := 0; len(got) < 3 && try < 10; try++ { // partitions may resume at slightly different times
-		m = readAhead(t, cluster, config(cluster.Addrs(), fmt.Sprint("g", try), "orders"), 203)
-		got = counts(m.pollOnce(30))
-	}
+	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 203)
+	got := counts(m.pollOnce(30))
 	if got[2] != 3 || got[0]+got[3] != 27 || max(got[0], got[3]) > 14 {
 		t.Errorf("a poll of 30 records returned, by partition, %v", got)
 	}

@@ -111,32 +111,34 @@ func TestLoadIsMeasuredOnlyOnRequest(t *testing.T) {
 // The partition's buffer is full, so the member gets no fetch responses with
 // the log end offset.
 func TestLoadOfAStuckPartition(t *testing.T) {
-	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
-		onBothVersions(t, sim.Options{}, func(w *world) {
-			if strings.HasSuffix(w.t.Name(), "2.4") && protocol == consumer.GroupProtocolConsumer {
-				return // Kafka 2.4 has no consumer protocol
-			}
-			w.CreateTopic(orders, 2)
-			release := make(chan struct{})
-			defer close(release)
-			s := (&service{
-				config: consumer.Config{MeasureLoad: true, GroupProtocol: protocol, PartitionBuffer: 1024},
-				handle: oneAtATime(func(m *consumer.Message) {
-					if m.Partition == 0 && m.Offset == 200 {
-						<-release
-					}
-				}),
-			}).start(w)
-			w.feed(40*time.Second, 2, 2)
-			r := w.report(0)
-			w.expectNear("the arrivals", r.Arrivals, 20)
-			w.expectNear("the waiting records", r.Waiting, 600)
-			if l := s.Stats().Load; !l.Partitions[0].TooHot || l.Partitions[1].TooHot || l.MembersNeeded > 2 {
-				w.t.Errorf("%+v", l)
-			}
-			s.expectLog(workload.HotAdvice)
-		})
+	t.Run("classic", func(t *testing.T) {
+		onBothVersions(t, sim.Options{}, func(w *world) { measureStuckPartition(w, consumer.GroupProtocolClassic) })
 	})
+	t.Run("consumer", func(t *testing.T) { // Kafka 2.4 lacks this protocol
+		simulate(t, sim.Options{}, func(w *world) { measureStuckPartition(w, consumer.GroupProtocolConsumer) })
+	})
+}
+
+func measureStuckPartition(w *world, protocol consumer.GroupProtocol) {
+	w.CreateTopic(orders, 2)
+	release := make(chan struct{})
+	defer close(release)
+	s := (&service{
+		config: consumer.Config{MeasureLoad: true, GroupProtocol: protocol, PartitionBuffer: 1024},
+		handle: oneAtATime(func(m *consumer.Message) {
+			if m.Partition == 0 && m.Offset == 200 {
+				<-release
+			}
+		}),
+	}).start(w)
+	w.feed(40*time.Second, 2, 2)
+	r := w.report(0)
+	w.expectNear("the arrivals", r.Arrivals, 20)
+	w.expectNear("the waiting records", r.Waiting, 600)
+	if l := s.Stats().Load; !l.Partitions[0].TooHot || l.Partitions[1].TooHot || l.MembersNeeded > 2 {
+		w.t.Errorf("%+v", l)
+	}
+	s.expectLog(workload.HotAdvice)
 }
 
 func TestAPausedPartitionIsNoLoad(t *testing.T) {

@@ -1,7 +1,9 @@
 package groupclient_test
 
 import (
+	"context"
 	"errors"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // The tests in this file cover old and misbehaving brokers.
@@ -38,6 +41,10 @@ func openConsumer(
 }
 
 func TestConsumerProtocolOnOldBroker(t *testing.T) {
+	embeddedtest.Virtual(t, testConsumerProtocolOnOldBroker)
+}
+
+func testConsumerProtocolOnOldBroker(t *testing.T) {
 	c := start(t, 1, kfake.MaxVersions(kversion.V3_4_0()))
 	l, arrived := openConsumer(t, c, c.Config("test"), time.Minute)
 	beat := ask[wire.ConsumerHeartbeatReply](t, l, arrived, group(1, 0, wire.ConsumerHeartbeat{}))
@@ -48,6 +55,10 @@ func TestConsumerProtocolOnOldBroker(t *testing.T) {
 }
 
 func TestConsumerProtocolEmptyResponses(t *testing.T) {
+	embeddedtest.Virtual(t, testConsumerProtocolEmptyResponses)
+}
+
+func testConsumerProtocolEmptyResponses(t *testing.T) {
 	c := start(t, 1)
 	for _, key := range []kmsg.Key{kmsg.OffsetCommit, kmsg.ConsumerGroupDescribe} {
 		c.Fake().ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -67,6 +78,10 @@ func TestConsumerProtocolEmptyResponses(t *testing.T) {
 }
 
 func TestConsumerProtocolUnknownBroker(t *testing.T) {
+	embeddedtest.Virtual(t, testConsumerProtocolUnknownBroker)
+}
+
+func testConsumerProtocolUnknownBroker(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := openConsumer(t, c, c.Config("test"), time.Minute)
 	l.Send(group(1, 99, wire.ConsumerHeartbeat{}))
@@ -75,20 +90,25 @@ func TestConsumerProtocolUnknownBroker(t *testing.T) {
 	}
 }
 
+// A patientDialer ignores deadlines, so that a stall cannot fail a dial.
+type patientDialer struct{ embeddedtest.Dialer }
+
+func (d patientDialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	return d.Dialer.DialContext(context.WithoutCancel(ctx), network, addr)
+}
+
+// This test needs real time, as Sarama holds a mutex while it authenticates.
 func TestConsumerProtocolSilentAuthentication(t *testing.T) {
-	t.Parallel() // virtual time would hang here, because Sarama holds a mutex while it authenticates
+	t.Parallel()
 	c := start(t, 1)
 	silence(c, kmsg.SASLHandshake)
 	conf := c.Config("test")
 	conf.Net.SASL.Enable, conf.Net.SASL.User, conf.Net.SASL.Password = true, "alice", "password"
-	conf.Net.DialTimeout, conf.Net.ReadTimeout = time.Second, time.Hour
-	l, arrived := openConsumer(t, c, conf, time.Millisecond)
-	for range 3 { // a stall can use up DialTimeout before authentication begins
-		l.Send(group(1, 0, wire.ConsumerHeartbeat{}))
-		if broke(t, arrived, membership.Group); !strings.Contains(l.LastError().Error(), "dial") {
-			break
-		}
-	}
+	conf.Net.DialTimeout, conf.Net.ReadTimeout = time.Millisecond, time.Hour
+	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, patientDialer{}
+	l, arrived := openConsumer(t, c, conf, 200*time.Millisecond)
+	l.Send(group(1, 0, wire.ConsumerHeartbeat{}))
+	broke(t, arrived, membership.Group)
 	if !errors.Is(l.LastError(), conn.ErrSilent) {
 		t.Error(l.LastError())
 	}

@@ -26,5 +26,8 @@ func TestNudgeBeforeItsKey(t *testing.T) {
 		if nudged := n.learn(data); nudged != (early == key) {
 			t.Errorf("key %x: nudged is %t", early, nudged)
 		}
+		if accepted := n.accepts(early); accepted != (early == key) {
+			t.Errorf("key %x: accepted is %t once the key is known", early, accepted)
+		}
 	}
 }
