@@ -63,8 +63,11 @@ func TestLogFollowsAMember(t *testing.T) {
 
 // If the first connection fails, a warning names the likely cause long before
 // Run gives up.
-func TestFirstConnectionIsLogged(t *testing.T) {
-	sasl, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "user", "secret"))
+func TestFirstConnectionIsLogged(t *testing.T) { embeddedtest.Virtual(t, testFirstConnectionIsLogged) }
+
+func testFirstConnectionIsLogged(t *testing.T) {
+	sasl, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "user", "secret"),
+		kfake.ListenFn(embeddedtest.ListenInMemory))
 	if err != nil {
 		t.Fatal(err)
 	}

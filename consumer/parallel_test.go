@@ -38,8 +38,9 @@ func TestWorkersRefuseWrongConfigurations(t *testing.T) {
 	}
 }
 
-func TestWorkersNeedRun(t *testing.T) {
-	t.Parallel()
+func TestWorkersNeedRun(t *testing.T) { embeddedtest.Virtual(t, testWorkersNeedRun) }
+
+func testWorkersNeedRun(t *testing.T) {
 	cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")
 	cfg.Workers = 2
 	c := newMember(t, "a", cfg).Consumer

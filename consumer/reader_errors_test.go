@@ -222,7 +222,6 @@ func testReaderFailures(t *testing.T) {
 
 // Stopping a reader before the end of its range returns ErrIncomplete.
 func TestReaderIncomplete(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1000}})
 	gone := errors.New("gone home")
 	for _, test := range []struct {
 		name string
@@ -235,7 +234,8 @@ func TestReaderIncomplete(t *testing.T) {
 		{"context, without end", consumer.End{}, func(_ *reading, cancel context.CancelCauseFunc) { cancel(gone) }, nil},
 		{"close, without end", consumer.End{}, func(r *reading, _ context.CancelCauseFunc) { _ = r.Close() }, nil},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
+			c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1000}})
 			r := newReading(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: test.to}))
 			ctx, cancel := context.WithCancelCause(t.Context())
 			defer cancel(nil)
@@ -255,7 +255,6 @@ func TestReaderIncomplete(t *testing.T) {
 
 // Run also returns ErrIncomplete if the reader is stopped before it starts.
 func TestReaderStoppedBefore(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
 	for _, test := range []struct {
 		name string
 		what consumer.Range
@@ -265,7 +264,8 @@ func TestReaderStoppedBefore(t *testing.T) {
 		{"a topic", consumer.Range{Topic: "orders", To: toOffset(3)}, consumer.ErrIncomplete},
 		{"without end", consumer.Range{Topic: "orders"}, nil},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
+			c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
 			fails := func(context.Context, *consumer.Message) error {
 				t.Error("a record is handled")
 				return nil

@@ -162,11 +162,7 @@ func timed(t *testing.T, c *embedded.Cluster, topic string, partition int32, tim
 }
 
 func TestReaderBounds(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 	minute := func(n int) time.Time { return time.Date(2026, 1, 31, 12, n, 0, 0, time.UTC) }
-	for n := range 10 {
-		timed(t, c, "orders", 0, minute(n))
-	}
 	for _, test := range []struct {
 		name        string
 		from        callbacks.Start
@@ -188,7 +184,11 @@ func TestReaderBounds(t *testing.T) {
 		{"offset to time", fromOffset(8), toTime(minute(2)), 8, 8},
 		{"before 1970", fromTime(time.Unix(-5, 0)), now, 0, 10},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
+			c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
+			for n := range 10 {
+				timed(t, c, "orders", 0, minute(n))
+			}
 			r := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", Partitions: []int32{0}, From: test.from, To: test.to}), nil)
 			r.completes()
 			r.wants("orders-0", test.first, test.last)

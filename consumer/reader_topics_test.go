@@ -251,24 +251,9 @@ func testReaderStalls(t *testing.T) {
 // transact writes records to partition 0 in a transaction. It then calls the
 // end function to commit or abort. If that function is nil, the transaction
 // stays open.
-func transact(t *testing.T, c *embedded.Cluster, id, topic string, records int, end func(sarama.SyncProducer) error) {
+func transact(t *testing.T, c *embedded.Cluster, id, topic string, records int, end func(sarama.AsyncProducer) error) {
 	t.Helper()
-	conf := c.Config("shop")
-	conf.Producer.Return.Successes, conf.Producer.RequiredAcks, conf.Producer.Partitioner = true, sarama.WaitForAll, sarama.NewManualPartitioner
-	conf.Producer.Transaction.ID, conf.Producer.Idempotent, conf.Net.MaxOpenRequests = id, true, 1
-	p, err := sarama.NewSyncProducer(c.Addrs(), conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = p.Close() })
-	if err := p.BeginTxn(); err != nil {
-		t.Fatal(err)
-	}
-	for range records {
-		if _, _, err := p.SendMessage(&sarama.ProducerMessage{Topic: topic, Value: sarama.StringEncoder("v")}); err != nil {
-			t.Fatal(err)
-		}
-	}
+	p := embeddedtest.Transact(t, c.Addrs(), c.Config("shop"), id, topic, records)
 	if end == nil {
 		return
 	}
@@ -280,28 +265,32 @@ func transact(t *testing.T, c *embedded.Cluster, id, topic string, records int, 
 // A log may end in a transaction marker, aborted records or an open
 // transaction.
 func TestReaderTransactions(t *testing.T) {
-	commit, abort := sarama.SyncProducer.CommitTxn, sarama.SyncProducer.AbortTxn
+	commit, abort := sarama.AsyncProducer.CommitTxn, sarama.AsyncProducer.AbortTxn
 	for _, test := range []struct {
 		name           string
-		write          func(c *embedded.Cluster)
+		write          func(t *testing.T, c *embedded.Cluster)
 		all, committed []int64
 		last, stable   int64 // the log end offset and the last stable offset
 	}{
-		{"marker", func(c *embedded.Cluster) { transact(t, c, "a", "orders", 2, commit) }, []int64{0, 1}, []int64{0, 1}, 3, 3},
-		{"aborted", func(c *embedded.Cluster) {
+		{"marker", func(t *testing.T, c *embedded.Cluster) {
+			transact(t, c, "a", "orders", 2, commit)
+		}, []int64{0, 1}, []int64{0, 1}, 3, 3},
+		{"aborted", func(t *testing.T, c *embedded.Cluster) {
 			transact(t, c, "a", "orders", 2, commit)
 			transact(t, c, "b", "orders", 2, abort)
 		}, []int64{0, 1, 3, 4}, []int64{0, 1}, 6, 6},
-		{"all aborted", func(c *embedded.Cluster) { transact(t, c, "b", "orders", 3, abort) }, []int64{0, 1, 2}, nil, 4, 4},
-		{"open", func(c *embedded.Cluster) {
+		{"all aborted", func(t *testing.T, c *embedded.Cluster) {
+			transact(t, c, "b", "orders", 3, abort)
+		}, []int64{0, 1, 2}, nil, 4, 4},
+		{"open", func(t *testing.T, c *embedded.Cluster) {
 			transact(t, c, "a", "orders", 2, commit)
 			transact(t, c, "b", "orders", 2, nil)
 			embeddedtest.Produce(t, c, "orders", 0, 1)
 		}, []int64{0, 1, 3, 4, 5}, []int64{0, 1}, 6, 3},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-			test.write(c)
+			test.write(t, c)
 			for _, level := range []sarama.IsolationLevel{sarama.ReadUncommitted, sarama.ReadCommitted} {
 				want, last := test.all, test.last
 				if level == sarama.ReadCommitted {
@@ -325,9 +314,11 @@ func TestReaderTransactions(t *testing.T) {
 
 // With read-committed isolation, the latest offset is the first record of an
 // open transaction.
-func TestReaderLatestCommitted(t *testing.T) {
+func TestReaderLatestCommitted(t *testing.T) { embeddedtest.Virtual(t, testReaderLatestCommitted) }
+
+func testReaderLatestCommitted(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-	transact(t, c, "a", "orders", 2, sarama.SyncProducer.CommitTxn)
+	transact(t, c, "a", "orders", 2, sarama.AsyncProducer.CommitTxn)
 	transact(t, c, "b", "orders", 2, nil)
 	for level, first := range map[sarama.IsolationLevel]int64{sarama.ReadUncommitted: 5, sarama.ReadCommitted: 3} {
 		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: latest})

@@ -188,8 +188,7 @@ func (b *bench) committed() string {
 // onBoth runs a test on both implementations, eager and cooperative.
 func onBoth(t *testing.T, test func(t *testing.T, b *bench)) {
 	for _, kind := range []string{"sarama eager", "sarama cooperative", "ours eager", "ours cooperative"} {
-		t.Run(kind, func(t *testing.T) {
-			t.Parallel()
+		play := func(t *testing.T) {
 			b := &bench{t: t, ours: strings.HasPrefix(kind, "ours"),
 				cooperative: strings.HasSuffix(kind, "cooperative")}
 			b.cluster = startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
@@ -198,6 +197,14 @@ func onBoth(t *testing.T, test func(t *testing.T, b *bench)) {
 				t.Fatal(err)
 			}
 			test(t, b)
+		}
+		if strings.HasPrefix(kind, "ours") {
+			embeddedtest.RunVirtual(t, kind, play)
+			continue
+		}
+		t.Run(kind, func(t *testing.T) { // Sarama's own group needs real time
+			t.Parallel()
+			play(t)
 		})
 	}
 }

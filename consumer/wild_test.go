@@ -322,8 +322,9 @@ func testWild16and22and23RevocationInABatch(t *testing.T) {
 
 // With 256 partitions, another client hung in one of ten deploys if it closed
 // during an assignment or revocation.
-func TestWild17CloseAtAnyTime(t *testing.T) {
-	t.Parallel()
+func TestWild17CloseAtAnyTime(t *testing.T) { embeddedtest.Virtual(t, testWild17CloseAtAnyTime) }
+
+func testWild17CloseAtAnyTime(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 256})
 	start(t, "stays", config(cluster.Addrs(), "g", "orders"), nil).WaitOwned(256)
 	for i := range 12 {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"net"
 	"slices"
 	"sync"
 	"testing"
@@ -66,6 +67,10 @@ type Cluster struct {
 	client sarama.Client
 	admin  sarama.ClusterAdmin
 	over   chan struct{} // closed when the cluster ends
+	// dialer is set only by the module's own tests, to run on virtual time.
+	dialer interface {
+		Dial(network, addr string) (net.Conn, error)
+	}
 
 	mu       sync.Mutex
 	group    string
@@ -79,14 +84,21 @@ type Cluster struct {
 // cleanup functions that were registered later.
 func NewCluster(t testing.TB, cfg Config) *Cluster {
 	t.Helper()
+	// The module's own tests select an in-memory network through t.
+	var options embedded.Options
+	if own, ok := t.(interface{ ClusterOptions() embedded.Options }); ok {
+		options = own.ClusterOptions()
+	}
+	options.Brokers = cfg.Brokers
 	if cfg.Patience <= 0 {
 		cfg.Patience = 10 * time.Second
 	}
-	inside, err := embedded.Start(context.Background(), embedded.Options{Brokers: cfg.Brokers})
+	inside, err := embedded.Start(context.Background(), options)
 	if err != nil {
 		t.Fatalf("starting the cluster: %v", err)
 	}
 	c := &Cluster{cfg: cfg, inside: inside, over: make(chan struct{}), group: cfg.Group, diary: &diary{}}
+	c.dialer = options.Dialer
 	t.Cleanup(c.close)
 	inside.Fake().ControlKey(int16(ConsumerGroupHeartbeat), c.noteProtocol)
 	if c.client, err = sarama.NewClient(c.Addrs(), inside.Config("consumertest")); err != nil {
@@ -147,6 +159,10 @@ func (c *Cluster) Prepare(cfg consumer.Config) consumer.Config {
 // trace to d.
 func (c *Cluster) tuned(cfg consumer.Config, d *diary) consumer.Config {
 	cfg.Brokers = c.Addrs()
+	if c.dialer != nil {
+		cfg.Sarama = cmp.Or(cfg.Sarama, sarama.NewConfig())
+		cfg.Sarama.Net.Proxy.Enable, cfg.Sarama.Net.Proxy.Dialer = true, c.dialer
+	}
 	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, 50*time.Millisecond)
 	cfg.CommitInterval = cmp.Or(cfg.CommitInterval, 50*time.Millisecond)
 	cfg.TopicInterval = cmp.Or(cfg.TopicInterval, 100*time.Millisecond)

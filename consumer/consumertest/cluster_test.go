@@ -107,9 +107,15 @@ func run(t *testing.T, cfg consumer.Config) *application {
 	return a
 }
 
+// newCluster is NewCluster, on the in-memory network if time is virtual.
+func newCluster(t *testing.T, cfg consumertest.Config) *consumertest.Cluster {
+	t.Helper()
+	return consumertest.NewCluster(embeddedtest.TB{TB: t}, cfg)
+}
+
 func cluster(t *testing.T, brokers int) *consumertest.Cluster {
 	t.Helper()
-	return consumertest.NewCluster(t, consumertest.Config{
+	return newCluster(t, consumertest.Config{
 		Topics: map[string]int32{"orders": 4}, Brokers: brokers, Patience: embeddedtest.Patience,
 	})
 }
@@ -121,8 +127,9 @@ func want(t *testing.T, what string, got []string, want ...string) {
 	}
 }
 
-func TestJoinAndLeave(t *testing.T) {
-	t.Parallel()
+func TestJoinAndLeave(t *testing.T) { embeddedtest.Virtual(t, testJoinAndLeave) }
+
+func testJoinAndLeave(t *testing.T) {
 	c := cluster(t, 1)
 	app := run(t, c.Prepare(billing(t)))
 	c.Settle(t, 1)
@@ -151,9 +158,10 @@ func TestJoinAndLeave(t *testing.T) {
 }
 
 // TestJoinFirst starts the application after another member has joined.
-func TestJoinFirst(t *testing.T) {
-	t.Parallel()
-	c := consumertest.NewCluster(t, consumertest.Config{
+func TestJoinFirst(t *testing.T) { embeddedtest.Virtual(t, testJoinFirst) }
+
+func testJoinFirst(t *testing.T) {
+	c := newCluster(t, consumertest.Config{
 		Topics: map[string]int32{"orders": 4}, Group: "billing", Patience: embeddedtest.Patience,
 		GroupProtocol: protocol(t),
 	})
@@ -165,8 +173,9 @@ func TestJoinFirst(t *testing.T) {
 	}
 }
 
-func TestProduce(t *testing.T) {
-	t.Parallel()
+func TestProduce(t *testing.T) { embeddedtest.Virtual(t, testProduce) }
+
+func testProduce(t *testing.T) {
 	c := cluster(t, 1)
 	app := run(t, c.Prepare(billing(t)))
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -185,9 +194,8 @@ func TestProduce(t *testing.T) {
 
 // TestRebalance rebalances under each protocol, with a known or unknown leader.
 func TestRebalance(t *testing.T) {
-	t.Parallel()
 	for name, a := range map[string]strategy.Assignor{"eager": roundrobin.Assignor{}, "cooperative": strategy.Cooperative(sticky.Assignor{})} {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			c := cluster(t, 1)
 			cfg := billing(t)
 			cfg.Assignors = []strategy.Assignor{a}
@@ -201,12 +209,13 @@ func TestRebalance(t *testing.T) {
 			}
 		})
 	}
-	t.Run("not prepared", func(t *testing.T) {
-		c := consumertest.NewCluster(t, consumertest.Config{
+	embeddedtest.RunVirtual(t, "not prepared", func(t *testing.T) {
+		c := newCluster(t, consumertest.Config{
 			Topics: map[string]int32{"orders": 4}, Group: "billing", Patience: embeddedtest.Patience,
 		})
 		cfg := billing(t)
 		cfg.Brokers, cfg.HeartbeatInterval, cfg.Logger = c.Addrs(), 50*time.Millisecond, slog.New(slog.DiscardHandler)
+		cfg.Sarama = embeddedtest.NewConfig()
 		run(t, cfg)
 		c.Settle(t, 1)
 		c.Rebalance(t)
@@ -214,9 +223,8 @@ func TestRebalance(t *testing.T) {
 }
 
 func TestExpire(t *testing.T) {
-	t.Parallel()
 	for _, members := range []int{0, 1} {
-		t.Run(fmt.Sprint("others: ", members), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, fmt.Sprint("others: ", members), func(t *testing.T) {
 			c := cluster(t, 1)
 			app := run(t, c.Prepare(billing(t)))
 			c.Settle(t, 1)
@@ -232,7 +240,7 @@ func TestExpire(t *testing.T) {
 			c.Expire(t)
 		})
 	}
-	t.Run("static", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "static", func(t *testing.T) {
 		c := cluster(t, 1)
 		cfg := billing(t)
 		cfg.InstanceID, cfg.LeaveOnClose = "b1", consumer.LeaveAlways
@@ -245,9 +253,8 @@ func TestExpire(t *testing.T) {
 // A coordinator outage runs no callback, and pending commits complete
 // afterwards.
 func TestKillCoordinator(t *testing.T) {
-	t.Parallel()
 	for _, brokers := range []int{1, 3} {
-		t.Run(fmt.Sprint(brokers, " brokers"), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, fmt.Sprint(brokers, " brokers"), func(t *testing.T) {
 			c := cluster(t, brokers)
 			app := run(t, c.Prepare(billing(t)))
 			c.Settle(t, 1)
@@ -285,7 +292,7 @@ func TestKillCoordinator(t *testing.T) {
 // coordinator returns the id of the group's coordinator.
 func coordinator(t *testing.T, c *consumertest.Cluster) int32 {
 	t.Helper()
-	client, err := sarama.NewClient(c.Addrs(), nil)
+	client, err := sarama.NewClient(c.Addrs(), embeddedtest.NewConfig())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,8 +305,9 @@ func coordinator(t *testing.T, c *consumertest.Cluster) int32 {
 }
 
 // TestSlow delays commit requests until the test releases them.
-func TestSlow(t *testing.T) {
-	t.Parallel()
+func TestSlow(t *testing.T) { embeddedtest.Virtual(t, testSlow) }
+
+func testSlow(t *testing.T) {
 	c := cluster(t, 1)
 	app := run(t, c.Prepare(billing(t)))
 	c.Settle(t, 1)
@@ -325,8 +333,9 @@ func TestSlow(t *testing.T) {
 	c.Join(t)
 }
 
-func TestGrow(t *testing.T) {
-	t.Parallel()
+func TestGrow(t *testing.T) { embeddedtest.Virtual(t, testGrow) }
+
+func testGrow(t *testing.T) {
 	c := cluster(t, 1)
 	app := run(t, c.Prepare(billing(t)))
 	c.Settle(t, 1)
@@ -337,7 +346,7 @@ func TestGrow(t *testing.T) {
 	}
 	c.Produce(t, consumertest.Record{Topic: "orders", Partition: 5})
 	c.Wait(t, "it is handled", func() bool { return len(app.handled())+len(m.Handled()) == 1 })
-	other := consumertest.NewCluster(t, consumertest.Config{
+	other := newCluster(t, consumertest.Config{
 		Topics: map[string]int32{"orders": 1}, Patience: embeddedtest.Patience,
 	})
 	other.Grow(t, "orders", 2) // without a group
@@ -345,8 +354,9 @@ func TestGrow(t *testing.T) {
 }
 
 // Prepare preserves settings that the application has made.
-func TestPrepare(t *testing.T) {
-	t.Parallel()
+func TestPrepare(t *testing.T) { embeddedtest.Virtual(t, testPrepare) }
+
+func testPrepare(t *testing.T) {
 	c := cluster(t, 1)
 	var own syncBuffer
 	cfg := billing(t)
@@ -366,8 +376,9 @@ func TestPrepare(t *testing.T) {
 }
 
 // A group settles even if its assignor leaves partitions unassigned on purpose.
-func TestLeftToNobody(t *testing.T) {
-	t.Parallel()
+func TestLeftToNobody(t *testing.T) { embeddedtest.Virtual(t, testLeftToNobody) }
+
+func testLeftToNobody(t *testing.T) {
 	c := cluster(t, 1)
 	cfg := billing(t)
 	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(evenOnly{})}

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/consumertest"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategy"
@@ -24,6 +25,10 @@ type recorder struct {
 }
 
 func (r *recorder) Helper() {}
+
+func (r *recorder) ClusterOptions() embedded.Options {
+	return embeddedtest.TB{TB: r.TB}.ClusterOptions()
+}
 
 func (r *recorder) Errorf(format string, args ...any) {
 	r.failed = append(r.failed, fmt.Sprintf(format, args...))
@@ -89,8 +94,8 @@ func TestSaysWhatIsMissing(t *testing.T) {
 			consumertest.NewCluster(t, consumertest.Config{}).Rebalance(t)
 		}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			c := consumertest.NewCluster(t, brief)
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			c := newCluster(t, brief)
 			if got := failing(t, func(t testing.TB) { test.call(t, c) }); !strings.Contains(got, test.says) {
 				t.Errorf("it says %q, and should say %q", got, test.says)
 			}
@@ -100,9 +105,10 @@ func TestSaysWhatIsMissing(t *testing.T) {
 
 // TestMemberThatCannotJoin adds a member that shares no assignor with the
 // group.
-func TestMemberThatCannotJoin(t *testing.T) {
-	t.Parallel()
-	c := consumertest.NewCluster(t, consumertest.Config{
+func TestMemberThatCannotJoin(t *testing.T) { embeddedtest.Virtual(t, testMemberThatCannotJoin) }
+
+func testMemberThatCannotJoin(t *testing.T) {
+	c := newCluster(t, consumertest.Config{
 		Topics: map[string]int32{"orders": 4}, Assignors: []strategy.Assignor{rangeassign.Assignor{}},
 		Patience: embeddedtest.Patience,
 	})
@@ -116,9 +122,10 @@ func TestMemberThatCannotJoin(t *testing.T) {
 
 // A hanging OnAssign makes Settle time out, and the failure message names the
 // cause.
-func TestCallbackThatHangs(t *testing.T) {
-	t.Parallel()
-	c := consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Patience: 300 * time.Millisecond})
+func TestCallbackThatHangs(t *testing.T) { embeddedtest.Virtual(t, testCallbackThatHangs) }
+
+func testCallbackThatHangs(t *testing.T) {
+	c := newCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 4}, Patience: 300 * time.Millisecond})
 	var hanging atomic.Bool
 	release := make(chan struct{})
 	cfg := c.Prepare(billing(t))

@@ -175,9 +175,10 @@ func TestPrepareSequences(t *testing.T) {
 }
 
 // TestSettleWaitsForPrepare keeps OnPrepare running until the group looks stable.
-func TestSettleWaitsForPrepare(t *testing.T) {
-	t.Parallel()
-	c := consumertest.NewCluster(t, consumertest.Config{
+func TestSettleWaitsForPrepare(t *testing.T) { embeddedtest.Virtual(t, testSettleWaitsForPrepare) }
+
+func testSettleWaitsForPrepare(t *testing.T) {
+	c := newCluster(t, consumertest.Config{
 		Topics: map[string]int32{"orders": 2}, Group: "billing", Patience: embeddedtest.Patience,
 		GroupProtocol: protocol(t),
 	})

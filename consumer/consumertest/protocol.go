@@ -2,6 +2,7 @@ package consumertest
 
 import (
 	"context"
+	"net"
 	"slices"
 	"testing"
 
@@ -92,7 +93,13 @@ func heartbeat(group, member string, epoch int32) *kmsg.ConsumerGroupHeartbeatRe
 // Sarama lacks ConsumerGroupHeartbeat.
 func (c *Cluster) send(t testing.TB, what string, requests ...*kmsg.ConsumerGroupHeartbeatRequest) {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))
+	options := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...)}
+	if c.dialer != nil {
+		options = append(options, kgo.Dialer(func(_ context.Context, network, addr string) (net.Conn, error) {
+			return c.dialer.Dial(network, addr)
+		}))
+	}
+	client, err := kgo.NewClient(options...)
 	if err != nil {
 		t.Fatalf("%s: %v", what, err)
 	}

@@ -18,8 +18,9 @@ func TestConsumerProtocol(t *testing.T) {
 		TestSlowLeave)
 }
 
-func TestRebalanceMovesNothing(t *testing.T) {
-	t.Parallel()
+func TestRebalanceMovesNothing(t *testing.T) { embeddedtest.Virtual(t, testRebalanceMovesNothing) }
+
+func testRebalanceMovesNothing(t *testing.T) {
 	c := cluster(t, 1)
 	cfg := billing(t)
 	if cfg.GroupProtocol != "" {
@@ -37,6 +38,7 @@ func TestRebalanceMovesNothing(t *testing.T) {
 
 func TestWithoutPrepare(t *testing.T) {
 	t.Parallel()
+	// Applications reach the cluster over real sockets, so this test does too.
 	c := consumertest.NewCluster(t, consumertest.Config{
 		Topics: map[string]int32{"orders": 4}, Group: "billing", Patience: embeddedtest.Patience,
 	})
@@ -51,8 +53,9 @@ func TestWithoutPrepare(t *testing.T) {
 }
 
 // TestSlowLeave delays only the request that leaves the group.
-func TestSlowLeave(t *testing.T) {
-	t.Parallel()
+func TestSlowLeave(t *testing.T) { embeddedtest.Virtual(t, testSlowLeave) }
+
+func testSlowLeave(t *testing.T) {
 	c := cluster(t, 1)
 	end := c.Slow(t, time.Hour, consumertest.LeaveGroup)
 	cfg := billing(t)
@@ -68,7 +71,10 @@ func TestSlowLeave(t *testing.T) {
 }
 
 func TestWhatTheConsumerProtocolCannotDo(t *testing.T) {
-	t.Parallel()
+	embeddedtest.Virtual(t, testWhatTheConsumerProtocolCannotDo)
+}
+
+func testWhatTheConsumerProtocolCannotDo(t *testing.T) {
 	c, cfg := cluster(t, 1), billing(t)
 	cfg.GroupProtocol = consumer.GroupProtocolConsumer
 	c.Prepare(cfg)

@@ -43,7 +43,8 @@ func (c *Cluster) Settle(t testing.TB, members int) {
 func (c *Cluster) await(t testing.TB, what string, look func() (missing string)) {
 	t.Helper()
 	deadline := time.Now().Add(c.cfg.Patience)
-	if d, ok := t.(interface{ Deadline() (time.Time, bool) }); ok {
+	// Deadline panics on virtual time.
+	if d, ok := t.(interface{ Deadline() (time.Time, bool) }); ok && c.dialer == nil {
 		if end, ok := d.Deadline(); ok && end.Add(-time.Second).Before(deadline) { // leave time to report the failure
 			deadline = end.Add(-time.Second)
 		}

@@ -34,7 +34,9 @@ func TestRegister(t *testing.T) {
 	}
 }
 
-func TestWatch(t *testing.T) {
+func TestWatch(t *testing.T) { embeddedtest.Virtual(t, testWatch) }
+
+func testWatch(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	embeddedtest.Eventually(t, "it has its partition", func() bool { return a.series("assigned_partitions")["topic=orders"] == 1 })

@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/metrics"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -123,7 +124,9 @@ func TestEvents(t *testing.T) {
 }
 
 // TestText checks the exposition format.
-func TestText(t *testing.T) {
+func TestText(t *testing.T) { embeddedtest.Virtual(t, testText) }
+
+func testText(t *testing.T) {
 	m := metrics.New(metrics.Config{Group: "billing", Client: "a"})
 	m.Observe(consumer.RebalanceEnded{Cause: "unknown_member", Took: 20 * time.Millisecond})
 	want := `

@@ -89,8 +89,8 @@ func TestKafkaLag(t *testing.T) {
 	})
 	t.Run("transactions", func(t *testing.T) {
 		k.Create(t, "transactions", 1)
-		transact(t, k.Addrs(), producing(), "transactions", sarama.SyncProducer.CommitTxn, 3)
-		transact(t, k.Addrs(), producing(), "transactions", sarama.SyncProducer.AbortTxn, 5)
+		transact(t, k.Addrs(), producing(), "transactions", sarama.AsyncProducer.CommitTxn, 3)
+		transact(t, k.Addrs(), producing(), "transactions", sarama.AsyncProducer.AbortTxn, 5)
 		cfg := config(k.Addrs(), "transactions", "transactions")
 		cfg.Sarama = producing()
 		cfg.Sarama.Consumer.IsolationLevel = sarama.ReadCommitted

@@ -20,7 +20,9 @@ import (
 
 // TestLagFalls processes records one at a time. The lag must equal the number
 // of unprocessed records, down to 0.
-func TestLagFalls(t *testing.T) {
+func TestLagFalls(t *testing.T) { embeddedtest.Virtual(t, testLagFalls) }
+
+func testLagFalls(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	next := make(chan struct{})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), gated(next))
@@ -57,7 +59,9 @@ func TestLagFalls(t *testing.T) {
 }
 
 // Lag counts from the committed offset, not from the start of the log.
-func TestLagResumes(t *testing.T) {
+func TestLagResumes(t *testing.T) { embeddedtest.Virtual(t, testLagResumes) }
+
+func testLagResumes(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	const partition = "partition=0 topic=orders"
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
@@ -75,7 +79,9 @@ func TestLagResumes(t *testing.T) {
 
 // A partition has no series, rather than a lag of 0, until the member starts to
 // read it.
-func TestLagUnknown(t *testing.T) {
+func TestLagUnknown(t *testing.T) { embeddedtest.Virtual(t, testLagUnknown) }
+
+func testLagUnknown(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	release := make(chan struct{})
 	cfg := config(cluster.Addrs(), "g", "orders")
@@ -138,14 +144,16 @@ func testWild24SeriesOfReleasedPartitionsDisappear(t *testing.T) {
 }
 
 // With read_committed, an aborted transaction at the end of the log is not lag.
-func TestLagPassesOverGaps(t *testing.T) {
+func TestLagPassesOverGaps(t *testing.T) { embeddedtest.Virtual(t, testLagPassesOverGaps) }
+
+func testLagPassesOverGaps(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
 	// The committed records get offsets 0 to 2, and the commit marker gets
 	// offset 3.
-	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.CommitTxn, 3)
+	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.AsyncProducer.CommitTxn, 3)
 	// The aborted records get offsets 4 to 8, and the abort marker gets offset
 	// 9.
-	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.AbortTxn, 5)
+	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.AsyncProducer.AbortTxn, 5)
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Sarama = cluster.Config("reader")
 	cfg.Sarama.Consumer.IsolationLevel = sarama.ReadCommitted
@@ -188,7 +196,9 @@ func testPositionBehindAHandOver(t *testing.T) {
 }
 
 // Records deleted before they were read do not count as lag.
-func TestLagOfDeletedRecords(t *testing.T) {
+func TestLagOfDeletedRecords(t *testing.T) { embeddedtest.Virtual(t, testLagOfDeletedRecords) }
+
+func testLagOfDeletedRecords(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	next := make(chan struct{})
 	cfg := config(cluster.Addrs(), "g", "orders")
@@ -210,7 +220,9 @@ func TestLagOfDeletedRecords(t *testing.T) {
 
 // While a revocation waits for another partition's handler, discarded
 // prefetched records must not count as processed.
-func TestPositionInARevocation(t *testing.T) {
+func TestPositionInARevocation(t *testing.T) { embeddedtest.Virtual(t, testPositionInARevocation) }
+
+func testPositionInARevocation(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	next, slow := make(chan struct{}), make(chan struct{})
 	quick, waits := gated(next), gated(slow)
@@ -258,10 +270,14 @@ func gated(next <-chan struct{}) consumer.Handler {
 
 // With read_committed, an open transaction does not count as lag.
 func TestLagLeavesOpenTransactionsOut(t *testing.T) {
+	embeddedtest.Virtual(t, testLagLeavesOpenTransactionsOut)
+}
+
+func testLagLeavesOpenTransactionsOut(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1})
 	// The committed records get offsets 0 to 2, and the commit marker gets
 	// offset 3.
-	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.SyncProducer.CommitTxn, 3)
+	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", sarama.AsyncProducer.CommitTxn, 3)
 	read := func(client string, isolation sarama.IsolationLevel) *member {
 		cfg := config(cluster.Addrs(), client, "orders")
 		cfg.Sarama = cluster.Config(client)
@@ -269,7 +285,7 @@ func TestLagLeavesOpenTransactionsOut(t *testing.T) {
 		return start(t, client, cfg, nil)
 	}
 	const partition = "partition=0 topic=orders"
-	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", func(p sarama.SyncProducer) error {
+	transact(t, cluster.Addrs(), cluster.Config("writer"), "orders", func(p sarama.AsyncProducer) error {
 		committed, all := read("committed", sarama.ReadCommitted), read("all", sarama.ReadUncommitted)
 		embeddedtest.Eventually(t, "all are read where uncommitted ones are", func() bool { return all.series("position")[partition] == 9 })
 		embeddedtest.Eventually(t, "there is nothing left for who reads committed ones", func() bool {
@@ -287,7 +303,9 @@ func TestLagLeavesOpenTransactionsOut(t *testing.T) {
 }
 
 // TestUncommitted checks the uncommitted_records gauge with manual commits.
-func TestUncommitted(t *testing.T) {
+func TestUncommitted(t *testing.T) { embeddedtest.Virtual(t, testUncommitted) }
+
+func testUncommitted(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
@@ -315,25 +333,11 @@ func TestUncommitted(t *testing.T) {
 }
 
 // transact writes records in a transaction, and ends it.
-func transact(t *testing.T, addrs []string, conf *sarama.Config, topic string, end func(sarama.SyncProducer) error, records int) {
+func transact(
+	t *testing.T, addrs []string, conf *sarama.Config, topic string, end func(sarama.AsyncProducer) error, records int,
+) {
 	t.Helper()
-	conf.Producer.Return.Successes, conf.Producer.RequiredAcks = true, sarama.WaitForAll
-	conf.Producer.Transaction.ID, conf.Producer.Idempotent, conf.Net.MaxOpenRequests = t.Name(), true, 1
-	p, err := sarama.NewSyncProducer(addrs, conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Close()
-	if err := p.BeginTxn(); err != nil {
-		t.Fatal(err)
-	}
-	var list []*sarama.ProducerMessage
-	for range records {
-		list = append(list, &sarama.ProducerMessage{Topic: topic, Value: sarama.StringEncoder("v")})
-	}
-	if err := p.SendMessages(list); err != nil {
-		t.Fatal(err)
-	}
+	p := embeddedtest.Transact(t, addrs, conf, t.Name(), topic, records)
 	if err := end(p); err != nil {
 		t.Fatal(err)
 	}
@@ -341,7 +345,9 @@ func transact(t *testing.T, addrs []string, conf *sarama.Config, topic string, e
 
 // TestFailures checks that handler failures are counted by the action taken:
 // retry or skip.
-func TestFailures(t *testing.T) {
+func TestFailures(t *testing.T) { embeddedtest.Virtual(t, testFailures) }
+
+func testFailures(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Failure = consumer.FailurePolicy{Retries: 1, Then: consumer.ThenSkip}

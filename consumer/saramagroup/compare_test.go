@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 var errBroken = errors.New("broken")
@@ -311,23 +313,35 @@ func (r *rig) commitAs(s session, offset int64) error {
 	return err
 }
 
-func compare(t *testing.T, c cluster) {
+// compare plays each comparison on the cluster that run supplies.
+func compare(t *testing.T, run func(t *testing.T, kind string, test func(*testing.T, cluster))) {
 	for name, test := range comparisons {
 		for kind, options := range kinds {
 			if slices.Contains(test.but, kind) {
 				continue
 			}
 			t.Run(name+"/"+kind, func(t *testing.T) {
-				t.Parallel()
-				r, h := newRig(t, c, options, 1+test.more), &handler{}
-				r.adjust = test.config
-				r.produce(0, 10)
-				if test.play(r, h); h.String() != test.want {
-					t.Errorf("got  %s\nwant %s", h, test.want)
-				}
+				run(t, kind, func(t *testing.T, c cluster) {
+					r, h := newRig(t, c, options, 1+test.more), &handler{}
+					r.adjust = test.config
+					r.produce(0, 10)
+					if test.play(r, h); h.String() != test.want {
+						t.Errorf("got  %s\nwant %s", h, test.want)
+					}
+				})
 			})
 		}
 	}
 }
 
-func TestHandlersSeeTheSame(t *testing.T) { compare(t, embeddedCluster(t)) }
+func TestHandlersSeeTheSame(t *testing.T) {
+	shared := embeddedCluster(t)
+	compare(t, func(t *testing.T, kind string, test func(*testing.T, cluster)) {
+		if kind == "sarama" { // Sarama's own group needs real time
+			t.Parallel()
+			test(t, shared)
+			return
+		}
+		embeddedtest.Virtual(t, func(t *testing.T) { test(t, embeddedCluster(t)) })
+	})
+}

@@ -18,7 +18,12 @@ func TestKafkaSaramaGroup(t *testing.T) {
 		addrs: k.Addrs(), config: kafkatest.ClientConfig,
 		create: func(t *testing.T, topic string, partitions int32) { client.Create(t, topic, partitions) },
 	}
-	t.Run("compare", func(t *testing.T) { compare(t, c) })
+	t.Run("compare", func(t *testing.T) {
+		compare(t, func(t *testing.T, _ string, test func(*testing.T, cluster)) {
+			t.Parallel()
+			test(t, c)
+		})
+	})
 	t.Run("deploys", func(t *testing.T) { deploys(t, c) })
 	for range *pauses {
 		for _, kind := range []string{"sarama", "default", "hand-over"} {

@@ -15,7 +15,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestRefusedOptions(t *testing.T) {
+func TestRefusedOptions(t *testing.T) { embeddedtest.Virtual(t, testRefusedOptions) }
+
+func testRefusedOptions(t *testing.T) {
 	c := embeddedCluster(t)
 	for want, options := range map[string]saramagroup.Options{
 		"need HandOver":              {Bridge: true},
@@ -39,7 +41,9 @@ func TestRefusedOptions(t *testing.T) {
 	}
 }
 
-func TestOneWarning(t *testing.T) {
+func TestOneWarning(t *testing.T) { embeddedtest.Virtual(t, testOneWarning) }
+
+func testOneWarning(t *testing.T) {
 	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 1)
 	r.adjust = func(c *sarama.Config) {
 		c.Version, c.Consumer.Offsets.Retention, c.Consumer.Fetch.Max = sarama.V2_0_0_0, 1e9, 1<<24
@@ -51,7 +55,9 @@ func TestOneWarning(t *testing.T) {
 	}
 }
 
-func TestTheClientStaysOpen(t *testing.T) {
+func TestTheClientStaysOpen(t *testing.T) { embeddedtest.Virtual(t, testTheClientStaysOpen) }
+
+func testTheClientStaysOpen(t *testing.T) {
 	r := newRig(t, embeddedCluster(t), nil, 1)
 	client, err := sarama.NewClient(r.addrs, r.config())
 	r.must(err)
@@ -68,6 +74,10 @@ func TestTheClientStaysOpen(t *testing.T) {
 // A partition that is assigned during a cooperative session restarts at its
 // committed offset in the next session. Uncommitted marks are discarded.
 func TestUncommittedMarksOfALateClaim(t *testing.T) {
+	embeddedtest.Virtual(t, testUncommittedMarksOfALateClaim)
+}
+
+func testUncommittedMarksOfALateClaim(t *testing.T) {
 	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 2)
 	r.adjust = func(c *sarama.Config) {
 		c.Consumer.Offsets.AutoCommit.Enable = false
@@ -93,7 +103,9 @@ func TestUncommittedMarksOfALateClaim(t *testing.T) {
 	r.await(h, "claim from -2", 4)
 }
 
-func TestAPanicIsReturned(t *testing.T) {
+func TestAPanicIsReturned(t *testing.T) { embeddedtest.Virtual(t, testAPanicIsReturned) }
+
+func testAPanicIsReturned(t *testing.T) {
 	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 1)
 	h := &handler{consume: func(session, claim) error { panic(errBroken) }}
 	if err := r.group("a").Consume(t.Context(), []string{r.name}, h); !errors.Is(err, errBroken) {
@@ -115,7 +127,9 @@ func (p planner) Plan(
 	return nil, errBroken
 }
 
-func TestOddPlans(t *testing.T) {
+func TestOddPlans(t *testing.T) { embeddedtest.Virtual(t, testOddPlans) }
+
+func testOddPlans(t *testing.T) {
 	c := embeddedCluster(t)
 	giving := func(list ...int32) func(string, string) (sarama.BalanceStrategyPlan, error) {
 		return func(id, topic string) (sarama.BalanceStrategyPlan, error) {
@@ -160,6 +174,10 @@ func (l loner) Plan(
 }
 
 func TestAFailedMemberKeepsTheSessionsError(t *testing.T) {
+	embeddedtest.Virtual(t, testAFailedMemberKeepsTheSessionsError)
+}
+
+func testAFailedMemberKeepsTheSessionsError(t *testing.T) {
 	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 1)
 	r.adjust = func(c *sarama.Config) {
 		c.Consumer.Group.Rebalance.GroupStrategies[0] = loner{sarama.NewBalanceStrategyRange()}

@@ -25,50 +25,47 @@ import (
 	"github.com/assignkit/assignkit/consumer/table"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
-	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 func TestMain(m *testing.M) {
-	tune.Parallel(4)
 	embeddedtest.Main(m)
 }
 
-// A shop is a test cluster with a producer for the topic "prices".
+// A shop is a test cluster with the topic "prices".
 type shop struct {
-	t        *testing.T
-	cluster  *embedded.Cluster
-	producer sarama.SyncProducer
-	admin    sarama.ClusterAdmin
+	t       *testing.T
+	cluster *embedded.Cluster
+	admin   sarama.ClusterAdmin
 }
 
 // open starts a cluster with the topic "prices".
 func open(t *testing.T, partitions int32) *shop {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "prices", Partitions: partitions})
-	conf := c.Config("shop")
-	conf.Producer.Return.Successes = true
-	p, err := sarama.NewSyncProducer(c.Addrs(), conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = p.Close() })
-	return &shop{t: t, cluster: c, producer: p, admin: embeddedtest.Admin(t, c)}
+	return &shop{t: t, cluster: c, admin: embeddedtest.Admin(t, c)}
 }
 
 // write produces one record for each argument. "apple=3" sets a key, and
 // "apple" deletes it.
 func (s *shop) write(texts ...string) {
 	s.t.Helper()
+	var messages []*sarama.ProducerMessage
 	for _, text := range texts {
 		key, value, ok := strings.Cut(text, "=")
 		m := &sarama.ProducerMessage{Topic: "prices", Key: sarama.StringEncoder(key)}
 		if ok {
 			m.Value = sarama.StringEncoder(value)
 		}
-		if _, _, err := s.producer.SendMessage(m); err != nil {
-			s.t.Fatal(err)
-		}
+		messages = append(messages, m)
+	}
+	s.send(messages...)
+}
+
+func (s *shop) send(messages ...*sarama.ProducerMessage) {
+	s.t.Helper()
+	if err := s.cluster.Send(s.cluster.Config("shop"), messages); err != nil {
+		s.t.Fatal(err)
 	}
 }
 
@@ -77,6 +74,7 @@ type prices = table.Table[string, int]
 func (s *shop) config() table.Config[string, int] {
 	return table.Config[string, int]{
 		Brokers: s.cluster.Addrs(), Topic: "prices", Key: table.String, Value: func(b []byte) (int, error) { return strconv.Atoi(string(b)) },
+		Sarama:        embeddedtest.ConfigFor(s.cluster.Addrs()),
 		TopicInterval: 50 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	}
 }
@@ -113,7 +111,9 @@ func wants(t *testing.T, prices *prices, want map[string]int) {
 	}
 }
 
-func TestTable(t *testing.T) {
+func TestTable(t *testing.T) { embeddedtest.Virtual(t, testTable) }
+
+func testTable(t *testing.T) {
 	s := open(t, 3)
 	s.write("apple=1", "pear=2", "apple=3", "plum=4", "pear", "fig", "plum=5")
 	prices, ended := run(t, s.config())
@@ -147,7 +147,9 @@ func TestTable(t *testing.T) {
 }
 
 // Changes are reported in offset order, after they are applied.
-func TestChanges(t *testing.T) {
+func TestChanges(t *testing.T) { embeddedtest.Virtual(t, testChanges) }
+
+func testChanges(t *testing.T) {
 	s := open(t, 1)
 	cfg := s.config()
 	var mu sync.Mutex
@@ -179,12 +181,12 @@ func TestChanges(t *testing.T) {
 }
 
 // An undecodable record stops Run or is skipped, as configured.
-func TestDecodeErrors(t *testing.T) {
+func TestDecodeErrors(t *testing.T) { embeddedtest.Virtual(t, testDecodeErrors) }
+
+func testDecodeErrors(t *testing.T) {
 	s := open(t, 1)
 	s.write("apple=1", "apple=much", "pear=2")
-	if _, _, err := s.producer.SendMessage(&sarama.ProducerMessage{Topic: "prices", Value: sarama.StringEncoder("1")}); err != nil {
-		t.Fatal(err)
-	}
+	s.send(&sarama.ProducerMessage{Topic: "prices", Value: sarama.StringEncoder("1")})
 	prices, ended := run(t, s.config())
 	err := <-ended
 	failed, ok := errors.AsType[*table.DecodeError](err)
@@ -215,7 +217,9 @@ func TestDecodeErrors(t *testing.T) {
 }
 
 // TestBounds covers the ways to limit a table's size.
-func TestBounds(t *testing.T) {
+func TestBounds(t *testing.T) { embeddedtest.Virtual(t, testBounds) }
+
+func testBounds(t *testing.T) {
 	s := open(t, 1)
 	s.write("apple=1", "pear=2", "apple=3", "pear", "plum=4", "fig=5")
 	cfg := s.config()
@@ -244,8 +248,9 @@ func TestBounds(t *testing.T) {
 
 // A table waits for its topic, reads added partitions, and reloads a recreated
 // topic.
-func TestTopicComesAndGoes(t *testing.T) {
-	t.Parallel()
+func TestTopicComesAndGoes(t *testing.T) { embeddedtest.Virtual(t, testTopicComesAndGoes) }
+
+func testTopicComesAndGoes(t *testing.T) {
 	s := open(t, 2)
 	if err := s.admin.DeleteTopic("prices"); err != nil {
 		t.Fatal(err)
@@ -288,10 +293,7 @@ func TestTopicComesAndGoes(t *testing.T) {
 	}
 	embeddedtest.Eventually(t, "it is emptied", func() bool { return prices.Len() == 0 && prices.Ready() != nil })
 	create(1)
-	embeddedtest.Eventually(t, "the producer knows", func() bool {
-		_, _, err := s.producer.SendMessage(&sarama.ProducerMessage{Topic: "prices", Key: sarama.StringEncoder("fig"), Value: sarama.StringEncoder("4")})
-		return err == nil
-	})
+	s.write("fig=4")
 	wait(t, prices)
 	embeddedtest.Eventually(t, "it is read anew", func() bool { return maps.Equal(prices.Snapshot().Values, map[string]int{"fig": 4}) })
 	mu.Lock()
@@ -303,8 +305,9 @@ func TestTopicComesAndGoes(t *testing.T) {
 
 // A topic is recreated with fewer partitions while OnChange is blocked on a
 // partition that disappears. The table must become ready afterwards.
-func TestShrinks(t *testing.T) {
-	t.Parallel()
+func TestShrinks(t *testing.T) { embeddedtest.Virtual(t, testShrinks) }
+
+func testShrinks(t *testing.T) {
 	s := open(t, 2)
 	cfg := s.config()
 	busy, goesOn := make(chan struct{}), make(chan struct{})
@@ -316,19 +319,12 @@ func TestShrinks(t *testing.T) {
 	}
 	prices, _ := run(t, cfg)
 	wait(t, prices)
-	write := func(partition int32, value string) (err error) {
-		conf := s.cluster.Config("writer")
-		conf.Producer.Return.Successes, conf.Producer.Partitioner = true, sarama.NewManualPartitioner
-		p, err := sarama.NewSyncProducer(s.cluster.Addrs(), conf)
-		if err == nil {
-			defer p.Close()
-			_, _, err = p.SendMessage(&sarama.ProducerMessage{Topic: "prices", Partition: partition, Key: sarama.StringEncoder("fig" + value), Value: sarama.StringEncoder(value)})
-		}
-		return err
+	write := func(partition int32, value sarama.StringEncoder) {
+		m := &sarama.ProducerMessage{Topic: "prices", Partition: partition, Key: "fig" + value, Value: value}
+		embeddedtest.Send(t, s.cluster.Addrs(), s.cluster.Config("writer"), m)
 	}
-	if err := errors.Join(write(0, "1"), write(1, "7")); err != nil {
-		t.Fatal(err)
-	}
+	write(0, "1")
+	write(1, "7")
 	<-busy
 	embeddedtest.Eventually(t, "the other partition is read", func() bool { _, ok := prices.Get("fig1"); return ok })
 	if err := s.admin.DeleteTopic("prices"); err != nil {
@@ -337,7 +333,7 @@ func TestShrinks(t *testing.T) {
 	if err := s.cluster.Create(t.Context(), embedded.Topic{Name: "prices", Partitions: 1}); err != nil {
 		t.Fatal(err)
 	}
-	embeddedtest.Eventually(t, "the new topic can be written to", func() bool { return write(0, "8") == nil })
+	write(0, "8")
 	embeddedtest.Eventually(t, "the new topic is read", func() bool {
 		_, old := prices.Get("fig1")
 		_, ok := prices.Get("fig8")
@@ -350,18 +346,20 @@ func TestShrinks(t *testing.T) {
 }
 
 // A snapshot holds exactly the records before Next, despite concurrent updates.
+// The readers spin, so the test needs real time.
 func TestSnapshotsAreConsistent(t *testing.T) {
 	t.Parallel()
 	const n = 300
 	s := open(t, 1)
 	prices, _ := run(t, s.config())
 	wait(t, prices)
+	var messages []*sarama.ProducerMessage
+	for i := range n {
+		key, value := sarama.StringEncoder(strconv.Itoa(i%7)), sarama.StringEncoder(strconv.Itoa(i))
+		messages = append(messages, &sarama.ProducerMessage{Topic: "prices", Key: key, Value: value})
+	}
 	var users sync.WaitGroup
-	users.Go(func() {
-		for i := range n {
-			s.write(fmt.Sprintf("%d=%d", i%7, i))
-		}
-	})
+	users.Go(func() { embeddedtest.Send(t, s.cluster.Addrs(), s.cluster.Config("shop"), messages...) })
 	for range 2 {
 		users.Go(func() {
 			for next := int64(0); next < n; runtime.Gosched() {
@@ -443,7 +441,10 @@ func heap() int {
 }
 
 func TestNotReadyWhenItIsNotKeptUpToDate(t *testing.T) {
-	t.Parallel()
+	embeddedtest.Virtual(t, testNotReadyWhenItIsNotKeptUpToDate)
+}
+
+func testNotReadyWhenItIsNotKeptUpToDate(t *testing.T) {
 	s := open(t, 1)
 	prices, _ := run(t, s.config())
 	wait(t, prices)

@@ -17,8 +17,11 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/consumertest"
 	"github.com/assignkit/assignkit/consumer/tracing"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
 )
+
+func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
 // A rig holds a tracer, its finished spans, and a cluster with the topic
 // "orders".
@@ -35,7 +38,8 @@ func newRig(t *testing.T, records ...consumertest.Record) *rig {
 		Group: "billing", Client: "billing-1", Provider: sdktrace.NewTracerProvider(sdktrace.WithSyncer(r.spans)),
 		Propagator: propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, propagation.Baggage{}),
 	})
-	r.cluster = consumertest.NewCluster(t, consumertest.Config{Topics: map[string]int32{"orders": 2}, Patience: time.Minute})
+	r.cluster = consumertest.NewCluster(embeddedtest.TB{TB: t},
+		consumertest.Config{Topics: map[string]int32{"orders": 2}, Patience: time.Minute})
 	r.cluster.Produce(t, records...)
 	return r
 }

@@ -9,10 +9,13 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // TestPrepare stops a member during its OnPrepare.
-func TestPrepare(t *testing.T) {
+func TestPrepare(t *testing.T) { embeddedtest.Virtual(t, testPrepare) }
+
+func testPrepare(t *testing.T) {
 	r := newRig(t)
 	if callbacks.PreparerOf(r.Callbacks(nil)) != nil {
 		t.Error("tracing adds an OnPrepare, so every move would wait for it")

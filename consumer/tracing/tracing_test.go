@@ -22,13 +22,16 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/tracing"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 type offsets = map[strategy.TopicPartition]callbacks.Offset
 
 // TestRecords follows traces from headers through the handler to its commits.
-func TestRecords(t *testing.T) {
+func TestRecords(t *testing.T) { embeddedtest.Virtual(t, testRecords) }
+
+func testRecords(t *testing.T) {
 	r := newRig(t, order(traceparent(1), header("baggage", "tenant=a")), order(), order(header("traceparent", "junk")), order(traceparent(2), traceparent(3)))
 	r.run(r.consumer(consumer.Config{Commits: consumer.CommitManual}), func(ctx context.Context, m *consumer.Message) error {
 		if tenant := baggage.FromContext(ctx).Member("tenant").Value(); (tenant == "a") != (m.Offset == 0) {
@@ -51,7 +54,9 @@ func TestRecords(t *testing.T) {
 
 // TestRetries uses a handler that first fails, then panics, then succeeds. The
 // consumer must see the same failures as without tracing.
-func TestRetries(t *testing.T) {
+func TestRetries(t *testing.T) { embeddedtest.Virtual(t, testRetries) }
+
+func testRetries(t *testing.T) {
 	r := newRig(t, order(traceparent(1)))
 	failures, calls, declined := make(chan error, 2), 0, errors.New("declined")
 	c := r.consumer(consumer.Config{
@@ -82,7 +87,8 @@ func TestRetries(t *testing.T) {
 	if err := <-failures; !errors.Is(err, declined) {
 		t.Errorf("the first failure is %v", err)
 	}
-	if p, ok := errors.AsType[*strategy.PanicError](<-failures); !ok || !strings.Contains(string(p.Stack), "TestRetries") {
+	p, ok := errors.AsType[*strategy.PanicError](<-failures)
+	if !ok || !strings.Contains(string(p.Stack), "testRetries") {
 		t.Errorf("the second failure is %v, want a panic with the handler's stack", p)
 	}
 	check(t, r.await(1, "commit orders")[0], trace.SpanKindClient, noParent, "assignkit.commit.automatic=true", "error.type=")
@@ -90,11 +96,14 @@ func TestRetries(t *testing.T) {
 
 // TestBatches traces a batch handler. It uses a consumer.Reader, whose commit
 // code is separate from the consumer's.
-func TestBatches(t *testing.T) {
+func TestBatches(t *testing.T) { embeddedtest.Virtual(t, testBatches) }
+
+func testBatches(t *testing.T) {
 	for _, mode := range []consumer.CommitMode{consumer.CommitAuto, consumer.CommitManual} {
 		r := newRig(t, order(traceparent(1)), order(), order(traceparent(2)))
 		reader, err := consumer.NewReader(consumer.ReaderConfig{
-			Brokers: r.cluster.Addrs(), Group: "billing", Commits: mode, Observer: r.Observer(nil), Logger: slog.New(slog.DiscardHandler),
+			Brokers: r.cluster.Addrs(), Group: "billing", Commits: mode, Observer: r.Observer(nil),
+			Sarama: embeddedtest.NewConfig(), Logger: slog.New(slog.DiscardHandler),
 			Ranges: []consumer.Range{{Topic: "orders", Partitions: []int32{1}, To: consumer.End{To: consumer.ToNow}}},
 		})
 		if err != nil {
@@ -128,7 +137,9 @@ func TestBatches(t *testing.T) {
 	}
 }
 
-func TestCallbacks(t *testing.T) {
+func TestCallbacks(t *testing.T) { embeddedtest.Virtual(t, testCallbacks) }
+
+func testCallbacks(t *testing.T) {
 	r := newRig(t)
 	assigned := make(chan callbacks.Event, 100)
 	stop := r.run(r.consumer(consumer.Config{Commits: consumer.CommitManual, Callbacks: callbacks.Funcs{
@@ -150,7 +161,9 @@ func TestCallbacks(t *testing.T) {
 	check(t, r.await(1, "commit orders")[0], trace.SpanKindClient, revoke.SpanContext)
 }
 
-func TestRefusedCommit(t *testing.T) {
+func TestRefusedCommit(t *testing.T) { embeddedtest.Virtual(t, testRefusedCommit) }
+
+func testRefusedCommit(t *testing.T) {
 	r := newRig(t)
 	events := make(chan consumer.CommitReturned, 2)
 	c := r.consumer(consumer.Config{Commits: consumer.CommitManual, Observer: consumer.ObserverFunc(func(e consumer.Event) {

@@ -11,6 +11,10 @@ import (
 )
 
 func TestCloseOnCommitsTheBatchInFlight(t *testing.T) {
+	embeddedtest.Virtual(t, testCloseOnCommitsTheBatchInFlight)
+}
+
+func testCloseOnCommitsTheBatchInFlight(t *testing.T) {
 	c := startCluster(t, 1, 3)
 	s, err := transact.New(config(c, "a"))
 	if err != nil {

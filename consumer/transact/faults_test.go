@@ -92,23 +92,24 @@ type failure struct {
 }
 
 // TestTriedAgain fails each transaction request except Produce. Each result
-// must still appear once. It needs real time, as Sarama holds a mutex during
-// backoffs.
+// must still appear once.
 func TestTriedAgain(t *testing.T) {
-	t.Parallel()
 	for name, f := range map[string]failure{
-		"generation":            {kmsg.TxnOffsetCommit, 3, offsetCommit(kerr.IllegalGeneration)},
-		"member":                {kmsg.TxnOffsetCommit, 1, offsetCommit(kerr.UnknownMemberID)},
-		"not committed":         {kmsg.EndTxn, 1, endTxn(kerr.UnknownServerError)},
-		"not committed thrice":  {kmsg.EndTxn, 3, endTxn(kerr.UnknownServerError)},
-		"fenced by a time-out":  {kmsg.EndTxn, 1, endTxn(kerr.ProducerFenced)},
+		"generation":           {kmsg.TxnOffsetCommit, 3, offsetCommit(kerr.IllegalGeneration)},
+		"member":               {kmsg.TxnOffsetCommit, 1, offsetCommit(kerr.UnknownMemberID)},
+		"not committed":        {kmsg.EndTxn, 1, endTxn(kerr.UnknownServerError)},
+		"not committed thrice": {kmsg.EndTxn, 3, endTxn(kerr.UnknownServerError)},
+		"fenced by a time-out": {kmsg.EndTxn, 1, endTxn(kerr.ProducerFenced)},
+	} {
+		embeddedtest.RunVirtual(t, name, f.triedAgain)
+	}
+	// Sarama retries these itself. It backs off under a mutex, which needs real
+	// time.
+	for name, f := range map[string]failure{
 		"moved":                 {kmsg.EndTxn, 3, endTxn(kerr.NotCoordinator)},
 		"group is being loaded": {kmsg.TxnOffsetCommit, 3, offsetCommit(kerr.CoordinatorLoadInProgress)},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f.triedAgain(t)
-		})
+		t.Run(name, f.triedAgain)
 	}
 }
 
@@ -296,13 +297,15 @@ func putOut(t *testing.T, c *embedded.Cluster, member string) {
 }
 
 // A partition revoked while commits fail is reported as lost, and its results
-// stay invisible. The test needs real time, like TestTriedAgain.
-func TestGoesUncommitted(t *testing.T) {
-	t.Parallel()
+// stay invisible.
+func TestGoesUncommitted(t *testing.T) { embeddedtest.Virtual(t, testGoesUncommitted) }
+
+func testGoesUncommitted(t *testing.T) {
 	c := startCluster(t, 1, 100)
 	answered := answer(c, kmsg.EndTxn, 1<<30, endTxn(kerr.CoordinatorLoadInProgress))
 	cfg := config(c, "a")
-	// RevokeTimeout must expire first, even if the machine stalls for seconds.
+	// Sarama backs off under a mutex, which would stop virtual time.
+	cfg.Consumer.Sarama.Producer.Transaction.Retry.BackoffFunc = func(int, int) time.Duration { return 0 }
 	cfg.Consumer.RevokeTimeout, cfg.Consumer.CloseTimeout = time.Second, 15*time.Second
 	a := start(t, cfg, copying)
 	embeddedtest.Eventually(t, "a commit that fails", func() bool { return answered.Load() > 0 })
@@ -362,14 +365,14 @@ func TestCannotBegin(t *testing.T) {
 
 // TestCannotWrite covers records that are rejected before they are sent.
 func TestCannotWrite(t *testing.T) {
-	c := startCluster(t, 1, 10)
 	for name, m := range map[string]*sarama.ProducerMessage{
 		"too large": {Topic: out, Value: sarama.ByteEncoder(make([]byte, 2<<20))},
 		"no topic":  {Value: sarama.StringEncoder("x")},
 		"encoder":   {Topic: out, Key: failing{}},
 		"nil":       nil,
 	} {
-		t.Run(name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			c := startCluster(t, 1, 10)
 			err := start(t, config(c, "a"), func(_ context.Context, b *consumer.Batch, o *transact.Output) error {
 				return o.Produce(produced(&b.Messages[0]), m)
 			}).Result()
@@ -379,10 +382,10 @@ func TestCannotWrite(t *testing.T) {
 			if _, ok := errors.AsType[*consumer.HandlerError](err); !ok {
 				t.Errorf("%v", err)
 			}
+			if n := committed(t, c, 1); n != 0 {
+				t.Errorf("%d records are committed", n)
+			}
 		})
-	}
-	if n := committed(t, c, 1); n != 0 {
-		t.Errorf("%d records are committed", n)
 	}
 }
 

@@ -6,11 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // Output from before a revocation must not be committed after reassignment.
-func TestTerms(t *testing.T) {
+func TestTerms(t *testing.T) { embeddedtest.Virtual(t, testTerms) }
+
+func testTerms(t *testing.T) {
 	g := newGathered(&Config{Interval: time.Hour, Records: 10, Bytes: 1 << 20})
 	at := strategy.TopicPartition{Topic: "t", Partition: 1}
 	list := []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{1}}}

@@ -19,7 +19,9 @@ import (
 )
 
 // A newly opened partition must not wait for the long poll of idle partitions.
-func TestOpenedMeanwhile(t *testing.T) {
+func TestOpenedMeanwhile(t *testing.T) { embeddedtest.Virtual(t, testOpenedMeanwhile) }
+
+func testOpenedMeanwhile(t *testing.T) {
 	const partitions = 12
 	c := cluster(t, 1, embedded.Topic{Name: "idle", Partitions: partitions}, embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{3}})
 	s := embeddedFetcher(t, c, fetch.Config{MaxWait: time.Hour})
@@ -72,7 +74,7 @@ func TestUnreadPartition(t *testing.T) {
 		{"its own buffer", fetch.Config{PartitionBuffer: 40_000, PartitionBytes: 10_000}},
 		{"all buffers", fetch.Config{Buffer: 40_000, PartitionBytes: 10_000}},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 3})
 			for range 50 {
 				for p := range int32(3) {
@@ -94,7 +96,9 @@ func TestUnreadPartition(t *testing.T) {
 }
 
 // Reading continues when all partitions compete for a full buffer.
-func TestStarvedGoOn(t *testing.T) {
+func TestStarvedGoOn(t *testing.T) { embeddedtest.Virtual(t, testStarvedGoOn) }
+
+func testStarvedGoOn(t *testing.T) {
 	const partitions = 20
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{2000}})
 	s := embeddedFetcher(t, c, fetch.Config{Buffer: 1, PartitionBytes: 1})
@@ -107,7 +111,9 @@ func TestStarvedGoOn(t *testing.T) {
 }
 
 // A partition waits for buffer space that another partition holds.
-func TestRoomOfOthers(t *testing.T) {
+func TestRoomOfOthers(t *testing.T) { embeddedtest.Virtual(t, testRoomOfOthers) }
+
+func testRoomOfOthers(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 2})
 	for range 20 {
 		for p := range int32(2) {
@@ -126,7 +132,9 @@ func TestRoomOfOthers(t *testing.T) {
 
 // A record that exceeds the fetch size is delivered while other partitions are
 // busy.
-func TestLargeRecord(t *testing.T) {
+func TestLargeRecord(t *testing.T) { embeddedtest.Virtual(t, testLargeRecord) }
+
+func testLargeRecord(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 4})
 	for range 30 {
 		for p := range int32(3) {
@@ -144,7 +152,9 @@ func TestLargeRecord(t *testing.T) {
 }
 
 // TestCloseHung closes partitions and the fetcher while a broker does not answer.
-func TestCloseHung(t *testing.T) {
+func TestCloseHung(t *testing.T) { embeddedtest.Virtual(t, testCloseHung) }
+
+func testCloseHung(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{1}})
 	conf := c.Config("test")
 	d := faultnet.Through(conf)
@@ -192,7 +202,9 @@ func testSilentBroker(t *testing.T) {
 
 // TestOpenAndClose opens partitions at varying offsets and closes them, from
 // several goroutines.
-func TestOpenAndClose(t *testing.T) {
+func TestOpenAndClose(t *testing.T) { embeddedtest.Virtual(t, testOpenAndClose) }
+
+func testOpenAndClose(t *testing.T) {
 	c := cluster(t, 2, embedded.Topic{Name: "orders", Partitions: 6, Records: []int{300}})
 	s := embeddedFetcher(t, c, fetch.Config{PartitionBytes: 2000, MaxWait: 20 * time.Millisecond})
 	var users sync.WaitGroup
@@ -245,7 +257,9 @@ func testClosedWhileAsked(t *testing.T) {
 }
 
 // Closing a partition that fills the whole buffer frees the space.
-func TestClosedGivesRoomBack(t *testing.T) {
+func TestClosedGivesRoomBack(t *testing.T) { embeddedtest.Virtual(t, testClosedGivesRoomBack) }
+
+func testClosedGivesRoomBack(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 2})
 	for range 20 {
 		for p := range int32(2) {

@@ -3,10 +3,8 @@ package fetch_test
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -18,21 +16,10 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
-	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// searchParts is the number of parallel subtests in TestMoves. The rapid
-// library's default of 100 checks is divided among them.
-const searchParts = 4
-
-func TestMain(m *testing.M) {
-	if err := flag.Set("rapid.checks", strconv.Itoa(100/searchParts)); err != nil {
-		panic(err)
-	}
-	tune.Parallel(searchParts)
-	embeddedtest.Main(m)
-}
+func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
 func cluster(t testing.TB, brokers int, topics ...embedded.Topic) *embedded.Cluster {
 	t.Helper()

@@ -2,7 +2,6 @@ package fetch_test
 
 import (
 	"context"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -17,27 +16,14 @@ import (
 
 // TestMoves moves leaders at random. Meanwhile, readers open partitions at
 // random offsets, read for a while and close them. Each reader must see every
-// record from its start offset on, once and in order. The test spends most of
-// its time waiting, so it is split into parallel subtests.
+// record from its start offset on, once and in order.
 func TestMoves(t *testing.T) {
-	for part := range searchParts {
-		t.Run(strconv.Itoa(part), func(t *testing.T) {
-			t.Parallel()
-			testMoves(t)
-		})
-	}
-}
-
-func testMoves(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		const brokers, partitions, records = 3, 4, 60
-		c := cluster(t, brokers, embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{records}})
-		defer c.Close()
-		s := embeddedFetcher(t, c, fetch.Config{
+		cfg := fetch.Config{
 			MaxWait: 10 * time.Millisecond, PartitionBytes: int32(rapid.IntRange(1, 5000).Draw(r, "partition bytes")),
 			PartitionBuffer: int64(rapid.IntRange(1, 20_000).Draw(r, "buffer")),
-		})
-		defer s.Close()
+		}
 		type visit struct{ from, read int }
 		visits := make([][]visit, partitions)
 		for p := range visits {
@@ -48,34 +34,45 @@ func testMoves(t *testing.T) {
 		moves := rapid.SliceOfN(rapid.Custom(func(r *rapid.T) [2]int32 {
 			return [2]int32{rapid.Int32Range(0, partitions-1).Draw(r, "partition"), rapid.Int32Range(0, brokers-1).Draw(r, "to")}
 		}), 0, 12).Draw(r, "moves")
-		var users sync.WaitGroup
-		users.Go(func() {
-			for _, m := range moves {
-				embeddedtest.Move(t, c, "orders", m[0], m[1])
-				time.Sleep(time.Millisecond)
-			}
-		})
-		for i := range int32(partitions) {
+		embeddedtest.Virtual(t, func(t *testing.T) {
+			defer func() {
+				if t.Failed() {
+					t.Logf("%+v, visits %v, moves %v", cfg, visits, moves)
+				}
+			}()
+			c := cluster(t, brokers, embedded.Topic{Name: "orders", Partitions: partitions, Records: []int{records}})
+			s := embeddedFetcher(t, c, cfg)
+			var users sync.WaitGroup
 			users.Go(func() {
-				for _, v := range visits[i] {
-					p, err := s.Open(at("orders", i), from(int64(v.from)), -1)
-					if err != nil {
-						t.Error(err)
-						return
-					}
-					n := min(v.read, records-v.from)
-					got := offsets(t, p, n)
-					wantOffsets(t, got, int64(v.from), int64(v.from+len(got)))
-					p.Close()
+				for _, m := range moves {
+					embeddedtest.Move(t, c, "orders", m[0], m[1])
+					time.Sleep(time.Millisecond)
 				}
 			})
-		}
-		users.Wait()
+			for i := range int32(partitions) {
+				users.Go(func() {
+					for _, v := range visits[i] {
+						p, err := s.Open(at("orders", i), from(int64(v.from)), -1)
+						if err != nil {
+							t.Error(err)
+							return
+						}
+						n := min(v.read, records-v.from)
+						got := offsets(t, p, n)
+						wantOffsets(t, got, int64(v.from), int64(v.from+len(got)))
+						p.Close()
+					}
+				})
+			}
+			users.Wait()
+		})
 	})
 }
 
 // A leader change is reported, and does not affect other partitions.
-func TestMoved(t *testing.T) {
+func TestMoved(t *testing.T) { embeddedtest.Virtual(t, testMoved) }
+
+func testMoved(t *testing.T) {
 	c := cluster(t, 3, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 	for p := range int32(2) {
 		embeddedtest.Move(t, c, "orders", p, 0)
@@ -99,7 +96,9 @@ func TestMoved(t *testing.T) {
 }
 
 // A broker stops and comes back, with no leader election in between.
-func TestBrokerGoes(t *testing.T) {
+func TestBrokerGoes(t *testing.T) { embeddedtest.Virtual(t, testBrokerGoes) }
+
+func testBrokerGoes(t *testing.T) {
 	c := twoLeaders(t)
 	conf := c.Config("test")
 	d := faultnet.Through(conf)

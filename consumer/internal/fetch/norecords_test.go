@@ -12,7 +12,9 @@ import (
 
 // If a leader returns no records below its high watermark, the fetcher retries
 // and reports an error until they arrive.
-func TestNoRecords(t *testing.T) {
+func TestNoRecords(t *testing.T) { embeddedtest.Virtual(t, testNoRecords) }
+
+func testNoRecords(t *testing.T) {
 	s := scripted(t, 1, 1)
 	behind := records(5, 5, 0, -1, 5)
 	full := false // guarded by s.mu

@@ -6,11 +6,14 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // The fetcher starts at offset 8 with leader epoch 0, but that epoch ended at
 // offset 5.
-func TestStartBeyondItsEpoch(t *testing.T) {
+func TestStartBeyondItsEpoch(t *testing.T) { embeddedtest.Virtual(t, testStartBeyondItsEpoch) }
+
+func testStartBeyondItsEpoch(t *testing.T) {
 	c := cluster(t, 2, embedded.Topic{Name: "orders", Partitions: 1})
 	fake := c.Fake()
 	err := errors.Join(

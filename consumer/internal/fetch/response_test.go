@@ -61,7 +61,7 @@ func TestAnswers(t *testing.T) {
 		{name: "format 1, log append time", from: 5, batches: []batch{old(8, wrapped(1, logAppend, 5, 8))}, want: []int64{5, 6, 7, 8}, next: 9, time: 1_000_008},
 		{name: "formats together", batches: []batch{old(0, message(0, 0, 0, nil)), old(3, wrapped(1, 0, 1, 3)), records(4, 5, 0, -1, 4, 5)}, want: []int64{0, 1, 2, 3, 4, 5}, next: 6, time: -1},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			s := scripted(t, 1, 1)
 			s.serve(test.batches...)
 			f := embeddedFetcher(t, s.cluster, test.config)
@@ -80,7 +80,9 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-func TestLeaderEpochOfBatches(t *testing.T) {
+func TestLeaderEpochOfBatches(t *testing.T) { embeddedtest.Virtual(t, testLeaderEpochOfBatches) }
+
+func testLeaderEpochOfBatches(t *testing.T) {
 	s := scripted(t, 1, 1)
 	s.serve(records(0, 2, 0, -1, 0, 1, 2))
 	b := next(t, embeddedFetcher(t, s.cluster, fetch.Config{}).open("orders", 0, from(0)))
@@ -90,7 +92,9 @@ func TestLeaderEpochOfBatches(t *testing.T) {
 }
 
 // A partition is read up to its corrupt batch. Other partitions are unaffected.
-func TestCorrupt(t *testing.T) {
+func TestCorrupt(t *testing.T) { embeddedtest.Virtual(t, testCorrupt) }
+
+func testCorrupt(t *testing.T) {
 	const partitions = 9
 	s := scripted(t, 1, partitions)
 	good := []batch{records(0, 9, 0, -1, 0, 3), records(10, 19, 0, -1, 10, 19), records(20, 29, 0, -1, 20, 29)}
@@ -131,7 +135,9 @@ func TestCorrupt(t *testing.T) {
 
 // A batch declares more records than it has bytes. Sarama treats such a batch
 // as incomplete.
-func TestMoreThanBytes(t *testing.T) {
+func TestMoreThanBytes(t *testing.T) { embeddedtest.Virtual(t, testMoreThanBytes) }
+
+func testMoreThanBytes(t *testing.T) {
 	s := scripted(t, 1, 1)
 	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
 		serve([]batch{records(0, 9, 0, -1, 0, 1), records(10, 19, 0, -1, 10).claiming(1_000)}, p, to)
@@ -145,7 +151,9 @@ func TestMoreThanBytes(t *testing.T) {
 }
 
 // The leader names a preferred replica, which later rejects fetches.
-func TestReplica(t *testing.T) {
+func TestReplica(t *testing.T) { embeddedtest.Virtual(t, testReplica) }
+
+func testReplica(t *testing.T) {
 	s := scripted(t, 2, 1)
 	embeddedtest.Move(t, s.cluster, "orders", 0, 0)
 	log := []batch{records(0, 9, 0, -1, 0, 9), records(10, 19, 0, -1, 10), records(20, 29, 0, -1, 20)}
@@ -178,7 +186,9 @@ func TestReplica(t *testing.T) {
 }
 
 // Without a rack, the fetcher reads from the leader.
-func TestNoReplica(t *testing.T) {
+func TestNoReplica(t *testing.T) { embeddedtest.Virtual(t, testNoReplica) }
+
+func testNoReplica(t *testing.T) {
 	s := scripted(t, 2, 1)
 	s.answer = func(_ int32, r *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
 		if r.Rack != "" {
@@ -191,7 +201,9 @@ func TestNoReplica(t *testing.T) {
 
 // A broker throttles the client for an hour. The fetcher sends it no more
 // requests, and Close does not wait.
-func TestThrottled(t *testing.T) {
+func TestThrottled(t *testing.T) { embeddedtest.Virtual(t, testThrottled) }
+
+func testThrottled(t *testing.T) {
 	s := scripted(t, 1, 2)
 	s.serve(records(0, 0, 0, -1, 0))
 	s.throttle = int32(time.Hour.Milliseconds())
@@ -206,7 +218,9 @@ func TestThrottled(t *testing.T) {
 }
 
 // A broker returns no records although the log has some.
-func TestNothingThoughThereIs(t *testing.T) {
+func TestNothingThoughThereIs(t *testing.T) { embeddedtest.Virtual(t, testNothingThoughThereIs) }
+
+func testNothingThoughThereIs(t *testing.T) {
 	s := scripted(t, 1, 1)
 	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
 		if s.asked > 6 {
@@ -221,7 +235,9 @@ func TestNothingThoughThereIs(t *testing.T) {
 
 // A record arrives whole only if the fetch size is large enough, as with
 // brokers before Kafka 0.10.1.
-func TestIncomplete(t *testing.T) {
+func TestIncomplete(t *testing.T) { embeddedtest.Virtual(t, testIncomplete) }
+
+func testIncomplete(t *testing.T) {
 	s := scripted(t, 1, 2)
 	whole := records(0, 0, 0, -1, 0)
 	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
@@ -236,7 +252,9 @@ func TestIncomplete(t *testing.T) {
 
 // A record arrives incomplete at any fetch size. Other partitions are still
 // read.
-func TestNeverWhole(t *testing.T) {
+func TestNeverWhole(t *testing.T) { embeddedtest.Virtual(t, testNeverWhole) }
+
+func testNeverWhole(t *testing.T) {
 	s := scripted(t, 1, 2)
 	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
 		serve([]batch{records(0, 0, 0, -1, 0)}, p, to)
@@ -254,7 +272,9 @@ func TestNeverWhole(t *testing.T) {
 
 // A broker returns a partition's record only if that partition is fetched
 // alone.
-func TestOnlyAlone(t *testing.T) {
+func TestOnlyAlone(t *testing.T) { embeddedtest.Virtual(t, testOnlyAlone) }
+
+func testOnlyAlone(t *testing.T) {
 	s := scripted(t, 1, 2)
 	s.answer = func(_ int32, r *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
 		if p.Partition == 0 || len(r.Topics[0].Partitions) == 1 {

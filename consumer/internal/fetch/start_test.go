@@ -32,7 +32,7 @@ func TestStarts(t *testing.T) {
 		{"an offset", from(7), 7},
 		{"the end", from(10), 10},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 			s := embeddedFetcher(t, c, fetch.Config{})
 			p := s.open("orders", 0, test.start)
@@ -46,7 +46,9 @@ func TestStarts(t *testing.T) {
 	}
 }
 
-func TestOpenRefuses(t *testing.T) {
+func TestOpenRefuses(t *testing.T) { embeddedtest.Virtual(t, testOpenRefuses) }
+
+func testOpenRefuses(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 2})
 	s := embeddedFetcher(t, c, fetch.Config{})
 	for _, start := range []callbacks.Start{{}, {From: callbacks.FromOffset, Offset: -1}, {From: callbacks.FromTimestamp}, {From: 99}} {
@@ -74,7 +76,9 @@ func TestOpenRefuses(t *testing.T) {
 	s.Close()
 }
 
-func TestNewRefuses(t *testing.T) {
+func TestNewRefuses(t *testing.T) { embeddedtest.Virtual(t, testNewRefuses) }
+
+func testNewRefuses(t *testing.T) {
 	conf, brokers := sarama.NewConfig(), conn.NewDirectory(nil)
 	for _, cfg := range []fetch.Config{
 		{}, {Sarama: conf, Brokers: brokers, OutOfRange: 7}, {Sarama: conf, Brokers: brokers, MinBytes: -1},
@@ -86,7 +90,9 @@ func TestNewRefuses(t *testing.T) {
 	}
 }
 
-func TestNextEndsWithItsContext(t *testing.T) {
+func TestNextEndsWithItsContext(t *testing.T) { embeddedtest.Virtual(t, testNextEndsWithItsContext) }
+
+func testNextEndsWithItsContext(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	s := embeddedFetcher(t, c, fetch.Config{})
 	p := s.open("orders", 0, earliest)
@@ -115,7 +121,7 @@ func TestOutOfRange(t *testing.T) {
 		{"above, latest", fetch.Latest, 99, 10},
 		{"above, fail", fetch.Fail, 99, -1},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 			if err := c.Fake().DeleteRecords("orders", 0, 5); err != nil {
 				t.Fatal(err)
@@ -145,7 +151,9 @@ func TestOutOfRange(t *testing.T) {
 
 // A broker briefly returns OFFSET_OUT_OF_RANGE for a valid offset, as a new
 // leader may while it catches up.
-func TestOutOfRangeForAMoment(t *testing.T) {
+func TestOutOfRangeForAMoment(t *testing.T) { embeddedtest.Virtual(t, testOutOfRangeForAMoment) }
+
+func testOutOfRangeForAMoment(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.OffsetOutOfRange, Count: 2})
 	s := embeddedFetcher(t, c, fetch.Config{OutOfRange: fetch.Fail})
@@ -157,7 +165,7 @@ func TestOutOfRangeForAMoment(t *testing.T) {
 
 func TestUnauthorized(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.Fetch, kmsg.ListOffsets, kmsg.Metadata} {
-		t.Run(key.Name(), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, key.Name(), func(t *testing.T) {
 			c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}, embedded.Topic{Name: "open", Partitions: 1, Records: []int{1}})
 			s := embeddedFetcher(t, c, fetch.Config{})
 			fault := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
@@ -173,7 +181,9 @@ func TestUnauthorized(t *testing.T) {
 }
 
 // A partition has no leader for a while.
-func TestNoLeader(t *testing.T) {
+func TestNoLeader(t *testing.T) { embeddedtest.Virtual(t, testNoLeader) }
+
+func testNoLeader(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	s := embeddedFetcher(t, c, fetch.Config{})
 	fault := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.LeaderNotAvailable, Count: -1})
@@ -185,7 +195,9 @@ func TestNoLeader(t *testing.T) {
 	wantOffsets(t, offsets(t, p, 1), 0, 1)
 }
 
-func TestMissing(t *testing.T) {
+func TestMissing(t *testing.T) { embeddedtest.Virtual(t, testMissing) }
+
+func testMissing(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "other", Partitions: 1, Records: []int{1}})
 	s := embeddedFetcher(t, c, fetch.Config{})
 	p := s.open("orders", 0, earliest)

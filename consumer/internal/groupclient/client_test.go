@@ -47,7 +47,9 @@ func silence(c *embedded.Cluster, key kmsg.Key) <-chan struct{} {
 }
 
 // Member metadata and assignments arrive unchanged and in order.
-func TestBytesComeThrough(t *testing.T) {
+func TestBytesComeThrough(t *testing.T) { embeddedtest.Virtual(t, testBytesComeThrough) }
+
+func testBytesComeThrough(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)
@@ -93,7 +95,9 @@ func TestBytesComeThrough(t *testing.T) {
 
 // Kafka error codes are delivered as replies, wherever the response carries
 // them.
-func TestCodes(t *testing.T) {
+func TestCodes(t *testing.T) { embeddedtest.Virtual(t, testCodes) }
+
+func testCodes(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)
@@ -140,7 +144,9 @@ func TestCodes(t *testing.T) {
 
 // Break cancels an unanswered JoinGroup immediately and delivers nothing. The
 // next request reconnects.
-func TestBreakEndsAJoin(t *testing.T) {
+func TestBreakEndsAJoin(t *testing.T) { embeddedtest.Virtual(t, testBreakEndsAJoin) }
+
+func testBreakEndsAJoin(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)
@@ -157,7 +163,9 @@ func TestBreakEndsAJoin(t *testing.T) {
 }
 
 // A throttle time of an hour delays neither Break nor Close.
-func TestThrottled(t *testing.T) {
+func TestThrottled(t *testing.T) { embeddedtest.Virtual(t, testThrottled) }
+
+func testThrottled(t *testing.T) {
 	embeddedtest.Throttled(t)
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
@@ -181,7 +189,9 @@ func TestThrottled(t *testing.T) {
 
 // Close cancels the requests on every connection, and nothing is delivered
 // afterwards.
-func TestCloseEndsAll(t *testing.T) {
+func TestCloseEndsAll(t *testing.T) { embeddedtest.Virtual(t, testCloseEndsAll) }
+
+func testCloseEndsAll(t *testing.T) {
 	c := start(t, 1)
 	client := connect(t, c.Addrs(), c.Config("test"))
 	l, arrived := open(t, client)
@@ -206,7 +216,9 @@ func TestCloseEndsAll(t *testing.T) {
 
 // A broken connection fails all its queued requests, and the next request
 // reconnects. Break invalidates earlier deliveries.
-func TestDisconnected(t *testing.T) {
+func TestDisconnected(t *testing.T) { embeddedtest.Virtual(t, testDisconnected) }
+
+func testDisconnected(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)
@@ -244,7 +256,9 @@ func TestDisconnected(t *testing.T) {
 
 // If the broker has closed an idle connection, the client resends the commit on
 // a new connection.
-func TestIdleConnectionClosed(t *testing.T) {
+func TestIdleConnectionClosed(t *testing.T) { embeddedtest.Virtual(t, testIdleConnectionClosed) }
+
+func testIdleConnectionClosed(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)
@@ -258,7 +272,9 @@ func TestIdleConnectionClosed(t *testing.T) {
 
 // A first JoinGroup must not be resent, as the coordinator would create a
 // second member.
-func TestJoinIsSentOnce(t *testing.T) {
+func TestJoinIsSentOnce(t *testing.T) { embeddedtest.Virtual(t, testJoinIsSentOnce) }
+
+func testJoinIsSentOnce(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)
@@ -277,7 +293,9 @@ func TestJoinIsSentOnce(t *testing.T) {
 }
 
 // Warm opens the connection before the first request.
-func TestWarm(t *testing.T) {
+func TestWarm(t *testing.T) { embeddedtest.Virtual(t, testWarm) }
+
+func testWarm(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)
@@ -322,6 +340,10 @@ func testFindPassesOver(t *testing.T) {
 // The client finds and connects to a coordinator whose node id it did not know
 // before.
 func TestCoordinatorUnknownToClient(t *testing.T) {
+	embeddedtest.Virtual(t, testCoordinatorUnknownToClient)
+}
+
+func testCoordinatorUnknownToClient(t *testing.T) {
 	c := start(t, 1)
 	client := connect(t, c.Addrs(), c.Config("test"))
 	arrived := make(chan groupclient.Delivery, 10)
@@ -373,7 +395,7 @@ func TestErrorsExplain(t *testing.T) {
 		{"without TLS on a port for TLS that says so", "\x15\x03\x03\x00\x02\x02\x50", client.Config(),
 			"may require TLS"},
 	} {
-		t.Run(test.name, func(t *testing.T) {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			arrived := make(chan groupclient.Delivery, 10)
 			l := groupclient.New(groupclient.Config{Sarama: test.conf,
 				Brokers: conn.NewDirectory([]string{answering(t, test.says)}), Group: "billing", Rebalance: time.Minute,
@@ -387,7 +409,7 @@ func TestErrorsExplain(t *testing.T) {
 			}
 		})
 	}
-	t.Run("unknown node", func(t *testing.T) {
+	embeddedtest.RunVirtual(t, "unknown node", func(t *testing.T) {
 		l, arrived := open(t, client)
 		l.Send(group(1, 99, joining("")))
 		broke(t, arrived, membership.Group)

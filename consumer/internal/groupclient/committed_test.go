@@ -84,7 +84,9 @@ func TestCommittedRetries(t *testing.T) {
 }
 
 // Committed sets RequireStable, so that it waits for open transactions.
-func TestCommittedIsStable(t *testing.T) {
+func TestCommittedIsStable(t *testing.T) { embeddedtest.Virtual(t, testCommittedIsStable) }
+
+func testCommittedIsStable(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
 	stable := make(chan bool, 10)
@@ -155,6 +157,10 @@ func testCommittedSoFar(t *testing.T) {
 // error. The client must not treat it as a partition without a committed
 // offset.
 func TestCommittedUnknownPartition(t *testing.T) {
+	embeddedtest.Virtual(t, testCommittedUnknownPartition)
+}
+
+func testCommittedUnknownPartition(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Partitions: []int32{1}, Err: kerr.UnknownTopicOrPartition})
@@ -168,7 +174,9 @@ func TestCommittedUnknownPartition(t *testing.T) {
 }
 
 // An authorisation error is returned immediately, and names the missing ACL.
-func TestCommittedDenied(t *testing.T) {
+func TestCommittedDenied(t *testing.T) { embeddedtest.Virtual(t, testCommittedDenied) }
+
+func testCommittedDenied(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
 	for _, test := range []struct {
@@ -187,7 +195,9 @@ func TestCommittedDenied(t *testing.T) {
 }
 
 // An error for one topic does not withhold the offsets of others.
-func TestCommittedRefused(t *testing.T) {
+func TestCommittedRefused(t *testing.T) { embeddedtest.Virtual(t, testCommittedRefused) }
+
+func testCommittedRefused(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
 	fault := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Partitions: []int32{1}, Err: kerr.TopicAuthorizationFailed, Count: -1})

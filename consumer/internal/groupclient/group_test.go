@@ -76,8 +76,9 @@ func sorted(list []strategy.TopicPartition) []strategy.TopicPartition {
 }
 
 // A restarted static member gets a new member id and keeps its partitions.
-func TestStaticMember(t *testing.T) {
-	t.Parallel()
+func TestStaticMember(t *testing.T) { embeddedtest.Virtual(t, testStaticMember) }
+
+func testStaticMember(t *testing.T) {
 	c := start(t, 1)
 	// The fake cluster rebalances, because the restarted member's metadata
 	// lists no owned partitions.

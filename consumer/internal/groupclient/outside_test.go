@@ -55,8 +55,9 @@ func fault(key kmsg.Key, err *kerr.Error) func(*kfake.Cluster) {
 }
 
 // CommitOutside returns when its context ends or the client is closed.
-func TestCommitOutsideEnds(t *testing.T) {
-	t.Parallel()
+func TestCommitOutsideEnds(t *testing.T) { embeddedtest.Virtual(t, testCommitOutsideEnds) }
+
+func testCommitOutsideEnds(t *testing.T) {
 	for _, end := range []string{"context", "lanes"} {
 		c := start(t, 1)
 		l, _ := open(t, connect(t, c.Addrs(), c.Config("test")))

@@ -13,6 +13,10 @@ import (
 )
 
 func TestLookupDoesNotWaitForListing(t *testing.T) {
+	embeddedtest.Virtual(t, testLookupDoesNotWaitForListing)
+}
+
+func testLookupDoesNotWaitForListing(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 2})
 	began, looked := make(chan struct{}, 16), make(chan struct{})
 	c.Fake().ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {

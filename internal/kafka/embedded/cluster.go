@@ -163,6 +163,8 @@ func (c *Cluster) Produce(ctx context.Context, topic string, partition int32, re
 // Send produces each message once, with a new producer that uses conf. It
 // returns the error of [sarama.SyncProducer.SendMessages].
 func (c *Cluster) Send(conf *sarama.Config, messages []*sarama.ProducerMessage) error {
+	conf = new(*conf)
+	conf.Producer.Return.Successes, conf.Producer.Return.Errors = true, true
 	client, err := sarama.NewClient(c.Addrs(), conf)
 	if err != nil {
 		return err
@@ -174,12 +176,40 @@ func (c *Cluster) Send(conf *sarama.Config, messages []*sarama.ProducerMessage) 
 	for _, b := range client.Brokers() {
 		_ = b.Open(conf) // the producer reports any error
 	}
-	producer, err := sarama.NewSyncProducerFromClient(client)
+	producer, err := sarama.NewAsyncProducerFromClient(client)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = producer.Close() }() // every record was acknowledged
-	return producer.SendMessages(messages)
+	return sendAll(producer, messages)
+}
+
+// sendAll works like SendMessages of Sarama's SyncProducer. That producer pools
+// channels across synctest bubbles, so it cannot run on virtual time.
+func sendAll(producer sarama.AsyncProducer, messages []*sarama.ProducerMessage) error {
+	go func() {
+		for _, m := range messages {
+			producer.Input() <- m
+		}
+	}()
+	failed := map[*sarama.ProducerMessage]*sarama.ProducerError{}
+	for range messages {
+		select {
+		case <-producer.Successes():
+		case err := <-producer.Errors():
+			failed[err.Msg] = err
+		}
+	}
+	if len(failed) == 0 {
+		return nil
+	}
+	var inOrder sarama.ProducerErrors
+	for _, m := range messages {
+		if err := failed[m]; err != nil {
+			inOrder = append(inOrder, err)
+		}
+	}
+	return inOrder
 }
 
 // produce appends one batch.
