@@ -370,8 +370,12 @@ func TestSaramaGroupBalancesLoad(t *testing.T) {
 				return nil
 			}}).open(w, saramagroup.Options{Assignors: []strategy.Assignor{load.Assignor{}}}, nil).loop()
 		}
+		// With a backlog from before the join, the slow member can lose all its
+		// partitions before its speed is known, and then counts as fast.
+		time.Sleep(10 * time.Second)
 		ids := w.feed(time.Minute, 1, 1, 1, 1)
-		if w.expectHandled(2*time.Second, ids); slow.claims.Load() > 1 {
+		w.expectHandled(2*time.Second, ids)
+		if slow.claims.Load() > 1 {
 			t.Errorf("the slow member has %d partitions", slow.claims.Load())
 		}
 		w.expectNoRepeats()
