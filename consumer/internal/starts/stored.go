@@ -161,9 +161,13 @@ func (t *Tracker) beginStoring(parts []strategy.TopicPartition) (offsets []wire.
 }
 
 // storeOwned is like store, for owned partitions. It logs a refusal, unless the
-// member has lost the partitions.
+// member has lost the partitions. It also waits for the commits of concurrent
+// calls, which would fail once the caller has given the partitions up.
 func (t *Tracker) storeOwned(ctx context.Context, parts []strategy.TopicPartition) {
 	err := t.store(ctx, t.opts.Commit, parts)
+	for _, p := range parts {
+		t.awaitStored(ctx, p)
+	}
 	if code, refused := errors.AsType[wire.Code](err); refused && code != wire.UnknownMemberID {
 		t.warnUnstored(parts, err)
 	}

@@ -111,8 +111,9 @@ func (m *ConsumerMachine) narrowDeferral(r *wire.ConsumerDescribeReply) {
 			parting = parting || len(other.Topics) == 0 && len(other.Owned) > 0
 		}
 	}
-	d.owned = d.owned.plus(byID(owned))
+	// Only earlier responses count, which gives an owner time to store a start.
 	named := m.byName(d.owned)
+	d.owned = d.owned.plus(byID(owned))
 	d.topics = slices.DeleteFunc(d.topics, func(t string) bool {
 		u := d.unstarted[t]
 		alone := !subscribed[t] && !parting
