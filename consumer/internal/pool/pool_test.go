@@ -166,6 +166,7 @@ func TestOutage(t *testing.T) {
 		}
 		failing.add(strings.Repeat(".", 50))
 		equal(t, "calls before the outage is noticed", len(failing.take(&failing.called)), outageFailures)
+		equal(t, "reports", fmt.Sprint(failing.probing), "[true]")
 		healthy.add("..")
 		healthy.expect(&healthy.called, 0, 1)
 		time.Sleep(firstRound * 3 / 2)
@@ -206,5 +207,17 @@ func TestQueueJoinsAnOutageByItsOwnFailures(t *testing.T) {
 			r.add(strings.Repeat(".", 20))
 			equal(t, "calls", len(r.take(&r.called)), want)
 		}
+	})
+}
+
+func TestSuccessesBetweenFailuresAreNoOutage(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		r := newRig(t, New(1, plenty))
+		r.add(strings.Repeat(".", 60))
+		for offset := int64(0); offset < 60; offset += 2 {
+			r.ack(offset, errHandler)
+			r.ack(offset+1, nil)
+		}
+		equal(t, "reports", len(r.probing), 0)
 	})
 }

@@ -22,21 +22,25 @@ func TestSeek(t *testing.T) {
 		want    SeekResult
 		skipped []int64
 	}{
-		"to its own record":       {[]Seek{by(1, 1)}, SeekResult{}, nil},
-		"ahead":                   {[]Seek{by(1, 3)}, SeekResult{Skipped: 2}, []int64{1, 2}},
-		"to the end":              {[]Seek{by(3, 6)}, SeekResult{Skipped: 3}, []int64{3, 4, 5}},
-		"past the end":            {[]Seek{by(1, 7)}, kept, nil},
-		"back":                    {[]Seek{by(2, 1)}, kept, nil},
-		"by the first record":     {[]Seek{by(0, 7)}, reposition, nil},
-		"after an earlier one's":  {[]Seek{by(1, 7), by(2, 4)}, SeekResult{}, nil},
-		"twice":                   {[]Seek{by(1, 7), by(1, 3)}, kept, nil},
-		"by a skipped record":     {[]Seek{by(0, 2), by(1, 5)}, SeekResult{Ignored: true}, []int64{0, 1}},
-		"into a later one's skip": {[]Seek{by(1, 4), by(0, 2)}, reposition, []int64{1, 2, 3}},
-		"to a later one's target": {[]Seek{by(1, 3), by(0, 3)}, SeekResult{Skipped: 1}, []int64{0, 1, 2}},
-		"to a later seeker":       {[]Seek{by(1, 3), by(0, 1)}, SeekResult{Skipped: 1}, []int64{0, 1, 2}},
-		"into its own skip":       {[]Seek{by(1, 3), by(1, 2)}, kept, []int64{1, 2}},
-		"undoing its own skip":    {[]Seek{by(1, 2), by(1, 1)}, kept, []int64{1}},
+		"to its own record":           {[]Seek{by(1, 1)}, SeekResult{}, nil},
+		"ahead":                       {[]Seek{by(1, 3)}, SeekResult{Skipped: 2}, []int64{1, 2}},
+		"to the end":                  {[]Seek{by(3, 6)}, SeekResult{Skipped: 3}, []int64{3, 4, 5}},
+		"past the end":                {[]Seek{by(1, 7)}, kept, nil},
+		"back":                        {[]Seek{by(2, 1)}, kept, nil},
+		"by the first record":         {[]Seek{by(0, 7)}, reposition, nil},
+		"after an earlier one's":      {[]Seek{by(1, 7), by(2, 4)}, SeekResult{}, nil},
+		"twice":                       {[]Seek{by(1, 7), by(1, 3)}, kept, nil},
+		"by a skipped record":         {[]Seek{by(0, 2), by(1, 5)}, SeekResult{Ignored: true}, []int64{0, 1}},
+		"into a later one's skip":     {[]Seek{by(1, 4), by(0, 2)}, reposition, []int64{1, 2, 3}},
+		"to a later one's target":     {[]Seek{by(1, 3), by(0, 3)}, SeekResult{Skipped: 1}, []int64{0, 1, 2}},
+		"to a later seeker":           {[]Seek{by(1, 3), by(0, 1)}, SeekResult{Skipped: 1}, []int64{0, 1, 2}},
+		"into its own skip":           {[]Seek{by(1, 3), by(1, 2)}, kept, []int64{1, 2}},
+		"undoing its own skip":        {[]Seek{by(1, 2), by(1, 1)}, kept, []int64{1}},
+		"behind a pending one":        {[]Seek{{Offset: 3, ByRecord: true, Record: 1, Pending: true}}, SeekResult{}, nil},
+		"a postponed one stays":       {[]Seek{by(1, 7), by(0, 1), by(2, 4)}, SeekResult{}, []int64{0}},
+		"into the first of its skips": {[]Seek{by(0, 2), by(2, 3), by(0, 1)}, reposition, []int64{0, 1, 2}},
 
+		"outside, to a seeker":   {[]Seek{by(1, 7), {Offset: 1}}, kept, nil},
 		"outside, to a call":     {[]Seek{{Offset: 2}}, kept, nil},
 		"outside, to the first":  {[]Seek{{Offset: 0}}, reposition, nil},
 		"outside, to a waiter":   {[]Seek{{Offset: 4}}, SeekResult{Skipped: 4}, []int64{0, 1, 2, 3}},
@@ -106,5 +110,16 @@ func TestOperatorSkipsTheOnlyBlocker(t *testing.T) {
 		equal(t, "result", r.Seek(Seek{Offset: 1}), SeekResult{Skipped: 1})
 		time.Sleep(time.Minute)
 		r.expect(&r.called, 0, 1)
+	})
+}
+
+func TestSeekToAFailedRecordRetriesItAtOnce(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		r := newRig(t, New(4, plenty))
+		r.add("..")
+		r.ack(1, errHandler)
+		equal(t, "result", r.Seek(Seek{Offset: 1}), SeekResult{Kept: true})
+		time.Sleep(time.Millisecond)
+		r.expect(&r.called, 0, 1, 1)
 	})
 }
