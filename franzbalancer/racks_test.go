@@ -19,6 +19,10 @@ import (
 // A metadata request for one topic evicts the others from franz-go's cache.
 func TestRacksAfterEviction(t *testing.T) {
 	t.Parallel()
+	embeddedtest.Virtual(t, testRacksAfterEviction)
+}
+
+func testRacksAfterEviction(t *testing.T) {
 	f := newFleet(t)
 	var log strings.Builder // written and read on the group's goroutine
 	evicted := make(chan strategy.Topic, 1)
@@ -34,17 +38,17 @@ func TestRacksAfterEviction(t *testing.T) {
 	client, err := kgo.NewClient(
 		kgo.SeedBrokers(f.addrs...), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.Balancers(b),
 		kgo.Rack(rack), kgo.HeartbeatInterval(heartbeat), kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.Dialer(embeddedtest.Dialer{}.DialContext),
 	)
 	f.must(err)
 	defer client.Close()
-	embeddedtest.Eventually(t, "a rebalance follows an eviction", func() bool {
-		req := kmsg.NewPtrMetadataRequest()
-		req.Topics = []kmsg.MetadataRequestTopic{{Topic: new("payments")}}
-		_, err := req.RequestWith(t.Context(), client)
-		f.must(err)
-		client.ForceRebalance()
-		return len(evicted) > 0
-	})
+	time.Sleep(10 * time.Second) // the group forms, and its metadata outlives MetadataMinAge
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: new("payments")}}
+	_, err = req.RequestWith(t.Context(), client)
+	f.must(err)
+	client.ForceRebalance()
+	embeddedtest.Eventually(t, "a rebalance follows an eviction", func() bool { return len(evicted) > 0 })
 	if got := <-evicted; len(got.Racks) != 8 || !slices.Equal(got.Racks[7], []string{rack}) {
 		t.Errorf("the assignor saw %+v", got)
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -227,10 +228,20 @@ func (s *scratch) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	return good(ctx, s.group.Load())
 }
 
+// hangTime outlasts every check. It is finite, as a bubble must end without
+// blocked goroutines.
+const hangTime = time.Hour
+
+// hangs ignores its context and blocks. Use it only on virtual time.
+func hangs(context.Context, *strategy.Group) (strategy.Assignment, error) {
+	time.Sleep(hangTime)
+	return strategy.Assignment{}, nil
+}
+
 // The waits function hangs if it is called with a context that is already done.
 func waits(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if ctx.Err() != nil {
-		select {}
+		return hangs(ctx, g)
 	}
 	return good(context.WithoutCancel(ctx), g)
 }

@@ -13,8 +13,19 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/format/groupjson"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// virtual runs test on virtual time, where only a call that hangs can exceed
+// Options.Patience. It then lets the hung calls return.
+func virtual(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	tune.Bubble(t, func(t *testing.T) {
+		defer time.Sleep(2 * hangTime)
+		test(t)
+	})
+}
 
 // always returns a constructor that always returns the same assignor.
 func always(a strategy.Assignor) func() strategy.Assignor {
@@ -133,7 +144,7 @@ func TestBroken(t *testing.T) {
 		{name: "has one scratch for all calls", rule: "concurrent", says: "during concurrent calls",
 			make: func() strategy.Assignor { return &scratch{} }},
 		{name: "hangs", rule: "answers", says: "does not return", options: Options{Patience: 50 * time.Millisecond},
-			make: always(assignorFunc(func(context.Context, *strategy.Group) (strategy.Assignment, error) { select {} }))},
+			make: always(assignorFunc(hangs))},
 		{name: "ignores the context and hangs", rule: "context", says: "does not return", options: Options{Patience: 200 * time.Millisecond}, make: always(assignorFunc(waits))},
 		{name: "answers with nothing when the context ends", rule: "context", says: "without an error", make: always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 			if ctx.Err() != nil {
@@ -183,8 +194,9 @@ func TestBroken(t *testing.T) {
 			t.Parallel()
 			// Check only this rule. Checking the other rules would make some of
 			// these assignors trigger the race detector.
-			c := newChecker(test.options, test.make)
-			faults := c.apply(rules[slices.IndexFunc(rules, func(r rule) bool { return r.name == test.rule })])
+			only := rules[slices.IndexFunc(rules, func(r rule) bool { return r.name == test.rule })]
+			var faults []*Fault
+			virtual(t, func(*testing.T) { faults = newChecker(test.options, test.make).apply(only) })
 			for _, f := range faults {
 				if f.Rule == test.rule && strings.Contains(f.Detail, test.says) {
 					return
@@ -212,6 +224,10 @@ func faults(err error) []*Fault {
 
 // Check reports every rule that an assignor breaks.
 func TestCheck(t *testing.T) {
+	virtual(t, testCheck)
+}
+
+func testCheck(t *testing.T) {
 	err := Check(spoiled(func(g *strategy.Group, a *strategy.Assignment) {
 		a.Members["stranger"] = nil
 		a.UserData = map[string][]byte{"stranger": fmt.Append(nil, rand.Uint64())}
@@ -230,6 +246,10 @@ func TestCheck(t *testing.T) {
 // Options.Each reports every rule once, with its description, whether the rule
 // passes or not.
 func TestEach(t *testing.T) {
+	virtual(t, testEach)
+}
+
+func testEach(t *testing.T) {
 	var kept, broken []string
 	err := Options{}.Each(spoiled(func(_ *strategy.Group, a *strategy.Assignment) { a.Members["stranger"] = nil }), func(rule, demand string, faults []*Fault) {
 		if demand == "" {
@@ -248,6 +268,10 @@ func TestEach(t *testing.T) {
 
 // A fault includes its group in the format that "assignctl assign" reads.
 func TestFaultNamesGroup(t *testing.T) {
+	virtual(t, testFaultNamesGroup)
+}
+
+func testFaultNamesGroup(t *testing.T) {
 	err := Check(spoiled(func(g *strategy.Group, a *strategy.Assignment) { a.Members["stranger"] = nil }))
 	for _, f := range faults(err)[:maxFaults] {
 		lines := strings.Split(f.Detail, "\n")
@@ -259,6 +283,10 @@ func TestFaultNamesGroup(t *testing.T) {
 
 func TestOptions(t *testing.T) {
 	t.Parallel()
+	virtual(t, testOptions)
+}
+
+func testOptions(t *testing.T) {
 	for reason, options := range map[strategy.Reason]Options{strategy.ReasonIneligible: {Ineligible: true}, strategy.ReasonLimit: {Ineligible: true, Limit: true}} {
 		assignor := unassigning(strategy.ReasonIneligible)
 		if reason == strategy.ReasonLimit {
@@ -274,6 +302,10 @@ func TestOptions(t *testing.T) {
 // some members' partitions.
 func TestLimits(t *testing.T) {
 	t.Parallel()
+	virtual(t, testLimits)
+}
+
+func testLimits(t *testing.T) {
 	for name, assignor := range map[string]func() strategy.Assignor{
 		"eager":       func() strategy.Assignor { return assignorFunc(capped) },
 		"cooperative": func() strategy.Assignor { return strategy.Cooperative(assignorFunc(capped)) },
@@ -286,6 +318,10 @@ func TestLimits(t *testing.T) {
 
 func TestCloses(t *testing.T) {
 	t.Parallel()
+	virtual(t, testCloses)
+}
+
+func testCloses(t *testing.T) {
 	var open, closed atomic.Int32
 	if err := Check(func() strategy.Assignor { open.Add(1); return closing{assignorFunc(good), &closed} }); err != nil {
 		t.Error(err)

@@ -1,7 +1,6 @@
 package strategytest
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -13,7 +12,10 @@ import (
 
 func TestFaultsNameTheFix(t *testing.T) {
 	t.Parallel()
-	hangs := always(assignorFunc(func(context.Context, *strategy.Group) (strategy.Assignment, error) { select {} }))
+	virtual(t, testFaultsNameTheFix)
+}
+
+func testFaultsNameTheFix(t *testing.T) {
 	drops := spoiled(func(g *strategy.Group, a *strategy.Assignment) {
 		if id, _ := some(g, a); id != "" { // an entry for the id "" would cause faults that hide the expected fault
 			a.Members[id] = nil
@@ -30,7 +32,8 @@ func TestFaultsNameTheFix(t *testing.T) {
 		{Options{}, unassigning(strategy.ReasonDraining), []string{"Unassigned.Reason"}},
 		{Options{}, always(assignorFunc(everybody)), []string{"Member.Topics"}},
 		{Options{}, always(assignorFunc(memberOrder)), []string{"Group.Canonical"}},
-		{Options{Patience: 50 * time.Millisecond}, hangs, []string{"Options.Patience", "--timeout"}},
+		{Options{Patience: 50 * time.Millisecond}, always(assignorFunc(hangs)),
+			[]string{"Options.Patience", "--timeout"}},
 	} {
 		// Large groups take most of the time, and one of them is enough here.
 		c := newChecker(test.options, test.make)

@@ -71,7 +71,9 @@ func Throttled(t testing.TB) {
 // virtual time. Otherwise it returns them unchanged.
 func OnNetwork(t testing.TB, o embedded.Options) embedded.Options {
 	if isVirtual(t) {
-		o.Fake, o.Dialer = append(slices.Clip(o.Fake), kfake.ListenFn(ListenInMemory)), Dialer{}
+		// The test's options come last, so that it can bring its own listener.
+		o.Fake = append([]kfake.Opt{kfake.ListenFn(ListenInMemory)}, o.Fake...)
+		o.Dialer = Dialer{}
 	}
 	return o
 }

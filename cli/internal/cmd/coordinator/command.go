@@ -58,7 +58,10 @@ of the group's partition.`
 // NewCommand returns the command. If runF is not nil, the command calls it
 // instead of [run].
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
-	o := &options{io: io}
+	return newCommand(&options{io: io}, runF)
+}
+
+func newCommand(o *options, runF func(context.Context, *options) error) *cobra.Command {
 	if runF == nil {
 		runF = run
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,7 +32,12 @@ func TestMain(m *testing.M) { embeddedtest.Main(m) }
 // with ADDR, because the ports vary between runs.
 func execute(args ...string) (string, error) {
 	streams, out, _ := iostreams.Test("")
-	cmd := NewCommand(streams, nil)
+	o := &options{io: streams}
+	cmd := newCommand(o, nil)
+	if i := slices.IndexFunc(args, embeddedtest.InMemory); i >= 0 {
+		o.connect.UseNetwork(embeddedtest.Dialer{}, args[i:i+1])
+		args = slices.Concat(args[:i-1], args[i+1:]) // --brokers takes only TCP addresses
+	}
 	cmd.SetArgs(args)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	err := cmd.ExecuteContext(context.Background())
@@ -48,21 +54,12 @@ func execute(args ...string) (string, error) {
 func one(t *testing.T) *embedded.Cluster {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: grouplog.Topic, Partitions: 50})
-	conf := c.Config("writer")
-	conf.Producer.Partitioner, conf.Producer.Return.Successes = sarama.NewManualPartitioner, true
-	p, err := sarama.NewSyncProducer(c.Addrs(), conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = p.Close() }()
 	write := func(group string, key, value []byte) {
 		m := &sarama.ProducerMessage{Topic: grouplog.Topic, Partition: grouplog.Partition(group, 50), Key: sarama.ByteEncoder(key), Timestamp: time.UnixMilli(1_700_000_000_789)}
 		if value != nil {
 			m.Value = sarama.ByteEncoder(value)
 		}
-		if _, _, err := p.SendMessage(m); err != nil {
-			t.Fatal(err)
-		}
+		embeddedtest.Send(t, c.Addrs(), c.Config("writer"), m)
 	}
 	commit := func(group string, partition int32, offset int64) {
 		k := kmsg.OffsetCommitKey{Version: 1, Group: group, Topic: "orders", Partition: partition}
@@ -102,6 +99,10 @@ func one(t *testing.T) *embedded.Cluster {
 }
 
 func TestRecords(t *testing.T) {
+	embeddedtest.Virtual(t, testRecords)
+}
+
+func testRecords(t *testing.T) {
 	c := one(t)
 	got, err := execute("-g", "billing", "-g", "biling", "--records", "--brokers", c.Addrs()[0])
 	if err != nil {
@@ -139,6 +140,10 @@ AGREES: whether the coordinator that the cluster reports is that leader
 // The command sends no FindCoordinator request if the offsets topic is missing,
 // because that request would create the topic.
 func TestNobodyAskedYet(t *testing.T) {
+	embeddedtest.Virtual(t, testNobodyAskedYet)
+}
+
+func testNobodyAskedYet(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
 	got, err := execute("-g", "billing", "--brokers", c.Addrs()[0], "-o", "wide")
 	if err != nil {
@@ -163,6 +168,10 @@ func TestNobodyAskedYet(t *testing.T) {
 // If the coordinator does not lead the group's partition, the command prints
 // its output and then fails.
 func TestContradiction(t *testing.T) {
+	embeddedtest.Virtual(t, testContradiction)
+}
+
+func testContradiction(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: grouplog.Topic, Partitions: 1})
 	c.Fake().ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
@@ -185,6 +194,10 @@ func TestContradiction(t *testing.T) {
 // Without the Describe ACL on the topic, the user must give the partition
 // count.
 func TestDenied(t *testing.T) {
+	embeddedtest.Virtual(t, testDenied)
+}
+
+func testDenied(t *testing.T) {
 	c := one(t)
 	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
 	for _, args := range [][]string{{}, {"--records", "--partitions", "50"}} {
@@ -212,6 +225,10 @@ func TestRemarks(t *testing.T) {
 }
 
 func TestHiddenOffsetsTopic(t *testing.T) {
+	embeddedtest.Virtual(t, testHiddenOffsetsTopic)
+}
+
+func testHiddenOffsetsTopic(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
 	c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		resp := req.ResponseKind().(*kmsg.ListGroupsResponse)

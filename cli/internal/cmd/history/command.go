@@ -61,7 +61,10 @@ their names.`
 
 // NewCommand returns the command.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
-	o := &options{io: io, now: time.Now}
+	return newCommand(&options{io: io, now: time.Now})
+}
+
+func newCommand(o *options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history [GROUP]",
 		Short: "Show a group's past rebalances and their causes",

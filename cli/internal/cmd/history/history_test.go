@@ -34,12 +34,21 @@ func cluster(t *testing.T, generations ...embedded.Generation) *embedded.Cluster
 
 // execute returns what the command prints of g, as one line.
 func execute(t *testing.T, c *embedded.Cluster) (string, error) {
-	return executeArgs(t, "", "--brokers", c.Addrs()[0])
+	return executeOn(t, c.Addrs(), "")
 }
 
 func executeArgs(t *testing.T, stdin string, args ...string) (string, error) {
+	return executeOn(t, nil, stdin, args...)
+}
+
+// executeOn runs the command, with the given in-memory brokers if any.
+func executeOn(t *testing.T, brokers []string, stdin string, args ...string) (string, error) {
 	streams, out, _ := iostreams.Test(stdin)
-	cmd := NewCommand(streams)
+	o := &options{io: streams, now: time.Now}
+	cmd := newCommand(o)
+	if brokers != nil {
+		o.connect.UseNetwork(embeddedtest.Dialer{}, brokers)
+	}
 	cmd.SetArgs(append(args, "-g", "g"))
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	err := errors.Join(cmd.ExecuteContext(t.Context()), streams.Out.Flush())
@@ -57,6 +66,10 @@ func says(t *testing.T, c *embedded.Cluster, texts ...string) {
 }
 
 func TestOddRecords(t *testing.T) {
+	embeddedtest.Virtual(t, testOddRecords)
+}
+
+func testOddRecords(t *testing.T) {
 	c := cluster(t, embedded.Generation{Number: 7, At: time.Hour, Members: []string{"a-1"}},
 		embedded.Generation{Number: 8, At: time.Minute, Members: []string{"a-1", "b\x1b[2J-1"}})
 	key := (&kmsg.GroupMetadataKey{Version: 2, Group: "g"}).AppendTo(nil)
@@ -74,6 +87,10 @@ func TestOddRecords(t *testing.T) {
 }
 
 func TestMuchIsSummedUp(t *testing.T) {
+	embeddedtest.Virtual(t, testMuchIsSummedUp)
+}
+
+func testMuchIsSummedUp(t *testing.T) {
 	var list []embedded.Generation
 	var members []string
 	for n := range int32(30) {
@@ -85,6 +102,10 @@ func TestMuchIsSummedUp(t *testing.T) {
 }
 
 func TestDenied(t *testing.T) {
+	embeddedtest.Virtual(t, testDenied)
+}
+
+func testDenied(t *testing.T) {
 	for key, acl := range map[kmsg.Key]string{kmsg.Metadata: "Describe", kmsg.Fetch: "Read"} {
 		c := cluster(t, embedded.Generation{Number: 1})
 		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed,
@@ -129,6 +150,10 @@ func TestLogsWithoutCause(t *testing.T) {
 }
 
 func TestHiddenOffsetsTopic(t *testing.T) {
+	embeddedtest.Virtual(t, testHiddenOffsetsTopic)
+}
+
+func testHiddenOffsetsTopic(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
 	c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		resp := req.ResponseKind().(*kmsg.ListGroupsResponse)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -27,6 +28,10 @@ func init() {
 }
 
 func TestBrokerHonoursFallback(t *testing.T) {
+	embeddedtest.Virtual(t, testBrokerHonoursFallback)
+}
+
+func testBrokerHonoursFallback(t *testing.T) {
 	c := cluster(t)
 	q := request(c)
 	q.Members[0].Owned = allOrders
@@ -39,6 +44,10 @@ func TestBrokerHonoursFallback(t *testing.T) {
 }
 
 func TestBrokerWarnsOnceOfMissingInputs(t *testing.T) {
+	embeddedtest.Virtual(t, testBrokerWarnsOnceOfMissingInputs)
+}
+
+func testBrokerWarnsOnceOfMissingInputs(t *testing.T) {
 	c := cluster(t)
 	rules := write(t, filepath.Join(t.TempDir(), "rules.yaml"), `{name: x, eligible: 'member.labels.tier != "x"'}`)
 	p := start(t, "-s", "rules:"+rules, "--brokers", c.Addrs()[0])
@@ -47,6 +56,10 @@ func TestBrokerWarnsOnceOfMissingInputs(t *testing.T) {
 }
 
 func TestBrokerRacksFollowMetadata(t *testing.T) {
+	embeddedtest.Virtual(t, testBrokerRacksFollowMetadata)
+}
+
+func testBrokerRacksFollowMetadata(t *testing.T) {
 	c := cluster(t)
 	q := request(c)
 	q.Topics = q.Topics[:1]

@@ -60,7 +60,10 @@ type options struct {
 
 // NewCommand returns the command.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
-	o := &options{io: io}
+	return newCommand(&options{io: io})
+}
+
+func newCommand(o *options) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve --strategy SPEC",
 		Short: "Compute assignments for a Java consumer or a broker",

@@ -77,7 +77,12 @@ type process struct {
 }
 
 func execute(in io.Reader, out io.Writer, args ...string) error {
-	cmd := NewCommand(&iostreams.Streams{Name: "assignctl", In: in, Out: iostreams.NewWriter(out), Err: io.Discard})
+	o := &options{io: &iostreams.Streams{Name: "assignctl", In: in, Out: iostreams.NewWriter(out), Err: io.Discard}}
+	cmd := newCommand(o)
+	if i := slices.IndexFunc(args, embeddedtest.InMemory); i >= 0 {
+		o.connect.UseNetwork(embeddedtest.Dialer{}, args[i:i+1])
+		args = slices.Concat(args[:i-1], args[i+1:]) // --brokers takes only TCP addresses
+	}
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	cmd.SetArgs(append([]string{}, args...))
 	return cmd.Execute()
@@ -244,6 +249,10 @@ func TestEagerStickyKeepsPartitions(t *testing.T) {
 }
 
 func TestTableAndReloading(t *testing.T) {
+	embeddedtest.Virtual(t, testTableAndReloading)
+}
+
+func testTableAndReloading(t *testing.T) {
 	spec, table := policy(t)
 	c := cluster(t)
 	for _, q := range []*pipe.Request{request(nil), request(c)} {
@@ -258,6 +267,10 @@ func TestTableAndReloading(t *testing.T) {
 }
 
 func TestBrokerGetsFinalAssignment(t *testing.T) {
+	embeddedtest.Virtual(t, testBrokerGetsFinalAssignment)
+}
+
+func testBrokerGetsFinalAssignment(t *testing.T) {
 	c := cluster(t)
 	q := request(c)
 	q.Members[0].Owned, q.Members[0].Subscribed, q.Members[1].Subscribed = allOrders, []int32{1}, []int32{1}
@@ -280,8 +293,7 @@ func TestFailures(t *testing.T) {
 	for cause, want := range map[string]string{
 		"panic": "oops", "error": "odd failed: oops", "invalid": "odd failed: ", "deadline": "odd timed out",
 	} {
-		t.Run(cause, func(t *testing.T) {
-			t.Parallel()
+		embeddedtest.RunVirtual(t, cause, func(t *testing.T) {
 			c := cluster(t)
 			p := start(t, "-s", "odd:"+cause, "--brokers", c.Addrs()[0])
 			classic, broker := request(nil), request(c)
@@ -305,6 +317,10 @@ func TestBadRequests(t *testing.T) {
 }
 
 func TestNewTopic(t *testing.T) {
+	embeddedtest.Virtual(t, testNewTopic)
+}
+
+func testNewTopic(t *testing.T) {
 	c := cluster(t)
 	p, q := start(t, "-s", "range", "--brokers", c.Addrs()[0]), request(c)
 	p.expect(q, "[2 4] [2 4]", "")
@@ -331,6 +347,10 @@ func TestNewTopic(t *testing.T) {
 }
 
 func TestTopicNotAuthorized(t *testing.T) {
+	embeddedtest.Virtual(t, testTopicNotAuthorized)
+}
+
+func testTopicNotAuthorized(t *testing.T) {
 	c := cluster(t)
 	q := request(c)
 	c.Fake().ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -345,6 +365,10 @@ func TestTopicNotAuthorized(t *testing.T) {
 }
 
 func TestClusterStartsLater(t *testing.T) {
+	embeddedtest.Virtual(t, testClusterStartsLater)
+}
+
+func testClusterStartsLater(t *testing.T) {
 	listener := embeddedtest.Listen(t)
 	p := start(t, "-s", "range", "--brokers", listener.Addr().String())
 	q := request(nil)
