@@ -18,6 +18,7 @@ import (
 // registerPlugin registers the "plugin" specification once.
 var registerPlugin = sync.OnceFunc(func() {
 	strategy.Register("plugin", Definition(Config{
+		CallTimeout:  patience,
 		StartTimeout: patience,
 		Logger:       slog.New(slog.DiscardHandler),
 	}))
@@ -89,11 +90,11 @@ func opened() int {
 func TestSpecsShareAProcess(t *testing.T) {
 	lock := lockedFolder(t)
 	first, p := parse(t, "plugin:sticky", lock)
-	second, q := parse(t, "plugin:sticky?cooperative&timeout=1234", lock)
+	second, q := parse(t, "plugin:sticky?cooperative&timeout=123456", lock)
 	if p.supervisor != q.supervisor || opened() != 1 {
 		t.Errorf("%d catalogs are open, one is wanted", opened())
 	}
-	if q.timeouts.call.Milliseconds() != 1234 || p.timeouts.call == q.timeouts.call {
+	if q.timeouts.call.Milliseconds() != 123456 || p.timeouts.call == q.timeouts.call {
 		t.Errorf("the timeouts of calls are %v and %v", p.timeouts.call, q.timeouts.call)
 	}
 	if first.Name() != "sticky" || second.Name() != "cooperative-sticky" {

@@ -50,6 +50,8 @@ func TestKafkaLimits(t *testing.T) {
 			t.Errorf("committed %v, %v", got, err)
 		}
 	}
+	// A reader gives up before this timeout, so only an abort lets it finish.
+	const longTimeout = 10 * time.Minute
 	wantFatal := func(t *testing.T, r *run, topic string, cause error) {
 		err := r.Result()
 		if e, ok := errors.AsType[*transact.ProduceError](err); !ok || e.Topic != topic || !errors.Is(err, cause) {
@@ -79,7 +81,7 @@ func TestKafkaLimits(t *testing.T) {
 	client.Create(t, "small", 1, "max.message.bytes=20000")
 	t.Run("large batch", func(t *testing.T) { awaitCommitted(t, begin(t, "batch", time.Minute, allTo("small"))) })
 	t.Run("large record", func(t *testing.T) {
-		wantFatal(t, begin(t, "record", time.Minute, lastTo("small", 30_000)), "small", sarama.ErrMessageSizeTooLarge)
+		wantFatal(t, begin(t, "record", longTimeout, lastTo("small", 30_000)), "small", sarama.ErrMessageSizeTooLarge)
 	})
 	t.Run("denied", func(t *testing.T) {
 		client.Create(t, "denied", 1)
@@ -100,7 +102,7 @@ func TestKafkaLimits(t *testing.T) {
 			_, _, err := client.Producer.SendMessage(&sarama.ProducerMessage{Topic: "denied"})
 			return errors.Is(err, sarama.ErrTopicAuthorizationFailed)
 		})
-		wantFatal(t, begin(t, "denied", time.Minute, lastTo("denied", 1)), "denied", sarama.ErrTopicAuthorizationFailed)
+		wantFatal(t, begin(t, "denied", longTimeout, lastTo("denied", 1)), "denied", sarama.ErrTopicAuthorizationFailed)
 	})
 	t.Run("missing", func(t *testing.T) {
 		r := begin(t, "missing", time.Minute, lastTo("missing", 1))

@@ -199,15 +199,18 @@ func testFatalErrorAbortsTransaction(t *testing.T) {
 	if err := a.Consumer().Ready(); !errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
 		t.Errorf("Ready returns %v", err)
 	}
+	began := time.Now()
 	wantNoOpenTransaction(t, c.Addrs(), c.Config("reader"))
+	if took := time.Since(began); took > 8*time.Second {
+		t.Errorf("the transaction stayed open for %v", took)
+	}
 }
 
 // wantNoOpenTransaction waits until a read_committed reader can reach the end of
-// the output. It allows far less time than the transaction timeout.
+// the output. The caller must rule out that the transaction timed out.
 func wantNoOpenTransaction(t *testing.T, addrs []string, conf *sarama.Config) {
 	t.Helper()
-	began := time.Now()
-	if got := read(t, addrs, conf, sarama.ReadCommitted); len(got) > 0 || time.Since(began) > 8*time.Second {
-		t.Errorf("a reader saw %d results after %v", len(got), time.Since(began))
+	if got := read(t, addrs, conf, sarama.ReadCommitted); len(got) > 0 {
+		t.Errorf("a reader saw %d results", len(got))
 	}
 }

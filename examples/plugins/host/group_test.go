@@ -68,6 +68,11 @@ func (g *group) join(name, tier string) {
 	if err != nil {
 		g.t.Fatal(err)
 	}
+	g.run(name, m)
+}
+
+// run runs a member until it leaves.
+func (g *group) run(name string, m *member) {
 	result := make(chan error, 1)
 	go func() { result <- m.run(g.t.Context()) }()
 	g.members[name], g.results[name] = m, result

@@ -3,15 +3,23 @@
 package main
 
 import (
+	"context"
+	"io"
+	"log"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -25,13 +33,14 @@ func TestHungPlugin(t *testing.T) {
 	s := newSite(t)
 	g := newGroup(t, s, cluster.Addrs())
 	var trace buffer
-	g.cfg.Trace, g.cfg.AssignTimeout = &trace, 6*time.Second // the plugin gets half of this timeout
-	s.startPlugin()
-	g.join("gold-1", "gold")
+	g.cfg.Trace = &trace
+	g.cfg.AssignTimeout, g.cfg.RebalanceTimeout = time.Minute, 3*time.Minute
+	leader := g.joinWithDeadline("gold-1", "gold")
 	g.settles(goldTopic, "gold-1")
 	if err := s.process().Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
+	leader.limitNext.Store(true)
 	g.join("other", "")
 	embeddedtest.Eventually(t, "sticky decides", func() bool { return strings.Contains(trace.String(), `"strategy":"sticky"`) })
 	s.startPlugin()
@@ -41,19 +50,17 @@ func TestHungPlugin(t *testing.T) {
 	g.settles(goldTopic, "gold-1")
 
 	const line = `msg="assignor failed; trying the next"`
-	log := s.log()
-	if n := strings.Count(log, line); n != 1 {
+	text := s.log()
+	if n := strings.Count(text, line); n != 1 {
 		t.Fatalf("%d lines say that the plugin failed", n)
 	}
-	_, said, _ := strings.Cut(log, line)
+	_, said, _ := strings.Cut(text, line)
 	said, _, _ = strings.Cut(said, "\n")
 	for _, part := range []string{"group=plugins", "assignor=cooperative-labels", "next=cooperative-sticky"} {
 		if !strings.Contains(said, part) {
 			t.Errorf("it does not say %s: %s", part, said)
 		}
 	}
-	// On a busy machine, the plugin's timeout error is logged later, on a
-	// separate line.
 	embeddedtest.Eventually(t, "the log has the cause", func() bool { return strings.Contains(s.log(), "in time") })
 	embeddedtest.Eventually(t, "the trace has sticky decide, and then the plugin", func() bool {
 		var sticky bool
@@ -65,6 +72,63 @@ func TestHungPlugin(t *testing.T) {
 			}
 		}
 		return false
+	})
+}
+
+// A deadlineAssignor gives one call of a plugin a short deadline, so that the
+// calls that must succeed need none.
+type deadlineAssignor struct {
+	*plugin.Assignor
+	limitNext atomic.Bool
+}
+
+func (a *deadlineAssignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	limited := a.limitNext.Swap(false)
+	if !limited {
+		return a.Assignor.Assign(ctx, g)
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	return a.Assignor.Assign(ctx, g)
+}
+
+// joinWithDeadline is join for a member that uses a deadlineAssignor.
+func (g *group) joinWithDeadline(name, tier string) *deadlineAssignor {
+	g.t.Helper()
+	loaded, err := g.site.Load("labels")
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	a := &deadlineAssignor{Assignor: loaded}
+	cfg := g.cfg
+	cfg.Labels = map[string]string{"tier": tier}
+	cfg.Assignors = []strategy.Assignor{strategy.Fallback(a, sticky.Assignor{})}
+	c, err := consumer.New(cfg)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	g.run(name, &member{Consumer: c, assignor: loaded})
+	return a
+}
+
+// The example's member falls back to sticky if its plugin cannot start.
+func TestMemberFallsBack(t *testing.T) {
+	t.Parallel()
+	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: goldTopic, Partitions: partitions},
+		embedded.Topic{Name: otherTopic, Partitions: partitions})
+	s := newSite(t)
+	g := newGroup(t, s, cluster.Addrs())
+	m, err := newMember(s.Catalog, "labels", "other", g.cfg, log.New(io.Discard, "", 0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Remove(filepath.Join(s.dir, "assignor-labels")); err != nil {
+		t.Fatal(err)
+	}
+	g.run("other", m)
+	g.settles(goldTopic, "other")
+	embeddedtest.Eventually(t, "the log names the fallback", func() bool {
+		return strings.Contains(s.log(), "next=cooperative-sticky")
 	})
 }
 
