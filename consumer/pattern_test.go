@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -217,6 +218,7 @@ func testRefreshTopicsEndsWithRun(t *testing.T) {
 	cfg.TopicInterval = time.Hour
 	a := start(t, "a", cfg, nil)
 	a.WaitOwned(1)
+	synctest.Wait() // each new connection begins with a Metadata request
 	asked, release := hold(cluster.Fake(), kmsg.Metadata)
 	defer close(release)
 	result := make(chan error, 1)
@@ -247,7 +249,8 @@ func testPatternAsksOnce(t *testing.T) {
 	a.WaitRecords(1) // from here on, only topic refreshes request metadata
 	fake := cluster.Fake()
 	all := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
-	named := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1, When: func(r kmsg.Request) bool { return r.(*kmsg.MetadataRequest).Topics != nil }})
+	named := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1,
+		When: func(r kmsg.Request) bool { return len(r.(*kmsg.MetadataRequest).Topics) > 0 }})
 	a.polls("looks", func() bool { return all.Hits() > 5 })
 	if n := named.Hits(); n > 0 {
 		t.Errorf("asked %d times for topics by name", n)

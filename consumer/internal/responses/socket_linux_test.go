@@ -67,7 +67,9 @@ func checkSockets(port string, keepAlive int) error {
 	for _, entry := range entries {
 		fd, _ := strconv.Atoi(entry.Name())
 		peer, _ := syscall.Getpeername(fd)
-		if to, ok := peer.(*syscall.SockaddrInet4); !ok || strconv.Itoa(to.Port) != port {
+		// A client on 127.0.0.2 may have the broker's port number too.
+		to, ok := peer.(*syscall.SockaddrInet4)
+		if !ok || to.Addr != [4]byte{127, 0, 0, 1} || strconv.Itoa(to.Port) != port {
 			continue
 		}
 		found++
