@@ -28,7 +28,8 @@ func lockedPlugin(t *testing.T, name string) (folder, temp string) {
 func lockPlugin(t *testing.T, folder, name string) {
 	t.Helper()
 	var out bytes.Buffer
-	if code := Main(context.Background(), []string{"plugin", "lock", filepath.Join(folder, "assignor-"+name)}, Streams{Out: &out, Err: &out}); code != exitOK {
+	if code := Main(context.Background(), []string{"plugin", "lock", filepath.Join(folder, "assignor-"+name)},
+		Streams{Out: &out, Err: &out}); code != exitOK {
 		t.Fatal(out.String())
 	}
 }
@@ -53,7 +54,8 @@ func TestPluginsInterrupted(t *testing.T) {
 	} {
 		ctx, cancel := context.WithCancel(context.Background())
 		var out, errs shared
-		in := &groupThenNever{group: `{"topics": {"orders": 3}, "members": [{"id": "a", "topics": ["orders"]}]}` + "\n", never: never{stop}}
+		in := &groupThenNever{group: `{"topics": {"orders": 3}, "members": [{"id": "a", "topics": ["orders"]}]}` + "\n",
+			never: never{stop}}
 		done := make(chan int, 1)
 		go func() { done <- Main(ctx, test.args, Streams{In: in, Out: &out, Err: &errs}) }()
 		until(t, fmt.Sprint(test.args), func() bool {

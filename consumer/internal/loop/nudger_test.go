@@ -13,7 +13,8 @@ import (
 // is ignored.
 func TestNudgeBeforeItsKey(t *testing.T) {
 	key := nudge.Key{1}
-	told := protocol.UserData{Peers: &protocol.Peers{Key: key, Addrs: []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:1")}}}
+	told := protocol.UserData{Peers: &protocol.Peers{Key: key,
+		Addrs: []netip.AddrPort{netip.MustParseAddrPort("127.0.0.1:1")}}}
 	data, err := told.AppendBinary(nil)
 	if err != nil {
 		t.Fatal(err)

@@ -51,7 +51,8 @@ func TestExplain(t *testing.T) {
 		says  string
 		needs []Access
 	}{
-		{sarama.ErrTopicAuthorizationFailed, ErrDenied, "Read on Topic t, Describe on Topic u;", []Access{{"Read", Topic, "t"}, {"Describe", Topic, "u"}}},
+		{sarama.ErrTopicAuthorizationFailed, ErrDenied, "Read on Topic t, Describe on Topic u;",
+			[]Access{{"Read", Topic, "t"}, {"Describe", Topic, "u"}}},
 		{fmt.Errorf("listing: %w", sarama.ErrClusterAuthorizationFailed), ErrDenied, "Describe on Cluster; an " +
 			"administrator can add it with kafka-acls --add --allow-principal User:alice --operation Describe " +
 			"--cluster", []Access{{"Describe", Cluster, ""}}},
@@ -66,7 +67,8 @@ func TestExplain(t *testing.T) {
 	}
 	for _, test := range tests {
 		err := c.Explain(test.err, test.needs...)
-		if !errors.Is(err, test.kind) || !errors.Is(err, test.err) && !errors.As(err, new(*dialError)) || !strings.Contains(err.Error(), test.says) {
+		if !errors.Is(err, test.kind) || !errors.Is(err, test.err) && !errors.As(err, new(*dialError)) ||
+			!strings.Contains(err.Error(), test.says) {
 			t.Errorf("%v: %v, wanted %s", test.err, err, test.says)
 		}
 	}

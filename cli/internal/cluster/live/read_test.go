@@ -26,14 +26,17 @@ func TestReadSample(t *testing.T) {
 	t.Parallel()
 	_, client := sample(t)
 	g := read(t, client, "billing")
-	if g.Type != live.Classic || g.Protocol != "sticky" || g.State != "Stable" || g.ProtocolType != "consumer" || g.Epoch != strategy.NoGeneration ||
-		len(g.Members) != 3 || len(g.Remarks) != 0 || g.Coordinator.Addr != client.Addrs()[0] || g.Partitions() != 18 || len(g.Unconsumed()) != 0 {
+	if g.Type != live.Classic || g.Protocol != "sticky" || g.State != "Stable" || g.ProtocolType != "consumer" ||
+		g.Epoch != strategy.NoGeneration ||
+		len(g.Members) != 3 || len(g.Remarks) != 0 || g.Coordinator.Addr != client.Addrs()[0] || g.Partitions() != 18 ||
+		len(g.Unconsumed()) != 0 {
 		t.Errorf("%+v", g)
 	}
 	for i := range g.Members {
 		m := &g.Members[i]
 		name := fmt.Sprintf("billing-%d", i+1)
-		if m.InstanceID != name || m.ClientID != name || !strings.HasPrefix(m.ID, name) || !strings.HasPrefix(m.Host, "127.0.0.1") || m.Count() != 6 ||
+		if m.InstanceID != name || m.ClientID != name || !strings.HasPrefix(m.ID, name) ||
+			!strings.HasPrefix(m.Host, "127.0.0.1") || m.Count() != 6 ||
 			strings.Join(m.Topics, " ") != "orders payments" || m.Problem != "" || m.SetAside {
 			t.Errorf("%+v", m)
 		}
@@ -43,7 +46,8 @@ func TestReadSample(t *testing.T) {
 		t.Errorf("lags %v, %d in all", members, all)
 	}
 	orders := &g.Topics[0]
-	if orders.Name != "orders" || orders.End[0] != 40 || orders.Committed[0] != 37 || orders.Lag(0) != 3 || orders.Lag(1) != 0 || orders.Lag(2) != 7 {
+	if orders.Name != "orders" || orders.End[0] != 40 || orders.Committed[0] != 37 || orders.Lag(0) != 3 ||
+		orders.Lag(1) != 0 || orders.Lag(2) != 7 {
 		t.Errorf("%+v", orders)
 	}
 
@@ -57,10 +61,12 @@ func TestReadSample(t *testing.T) {
 			t.Errorf("%v has no owner to an assignor", table.Name(i))
 		}
 	}
-	if s.Topics[0].Weights[2] != 7 || s.Topics[0].Signals[strategy.SignalLag][2] != 7 || s.Members[0].InstanceID != "billing-1" {
+	if s.Topics[0].Weights[2] != 7 || s.Topics[0].Signals[strategy.SignalLag][2] != 7 ||
+		s.Members[0].InstanceID != "billing-1" {
 		t.Errorf("%+v", s.Topics[0])
 	}
-	if g := read(t, client, "shipping"); g.Protocol != "cooperative-sticky" || len(g.Members) != 2 || g.Members[0].Count() != 6 {
+	if g := read(t, client, "shipping"); g.Protocol != "cooperative-sticky" || len(g.Members) != 2 ||
+		g.Members[0].Count() != 6 {
 		t.Errorf("%+v", g)
 	}
 }
@@ -116,7 +122,8 @@ func TestNoGroup(t *testing.T) {
 		err.Error() != `group "something else" does not exist; available groups: audit, billing, shipping` {
 		t.Error(err)
 	}
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListGroups}, TopLevel: true, Err: kerr.ClusterAuthorizationFailed, Count: -1})
+	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListGroups}, TopLevel: true, Err: kerr.ClusterAuthorizationFailed,
+		Count: -1})
 	_, err = live.Read(t.Context(), client, "biling", live.Options{})
 	if !errors.Is(err, live.ErrNoGroup) {
 		t.Error(err)
@@ -215,20 +222,23 @@ func TestOddMetadata(t *testing.T) {
 func TestDenied(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
-	h := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "payments", Err: kerr.TopicAuthorizationFailed, Count: -1})
+	h := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "payments",
+		Err: kerr.TopicAuthorizationFailed, Count: -1})
 	g := read(t, client, "billing")
 	if len(g.Remarks) != 1 || !strings.Contains(g.Remarks[0],
 		`topic "payments" cannot be described: missing ACL: Describe on Topic payments`) {
 		t.Errorf("%q", g.Remarks)
 	}
-	if p := g.Topics[1]; !p.Denied || len(p.Owner) != 6 || p.Owner[5] < 0 || p.End[0] != live.Unknown || p.Lag(0) != live.Unknown {
+	if p := g.Topics[1]; !p.Denied || len(p.Owner) != 6 || p.Owner[5] < 0 || p.End[0] != live.Unknown ||
+		p.Lag(0) != live.Unknown {
 		t.Errorf("%+v", p)
 	}
 	if o := g.Topics[0]; o.Lag(0) != 3 {
 		t.Errorf("%+v", o)
 	}
 	h.Remove()
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "payments", Err: kerr.TopicAuthorizationFailed, Count: -1})
+	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "payments",
+		Err: kerr.TopicAuthorizationFailed, Count: -1})
 	g = read(t, client, "billing")
 	if len(g.Remarks) != 1 || !strings.Contains(g.Remarks[0], "the log end offsets of 6 partitions are unknown: ") {
 		t.Errorf("%q", g.Remarks)
@@ -244,7 +254,8 @@ func TestDenied(t *testing.T) {
 func TestMovedLeader(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "orders", Partitions: []int32{2}, Err: kerr.NotLeaderForPartition})
+	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "orders", Partitions: []int32{2},
+		Err: kerr.NotLeaderForPartition})
 	g := read(t, client, "billing")
 	if g.Topics[0].Lag(2) != 7 || len(g.Remarks) != 0 {
 		t.Errorf("lag %d, remarks %q", g.Topics[0].Lag(2), g.Remarks)

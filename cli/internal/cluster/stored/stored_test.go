@@ -180,14 +180,16 @@ func TestBounded(t *testing.T) {
 	for p := range int32(5) {
 		for range 3 {
 			e := &stored.Entry{Record: grouplog.Record{
-				Kind: grouplog.Commit, Group: "g", At: strategy.TopicPartition{Topic: "t", Partition: p}, Commit: &grouplog.CommitValue{},
+				Kind: grouplog.Commit, Group: "g", At: strategy.TopicPartition{Topic: "t", Partition: p},
+				Commit: &grouplog.CommitValue{},
 			}}
 			d.Add(e)
 			e.Record.Group = fmt.Sprint("other", p)
 			d.Add(e)
 		}
 	}
-	if g := d.Group("g"); len(g.Commits) != 2 || g.Offsets()[1].Writes != 3 || d.Dropped != 9 || len(d.Names()) != 2 || len(d.MisplacedNames()) > 2 {
+	if g := d.Group("g"); len(g.Commits) != 2 || g.Offsets()[1].Writes != 3 || d.Dropped != 9 || len(d.Names()) != 2 ||
+		len(d.MisplacedNames()) > 2 {
 		t.Errorf("%d offsets, %d dropped, %q", len(g.Commits), d.Dropped, d.Names())
 	}
 }
@@ -199,7 +201,8 @@ func TestRefused(t *testing.T) {
 			write(t, c, here, all()...)
 			c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 			_, err := stored.Read(t.Context(), client, here, func(*stored.Entry) {})
-			if !errors.Is(err, connect.ErrDenied) || !strings.Contains(err.Error(), "Read on Topic __consumer_offsets") {
+			if !errors.Is(err, connect.ErrDenied) ||
+				!strings.Contains(err.Error(), "Read on Topic __consumer_offsets") {
 				t.Errorf("%v", err)
 			}
 		})
