@@ -151,8 +151,10 @@ func (m *member) due() map[strategy.TopicPartition]dueOffset {
 			case c.starts && stored:
 				c.settle(i, wire.None)
 			case c.starts && asked: // this offset gets the result of d
-			case c.starts || c.rewind || d.start:
-				due[o.TopicPartition] = dueOffset{Offset: o, rewind: c.rewind, start: c.starts, since: since}
+			case c.rewind:
+				due[o.TopicPartition] = dueOffset{Offset: o, rewind: true, since: since}
+			case c.starts || d.start:
+				due[o.TopicPartition] = dueOffset{Offset: o, start: c.starts, since: since}
 			case asked && o.Offset < d.Offset.Offset: // this offset gets the result of the higher offset d
 			case asked:
 				due[o.TopicPartition] = dueOffset{Offset: o, rewind: d.rewind, since: since}
