@@ -2,6 +2,7 @@ package sticky_test
 
 import (
 	"runtime"
+	"runtime/debug"
 	"testing"
 
 	"github.com/assignkit/assignkit/bench"
@@ -11,6 +12,10 @@ import (
 
 // Unlike time, memory is the same on every machine, so a test can bound it.
 func TestMemoryPerPartition(t *testing.T) {
+	// The solver's sync.Pool loses its memory in a collection, or if this goroutine
+	// moves to another processor.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	equal := bench.Shape{Topics: 100, Partitions: 100, Members: 200, Subscriptions: bench.Equal}
 	disjoint, nested, half := equal, equal, equal
 	disjoint.Subscriptions, nested.Subscriptions, half.Subscriptions = bench.Disjoint, bench.Nested, bench.Half
@@ -28,6 +33,11 @@ func TestMemoryPerPartition(t *testing.T) {
 		g, err := c.shape.Group(t.Context(), c.phase, sticky.Assignor{})
 		if err != nil {
 			t.Fatal(err)
+		}
+		// The pool's size must not depend on which tests ran before. One call
+		// finds the size, and the next allocates it.
+		for range 2 {
+			c.assignor.Assign(t.Context(), g)
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
