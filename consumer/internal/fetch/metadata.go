@@ -37,7 +37,7 @@ func address(host string, port int32) string { return net.JoinHostPort(host, str
 // periodic refresh is needed because a broker that is cut off from the cluster
 // returns empty responses, not errors.
 func (f *Fetcher) refreshMetadata() {
-	ticker := time.NewTicker(f.cfg.ReplicaRefresh / refreshChecks)
+	ticker := time.NewTicker(max(f.cfg.ReplicaRefresh/refreshChecks, time.Millisecond))
 	defer ticker.Stop()
 	for {
 		periodic := false
