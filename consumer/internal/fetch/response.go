@@ -181,7 +181,14 @@ func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 	if f.cfg.ReadCommitted && r.LastStableOffset >= 0 {
 		a.readable = r.LastStableOffset
 	}
-	if node := r.PreferredReadReplica; node >= 0 && node != a.leader && l.broker.node == a.leader {
+	node := r.PreferredReadReplica
+	if node < 0 || node == a.leader || l.broker.node != a.leader {
+		return
+	}
+	// Stay with a leader that withholds nothing if the replica is unknown.
+	// Sarama's mock broker names broker 0 in every response.
+	withholds := a.chunk == nil && a.offset < a.readable
+	if withholds || f.cfg.Brokers.Addr(node) != "" {
 		a.replica, a.replicaUntil = node, now.Add(replicaLease)
 	}
 }
