@@ -78,7 +78,9 @@ type Cache struct {
 // timeout, after which an unresponsive connection is replaced.
 func New(conf *sarama.Config, brokers *conn.Directory, timeout time.Duration) *Cache {
 	own := *conf
-	own.Version = sarama.MaxVersion // older versions of the request return no topic ids
+	if !transport.LikeSarama(conf) {
+		own.Version = sarama.MaxVersion // older versions of the request return no topic ids
+	}
 	return &Cache{
 		conf: &own, brokers: brokers, topics: map[string]*Topic{}, updated: func(*Response) {},
 		timeout: conn.Timeout{Min: timeout, Max: conf.Net.ReadTimeout},

@@ -41,6 +41,9 @@ type Conn struct {
 	pin       *Pin                   // nil unless the broker has passed a check of its cluster id
 	versions  map[int16]versionRange // the broker's supported versions, by request key
 
+	hasClusterID    bool // the broker has reported a cluster id to the pin
+	versionsIgnored bool // the broker did not respond to ApiVersions
+
 	correlation int32
 	request     []byte // reused for each request
 	buffered    bufio.Reader
@@ -61,7 +64,12 @@ func Dial(ctx context.Context, conf *sarama.Config, addr string, timeout time.Du
 		formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(conf.ClientID)),
 	}
 	stop := context.AfterFunc(ctx, c.Close)
-	if err = c.negotiate(timeout); err == nil && conf.Net.SASL.Enable {
+	if pin, pinned := conf.Net.Proxy.Dialer.(*Pin); pinned && pin.LikeSarama {
+		err = c.negotiateLikeSarama(pin, timeout)
+	} else {
+		err = c.negotiate(timeout)
+	}
+	if err == nil && conf.Net.SASL.Enable {
 		err = c.authenticate(ctx)
 	}
 	if err == nil {

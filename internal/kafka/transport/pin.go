@@ -32,9 +32,20 @@ func (e *ForeignError) Error() string {
 // is safe for concurrent use.
 type Pin struct {
 	*conn.Gate
+	// LikeSarama makes connections work with every peer that Sarama works with.
+	// ApiVersions is then optional, and the requests and their versions are
+	// those of Sarama's consumer group. Set it before the first use.
+	//
+	// A broker that reports both its versions and a cluster id is no mock. It
+	// gets any request that the Kafka release in sarama.Config.Version has.
+	// Sarama's default Version counts as unset there, and sets no limit.
+	LikeSarama bool
+
 	report    func(addr string, err error)
 	refused   chan struct{} // signalled when a broker of another cluster responds
 	responses atomic.Uint64 // counts the responses of the pinned cluster
+
+	ignoresVersions atomic.Bool // a broker has ignored ApiVersions, but responded to the next request
 
 	mu sync.Mutex
 	id string
@@ -62,6 +73,9 @@ func (c *Conn) identify(ctx context.Context, timeout time.Duration) error {
 	// An empty list asks for no topics, and nil for all.
 	request := &kmsg.MetadataRequest{Version: c.Version(kmsg.Metadata), Topics: []kmsg.MetadataRequestTopic{}}
 	response, err := c.do(ctx, request, timeout)
+	if err != nil && c.versionsIgnored { // nothing has shown yet that the connection works
+		return err
+	}
 	if err != nil {
 		return conn.AfterOpen(err)
 	}
@@ -75,6 +89,10 @@ func (c *Conn) identify(ctx context.Context, timeout time.Duration) error {
 	}
 	pin.responses.Add(1)
 	c.pin = pin
+	c.hasClusterID = metadata.ClusterID != nil && *metadata.ClusterID != ""
+	if c.versionsIgnored {
+		pin.ignoresVersions.Store(true)
+	}
 	return nil
 }
 

@@ -61,7 +61,7 @@ func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
 	return b
 }
 
-// fetchTopics reads a fetch response of version 4 or later up to the end of its
+// fetchTopics reads a fetch response of version 3 or later up to the end of its
 // topics.
 func (b *body) fetchTopics(version int16, onRecords func([]byte)) {
 	since := func(first int16, size int) int {
@@ -78,9 +78,11 @@ func (b *body) fetchTopics(version int16, onRecords func([]byte)) {
 			b.take(b.length(2))
 		}
 		b.array(func() {
-			b.take(4 + 2 + 8 + 8 + since(5, 8)) // partition, error code, three offsets
-			b.array(func() { b.take(8 + 8) })   // aborted transactions
-			b.take(since(11, 4))                // preferred replica
+			b.take(4 + 2 + 8 + since(4, 8) + since(5, 8)) // partition, error code, three offsets
+			if version >= 4 {
+				b.array(func() { b.take(8 + 8) }) // aborted transactions
+			}
+			b.take(since(11, 4)) // preferred replica
 			at := len(b.fields)
 			if records := b.appendTo(nil, b.length(4)); b.err == nil {
 				onRecords(records)

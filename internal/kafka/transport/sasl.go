@@ -23,6 +23,9 @@ func (c *Conn) authenticate(ctx context.Context) error {
 	// Kafka version 2.2 selects SaslAuthenticate v1, whose response includes
 	// the session lifetime.
 	conf.ApiVersionsRequest, conf.Version = false, sarama.V2_2_0_0
+	if !c.conf.Version.IsAtLeast(conf.Version) {
+		conf.Version = c.conf.Version
+	}
 	began := time.Now()
 	// Wait only until ctx ends, because a token provider may block and takes no
 	// context.

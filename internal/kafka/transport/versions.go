@@ -3,6 +3,7 @@ package transport
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -56,11 +57,13 @@ var releases = map[kmsg.Key][]release{
 	kmsg.ConsumerGroupDescribe:  {{sarama.V3_7_0_0, 0}},
 }
 
-// allowed returns the versions of a request that the configuration allows.
-func allowed(conf *sarama.Config, key kmsg.Key) versionRange {
-	r := versionRange{releases[key][0].version, -1}
-	for _, release := range releases[key] {
-		if conf.Version.IsAtLeast(release.kafka) {
+// allowed returns those of a request's versions that a Kafka release has. If
+// there is none, the maximum is -1.
+func allowed(list []release, kafka sarama.KafkaVersion) versionRange {
+	r := versionRange{math.MaxInt16, -1}
+	for _, release := range list {
+		r.min = min(r.min, release.version)
+		if kafka.IsAtLeast(release.kafka) {
 			r.max = release.version
 		}
 	}
@@ -70,7 +73,14 @@ func allowed(conf *sarama.Config, key kmsg.Key) versionRange {
 // Version returns the newest version of a request that the broker and the
 // configuration allow, or -1 if there is none.
 func (c *Conn) Version(key kmsg.Key) int16 {
-	ours := allowed(c.conf, key)
+	if LikeSarama(c.conf) {
+		return c.saramaVersion(key)
+	}
+	return c.agree(key, allowed(releases[key], c.conf.Version))
+}
+
+// agree returns the newest of our versions that the broker offers, or -1.
+func (c *Conn) agree(key kmsg.Key, ours versionRange) int16 {
 	theirs, ok := c.versions[key.Int16()]
 	if version := min(ours.max, theirs.max); ok && version >= max(ours.min, theirs.min) {
 		return version
@@ -81,7 +91,7 @@ func (c *Conn) Version(key kmsg.Key) int16 {
 // negotiate asks the broker which request versions it supports.
 func (c *Conn) negotiate(timeout time.Duration) error {
 	request := kmsg.NewPtrApiVersionsRequest()
-	request.Version = max(0, allowed(c.conf, kmsg.ApiVersions).max)
+	request.Version = max(0, allowed(releases[kmsg.ApiVersions], c.conf.Version).max)
 	request.ClientSoftwareName, request.ClientSoftwareVersion = "assignkit", "1"
 	body, err := c.roundTrip(request, timeout)
 	if len(body.fields) >= 2 && sarama.KError(binary.BigEndian.Uint16(body.fields)) == sarama.ErrUnsupportedVersion {
