@@ -248,6 +248,7 @@ type Config struct {
 	defaultAssignors bool // Assignors was nil
 	ownAssignors     bool // the caller has set Assignors
 	usesLoad         bool // an assignor uses a load signal
+	dropIn           bool // set by dropin.Mark
 }
 
 // HandOver configures how partitions move between members without a pause in
@@ -329,7 +330,11 @@ func (c *Config) validate() error {
 	if c.Group == "" {
 		errs = append(errs, errors.New("consumer: no group name; set Config.Group"))
 	}
-	errs = append(errs, checkBrokers("Config", c.Brokers)...)
+	if c.dropIn { // Sarama checks no address: it skips those that it cannot dial
+		c.Brokers = slices.DeleteFunc(slices.Clone(c.Brokers), func(addr string) bool { return addr == "" })
+	} else {
+		errs = append(errs, checkBrokers("Config", c.Brokers)...)
+	}
 	subscription, err := c.Pattern.subscription(c.Topics)
 	errs = append(errs, err)
 	errs = append(errs, c.checkConversion())

@@ -11,11 +11,16 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/dropin"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // clientID is the default client id, which brokers use in logs and quotas.
 const clientID = "assignkit"
+
+func init() {
+	dropin.Mark = func(config any) { config.(*Config).dropIn = true }
+}
 
 // A SaramaError lists unsupported fields of [Config.Sarama] that were changed
 // from Sarama's defaults.
@@ -84,7 +89,31 @@ func (c *Config) fromSarama() error {
 	if s.Consumer.Offsets.Initial == sarama.OffsetOldest && c.Start.From == callbacks.FromCommitted {
 		c.Start.From = callbacks.FromEarliest
 	}
+	if c.dropIn {
+		rest := *s
+		rest.ApiVersionsRequest = true
+		return errors.Join(refused(&rest, zero), c.checkDropIn(), validSarama(s))
+	}
 	return errors.Join(refused(s, zero), checkVersion(s, zero), validSarama(s))
+}
+
+// checkDropIn rejects the features that saramagroup's Sarama configuration
+// rules out.
+func (c *Config) checkDropIn() error {
+	s := c.Sarama
+	switch {
+	case !s.Version.IsAtLeast(sarama.V0_10_2_0):
+		return sarama.ConfigurationError("consumer groups require Version to be >= V0_10_2_0")
+	case c.brokerAssigns() && !s.ApiVersionsRequest:
+		return errors.New("consumer: the consumer group protocol needs ApiVersionsRequest and SASLHandshakeV1")
+	case c.InstanceID != "" && !s.Version.IsAtLeast(sarama.V2_3_0_0):
+		return fmt.Errorf("consumer: Sarama's Version is %v; InstanceID needs 2.3.0", s.Version)
+	case c.Sentinel != nil && !s.Version.IsAtLeast(sarama.V0_11_0_0):
+		return fmt.Errorf("consumer: Sarama's Version is %v; Sentinel needs 0.11.0", s.Version)
+	case c.Sentinel != nil && s.Net.SASL.Enable && s.Net.SASL.Version == sarama.SASLHandshakeV0:
+		return errors.New("consumer: Sentinel needs Sarama's Net.SASL.Version to be SASLHandshakeV1")
+	}
+	return nil
 }
 
 // refused returns an error that lists the unsupported settings.
