@@ -72,6 +72,7 @@ func (r *runner) init(cfg *Config, from origin, report func(fetch.Report)) (err 
 	}
 	r.gate, r.registry = conn.NewGate(conn.DialerOf(r.conf)), &conn.Registry{Registry: r.conf.MetricRegistry}
 	r.origin, r.pin = from, transport.NewPin(r.gate, from.cluster, r.logForeign)
+	r.pin.LikeSarama = cfg.dropIn
 	r.conf.Net.Proxy.Enable, r.conf.Net.Proxy.Dialer, r.conf.MetricRegistry = true, r.pin, r.registry
 	r.brokers = conn.NewDirectory(nil)
 	r.brokers.OnReset = r.gate.Break
