@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/dropin"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
@@ -18,7 +19,17 @@ import (
 func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 	s, zero := new(*config), conn.SaramaDefaults()
 	group, offsets := &s.Consumer.Group, &s.Consumer.Offsets
+	dropin.Mark(c)
 	c.Sarama, c.SessionTimeout = s, group.Session.Timeout
+	// Sarama lacks the consumer protocol, whose versions must be negotiated.
+	// SASL version 0 forbids that, and is then refused.
+	oldSASL := s.Net.SASL.Enable && s.Net.SASL.Version == sarama.SASLHandshakeV0
+	if c.GroupProtocol == consumer.GroupProtocolConsumer && !oldSASL {
+		s.ApiVersionsRequest = true
+	}
+	// Sarama accepts shorter durations than the consumer does.
+	group.Rebalance.Timeout = max(group.Rebalance.Timeout, 2*time.Millisecond)
+	offsets.AutoCommit.Interval = max(offsets.AutoCommit.Interval, time.Millisecond)
 	c.AssignTimeout = group.Rebalance.Timeout / 2 // Sarama sets no limit, and its sticky strategy is slow
 	// A handler gets as much time to finish during Close as during a rebalance.
 	c.CloseTimeout = max(3*group.Rebalance.Timeout/2, 30*time.Second)
@@ -28,15 +39,11 @@ func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 			c.OutOfRange = consumer.OutOfRangeLatest
 		}
 	}
-	if !s.Version.IsAtLeast(sarama.V2_4_0_0) {
-		s.Version = zero.Version // API versions are negotiated with the brokers anyway
-	}
 	// These settings are applied elsewhere, or tune parts of Sarama that this
 	// consumer does not have.
 	group.Rebalance.Strategy, group.Rebalance.GroupStrategies = nil, zero.Consumer.Group.Rebalance.GroupStrategies
 	group.Member.UserData, s.Consumer.Return.Errors = nil, false
 	s.Consumer.MaxProcessingTime, s.ChannelBufferSize = zero.Consumer.MaxProcessingTime, zero.ChannelBufferSize
-	s.ApiVersionsRequest = true
 
 	for name, changed := range map[string]bool{
 		"Consumer.Fetch.Max":              reset(&s.Consumer.Fetch.Max, 0),
