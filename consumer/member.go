@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/assignment"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/leader"
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
@@ -69,7 +70,7 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery, from o
 	m.runContext, m.closing = ctx, c.isClosing
 	m.rebalances.init(m)
 	m.wireLoop()
-	m.openClient(cfg.RebalanceTimeout, m.loop.Deliver)
+	m.wireClient()
 	m.wireTopics()
 	m.wireMeter()
 	m.wirePlanner()
@@ -77,7 +78,7 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery, from o
 	m.wireReporter()
 	m.committer = commit.New(m.loop, m.table, m.commitReporter(), m.shutdown, cfg.Commits == CommitManual)
 	m.wireAssignments()
-	if d, ok := d.(saramaDelivery); ok {
+	if d, ok := d.(sessionDelivery); ok {
 		d.bind(m)
 	}
 	return m, nil
@@ -100,6 +101,15 @@ func (m *member) wireLoop() {
 	m.fail = m.loop.Fail
 }
 
+func (m *member) wireClient() {
+	cfg := m.clientConfig()
+	cfg.Rebalance = m.cfg.RebalanceTimeout
+	if d, ok := m.delivery.(dropInDelivery); ok {
+		cfg.Outcome = d.Outcome
+	}
+	m.client = groupclient.New(cfg, m.loop.Deliver)
+}
+
 func (m *member) wireTopics() {
 	subscription, _ := m.cfg.Pattern.subscription(m.cfg.Topics) // New has already validated the topics and pattern
 	m.topics = topics.NewWatcher(m.metadata, topics.Options{
@@ -109,7 +119,7 @@ func (m *member) wireTopics() {
 		Refreshed: func(ctx context.Context) { m.starts.Refresh(ctx) },
 	})
 	m.starts = starts.New(starts.Options{
-		Start: m.cfg.Start, Manual: m.cfg.Commits == CommitManual && !m.transactional(),
+		Start: m.cfg.Start, Manual: m.cfg.Commits == CommitManual && !m.transactional(), LikeSarama: m.cfg.dropIn,
 		Sarama: m.conf, Topics: m.topics, Group: m.client, Log: m.log, Commit: m.loop.CommitStarts,
 		Waiting: func() bool { return m.loop.Status().Deferring },
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
@@ -142,12 +152,13 @@ func (m *member) wirePartitions() {
 	if m.transactional() {
 		commitStart = m.loop.CommitStarts
 	}
+	m.positions.AllowUnset = m.cfg.dropIn
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
 		// With a Sarama handler, allow commits below the start offset, because
 		// ResetOffset may request them. Offsets marked in earlier sessions are
 		// never committed.
-		NoFloor: m.usesMarks(),
+		NoFloor: m.usesMarks(), NoCommittedEpochs: m.cfg.dropIn,
 		Fetcher: m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
 		Starts: m.starts, CommitStart: commitStart,
 		Meter: m.load.meter, Shutdown: m.shutdown, Log: m.log,
@@ -216,6 +227,7 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 		Request:  min(m.conf.Net.ReadTimeout, cfg.RebalanceTimeout/3),
 		HandOver: !cfg.HandOver.Off, Prepares: m.preparer() != nil, Nudge: nudgeAddr, Gather: gatherTime,
 		RefreshWait: min(joinRefreshTime, beforeJoin), UserData: min(leader.HookTimeout, beforeJoin),
+		CommitOnce: cfg.dropIn,
 	}
 	if c.Prepares && (cfg.HandOver.Off || isEager(cfg.Assignors)) {
 		m.log.Warn("OnPrepare will not be called; it needs hand-over and cooperative assignors")
@@ -287,8 +299,11 @@ func (m *member) run(ctx context.Context) error {
 	watchers.Wait()
 	m.planner.Close()
 	ended = errors.Join(ended, m.shutdown.AwaitWorkers())
-	err = errors.Join(result.Failure, m.cfg.explain(result.Refusal), m.committer.Err(), m.shutdown.Err(),
-		result.Leave, ended)
+	var uncommitted error
+	if !m.cfg.dropIn { // Sarama's Close returns no errors of commits
+		uncommitted = m.committer.Err()
+	}
+	err = errors.Join(result.Failure, m.cfg.explain(result.Refusal), uncommitted, m.shutdown.Err(), result.Leave, ended)
 	if result.Late && !errors.Is(err, ErrUnclean) {
 		return errors.Join(err, ErrUnclean)
 	}
@@ -346,7 +361,7 @@ func (m *member) transactional() bool {
 
 // usesMarks reports whether a Sarama session decides what is committed.
 func (m *member) usesMarks() bool {
-	_, ok := m.delivery.(saramaDelivery)
+	_, ok := m.delivery.(sessionDelivery)
 	return ok
 }
 

@@ -84,9 +84,8 @@ func (c *Consumer) runMembers(ctx context.Context, m *member) error {
 
 // replaceable reports whether a new member can continue m's call of Run.
 func (m *member) replaceable() bool {
-	transactional := m.transactional() // its producer belongs to the old cluster
-	d, sessions := m.delivery.(saramaDelivery)
-	return !m.failed && !transactional && (!sessions || d.Renewable())
+	transactional := m.transactional()                  // its producer belongs to the old cluster
+	return !m.failed && !transactional && !m.cfg.dropIn // the drop-in starts its next member itself
 }
 
 // awaitWorkers waits until the application holds no record of m, or shuts down.
@@ -104,7 +103,7 @@ func (m *member) awaitWorkers(ctx context.Context) {
 func (c *Consumer) replace(ctx context.Context, old *member, from origin) (*member, error) {
 	cfg, d := *old.cfg, old.delivery
 	if sessions, ok := d.(saramaDelivery); ok {
-		sessions.Run = sessions.Renew()
+		sessions.Supervisor = sessions.Renew()
 		d, cfg.Callbacks = sessions, sessions.Callbacks(c.cfg.Callbacks)
 	}
 	c.mu.Lock()

@@ -49,7 +49,9 @@ func newReaderRun(ctx context.Context, reader *Reader, deliver handlerDelivery, 
 	r.handlers, r.cancelHandlers = context.WithCancelCause(ctx)
 	r.reading, r.stopReading = context.WithCancel(r.handlers)
 	if r.cfg.Group != "" {
-		r.openClient(r.conf.Net.ReadTimeout, func(groupclient.Delivery) {})
+		client := r.clientConfig()
+		client.Rebalance = r.conf.Net.ReadTimeout
+		r.client = groupclient.New(client, func(groupclient.Delivery) {})
 	}
 	r.wireRanges(reader, deliver)
 	if r.client != nil {

@@ -128,13 +128,6 @@ func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
 	return c
 }
 
-// openClient makes the client for the group's coordinator.
-func (r *runner) openClient(rebalanceTimeout time.Duration, deliver func(groupclient.Delivery)) {
-	cfg := r.clientConfig()
-	cfg.Rebalance = rebalanceTimeout
-	r.client = groupclient.New(cfg, deliver)
-}
-
 func (r *runner) clientConfig() groupclient.Config {
 	return groupclient.Config{
 		Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Logger: r.log, Request: r.conf.Net.ReadTimeout,

@@ -9,10 +9,12 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/session"
+	"github.com/assignkit/assignkit/consumer/internal/supervisor"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -135,23 +137,23 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 		return errors.New("consumer: Failure.DeadLetter and ThenSkip do not work with SaramaHandler; " +
 			"handle failed records in ConsumeClaim")
 	}
-	cfg := c.cfg
-	provided, ok := g.handler.(session.Provided)
-	if !ok {
-		// If the application chose Sarama's range strategy, that choice cannot
-		// be distinguished from Sarama's default.
-		if cfg.Sarama != nil && cfg.defaultAssignors {
-			cfg.Logger.Warn("the strategy range of Config.Sarama is not used; the member offers cooperative-sticky",
-				"fix", "set Config.Assignors, or use package saramagroup")
-		}
-		provided.Run = session.New(session.Options{
-			Handler: g.handler, Between: *cmp.Or(g.between, new(func())),
-			WarnLate: !g.lateClaims && !hasOnAssign(cfg.Callbacks) && !isEager(cfg.Assignors),
-		})
+	if provided, ok := g.handler.(dropin.Provided); ok {
+		return c.runDropIn(ctx, provided.Sessions)
 	}
-	d := saramaDelivery{provided.Run, cfg.Commits == CommitAuto}
-	cfg.Commits, cfg.Callbacks = CommitManual, d.Callbacks(cfg.Callbacks)
-	return c.run(ctx, &cfg, d)
+	cfg := c.cfg
+	// If the application chose Sarama's range strategy, that choice cannot be
+	// distinguished from Sarama's default.
+	if cfg.Sarama != nil && cfg.defaultAssignors {
+		cfg.Logger.Warn("the strategy range of Config.Sarama is not used; the member offers cooperative-sticky",
+			"fix", "set Config.Assignors, or use package saramagroup")
+	}
+	sessions := supervisor.New(supervisor.Options{
+		Handler: g.handler, Between: *cmp.Or(g.between, new(func())),
+		WarnLate: !g.lateClaims && !hasOnAssign(cfg.Callbacks) && !isEager(cfg.Assignors),
+	})
+	cfg.Commits = CommitManual
+	cfg.Callbacks = sessions.Callbacks(cfg.Callbacks)
+	return c.run(ctx, &cfg, saramaDelivery{sessions, c.cfg.Commits == CommitAuto})
 }
 
 func hasOnAssign(cb callbacks.Callbacks) bool {
@@ -164,32 +166,48 @@ func hasOnAssign(cb callbacks.Callbacks) bool {
 	return true
 }
 
-// A saramaDelivery passes a member's records to the sessions of a Sarama
-// handler.
+// A sessionDelivery is a [delivery] whose sessions decide what is committed.
+type sessionDelivery interface {
+	// bind is called once the member is built.
+	bind(*member)
+}
+
+// sessionParts returns the parts of the member that sessions use.
+func (m *member) sessionParts(autoCommit bool) session.Member {
+	cfg := m.cfg
+	return session.Member{
+		Loop: m.loop, Table: m.table, Committer: m.committer, Shutdown: m.shutdown, Problems: &m.problems, Log: m.log,
+		Eager: isEager(cfg.Assignors), AutoCommit: autoCommit, Start: cfg.Start,
+		CommitInterval: cfg.CommitInterval, RevokeTimeout: cfg.RevokeTimeout, SlowCall: m.slowCallback(),
+		Enter: enterCode, CommitContext: m.assignments.CommitContext, Returned: m.watchdog.Returned,
+		Stuck: func(p strategy.TopicPartition, offset int64, after time.Duration) {
+			m.observe(HandlerStuck{Err: &StuckError{Partition: p, Offset: offset, For: after}, Lost: true})
+		},
+	}
+}
+
+// assignedNothing reports whether a session should begin without partitions.
+// Setup waits for partitions that are being handed over.
+func assignedNothing(e *loop.Rebalance) bool { return len(e.Assigned) == 0 && !e.Expecting }
+
+// A saramaDelivery passes a member's records to the sessions of
+// [SaramaHandler].
 type saramaDelivery struct {
-	*session.Run
+	*supervisor.Supervisor
 	autoCommit bool // marked offsets are committed automatically
 }
 
 func (d saramaDelivery) bind(m *member) {
-	cfg := m.cfg
-	d.Bind(session.Member{
-		Loop: m.loop, Table: m.table, Committer: m.committer, Assignments: m.assignments,
-		Shutdown: m.shutdown, Problems: &m.problems, Log: m.log,
-		Eager: isEager(cfg.Assignors), AutoCommit: d.autoCommit, RetryAssign: cfg.RetryAssign, Start: cfg.Start,
-		CommitInterval: cfg.CommitInterval, RevokeTimeout: cfg.RevokeTimeout, CloseTimeout: cfg.CloseTimeout,
-		SlowCall: m.slowCallback(), FailingTime: failingTime,
-		RunContext: m.runContext, Enter: enterCode, Fail: m.fail, Retry: m.retryClaim, FailedLate: m.claimFailedLate,
-		Stuck: func(p strategy.TopicPartition, offset int64, after time.Duration) {
-			m.observe(HandlerStuck{Err: &StuckError{Partition: p, Offset: offset, For: after}, Lost: true})
-		},
-		Returned: m.watchdog.Returned,
+	d.Bind(supervisor.Member{
+		Member: m.sessionParts(d.autoCommit), RetryAssign: m.cfg.RetryAssign, CloseTimeout: m.cfg.CloseTimeout,
+		FailingTime: failingTime, RunContext: m.runContext, Fail: m.fail, Retry: m.retryClaim,
+		FailedLate: m.claimFailedLate,
 	})
 }
 
 // retryClaim applies the failure policy to a failed ConsumeClaim call, and
 // waits until the retry is due. It returns false if Run or ctx ends first.
-func (m *member) retryClaim(ctx context.Context, key any, f session.Failure, tries *int) bool {
+func (m *member) retryClaim(ctx context.Context, key any, f supervisor.Failure, tries *int) bool {
 	if errors.Is(f.Err, context.Canceled) || errors.Is(f.Err, sarama.ErrSessionConsumeClaimExited) {
 		// ConsumeClaim may have seen another context end just before the
 		// claim's context does. Wait briefly before treating the error as a
@@ -205,7 +223,7 @@ func (m *member) retryClaim(ctx context.Context, key any, f session.Failure, tri
 // claimFailedLate logs the error of a ConsumeClaim whose claim has ended.
 // During shutdown, Run also returns the error, unless the failure policy would
 // have retried it.
-func (m *member) claimFailedLate(f session.Failure) {
+func (m *member) claimFailedLate(f supervisor.Failure) {
 	_, postponed := errors.AsType[*NotBeforeError](f.Err)
 	if f.Err == nil || postponed || errors.Is(f.Err, context.Canceled) {
 		return
@@ -218,11 +236,11 @@ func (m *member) claimFailedLate(f session.Failure) {
 }
 
 func (d saramaDelivery) dispatcher(s *sink, w *partition.Worker) partition.Dispatcher {
-	return d.Dispatcher(w, s.watch, func(b *fetch.Batch) []session.Record {
+	return d.Dispatcher(w, s.watch, func(b *fetch.Batch) []supervisor.Record {
 		messages := s.messages(b)
-		records := make([]session.Record, len(messages))
+		records := make([]supervisor.Record, len(messages))
 		for i := range messages {
-			records[i] = session.Record{Offset: messages[i].offset, Message: messages[i].Sarama()}
+			records[i] = supervisor.Record{Offset: messages[i].offset, Message: messages[i].Sarama()}
 		}
 		return records
 	})
@@ -231,7 +249,7 @@ func (d saramaDelivery) dispatcher(s *sink, w *partition.Worker) partition.Dispa
 func (d saramaDelivery) rebalanceBegan() { d.Rebalancing() }
 
 func (d saramaDelivery) rebalanceEnded(e *loop.Rebalance) {
-	if len(e.Assigned) == 0 && !e.Expecting { // Setup waits for partitions that are being handed over
+	if assignedNothing(e) {
 		d.AssignedNothing(e.MemberID, e.Generation)
 	}
 }

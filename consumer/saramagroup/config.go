@@ -35,7 +35,8 @@ func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 	c.CloseTimeout = max(3*group.Rebalance.Timeout/2, 30*time.Second)
 	c.StalledAfter = max(3*s.Consumer.MaxWaitTime, zero.Net.ReadTimeout)
 	if offsets.Initial == sarama.OffsetNewest {
-		if c.Start.From = callbacks.FromLatest; group.ResetInvalidOffsets {
+		c.Start.From = callbacks.FromLatest
+		if group.ResetInvalidOffsets {
 			c.OutOfRange = consumer.OutOfRangeLatest
 		}
 	}
@@ -43,14 +44,13 @@ func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 	// consumer does not have.
 	group.Rebalance.Strategy, group.Rebalance.GroupStrategies = nil, zero.Consumer.Group.Rebalance.GroupStrategies
 	group.Member.UserData, s.Consumer.Return.Errors = nil, false
+	group.Rebalance.Retry, offsets.Retry = zero.Consumer.Group.Rebalance.Retry, zero.Consumer.Offsets.Retry
 	s.Consumer.MaxProcessingTime, s.ChannelBufferSize = zero.Consumer.MaxProcessingTime, zero.ChannelBufferSize
 
 	for name, changed := range map[string]bool{
 		"Consumer.Fetch.Max":              reset(&s.Consumer.Fetch.Max, 0),
-		"Consumer.Group.Rebalance.Retry":  reset(&group.Rebalance.Retry, zero.Consumer.Group.Rebalance.Retry),
 		"Consumer.Offsets.CommitInterval": reset(&offsets.CommitInterval, 0),
 		"Consumer.Offsets.Retention":      reset(&offsets.Retention, 0),
-		"Consumer.Offsets.Retry.Max":      reset(&offsets.Retry.Max, zero.Consumer.Offsets.Retry.Max),
 		"Consumer.Retry.BackoffFunc":      s.Consumer.Retry.BackoffFunc != nil,
 		"Consumer.Retry.Max":              reset(&s.Consumer.Retry.Max, zero.Consumer.Retry.Max),
 	} {

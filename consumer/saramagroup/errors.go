@@ -2,25 +2,29 @@ package saramagroup
 
 import (
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
 )
 
 var errNeedsBridge = errors.New("saramagroup: the group still uses another strategy; deploy with Options.Bridge first")
 
 // An errorChannel holds the channel that a group's Errors method returns.
 type errorChannel struct {
-	c      chan error
-	wanted bool // the value of Sarama's Consumer.Return.Errors setting
+	c chan error
 
-	mu     sync.Mutex
-	closed bool
+	mu      sync.Mutex
+	wanted  bool // the value of Sarama's Consumer.Return.Errors setting
+	closing bool
+}
+
+func (e *errorChannel) want(wanted bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.wanted = wanted
 }
 
 // send puts err on the channel without blocking, as Sarama does. It reports
@@ -28,7 +32,7 @@ type errorChannel struct {
 func (e *errorChannel) send(err error) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !e.wanted || e.closed {
+	if !e.wanted || e.closing {
 		return false
 	}
 	select {
@@ -39,41 +43,52 @@ func (e *errorChannel) send(err error) bool {
 	}
 }
 
-// close empties the channel, and returns the last error in it.
-func (e *errorChannel) close() (last error) {
+// refuse makes send fail from now on. Sarama drops the errors that Close causes.
+func (e *errorChannel) refuse() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.closed = true
+	e.closing = true
+}
+
+// close empties the channel, and returns the last error in it. Call refuse
+// first.
+func (e *errorChannel) close() (last error) {
 	close(e.c)
 	for last = range e.c {
 	}
 	return last
 }
 
-// observe sends an error for each event that Sarama would report as an error.
-// The consumer has already logged these events.
+// observe sends an error for each failure to read that Sarama would report. The
+// consumer has already logged these events.
 func (e *errorChannel) observe(event consumer.Event) {
-	partitionFailed := func(p strategy.TopicPartition, err error) {
-		e.send(&sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: saramaError(err)})
-	}
 	switch event := event.(type) {
-	case consumer.CommitFailed:
-		for _, p := range slices.SortedFunc(maps.Keys(event.Err.Failed), strategy.TopicPartition.Compare) {
-			partitionFailed(p, event.Err.Failed[p])
-		}
 	case consumer.ReadTrouble:
-		if errors.Is(event.Err, consumer.ErrTopicUnauthorized) {
-			partitionFailed(event.Partition, sarama.ErrTopicAuthorizationFailed)
-		} else if event.Err != nil {
-			partitionFailed(event.Partition, event.Err)
+		if err := readError(event.Err); err != nil {
+			p := event.Partition
+			e.send(&sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: err})
 		}
 	case consumer.BrokerTrouble:
 		if event.Err != nil { // Sarama reports a broker failure as a partition error
-			partitionFailed(strategy.TopicPartition{Partition: -1}, event.Err)
+			e.send(&sarama.ConsumerError{Partition: -1, Err: saramaError(event.Err)})
 		}
-	case consumer.CoordinatorLost:
-		e.send(event.Err)
 	}
+}
+
+// readError returns Sarama's error for a failure to read, or nil if there is
+// none to send.
+func readError(err error) error {
+	switch {
+	case errors.Is(err, fetch.ErrOutOfRange): // the claim reports it, unless Setup chooses another offset
+		return nil
+	case errors.Is(err, consumer.ErrTopicUnauthorized):
+		return sarama.ErrTopicAuthorizationFailed
+	case errors.Is(err, fetch.ErrMissing):
+		return sarama.ErrUnknownTopicOrPartition
+	case errors.Is(err, fetch.ErrNoLeader):
+		return sarama.ErrLeaderNotAvailable
+	}
+	return saramaError(err)
 }
 
 // saramaError returns the Kafka error code that err wraps, or err if there is

@@ -6,15 +6,29 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/internal/session"
+	"github.com/assignkit/assignkit/consumer/internal/dropin"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// A Group is a sarama.ConsumerGroup that also reports its state. Every group
+// that this package returns is a Group:
+//
+//	http.Handle("/ready", health.Ready(group.(saramagroup.Group)))
+type Group interface {
+	sarama.ConsumerGroup
+	// Stats is like [consumer.Consumer.Stats]. The state is "down" while no
+	// member runs, as before the first Consume, and "ended" after Close.
+	Stats() consumer.Stats
+	// Ready is like [consumer.Consumer.Ready]. It returns
+	// [consumer.ErrNotRunning] while no member runs.
+	Ready() error
+}
 
 // NewConsumerGroup replaces [sarama.NewConsumerGroup].
 func NewConsumerGroup(addrs []string, groupID string, config *sarama.Config) (sarama.ConsumerGroup, error) {
@@ -22,7 +36,7 @@ func NewConsumerGroup(addrs []string, groupID string, config *sarama.Config) (sa
 }
 
 // NewConsumerGroupFromClient replaces [sarama.NewConsumerGroupFromClient]. The member
-// takes the client's configuration and brokers, and opens its own connections. The
+// follows the client's configuration and brokers, and opens its own connections. The
 // caller closes the client.
 func NewConsumerGroupFromClient(groupID string, client sarama.Client) (sarama.ConsumerGroup, error) {
 	return Options{}.NewConsumerGroupFromClient(groupID, client)
@@ -30,11 +44,14 @@ func NewConsumerGroupFromClient(groupID string, client sarama.Client) (sarama.Co
 
 // NewConsumerGroup is the function [NewConsumerGroup] with options.
 func (o Options) NewConsumerGroup(addrs []string, groupID string, config *sarama.Config) (sarama.ConsumerGroup, error) {
+	if config == nil {
+		config = sarama.NewConfig()
+	}
 	client, err := conn.NewClient(addrs, config) // fails with the same errors as Sarama's constructor
 	if err != nil {
 		return nil, err
 	}
-	g, err := o.newGroup(groupID, client)
+	g, err := o.newGroup(groupID, client, config)
 	if err != nil {
 		_ = client.Close() // a Close error would hide the original error
 		return nil, err
@@ -51,7 +68,7 @@ func (o Options) NewConsumerGroupFromClient(groupID string, client sarama.Client
 	if client.Closed() {
 		return nil, sarama.ErrClosedClient
 	}
-	g, err := o.newGroup(groupID, client)
+	g, err := o.newGroup(groupID, client, client.Config())
 	if err != nil {
 		return nil, err
 	}
@@ -59,151 +76,47 @@ func (o Options) NewConsumerGroupFromClient(groupID string, client sarama.Client
 }
 
 // A group runs one member at a time. The member keeps running between calls of
-// Consume, until a call's context ends, the topics change or the member fails.
+// Consume, until Close, a failure, or a session timeout without a call.
 type group struct {
-	opts    Options
-	client  sarama.Client
-	seeds   []string // bootstrap addresses; nil if the application supplied the client
-	config  consumer.Config
-	restart bool // end the session whenever the member's partitions change
+	opts  Options
+	id    string
+	given *sarama.Config // the application's, which it may change between calls of Consume
+	seeds []string       // bootstrap addresses; nil if the application supplied the client
 
 	closing   context.Context
 	close     context.CancelFunc
 	closeOnce sync.Once
+	closed    atomic.Bool
 	errors    errorChannel
-	pauses    session.Pauses
-	run       atomic.Pointer[session.Run] // runs the sessions of the latest member
+	shared    dropin.Group
+	latest    atomic.Pointer[member] // nil before the first Consume
 
 	// turn is a lock that Consume holds, and guards the fields below. The lock
 	// is a channel because waiting for a mutex would stop a test's virtual
 	// clock.
 	turn     chan struct{}
-	member   *member  // nil if no member is running
-	topics   []string // the latest member's topics
-	fenced   bool
-	leaveErr error // the error with which the latest member ended
+	client   sarama.Client
+	settings *settings
+	member   *member // nil if no member is running
+	fencedID string  // the member id that another process has replaced, if any
 }
 
-func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error) {
-	config := client.Config()
-	own, err := o.consumerConfig(groupID, config)
+var _ Group = (*group)(nil)
+
+func (o *Options) newGroup(groupID string, client sarama.Client, given *sarama.Config) (*group, error) {
+	s, err := o.newSettings(groupID, given, client.Config())
 	if err != nil {
 		return nil, err
 	}
 	g := &group{
-		opts: *o, client: client, config: own, turn: make(chan struct{}, 1),
-		restart: !allSupport(strategiesOf(config), sarama.RebalanceProtocolCooperative),
-		errors:  errorChannel{c: make(chan error, config.ChannelBufferSize), wanted: config.Consumer.Return.Errors},
+		opts: *o, id: groupID, given: given, client: client, settings: s, turn: make(chan struct{}, 1),
+		errors: errorChannel{c: make(chan error, given.ChannelBufferSize)},
 	}
 	g.closing, g.close = context.WithCancel(context.Background())
-	g.run.Store(session.New(session.Options{Pauses: &g.pauses}))
 	return g, nil
 }
 
-func (g *group) Consume(ctx context.Context, topics []string, handler sarama.ConsumerGroupHandler) error {
-	select {
-	case g.turn <- struct{}{}:
-		defer func() { <-g.turn }()
-	case <-g.closing.Done():
-		return sarama.ErrClosedConsumerGroup
-	}
-	switch {
-	case g.closing.Err() != nil:
-		return sarama.ErrClosedConsumerGroup
-	case len(topics) == 0:
-		return errors.New("no topics provided")
-	case handler == nil:
-		return errors.New("saramagroup: Consume needs a handler")
-	}
-	err := g.prepare(ctx, slices.Compact(slices.Sorted(slices.Values(topics))))
-	if err != nil {
-		return err
-	}
-	m := g.member
-	began, err := g.runSession(ctx, m, handler)
-	if ctx.Err() == nil && g.closing.Err() == nil && m.ended.Err() == nil {
-		// Sarama sends heartbeats only during Consume. To match that, leave the
-		// group if Consume is not called again within the session timeout.
-		m.idle = time.AfterFunc(g.client.Config().Consumer.Group.Session.Timeout, m.expire)
-		return err
-	}
-	failed := ctx.Err() == nil && g.closing.Err() == nil
-	switch g.leave(); {
-	case failed && (!began || !g.fenced): // Sarama reports fencing in the next call of Consume
-		if err == nil {
-			err = saramaError(g.leaveErr) // return the bare error code, because programs compare it with ==
-		} else {
-			err = errors.Join(err, g.leaveErr)
-		}
-		g.leaveErr = nil
-	case began:
-	case ctx.Err() != nil:
-		err = ctx.Err()
-	default:
-		err = sarama.ErrClosedConsumerGroup
-	}
-	return err
-}
-
-// prepare ensures that a member is running and subscribed to the topics.
-func (g *group) prepare(ctx context.Context, topics []string) error {
-	changed := g.topics != nil && !slices.Equal(topics, g.topics)
-	if m := g.member; m != nil {
-		expired, failed := !m.idle.Stop(), m.ended.Err() != nil
-		if expired || failed || changed || ctx.Err() != nil || g.client.Closed() {
-			g.leave()
-		}
-		if err := g.leaveErr; failed && !m.expired.Load() && err != nil {
-			g.leaveErr = nil
-			return saramaError(err)
-		}
-	}
-	switch {
-	case g.client.Closed():
-		return sarama.ErrClosedClient
-	case g.fenced: // a new member would fence the process that has the instance id now
-		return sarama.ErrFencedInstancedId
-	case g.member != nil && g.member.run.InGroup():
-		return nil
-	case ctx.Err() != nil:
-		g.leave()
-		return ctx.Err()
-	}
-	// As in Sarama, the refresh fails during an outage. For a missing topic, it
-	// creates the topic if the brokers allow that, and fails if they do not.
-	if err := g.client.RefreshMetadata(topics...); err != nil {
-		g.leave()
-		return err
-	}
-	if g.member != nil {
-		return nil
-	}
-	return g.join(topics, changed)
-}
-
-// runSession runs one session. The session also ends when ctx ends, the group
-// is closed or the member stops.
-func (g *group) runSession(ctx context.Context, m *member, h sarama.ConsumerGroupHandler) (began bool, err error) {
-	parent := ctx
-	if g.opts.HandOverOnCancel {
-		parent = context.WithoutCancel(ctx)
-	}
-	running, cancel := context.WithCancel(parent)
-	defer cancel()
-	stop := func() {
-		if g.opts.handsOver() && m.run.InSession() {
-			m.consumer.Stop() // the final revocation during shutdown ends the session
-		} else {
-			cancel()
-		}
-	}
-	if g.opts.HandOverOnCancel {
-		defer context.AfterFunc(ctx, stop)()
-	}
-	defer context.AfterFunc(g.closing, stop)()
-	defer context.AfterFunc(m.ended, cancel)()
-	return m.run.Consume(running, h)
-}
+func (g *group) sharesClient() bool { return g.seeds == nil }
 
 func (g *group) Errors() <-chan error { return g.errors.c }
 
@@ -211,28 +124,73 @@ func (g *group) Errors() <-chan error { return g.errors.c }
 // error from the Errors channel.
 func (g *group) Close() (err error) {
 	g.closeOnce.Do(func() {
+		g.errors.refuse()
 		g.close()
 		g.turn <- struct{}{}
-		if g.member != nil {
-			g.member.idle.Stop()
-			g.leave()
+		err = g.leave()
+		g.closed.Store(true)
+		unread := g.errors.close()
+		if unread != nil {
+			err = unread
 		}
-		if err = g.errors.close(); err == nil && !g.fenced {
-			err = g.leaveErr
-		}
-		if g.seeds != nil {
-			if closeErr := g.client.Close(); closeErr != nil {
-				err = closeErr
-			}
+		closeErr := g.releaseClient()
+		if closeErr != nil {
+			err = closeErr
 		}
 	})
 	return err
 }
 
-func (g *group) Pause(partitions map[string][]int32)  { g.run.Load().Pause(in(partitions)) }
-func (g *group) Resume(partitions map[string][]int32) { g.run.Load().Resume(in(partitions)) }
-func (g *group) PauseAll()                            { g.run.Load().Pause(all) }
-func (g *group) ResumeAll()                           { g.run.Load().Resume(all) }
+// releaseClient closes the group's own client. The member's metrics have the
+// same names as the client's, so they stay registered while it is open.
+func (g *group) releaseClient() (err error) {
+	if !g.sharesClient() {
+		err = g.client.Close()
+	}
+	if g.client.Closed() {
+		g.settings.registry.Release()
+	}
+	return err
+}
+
+func (g *group) Stats() consumer.Stats {
+	s := consumer.Stats{Group: g.id, Generation: strategy.NoGeneration, State: membership.Ended.String()}
+	if m := g.latest.Load(); m != nil {
+		s = m.consumer.Stats()
+	}
+	if s.State == membership.Ended.String() && !g.closed.Load() { // the next Consume starts a member
+		s.State = membership.Down.String()
+	}
+	return s
+}
+
+func (g *group) Ready() error {
+	m := g.latest.Load()
+	switch {
+	case g.closed.Load():
+		return errors.Join(consumer.ErrNotRunning, sarama.ErrClosedConsumerGroup)
+	case m == nil:
+		return consumer.ErrNotRunning
+	}
+	return m.consumer.Ready()
+}
+
+func (g *group) Pause(partitions map[string][]int32)  { g.pause(in(partitions)) }
+func (g *group) Resume(partitions map[string][]int32) { g.resume(in(partitions)) }
+func (g *group) PauseAll()                            { g.pause(all) }
+func (g *group) ResumeAll()                           { g.resume(all) }
+
+func (g *group) pause(matches func(strategy.TopicPartition) bool) {
+	if m := g.latest.Load(); m != nil {
+		m.sessions.Pause(matches)
+	}
+}
+
+func (g *group) resume(matches func(strategy.TopicPartition) bool) {
+	if m := g.latest.Load(); m != nil {
+		m.sessions.Resume(matches)
+	}
+}
 
 func all(strategy.TopicPartition) bool { return true }
 

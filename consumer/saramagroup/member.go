@@ -4,102 +4,214 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/internal/session"
+	"github.com/assignkit/assignkit/consumer/internal/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// leavePatience is how long a leaving member waits for an unreachable
-// coordinator. The session timeout removes the member anyway.
-const leavePatience = 3 * time.Second
+const (
+	// leavePatience is how long a leaving member waits for an unreachable
+	// coordinator. The session timeout removes the member anyway.
+	leavePatience = time.Second
+	// brokerPatience is how long a session waits for the broker to assign
+	// changed topics under KIP-848, where no rebalance need follow.
+	brokerPatience = 5 * time.Second
+)
 
 // A member holds a consumer for the duration of its Run call.
 type member struct {
-	consumer *consumer.Consumer
-	run      *session.Run
-	abort    context.CancelFunc // leaves the group without waiting for other members to take over
-	ended    context.Context    // cancelled when Run has returned
-	err      error              // Run's result
+	consumer      *consumer.Consumer
+	sessions      *dropin.Sessions
+	brokerAssigns bool
+	topics        []string
+	idle          *time.Timer // makes the member leave if Consume is not called again; nil before that
 
-	idle    *time.Timer // stops the member if Consume is not called again within the session timeout
-	expired atomic.Bool
+	running context.Context
+	abort   context.CancelFunc // leaves the group without waiting for other members to take over
+	ended   context.Context    // cancelled when Run has returned
+
+	// These fields are set when Run has returned.
+	err    error // Run's result, unless it went to the Errors channel
+	fenced atomic.Bool
 }
 
-func (m *member) expire() {
-	m.expired.Store(true)
-	m.abort()
-}
-
-// join starts a member. changed is true if the previous member had different
-// topics.
-func (g *group) join(topics []string, changed bool) error {
-	config, m := g.config, &member{}
-	if config.Topics, config.Brokers = topics, g.seeds; g.seeds == nil {
-		for _, b := range g.client.Brokers() {
-			config.Brokers = append(config.Brokers, b.Addr())
-		}
+// join starts a member.
+func (g *group) join(topics []string) error {
+	config := g.settings.consumer
+	config.Topics, config.Brokers = topics, g.seeds
+	if g.sharesClient() {
+		config.Brokers = addrsOf(g.client)
 	}
-	// A restarted static member gets its old assignment back without a
-	// rebalance, so force a rebalance if its topics have changed.
-	rejoin := changed && g.client.Config().Consumer.Group.InstanceId != "" && !g.opts.brokerAssigns()
+	observer := config.Observer
 	config.Observer = consumer.ObserverFunc(func(e consumer.Event) {
-		if _, joined := e.(consumer.RebalanceEnded); joined && rejoin {
-			rejoin = false
-			_ = m.consumer.Rejoin("the subscription changed") // Rejoin fails only if the member has stopped
-		}
-		if g.errors.observe(e); g.config.Observer != nil {
-			g.config.Observer.Observe(e)
+		g.errors.observe(e)
+		if observer != nil {
+			observer.Observe(e)
 		}
 	})
-	var err error
-	if m.consumer, err = consumer.New(config); err != nil {
+	c, err := consumer.New(config)
+	if err != nil {
 		return err
 	}
-	m.run = session.New(session.Options{Restart: g.restart, Pauses: &g.pauses, Report: func(err error) {
-		if !g.errors.send(err) {
-			config.Logger.Warn("a session had an error", "group", config.Group, "error", err)
-		}
-	}})
-	running, abort := context.WithCancel(context.Background())
+	m := &member{consumer: c, topics: topics, brokerAssigns: g.opts.brokerAssigns()}
+	m.sessions = dropin.New(dropin.Options{
+		Config: g.settings.sarama, Restart: g.settings.restart, Send: g.errors.send, Group: &g.shared,
+	})
+	m.running, m.abort = context.WithCancel(context.Background())
 	ended, end := context.WithCancel(context.Background())
-	m.abort, m.ended = abort, ended
+	m.ended = ended
 	go func() {
 		defer end()
-		m.err = consumer.SaramaHandler(session.Provided{Run: m.run}).Run(running, m.consumer)
-		if errors.Is(m.err, consumer.ErrNoCommonAssignor) && g.opts.handsOver() && !g.opts.Bridge {
-			m.err = fmt.Errorf("%w: %w", errNeedsBridge, m.err)
-		}
-		if m.err != nil {
-			config.Logger.Warn("the member has ended with an error", "group", config.Group, "error", m.err)
-		}
-		if errors.Is(m.err, consumer.ErrClusterChanged) && running.Err() == nil && g.closing.Err() == nil {
-			g.errors.send(m.err)
-			m.err = nil // the next call of Consume joins the new cluster
-		}
+		g.run(m, &config)
 	}()
-	g.member, g.topics, g.leaveErr = m, topics, nil
-	g.run.Store(m.run)
+	if g.sharesClient() {
+		go m.followBrokers(g.client)
+	}
+	g.member = m
+	g.latest.Store(m)
 	return nil
 }
 
-// leave stops the running member, if any, and waits for it. No session may be
-// active.
-func (g *group) leave() {
-	m := g.member
-	if m == nil {
+// run runs a member until it ends.
+func (g *group) run(m *member, config *consumer.Config) {
+	err := consumer.SaramaHandler(dropin.Provided{Sessions: m.sessions}).Run(m.running, m.consumer)
+	if err == nil {
 		return
 	}
+	if errors.Is(err, consumer.ErrNoCommonAssignor) && g.opts.handsOver() && !g.opts.Bridge {
+		err = fmt.Errorf("%w: %w", errNeedsBridge, err)
+	}
+	config.Logger.Warn("the member has ended with an error", "group", config.Group, "error", err)
+	m.fenced.Store(errors.Is(err, sarama.ErrFencedInstancedId))
+	// Sarama reports a refusal in a session on the Errors channel, and the next
+	// Consume joins again. If the refusal lasts, that call returns it.
+	_, refused := errors.AsType[sarama.KError](err)
+	joined := m.sessions.MemberID() != ""
+	leaving := m.running.Err() != nil || g.closing.Err() != nil
+	if m.fenced.Load() && joined || !leaving && (refused && joined || errors.Is(err, consumer.ErrClusterChanged)) {
+		g.errors.send(saramaError(err))
+		return
+	}
+	m.err = err
+}
+
+// reads reports whether the member is in its group, with these topics, and knows
+// of no trouble with them.
+func (m *member) reads(topics []string) bool {
+	parts := m.sessions.Member()
+	return slices.Equal(topics, m.topics) && parts != nil && parts.InGroup() && len(parts.TopicProblems()) == 0
+}
+
+// startIdling makes the member leave after the timeout, unless resume is called.
+// Sarama sends heartbeats only during Consume, so its member would expire then.
+func (m *member) startIdling(timeout time.Duration) {
+	m.idle = time.AfterFunc(timeout, func() { m.sessions.Quit("Consume was not called again") })
+}
+
+// resume prepares an idle member for a session on the topics. It returns false
+// if that needs a new member.
+func (m *member) resume(topics []string) bool {
+	inTime := m.idle.Stop()
+	if !inTime || slices.Equal(topics, m.topics) {
+		return inTime
+	}
+	if parts := m.sessions.Member(); parts == nil || !parts.InGroup() {
+		return false
+	}
+	patience := time.Duration(math.MaxInt64)
+	if m.brokerAssigns {
+		patience = brokerPatience
+	}
+	m.sessions.Resubscribed(patience)
+	m.topics = topics
+	err := m.consumer.Subscribe(topics, consumer.Pattern{})
+	if err == nil && !m.brokerAssigns {
+		err = m.consumer.Rejoin("the subscription changed")
+	}
+	return err == nil // a new member reports an invalid topic
+}
+
+// dropStopped forgets a member that has stopped or is leaving. It returns the
+// error, if the member has failed.
+func (g *group) dropStopped() error {
+	m := g.member
+	if m == nil {
+		return nil
+	}
+	parts := m.sessions.Member()
+	if m.ended.Err() == nil && !m.sessions.HasQuit() && (parts == nil || !parts.Shutdown.HasBegun()) {
+		return nil
+	}
+	asked := m.sessions.HasQuit() || m.running.Err() != nil
+	m.await()
+	err := g.leave()
+	if asked {
+		return nil // the member has logged it
+	}
+	return err
+}
+
+// leave stops the running member, if any, and returns its error. No session may
+// be active.
+func (g *group) leave() error {
+	m := g.member
+	if m == nil {
+		return nil
+	}
+	if m.idle != nil {
+		m.idle.Stop()
+	}
 	m.abort()
+	m.await()
+	if m.fenced.Load() {
+		g.fencedID = m.sessions.MemberID()
+	}
+	g.member = nil
+	return m.err
+}
+
+// await waits for a member that is stopping.
+func (m *member) await() {
 	for wait.Sleep(m.ended, leavePatience) {
-		m.run.GiveUp()
+		if parts := m.sessions.Member(); parts != nil {
+			parts.GiveUp()
+		}
 	}
-	if g.member, g.leaveErr = nil, m.err; errors.Is(m.err, sarama.ErrFencedInstancedId) {
-		g.fenced = true
-		g.errors.send(sarama.ErrFencedInstancedId)
+}
+
+// checkFence returns an error while another process has the member's instance
+// id. A new member would fence that process in turn. Like Sarama's, the request
+// has the old member id, which is fenced only while the other process lasts.
+func (g *group) checkFence() error {
+	if g.fencedID == "" {
+		return nil
 	}
+	err := g.client.RefreshCoordinator(g.id)
+	if err != nil {
+		return err
+	}
+	coordinator, err := g.client.Coordinator(g.id)
+	if err != nil {
+		return err
+	}
+	response, err := coordinator.Heartbeat(&sarama.HeartbeatRequest{
+		Version: 3, GroupId: g.id, MemberId: g.fencedID, GenerationId: -1,
+		GroupInstanceId: &g.settings.instanceID,
+	})
+	if err != nil {
+		_ = coordinator.Close() // the next request connects again
+		return err
+	}
+	if !errors.Is(response.Err, sarama.ErrUnknownMemberId) && !errors.Is(response.Err, sarama.ErrIllegalGeneration) {
+		return response.Err
+	}
+	g.fencedID = ""
+	return nil
 }

@@ -55,7 +55,8 @@ type Options struct {
 	Observer  consumer.Observer // receives the consumer's events; may be nil
 	Logger    *slog.Logger      // defaults to slog.Default()
 	// Configure may change other settings, such as Labels, Capacity or Nudge. It is
-	// called once. Brokers, Topics, Failure, Workers and Batch cannot be changed.
+	// called once, and again if Consume finds the sarama.Config changed. Brokers,
+	// Topics, Failure, Workers and Batch cannot be changed.
 	Configure func(*consumer.Config)
 }
 
@@ -137,7 +138,8 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	if !reflect.ValueOf(fixed).IsZero() {
 		return c, errors.New("saramagroup: Configure must not set Brokers, Topics, Failure, Workers or Batch")
 	}
-	if c.Logger = cmp.Or(c.Logger, slog.Default()); len(ignored) > 0 {
+	c.Logger = cmp.Or(c.Logger, slog.Default())
+	if len(ignored) > 0 {
 		c.Logger.Warn("some settings of the sarama.Config have no effect", "group", groupID, "settings", ignored)
 	}
 	trial := c

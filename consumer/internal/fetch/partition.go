@@ -43,6 +43,7 @@ type Partition struct {
 	outOfRange bool         // the leader rejected p.next as out of range
 	recreated  bool         // p.next belongs to a deleted topic
 	wasReset   bool         // p.next has been reset at least once
+	rejected   int64        // the last offset that was out of range
 
 	topicID      topicID
 	pinned       bool // true if topicID came from Config.TopicID, not from metadata
@@ -76,7 +77,7 @@ type Partition struct {
 func newPartition(f *Fetcher, at strategy.TopicPartition, start callbacks.Start, epoch int32) *Partition {
 	p := &Partition{
 		fetcher: f, at: at, wake: wait.NewSignal(), start: start,
-		next: Position{unknown, unknown}, checked: unknown,
+		next: Position{unknown, unknown}, checked: unknown, rejected: unknown,
 		leader: nobody, last: nobody, replica: nobody, highWatermark: unknown, logStart: unknown, readable: unknown,
 	}
 	if start.From == callbacks.FromOffset {
@@ -146,6 +147,7 @@ type State struct {
 	HighWatermark int64     // -1 before the first response
 	End           int64     // HighWatermark, or with ReadCommitted the last stable offset
 	LogStart      int64     // -1 before the first response
+	Rejected      int64     // the last offset that was out of range; -1 if none
 	Answered      time.Time // time of the last successful response
 	Full          bool      // fetching is paused until buffer space is freed
 	Throttled     bool      // fetches from the partition's broker are throttled
@@ -159,7 +161,7 @@ func (p *Partition) State() State {
 	defer p.fetcher.mu.Unlock()
 	s := State{
 		Next: p.next.Offset, HighWatermark: p.highWatermark, End: p.readable, LogStart: p.logStart,
-		Answered: p.answered, Full: p.full, Bytes: p.bytes, Err: p.trouble,
+		Rejected: p.rejected, Answered: p.answered, Full: p.full, Bytes: p.bytes, Err: p.trouble,
 	}
 	if p.err != nil {
 		s.Err = p.err

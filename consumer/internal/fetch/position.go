@@ -115,6 +115,7 @@ func (p *Partition) resume(start, end, latest Position) {
 		return
 	}
 	report.Next = to.Offset
+	p.rejected = report.Wanted
 	f.report(report)
 	p.reset(to)
 	f.route(p)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -49,6 +50,11 @@ type Config struct {
 	// outdated.
 	TopicID   func(topic string) [16]byte
 	UnknownID func()
+
+	// Outcome receives the result of each request that finds the coordinator,
+	// maintains the membership or fetches offsets. The error is nil, a
+	// [sarama.KError] or a connection's. Outcome must not block.
+	Outcome func(kmsg.Key, error)
 }
 
 // A Client holds the connections to a group's coordinator. It is safe for
@@ -92,6 +98,9 @@ func New(cfg Config, deliver func(Delivery)) *Client {
 	}
 	if cfg.TopicID == nil {
 		cfg.TopicID, cfg.UnknownID = func(string) (none [16]byte) { return none }, func() {}
+	}
+	if cfg.Outcome == nil {
+		cfg.Outcome = func(kmsg.Key, error) {}
 	}
 	l := &Client{cfg: cfg, deliver: deliver}
 	l.ended, l.end = context.WithCancelCause(context.Background())

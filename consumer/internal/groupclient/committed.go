@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -126,7 +127,11 @@ func (l *Client) fetchUntilAnswered(
 	for n := 1; ; n++ {
 		found, err := f.fetch(ctx, parts)
 		delay := wait.Backoff(leastWait, mostWait, n)
-		if _, refused := errors.AsType[*Refusal](err); err == nil || refused {
+		_, refused := errors.AsType[*Refusal](err)
+		if !refused && ctx.Err() == nil {
+			l.cfg.Outcome(kmsg.OffsetFetch, err)
+		}
+		if err == nil || refused {
 			if !IsPending(err) {
 				return found, err
 			}
@@ -322,6 +327,7 @@ func decodeOffsets(
 			refused[p] = advise(o.code, group)
 		case o.code != sarama.ErrNoError:
 			return nil, fmt.Errorf("%s-%d: %w", p.Topic, p.Partition, o.code)
+		case o.Offset.Offset == sarama.OffsetOldest: // Sarama's ResetOffset commits this in place of no offset
 		case o.Offset.Offset < -1:
 			refused[p] = fmt.Errorf("%w: it has %d", errNoOffset, o.Offset.Offset)
 		case o.Offset.Offset >= 0 || o.Metadata != "":

@@ -112,6 +112,7 @@ func (a *connection) next() bool {
 	if err != nil {
 		a.client.cfg.Logger.Debug("coordinator connection failed", "lane", a.id.String(), "error", err)
 	}
+	a.client.reportOutcome(r.Body, body, err)
 	a.client.deliver(d)
 	return true
 }

@@ -270,6 +270,15 @@ func (l *Loop) Stop() {
 	l.Post(func() { l.leave("closed", false) })
 }
 
+// Quit begins shutdown without a hand-over. Even a static member leaves the
+// group, so that other members get its partitions at once.
+func (l *Loop) Quit(reason string) {
+	l.Post(func() {
+		l.opts.AlwaysLeave = true
+		l.leave(reason, true)
+	})
+}
+
 // GiveUp ends shutdown early if the member is only waiting for an unreachable
 // coordinator. It does nothing while a callback runs.
 func (l *Loop) GiveUp() {

@@ -36,6 +36,16 @@ func (t *Table) Epochs(offsets map[strategy.TopicPartition]callbacks.Offset) Epo
 	return epochs
 }
 
+// Epoch returns a partition's current seek epoch.
+func (t *Table) Epoch(p strategy.TopicPartition) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if e := t.entries[p]; e != nil {
+		return e.epoch
+	}
+	return 0
+}
+
 // Check validates an offset that the application commits, and returns the
 // offset to send.
 func (t *Table) Check(p strategy.TopicPartition, o callbacks.Offset) (wire.Offset, error) {
@@ -148,7 +158,7 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 			c.Worker.AutoCommitted = NoOffset
 		}
 	} else if w := e.worker; w != nil && (c.Rewind || c.Offset.Offset >= w.Committed.Load()) {
-		w.Committed.Store(c.Offset.Offset)
+		w.Committed.Store(max(NoOffset, c.Offset.Offset))
 		t.opts.Positions.Store(c.Offset)
 	}
 }

@@ -38,6 +38,18 @@ type Dispatcher interface {
 	QueuesWhilePaused() bool
 }
 
+// A BufferedDispatcher passes records to the application through a buffer, so
+// Dispatch returns before the application has them.
+type BufferedDispatcher interface {
+	// Position returns the offset of the next record that the application will
+	// receive, or NoOffset. It also reports whether that record is in the
+	// buffer. It must not block.
+	Position() (next int64, buffered bool)
+	// ReadFailed is called when a fetch has failed for good. If it returns
+	// true, the worker waits for a seek instead of ending Run.
+	ReadFailed(error) (handled bool)
+}
+
 // A Call identifies a call of the application's code.
 type Call struct {
 	Offset  int64  // NoOffset if no call is in flight

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -20,6 +22,10 @@ var ErrSeeked = errors.New("commit rejected: the partition was repositioned afte
 // partition, in order to validate and complete commits. It is safe for
 // concurrent use.
 type Positions struct {
+	// AllowUnset lets a commit have a negative offset, which stands for no
+	// offset. Set it before the first use.
+	AllowUnset bool
+
 	mu       sync.Mutex
 	parts    map[strategy.TopicPartition]*position
 	topicIDs map[strategy.TopicPartition][16]byte
@@ -176,6 +182,10 @@ func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 	offset := asked.Offset
 	o := wire.Offset{
 		TopicPartition: p, Offset: offset, LeaderEpoch: NoOffset, Metadata: asked.Metadata, TopicID: s.topicID(p),
+	}
+	if offset < 0 && s.AllowUnset {
+		o.Offset = max(offset, sarama.OffsetOldest)
+		return o, nil
 	}
 	if offset < 0 {
 		return o, fmt.Errorf("offset %d is negative", offset)

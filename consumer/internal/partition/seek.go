@@ -117,6 +117,25 @@ func (w *Worker) followControl() bool {
 	return w.Reading.Err() == nil
 }
 
+// awaitSeek waits until a seek is pending, or the worker must stop.
+func (w *Worker) awaitSeek() {
+	for !w.Repositioned() && w.Reading.Err() == nil {
+		w.awaitChange(w.Reading)
+	}
+}
+
+// CurrentFetch returns the fetch that follows the latest seek, and the position
+// that it was opened for. The fetch is nil if it is not open yet. Any goroutine
+// may call CurrentFetch.
+func (w *Worker) CurrentFetch() (*fetch.Partition, callbacks.Start) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.target != nil {
+		return nil, *w.target
+	}
+	return w.Fetch.Load(), w.start.Start
+}
+
 func (w *Worker) followSeek() error {
 	if f := w.Fetch.Load(); f != nil {
 		f.Close()

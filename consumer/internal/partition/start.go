@@ -62,6 +62,9 @@ func (o *Options) fetchOffsets(
 		if start, ok := starts.Stored(p, offset); ok {
 			offsets.Starts[p] = start
 			delete(committed, p)
+		} else if o.NoCommittedEpochs {
+			offset.LeaderEpoch = NoOffset
+			committed[p] = offset
 		}
 	}
 	return offsets, err

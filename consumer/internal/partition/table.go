@@ -25,6 +25,9 @@ type Options struct {
 	ManualCommits bool
 	// NoFloor allows commits below the offset at which a partition resumed.
 	NoFloor bool
+	// NoCommittedEpochs ignores the leader epochs of committed offsets. Sarama
+	// repeats an old epoch in its commits, which would look like a truncation.
+	NoCommittedEpochs bool
 	// RetryInterval is the time between retries of a rejected offset fetch.
 	RetryInterval time.Duration
 

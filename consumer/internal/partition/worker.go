@@ -34,6 +34,7 @@ type Worker struct {
 	released atomic.Bool             // OnRevoke or OnLost has returned
 	onReset  callbacks.ResetFunc     // may be nil
 	parallel ParallelDispatcher      // nil if records finish in order
+	buffered BufferedDispatcher      // nil if Dispatch waits for the application
 
 	refusal  atomic.Pointer[error]           // why the committed offset is still unknown, or nil
 	resolved chan resolvedStart              // receives the start position once the committed offset is known
@@ -69,6 +70,7 @@ func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
 	w.Account = t.opts.Meter.NewAccount()
 	w.Dispatcher = t.opts.NewDispatcher(w)
 	w.parallel, _ = w.Dispatcher.(ParallelDispatcher)
+	w.buffered, _ = w.Dispatcher.(BufferedDispatcher)
 	return w
 }
 
@@ -128,6 +130,9 @@ func (w *Worker) run(previous *Worker) {
 		case w.Stopped():
 			return
 		case err != nil && w.Repositioned():
+			continue
+		case err != nil && w.buffered != nil && w.buffered.ReadFailed(err):
+			w.awaitSeek()
 			continue
 		case err != nil:
 			w.Fail(err)
@@ -334,8 +339,13 @@ func (w *Worker) Stats() Stats {
 	if w.target != nil {
 		return s
 	}
-	offered := w.Progress.InFlight()
+	offered, buffered := w.Progress.InFlight(), false
+	if w.buffered != nil {
+		offered, buffered = w.buffered.Position()
+	}
 	switch first, known := w.first.Load().Start(); {
+	case buffered:
+		s.Position = offered
 	case state.Bytes == 0 && s.Pending == 0 && state.Next != NoOffset && !isClosed(state.Err):
 		s.Position = state.Next // nothing is buffered or in flight, so offsets without records count as processed
 	case s.Position != NoOffset:

@@ -2,61 +2,45 @@ package session
 
 import (
 	"sync"
-	"sync/atomic"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A feed holds a partition's state for as long as the member owns it.
-type feed struct {
-	at strategy.TopicPartition
+// A Feed holds a partition's marked offset for as long as the member owns it.
+// Code that holds the feed's lock may call the partition table.
+type Feed struct {
+	At strategy.TopicPartition
 
-	// Run.mu guards these fields.
-	mark mark
-	// start is the position to read from if no offset is marked. To change it,
-	// hold the f.handing mutex as well as Run.mu.
-	start     callbacks.Start
-	committed int64    // the committed offset when the start position was chosen, or -1
-	session   *session // the latest session that claimed the partition, or nil
-	claim     *claim   // the latest claim, or nil
-	leaving   bool     // the partition is being released, and gets no new claim
-	used      bool     // a session started by Run.Consume has claimed the partition
-
-	attempt   atomic.Pointer[attempt] // the latest ConsumeClaim call, or nil
-	attempted wait.Signal
-	gone      atomic.Bool  // the member no longer owns the partition
-	taken     atomic.Int64 // the last offset that ConsumeClaim received; initially the start offset
-	offered   atomic.Int64 // the last offset that was offered on the messages channel
-	offers    atomic.Int64 // number of records offered on the messages channel
-	highWater atomic.Int64
-	timer     claimTimer
-
-	// The handing mutex is held while a record is being sent to ConsumeClaim.
-	// The send is abandoned when that ConsumeClaim call ends.
-	handing  sync.Mutex
-	position callbacks.Start // position of the next record
-	first    int64           // the offset that the start position resolved to, or -1
+	sync.Mutex // guards the fields below
+	Mark       Mark
+	Start      callbacks.Start // the position to read from if no offset is marked
 }
 
-func newFeed(p strategy.TopicPartition, from partition.Start, metadata string) *feed {
-	f := &feed{at: p, start: from.Start, position: from.Start, first: none, attempted: wait.NewSignal()}
-	if f.mark.offset = none; from.From == callbacks.FromOffset {
-		f.mark.offset = from.Offset // ignore attempts to mark an offset below the start offset
-	}
+// NewFeed returns the feed of an assigned partition. The parameter set is the
+// start that the application's OnAssign chose, if any.
+func (m *Member) NewFeed(p strategy.TopicPartition, a *callbacks.Assignment, set callbacks.Start) *Feed {
+	committed, ok := a.Committed[p]
+	from := m.Table.ChooseStart(p, set, committed.Offset, ok)
+	f := &Feed{At: p, Start: from.Start, Mark: MarkAt(from.Start)}
 	if from.Resumed {
-		f.mark.metadata = metadata
+		f.Mark.Metadata = committed.Metadata
 	}
-	f.taken.Store(initialOffset(from.Start))
 	return f
 }
 
-// initialOffset converts a start position to a Sarama initial offset.
-func initialOffset(s callbacks.Start) int64 {
+// Marked returns the feed's mark. It takes the lock.
+func (f *Feed) Marked() Mark {
+	f.Lock()
+	defer f.Unlock()
+	return f.Mark
+}
+
+// InitialOffset converts a start position to a Sarama initial offset.
+func InitialOffset(s callbacks.Start) int64 {
 	switch s.From {
 	case callbacks.FromOffset:
 		return s.Offset
@@ -67,34 +51,47 @@ func initialOffset(s callbacks.Start) int64 {
 	return sarama.OffsetOldest
 }
 
-// moveToMarkLocked seeks to the marked offset, and returns the InitialOffset
-// for the next ConsumeClaim call. Prefetched records are kept if every
-// delivered record was marked.
-func (f *feed) moveToMarkLocked(m *Member) int64 {
-	f.handing.Lock()
-	defer f.handing.Unlock()
-	f.timer.drop()
-	if f.mark.moved && f.mark.offset < 0 { // Sarama uses Offsets.Initial for a negative offset
-		f.start, f.first, f.committed, f.mark.moved = m.Start, none, none, false
-	}
-	to, initial := f.start, initialOffset(f.start)
-	if f.mark.moved {
-		to, initial = partition.AtOffset(f.mark.offset), f.mark.offset
-	} else if f.first != none { // looking up the start position again could give a later offset
-		to = partition.AtOffset(f.first)
-	}
-	if to != f.position {
-		f.position = to
-		_ = m.Table.Seek(f.at, to) // Seek fails only for a stopped worker, which delivers nothing
-	}
-	return initial
+// A Mark is a partition's marked offset, at which consumption resumes.
+type Mark struct {
+	Offset   int64 // negative if no offset is marked
+	Metadata string
+	Moved    bool // reading resumes at this offset instead of the feed's start
+	Dirty    bool // the mark is not committed yet
 }
 
-// lastTaken returns the last offset that a finished ConsumeClaim call received.
-// It takes the lock, because ConsumeClaim may return before the worker has
-// recorded that offset.
-func (f *feed) lastTaken() int64 {
-	f.handing.Lock()
-	defer f.handing.Unlock()
-	return f.taken.Load()
+// MarkAt returns the mark of a partition that begins at a start position.
+func MarkAt(start callbacks.Start) Mark {
+	return Mark{Offset: max(partition.NoOffset, InitialOffset(start))}
+}
+
+// Raise applies MarkOffset, and reports whether the mark has changed.
+func (m *Mark) Raise(offset int64, metadata string) bool {
+	if offset <= m.Offset {
+		return false
+	}
+	*m = Mark{Offset: offset, Metadata: metadata, Moved: true, Dirty: true}
+	return true
+}
+
+// Lower applies ResetOffset, and reports whether the mark has changed.
+func (m *Mark) Lower(offset int64, metadata string) bool {
+	if offset > m.Offset {
+		return false
+	}
+	*m = Mark{Offset: offset, Metadata: metadata, Moved: true, Dirty: true}
+	return true
+}
+
+// Truncate lowers a mark that lies beyond the point where the log was
+// truncated, and reports whether it did.
+func (m *Mark) Truncate(next int64) bool {
+	if m.Offset <= next {
+		return false
+	}
+	return m.Lower(next, m.Metadata)
+}
+
+// Commit returns the offset to commit for the mark.
+func (m *Mark) Commit() callbacks.Offset {
+	return callbacks.Offset{Offset: m.Offset, Metadata: m.Metadata}
 }

@@ -105,7 +105,7 @@ func (t *Tracker) prepare(
 	lookups = map[strategy.TopicPartition]*lookup{}
 	for _, p := range parts {
 		s := t.topicLocked(p.Topic)
-		if _, ok := s.start(p.Partition); ok {
+		if _, ok := s.start(p.Partition); ok || t.leftToReader(s, p) {
 			continue
 		}
 		l := &lookup{at: p, topic: s, timestamp: sarama.OffsetNewest}

@@ -71,7 +71,7 @@ func (t *Tracker) forgetUnstorable(parts []strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range parts {
-		if s := t.topicLocked(p.Topic); !t.storesLocked(s, p.Partition) {
+		if s := t.topicLocked(p.Topic); !t.storesLocked(s, p.Partition) || t.leftToReader(s, p) {
 			delete(s.resolved, p.Partition)
 		}
 	}
@@ -89,6 +89,9 @@ func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 			return start, nil
 		}
 		return Start{}, errCommitted
+	}
+	if f.vacant[p] && t.leftToReader(s, p) {
+		return Start{t.opts.Start, -1}, nil
 	}
 	if at, ok := s.start(p.Partition); ok && f.vacant[p] {
 		return at.start(), nil
@@ -130,6 +133,21 @@ func (t *Tracker) Override(ctx context.Context, o wire.Offset) {
 	s.stored[o.Partition] = false
 	t.mu.Unlock()
 	t.storeOwned(ctx, []strategy.TopicPartition{o.TopicPartition})
+}
+
+// Began records the start that the reader of an owned partition has resolved.
+// [Tracker.Flush] stores it.
+func (t *Tracker) Began(p strategy.TopicPartition, offset int64, leaderEpoch int32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s := t.topicLocked(p.Topic)
+	if !t.leftToReader(s, p) || s.stored[p.Partition] {
+		return
+	}
+	s.resolved[p.Partition] = position{offset: offset, epoch: leaderEpoch}
+	if t.storesLocked(s, p.Partition) {
+		t.opts.Topics.RefreshSoon() // a refresh ends with Flush
+	}
 }
 
 // Flush stores the starts of owned partitions that Resolve could not store, or

@@ -101,7 +101,7 @@ func (t *Tracker) noteLocked(s *topic, tp strategy.TopicPartitions, f fetched) {
 	if answered && !s.checked {
 		s.checked = true
 		// A timestamp selects the right records of an added partition too.
-		s.guessing = s.committed && t.opts.Start.From != callbacks.FromTimestamp
+		s.guessing = s.committed && t.opts.Start.From != callbacks.FromTimestamp && !t.opts.LikeSarama
 	}
 }
 

@@ -8,6 +8,9 @@
 // An application that commits by itself may never commit, and then expects the
 // configured start after each restart. That start is therefore stored only once
 // the application has committed an offset of the topic.
+//
+// A member that stands in for Sarama's consumer group differs in two ways; see
+// [Options.LikeSarama].
 package starts
 
 import (
@@ -33,6 +36,10 @@ type CommitFunc func(context.Context, []wire.Offset) ([]wire.Code, error)
 type Options struct {
 	Start  callbacks.Start
 	Manual bool // the application decides whether offsets are committed
+	// LikeSarama counts a partition as added only if a member saw it appear. It
+	// also leaves the lookup of a log's end to the reader, which then calls
+	// [Tracker.Began].
+	LikeSarama bool
 
 	Sarama *sarama.Config
 	Topics *topics.Watcher
@@ -154,6 +161,12 @@ func (s *topic) unstored(from int32) (parts []strategy.TopicPartition) {
 // storesLocked reports whether a partition's start is to be stored.
 func (t *Tracker) storesLocked(s *topic, partition int32) bool {
 	return !t.opts.Manual || s.committed || s.isAdded(partition)
+}
+
+// leftToReader reports whether a partition's reader resolves its start. The
+// caller must hold the lock.
+func (t *Tracker) leftToReader(s *topic, p strategy.TopicPartition) bool {
+	return t.opts.LikeSarama && t.opts.Start.From == callbacks.FromLatest && !s.isAdded(p.Partition)
 }
 
 // filter returns the partitions that keep accepts. It calls keep with the lock

@@ -42,6 +42,36 @@ func (m *member) handleCommitInput(in Commit) {
 		return
 	}
 	m.commits = append(m.commits, c)
+	if m.cfg.CommitOnce { // the caller has its own backoff
+		m.commitAt = m.now
+		if m.node < 0 {
+			m.retryAt = m.now
+		}
+	}
+}
+
+// failAttempt fails the commits up to a sequence number, if each commit has
+// only one attempt.
+func (m *member) failAttempt(upTo uint64, code wire.Code) {
+	if !m.cfg.CommitOnce {
+		return
+	}
+	for _, c := range m.commits {
+		for i := range c.offsets {
+			if c.open[i] && c.number <= upTo {
+				c.settle(i, code)
+			}
+		}
+	}
+	m.answerCommits()
+}
+
+// overtaken reports whether a commit was refused only because the member is
+// entering a new generation.
+func (m *member) overtaken(f *inFlightRequest, code wire.Code) bool {
+	entering := f.generation != m.generation || m.completing || m.awaitsRound()
+	return code == wire.StaleMemberEpoch ||
+		entering && (code == wire.RebalanceInProgress || code == wire.IllegalGeneration)
 }
 
 // Owns reports whether the member may commit p.
@@ -212,6 +242,9 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 	} else {
 		m.commitTries++
 		m.commitAt = m.now + m.cfg.backoff(m.commitTries, m.requests)
+		if !m.overtaken(f, retriable) {
+			m.failAttempt(f.upTo, retriable)
+		}
 	}
 	return retriable
 }

@@ -42,6 +42,10 @@ type Config struct {
 	// [Output.Prepare].
 	Prepares bool
 
+	// CommitOnce fails a commit at its first failed attempt, for callers that
+	// retry by themselves. A commit still waits for a rebalance round to end.
+	CommitOnce bool
+
 	// Conversion tells the leader whether this classic member allows the
 	// group's conversion to the consumer protocol.
 	Conversion protocol.Conversion

@@ -23,6 +23,7 @@ func (m *member) found(r wire.FindCoordinatorReply) bool {
 	case r.Code.Kind() == wire.Final:
 		m.fail(r.Code)
 	default:
+		m.failAttempt(m.asked, r.Code)
 		m.retry()
 	}
 	return r.Code == wire.None

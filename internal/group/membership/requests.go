@@ -87,6 +87,7 @@ func (m *member) disconnected(lane Lane) {
 	switch lane {
 	case Any:
 		if m.drop(lane) {
+			m.failAttempt(m.asked, wire.NetworkException)
 			m.retry()
 		}
 	case Group:
@@ -95,6 +96,7 @@ func (m *member) disconnected(lane Lane) {
 		}
 	case Offsets:
 		if m.drop(lane) {
+			m.failAttempt(m.asked, wire.NetworkException)
 			m.commitTries++
 			m.commitAt = m.now + m.cfg.backoff(m.commitTries, m.requests)
 			if m.state == Leaving {

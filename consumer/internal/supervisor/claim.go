@@ -1,8 +1,7 @@
-package session
+package supervisor
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,20 +10,18 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/guard"
-	"github.com/assignkit/assignkit/strategy"
 )
 
 // A claim is the goroutine that calls ConsumeClaim for one partition in one
 // session.
 type claim struct {
-	session  *session
+	session  *groupSession
 	feed     *feed
 	ctx      context.Context
 	cancel   context.CancelFunc
-	returned chan struct{} // closed with Run.mu held, after the last ConsumeClaim call has returned
+	returned chan struct{} // closed with Supervisor.mu held, after the last ConsumeClaim call has returned
 
-	abandoned bool // guarded by Run.mu
+	abandoned bool // guarded by Supervisor.mu
 	// offset of the last failed record; cleared when ConsumeClaim receives a
 	// later record
 	failedAt atomic.Pointer[int64]
@@ -32,7 +29,7 @@ type claim struct {
 
 // startClaimsLocked starts ConsumeClaim for each partition that has no claim
 // yet. It does nothing before Setup succeeds or after the session ends.
-func (s *session) startClaimsLocked() {
+func (s *groupSession) startClaimsLocked() {
 	if !s.open || s.over.Err() != nil {
 		return
 	}
@@ -41,10 +38,11 @@ func (s *session) startClaimsLocked() {
 			continue
 		}
 		c := &claim{session: s, feed: f, returned: make(chan struct{})}
-		c.ctx, c.cancel = context.WithCancel(s.ctx)
+		c.ctx, c.cancel = context.WithCancel(s.Context())
 		f.claim = c
 		s.running++
-		first, before := c.newAttemptLocked(), s.parent.abandoned[p]
+		first := c.newAttemptLocked()
+		before := s.parent.abandoned[p]
 		s.claiming.Go(func() { c.run(first, before) })
 	}
 }
@@ -60,11 +58,7 @@ func (c *claim) run(first *attempt, before *claim) {
 			return
 		}
 	}
-	if c.session.parent.supervised() {
-		c.supervise(first)
-	} else if c.ctx.Err() == nil {
-		c.consume(first)
-	}
+	c.supervise(first)
 }
 
 func (c *claim) finish() {
@@ -74,33 +68,17 @@ func (c *claim) finish() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	close(c.returned)
-	if s.running--; !c.abandoned {
+	s.running--
+	if !c.abandoned {
 		return
 	}
-	if r.abandoned[c.feed.at] == c {
-		delete(r.abandoned, c.feed.at)
+	if r.abandoned[c.feed.At] == c {
+		delete(r.abandoned, c.feed.At)
 	}
-	if r.member.Returned(c.feed.at); s.ending {
+	r.member.Returned(c.feed.At)
+	if s.ending {
 		s.windDownLocked()
 	}
-}
-
-// consume calls ConsumeClaim once. As in Sarama, the session ends when
-// ConsumeClaim returns.
-func (c *claim) consume(a *attempt) {
-	s, r, p := c.session, c.session.parent, c.feed.at
-	err := r.member.Enter(func() error { return s.handler.ConsumeClaim(s, a) })
-	if err != nil {
-		r.opts.Report(&sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: err})
-	}
-	if _, panicked := errors.AsType[*strategy.PanicError](err); panicked || errors.Is(err, guard.ErrExited) {
-		r.mu.Lock()
-		s.panicErr = err // a panic would crash a Sarama program, so Consume returns it
-		r.mu.Unlock()
-	} else if c.ctx.Err() != nil {
-		return
-	}
-	s.end(sarama.ErrSessionConsumeClaimExited)
 }
 
 // supervise calls ConsumeClaim repeatedly, until the claim ends or the failure
@@ -108,17 +86,17 @@ func (c *claim) consume(a *attempt) {
 func (c *claim) supervise(a *attempt) {
 	r, f, m := c.session.parent, c.feed, &c.session.parent.member
 	for tries := 1; ; {
-		marked, offers := r.markOf(f), f.offers.Load()
+		marked, offers := f.Marked().Offset, f.offers.Load()
 		recovered := time.AfterFunc(m.FailingTime, func() {
 			if f.offers.Load() == offers { // a failed claim counts as recovered if it was sent no new records
 				m.Problems.Clear(c)
 			}
 		})
-		err := m.Enter(func() error { return c.session.handler.ConsumeClaim(claimSession{c.session, c}, a) })
+		err := m.Enter(func() error { return r.opts.Handler.ConsumeClaim(claimSession{c.session, c}, a) })
 		recovered.Stop()
 		ended := c.ctx.Err() != nil || m.RunContext.Err() != nil
 		a.cancel()
-		failure := Failure{f.at, f.lastTaken(), err}
+		failure := Failure{f.At, f.lastTaken(), err}
 		if ended {
 			m.FailedLate(failure)
 			return
@@ -126,10 +104,12 @@ func (c *claim) supervise(a *attempt) {
 		if err == nil {
 			failure.Err = sarama.ErrSessionConsumeClaimExited
 		}
-		if r.markOf(f) != marked {
+		if f.Marked().Offset != marked {
 			tries = 1
 		}
-		if c.failedAt.Store(&failure.Offset); !m.Retry(c.ctx, c, failure, &tries) {
+		c.failedAt.Store(&failure.Offset)
+		again := m.Retry(c.ctx, c, failure, &tries)
+		if !again {
 			return
 		}
 		r.mu.Lock()
@@ -154,7 +134,7 @@ type attempt struct {
 // ended.
 func (c *claim) newAttemptLocked() *attempt {
 	f := c.feed
-	a := &attempt{claim: c, initial: f.moveToMarkLocked(&c.session.parent.member)}
+	a := &attempt{claim: c, initial: f.moveToMark(&c.session.parent.member)}
 	a.messages = make(chan *sarama.ConsumerMessage)
 	a.ctx, a.cancel = context.WithCancel(c.ctx)
 	context.AfterFunc(a.ctx, func() {
@@ -167,8 +147,8 @@ func (c *claim) newAttemptLocked() *attempt {
 	return a
 }
 
-func (a *attempt) Topic() string                            { return a.claim.feed.at.Topic }
-func (a *attempt) Partition() int32                         { return a.claim.feed.at.Partition }
+func (a *attempt) Topic() string                            { return a.claim.feed.At.Topic }
+func (a *attempt) Partition() int32                         { return a.claim.feed.At.Partition }
 func (a *attempt) InitialOffset() int64                     { return a.initial }
 func (a *attempt) Messages() <-chan *sarama.ConsumerMessage { return a.messages }
 
@@ -185,7 +165,7 @@ func (a *attempt) HighWaterMarkOffset() int64 {
 
 // fetchedEnd returns the log end offset from the last fetch, or -1 if unknown.
 func (a *attempt) fetchedEnd() int64 {
-	if w := a.claim.session.parent.member.Table.Worker(a.claim.feed.at); w != nil {
+	if w := a.claim.session.parent.member.Table.Worker(a.claim.feed.At); w != nil {
 		if f := w.Fetch.Load(); f != nil {
 			return f.State().End
 		}

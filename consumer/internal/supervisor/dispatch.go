@@ -1,4 +1,4 @@
-package session
+package supervisor
 
 import (
 	"github.com/IBM/sarama"
@@ -18,7 +18,7 @@ type Record struct {
 // ConsumeClaim call.
 type Dispatcher struct {
 	worker *partition.Worker
-	run    *Run
+	run    *Supervisor
 	read   func(*fetch.Batch) []Record
 	watch  *meter.Stopwatch // nil if load is not measured
 
@@ -30,7 +30,9 @@ type Dispatcher struct {
 
 // Dispatcher returns a worker's dispatcher. The read callback must remove some
 // records from a batch and return them.
-func (r *Run) Dispatcher(w *partition.Worker, watch *meter.Stopwatch, read func(*fetch.Batch) []Record) *Dispatcher {
+func (r *Supervisor) Dispatcher(
+	w *partition.Worker, watch *meter.Stopwatch, read func(*fetch.Batch) []Record,
+) *Dispatcher {
 	return &Dispatcher{worker: w, run: r, read: read, watch: watch}
 }
 
@@ -40,7 +42,8 @@ func (d *Dispatcher) findFeed() bool {
 	if d.feed == nil {
 		d.run.mu.Lock()
 		defer d.run.mu.Unlock()
-		if d.feed = d.run.feeds[d.worker.At]; d.feed != nil {
+		d.feed = d.run.feeds[d.worker.At]
+		if d.feed != nil {
 			d.feed.timer.begin(d.watch)
 		}
 	}
@@ -61,7 +64,8 @@ func (d *Dispatcher) Dispatch(b *fetch.Batch) bool {
 		for !d.offer(record) {
 			w.Progress.Idle()
 			w.Progress.Retry()
-			if f.timer.idling(); d.stopped() || w.Repositioned() {
+			f.timer.idling()
+			if d.stopped() || w.Repositioned() {
 				return !d.stopped()
 			}
 			select {
@@ -83,7 +87,8 @@ func (d *Dispatcher) offer(record Record) bool {
 	f.handing.Lock()
 	defer f.handing.Unlock()
 	a := f.attempt.Load()
-	if w.Progress.Begin(record.Offset); a == nil || a.ctx.Err() != nil || w.Interrupted() || w.Stopped() {
+	w.Progress.Begin(record.Offset)
+	if a == nil || a.ctx.Err() != nil || w.Interrupted() || w.Stopped() {
 		return false
 	}
 	f.offered.Store(record.Offset)
@@ -95,38 +100,42 @@ func (d *Dispatcher) offer(record Record) bool {
 	case <-w.Reading.Done():
 		return false
 	}
-	if f.first == none && f.position == f.start {
+	if f.first == none && f.position == f.Start {
 		f.first = record.Offset
 	}
 	f.position = partition.AtOffset(record.Offset + 1)
 	f.taken.Store(record.Offset)
 	f.timer.took(record.Offset)
 	c := a.claim
-	if failed := c.failedAt.Load(); failed != nil && record.Offset > *failed && c.failedAt.CompareAndSwap(failed, nil) {
-		d.run.member.Problems.Clear(c)
+	if failed := c.failedAt.Load(); failed != nil && record.Offset > *failed {
+		recovered := c.failedAt.CompareAndSwap(failed, nil)
+		if recovered {
+			d.run.member.Problems.Clear(c)
+		}
 	}
 	return true
 }
 
 // Idle implements [partition.Dispatcher]. If the worker has stopped, Idle ends
-// the claim. With Options.Handler set, it also waits for ConsumeClaim to
-// return, so the claim gets the same drain timeout as an ordinary handler.
+// the claim. It also waits for ConsumeClaim to return, so the claim gets the
+// same drain timeout as an ordinary handler.
 func (d *Dispatcher) Idle() {
 	if !d.findFeed() {
 		return
 	}
 	r, f := d.run, d.feed
-	if f.timer.idling(); !d.stopped() {
+	f.timer.idling()
+	if !d.stopped() {
 		return
 	}
 	f.timer.drop()
 	r.mu.Lock()
-	if r.feeds[f.at] == f {
-		r.releaseLocked(f, r.endsSession())
+	if r.feeds[f.At] == f {
+		f.releaseLocked()
 	}
 	c := f.claim
 	r.mu.Unlock()
-	if c != nil && d.dispatched && r.supervised() {
+	if c != nil && d.dispatched {
 		d.worker.Progress.Begin(f.taken.Load())
 		<-c.returned
 		d.worker.Progress.Idle()

@@ -1,4 +1,4 @@
-package session
+package supervisor
 
 import (
 	"sync"
@@ -45,7 +45,8 @@ func (t *claimTimer) took(offset int64) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.marksLate = t.marksLate || t.mark < t.taken; t.pending && t.idle && t.marksLate {
+	t.marksLate = t.marksLate || t.mark < t.taken
+	if t.pending && t.idle && t.marksLate {
 		t.watch.Drop()
 	} else if t.pending {
 		t.watch.Lap()
@@ -61,7 +62,8 @@ func (t *claimTimer) marked(offset int64) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.mark = offset; t.idle {
+	t.mark = offset
+	if t.idle {
 		t.stopLocked()
 	}
 }

@@ -1,0 +1,114 @@
+package dropin
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A claim is one call of ConsumeClaim, and its sarama.ConsumerGroupClaim.
+type claim struct {
+	session  *groupSession
+	feed     *feed
+	buffer   *buffer
+	ctx      context.Context // ends when no more records may be sent
+	cancel   context.CancelFunc
+	finished chan struct{} // closed when run has returned
+
+	// These fields are set before ConsumeClaim is called.
+	initial  int64 // the result of InitialOffset
+	began    int64 // the offset at which reading began
+	rejected int64 // the last offset known to be out of range; later only the worker uses it
+
+	highWater atomic.Int64
+	undo      undo // guarded by the feed's lock
+	timer     timer
+
+	slowAfter atomic.Pointer[time.Time] // see takeBackIfSlow
+	lingering func() <-chan *sarama.ConsumerMessage
+}
+
+func (s *groupSession) newClaim(f *feed) *claim {
+	c := &claim{
+		session: s, feed: f, buffer: newBuffer(s.parent.opts.Config.ChannelBufferSize),
+		finished: make(chan struct{}), lingering: sync.OnceValue(closingSoon),
+	}
+	c.ctx, c.cancel = context.WithCancel(s.Context())
+	c.timer.buffer = c.buffer
+	return c
+}
+
+func (c *claim) Topic() string              { return c.feed.At.Topic }
+func (c *claim) Partition() int32           { return c.feed.At.Partition }
+func (c *claim) InitialOffset() int64       { return c.initial }
+func (c *claim) HighWaterMarkOffset() int64 { return c.highWater.Load() }
+
+// run is the claim's goroutine.
+func (c *claim) run() {
+	defer close(c.finished)
+	defer c.cancel()
+	err := c.open()
+	switch {
+	case c.ctx.Err() != nil:
+	case err != nil:
+		c.fail(err)
+	default:
+		c.consume()
+	}
+}
+
+// consume calls ConsumeClaim. As in Sarama, the session ends when the call
+// returns, unless the partition was revoked.
+func (c *claim) consume() {
+	s, d := c.session, c.session.parent
+	c.feed.reader.Store(c)
+	defer c.feed.reader.Store(nil)
+	d.applyPause(c.feed)
+	running, returned := context.WithCancel(context.Background())
+	stopped := make(chan struct{})
+	var closing sync.WaitGroup
+	closing.Go(func() {
+		c.stopSending()
+		close(stopped)
+		c.closeMessages(running)
+	})
+
+	err := d.member.Enter(func() error { return s.handler.ConsumeClaim(s, c) })
+
+	panicked := isPanic(err)
+	if err != nil {
+		d.Report(partitionError(c.feed.At, err))
+	}
+	if panicked || c.ctx.Err() == nil {
+		s.End(sarama.ErrSessionConsumeClaimExited)
+	}
+	<-stopped
+	if panicked {
+		c.undoMarks()
+		s.notePanic(err)
+	}
+	c.noteStop(panicked)
+	returned()
+	closing.Wait()
+	c.timer.stop()
+}
+
+// fail reports why the partition cannot be read, and ends the session.
+func (c *claim) fail(err error) {
+	c.session.parent.Report(partitionError(c.feed.At, err))
+	c.session.End(sarama.ErrSessionConsumeClaimExited)
+}
+
+// partitionError wraps an error as Sarama does.
+func partitionError(p strategy.TopicPartition, err error) error {
+	if _, wrapped := errors.AsType[*sarama.ConsumerError](err); wrapped {
+		return err
+	}
+	return &sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: err}
+}

@@ -1,0 +1,140 @@
+package dropin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+)
+
+// shortestFailure is the least time that a failed session takes. The member
+// does not rejoin between sessions, so a loop around Consume would else spin.
+const shortestFailure = 100 * time.Millisecond
+
+// Consume runs one session for the member's partitions of the given topics, and
+// returns the same errors as Sarama's Consume. The first result is false if
+// Setup was not called. Calls must not overlap.
+func (d *Sessions) Consume(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) (bool, error) {
+	called := time.Now()
+	s, err := d.begin(ctx, topics, h)
+	if s == nil {
+		return false, err
+	}
+	go s.run()
+	select {
+	case <-s.done:
+	case <-s.broken:
+		// Other calls may wait for a lock that the panic has left locked.
+		err = shutdown.AwaitWithin(s.done, shutdown.Grace)
+		if err != nil {
+			d.opts.Group.abandoned = s
+			d.giveUpOn(s, "a handler does not return after a panic")
+			return true, s.panicErr
+		}
+	}
+	if s.setupErr != nil || errors.Is(context.Cause(s.Context()), sarama.ErrSessionConsumeClaimExited) {
+		wait.Sleep(ctx, shortestFailure-time.Since(called))
+	}
+	if s.timedOut.Load() {
+		err = sarama.ErrRebalanceTimedOut
+	}
+	return true, cmp.Or(s.setupErr, err, s.cleanupErr, s.panicErr)
+}
+
+// AwaitAbandoned waits for a session that was still running when Consume
+// returned a panic. After the timeout, that session gets no Cleanup. Calls must
+// not overlap with Consume.
+func (g *Group) AwaitAbandoned(ctx context.Context, timeout time.Duration) {
+	s := g.abandoned
+	if s == nil {
+		return
+	}
+	select {
+	case <-s.done:
+	case <-time.After(timeout):
+		s.skipCleanup.Store(true)
+	case <-ctx.Done():
+		return
+	}
+	g.abandoned = nil
+}
+
+// begin waits until the member has its assignment, and returns a session that
+// is ready for Setup. It returns nil if ctx ends first, or with the error of a
+// request that keeps failing.
+func (d *Sessions) begin(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) (*groupSession, error) {
+	waiting, refuse := context.WithCancelCause(ctx)
+	defer refuse(nil)
+	d.setRefuse(refuse)
+	defer d.setRefuse(nil)
+	for waiting.Err() == nil {
+		s := d.tryBegin(ctx, topics, h)
+		if s == nil {
+			select {
+			case <-d.changed:
+			case <-waiting.Done():
+			}
+			continue
+		}
+		err := s.refreshMarks(waiting)
+		if err != nil {
+			refuse(err)
+		}
+		if waiting.Err() == nil && !s.Ended() {
+			return s, nil
+		}
+		s.finish()
+	}
+	if ctx.Err() != nil {
+		return nil, nil
+	}
+	return nil, context.Cause(waiting)
+}
+
+func (d *Sessions) tryBegin(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) *groupSession {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.ready || d.resubscribed != nil || d.member.Shutdown.HasBegun() || d.HasQuit() {
+		return nil
+	}
+	for _, f := range d.feeds {
+		if f.leaving {
+			return nil
+		}
+	}
+	s := d.newSessionLocked(ctx, topics, h)
+	d.session = s
+	s.claimLocked()
+	return s
+}
+
+// Resubscribed makes the next session wait for a rebalance, but at most for the
+// given time. Call it before the member's topics change.
+func (d *Sessions) Resubscribed(patience time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.endResubscriptionLocked()
+	d.resubscribed = time.AfterFunc(patience, func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.endResubscriptionLocked()
+	})
+}
+
+func (d *Sessions) endResubscriptionLocked() {
+	if d.resubscribed != nil {
+		d.resubscribed.Stop()
+		d.resubscribed = nil
+	}
+	d.changed.Notify()
+}
+
+// wants reports whether Consume was called for a partition's topic. The member
+// holds other partitions until the rebalance that follows a change of topics.
+func (s *groupSession) wants(f *feed) bool { return slices.Contains(s.topics, f.At.Topic) }

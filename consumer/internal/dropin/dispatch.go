@@ -1,0 +1,235 @@
+package dropin
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/meter"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+)
+
+// slab is the number of messages that are allocated together.
+const slab = 128
+
+// noHeaders is not nil, as in Sarama. It has no capacity, so it can be shared.
+var noHeaders = []*sarama.RecordHeader{}
+
+// A Dispatcher passes one worker's records to the partition's claims. It
+// implements [partition.Dispatcher] and [partition.BufferedDispatcher].
+type Dispatcher struct {
+	sessions  *Sessions
+	worker    *partition.Worker
+	watch     *meter.Stopwatch              // nil if load is not measured
+	intercept func(*sarama.ConsumerMessage) // nil without interceptors
+
+	// feed is looked up on first use, because the partition table is locked
+	// while a worker is created.
+	feed atomic.Pointer[feed]
+
+	// Only the worker's goroutine uses these fields.
+	claim       *claim // the claim that records were last sent to
+	intercepted *sarama.ConsumerMessage
+	offset      int64 // of the intercepted message, before the interceptors ran
+}
+
+// Dispatcher returns a worker's dispatcher.
+func (d *Sessions) Dispatcher(
+	w *partition.Worker, watch *meter.Stopwatch, intercept func(*sarama.ConsumerMessage),
+) *Dispatcher {
+	return &Dispatcher{sessions: d, worker: w, watch: watch, intercept: intercept}
+}
+
+// findFeed returns nil if the member no longer owns the partition.
+func (d *Dispatcher) findFeed() *feed {
+	if d.feed.Load() == nil {
+		d.feed.Store(d.sessions.feedOf(d.worker.At))
+	}
+	d.worker.Progress.Reset(none) // a seek sets Progress, but only marked offsets count as processed
+	return d.feed.Load()
+}
+
+// Dispatch implements [partition.Dispatcher].
+func (d *Dispatcher) Dispatch(b *fetch.Batch) bool {
+	w, f := d.worker, d.findFeed()
+	if f == nil {
+		return false
+	}
+	messages := d.decode(b)
+	for {
+		n := d.send(f, messages, b.HighWatermark)
+		messages = messages[n:]
+		if len(messages) == 0 || d.stopped() || w.Repositioned() {
+			return !d.stopped()
+		}
+		select {
+		case <-w.Changes(): // a new claim resumes or repositions the partition
+		case <-w.Reading.Done():
+		}
+	}
+}
+
+func (d *Dispatcher) stopped() bool { return d.worker.Stopped() || d.worker.Reading.Err() != nil }
+
+// decode removes some records from a batch, and returns them as messages.
+func (d *Dispatcher) decode(b *fetch.Batch) []sarama.ConsumerMessage {
+	w := d.worker
+	messages := make([]sarama.ConsumerMessage, min(slab, b.Len()))
+	var r fetch.Record
+	for i := range messages {
+		b.Read(&r)
+		m := &messages[i]
+		m.Topic, m.Partition, m.Offset = w.At.Topic, w.At.Partition, r.Offset
+		m.Key, m.Value, m.Headers = r.Key, r.Value, r.Headers
+		if r.Headers == nil {
+			m.Headers = noHeaders
+		}
+		if r.Timestamp >= 0 {
+			m.Timestamp = time.UnixMilli(r.Timestamp)
+		}
+	}
+	w.Delivering(b, r.Offset)
+	w.Account.Read(len(messages), r.Offset, w.SeekEpoch.Load())
+	return messages
+}
+
+// send sends messages until the claim ends or the partition is interrupted. It
+// returns how many it has sent.
+func (d *Dispatcher) send(f *feed, messages []sarama.ConsumerMessage, highWater int64) (sent int) {
+	w := d.worker
+	f.sending.Lock()
+	defer f.sending.Unlock()
+	c := f.reader.Load()
+	if c == nil || w.Interrupted() {
+		return 0
+	}
+	d.adopt(c)
+	c.noteHighWater(highWater)
+	if f.position != partition.AtOffset(messages[0].Offset) {
+		d.checkFetch(c)
+	}
+	defer w.Progress.Idle()
+	for i := range messages {
+		if c.ctx.Err() != nil || w.Interrupted() || w.Stopped() {
+			return i
+		}
+		m := &messages[i]
+		offset := d.runInterceptors(m)
+		c.timer.sending(d.watch)
+		ok := c.buffer.offer(m, offset)
+		if !ok {
+			w.Progress.Begin(offset)
+			ok = c.buffer.await(m, c.ctx.Done())
+		}
+		if !ok {
+			return i
+		}
+		f.position = partition.AtOffset(offset + 1)
+	}
+	return len(messages)
+}
+
+// adopt makes a claim end when the worker stops, which interrupts a send.
+func (d *Dispatcher) adopt(c *claim) {
+	if d.claim == c {
+		return
+	}
+	d.claim = c
+	unwatch := context.AfterFunc(d.worker.Reading, func() { d.sessions.release(c.feed) })
+	context.AfterFunc(c.ctx, func() { unwatch() })
+}
+
+// runInterceptors runs the interceptors once for a message, even if its send is
+// repeated. It returns the record's own offset.
+func (d *Dispatcher) runInterceptors(m *sarama.ConsumerMessage) int64 {
+	if d.intercept == nil {
+		return m.Offset
+	}
+	if d.intercepted != m {
+		d.intercepted = m
+		d.offset = m.Offset
+		d.intercept(m)
+	}
+	return d.offset
+}
+
+// checkFetch updates the claim's high watermark, and reports if the fetch has
+// skipped offsets that were out of range.
+func (d *Dispatcher) checkFetch(c *claim) {
+	current, _ := d.worker.CurrentFetch()
+	if current == nil || c.ctx.Err() != nil {
+		return
+	}
+	state := current.State()
+	c.noteHighWater(state.End)
+	if state.Rejected != none && state.Rejected != c.rejected {
+		c.rejected = state.Rejected
+		d.sessions.Report(partitionError(c.feed.At, sarama.ErrOffsetOutOfRange))
+	}
+}
+
+func (c *claim) noteHighWater(offset int64) {
+	if offset > c.highWater.Load() {
+		c.highWater.Store(offset)
+	}
+}
+
+// Idle implements [partition.Dispatcher]. If the worker has stopped, Idle ends
+// the claim.
+func (d *Dispatcher) Idle() {
+	f := d.findFeed()
+	if f == nil {
+		return
+	}
+	if d.stopped() {
+		d.sessions.release(f)
+	} else if c := f.reader.Load(); c != nil {
+		d.checkFetch(c)
+	}
+}
+
+// ReadFailed implements [partition.BufferedDispatcher]. As in Sarama, an offset
+// that is out of range ends only the session. The next claim seeks again.
+func (d *Dispatcher) ReadFailed(err error) (handled bool) {
+	f := d.findFeed()
+	if f == nil || !errors.Is(err, fetch.ErrOutOfRange) {
+		return false
+	}
+	if c := f.reader.Load(); c != nil && c.ctx.Err() == nil {
+		c.fail(sarama.ErrOffsetOutOfRange)
+	}
+	return true
+}
+
+// Position implements [partition.BufferedDispatcher].
+func (d *Dispatcher) Position() (next int64, buffered bool) {
+	if f := d.feed.Load(); f != nil {
+		if c := f.reader.Load(); c != nil {
+			next, buffered = c.buffer.next()
+		}
+	}
+	if !buffered {
+		next = d.worker.Progress.InFlight()
+	}
+	return next, buffered
+}
+
+// Oldest implements [partition.Dispatcher]. It returns the record that waits for
+// the handler.
+func (d *Dispatcher) Oldest() partition.Call {
+	if d.worker.Paused() {
+		return partition.Call{Offset: none}
+	}
+	next, _ := d.Position()
+	return partition.Call{Offset: next, Attempt: d.worker.SeekEpoch.Load()}
+}
+
+// Changed implements [partition.Dispatcher].
+func (*Dispatcher) Changed() {}
+
+// QueuesWhilePaused implements [partition.Dispatcher].
+func (*Dispatcher) QueuesWhilePaused() bool { return false }

@@ -1,0 +1,118 @@
+package dropin
+
+import (
+	"context"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/assignment"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+)
+
+// A session may use a revocation's time except for leaveTime, and at least for
+// leastShare of it. The rest is for the commit and OnRevoke.
+const (
+	leaveTime  = time.Second
+	leastShare = 0.9
+)
+
+// await waits until the claims of some partitions have returned. If their
+// session has ended, it also waits for Cleanup. If that takes too long, the
+// member leaves the group. Sarama's would not rejoin either.
+func (d *Sessions) await(ctx context.Context, s *groupSession, feeds []*feed) {
+	began := time.Now()
+	share := 1 - float64(leaveTime)/float64(d.opts.Config.Consumer.Group.Rebalance.Timeout)
+	ctx, cancel := shutdown.Part(ctx, max(leastShare, share))
+	defer cancel()
+	inTime := func(done <-chan struct{}) bool {
+		select {
+		case <-done:
+		case <-s.overdue:
+		case <-ctx.Done():
+		}
+		return wait.Closed(done)
+	}
+	late := false
+	for _, c := range d.claimsOf(feeds) {
+		returned := inTime(c.finished)
+		if !returned {
+			late = true
+			d.reportStuck(c, time.Since(began))
+		}
+	}
+	if !late && s.Ended() {
+		late = !inTime(s.done)
+	}
+	if !late {
+		return
+	}
+	if assignment.WasLost(ctx) {
+		s.End(d.member.Loop.SessionCause())
+		d.giveUpOn(s, "a session is slow to end after a loss")
+		return
+	}
+	d.timeOut(s)
+}
+
+func (d *Sessions) claimsOf(feeds []*feed) (claims []*claim) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, f := range feeds {
+		if f.claim != nil {
+			claims = append(claims, f.claim)
+		}
+	}
+	return claims
+}
+
+func (d *Sessions) reportStuck(c *claim, after time.Duration) {
+	offset, received := c.buffer.last()
+	if !received {
+		offset = none
+	}
+	d.member.Stuck(c.feed.At, offset, after)
+	go func() {
+		<-c.finished
+		d.member.Returned(c.feed.At)
+	}()
+}
+
+// hurryLocked gives an ended session the rebalance timeout to finish. It covers
+// the rebalances in which no revocation waits for the session.
+func (d *Sessions) hurryLocked(s *groupSession) {
+	if s.hurried {
+		return
+	}
+	s.hurried = true
+	go func() {
+		select {
+		case <-s.done:
+		case <-d.member.Shutdown.Callbacks.Done():
+		case <-time.After(d.opts.Config.Consumer.Group.Rebalance.Timeout):
+			d.timeOut(s)
+		}
+	}()
+}
+
+// timeOut ends a session that has outlasted a rebalance.
+func (d *Sessions) timeOut(s *groupSession) {
+	if wait.Closed(s.overdue) {
+		return
+	}
+	s.timedOut.Store(!s.Ended())
+	d.Report(sarama.ErrRebalanceTimedOut)
+	s.End(sarama.ErrRebalanceTimedOut)
+	d.giveUpOn(s, "a session did not end within the rebalance timeout")
+}
+
+// giveUpOn makes the member leave without waiting for a session.
+func (d *Sessions) giveUpOn(s *groupSession, reason string) {
+	d.mu.Lock()
+	if !wait.Closed(s.overdue) {
+		close(s.overdue)
+	}
+	d.mu.Unlock()
+	d.Quit(reason)
+}

@@ -1,0 +1,70 @@
+package session
+
+import (
+	"context"
+	"errors"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/assignment"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Starts holds the start positions that the application's OnAssign has set.
+type Starts = map[strategy.TopicPartition]callbacks.Start
+
+// Hooks are the callbacks that manage sessions.
+type Hooks struct {
+	Assigned func(context.Context, *callbacks.Assignment, Starts) error
+	Revoked  func(context.Context, *callbacks.Revocation) error
+	Lost     func(context.Context, *callbacks.Loss) error
+}
+
+// Callbacks chains the application's callbacks with the hooks. OnAssign runs
+// before its hook, which is skipped if OnAssign fails. OnRevoke and OnLost run
+// after their hooks. The fields of m may be set later, before the first call.
+func (m *Member) Callbacks(app callbacks.Callbacks, hooks Hooks) callbacks.Callbacks {
+	first := &application{Callbacks: app, member: m}
+	assigned := func(ctx context.Context, a *callbacks.Assignment) error {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		if first.failed {
+			return nil // the partitions will be revoked
+		}
+		return hooks.Assigned(ctx, a, first.starts)
+	}
+	return callbacks.Chain(first, callbacks.Funcs{OnAssign: assigned, OnRevoke: hooks.Revoked, OnLost: hooks.Lost})
+}
+
+// application wraps the application's callbacks. It saves the start positions
+// that OnAssign sets, because later callbacks in the chain cannot read them.
+type application struct {
+	callbacks.Callbacks
+	member *Member
+	starts Starts
+	failed bool
+}
+
+func (app *application) Assigned(ctx context.Context, a *callbacks.Assignment) error {
+	own := &callbacks.Assignment{
+		Event: a.Event, Added: a.Added, Committed: a.Committed, Refused: a.Refused, TopicIDs: a.TopicIDs,
+	}
+	app.failed = true // stays true if OnAssign panics
+	err := app.Callbacks.Assigned(ctx, own)
+	app.starts = own.End()
+	err = errors.Join(err, a.OnReset(own.Resets()))
+	for p, s := range app.starts {
+		err = errors.Join(err, a.SetStart(p, s))
+	}
+	app.failed = err != nil
+	return err
+}
+
+// Revoked runs after the final commit of marked offsets. If the partitions were
+// lost during that commit, it reports a loss instead.
+func (app *application) Revoked(ctx context.Context, r *callbacks.Revocation) error {
+	if assignment.WasLost(ctx) {
+		return assignment.LoseInstead(ctx, app.Callbacks, r, app.member.Loop.LossReason())
+	}
+	return app.Callbacks.Revoked(ctx, r)
+}

@@ -1,0 +1,73 @@
+// Package session holds what the two hosts of a sarama.ConsumerGroupHandler
+// share. Package supervisor runs sessions for consumer.SaramaHandler, and
+// package dropin runs them for saramagroup.
+//
+// A [Feed] holds a partition's [Mark] while the member owns the partition. A
+// session lasts from Setup to Cleanup, and its [View] is what the handler can
+// read of it.
+package session
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Loop is the part of the member's event loop that sessions use.
+type Loop interface {
+	Identity() (memberID string, generation int32)
+	LossReason() callbacks.LossReason
+	// SessionCause returns the error with which Sarama would cancel a session's
+	// context in the member's current state.
+	SessionCause() error
+}
+
+// A Member holds the parts of a group member that sessions use.
+type Member struct {
+	Loop      Loop
+	Table     *partition.Table
+	Committer *commit.Committer
+	Shutdown  *shutdown.State
+	Problems  *readiness.Problems
+	Log       *slog.Logger
+
+	Eager      bool // each rebalance revokes all partitions
+	AutoCommit bool
+	Start      callbacks.Start
+
+	CommitInterval, RevokeTimeout time.Duration
+	// SlowCall is how long Setup or Cleanup may run before the readiness check
+	// fails.
+	SlowCall time.Duration
+
+	Enter func(func() error) error // calls the application's code
+	// CommitContext limits a commit so that OnRevoke still has time to run.
+	CommitContext func(context.Context) (ctx context.Context, done func())
+	Stuck         func(p strategy.TopicPartition, offset int64, after time.Duration)
+	Returned      func(strategy.TopicPartition) // called when a stuck ConsumeClaim returns
+}
+
+// InGroup reports whether the member has a generation.
+func (m *Member) InGroup() bool {
+	_, generation := m.Loop.Identity()
+	return generation != strategy.NoGeneration
+}
+
+// RevokesAll reports whether a revocation that begins now takes all partitions.
+func (m *Member) RevokesAll() bool { return m.Eager || m.Shutdown.HasBegun() || !m.InGroup() }
+
+// Call runs Setup or Cleanup. If the call takes too long, the readiness check
+// fails until it returns.
+func (m *Member) Call(name string, f func() error) error {
+	returned := m.Problems.During(m.SlowCall, fmt.Errorf("consumer: %s has not returned", name))
+	defer returned()
+	return m.Enter(f)
+}

@@ -1,0 +1,51 @@
+package saramagroup
+
+import (
+	"context"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+)
+
+// The member has its own connections, and a sarama.Client announces no changes.
+// So a client that the application supplied is polled.
+const (
+	closedInterval  = 250 * time.Millisecond
+	brokersInterval = time.Second
+)
+
+// watchClient ends a session once the application has closed the client.
+func (g *group) watchClient(ctx context.Context, client sarama.Client, m *member, end context.CancelCauseFunc) {
+	for wait.Sleep(ctx, closedInterval) {
+		if !client.Closed() {
+			continue
+		}
+		if m.sessions.InSession() {
+			m.sessions.Report(sarama.ErrClosedClient)
+		}
+		end(sarama.ErrClosedClient)
+	}
+}
+
+// followBrokers gives the member the addresses that the client knows. Sarama's
+// group would make the client refresh them when it loses its coordinator.
+func (m *member) followBrokers(client sarama.Client) {
+	for wait.Sleep(m.ended, brokersInterval) && !client.Closed() {
+		if m.sessions.Unreachable() {
+			_ = client.RefreshMetadata(m.consumer.Stats().Topics...) // the member reports the outage
+		}
+		addrs := addrsOf(client)
+		if parts := m.sessions.Member(); parts != nil && len(addrs) > 0 {
+			parts.SetSeeds(addrs)
+		}
+	}
+}
+
+func addrsOf(client sarama.Client) (addrs []string) {
+	for _, b := range client.Brokers() {
+		addrs = append(addrs, b.Addr())
+	}
+	return addrs
+}

@@ -1,0 +1,154 @@
+package saramagroup
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+)
+
+func (g *group) Consume(ctx context.Context, topics []string, handler sarama.ConsumerGroupHandler) error {
+	select {
+	case g.turn <- struct{}{}:
+		defer func() { <-g.turn }()
+	case <-g.closing.Done():
+		return sarama.ErrClosedConsumerGroup
+	}
+	switch {
+	case g.closing.Err() != nil:
+		return sarama.ErrClosedConsumerGroup
+	case len(topics) == 0:
+		return errors.New("no topics provided")
+	case handler == nil:
+		return errors.New("saramagroup: Consume needs a handler")
+	}
+	topics = slices.Compact(slices.Sorted(slices.Values(topics)))
+	g.errors.want(g.given.Consumer.Return.Errors)
+	g.awaitAbandoned(ctx)
+	for {
+		err := g.prepare(ctx, topics)
+		if err != nil {
+			return err
+		}
+		began, err := g.runSession(ctx, topics, handler)
+		failure := g.afterSession(ctx)
+		switch {
+		case err != nil && failure != nil:
+			return errors.Join(err, failure)
+		case failure != nil:
+			return saramaError(failure)
+		case began:
+			return err
+		case err != nil:
+			return saramaError(err)
+		case g.client.Closed():
+			return sarama.ErrClosedConsumerGroup // as Sarama does while it joins
+		}
+	}
+}
+
+func (g *group) awaitAbandoned(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(g.closing, cancel)()
+	g.shared.AwaitAbandoned(ctx, g.settings.sarama.Consumer.Group.Session.Timeout)
+}
+
+// prepare ensures that a member is running and subscribed to the topics.
+func (g *group) prepare(ctx context.Context, topics []string) error {
+	if g.closing.Err() != nil {
+		return sarama.ErrClosedConsumerGroup
+	}
+	failure := g.dropStopped()
+	switch {
+	case failure != nil:
+		return saramaError(failure)
+	case g.client.Closed():
+		_ = g.leave() // the member has logged any error
+		return sarama.ErrClosedClient
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	err := g.reload()
+	if err != nil {
+		return err
+	}
+	// As in Sarama, the refresh fails during an outage. For a missing topic, it
+	// creates the topic if the brokers allow that, and fails if they do not.
+	if g.member == nil || !g.member.reads(topics) {
+		err = g.client.RefreshMetadata(topics...)
+		if err != nil {
+			return err
+		}
+	}
+	if g.member != nil {
+		resumed := g.member.resume(topics)
+		if resumed {
+			return nil
+		}
+		g.member.sessions.Quit("the subscription changed")
+		_ = g.leave() // the member has logged any error
+	}
+	err = g.checkFence()
+	if err != nil {
+		return err
+	}
+	return g.join(topics)
+}
+
+// runSession runs one session. The session also ends when ctx ends, the group
+// or its client is closed, or the member stops.
+func (g *group) runSession(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) (bool, error) {
+	m, parent := g.member, ctx
+	if g.opts.HandOverOnCancel {
+		parent = context.WithoutCancel(ctx)
+	}
+	running, cancel := context.WithCancelCause(parent)
+	defer cancel(nil)
+	stop := func() {
+		defer cancel(nil)
+		if g.opts.handsOver() && m.sessions.InSession() {
+			m.handOver(running)
+		}
+	}
+	if g.opts.HandOverOnCancel {
+		defer context.AfterFunc(ctx, stop)()
+	}
+	defer context.AfterFunc(g.closing, stop)()
+	defer context.AfterFunc(m.ended, func() { cancel(nil) })()
+	if g.sharesClient() {
+		go g.watchClient(running, g.client, m, cancel)
+	}
+	return m.sessions.Consume(running, topics, h)
+}
+
+// handOver stops the member, whose final revocation then ends the session. It
+// returns when ctx ends, or if there is no coordinator to hand over through.
+func (m *member) handOver(ctx context.Context) {
+	m.consumer.Stop()
+	for wait.Sleep(ctx, leavePatience) {
+		if m.sessions.Unreachable() {
+			m.abort()
+			return
+		}
+	}
+}
+
+// afterSession keeps the member for the next Consume, unless it has stopped. It
+// returns the member's failure, if any.
+func (g *group) afterSession(ctx context.Context) error {
+	m := g.member
+	m.startIdling(g.settings.sarama.Consumer.Group.Session.Timeout)
+	switch {
+	case g.closing.Err() != nil: // Close returns the member's error
+		return nil
+	case g.opts.HandOverOnCancel && ctx.Err() != nil:
+		m.abort()
+		m.await()
+		return nil
+	}
+	return g.dropStopped()
+}
