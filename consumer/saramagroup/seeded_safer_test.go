@@ -1,0 +1,52 @@
+package saramagroup_test
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// This file lists all differences from Sarama that the seeded test allows. Each
+// names its row of the table in docs/from-sarama.md.
+
+// Row "The handler panics": no script panics, as the control would end the
+// process.
+
+// Row "ConsumeClaim returns, or Setup fails": the member keeps its partitions.
+// So generations are not compared. Only the first round is sure to join the
+// group and to look up offsets.
+func (s *seededScript) mayNotSend(key kmsg.Key) bool {
+	joining := []kmsg.Key{kmsg.FindCoordinator, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.OffsetFetch, kmsg.ListOffsets}
+	return len(s.rounds) > 0 && slices.Contains(joining, key)
+}
+
+// Row "The coordinator is down": only Sarama's session ends. The script cancels
+// the context once Errors() has the fault, and ignores the session's cause.
+func (f seededFault) mayNotEndSession() bool {
+	return f.lastsFor(kmsg.Heartbeat) && f.code == sarama.ErrConsumerCoordinatorNotAvailable
+}
+
+// Row "Messages()": a slow handler need not get the buffered records after its
+// session has ended. So a stalled claim reads no further.
+func (h *seededHandler) mayNotDrain(handled int) bool { return handled == h.limit }
+
+// Row "With OffsetNewest": a later claim of a partition without a valid commit
+// may begin with records that Sarama skips. The handler ignores those.
+func (r *seededRun) mayStartEarlier(p seededPartition) bool {
+	offset, _ := r.cluster.committed(p)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.has("oldest") && r.known[p] && (offset < 0 || p.outOfRange(offset))
+}
+
+// Row "With OffsetNewest": the start of such a partition may be committed. It
+// counts as no commit, and so does a negative commit that it may replace.
+func (s *seededScript) mayBeStoredStart(offset int64, metadata string) bool {
+	return !s.has("oldest") && (offset < 0 || strings.HasPrefix(metadata, "assignkit:"))
+}
+
+// Row "With OffsetNewest": that commit decides which one of MarkOffset and
+// ResetOffset has an effect, so Setup calls both.
+func (s *seededScript) mayHaveStoredStarts() bool { return len(s.rounds) > 0 && !s.has("oldest") }
