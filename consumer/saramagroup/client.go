@@ -6,7 +6,9 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // The member has its own connections, and a sarama.Client announces no changes.
@@ -39,6 +41,33 @@ func (m *member) followBrokers(client sarama.Client) {
 		addrs := addrsOf(client)
 		if parts := m.sessions.Member(); parts != nil && len(addrs) > 0 {
 			parts.SetSeeds(addrs)
+		}
+	}
+}
+
+// logEnds returns a function for [dropin.Options.LogEnd]. It sends one request
+// at a time, as a broker's connection would.
+func logEnds(client sarama.Client) func(context.Context, strategy.TopicPartition) int64 {
+	turn := make(chan struct{}, 1)
+	return func(ctx context.Context, p strategy.TopicPartition) int64 {
+		ctx, cancel := context.WithTimeout(ctx, topics.RequestTimeout)
+		defer cancel()
+		select {
+		case turn <- struct{}{}:
+		case <-ctx.Done():
+			return -1
+		}
+		end := make(chan int64, 1)
+		go func() {
+			offset, _ := client.GetOffset(p.Topic, p.Partition, sarama.OffsetNewest) // -1 after an error
+			end <- offset
+			<-turn
+		}()
+		select {
+		case offset := <-end:
+			return offset
+		case <-ctx.Done():
+			return -1
 		}
 	}
 }

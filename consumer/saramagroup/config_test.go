@@ -48,11 +48,11 @@ func (r *rig) expectRecords(n int) {
 	g := r.group("a")
 	r.consume(ctx, g, h)
 	h.note("closed %v", g.Close())
-	want := "setup [0]; "
+	var got strings.Builder
 	for offset := range n {
-		want += fmt.Sprintf("got %d; ", offset)
+		fmt.Fprintf(&got, "got %d; ", offset)
 	}
-	want += "cleanup [0]; returned <nil>; closed <nil>"
+	want := "setup [0]; " + got.String() + "cleanup [0]; returned <nil>; closed <nil>"
 	if got := h.String(); got != want {
 		r.Errorf("got  %s\nwant %s", got, want)
 	}

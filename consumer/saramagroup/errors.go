@@ -7,6 +7,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 )
 
@@ -64,31 +65,17 @@ func (e *errorChannel) close() (last error) {
 func (e *errorChannel) observe(event consumer.Event) {
 	switch event := event.(type) {
 	case consumer.ReadTrouble:
-		if err := readError(event.Err); err != nil {
+		// A claim reports an offset that is out of range, unless Setup has
+		// chosen another.
+		if event.Err != nil && !errors.Is(event.Err, fetch.ErrOutOfRange) {
 			p := event.Partition
-			e.send(&sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: err})
+			e.send(&sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: dropin.ReadError(event.Err)})
 		}
 	case consumer.BrokerTrouble:
 		if event.Err != nil { // Sarama reports a broker failure as a partition error
 			e.send(&sarama.ConsumerError{Partition: -1, Err: saramaError(event.Err)})
 		}
 	}
-}
-
-// readError returns Sarama's error for a failure to read, or nil if there is
-// none to send.
-func readError(err error) error {
-	switch {
-	case errors.Is(err, fetch.ErrOutOfRange): // the claim reports it, unless Setup chooses another offset
-		return nil
-	case errors.Is(err, consumer.ErrTopicUnauthorized):
-		return sarama.ErrTopicAuthorizationFailed
-	case errors.Is(err, fetch.ErrMissing):
-		return sarama.ErrUnknownTopicOrPartition
-	case errors.Is(err, fetch.ErrNoLeader):
-		return sarama.ErrLeaderNotAvailable
-	}
-	return saramaError(err)
 }
 
 // saramaError returns the Kafka error code that err wraps, or err if there is

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -39,7 +38,7 @@ type member struct {
 
 	// These fields are set when Run has returned.
 	err    error // Run's result, unless it went to the Errors channel
-	fenced atomic.Bool
+	fenced bool
 }
 
 // join starts a member.
@@ -63,6 +62,7 @@ func (g *group) join(topics []string) error {
 	m := &member{consumer: c, topics: topics, brokerAssigns: g.opts.brokerAssigns()}
 	m.sessions = dropin.New(dropin.Options{
 		Config: g.settings.sarama, Restart: g.settings.restart, Send: g.errors.send, Group: &g.shared,
+		LogEnd: logEnds(g.client),
 	})
 	m.running, m.abort = context.WithCancel(context.Background())
 	ended, end := context.WithCancel(context.Background())
@@ -89,13 +89,12 @@ func (g *group) run(m *member, config *consumer.Config) {
 		err = fmt.Errorf("%w: %w", errNeedsBridge, err)
 	}
 	config.Logger.Warn("the member has ended with an error", "group", config.Group, "error", err)
-	m.fenced.Store(errors.Is(err, sarama.ErrFencedInstancedId))
+	m.fenced = errors.Is(err, sarama.ErrFencedInstancedId)
 	// Sarama reports a refusal in a session on the Errors channel, and the next
 	// Consume joins again. If the refusal lasts, that call returns it.
 	_, refused := errors.AsType[sarama.KError](err)
-	joined := m.sessions.MemberID() != ""
-	leaving := m.running.Err() != nil || g.closing.Err() != nil
-	if m.fenced.Load() && joined || !leaving && (refused && joined || errors.Is(err, consumer.ErrClusterChanged)) {
+	closing := g.closing.Err() != nil && !m.fenced
+	if !closing && (refused && m.sessions.HasBegun() || errors.Is(err, consumer.ErrClusterChanged)) {
 		g.errors.send(saramaError(err))
 		return
 	}
@@ -170,7 +169,7 @@ func (g *group) leave() error {
 	}
 	m.abort()
 	m.await()
-	if m.fenced.Load() {
+	if m.fenced {
 		g.fencedID = m.sessions.MemberID()
 	}
 	g.member = nil

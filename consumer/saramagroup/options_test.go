@@ -50,8 +50,8 @@ func testOneWarning(t *testing.T) {
 	}
 	twice(r, &handler{consume: func(session, claim) error { return nil }})
 	if log := r.log.String(); strings.Count(log, "level=WARN") != 1 ||
-		!strings.Contains(log, "[Consumer.Fetch.Max Consumer.Group.Rebalance.Retry Consumer.Offsets.Retention]") {
-		t.Error("there is not one warning with all three settings")
+		!strings.Contains(log, "[Consumer.Fetch.Max Consumer.Offsets.Retention]") {
+		t.Error("there is not one warning with both settings")
 	}
 }
 

@@ -331,7 +331,7 @@ func (r *seededRun) close() {
 	r.mu.Lock()
 	repeated := err != nil && r.reported(err)
 	r.mu.Unlock()
-	if repeated || r.dependsOnTiming(err) { // Sarama forwards these to Errors() in the background
+	if repeated || r.dependsOnTiming(err) || r.mayStillLeave(err) { // Sarama forwards these to Errors() in the background
 		err = nil
 	}
 	wrapper, wrapped := errors.AsType[*sarama.ConsumerError](err)
@@ -364,7 +364,13 @@ func isSeededNetworkError(err error) bool {
 func (r *seededRun) noteGroup() {
 	for _, p := range r.partitions {
 		offset, metadata := r.cluster.committed(p)
+		if p.mayBeLowered(metadata) {
+			offset = seededBeyondEnd
+		}
 		r.note("commit of "+p.name(), "%d %q", offset, metadata)
+	}
+	if r.mayDifferInLeaving() {
+		return
 	}
 	var leaves int
 	r.update(func() { leaves = r.requests[kmsg.LeaveGroup] })

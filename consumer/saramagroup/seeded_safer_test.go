@@ -1,6 +1,7 @@
 package saramagroup_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -50,3 +51,24 @@ func (s *seededScript) mayBeStoredStart(offset int64, metadata string) bool {
 // Row "With OffsetNewest": that commit decides which one of MarkOffset and
 // ResetOffset has an effect, so Setup calls both.
 func (s *seededScript) mayHaveStoredStarts() bool { return len(s.rounds) > 0 && !s.has("oldest") }
+
+// Row "A topic is recreated, or a log truncated": a commit beyond the log's end
+// is lowered even without a mark. Sarama would skip to it once the log is that
+// long. The commit keeps its metadata.
+func (p seededPartition) mayBeLowered(metadata string) bool {
+	return p.commit == seededBeyondEnd && metadata == "earlier"
+}
+
+// Row "The shared client is closed first": Close still leaves the group, where
+// Sarama's fails.
+func (s *seededScript) mayStillLeave(err error) bool {
+	return errors.Is(err, sarama.ErrClosedClient) && s.rounds[len(s.rounds)-1].end == seededCloseClient
+}
+
+// The same row applies here. Also, Sarama sends a needless LeaveGroup for a
+// member that the coordinator has removed.
+func (r *seededRun) mayDifferInLeaving() bool {
+	return slices.ContainsFunc(r.rounds[:min(r.round, len(r.rounds))], func(round seededRound) bool {
+		return round.end == seededCloseClient || round.end == seededEviction
+	})
+}

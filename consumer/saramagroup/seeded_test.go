@@ -55,24 +55,18 @@ func TestSeeded(t *testing.T) {
 	running.Wait()
 }
 
-// compare fails if a mode of ours differs from Sarama. Sarama's group needs
-// real time, so a stalled machine can disturb it. A difference therefore counts
-// only if a second control shows it too.
+// compare fails if a mode of ours differs from Sarama.
 func (s *seededScript) compare(t *testing.T) {
 	control := s.playOnSarama(t)
 	if *seededSelf {
 		s.report(t, map[string][]string{s.playOnSarama(t).differences(control): {"Sarama again"}})
 		return
 	}
-	second := sync.OnceValue(func() seededNotes { return s.playOnSarama(t) })
 	found := map[string][]string{}
 	for _, mode := range slices.Sorted(maps.Keys(seededModes)) {
 		run := newSeededRun(s, seededModes[mode])
 		embeddedtest.Virtual(t, run.play)
 		text := run.result.differences(control)
-		if text != "" {
-			text = run.result.differences(second())
-		}
 		found[text] = append(found[text], mode)
 	}
 	s.report(t, found)
@@ -91,13 +85,13 @@ func (s *seededScript) playOnSarama(t *testing.T) seededNotes {
 }
 
 // report prints each description of differences once, with the modes that have
-// it. A replay of one seed also prints the script.
+// it. It also prints the script.
 func (s *seededScript) report(t *testing.T, found map[string][]string) {
 	delete(found, "")
 	for _, text := range slices.Sorted(maps.Keys(found)) {
 		t.Errorf("%s:%s", strings.Join(found[text], ", "), text)
 	}
-	if *seededCount == 1 {
+	if t.Failed() || *seededCount == 1 {
 		t.Log(s)
 	}
 	if t.Failed() {

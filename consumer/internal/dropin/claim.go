@@ -2,14 +2,11 @@ package dropin
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
-
-	"github.com/assignkit/assignkit/strategy"
 )
 
 // A claim is one call of ConsumeClaim, and its sarama.ConsumerGroupClaim.
@@ -26,9 +23,10 @@ type claim struct {
 	began    int64 // the offset at which reading began
 	rejected int64 // the last offset known to be out of range; later only the worker uses it
 
-	highWater atomic.Int64
-	undo      undo // guarded by the feed's lock
-	timer     timer
+	highWater  atomic.Int64
+	endIsStale atomic.Bool // highWater comes from a fetch that is older than the claim
+	undo       undo        // guarded by the feed's lock
+	timer      timer
 
 	slowAfter atomic.Pointer[time.Time] // see takeBackIfSlow
 	lingering func() <-chan *sarama.ConsumerMessage
@@ -44,10 +42,25 @@ func (s *groupSession) newClaim(f *feed) *claim {
 	return c
 }
 
-func (c *claim) Topic() string              { return c.feed.At.Topic }
-func (c *claim) Partition() int32           { return c.feed.At.Partition }
-func (c *claim) InitialOffset() int64       { return c.initial }
-func (c *claim) HighWaterMarkOffset() int64 { return c.highWater.Load() }
+func (c *claim) Topic() string        { return c.feed.At.Topic }
+func (c *claim) Partition() int32     { return c.feed.At.Partition }
+func (c *claim) InitialOffset() int64 { return c.initial }
+
+// HighWaterMarkOffset returns the log's end. As in Sarama, that is at least the
+// end when the claim began, so a fetch from before then does not suffice.
+func (c *claim) HighWaterMarkOffset() int64 {
+	if c.endIsStale.Load() {
+		c.noteHighWater(c.session.parent.opts.LogEnd(c.ctx, c.feed.At))
+		c.endIsStale.Store(false)
+	}
+	return c.highWater.Load()
+}
+
+func (c *claim) noteHighWater(offset int64) {
+	for was := c.highWater.Load(); offset > was; was = c.highWater.Load() {
+		c.highWater.CompareAndSwap(was, offset)
+	}
+}
 
 // run is the claim's goroutine.
 func (c *claim) run() {
@@ -103,12 +116,4 @@ func (c *claim) consume() {
 func (c *claim) fail(err error) {
 	c.session.parent.Report(partitionError(c.feed.At, err))
 	c.session.End(sarama.ErrSessionConsumeClaimExited)
-}
-
-// partitionError wraps an error as Sarama does.
-func partitionError(p strategy.TopicPartition, err error) error {
-	if _, wrapped := errors.AsType[*sarama.ConsumerError](err); wrapped {
-		return err
-	}
-	return &sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: err}
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/session"
-	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -107,24 +106,4 @@ func (d *Sessions) noteCommitted(feeds []*session.Feed) {
 			d.committing[f.At.Topic] = true
 		}
 	}
-}
-
-// isSilent reports whether Sarama keeps a commit's error to itself.
-func isSilent(err error) bool {
-	code, _ := errors.AsType[sarama.KError](err)
-	return slices.Contains([]sarama.KError{
-		sarama.ErrNotLeaderForPartition, sarama.ErrLeaderNotAvailable, sarama.ErrOffsetsLoadInProgress,
-		sarama.ErrConsumerCoordinatorNotAvailable, sarama.ErrNotCoordinatorForConsumer,
-	}, code)
-}
-
-// commitError returns the error that Sarama would report for a commit.
-func commitError(err error) error {
-	switch {
-	case errors.Is(err, callbacks.ErrNotOwned):
-		return sarama.ErrUnknownMemberId
-	case errors.Is(err, shutdown.ErrUnclean):
-		return sarama.ErrRequestTimedOut
-	}
-	return err
 }

@@ -26,6 +26,7 @@ func (d *Sessions) Consume(ctx context.Context, topics []string, h sarama.Consum
 	if s == nil {
 		return false, err
 	}
+	d.began.Store(true)
 	go s.run()
 	select {
 	case <-s.done:

@@ -172,12 +172,6 @@ func (d *Dispatcher) checkFetch(c *claim) {
 	}
 }
 
-func (c *claim) noteHighWater(offset int64) {
-	if offset > c.highWater.Load() {
-		c.highWater.Store(offset)
-	}
-}
-
 // Idle implements [partition.Dispatcher]. If the worker has stopped, Idle ends
 // the claim.
 func (d *Dispatcher) Idle() {

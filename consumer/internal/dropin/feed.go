@@ -23,6 +23,7 @@ type feed struct {
 	marker    *groupSession // the session that may change the mark, or nil
 	committed int64         // the committed offset when Start was chosen, or -1
 	initial   int64         // InitialOffset if no offset is marked
+	byDefault bool          // neither a commit nor the application has chosen Start
 	truncated bool          // the mark was lowered by a log truncation
 	// If Start is the log's end, began is where the latest claim began, and
 	// stopped is after the last record that it received. Else both are -1.
@@ -47,6 +48,15 @@ func (f *feed) allowMarks(s *groupSession) {
 	f.Lock()
 	defer f.Unlock()
 	f.marker = s
+}
+
+// dropMarks ends a session's marks. As in Sarama, an offset that the session has
+// failed to commit is not committed later.
+func (f *feed) dropMarks() {
+	f.Lock()
+	defer f.Unlock()
+	f.marker = nil
+	f.Mark.Dirty = f.Mark.Dirty && f.truncated
 }
 
 // raise applies a session's MarkOffset.
@@ -90,6 +100,7 @@ func (f *feed) startOverLocked() {
 	f.Start = f.member.Start
 	f.initial = session.InitialOffset(f.Start)
 	f.committed = none
+	f.byDefault = false
 	f.began, f.stopped = none, none
 }
 

@@ -89,7 +89,8 @@ func (d *Sessions) addFeedLocked(p strategy.TopicPartition, a *callbacks.Assignm
 		d.committing[p.Topic] = true
 	}
 	f := d.newFeed(d.member.NewFeed(p, a, set), committed)
-	f.stale = a.Refused[p] != nil && set.From == callbacks.FromCommitted
+	f.byDefault = committed == none && set.From == callbacks.FromCommitted
+	f.stale = f.byDefault && a.Refused[p] != nil
 	// In the very next generation, no other member has had the partition.
 	if c, ok := d.carried[p]; ok && a.Generation == c.generation+1 {
 		f.began, f.stopped = c.offset, c.offset

@@ -154,7 +154,7 @@ func (s *groupSession) finish() {
 	defer d.mu.Unlock()
 	s.End(nil)
 	for _, f := range s.claimed() {
-		f.allowMarks(nil)
+		f.dropMarks()
 	}
 	d.session = nil
 	close(s.done)

@@ -40,6 +40,9 @@ type Options struct {
 	// Send puts an error on Sarama's Errors channel without blocking, and
 	// reports whether it did.
 	Send func(error) bool
+	// LogEnd asks a partition's leader for the log's end. It returns -1 if that
+	// fails, or ctx ends first.
+	LogEnd func(ctx context.Context, p strategy.TopicPartition) int64
 	// Group is the same for all members of a sarama.ConsumerGroup.
 	Group *Group
 }
@@ -71,8 +74,8 @@ type Sessions struct {
 	refusals refusals
 	logLimit wait.LogLimit
 
-	quit, unreachable atomic.Bool
-	commitsFailing    atomic.Bool // the latest commit has failed
+	quit, unreachable, began atomic.Bool
+	commitsFailing           atomic.Bool // the latest commit has failed
 
 	mu      sync.Mutex
 	bound   bool
@@ -132,6 +135,9 @@ func (d *Sessions) Quit(reason string) {
 
 // HasQuit reports whether the member was told to leave its group.
 func (d *Sessions) HasQuit() bool { return d.quit.Load() }
+
+// HasBegun reports whether the member has had a session.
+func (d *Sessions) HasBegun() bool { return d.began.Load() }
 
 // MemberID returns the id with which the member got its last assignment.
 func (d *Sessions) MemberID() string {

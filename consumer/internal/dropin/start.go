@@ -70,12 +70,12 @@ func (s *groupSession) adopt(parts []strategy.TopicPartition, offsets partition.
 	return nil
 }
 
-// adopt sets the mark to the committed offset. It keeps a mark that waits for an
-// automatic commit, or that replaces an offset lost in a log truncation.
+// adopt sets the mark to the committed offset. It keeps a mark that replaces an
+// offset lost in a log truncation, until that mark is committed.
 func (f *feed) adopt(offsets partition.Offsets) {
 	f.Lock()
 	defer f.Unlock()
-	if f.Mark.Dirty && (f.member.AutoCommit || f.truncated) {
+	if f.Mark.Dirty {
 		return
 	}
 	f.truncated = false
@@ -117,20 +117,22 @@ func (c *claim) open() error {
 
 	var state fetch.State
 	var first fetch.Position
+	var known bool
 	ready = wait.Until(c.ctx, func() bool {
 		if !fetching() {
 			return false
 		}
-		var known bool
 		state = current.State()
 		first, known = current.Start()
-		return isFinal(state.Err) || known && (state.End >= 0 || isRefusal(state.Err))
+		return isFinal(state.Err) || isRefusal(state.Err) || known && state.End >= 0
 	})
-	if !ready {
+	switch {
+	case !ready:
 		return nil
-	}
-	if errors.Is(state.Err, fetch.ErrOutOfRange) {
+	case errors.Is(state.Err, fetch.ErrOutOfRange):
 		return sarama.ErrOffsetOutOfRange
+	case !known && isRefusal(state.Err):
+		return ReadError(state.Err)
 	}
 	c.noteStart(to, first, state)
 	return nil
@@ -141,10 +143,11 @@ func isFinal(err error) bool {
 	return final
 }
 
-// isRefusal reports whether a partition has a leader that does not serve it.
-// Sarama calls ConsumeClaim then, but not while it waits for a leader.
+// isRefusal reports whether a partition's leader keeps failing to serve it. A
+// claim waits only for a leader, as in Sarama.
 func isRefusal(err error) bool {
-	return err != nil && !errors.Is(err, fetch.ErrNoLeader) && !errors.Is(err, fetch.ErrClosed)
+	waiting := errors.Is(err, fetch.ErrNoLeader) || errors.Is(err, fetch.ErrMissing) || errors.Is(err, fetch.ErrClosed)
+	return err != nil && !waiting && !isFinal(err)
 }
 
 func (d *Sessions) commits(topic string) bool {
@@ -163,7 +166,7 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 	defer f.Unlock()
 	if f.position.From == callbacks.FromCommitted && current != nil {
 		f.position = openedAt
-		if f.Start == f.member.Start { // the worker knows whether the group has stored a start
+		if f.byDefault { // the worker knows whether the group has stored a start
 			f.Start = openedAt
 		}
 	}
@@ -179,11 +182,13 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 	if to != f.position || to.From == callbacks.FromLatest || current == nil || hasFailed(current.State()) {
 		f.position = to
 		_ = f.member.Table.Seek(f.At, to) // Seek fails only for a stopped worker, whose claim is about to end
+		return to
 	}
+	c.endIsStale.Store(true)
 	return to
 }
 
-func hasFailed(s fetch.State) bool { return isFinal(s.Err) || s.Rejected != none }
+func hasFailed(s fetch.State) bool { return s.Err != nil || s.Rejected != none }
 
 // resumeLocked returns where a partition without a commit goes on, or -1 if its
 // Start says so. Sarama would look up the log's end again, and skip what was

@@ -216,7 +216,8 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 		if i < len(codes) {
 			code = codes[i]
 		}
-		if code.Kind() != wire.OfRequest { // a retry may succeed
+		denied := m.cfg.CommitOnce && code == wire.GroupAuthorizationFailed
+		if code.Kind() != wire.OfRequest && !denied { // a retry may succeed
 			retriable = code
 			continue
 		}

@@ -91,6 +91,22 @@ func TestCommitRetries(t *testing.T) {
 	}
 }
 
+// With CommitOnce, a refused commit is answered at once, and the next one is
+// sent without a backoff.
+func TestCommitOnce(t *testing.T) {
+	for _, code := range []wire.Code{wire.CoordinatorLoading, wire.RequestTimedOut, wire.GroupAuthorizationFailed} {
+		r := newRig(t, Config{CommitOnce: true})
+		r.stable()
+		for id := range uint64(3) {
+			r.commit(1+id, 0, 5)
+			r.reply(wire.CommitReply{Codes: []wire.Code{code}})
+			if len(r.out.Answers) != 1 || r.out.Answers[0].Codes[0] != code {
+				t.Fatalf("%v: %q", code, DescribeOutput(&r.out))
+			}
+		}
+	}
+}
+
 // If a commit without a response may overwrite a newer one, the member commits
 // again after the request timeout.
 func TestDoubt(t *testing.T) {

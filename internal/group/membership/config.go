@@ -44,6 +44,7 @@ type Config struct {
 
 	// CommitOnce fails a commit at its first failed attempt, for callers that
 	// retry by themselves. A commit still waits for a rebalance round to end.
+	// A commit that is not authorized does not end the membership.
 	CommitOnce bool
 
 	// Conversion tells the leader whether this classic member allows the

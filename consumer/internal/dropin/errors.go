@@ -1,0 +1,59 @@
+package dropin
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// partitionError wraps an error as Sarama does.
+func partitionError(p strategy.TopicPartition, err error) error {
+	if _, wrapped := errors.AsType[*sarama.ConsumerError](err); wrapped {
+		return err
+	}
+	return &sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: err}
+}
+
+// ReadError returns the error that Sarama would report for a failure to read.
+// Programs compare such codes with ==, and the member has logged the full error.
+func ReadError(err error) error {
+	code, refused := errors.AsType[sarama.KError](err)
+	switch {
+	case refused:
+		return code
+	case errors.Is(err, fetch.ErrUnauthorized), errors.Is(err, topics.ErrUnauthorized):
+		return sarama.ErrTopicAuthorizationFailed
+	case errors.Is(err, fetch.ErrMissing):
+		return sarama.ErrUnknownTopicOrPartition
+	case errors.Is(err, fetch.ErrNoLeader):
+		return sarama.ErrLeaderNotAvailable
+	}
+	return err
+}
+
+// isSilent reports whether Sarama keeps a commit's error to itself.
+func isSilent(err error) bool {
+	code, _ := errors.AsType[sarama.KError](err)
+	return slices.Contains([]sarama.KError{
+		sarama.ErrNotLeaderForPartition, sarama.ErrLeaderNotAvailable, sarama.ErrOffsetsLoadInProgress,
+		sarama.ErrConsumerCoordinatorNotAvailable, sarama.ErrNotCoordinatorForConsumer,
+	}, code)
+}
+
+// commitError returns the error that Sarama would report for a commit.
+func commitError(err error) error {
+	switch {
+	case errors.Is(err, callbacks.ErrNotOwned):
+		return sarama.ErrUnknownMemberId
+	case errors.Is(err, shutdown.ErrUnclean):
+		return sarama.ErrRequestTimedOut
+	}
+	return err
+}
