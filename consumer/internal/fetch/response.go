@@ -214,6 +214,9 @@ func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 	case partial > int64(max(a.limit, p.needs)) && partial < int64(sarama.MaxResponseSize):
 		p.needs = int32(partial)
 		f.route(p)
+	case partial == 0 && len(a.set.raw) >= int(a.limit): // the limit cut off the batch's length field
+		p.needs = max(p.needs, records.SizePrefix)
+		f.route(p)
 	case !owed || l != l.broker.backlog:
 		f.route(p)
 	default:

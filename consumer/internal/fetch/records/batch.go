@@ -53,6 +53,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func int32At(b []byte, at int) int32 { return int32(binary.BigEndian.Uint32(b[at:])) }
 func int64At(b []byte, at int) int64 { return int64(binary.BigEndian.Uint64(b[at:])) }
 
+// SizePrefix is how many bytes of a batch [Size] needs.
+const SizePrefix = epochAt
+
 // Size returns the size that the first batch in raw declares, or 0 if raw is
 // too short to tell.
 func Size(raw []byte) int64 {

@@ -1,0 +1,43 @@
+package fetch_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+type (
+	askedPartition    = kmsg.FetchRequestTopicPartition
+	answeredPartition = kmsg.FetchResponseTopicPartition
+)
+
+// The fetch size grows if a broker cuts a batch off at the partition's limit,
+// even before the batch's length field.
+func TestBatchCutAtLimit(t *testing.T) {
+	for _, limit := range []int32{1, 11, 12, 50} {
+		embeddedtest.RunVirtual(t, fmt.Sprint(limit), func(t *testing.T) {
+			s := scripted(t, 1, 3)
+			log := []batch{records(0, 1, 0, -1, 0, 1), records(2, 3, 0, -1, 2, 3)}
+			s.answer = func(_ int32, _ *kmsg.FetchRequest, p askedPartition, to *answeredPartition) {
+				serve(log, p, to)
+				to.RecordBatches = to.RecordBatches[:min(len(to.RecordBatches), int(p.PartitionMaxBytes))]
+			}
+			f := embeddedFetcher(t, s.cluster, fetch.Config{PartitionBytes: limit})
+			var partitions []*fetch.Partition
+			for p := range int32(3) {
+				partitions = append(partitions, f.open("orders", p, from(0)))
+			}
+			for _, p := range partitions {
+				wantOffsets(t, offsets(t, p, 4), 0, 4)
+			}
+			troubles := count(f, func(fetch.Trouble) bool { return true })
+			if troubles > 0 {
+				t.Errorf("%d errors were reported", troubles)
+			}
+		})
+	}
+}
