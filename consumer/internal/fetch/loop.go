@@ -61,9 +61,8 @@ func (l *requestLoop) add(p *Partition) {
 		f.running.Go(l.run)
 	}
 	// The long poll in flight does not include p, so fetch p with short polls
-	// until the long poll returns. Skip this if MinBytes is above 1, because
-	// the user has then accepted a delay.
-	if l == b.poll && l.inFlight && f.cfg.MinBytes == 1 {
+	// until the long poll returns.
+	if l == b.poll && l.inFlight {
 		b.bridge.add(p)
 	}
 }

@@ -121,7 +121,9 @@ func (l *requestLoop) newRequest() *kmsg.FetchRequest {
 	r := kmsg.NewPtrFetchRequest()
 	r.Version, r.MinBytes, r.MaxBytes, r.SessionEpoch = l.link.Version(kmsg.Fetch), f.cfg.MinBytes, f.maxBytes(), -1
 	r.MaxBytes = l.quotaLimit.apply(r.MaxBytes)
-	if l == l.broker.backlog && r.MinBytes == 1 {
+	// A lagging partition must not wait for MinBytes. The partitions that could
+	// supply the missing bytes may be in other requests, or have a full buffer.
+	if l == l.broker.backlog {
 		r.MinBytes = 0 // the broker responds immediately, unless it reads from tiered storage
 	}
 	if f.cfg.ReadCommitted {

@@ -2,6 +2,7 @@ package fetch_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,5 +40,25 @@ func TestBatchCutAtLimit(t *testing.T) {
 				t.Errorf("%d errors were reported", troubles)
 			}
 		})
+	}
+}
+
+// MinBytes applies only once a partition has caught up.
+func TestMinBytesWhileLagging(t *testing.T) {
+	s := scripted(t, 1, 1)
+	log := []batch{records(0, 0, 0, -1, 0), records(1, 1, 0, -1, 1)}
+	var minBytes [3]int32 // by fetch offset; guarded by s.mu
+	s.answer = func(_ int32, r *kmsg.FetchRequest, p askedPartition, to *answeredPartition) {
+		minBytes[p.FetchOffset] = r.MinBytes
+		serve(log, p, to)
+	}
+	f := embeddedFetcher(t, s.cluster, fetch.Config{MinBytes: 1000, PartitionBytes: 1})
+	wantOffsets(t, offsets(t, f.open("orders", 0, from(0)), 2), 0, 2)
+	embeddedtest.Eventually(t, "the log end is polled", func() bool { return s.requests() > 2 })
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	want := []int32{0, 0, 1000}
+	if !slices.Equal(minBytes[:], want) {
+		t.Errorf("MinBytes by offset is %v, want %v", minBytes, want)
 	}
 }
