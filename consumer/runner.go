@@ -119,6 +119,11 @@ func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
 	if cfg.Workers > 0 {
 		c.Buffer = cfg.halfBuffer()
 	}
+	// Sarama asks for all of Fetch.Default, and a fetch may fill only half of a
+	// partition's buffer.
+	if cfg.dropIn && cfg.PartitionBuffer == 0 {
+		c.PartitionBuffer = max(fetch.DefaultPartitionBuffer, 2*int64(c.PartitionBytes))
+	}
 	if every := conf.Metadata.RefreshFrequency; every > 0 {
 		c.Refresh = min(every, 10*time.Second)
 	}

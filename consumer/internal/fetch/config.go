@@ -13,6 +13,9 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
+// DefaultPartitionBuffer is the default of [Config.PartitionBuffer].
+const DefaultPartitionBuffer = 4 << 20
+
 // Config configures a [Fetcher]. Zero values select the defaults. Negative
 // values are invalid.
 type Config struct {
@@ -79,7 +82,7 @@ func (c *Config) validate() error {
 		orDefault("MaxBytes", &c.MaxBytes, 50<<20),
 		orDefault("PartitionBytes", &c.PartitionBytes, 1<<20),
 		orDefault("MaxWait", &c.MaxWait, 500*time.Millisecond),
-		orDefault("PartitionBuffer", &c.PartitionBuffer, 4<<20),
+		orDefault("PartitionBuffer", &c.PartitionBuffer, DefaultPartitionBuffer),
 		orDefault("Buffer", &c.Buffer, 256<<20),
 		orDefault("Refresh", &c.Refresh, 10*time.Second),
 		orDefault("Timeout", &c.Timeout, 5*time.Second),

@@ -1,0 +1,18 @@
+//go:build kafka
+
+package saramagroup_test
+
+import (
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+)
+
+func TestKafkaFetchSizes(t *testing.T) {
+	k := kafkatest.Start(t, kafkatest.Config{})
+	client := k.Client()
+	compareFetchSizes(t, cluster{
+		addrs: k.Addrs(), config: kafkatest.ClientConfig,
+		create: func(t *testing.T, topic string, partitions int32) { client.Create(t, topic, partitions) },
+	})
+}
