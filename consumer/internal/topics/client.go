@@ -25,6 +25,9 @@ const (
 	// refresh.
 	retryFirst = 100 * time.Millisecond
 	retryMost  = time.Second
+	// A configured backoff below retryLeast applies only to the first
+	// Metadata.Retry.Max retries.
+	retryLeast = 10 * time.Millisecond
 	// If a response shows a topic as deleted or recreated, up to verifyBrokers
 	// brokers are asked to confirm it. They must respond within verifyTimeout,
 	// plus the time to connect.
@@ -89,14 +92,23 @@ func (c *client) fetch(ctx context.Context, names []string, keep metadata.Filter
 	}
 }
 
+// backoff returns the delay after the given number of retries. Sarama gives up
+// after Metadata.Retry.Max retries, so it can do without a delay. This client
+// keeps trying, and would spin.
 func (c *client) backoff(retries int) time.Duration {
-	switch retry := c.conf.Metadata.Retry; {
+	retry := c.conf.Metadata.Retry
+	own := wait.Backoff(retryFirst, retryMost, retries+1)
+	delay := retry.Backoff
+	switch {
 	case retry.BackoffFunc != nil:
-		return retry.BackoffFunc(retries, retry.Max)
-	case retry.Backoff != conn.SaramaDefaults().Metadata.Retry.Backoff:
-		return retry.Backoff
+		delay = retry.BackoffFunc(retries, retry.Max)
+	case retry.Backoff == conn.SaramaDefaults().Metadata.Retry.Backoff:
+		return own
 	}
-	return wait.Backoff(retryFirst, retryMost, retries+1)
+	if delay < retryLeast && retries >= retry.Max {
+		return own
+	}
+	return delay
 }
 
 // fetchOnce returns the first response of any broker.
