@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +33,9 @@ type load struct {
 	Size       int      `json:"size"` // bytes per value
 	Zstd       bool     `json:"zstd"`
 	Run        int64    `json:"run"` // records that are produced to one partition in a row
+
+	FromFirst bool   `json:"from_first"` // throughput is timed from the first record, not from the start
+	Profile   string `json:"profile"`    // file for a CPU profile, if any
 
 	// If Rate is set, there is no backlog, and the reader starts at the end of
 	// the log. Measuring starts WarmUp after the first record and lasts for
@@ -70,7 +74,8 @@ var readers = []reader{
 type tally struct {
 	partitions []count
 	each       int64
-	complete   sync.WaitGroup // counts the partitions that are not fully read
+	complete   sync.WaitGroup            // counts the partitions that are not fully read
+	first      atomic.Pointer[time.Time] // when the first record arrived
 
 	// If the load has a Rate, only these two fields are used. They can be
 	// sampled while the reader runs.
@@ -100,6 +105,9 @@ func (t *tally) add(partition int32, value []byte) {
 	c := &t.partitions[partition]
 	c.records++
 	c.bytes += int64(len(value))
+	if c.records == 1 {
+		t.first.CompareAndSwap(nil, new(time.Now()))
+	}
 	if c.records == t.each {
 		t.complete.Done()
 	}
@@ -187,6 +195,10 @@ func readSaramaGroup(ctx context.Context, l load, t *tally) error {
 	if err != nil {
 		return err
 	}
+	return consumeAll(ctx, group, l, t)
+}
+
+func consumeAll(ctx context.Context, group sarama.ConsumerGroup, l load, t *tally) (err error) {
 	for ctx.Err() == nil && err == nil {
 		err = group.Consume(ctx, []string{l.Topic}, tallyHandler{t})
 	}
@@ -237,10 +249,18 @@ func child(text string, out, complaints io.Writer) int {
 		fmt.Fprintln(complaints, "reading the request:", err)
 		return exitUsage
 	}
+	if l.Profile != "" {
+		stop, err := startProfile(l.Profile)
+		if err != nil {
+			fmt.Fprintln(complaints, "starting the CPU profile:", err)
+			return exitFailed
+		}
+		defer func() { _ = stop() }() // pprof rejects an incomplete file
+	}
 	started := time.Now()
 	t := newTally(l)
 	failed := make(chan error, 1)
-	for _, r := range readers {
+	for _, r := range slices.Concat(readers, dropInReaders) {
 		if r.name == l.Reader {
 			go func() { failed <- r.read(context.Background(), l, t) }()
 		}
@@ -274,6 +294,9 @@ func child(text string, out, complaints io.Writer) int {
 // backlog waits for all records of a load and checks their number and size.
 func backlog(l load, t *tally, started time.Time) (usage, error) {
 	t.complete.Wait()
+	if l.FromFirst {
+		started = *t.first.Load()
+	}
 	took := time.Since(started)
 	for p := range t.partitions {
 		if got := &t.partitions[p]; got.records != l.Each || got.bytes != l.Each*int64(l.Size) {

@@ -73,6 +73,7 @@ type options struct {
 	deploys         settings // settings for scenarios that restart many members
 	json, summary   bool
 	markdown, chart string
+	profiles        string // directory for saramagroup's CPU profiles
 	check           bool
 	requireJava     bool
 }
@@ -122,6 +123,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	f.BoolVar(&o.summary, "summary", false, "print only the headline ratios, as Markdown")
 	f.StringVar(&o.markdown, "markdown", "", "also write a page of Markdown to this `file`")
 	f.StringVar(&o.chart, "chart", "", "also draw how long partitions are silent in joins, as SVG, to this `file`")
+	f.StringVar(&o.profiles, "profiles", "", "write CPU profiles of saramagroup to this existing `directory`")
 	f.BoolVar(&o.check, "check", false, "exit with 1 if assignkit fails a check, such as by losing a record")
 	f.BoolVar(&o.requireJava, "require-java", false, "fail if Java's client cannot be run, instead of leaving it out")
 	if err := f.Parse(args); err != nil {

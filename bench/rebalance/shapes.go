@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -17,12 +18,13 @@ type shape struct {
 	share       float64 // number of records in the backlog, relative to shapes[0]
 	run         int64   // records that are produced to one partition in a row
 	rate        int     // records a second that arrive during the measurement; 0 for a backlog
+	dropIn      bool    // the readers are dropInReaders
 
 	round time.Duration // estimated time to run every reader once
 }
 
 // shapes lists the throughput workloads in the order in which they are
-// measured. The last two share a topic, because creating 2,000 partitions is
+// measured. The two with 2,000 partitions share a topic, because creating it is
 // slow.
 var shapes = []shape{
 	{
@@ -45,6 +47,7 @@ var shapes = []shape{
 		name: throughputName + "-trickle", title: "100 records/s, 2,000 partitions",
 		partitions: 2000, size: 200, rate: 100, round: 28 * time.Second,
 	},
+	dropInShape(1), dropInShape(8), dropInShape(64),
 }
 
 // Readers that the tables compare.
@@ -72,6 +75,8 @@ type Shape struct {
 // readers returns the names of the readers that are measured on this workload.
 func (s *shape) readers() []string {
 	switch {
+	case s.dropIn:
+		return []string{dropInBaseline, dropInReader}
 	case s.rate > 0:
 		return []string{franzReader, recordReader}
 	case s.name != throughputName:
@@ -92,6 +97,9 @@ func (s *shape) load(o *options, brokers []string) load {
 		l.Partitions = min(l.Partitions, quickPartitions)
 	}
 	l.Topic = fmt.Sprintf("load-%d-%d-%t", l.Partitions, l.Size, l.Zstd)
+	if s.dropIn {
+		l.Topic, l.FromFirst = s.name, true
+	}
 	l.Each = int64(float64(o.records)*s.share+0.5) / int64(l.Partitions)
 	switch {
 	case s.rate > 0 && o.quick:
@@ -145,6 +153,10 @@ func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([
 				continue
 			}
 			l.Reader, l.Group = name, fmt.Sprintf("%s-%d-%d", s.name, round, i)
+			l.Profile = ""
+			if m.options.profiles != "" && name == dropInReader {
+				l.Profile = filepath.Join(m.options.profiles, s.name+".pprof")
+			}
 			c, err := isolate(ctx, l)
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
@@ -180,13 +192,15 @@ func (r *Report) shape(name string) Shape {
 func (r *Report) shapeTables() []table {
 	var all []table
 	for _, s := range shapes[1:] {
-		if s.rate > 0 {
+		switch {
+		case s.dropIn: // these workloads share one table
+		case s.rate > 0:
 			all = append(all, trickleTable(&s, r.shape(s.name)))
-		} else {
+		default:
 			all = append(all, backlogTable(&s, r.shape(s.name)))
 		}
 	}
-	return all
+	return append(all, r.dropInTable())
 }
 
 func backlogTable(s *shape, result Shape) table {

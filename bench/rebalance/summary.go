@@ -11,7 +11,9 @@ import (
 // returns an error if any client failed, so that a summary never omits a client
 // silently.
 func (r *Report) writeSummary(w io.Writer) error {
-	tables := []table{r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(), r.costSummary()}
+	tables := []table{
+		r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(), r.costSummary(), r.dropInTable(),
+	}
 	for _, t := range tables {
 		if len(t.problems) > 0 {
 			return fmt.Errorf("no summary: %s", strings.Join(t.problems, "; "))
@@ -110,7 +112,7 @@ func (r *Report) costSummary() table {
 		if i > 0 {
 			loads = r.shape(s.name).Loads
 		}
-		if len(loads) == 0 {
+		if len(loads) == 0 || s.dropIn {
 			continue
 		}
 		row := []string{s.title}
