@@ -152,13 +152,13 @@ func (m *member) wirePartitions() {
 	if m.transactional() {
 		commitStart = m.loop.CommitStarts
 	}
-	m.positions.AllowUnset = m.cfg.dropIn
+	m.positions.LikeSarama = m.cfg.dropIn
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
 		// With a Sarama handler, allow commits below the start offset, because
 		// ResetOffset may request them. Offsets marked in earlier sessions are
 		// never committed.
-		NoFloor: m.usesMarks(), NoCommittedEpochs: m.cfg.dropIn,
+		NoFloor: m.usesMarks(), LikeSarama: m.cfg.dropIn,
 		Fetcher: m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
 		Starts: m.starts, CommitStart: commitStart,
 		Meter: m.load.meter, Shutdown: m.shutdown, Log: m.log,
@@ -227,7 +227,7 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 		Request:  min(m.conf.Net.ReadTimeout, cfg.RebalanceTimeout/3),
 		HandOver: !cfg.HandOver.Off, Prepares: m.preparer() != nil, Nudge: nudgeAddr, Gather: gatherTime,
 		RefreshWait: min(joinRefreshTime, beforeJoin), UserData: min(leader.HookTimeout, beforeJoin),
-		CommitOnce: cfg.dropIn,
+		LikeSarama: cfg.dropIn,
 	}
 	if c.Prepares && (cfg.HandOver.Off || isEager(cfg.Assignors)) {
 		m.log.Warn("OnPrepare will not be called; it needs hand-over and cooperative assignors")

@@ -45,29 +45,33 @@ func (m *member) followBrokers(client sarama.Client) {
 	}
 }
 
-// logEnds returns a function for [dropin.Options.LogEnd]. It sends one request
-// at a time, as a broker's connection would.
-func logEnds(client sarama.Client) func(context.Context, strategy.TopicPartition) int64 {
+// offsetGetter returns a function for [dropin.Options.GetOffset]. It sends one
+// request at a time, as a broker's connection would.
+func offsetGetter(client sarama.Client) func(context.Context, strategy.TopicPartition, int64) (int64, error) {
+	type result struct {
+		offset int64
+		err    error
+	}
 	turn := make(chan struct{}, 1)
-	return func(ctx context.Context, p strategy.TopicPartition) int64 {
+	return func(ctx context.Context, p strategy.TopicPartition, which int64) (int64, error) {
 		ctx, cancel := context.WithTimeout(ctx, topics.RequestTimeout)
 		defer cancel()
 		select {
 		case turn <- struct{}{}:
 		case <-ctx.Done():
-			return -1
+			return -1, ctx.Err()
 		}
-		end := make(chan int64, 1)
+		done := make(chan result, 1)
 		go func() {
-			offset, _ := client.GetOffset(p.Topic, p.Partition, sarama.OffsetNewest) // -1 after an error
-			end <- offset
+			offset, err := client.GetOffset(p.Topic, p.Partition, which)
+			done <- result{offset, err}
 			<-turn
 		}()
 		select {
-		case offset := <-end:
-			return offset
+		case r := <-done:
+			return r.offset, r.err
 		case <-ctx.Done():
-			return -1
+			return -1, ctx.Err()
 		}
 	}
 }

@@ -77,8 +77,9 @@ func (g *group) prepare(ctx context.Context, topics []string) error {
 		return err
 	}
 	// As in Sarama, the refresh fails during an outage. For a missing topic, it
-	// creates the topic if the brokers allow that, and fails if they do not.
-	if g.member == nil || !g.member.reads(topics) {
+	// creates the topic if the brokers allow that, and fails if they do not. After
+	// a rebalance it would only lengthen the pause.
+	if g.member == nil || !g.member.continues(topics) {
 		err = g.client.RefreshMetadata(topics...)
 		if err != nil {
 			return err

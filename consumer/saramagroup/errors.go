@@ -66,8 +66,9 @@ func (e *errorChannel) observe(event consumer.Event) {
 	switch event := event.(type) {
 	case consumer.ReadTrouble:
 		// A claim reports an offset that is out of range, unless Setup has
-		// chosen another.
-		if event.Err != nil && !errors.Is(event.Err, fetch.ErrOutOfRange) {
+		// chosen another. Consume returns a refused offset fetch.
+		elsewhere := errors.Is(event.Err, fetch.ErrOutOfRange) || errors.Is(event.Err, sarama.ErrGroupAuthorizationFailed)
+		if event.Err != nil && !elsewhere {
 			p := event.Partition
 			e.send(&sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: dropin.ReadError(event.Err)})
 		}

@@ -62,7 +62,7 @@ func (g *group) join(topics []string) error {
 	m := &member{consumer: c, topics: topics, brokerAssigns: g.opts.brokerAssigns()}
 	m.sessions = dropin.New(dropin.Options{
 		Config: g.settings.sarama, Restart: g.settings.restart, Send: g.errors.send, Group: &g.shared,
-		LogEnd: logEnds(g.client),
+		GetOffset: offsetGetter(g.client),
 	})
 	m.running, m.abort = context.WithCancel(context.Background())
 	ended, end := context.WithCancel(context.Background())
@@ -101,11 +101,14 @@ func (g *group) run(m *member, config *consumer.Config) {
 	m.err = err
 }
 
-// reads reports whether the member is in its group, with these topics, and knows
-// of no trouble with them.
-func (m *member) reads(topics []string) bool {
+// continues reports whether a session on the topics merely follows a rebalance,
+// in which the member has seen no trouble with them.
+func (m *member) continues(topics []string) bool {
+	if !m.sessions.Restarted() || !slices.Equal(topics, m.topics) {
+		return false
+	}
 	parts := m.sessions.Member()
-	return slices.Equal(topics, m.topics) && parts != nil && parts.InGroup() && len(parts.TopicProblems()) == 0
+	return parts.InGroup() && len(parts.TopicProblems()) == 0
 }
 
 // startIdling makes the member leave after the timeout, unless resume is called.

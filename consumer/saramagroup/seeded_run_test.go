@@ -364,9 +364,6 @@ func isSeededNetworkError(err error) bool {
 func (r *seededRun) noteGroup() {
 	for _, p := range r.partitions {
 		offset, metadata := r.cluster.committed(p)
-		if p.mayBeLowered(metadata) {
-			offset = seededBeyondEnd
-		}
 		r.note("commit of "+p.name(), "%d %q", offset, metadata)
 	}
 	if r.mayDifferInLeaving() {

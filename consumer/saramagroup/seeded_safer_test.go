@@ -52,13 +52,6 @@ func (s *seededScript) mayBeStoredStart(offset int64, metadata string) bool {
 // ResetOffset has an effect, so Setup calls both.
 func (s *seededScript) mayHaveStoredStarts() bool { return len(s.rounds) > 0 && !s.has("oldest") }
 
-// Row "A topic is recreated, or a log truncated": a commit beyond the log's end
-// is lowered even without a mark. Sarama would skip to it once the log is that
-// long. The commit keeps its metadata.
-func (p seededPartition) mayBeLowered(metadata string) bool {
-	return p.commit == seededBeyondEnd && metadata == "earlier"
-}
-
 // Row "The shared client is closed first": Close still leaves the group, where
 // Sarama's fails.
 func (s *seededScript) mayStillLeave(err error) bool {

@@ -50,7 +50,10 @@ func (c *claim) InitialOffset() int64 { return c.initial }
 // end when the claim began, so a fetch from before then does not suffice.
 func (c *claim) HighWaterMarkOffset() int64 {
 	if c.endIsStale.Load() {
-		c.noteHighWater(c.session.parent.opts.LogEnd(c.ctx, c.feed.At))
+		end, err := c.session.parent.opts.GetOffset(c.ctx, c.feed.At, sarama.OffsetNewest)
+		if err == nil { // the fetch reports any trouble with the leader
+			c.noteHighWater(end)
+		}
 		c.endIsStale.Store(false)
 	}
 	return c.highWater.Load()

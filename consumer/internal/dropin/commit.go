@@ -21,9 +21,11 @@ func (d *Sessions) commitAtIntervals() {
 	ctx := d.member.Shutdown.Handlers
 	for wait.Sleep(ctx, d.member.CommitInterval) {
 		d.mu.Lock()
-		feeds := slices.Collect(maps.Values(d.feeds))
+		s := d.session
 		d.mu.Unlock()
-		d.commit(ctx, feeds, never)
+		if s != nil && !s.cleanedUp.Load() {
+			d.commit(ctx, s.claimed(), never)
+		}
 	}
 }
 
@@ -79,31 +81,36 @@ func (d *Sessions) commitBackoff(retries int) time.Duration {
 // attempt commits dirty marks once. If a seek has invalidated the request before
 // it was sent, attempt makes a new one.
 func (d *Sessions) attempt(ctx context.Context, feeds []*feed) commit.Failures {
-	var dirty []*session.Feed
+	var dirty []*feed
+	var shared []*session.Feed
 	for _, f := range feeds {
-		if mark := f.Marked(); mark.Dirty {
-			dirty = append(dirty, f.Feed)
+		if f.Marked().Dirty {
+			dirty = append(dirty, f)
+			shared = append(shared, f.Feed)
 		}
 	}
-	for {
-		failed := d.member.Commit(ctx, dirty)
-		if !slices.ContainsFunc(slices.Collect(maps.Values(failed)), isSeeked) {
-			d.noteCommitted(dirty)
-			return failed
-		}
+	failed := d.member.Commit(ctx, shared)
+	for slices.ContainsFunc(slices.Collect(maps.Values(failed)), isSeeked) {
+		failed = d.member.Commit(ctx, shared)
 	}
+	for _, f := range dirty {
+		d.noteCommit(f, failed[f.At] == nil && ctx.Err() == nil)
+	}
+	return failed
 }
 
 func isSeeked(err error) bool { return errors.Is(err, partition.ErrSeeked) }
 
-// noteCommitted records that the application commits offsets of the feeds'
-// topics.
-func (d *Sessions) noteCommitted(feeds []*session.Feed) {
+// noteCommit records that the application has tried to commit a feed's mark.
+func (d *Sessions) noteCommit(f *feed, stored bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, f := range feeds {
-		if f.Marked().Offset >= 0 {
-			d.committing[f.At.Topic] = true
-		}
+	f.Lock()
+	defer f.Unlock()
+	if f.Mark.Offset >= 0 {
+		d.committing[f.At.Topic] = true
+	}
+	if stored && f.marker != nil { // after a truncation, the commit may be from before it
+		f.truncatedAt = none
 	}
 }

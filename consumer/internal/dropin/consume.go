@@ -39,7 +39,9 @@ func (d *Sessions) Consume(ctx context.Context, topics []string, h sarama.Consum
 			return true, s.panicErr
 		}
 	}
-	if s.setupErr != nil || errors.Is(context.Cause(s.Context()), sarama.ErrSessionConsumeClaimExited) {
+	cause := context.Cause(s.Context())
+	d.restarted.Store(errors.Is(cause, sarama.ErrRebalanceInProgress))
+	if s.setupErr != nil || errors.Is(cause, sarama.ErrSessionConsumeClaimExited) {
 		wait.Sleep(ctx, shortestFailure-time.Since(called))
 	}
 	if s.timedOut.Load() {

@@ -24,7 +24,9 @@ type feed struct {
 	committed int64         // the committed offset when Start was chosen, or -1
 	initial   int64         // InitialOffset if no offset is marked
 	byDefault bool          // neither a commit nor the application has chosen Start
-	truncated bool          // the mark was lowered by a log truncation
+	// truncatedAt is where the log was truncated, or -1. It replaces the
+	// committed offset until the next commit.
+	truncatedAt int64
 	// If Start is the log's end, began is where the latest claim began, and
 	// stopped is after the last record that it received. Else both are -1.
 	began, stopped int64
@@ -40,7 +42,7 @@ type feed struct {
 func (d *Sessions) newFeed(shared *session.Feed, committed int64) *feed {
 	return &feed{
 		Feed: shared, member: &d.member, committed: committed, initial: session.InitialOffset(shared.Start),
-		began: none, stopped: none,
+		truncatedAt: none, began: none, stopped: none,
 	}
 }
 
@@ -56,7 +58,7 @@ func (f *feed) dropMarks() {
 	f.Lock()
 	defer f.Unlock()
 	f.marker = nil
-	f.Mark.Dirty = f.Mark.Dirty && f.truncated
+	f.Mark.Dirty = false
 }
 
 // raise applies a session's MarkOffset.

@@ -49,7 +49,7 @@ func (d *Sessions) await(ctx context.Context, s *groupSession, feeds []*feed) {
 		return
 	}
 	if assignment.WasLost(ctx) {
-		s.End(d.member.Loop.SessionCause())
+		s.End(d.cause())
 		d.giveUpOn(s, "a session is slow to end after a loss")
 		return
 	}

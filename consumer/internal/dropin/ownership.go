@@ -27,7 +27,7 @@ func (d *Sessions) Rebalancing() {
 	if d.member.Eager || !d.member.InGroup() {
 		d.ready = false
 		if s != nil {
-			s.End(d.member.Loop.SessionCause())
+			s.End(d.cause())
 		}
 	}
 	if s != nil && s.Ended() {
@@ -171,7 +171,7 @@ func (d *Sessions) release(f *feed) {
 func (d *Sessions) releaseLocked(f *feed, lost bool) {
 	f.leaving = true
 	if f.session != nil && (lost || d.opts.Restart || d.member.RevokesAll()) && d.feeds[f.At] == f {
-		f.session.End(d.member.Loop.SessionCause())
+		f.session.End(d.cause())
 	}
 	if f.claim != nil {
 		f.claim.cancel()

@@ -25,9 +25,8 @@ type refusals map[kmsg.Key]time.Time
 // at once, or for a retriable error when the retries would have run out.
 func (r refusals) lasting(key kmsg.Key, err error, patience time.Duration) bool {
 	code, _ := errors.AsType[sarama.KError](err)
-	final := wire.Code(code).Kind() == wire.Final // it ends the member, which then reports it
 	switch {
-	case err == nil, slices.Contains(routine, code), final:
+	case err == nil, slices.Contains(routine, code), isFatal(key, err): // the member reports why it ends
 		delete(r, key)
 		return false
 	case !isRetriable(err):
@@ -49,6 +48,21 @@ func isRetriable(err error) bool {
 	return err != nil && (!refused || kind == wire.Transient || kind == wire.Moved)
 }
 
+// isFatal reports whether a request's error ends the member.
+func isFatal(key kmsg.Key, err error) bool {
+	code, _ := errors.AsType[sarama.KError](err)
+	outlasted := code == sarama.ErrGroupAuthorizationFailed && key != kmsg.ConsumerGroupHeartbeat
+	return wire.Code(code).Kind() == wire.Final && !outlasted
+}
+
+// cause returns the error with which Sarama would end a session now.
+func (d *Sessions) cause() error {
+	if fatal := d.fatal.Load(); fatal != nil {
+		return *fatal
+	}
+	return d.member.Loop.SessionCause()
+}
+
 // Unreachable reports whether the latest request has not reached a coordinator.
 func (d *Sessions) Unreachable() bool { return d.unreachable.Load() }
 
@@ -59,6 +73,9 @@ func (d *Sessions) Outcome(key kmsg.Key, err error) {
 	config := d.opts.Config
 	joinRetry, retry := &config.Consumer.Group.Rebalance.Retry, &config.Metadata.Retry
 	d.unreachable.Store(isRetriable(err))
+	if isFatal(key, err) {
+		d.fatal.Store(&err)
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
@@ -69,9 +86,13 @@ func (d *Sessions) Outcome(key kmsg.Key, err error) {
 		}
 	case d.session != nil && key != kmsg.OffsetFetch:
 		lasting := d.refusals.lasting(key, err, time.Duration(retry.Max)*retry.Backoff)
-		if lasting {
-			d.opts.Send(err) // the member logs its own trouble
+		if !lasting {
+			return
 		}
+		if !isRetriable(err) {
+			d.session.End(err)
+		}
+		d.Report(err)
 	}
 }
 

@@ -34,6 +34,7 @@ type groupSession struct {
 
 	timedOut    atomic.Bool // a claim that outlasted its revocation has ended the session
 	skipCleanup atomic.Bool
+	cleanedUp   atomic.Bool // only the final commit is left
 
 	// parent.mu guards these fields.
 	open    bool // Setup has succeeded
@@ -97,6 +98,7 @@ func (s *groupSession) run() {
 		return
 	}
 	s.cleanupErr = s.call("Cleanup", s.handler.Cleanup)
+	s.cleanedUp.Store(true)
 	if s.cleanupErr != nil {
 		d.Report(s.cleanupErr)
 	}

@@ -40,9 +40,8 @@ type Options struct {
 	// Send puts an error on Sarama's Errors channel without blocking, and
 	// reports whether it did.
 	Send func(error) bool
-	// LogEnd asks a partition's leader for the log's end. It returns -1 if that
-	// fails, or ctx ends first.
-	LogEnd func(ctx context.Context, p strategy.TopicPartition) int64
+	// GetOffset is like the method of sarama.Client, but ends with ctx.
+	GetOffset func(ctx context.Context, p strategy.TopicPartition, which int64) (int64, error)
 	// Group is the same for all members of a sarama.ConsumerGroup.
 	Group *Group
 }
@@ -74,8 +73,9 @@ type Sessions struct {
 	refusals refusals
 	logLimit wait.LogLimit
 
-	quit, unreachable, began atomic.Bool
-	commitsFailing           atomic.Bool // the latest commit has failed
+	quit, unreachable, began, restarted atomic.Bool
+	fatal                               atomic.Pointer[error] // the refusal that ends the member
+	commitsFailing                      atomic.Bool           // the latest commit has failed
 
 	mu      sync.Mutex
 	bound   bool
@@ -139,6 +139,9 @@ func (d *Sessions) HasQuit() bool { return d.quit.Load() }
 // HasBegun reports whether the member has had a session.
 func (d *Sessions) HasBegun() bool { return d.began.Load() }
 
+// Restarted reports whether a rebalance has ended the last session.
+func (d *Sessions) Restarted() bool { return d.restarted.Load() }
+
 // MemberID returns the id with which the member got its last assignment.
 func (d *Sessions) MemberID() string {
 	d.mu.Lock()
@@ -158,7 +161,7 @@ func (d *Sessions) End() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.session != nil {
-		d.session.End(d.member.Loop.SessionCause())
+		d.session.End(d.cause())
 	}
 }
 

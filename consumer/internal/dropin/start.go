@@ -70,17 +70,16 @@ func (s *groupSession) adopt(parts []strategy.TopicPartition, offsets partition.
 	return nil
 }
 
-// adopt sets the mark to the committed offset. It keeps a mark that replaces an
-// offset lost in a log truncation, until that mark is committed.
+// adopt sets the mark to the committed offset.
 func (f *feed) adopt(offsets partition.Offsets) {
 	f.Lock()
 	defer f.Unlock()
-	if f.Mark.Dirty {
-		return
-	}
-	f.truncated = false
 	o, ok := offsets.Committed[f.At]
 	metadata := finished.Application(o.Metadata)
+	if ok && f.truncatedAt != none && o.Offset > f.truncatedAt {
+		f.Mark = session.Mark{Offset: f.truncatedAt, Metadata: metadata, Moved: true, Dirty: true}
+		return
+	}
 	if ok && o.Offset != f.committed {
 		f.Mark = session.Mark{Offset: o.Offset, Metadata: metadata, Moved: true}
 		return
@@ -135,6 +134,39 @@ func (c *claim) open() error {
 		return ReadError(state.Err)
 	}
 	c.noteStart(to, first, state)
+	if isRefusal(state.Err) {
+		return c.checkRange()
+	}
+	return nil
+}
+
+// checkRange looks up both ends of a log that cannot be fetched at present, and
+// checks the claim's start against them.
+func (c *claim) checkRange() error {
+	opts := &c.session.parent.opts
+	end, err := opts.GetOffset(c.ctx, c.feed.At, sarama.OffsetNewest)
+	if err != nil {
+		return err
+	}
+	start, err := opts.GetOffset(c.ctx, c.feed.At, sarama.OffsetOldest)
+	if err != nil {
+		return err
+	}
+	c.noteHighWater(end)
+	if start <= c.began && c.began <= end {
+		return nil
+	}
+	if !opts.Config.Consumer.Group.ResetInvalidOffsets {
+		return sarama.ErrOffsetOutOfRange
+	}
+	c.initial = opts.Config.Consumer.Offsets.Initial
+	c.began = start
+	if c.initial == sarama.OffsetNewest {
+		c.began = end
+	}
+	c.feed.sending.Lock()
+	defer c.feed.sending.Unlock()
+	c.feed.seekSending(partition.AtOffset(c.began))
 	return nil
 }
 
@@ -180,12 +212,17 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 		to = partition.AtOffset(resume)
 	}
 	if to != f.position || to.From == callbacks.FromLatest || current == nil || hasFailed(current.State()) {
-		f.position = to
-		_ = f.member.Table.Seek(f.At, to) // Seek fails only for a stopped worker, whose claim is about to end
+		f.seekSending(to)
 		return to
 	}
 	c.endIsStale.Store(true)
 	return to
+}
+
+// seekSending repositions the partition. The caller must hold f.sending.
+func (f *feed) seekSending(to callbacks.Start) {
+	f.position = to
+	_ = f.member.Table.Seek(f.At, to) // Seek fails only for a stopped worker, whose claim is about to end
 }
 
 func hasFailed(s fetch.State) bool { return s.Err != nil || s.Rejected != none }
@@ -246,34 +283,4 @@ func (c *claim) noteStop(panicked bool) {
 	default:
 		f.stopped = last + 1
 	}
-}
-
-// truncated lowers the marked offset to the point where the log was truncated.
-// If records were sent, it ends the session and ignores their further marks,
-// because those records no longer exist. It runs on the worker's goroutine.
-func (d *Sessions) truncated(_ context.Context, reset callbacks.Reset) error {
-	f := d.feedOf(reset.Partition)
-	if f == nil {
-		return nil
-	}
-	f.sending.Lock()
-	defer f.sending.Unlock()
-	f.Lock()
-	defer f.Unlock()
-	if w := d.member.Table.Worker(f.At); w == nil || w.Repositioned() {
-		return nil // the new fetch detects the truncation again, if it matters there
-	}
-	f.position = partition.AtOffset(reset.Next)
-	lowered := f.Mark.Truncate(reset.Next)
-	f.truncated = f.truncated || lowered
-	if f.began != none {
-		f.began = min(f.began, reset.Next)
-		f.stopped = min(f.stopped, reset.Next)
-	}
-	if c := f.reader.Load(); c != nil && c.buffer.sent.Load() > 0 {
-		f.marker = nil
-		f.truncated = true
-		c.fail(sarama.ErrOffsetOutOfRange)
-	}
-	return nil
 }

@@ -9,7 +9,8 @@ import "github.com/IBM/sarama"
 //     accepts, and ApiVersionsRequest may be off.
 //   - Its requests follow transport.Pin.LikeSarama.
 //   - Its starts follow starts.Options.LikeSarama.
-//   - A commit has one attempt, and may have a negative offset.
+//   - Its membership follows membership.Config.LikeSarama.
+//   - Its commits follow partition.Positions.LikeSarama.
 //
 // Package consumer sets Mark when it is initialised.
 var Mark func(config any)

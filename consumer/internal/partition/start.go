@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
@@ -49,6 +51,13 @@ func (o *Options) fetchOffsets(
 ) (Offsets, error) {
 	committed, err := o.Client.CommittedWithin(ctx, parts, patience)
 	refused, err := groupclient.SplitRefusal(err)
+	if o.LikeSarama && errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
+		refused = map[strategy.TopicPartition]error{}
+		for _, p := range parts {
+			refused[p] = err
+		}
+		err = nil
+	}
 	pending := map[strategy.TopicPartition]error{}
 	for p, why := range refused {
 		if groupclient.IsPending(why) {
@@ -62,7 +71,7 @@ func (o *Options) fetchOffsets(
 		if start, ok := starts.Stored(p, offset); ok {
 			offsets.Starts[p] = start
 			delete(committed, p)
-		} else if o.NoCommittedEpochs {
+		} else if o.LikeSarama {
 			offset.LeaderEpoch = NoOffset
 			committed[p] = offset
 		}

@@ -25,9 +25,10 @@ type Options struct {
 	ManualCommits bool
 	// NoFloor allows commits below the offset at which a partition resumed.
 	NoFloor bool
-	// NoCommittedEpochs ignores the leader epochs of committed offsets. Sarama
-	// repeats an old epoch in its commits, which would look like a truncation.
-	NoCommittedEpochs bool
+	// LikeSarama ignores the leader epochs of committed offsets. Sarama repeats
+	// an old epoch in its commits, which would look like a truncation. Also, a
+	// refused offset fetch counts against its partitions, and does not end Run.
+	LikeSarama bool
 	// RetryInterval is the time between retries of a rejected offset fetch.
 	RetryInterval time.Duration
 

@@ -42,7 +42,7 @@ func (m *member) handleCommitInput(in Commit) {
 		return
 	}
 	m.commits = append(m.commits, c)
-	if m.cfg.CommitOnce { // the caller has its own backoff
+	if m.cfg.LikeSarama { // the caller has its own backoff
 		m.commitAt = m.now
 		if m.node < 0 {
 			m.retryAt = m.now
@@ -53,7 +53,7 @@ func (m *member) handleCommitInput(in Commit) {
 // failAttempt fails the commits up to a sequence number, if each commit has
 // only one attempt.
 func (m *member) failAttempt(upTo uint64, code wire.Code) {
-	if !m.cfg.CommitOnce {
+	if !m.cfg.LikeSarama {
 		return
 	}
 	for _, c := range m.commits {
@@ -64,6 +64,11 @@ func (m *member) failAttempt(upTo uint64, code wire.Code) {
 		}
 	}
 	m.answerCommits()
+}
+
+// outlasts reports whether the membership goes on after a final error.
+func (m *member) outlasts(code wire.Code) bool {
+	return m.cfg.LikeSarama && code == wire.GroupAuthorizationFailed
 }
 
 // overtaken reports whether a commit was refused only because the member is
@@ -216,8 +221,7 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 		if i < len(codes) {
 			code = codes[i]
 		}
-		denied := m.cfg.CommitOnce && code == wire.GroupAuthorizationFailed
-		if code.Kind() != wire.OfRequest && !denied { // a retry may succeed
+		if code.Kind() != wire.OfRequest && !m.outlasts(code) { // a retry may succeed
 			retriable = code
 			continue
 		}

@@ -42,10 +42,11 @@ type Config struct {
 	// [Output.Prepare].
 	Prepares bool
 
-	// CommitOnce fails a commit at its first failed attempt, for callers that
+	// LikeSarama fails a commit at its first failed attempt, for callers that
 	// retry by themselves. A commit still waits for a rebalance round to end.
-	// A commit that is not authorized does not end the membership.
-	CommitOnce bool
+	// Also, a request that is not authorized does not end the membership, except
+	// for a heartbeat of the consumer protocol.
+	LikeSarama bool
 
 	// Conversion tells the leader whether this classic member allows the
 	// group's conversion to the consumer protocol.

@@ -103,7 +103,7 @@ func (m *Machine) handleError(code wire.Code, what string) {
 	switch {
 	case code.Kind() == wire.Moved:
 		m.loseCoordinator()
-	case code.Kind() == wire.Transient:
+	case code.Kind() == wire.Transient, m.outlasts(code):
 		m.retry()
 	case code == wire.UnknownMemberID:
 		m.lossCode = code

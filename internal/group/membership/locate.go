@@ -20,7 +20,7 @@ func (m *member) found(r wire.FindCoordinatorReply) bool {
 	switch {
 	case r.Code == wire.None:
 		m.node = r.Node
-	case r.Code.Kind() == wire.Final:
+	case r.Code.Kind() == wire.Final && !m.outlasts(r.Code):
 		m.fail(r.Code)
 	default:
 		m.failAttempt(m.asked, r.Code)

@@ -89,6 +89,8 @@ func (m *Machine) handleHeartbeat(f *inFlightRequest, code wire.Code) {
 		return
 	case code == wire.RebalanceInProgress:
 		m.contact = max(m.contact, f.sent)
+	case m.outlasts(code): // the session expires if this goes on
+		return
 	case code.Kind() == wire.Transient:
 		m.heartbeatAt = m.now + min(m.cfg.backoff(m.heartbeatTries, m.requests), max(m.cfg.Heartbeat, m.cfg.RetryMin))
 		return
