@@ -56,7 +56,7 @@ func (d dropInDelivery) dispatcher(s *sink, w *partition.Worker) partition.Dispa
 func (d dropInDelivery) rebalanceBegan() { d.Rebalancing() }
 
 func (d dropInDelivery) rebalanceEnded(e *loop.Rebalance) {
-	d.Rebalanced(session.Identity{MemberID: e.MemberID, Generation: e.Generation}, assignedNothing(e))
+	d.Rebalanced(session.Identity{MemberID: e.MemberID, Generation: e.Generation}, e.Topics, assignedNothing(e))
 }
 
 func (dropInDelivery) late(e HandlerCancelled) Event { return e }

@@ -86,7 +86,7 @@ func (g *group) prepare(ctx context.Context, topics []string) error {
 		}
 	}
 	if g.member != nil {
-		resumed := g.member.resume(topics)
+		resumed := g.member.resume(topics, g.settings.sarama.Consumer.Group.Rebalance.Timeout)
 		if resumed {
 			return nil
 		}

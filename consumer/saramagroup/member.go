@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -119,15 +118,12 @@ func (m *member) startIdling(timeout time.Duration) {
 
 // resume prepares an idle member for a session on the topics. It returns false
 // if that needs a new member.
-func (m *member) resume(topics []string) bool {
+func (m *member) resume(topics []string, rebalanceTimeout time.Duration) bool {
 	inTime := m.idle.Stop()
 	if !inTime || slices.Equal(topics, m.topics) {
 		return inTime
 	}
-	if parts := m.sessions.Member(); parts == nil || !parts.InGroup() {
-		return false
-	}
-	patience := time.Duration(math.MaxInt64)
+	patience := 2 * rebalanceTimeout // a rebalance with the old topics may come first
 	if m.brokerAssigns {
 		patience = brokerPatience
 	}

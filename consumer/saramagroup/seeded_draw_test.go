@@ -263,7 +263,7 @@ func (s *seededScript) drawFault(d seededDice, r *seededRound) {
 		return
 	}
 	f := seededPick(d, seededLastingFaults...)
-	if s.mayNotSend(f.key) {
+	if s.mayNotSend(f.key) || f.key == kmsg.ListOffsets && s.mayNeedNoLookup(r) {
 		return
 	}
 	r.fault = f

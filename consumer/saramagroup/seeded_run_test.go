@@ -334,6 +334,9 @@ func (r *seededRun) close() {
 	if repeated || r.dependsOnTiming(err) || r.mayStillLeave(err) { // Sarama forwards these to Errors() in the background
 		err = nil
 	}
+	if r.unread && r.dependsOnTiming(&sarama.ConsumerError{Err: sarama.ErrUnknownMemberId}) { // it may hide another
+		err = nil
+	}
 	wrapper, wrapped := errors.AsType[*sarama.ConsumerError](err)
 	if wrapped { // claims end in any order
 		err = &sarama.ConsumerError{Topic: "any", Err: wrapper.Err}

@@ -29,6 +29,13 @@ func (f seededFault) mayNotEndSession() bool {
 	return f.lastsFor(kmsg.Heartbeat) && f.code == sarama.ErrConsumerCoordinatorNotAvailable
 }
 
+// The same row: only a partition without a commit needs ListOffsets. Setup may
+// give the first partition a start.
+func (s *seededScript) mayNeedNoLookup(r *seededRound) bool {
+	uncommitted := func(p seededPartition) bool { return p.commit < 0 }
+	return !slices.ContainsFunc(s.partitionsOf(r.topics...)[1:], uncommitted)
+}
+
 // Row "Messages()": a slow handler need not get the buffered records after its
 // session has ended. So a stalled claim reads no further.
 func (h *seededHandler) mayNotDrain(handled int) bool { return handled == h.limit }
@@ -58,10 +65,10 @@ func (s *seededScript) mayStillLeave(err error) bool {
 	return errors.Is(err, sarama.ErrClosedClient) && s.rounds[len(s.rounds)-1].end == seededCloseClient
 }
 
-// The same row applies here. Also, Sarama sends a needless LeaveGroup for a
-// member that the coordinator has removed.
+// The same row applies here. Also, there is no need to leave for a member that
+// the coordinator has removed, or that was refused before it joined.
 func (r *seededRun) mayDifferInLeaving() bool {
 	return slices.ContainsFunc(r.rounds[:min(r.round, len(r.rounds))], func(round seededRound) bool {
-		return round.end == seededCloseClient || round.end == seededEviction
+		return round.end == seededCloseClient || round.end == seededEviction || round.fault.lastsFor(kmsg.OffsetFetch)
 	})
 }

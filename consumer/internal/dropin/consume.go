@@ -103,7 +103,8 @@ func (d *Sessions) begin(ctx context.Context, topics []string, h sarama.Consumer
 func (d *Sessions) tryBegin(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) *groupSession {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.ready || d.resubscribed != nil || d.member.Shutdown.HasBegun() || d.HasQuit() {
+	outdated := !slices.Equal(d.assignedFor, topics) && time.Now().Before(d.resubscribeBy)
+	if !d.ready || outdated || d.member.Shutdown.HasBegun() || d.HasQuit() {
 		return nil
 	}
 	for _, f := range d.feeds {
@@ -117,25 +118,13 @@ func (d *Sessions) tryBegin(ctx context.Context, topics []string, h sarama.Consu
 	return s
 }
 
-// Resubscribed makes the next session wait for a rebalance, but at most for the
-// given time. Call it before the member's topics change.
+// Resubscribed makes the next session wait for a rebalance with its topics, but
+// at most for the given time. Call it when the member's topics change.
 func (d *Sessions) Resubscribed(patience time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.endResubscriptionLocked()
-	d.resubscribed = time.AfterFunc(patience, func() {
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.endResubscriptionLocked()
-	})
-}
-
-func (d *Sessions) endResubscriptionLocked() {
-	if d.resubscribed != nil {
-		d.resubscribed.Stop()
-		d.resubscribed = nil
-	}
-	d.changed.Notify()
+	d.resubscribeBy = time.Now().Add(patience)
+	time.AfterFunc(patience, d.changed.Notify)
 }
 
 // wants reports whether Consume was called for a partition's topic. The member

@@ -37,12 +37,13 @@ func (d *Sessions) Rebalancing() {
 
 // Rebalanced is called when a rebalance has ended, and does not block. If
 // nothing is true, the member has no partitions and expects none.
-func (d *Sessions) Rebalanced(id session.Identity, nothing bool) {
+func (d *Sessions) Rebalanced(id session.Identity, topics []string, nothing bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.id = id
 	d.ready = d.ready || nothing
-	d.endResubscriptionLocked()
+	d.assignedFor = topics
+	d.changed.Notify()
 }
 
 func (d *Sessions) feedOf(p strategy.TopicPartition) *feed {

@@ -83,9 +83,10 @@ type Sessions struct {
 	id      session.Identity // for the next session
 	session *groupSession    // nil between sessions
 	feeds   map[strategy.TopicPartition]*feed
-	// resubscribed is set while the next session waits for the rebalance that
-	// follows a change of topics.
-	resubscribed *time.Timer
+	// assignedFor holds the topics of the last rebalance. After a change of
+	// topics, the next session waits until they match, or until resubscribeBy.
+	assignedFor   []string
+	resubscribeBy time.Time
 	// refuse makes Consume return an error. It is set while Consume waits to
 	// call Setup.
 	refuse context.CancelCauseFunc

@@ -22,6 +22,7 @@ type Rebalance struct {
 	Assignor   string
 	LeaderID   string // "" if the broker computed the assignment
 	Assigned   []strategy.TopicPartition
+	Topics     []string     // the subscription that the assignment is for
 	Plan       *leader.Plan // nil unless this member was the leader
 	received   bool
 
@@ -114,6 +115,7 @@ func (l *Loop) noteAssignment(a *membership.Assigned) {
 	r := all.latest()
 	r.received, r.Joined, r.MemberID = true, time.Since(r.Began), l.Status().MemberID
 	r.Generation, r.Assignor, r.LeaderID, r.Assigned = a.Generation, a.Protocol, a.Leader, a.Partitions
+	r.Topics = a.Topics
 	if all.plan != nil && all.plan.Group.Generation == a.Generation {
 		r.Plan = all.plan
 	}

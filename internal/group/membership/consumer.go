@@ -304,6 +304,7 @@ func (m *ConsumerMachine) reportAssignment() {
 	default:
 		m.reported = &Assigned{
 			Generation: m.generation, Protocol: cmp.Or(m.cfg.ServerAssignor, "broker"), Partitions: m.assigned,
+			Topics: m.topics,
 		}
 		m.out.Assigned = m.reported
 	}

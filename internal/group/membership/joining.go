@@ -29,6 +29,7 @@ func (m *Machine) advanceJoining() {
 	m.drainReported, m.preparation.reported = m.draining, m.preparation.done
 	m.joinedWithoutID = m.memberID == "" && m.cfg.InstanceID != ""
 	m.baseline = m.subscribed()
+	m.joinedWith = m.topics
 	m.send(slotGroup, Group, m.generation, m.cfg.Rebalance+slack, wire.Join{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, ClientID: m.cfg.ClientID,
 		Session: m.cfg.Session, Rebalance: m.cfg.Rebalance, Offers: offers, Reason: m.reason.Text,

@@ -15,14 +15,15 @@ type Machine struct {
 	member
 
 	// The member's view of the group and its generations.
-	joinedWithoutID bool   // a static member sent JoinGroup without a member id, and has no response yet
-	mayHaveReplaced bool   // the last join may have replaced a previous instance without a rebalance
-	lostGeneration  int32  // last generation in which this member id lost its partitions, or NoGeneration
-	round           int32  // generation of the last join response
-	seen            int32  // highest generation seen under this member id
-	missed          bool   // the member missed a generation, so its partitions may have had other owners
-	protocol        string // the assignor named in the last join response
-	leader          string // the leader named in the last join response
+	joinedWith      []string // the topics of the last JoinGroup
+	joinedWithoutID bool     // a static member sent JoinGroup without a member id, and has no response yet
+	mayHaveReplaced bool     // the last join may have replaced a previous instance without a rebalance
+	lostGeneration  int32    // last generation in which this member id lost its partitions, or NoGeneration
+	round           int32    // generation of the last join response
+	seen            int32    // highest generation seen under this member id
+	missed          bool     // the member missed a generation, so its partitions may have had other owners
+	protocol        string   // the assignor named in the last join response
+	leader          string   // the leader named in the last join response
 
 	next     announcedRound
 	joinedAt Time         // when the last join was answered

@@ -191,6 +191,7 @@ type Assigned struct {
 	Leader     string // id of the member that computed the assignment
 	Partitions []strategy.TopicPartition
 	UserData   []byte
+	Topics     []string // the member's subscription in that rebalance, sorted
 }
 
 // An Answer is the result of a [Commit], with one code per offset. A partition

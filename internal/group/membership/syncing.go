@@ -30,7 +30,7 @@ func (m *Machine) handleSync(f *inFlightRequest, r wire.SyncReply) {
 		m.retry()
 		m.becomeRevoking(Reason{Interrupted, "the round is over"}, m.now)
 		return
-	case r.Code.Kind() == wire.Transient:
+	case r.Code.Kind() == wire.Transient, m.outlasts(r.Code):
 		m.retry()
 		m.becomeRevoking(Reason{Interrupted, "the round was interrupted"}, m.now)
 		return
@@ -90,6 +90,7 @@ func (m *Machine) apply(given set, userData []byte) {
 	if m.state != Leaving {
 		m.out.Assigned = &Assigned{
 			Generation: m.round, Protocol: m.protocol, Leader: m.leader, Partitions: given, UserData: userData,
+			Topics: m.joinedWith,
 		}
 		m.awaitUserData()
 	}
