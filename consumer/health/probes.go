@@ -11,7 +11,8 @@ import (
 // stateEnded is [consumer.Stats.State] after Run has returned.
 const stateEnded = "ended"
 
-// A Source is a [*consumer.Consumer] or a [*consumer.Reader].
+// A Source is a [*consumer.Consumer], a [*consumer.Reader] or a
+// saramagroup.Group.
 type Source interface {
 	Stats() consumer.Stats
 	Ready() error

@@ -32,8 +32,8 @@ type Config struct {
 	Client string
 }
 
-// Watched is the source of a collector's gauges: a [*consumer.Consumer] or a
-// [*consumer.Reader].
+// Watched is the source of a collector's gauges: a [*consumer.Consumer], a
+// [*consumer.Reader] or a saramagroup.Group.
 type Watched interface{ Stats() consumer.Stats }
 
 // A Collector holds the metrics of one consumer or reader, or of several that

@@ -13,6 +13,8 @@
 //	options := saramagroup.Options{Assignors: []strategy.Assignor{load.Assignor{}}}
 //	group, err := options.NewConsumerGroup(brokers, "billing", config)
 //
+// Each group is also a [Group], for probes and metrics.
+//
 // docs/from-sarama.md explains how to migrate a live group, and lists the
 // differences from Sarama.
 package saramagroup
