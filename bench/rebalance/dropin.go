@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"runtime/pprof"
+	"strconv"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -26,10 +28,8 @@ var dropInReaders = []reader{
 	{dropInReader, readAsService(saramagroup.NewConsumerGroup)},
 }
 
-// liveHeap stands for a service's own data. Without it, the collector would run
-// far more often for the client that keeps less memory.
-var liveHeap []byte
-
+// liveHeapSize stands for a service's own data. Without it, the collector would
+// run far more often for the client that keeps less memory.
 const liveHeapSize = 128 << 20
 
 func dropInShape(partitions int32) shape {
@@ -43,7 +43,8 @@ type groupConstructor func(addrs []string, group string, config *sarama.Config) 
 
 func readAsService(newGroup groupConstructor) func(context.Context, load, *tally) error {
 	return func(ctx context.Context, l load, t *tally) error {
-		liveHeap = make([]byte, liveHeapSize)
+		liveHeap := make([]byte, liveHeapSize)
+		defer runtime.KeepAlive(liveHeap)
 		conf := sarama.NewConfig()
 		conf.Consumer.Offsets.Initial = sarama.OffsetOldest
 		group, err := newGroup(l.Brokers, l.Group, conf)
@@ -84,7 +85,7 @@ func (r *Report) dropInTable() table {
 			continue
 		}
 		t.rows = append(t.rows, []string{
-			fmt.Sprint(result.Partitions), dropInCell(result.Loads, ofCPU), dropInCell(result.Loads, ofThroughput),
+			strconv.Itoa(int(result.Partitions)), dropInCell(result.Loads, ofCPU), dropInCell(result.Loads, ofThroughput),
 		})
 		for _, l := range result.Loads {
 			if l.Problem != "" {

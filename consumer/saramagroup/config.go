@@ -30,6 +30,7 @@ func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 	// Sarama accepts shorter durations than the consumer does.
 	group.Rebalance.Timeout = max(group.Rebalance.Timeout, 2*time.Millisecond)
 	offsets.AutoCommit.Interval = max(offsets.AutoCommit.Interval, time.Millisecond)
+	s.Metadata.Retry.BackoffFunc = withinRetries(s.Metadata.Retry.BackoffFunc)
 	c.AssignTimeout = group.Rebalance.Timeout / 2 // Sarama sets no limit, and its sticky strategy is slow
 	// A handler gets as much time to finish during Close as during a rebalance.
 	c.CloseTimeout = max(3*group.Rebalance.Timeout/2, 30*time.Second)
@@ -61,6 +62,20 @@ func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 	s.Consumer.Retry.BackoffFunc = nil
 	slices.Sort(ignored)
 	return ignored
+}
+
+// withinRetries calls a backoff function only as Sarama would, which stops after
+// the last retry. The function may look its result up in a table.
+func withinRetries(backoff func(retries, most int) time.Duration) func(retries, most int) time.Duration {
+	if backoff == nil {
+		return nil
+	}
+	return func(retries, most int) time.Duration {
+		if most == 0 {
+			return 0
+		}
+		return backoff(min(retries, most-1), most)
+	}
 }
 
 // reset sets a field to its default, and reports whether that has changed it.

@@ -144,9 +144,9 @@ func (g *group) afterSession(ctx context.Context) error {
 	m := g.member
 	m.startIdling(g.settings.sarama.Consumer.Group.Session.Timeout)
 	switch {
-	case g.closing.Err() != nil: // Close returns the member's error
+	case wait.Closed(g.closing.Done()): // Close returns the member's error
 		return nil
-	case g.opts.HandOverOnCancel && ctx.Err() != nil:
+	case g.opts.HandOverOnCancel && wait.Closed(ctx.Done()):
 		m.abort()
 		m.await()
 		return nil

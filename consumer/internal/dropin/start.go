@@ -27,7 +27,7 @@ func (s *groupSession) refreshMarks(ctx context.Context) error {
 	for len(stale) > 0 {
 		offsets, err := s.parent.member.Table.FetchOffsets(ctx, stale, partition.PendingInterval)
 		switch {
-		case ctx.Err() != nil:
+		case wait.Closed(ctx.Done()):
 			return nil
 		case err != nil:
 			return err

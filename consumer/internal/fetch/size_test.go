@@ -1,8 +1,8 @@
 package fetch_test
 
 import (
-	"fmt"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +20,7 @@ type (
 // even before the batch's length field.
 func TestBatchCutAtLimit(t *testing.T) {
 	for _, limit := range []int32{1, 11, 12, 50} {
-		embeddedtest.RunVirtual(t, fmt.Sprint(limit), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, strconv.Itoa(int(limit)), func(t *testing.T) {
 			s := scripted(t, 1, 3)
 			log := []batch{records(0, 1, 0, -1, 0, 1), records(2, 3, 0, -1, 2, 3)}
 			s.answer = func(_ int32, _ *kmsg.FetchRequest, p askedPartition, to *answeredPartition) {
