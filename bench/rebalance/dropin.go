@@ -85,7 +85,8 @@ func (r *Report) dropInTable() table {
 			continue
 		}
 		t.rows = append(t.rows, []string{
-			strconv.Itoa(int(result.Partitions)), dropInCell(result.Loads, ofCPU), dropInCell(result.Loads, ofThroughput),
+			strconv.Itoa(int(result.Partitions)),
+			dropInCell(result.Loads, ofCPU), dropInCell(result.Loads, ofThroughput),
 		})
 		for _, l := range result.Loads {
 			if l.Problem != "" {

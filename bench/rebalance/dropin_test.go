@@ -13,7 +13,8 @@ func TestDropInSummary(t *testing.T) {
 	r := &Report{Shapes: []Shape{{Name: "drop-in-8", Partitions: 8, Loads: loads}}}
 	var b strings.Builder
 	err := r.writeSummary(&b)
-	if err != nil || !strings.Contains(b.String(), "| 8 | 0.25 × | 1.50 × |") || strings.Contains(b.String(), "franz") {
+	if err != nil || !strings.Contains(b.String(), "| 8 | 0.25 × | 1.50 × |") ||
+		strings.Contains(b.String(), "franz") {
 		t.Errorf("%v:\n%s", err, &b)
 	}
 	loads[0].Problem = "it hangs"

@@ -35,7 +35,7 @@ func (g *group) watchClient(ctx context.Context, client sarama.Client, m *member
 // group would make the client refresh them when it loses its coordinator.
 func (m *member) followBrokers(client sarama.Client) {
 	for wait.Sleep(m.ended, brokersInterval) && !client.Closed() {
-		if m.sessions.Unreachable() {
+		if m.sessions.Outage() != nil {
 			_ = client.RefreshMetadata(m.consumer.Stats().Topics...) // the member reports the outage
 		}
 		addrs := addrsOf(client)

@@ -131,7 +131,7 @@ func (g *group) runSession(ctx context.Context, topics []string, h sarama.Consum
 func (m *member) handOver(ctx context.Context) {
 	m.consumer.Stop()
 	for wait.Sleep(ctx, leavePatience) {
-		if m.sessions.Unreachable() {
+		if m.sessions.Outage() != nil {
 			m.abort()
 			return
 		}

@@ -67,8 +67,8 @@ func (e *errorChannel) observe(event consumer.Event) {
 	case consumer.ReadTrouble:
 		// A claim reports an offset that is out of range, unless Setup has
 		// chosen another. Consume returns a refused offset fetch.
-		elsewhere := errors.Is(event.Err, fetch.ErrOutOfRange) || errors.Is(event.Err, sarama.ErrGroupAuthorizationFailed)
-		if event.Err != nil && !elsewhere {
+		outOfRange := errors.Is(event.Err, fetch.ErrOutOfRange)
+		if event.Err != nil && !outOfRange && !errors.Is(event.Err, sarama.ErrGroupAuthorizationFailed) {
 			p := event.Partition
 			e.send(&sarama.ConsumerError{Topic: p.Topic, Partition: p.Partition, Err: dropin.ReadError(event.Err)})
 		}

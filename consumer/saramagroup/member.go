@@ -98,6 +98,9 @@ func (g *group) run(m *member, config *consumer.Config) {
 		return
 	}
 	m.err = err
+	if outage := m.sessions.Outage(); outage != nil && errors.Is(err, consumer.ErrUnclean) {
+		m.err = fmt.Errorf("%w: %w", err, outage)
+	}
 }
 
 // continues reports whether a session on the topics merely follows a rebalance,

@@ -331,7 +331,8 @@ func (r *seededRun) close() {
 	r.mu.Lock()
 	repeated := err != nil && r.reported(err)
 	r.mu.Unlock()
-	if repeated || r.dependsOnTiming(err) || r.mayStillLeave(err) { // Sarama forwards these to Errors() in the background
+	// Sarama forwards some errors to Errors() in the background.
+	if repeated || r.dependsOnTiming(err) || r.mayStillLeave(err) {
 		err = nil
 	}
 	if r.unread && r.dependsOnTiming(&sarama.ConsumerError{Err: sarama.ErrUnknownMemberId}) { // it may hide another

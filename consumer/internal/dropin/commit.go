@@ -65,7 +65,7 @@ func (d *Sessions) commit(ctx context.Context, feeds []*feed, retriable func(err
 	d.commitsFailing.Store(len(failed) > 0)
 	for _, p := range slices.SortedFunc(maps.Keys(failed), strategy.TopicPartition.Compare) {
 		if err := failed[p]; !isSilent(err) { // the member has logged it
-			d.opts.Send(partitionError(p, commitError(err)))
+			d.opts.Send(partitionError(p, d.commitError(err)))
 		}
 	}
 }

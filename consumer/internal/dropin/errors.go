@@ -48,8 +48,10 @@ func isSilent(err error) bool {
 }
 
 // commitError returns the error that Sarama would report for a commit.
-func commitError(err error) error {
-	switch {
+func (d *Sessions) commitError(err error) error {
+	switch fatal := d.fatal.Load(); {
+	case errors.Is(err, callbacks.ErrNotOwned) && fatal != nil:
+		return *fatal
 	case errors.Is(err, callbacks.ErrNotOwned):
 		return sarama.ErrUnknownMemberId
 	case errors.Is(err, shutdown.ErrUnclean):

@@ -11,20 +11,17 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// A session may use a revocation's time except for leaveTime, and at least for
-// leastShare of it. The rest is for the commit and OnRevoke.
-const (
-	leaveTime  = time.Second
-	leastShare = 0.9
-)
+// sessionShare is the part of a revocation's time that a session may use. The
+// rest is for the commit and OnRevoke. Outside shutdown, it leaves the session
+// the whole rebalance timeout; see membership.Config.LikeSarama.
+const sessionShare = 8.0 / 9
 
 // await waits until the claims of some partitions have returned. If their
 // session has ended, it also waits for Cleanup. If that takes too long, the
 // member leaves the group. Sarama's would not rejoin either.
 func (d *Sessions) await(ctx context.Context, s *groupSession, feeds []*feed) {
 	began := time.Now()
-	share := 1 - float64(leaveTime)/float64(d.opts.Config.Consumer.Group.Rebalance.Timeout)
-	ctx, cancel := shutdown.Part(ctx, max(leastShare, share))
+	ctx, cancel := shutdown.Part(ctx, sessionShare)
 	defer cancel()
 	inTime := func(done <-chan struct{}) bool {
 		select {

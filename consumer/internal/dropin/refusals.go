@@ -63,8 +63,13 @@ func (d *Sessions) cause() error {
 	return d.member.Loop.SessionCause()
 }
 
-// Unreachable reports whether the latest request has not reached a coordinator.
-func (d *Sessions) Unreachable() bool { return d.unreachable.Load() }
+// Outage returns why the latest request has not reached a coordinator, or nil.
+func (d *Sessions) Outage() error {
+	if err := d.latest.Load(); err != nil && isRetriable(*err) {
+		return *err
+	}
+	return nil
+}
 
 // Outcome receives the result of a request to the coordinator. The member
 // retries without limit, so Outcome reports a failure where Sarama would: from
@@ -72,7 +77,7 @@ func (d *Sessions) Unreachable() bool { return d.unreachable.Load() }
 func (d *Sessions) Outcome(key kmsg.Key, err error) {
 	config := d.opts.Config
 	joinRetry, retry := &config.Consumer.Group.Rebalance.Retry, &config.Metadata.Retry
-	d.unreachable.Store(isRetriable(err))
+	d.latest.Store(&err)
 	if isFatal(key, err) {
 		d.fatal.Store(&err)
 	}

@@ -141,6 +141,9 @@ func isPanic(err error) bool {
 
 // notePanic makes Consume return a panic, which would crash a Sarama program.
 func (s *groupSession) notePanic(err error) {
+	if p, ok := errors.AsType[*strategy.PanicError](err); ok {
+		s.parent.member.Log.Error("the handler panicked", "error", err, "stack", string(p.Stack))
+	}
 	s.parent.mu.Lock()
 	defer s.parent.mu.Unlock()
 	if s.panicErr == nil {

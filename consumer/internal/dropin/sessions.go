@@ -73,9 +73,10 @@ type Sessions struct {
 	refusals refusals
 	logLimit wait.LogLimit
 
-	quit, unreachable, began, restarted atomic.Bool
-	fatal                               atomic.Pointer[error] // the refusal that ends the member
-	commitsFailing                      atomic.Bool           // the latest commit has failed
+	quit, began, restarted atomic.Bool
+	fatal                  atomic.Pointer[error] // the refusal that ends the member
+	latest                 atomic.Pointer[error] // the result of the latest request to the coordinator
+	commitsFailing         atomic.Bool           // the latest commit has failed
 
 	mu      sync.Mutex
 	bound   bool

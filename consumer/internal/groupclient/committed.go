@@ -159,6 +159,9 @@ func (l *Client) fetchUntilAnswered(
 
 func unanswered(cause, last error, partitions int) error {
 	err := fmt.Errorf("%w (of %d partitions): %w", ErrUnanswered, partitions, cause)
+	if partitions == 0 { // the request was for all of the group's offsets
+		err = fmt.Errorf("%w: %w", ErrUnanswered, cause)
+	}
 	if last != nil {
 		if r, refused := errors.AsType[*Refusal](last); refused {
 			last = r.firstPending() // callers would mistake a Refusal for a partial result

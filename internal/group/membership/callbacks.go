@@ -80,7 +80,7 @@ func (m *member) reconcile() {
 			m.run(Lost, m.lost, Never)
 		} else if gone := live.minus(m.keeps()); len(gone) > 0 {
 			m.stop(gone)
-			m.run(Revoke, gone, m.rebalanceStart()+m.cfg.Rebalance)
+			m.run(Revoke, gone, m.revokeDeadline())
 		} else if added := m.assigned.minus(m.announced); len(added) > 0 {
 			m.announced, m.prefetchStale = m.announced.plus(added), true
 			m.endPreparing(added)
@@ -95,6 +95,16 @@ func (m *member) reconcile() {
 		m.out.Start = append(m.out.Start, fresh...)
 		m.started = m.started.plus(fresh)
 	}
+}
+
+// revokeDeadline returns when the group may stop waiting for a revocation.
+// Sarama goes on until the group has surely stopped, because it may be in time.
+// The additional eighth is for the commit and OnRevoke.
+func (m *member) revokeDeadline() Time {
+	if m.cfg.LikeSarama {
+		return m.now + m.cfg.Rebalance + m.cfg.Rebalance/8
+	}
+	return m.rebalanceStart() + m.cfg.Rebalance
 }
 
 // rebalanceStart returns the earliest time at which the rebalance timeout may

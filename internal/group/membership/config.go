@@ -45,7 +45,8 @@ type Config struct {
 	// LikeSarama fails a commit at its first failed attempt, for callers that
 	// retry by themselves. A commit still waits for a rebalance round to end.
 	// Also, a request that is not authorized does not end the membership, except
-	// for a heartbeat of the consumer protocol.
+	// for a heartbeat of the consumer protocol. A revocation gets the whole
+	// rebalance timeout, counted from when the member learns of it.
 	LikeSarama bool
 
 	// Conversion tells the leader whether this classic member allows the
