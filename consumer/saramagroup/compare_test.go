@@ -3,6 +3,7 @@ package saramagroup_test
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -36,16 +37,18 @@ func twice(r *rig, h *handler) {
 	r.consume(r.Context(), g, h)
 }
 
-// Each comparison uses one partition with 10 records. The handler must see the
+// A comparison uses one partition with 10 records. The handler must see the
 // same calls with Sarama and with each mode of this package. The field named
 // "but" lists the modes to leave out.
-var comparisons = map[string]struct {
+type comparison struct {
 	config func(*sarama.Config)
 	play   func(r *rig, h *handler)
 	want   string
 	but    []string
 	more   int32 // number of additional, empty partitions
-}{
+}
+
+var comparisons = map[string]comparison{
 	"a claim returns": {
 		play: func(r *rig, h *handler) {
 			h.consume, h.cleanup = takeTwo(h), h.noteCause
@@ -100,14 +103,14 @@ var comparisons = map[string]struct {
 		config: func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest },
 		play: func(r *rig, h *handler) {
 			h.consume = func(_ session, c claim) error {
-				h.note("end %d", c.HighWaterMarkOffset())
 				r.produce(0, 1)
 				h.take(c)
+				h.note("end %d", c.HighWaterMarkOffset())
 				return nil
 			}
 			r.consume(r.Context(), r.group("a"), h)
 		},
-		want: "setup [0]; claim from -1; end 10; got 10; cleanup [0]; returned <nil>",
+		want: "setup [0]; claim from -1; got 10; end 11; cleanup [0]; returned <nil>",
 	},
 	"what real programs set": {
 		config: func(c *sarama.Config) {
@@ -315,7 +318,14 @@ func (r *rig) commitAs(s session, offset int64) error {
 
 // compare plays each comparison on the cluster that run supplies.
 func compare(t *testing.T, run func(t *testing.T, kind string, test func(*testing.T, cluster))) {
-	for name, test := range comparisons {
+	all := maps.Clone(comparisons)
+	for _, more := range []map[string]comparison{
+		startComparisons, cancelComparisons, bufferComparisons, hangComparisons, clientComparisons,
+		settingsComparisons, errorComparisons,
+	} {
+		maps.Copy(all, more)
+	}
+	for name, test := range all {
 		for kind, options := range kinds {
 			if slices.Contains(test.but, kind) {
 				continue

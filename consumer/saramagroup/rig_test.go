@@ -19,6 +19,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
+	rangeassign "github.com/assignkit/assignkit/strategies/range"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 func TestMain(m *testing.M) {
@@ -35,7 +37,8 @@ type (
 // Sarama's own implementation.
 var kinds = map[string]*saramagroup.Options{
 	"sarama": nil, "default": {}, "hand-over": {HandOver: true},
-	"consumer": {GroupProtocol: consumer.GroupProtocolConsumer},
+	"consumer":  {GroupProtocol: consumer.GroupProtocolConsumer},
+	"assignors": {Assignors: []strategy.Assignor{rangeassign.Assignor{}}},
 }
 
 // A cluster is an in-process or real Kafka cluster.
@@ -109,9 +112,8 @@ func (r *rig) committed() int64 {
 	return response.GetBlock(r.name, 0).Offset
 }
 
-// group returns a new member with the given client id. The id determines the
-// member's position for the range assignor.
-func (r *rig) group(id string) sarama.ConsumerGroup {
+// configOf returns the configuration of a member with the given client id.
+func (r *rig) configOf(id string) *sarama.Config {
 	config := r.config()
 	config.ClientID, config.Consumer.Return.Errors = id, true
 	config.Consumer.Offsets.Initial, config.Consumer.Offsets.AutoCommit.Interval = sarama.OffsetOldest, time.Hour
@@ -121,13 +123,23 @@ func (r *rig) group(id string) sarama.ConsumerGroup {
 	if r.adjust != nil {
 		r.adjust(config)
 	}
+	return config
+}
+
+func (r *rig) optionsOf(id string) saramagroup.Options {
+	options := *r.options
+	options.Logger = slog.New(slog.NewTextHandler(&r.log, nil)).With("client", id)
+	return options
+}
+
+// group returns a new member with the given client id. The id determines the
+// member's position for the range assignor.
+func (r *rig) group(id string) sarama.ConsumerGroup {
 	open := sarama.NewConsumerGroup
 	if r.options != nil {
-		options := *r.options
-		options.Logger = slog.New(slog.NewTextHandler(&r.log, nil)).With("client", id)
-		open = options.NewConsumerGroup
+		open = r.optionsOf(id).NewConsumerGroup
 	}
-	g, err := open(r.addrs, r.name, config)
+	g, err := open(r.addrs, r.name, r.configOf(id))
 	r.must(err)
 	r.Cleanup(func() { _ = g.Close() })
 	return g
