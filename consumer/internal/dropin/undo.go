@@ -19,13 +19,16 @@ type undo struct {
 // note is called for each mark, with the previous one. The parameter caughtUp
 // is true if the new mark covers all received records.
 func (u *undo) note(previous session.Mark, received int64, caughtUp bool) {
-	first := !u.inRun || received > u.received+1
+	first := !u.continues(received)
 	if first {
 		u.mark = previous
 		u.received = received
 	}
 	u.inRun = !first || !caughtUp
 }
+
+// continues reports whether the handler may still be marking the same batch.
+func (u *undo) continues(received int64) bool { return u.inRun && received <= u.received+1 }
 
 // undoMarks makes the record that panicked come again. The claim's last record
 // must have been sent.
@@ -34,7 +37,8 @@ func (c *claim) undoMarks() {
 	last, received := c.buffer.last()
 	f.Lock()
 	to := f.Mark
-	if received && to.Offset > last {
+	inBatch := c.undo.continues(c.buffer.received()) && c.undo.mark.Offset < to.Offset
+	if received && (to.Offset > last || inBatch) {
 		to = c.undo.mark
 		if to.Offset < 0 || to.Offset > last {
 			to = session.Mark{Offset: c.began, Moved: true}
