@@ -3,10 +3,12 @@ package saramagroup_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/assignkit/assignkit/consumer/health"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 )
 
@@ -45,4 +47,33 @@ func Example() {
 		}
 	}
 	// Output: claims: map[orders:[0 1 2]]
+}
+
+func ExampleGroup() {
+	cluster := kfake.MustCluster(kfake.SeedTopics(3, "orders")) // stands in for Kafka
+	defer cluster.Close()
+
+	consumerGroup, err := saramagroup.NewConsumerGroup(cluster.ListenAddrs(), "billing", sarama.NewConfig())
+	if err != nil {
+		panic(err)
+	}
+	group := consumerGroup.(saramagroup.Group)
+	http.NewServeMux().Handle("GET /readyz", health.Ready(group))
+	fmt.Println(group.Stats().State, group.Ready())
+
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	err = group.Consume(ctx, []string{"orders"}, printer{stop})
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println("owned:", group.Stats().Owned) // the member stays until Close
+
+	err = group.Close()
+	fmt.Println(group.Stats().State, err)
+	// Output:
+	// down consumer: not running
+	// claims: map[orders:[0 1 2]]
+	// owned: [{orders [0 1 2]}]
+	// ended <nil>
 }

@@ -76,9 +76,10 @@ func (b *buffer) last() (offset int64, ok bool) {
 	return b.slot(n - 1).Load(), n > 0
 }
 
-// next returns the offset of the first record in the channel.
+// next returns the offset of the first record that was sent but not received,
+// even if it was taken back or dropped.
 func (b *buffer) next() (offset int64, ok bool) {
-	return b.slot(b.received()).Load(), len(b.messages) > 0
+	return b.slot(b.received()).Load(), len(b.messages) > 0 || b.removed.Load() > 0
 }
 
 // empty is like len(b.messages) == 0, but waits for takeBack.

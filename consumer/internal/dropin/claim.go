@@ -83,6 +83,7 @@ func (c *claim) run() {
 // returns, unless the partition was revoked.
 func (c *claim) consume() {
 	s, d := c.session, c.session.parent
+	c.feed.buffer.Store(c.buffer)
 	c.feed.reader.Store(c)
 	defer c.feed.reader.Store(nil)
 	d.applyPause(c.feed)

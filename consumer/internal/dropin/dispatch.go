@@ -201,8 +201,8 @@ func (d *Dispatcher) ReadFailed(err error) (handled bool) {
 // Position implements [partition.BufferedDispatcher].
 func (d *Dispatcher) Position() (next int64, buffered bool) {
 	if f := d.feed.Load(); f != nil {
-		if c := f.reader.Load(); c != nil {
-			next, buffered = c.buffer.next()
+		if b := f.buffer.Load(); b != nil {
+			next, buffered = b.next()
 		}
 	}
 	if !buffered {

@@ -32,6 +32,9 @@ type feed struct {
 	began, stopped int64
 
 	reader atomic.Pointer[claim] // the claim whose ConsumeClaim is running, or nil
+	// buffer belongs to the latest reader. The records that it has not received
+	// count as lag until the next reader begins.
+	buffer atomic.Pointer[buffer]
 
 	// The sending mutex is held while records are being sent to the reader. A
 	// send is abandoned when that claim ends.

@@ -1,0 +1,114 @@
+package saramagroup_test
+
+import (
+	"context"
+	"errors"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/health"
+	"github.com/assignkit/assignkit/consumer/metrics"
+	"github.com/assignkit/assignkit/consumer/saramagroup"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategies/load"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func statusOf(h http.Handler) int {
+	response := httptest.NewRecorder()
+	h.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/", nil))
+	return response.Code
+}
+
+// expectState checks a group's state, and what the probes make of it.
+func (r *simulation) expectState(when string, g saramagroup.Group, state string) {
+	r.Helper()
+	r.equal("group "+when, g.Stats().Group, r.name)
+	r.equal("state "+when, g.Stats().State, state)
+	running := state == "stable"
+	err := g.Ready()
+	if running && err != nil || !running && !errors.Is(err, consumer.ErrNotRunning) {
+		r.Errorf("Ready %s returned %v", when, err)
+	}
+	r.equal("ready "+when, statusOf(health.Ready(g)) == http.StatusOK, running)
+	r.equal("live "+when, statusOf(health.Live(g)) == http.StatusOK, state != "ended")
+	r.equal("status "+when, statusOf(health.Status(g, nil)), http.StatusOK)
+}
+
+// scrapeLag returns the values of the lag metric.
+func (r *simulation) scrapeLag(registry *prometheus.Registry) (lags []float64) {
+	families, err := registry.Gather()
+	r.must(err)
+	for _, family := range families {
+		if family.GetName() != "assignkit_consumer_lag_records" {
+			continue
+		}
+		for _, metric := range family.GetMetric() {
+			lags = append(lags, metric.GetGauge().GetValue())
+		}
+	}
+	return lags
+}
+
+func TestStatsAndReady(t *testing.T) {
+	inEveryMode(t, 1, func(r *simulation) {
+		r.produce(0, 10)
+		collector := metrics.New(metrics.Config{Group: r.name})
+		registry := prometheus.NewPedanticRegistry()
+		r.must(registry.Register(collector))
+		r.options.Observer = collector
+		g := r.group("a").(saramagroup.Group)
+		r.must(collector.Watch(g))
+		r.expectState("before Consume", g, "down")
+		r.equal("lag before Consume", r.scrapeLag(registry), "[]")
+
+		h := &handler{consume: func(s session, c claim) error {
+			for range 3 {
+				s.MarkMessage(<-c.Messages(), "")
+			}
+			time.Sleep(time.Second)
+			r.expectState("in a session", g, "stable")
+			r.equal("member", g.Stats().Member, s.MemberID())
+			r.equal("lag with buffered records", r.scrapeLag(registry), []int{len(c.Messages())})
+			return nil
+		}}
+		r.consume(r.Context(), g, h)
+		r.expectState("between sessions", g, "stable")
+		r.equal("lag between sessions", r.scrapeLag(registry), "[7]")
+		time.Sleep(time.Minute)
+		r.expectState("between members", g, "down")
+		r.consume(r.Context(), g, h)
+		r.must(g.Close())
+		r.expectState("after Close", g, "ended")
+		r.equal("lag after Close", r.scrapeLag(registry), "[]")
+	})
+}
+
+// The handler needs 7 ms for a record, and 100 records arrive each second.
+func TestUtilisation(t *testing.T) {
+	for name, burst := range map[string]int{"single records": 1, "bursts": 10, "more than the buffer": 400} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			r := newSimulation(t, saramagroup.Options{Assignors: []strategy.Assignor{load.Assignor{}}}, 1)
+			var seen tally
+			h := seen.marking(7 * time.Millisecond)
+			g := r.start("a", h).(saramagroup.Group)
+			r.await(h, "claim", 1)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			for ctx.Err() == nil {
+				r.produce(0, burst)
+				time.Sleep(time.Duration(burst) * 10 * time.Millisecond)
+			}
+			got := g.Stats().Load
+			if got == nil || math.Abs(got.Utilisation-0.7) > 0.1 {
+				t.Errorf("the load is %+v, want a utilisation of 0.7", got)
+			}
+		})
+	}
+}
