@@ -8,6 +8,8 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/consumer/saramagroup"
+	"github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
 
@@ -169,15 +171,16 @@ func TestRecordsDuringARebalanceWithoutACommit(t *testing.T) {
 			<-written
 			return nil
 		}
-		r.start("a", h)
+		g := r.start("a", h).(saramagroup.Group)
 		r.await(h, "claim", 2)
-		ids := r.produce(0, 3)
+		ids := append(r.produce(0, 3), r.produce(1, 3)...)
 		r.expect(&seen, ids)
 		r.start("b", &handler{})
 		r.await(h, "cleanup", 1)
-		ids = append(ids, r.produce(0, 3)...)
+		between := [][]fakecluster.RecordID{r.produce(0, 3), r.produce(1, 3)}
 		close(written)
-		r.await(h, "setup [0]", 1)
-		r.expectOnce(&seen, ids)
+		r.await(h, "claim", 3)
+		kept := g.Stats().Owned[0].Partitions[0] // under KIP-848, it may be either
+		r.expectOnce(&seen, append(ids, between[kept]...))
 	})
 }
