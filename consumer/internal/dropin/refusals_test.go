@@ -1,0 +1,36 @@
+package dropin
+
+import (
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer/internal/parttest"
+)
+
+// Each error occurs once a second, and the patience is 2 s.
+func TestLastingRefusals(t *testing.T) {
+	const loading = sarama.ErrOffsetsLoadInProgress
+	for want, list := range map[string][]error{
+		"[false false true false]":       {loading, io.EOF, sarama.ErrNotCoordinatorForConsumer, loading},
+		"[false false false false]":      {loading, loading, nil, loading},
+		"[false false false false true]": {loading, sarama.ErrRebalanceInProgress, loading, loading, loading},
+		"[true]":                         {sarama.ErrGroupAuthorizationFailed},
+		"[false]":                        {sarama.ErrFencedInstancedId}, // the member ends, and reports it
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := refusals{}
+			var got []bool
+			for _, err := range list {
+				r.lasting(kmsg.FindCoordinator, nil, 2*time.Second) // other requests do not matter
+				got = append(got, r.lasting(kmsg.JoinGroup, err, 2*time.Second))
+				time.Sleep(time.Second)
+			}
+			(&parttest.Journal{T: t}).Equal(got, want)
+		})
+	}
+}
