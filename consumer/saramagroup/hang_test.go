@@ -61,6 +61,35 @@ var hangComparisons = map[string]comparison{
 	},
 }
 
+// The member cannot know when between two heartbeats a rebalance began. It must
+// not give up while the group may still be waiting.
+func TestAFlushMayTakeTheRebalanceTimeout(t *testing.T) {
+	inEveryMode(t, 2, func(r *simulation) {
+		r.adjust = func(c *sarama.Config) {
+			c.Consumer.Group.Rebalance.Timeout = 10 * time.Second
+			c.Consumer.Group.Heartbeat.Interval = 3 * time.Second
+		}
+		r.produce(0, 1)
+		h := &handler{consume: func(s session, c claim) error {
+			var last *sarama.ConsumerMessage
+			for last = range c.Messages() {
+			}
+			time.Sleep(6500 * time.Millisecond)
+			if last != nil {
+				s.MarkMessage(last, "")
+			}
+			return nil
+		}}
+		r.start("a", h)
+		r.await(h, "claim", 2)
+		time.Sleep(time.Second)
+		r.start("b", &handler{})
+		r.await(h, "cleanup", 1)
+		time.Sleep(time.Second)
+		r.equal("commit", r.committed(), 1)
+	})
+}
+
 func TestCommitReturnsDuringRetriableErrors(t *testing.T) {
 	for _, code := range []sarama.KError{
 		sarama.ErrOffsetsLoadInProgress, sarama.ErrNotCoordinatorForConsumer, sarama.ErrRequestTimedOut,

@@ -2,6 +2,7 @@ package saramagroup_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +28,9 @@ func (r *simulation) expectPanic(g sarama.ConsumerGroup, h *handler) {
 	err := g.Consume(r.Context(), []string{r.name}, h)
 	if !errors.Is(err, errBroken) {
 		r.Errorf("Consume returned %v, want the panic", err)
+	}
+	if !strings.Contains(r.log.String(), "panic_test.go") {
+		r.Error("the panic's stack was not logged")
 	}
 }
 

@@ -11,6 +11,8 @@ import "github.com/assignkit/assignkit/consumer/internal/session"
 type undo struct {
 	mark     session.Mark
 	received int64 // the count of received records when mark was taken
+	latest   int64 // the count at the latest mark
+	used     bool  // there has been a mark
 	// inRun is true if the next mark may follow without another receive, as
 	// when a handler marks each record of a batch.
 	inRun bool
@@ -19,7 +21,9 @@ type undo struct {
 // note is called for each mark, with the previous one. The parameter caughtUp
 // is true if the new mark covers all received records.
 func (u *undo) note(previous session.Mark, received int64, caughtUp bool) {
-	first := !u.continues(received)
+	first := !u.used || received != u.latest && !u.continues(received)
+	u.used = true
+	u.latest = received
 	if first {
 		u.mark = previous
 		u.received = received

@@ -9,7 +9,8 @@ import (
 )
 
 // In a script, "r" receives the next record, "m" marks the next unmarked one,
-// and "M" marks the last one received. The handler then panics.
+// and "M" marks the last one received. With "l", the count of received records
+// lags by one from then on, as during a send. The handler then panics.
 func TestUndoMarks(t *testing.T) {
 	parttest.Run(t, func(r *parttest.Rig) {
 		member := &Member{Member: sessiontest.New(r, nil).Member}
@@ -25,6 +26,8 @@ func TestUndoMarks(t *testing.T) {
 			"rrrMrrrmm":  3,
 			"rrrMrrrmmm": 3,
 			"rrrmm":      0,
+			"rmrrlmm":    1,
+			"rmlrmrmrm":  3,
 		} {
 			s := &groupSession{}
 			shared := &session.Feed{At: parttest.At(0), Mark: session.Mark{Offset: none}}
@@ -38,12 +41,15 @@ func TestUndoMarks(t *testing.T) {
 				switch step {
 				case 'r':
 					<-c.buffer.messages
+				case 'l':
+					c.buffer.sent.Add(-1)
 				case 'm':
 					f.raise(s, max(0, f.Mark.Offset)+1, "")
 				case 'M':
 					f.raise(s, c.buffer.received(), "")
 				}
 			}
+			c.buffer.sent.Store(10)
 			c.undoMarks()
 			f.raise(s, 10, "") // later marks are ignored
 			if f.Mark.Offset != want {
