@@ -9,11 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/health"
-	"github.com/assignkit/assignkit/consumer/metrics"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/load"
@@ -41,32 +38,21 @@ func (r *simulation) expectState(when string, g saramagroup.Group, state string)
 	r.equal("status "+when, statusOf(health.Status(g, nil)), http.StatusOK)
 }
 
-// scrapeLag returns the values of the lag metric.
-func (r *simulation) scrapeLag(registry *prometheus.Registry) (lags []float64) {
-	families, err := registry.Gather()
-	r.must(err)
-	for _, family := range families {
-		if family.GetName() != "assignkit_consumer_lag_records" {
-			continue
-		}
-		for _, metric := range family.GetMetric() {
-			lags = append(lags, metric.GetGauge().GetValue())
-		}
+// lags returns the lag of each partition that is being read.
+func lags(g saramagroup.Group) (list []int64) {
+	for _, p := range g.Stats().Partitions {
+		lag, _ := p.Lag()
+		list = append(list, lag)
 	}
-	return lags
+	return list
 }
 
 func TestStatsAndReady(t *testing.T) {
 	inEveryMode(t, 1, func(r *simulation) {
 		r.produce(0, 10)
-		collector := metrics.New(metrics.Config{Group: r.name})
-		registry := prometheus.NewPedanticRegistry()
-		r.must(registry.Register(collector))
-		r.options.Observer = collector
 		g := r.group("a").(saramagroup.Group)
-		r.must(collector.Watch(g))
 		r.expectState("before Consume", g, "down")
-		r.equal("lag before Consume", r.scrapeLag(registry), "[]")
+		r.equal("lag before Consume", lags(g), "[]")
 
 		h := &handler{consume: func(s session, c claim) error {
 			for range 3 {
@@ -75,18 +61,18 @@ func TestStatsAndReady(t *testing.T) {
 			time.Sleep(time.Second)
 			r.expectState("in a session", g, "stable")
 			r.equal("member", g.Stats().Member, s.MemberID())
-			r.equal("lag with buffered records", r.scrapeLag(registry), []int{len(c.Messages())})
+			r.equal("lag with buffered records", lags(g), []int{len(c.Messages())})
 			return nil
 		}}
 		r.consume(r.Context(), g, h)
 		r.expectState("between sessions", g, "stable")
-		r.equal("lag between sessions", r.scrapeLag(registry), "[7]")
+		r.equal("lag between sessions", lags(g), "[7]")
 		time.Sleep(time.Minute)
 		r.expectState("between members", g, "down")
 		r.consume(r.Context(), g, h)
 		r.must(g.Close())
 		r.expectState("after Close", g, "ended")
-		r.equal("lag after Close", r.scrapeLag(registry), "[]")
+		r.equal("lag after Close", lags(g), "[]")
 	})
 }
 
