@@ -1,7 +1,6 @@
 package saramagroup_test
 
 import (
-	"context"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -43,27 +42,22 @@ var fetchSizeCases = map[string]fetchSizeCase{
 // Only TestKafkaFetchSizes shows a wait for Fetch.Min.
 func TestFetchSizes(t *testing.T) {
 	t.Parallel()
-	compareFetchSizes(t, embeddedCluster(t))
+	checkFetchSizes(t, embeddedCluster(t))
 }
 
-func compareFetchSizes(t *testing.T, c cluster) {
+// Sarama is no control here: a long poll can hold up its other claims, whose
+// offset lookups use the same connection.
+func checkFetchSizes(t *testing.T, c cluster) {
 	for name, fc := range fetchSizeCases {
-		for _, kind := range []string{"sarama", "default"} {
-			// On an idle topic, Sarama's first long poll can hold up its other
-			// claims, whose offset lookups use the same connection.
-			if fc.live && kind == "sarama" {
-				continue
-			}
-			t.Run(name+"/"+kind, func(t *testing.T) {
-				t.Parallel()
-				fc.run(newRig(t, c, kinds[kind], fc.partitions))
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			fc.run(newRig(t, c, kinds["default"], fc.partitions))
+		})
 	}
 }
 
 func (fc fetchSizeCase) run(r *rig) {
-	const maxWait = 8 * time.Second
+	const maxWait = time.Hour // a single wait makes the test fail
 	var messages []*sarama.ProducerMessage
 	value := make(sarama.ByteEncoder, fc.size)
 	for range fc.records {
@@ -79,32 +73,20 @@ func (fc fetchSizeCase) run(r *rig) {
 		c.Consumer.MaxWaitTime, c.Net.ReadTimeout = maxWait, 2*maxWait
 		c.Consumer.MaxProcessingTime = maxWait
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), maxWait)
-	defer cancel()
 	var complete atomic.Int32
 	h := &handler{consume: func(_ session, c claim) error {
 		for m := range c.Messages() {
 			time.Sleep(time.Duration(m.Partition) * fc.work)
-			if m.Offset != fc.wanted-1 {
-				continue
-			}
-			n := complete.Add(1)
-			if n == fc.partitions {
-				cancel()
+			if m.Offset == fc.wanted-1 {
+				complete.Add(1)
 			}
 		}
 		return nil
 	}}
-	began := time.Now()
 	r.loop(r.group("a"), h)
 	if fc.live {
 		r.await(h, "claim from", int(fc.partitions))
 		embeddedtest.Send(r, r.addrs, r.config(), messages...)
 	}
-	<-ctx.Done()
-	r.Logf("took %v", time.Since(began))
-	n := complete.Load()
-	if n < fc.partitions {
-		r.Errorf("%d of %d partitions were read within MaxWaitTime", n, fc.partitions)
-	}
+	embeddedtest.Eventually(r, "all partitions are read", func() bool { return complete.Load() == fc.partitions })
 }

@@ -11,7 +11,7 @@ import (
 func TestKafkaFetchSizes(t *testing.T) {
 	k := kafkatest.Start(t, kafkatest.Config{})
 	client := k.Client()
-	compareFetchSizes(t, cluster{
+	checkFetchSizes(t, cluster{
 		addrs: k.Addrs(), config: kafkatest.ClientConfig,
 		create: func(t *testing.T, topic string, partitions int32) { client.Create(t, topic, partitions) },
 	})
