@@ -79,7 +79,7 @@ func TestOffsetsCarryOver(t *testing.T) {
 // their imports.
 func TestGuides(t *testing.T) {
 	for client, files := range map[string][]string{
-		"sarama": {"sarama_after.go"}, "franz-go": {"franz_before.go", "franz_after.go"},
+		"sarama": {"sarama_after.go", "sarama_probes.go"}, "franz-go": {"franz_before.go", "franz_after.go"},
 	} {
 		var shown, programs []byte
 		migration, _, _ := strings.Cut(guide(t, client), "## Using only the assignors")
