@@ -109,7 +109,7 @@ func (c *claim) open() error {
 	}
 	// With a mark, the worker need not have found its own start.
 	ready := wait.Until(c.ctx, func() bool { return fetching() || w != nil && f.Marked().Moved })
-	if !ready || c.ctx.Err() != nil {
+	if !ready || wait.Closed(c.ctx.Done()) {
 		return nil
 	}
 	to := c.seek(current, openedAt, d.commits(f.At.Topic))
