@@ -27,6 +27,7 @@ type feed struct {
 	// truncatedAt is where the log was truncated, or -1. It replaces the
 	// committed offset until the next commit.
 	truncatedAt int64
+	outdated    int64 // the committed offset that was first fetched after the truncation, or -1
 	// If Start is the log's end, began is where the latest claim began, and
 	// stopped is after the last record that it received. Else both are -1.
 	began, stopped int64
@@ -45,7 +46,7 @@ type feed struct {
 func (d *Sessions) newFeed(shared *session.Feed, committed int64) *feed {
 	return &feed{
 		Feed: shared, member: &d.member, committed: committed, initial: session.InitialOffset(shared.Start),
-		truncatedAt: none, began: none, stopped: none,
+		truncatedAt: none, outdated: none, began: none, stopped: none,
 	}
 }
 

@@ -76,7 +76,8 @@ func (f *feed) adopt(offsets partition.Offsets) {
 	defer f.Unlock()
 	o, ok := offsets.Committed[f.At]
 	metadata := finished.Application(o.Metadata)
-	if ok && f.truncatedAt != none && o.Offset > f.truncatedAt {
+	outdated := ok && f.predatesTruncationLocked(o.Offset)
+	if outdated {
 		f.Mark = session.Mark{Offset: f.truncatedAt, Metadata: metadata, Moved: true, Dirty: true}
 		return
 	}

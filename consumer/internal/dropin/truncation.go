@@ -40,9 +40,23 @@ func (d *Sessions) truncated(_ context.Context, reset callbacks.Reset) error {
 		return nil
 	}
 	f.truncatedAt = reset.Next
+	f.outdated = none
 	if sent {
 		f.marker = nil
 		c.fail(sarama.ErrOffsetOutOfRange)
 	}
 	return nil
+}
+
+// predatesTruncationLocked notes a fetched offset, and reports whether it lies
+// in the truncated part of the log. Once the offset changes, a transaction may
+// have committed it, so the truncation is forgotten.
+func (f *feed) predatesTruncationLocked(committed int64) bool {
+	if f.outdated == none {
+		f.outdated = committed
+	}
+	if committed != f.outdated {
+		f.truncatedAt = none
+	}
+	return f.truncatedAt != none && committed > f.truncatedAt
 }
