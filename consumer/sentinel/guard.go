@@ -41,7 +41,7 @@ type guard struct {
 	session *session // nil while no sentinel runs
 	ended   bool
 	trouble bool
-	stuck   bool
+	stuck   *session // the session whose write has timed out, until it completes
 }
 
 func newGuard(m *consumer.Guarded, settings sentinelproto.Settings, begin func() (*session, error)) *guard {
@@ -66,7 +66,7 @@ func (g *guard) Tell(w consumer.Will) {
 	g.mu.Lock()
 	g.member = m
 	s, timeout := g.session, tellTime
-	if g.stuck {
+	if g.stuck == s {
 		timeout = 0
 	}
 	g.mu.Unlock()
@@ -76,8 +76,8 @@ func (g *guard) Tell(w consumer.Will) {
 	heard := s.send(&sentinelproto.Message{Member: m}, timeout)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !heard && s == g.session && !g.stuck {
-		g.stuck = true
+	if !heard && s == g.session && g.stuck != s {
+		g.stuck = s
 		g.tellTrouble(ErrStuck)
 		go g.unstick(s)
 	}
@@ -88,8 +88,8 @@ func (g *guard) unstick(s *session) {
 	heard := s.flushed()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.stuck = false
 	if heard && s == g.session {
+		g.stuck = nil
 		g.tellTrouble(nil)
 	}
 }
@@ -162,7 +162,9 @@ func (g *guard) watch(s *session) error {
 				return errors.Join(fmt.Errorf("%w: %w", ErrStart, err), s.abandon())
 			}
 			g.mu.Lock()
-			g.tellTrouble(nil)
+			if g.stuck != s { // a stuck sentinel may not have the member's id yet
+				g.tellTrouble(nil)
+			}
 			g.mu.Unlock()
 		case <-late.C:
 			if ready != nil {

@@ -189,7 +189,10 @@ func (p *plan) die() {
 	reports := make(chan error, 8)
 	g := new(sentinel.Sentinel).Guard(consumer.Guarded{
 		Group: p.Group, Sarama: saramaConfig(), SessionTimeout: cmp.Or(p.Session, embeddedtest.Patience),
-		Report: func(err error) { reports <- err },
+		Report: func(err error) {
+			fmt.Println("trouble", err)
+			reports <- err
+		},
 	})
 	g.Tell(consumer.Will{MemberID: "m-1", Brokers: p.Brokers})
 	if len(reports) > 0 && errors.Is(<-reports, sentinel.ErrStuck) {

@@ -1,0 +1,50 @@
+package sentinel
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
+)
+
+// A sentinel that is ready cannot remove the member until it has the member's
+// id. So the trouble ends only once that is written.
+func TestStuckUntilTheMemberIsWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		reports := make(chan error, 8)
+		member := &consumer.Guarded{Sarama: sarama.NewConfig(), Report: func(err error) { reports <- err }}
+		g := newGuard(member, sentinelproto.Settings{}, func() (*session, error) {
+			return newSession(near, nil, nil), nil
+		})
+		defer g.Goodbye()
+		defer func() { _ = far.Close() }()
+		in := bufio.NewReader(far)
+		_, _ = in.ReadString('\n') // the Hello
+
+		g.Tell(consumer.Will{MemberID: "m-1"})
+		err := <-reports
+		if !errors.Is(err, ErrStuck) {
+			t.Fatalf("reported %v, want ErrStuck", err)
+		}
+
+		_, _ = io.WriteString(far, `{"Ready":true}`+"\n")
+		synctest.Wait()
+		if len(reports) > 0 {
+			t.Fatalf("reported %v before the member's id was written", <-reports)
+		}
+
+		_, _ = in.ReadString('\n')
+		err = <-reports
+		if err != nil {
+			t.Errorf("reported %v, want the recovery", err)
+		}
+	})
+}
