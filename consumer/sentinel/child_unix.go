@@ -25,13 +25,12 @@ const streamFD = 3
 func child() int {
 	signal.Ignore(syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
 	closeInherited()
-	conn, err := net.FileConn(os.NewFile(streamFD, "stream")) // duplicates the descriptor
+	conn, err := openStream(streamFD)
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "%s: internal flag; the sentinel process must be started by the program itself\n",
 			marker)
 		return 2
 	}
-	_ = unix.Close(streamFD)
 	// Standard error is a pipe to the member's process. After that process
 	// dies, writing to the pipe would kill the sentinel before it sends
 	// LeaveGroup.
@@ -44,6 +43,15 @@ func child() int {
 		return 1 // no process is left to receive the error
 	}
 	return 0
+}
+
+// openStream turns a descriptor into a connection, which has a copy of it.
+func openStream(fd uintptr) (net.Conn, error) {
+	file := os.NewFile(fd, "stream")
+	// A file that stays open is closed by the garbage collector. Its number
+	// may by then be that of the connection to the broker.
+	defer func() { _ = file.Close() }()
+	return net.FileConn(file)
 }
 
 // closeInherited closes descriptors leaked by the parent. It keeps the Go
