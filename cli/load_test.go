@@ -102,12 +102,13 @@ func reportOf(member string, work float64) string {
 	return r.Encode()
 }
 
-// store commits metadata for the first partitions.
+// store commits metadata for the first partitions. The first gets the offset -1,
+// as from a member of e9ed79df.
 func (g *reportingGroup) store(metadata ...string) {
 	g.t.Helper()
 	offsets := map[int32]sarama.OffsetAndMetadata{}
 	for p, text := range metadata {
-		offsets[int32(p)] = sarama.OffsetAndMetadata{Offset: workload.NoOffset, Metadata: text}
+		offsets[int32(p)] = sarama.OffsetAndMetadata{Offset: int64(p) - 1, Metadata: text}
 	}
 	byTopic := map[string]map[int32]sarama.OffsetAndMetadata{"t": offsets}
 	if _, err := embeddedtest.Admin(g.t, g.cluster).AlterConsumerGroupOffsets(reportGroup, byTopic, nil); err != nil {
@@ -160,6 +161,11 @@ func testCommandsShowLoadReports(t *testing.T, g *reportingGroup) {
 
 	g.store(reportOf(g.member, 0))
 	g.prints(describe, "needs 1.0 members", " 0% t:")
+
+	g.store(strings.Replace(reportOf(g.member, 1), " 0.01 ", " 0 ", 1) + " unmeasured")
+	if strings.Contains(g.prints(describe, "untimed records: 1"), "needs") {
+		t.Error("an unknown cost counts as no work")
+	}
 
 	g.store(reportOf(g.member, 1.2), reportOf(g.member, 0.2), reportOf(g.member, 0.1), "junk")
 	g.prints(describe, "needs 2.0 members", "TOO HOT for any member: t:0; .*Workers", " 180% t:",

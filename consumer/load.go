@@ -1,6 +1,8 @@
 package consumer
 
 import (
+	"context"
+	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/consumer/internal/loadreport"
@@ -20,10 +22,14 @@ type LoadStats struct {
 	// Slowdown is how many times slower than usual the member's handler is now.
 	Slowdown float64
 	// MembersNeeded is how many members the group needs for a utilisation of
-	// 0.8. Only the owner of the first topic's partition 0 computes this
-	// number. Other members report 0.
+	// 0.8, and to clear a lasting backlog. It is never below the group's size
+	// while the group is in trouble. Only the owner of the first topic's
+	// partition 0 computes this number. Other members report 0.
 	MembersNeeded float64
-	Partitions    []PartitionLoad // sorted
+	// MembersNeededReason says why MembersNeeded is higher or lower than the work
+	// alone would make it. It is usually empty, and its wording may change.
+	MembersNeededReason string
+	Partitions          []PartitionLoad // sorted
 }
 
 // PartitionLoad is the measured load of one partition.
@@ -35,6 +41,9 @@ type PartitionLoad struct {
 	// TooHot says that records arrive in the partition faster than one member
 	// can process them. Only Workers or a better partitioning key can help.
 	TooHot bool
+	// Unmeasured says that many records could not be timed, because a Sarama
+	// handler did not mark them. Cost and Share are then guesses, or 0.
+	Unmeasured bool
 }
 
 // loadTrouble is the value of [SignalTrouble.Signal] when the member fails to
@@ -82,7 +91,8 @@ func (m *member) wireMeter() {
 	case *poller:
 		opts.MaxSlots, opts.MaxBatch = 1, chunk
 	}
-	m.load.meter, m.load.store = meter.New(opts), loadreport.NewStore(m.clientConfig())
+	m.load.meter = meter.New(opts)
+	m.load.store = loadreport.NewStore(m.clientConfig())
 	if p, polls := m.delivery.(*poller); polls {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -95,9 +105,18 @@ func (m *member) wireReporter() {
 		m.load.reporter = loadreport.New(loadreport.Options{
 			Meter: m.load.meter, Store: m.load.store, Table: m.table, Topics: m.topics, Sarama: m.conf, Log: m.log,
 			MemberID: func() string { return m.loop.Status().MemberID }, InstanceID: m.cfg.InstanceID,
+			Members: m.groupMembers,
 			Trouble: func(err error) { m.observe(SignalTrouble{Signal: loadTrouble, Err: err}) },
 		})
 	}
+}
+
+func (m *member) groupMembers(ctx context.Context) ([]strategy.Member, error) {
+	members, err := m.client.Members(ctx, m.cfg.brokerAssigns())
+	if err != nil {
+		return nil, fmt.Errorf("counting the members of group %s failed: %w", m.cfg.Group, err)
+	}
+	return members, nil
 }
 
 // stats returns the measured load, or nil if the member does not measure load.
@@ -106,13 +125,15 @@ func (l *loadWiring) stats() *LoadStats {
 		return nil
 	}
 	status := l.reporter.Status()
-	s := &LoadStats{MembersNeeded: status.MembersNeeded, Slowdown: 1}
+	s := &LoadStats{MembersNeeded: status.MembersNeeded, MembersNeededReason: status.Reason, Slowdown: 1}
 	for i, r := range status.Results {
 		member := r.Member()
-		s.Utilisation, s.Slots, s.Slowdown = s.Utilisation+member.Utilisation(r.Work()), int(r.Slots), r.Slowdown
+		s.Utilisation += member.Utilisation(r.Work())
+		s.Slots = int(r.Slots)
+		s.Slowdown = r.Slowdown
 		s.Partitions = append(s.Partitions, PartitionLoad{
 			Partition: status.Partitions[i], Arrivals: r.Arrivals, Cost: r.Cost * r.Slowness,
-			Share: r.Work() / member.Speed, TooHot: r.TooHot,
+			Share: r.Work() / member.Speed, TooHot: r.TooHot, Unmeasured: r.Unmeasured,
 		})
 	}
 	return s

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
@@ -24,6 +25,23 @@ const (
 // [FailurePolicy.next], unless the error is due to a seek, a revocation or
 // shutdown.
 func (s *sink) next(err error, attempt, retries int) (step, time.Duration) {
+	next, delay := s.decide(err, attempt, retries)
+	measureFailure(s.Account, next, delay)
+	return next, delay
+}
+
+// measureFailure tells the load meter what became of a handler's error.
+func measureFailure(a *meter.Account, next step, delay time.Duration) {
+	switch next {
+	case stepPostpone:
+		a.Postponed(delay)
+	case stepRetry, stepGiveUp:
+		a.Failed()
+	case stepStop, stepLeave, stepObsolete:
+	}
+}
+
+func (s *sink) decide(err error, attempt, retries int) (step, time.Duration) {
 	f := &s.cfg.Failure
 	switch next, delay := f.next(err, attempt, retries); {
 	case s.cancelled():

@@ -217,6 +217,10 @@ func (m *member) retryClaim(ctx context.Context, key any, f supervisor.Failure, 
 		}
 	}
 	delay, again := m.retryOrStop(key, &HandlerError{Partition: f.Partition, Offset: f.Offset, Err: f.Err}, tries)
+	if w := m.table.Worker(f.Partition); w != nil {
+		next, _ := m.cfg.Failure.next(f.Err, 1, -1)
+		measureFailure(w.Account, next, delay)
+	}
 	return again && wait.Sleep(ctx, delay)
 }
 

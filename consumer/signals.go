@@ -35,8 +35,9 @@ import (
 // While the group is stable, the leader does a trial run of the assignor after
 // each measurement, without applying the result. If two trials in a row would
 // move partitions, the leader triggers a rebalance. After a change of
-// [strategy.SignalActive], one such trial is enough. If a trial times out, the
-// leader runs no more trials until the next assignment.
+// [strategy.SignalActive], one such trial is enough. While a member has slowed
+// down, it takes four. If a trial times out, the leader runs no more trials until
+// the next assignment.
 type Signals struct {
 	// Measure lists the application's own signals. A signal named "lag" or
 	// "rate" replaces the built-in signal of that name.
@@ -54,11 +55,11 @@ type Signals struct {
 	// HoldDown is the minimum time between two rebalances that signals trigger.
 	// The time doubles after each such rebalance that does not stabilize the
 	// assignment, up to 64 times HoldDown. The doubling does not apply once the
-	// highest lag of any member has grown by 50%. If a member's measured
-	// utilisation is 1.3 or more, the wait is only 2 s, up to four times in a
-	// row. If HoldDown is negative, signals never trigger a rebalance, but
-	// other rebalances still use them. The default is 5 min, or 3 s if an
-	// assignor uses load signals.
+	// highest lag of any member has grown by 50%. With load signals, trials must
+	// propose moves for all that time, and it halves only after two minutes
+	// without such a trial. If HoldDown is negative, signals never trigger a
+	// rebalance, but other rebalances still use them. The default is 5 min, or
+	// 3 s if an assignor uses load signals.
 	HoldDown time.Duration
 }
 

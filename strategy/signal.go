@@ -17,7 +17,7 @@ const (
 // reported measurements. See docs/load.md.
 const (
 	SignalLoadWork     = "load_work"     // per partition: work that arrives per second
-	SignalLoadBacklog  = "load_backlog"  // per partition: work that waits for the handler
+	SignalLoadBacklog  = "load_backlog"  // per partition: work that keeps waiting for the handler
 	SignalLoadArrivals = "load_arrivals" // per partition: records that arrive per second
 	SignalLoadCost     = "load_cost"     // per partition: work per record
 
@@ -28,6 +28,13 @@ const (
 	// SignalLoadSlowdown is the factor by which a member has slowed down,
 	// compared with its earlier speed.
 	SignalLoadSlowdown = "load_slowdown"
+	// SignalLoadDelay is the seconds that a member needs for the records that
+	// wait now, or 0 below two seconds. Unlike [SignalLoadBacklog], it includes
+	// bursts.
+	SignalLoadDelay = "load_delay"
+	// SignalLoadBurst is the longest delay that a member has cleared without help
+	// in the last minutes, or 0 below two seconds.
+	SignalLoadBurst = "load_burst"
 )
 
 // SignalUser is an optional interface for an [Assignor] that uses signals,

@@ -35,3 +35,16 @@ func TestStatusShowsLoad(t *testing.T) {
 		t.Errorf("a member that does not measure shows load:\n%s", got)
 	}
 }
+
+func TestStatusShowsWhatIsUncertain(t *testing.T) {
+	status := health.Status(fixed{stats: consumer.Stats{Load: &consumer.LoadStats{
+		MembersNeeded: 3, MembersNeededReason: workload.ReasonUnmeasured,
+		Partitions: []consumer.PartitionLoad{{Unmeasured: true}},
+	}}}, nil)
+	for _, accept := range []string{"*/*", "text/html"} {
+		_, got := get(status, accept)
+		if !strings.Contains(got, workload.ReasonUnmeasured) || !strings.Contains(got, workload.UnmeasuredAdvice) {
+			t.Errorf("the status lacks the reason or the advice:\n%s", got)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -19,7 +20,7 @@ func newLoadGauges(labels prometheus.Labels) loadGauges {
 		utilisation: desc("utilisation", "Work that arrives, as a share of what the member can do."),
 		slowdown:    desc("slowdown", "How many times slower the member's handler is than it was."),
 		needed: desc("members_needed",
-			"Members that the group's work needs at a utilisation of 0.8. Only one member exports it."),
+			"Members that the group needs for a utilisation of 0.8, and to catch up. Only one member exports it."),
 		share: desc("partition_share", "Work that arrives for the partition, as a share of what the member can do.",
 			"topic", "partition"),
 		tooHot: desc("partition_too_hot", "1 if the partition has more work than one member can do for it, else 0.",
@@ -40,7 +41,9 @@ func (g *loadGauges) collect(out chan<- prometheus.Metric, s *consumer.LoadStats
 	gauge := func(d *prometheus.Desc, value float64, by ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, by...)
 	}
-	gauge(g.utilisation, s.Utilisation)
+	if !slices.ContainsFunc(s.Partitions, isUnknown) {
+		gauge(g.utilisation, s.Utilisation)
+	}
 	gauge(g.slowdown, s.Slowdown)
 	if s.MembersNeeded > 0 {
 		gauge(g.needed, s.MembersNeeded)
@@ -50,7 +53,13 @@ func (g *loadGauges) collect(out chan<- prometheus.Metric, s *consumer.LoadStats
 		if p.TooHot {
 			hot = 1
 		}
-		gauge(g.share, p.Share, topic, partition)
+		if !isUnknown(p) {
+			gauge(g.share, p.Share, topic, partition)
+		}
 		gauge(g.tooHot, hot, topic, partition)
 	}
 }
+
+// isUnknown reports whether a partition's share of 0 only means that none of its
+// records was timed.
+func isUnknown(p consumer.PartitionLoad) bool { return p.Unmeasured && p.Cost == 0 }

@@ -33,4 +33,7 @@ func TestLoadGauges(t *testing.T) {
 	check("on a member that does not count members")
 	m.Stats.Load.MembersNeeded, want["members_needed"] = 3.5, map[string]float64{"": 3.5}
 	check("on the member that does")
+	m.Stats.Load.Partitions[0].Unmeasured = true
+	want["utilisation"], want["partition_share"] = nil, map[string]float64{second: 1.5}
+	check("with a partition whose cost is unknown")
 }

@@ -21,12 +21,21 @@ func (a Assignor) Explain(
 	if err != nil {
 		return strategy.Explanation{}, err
 	}
-	model := workload.ModelOf(t)
-	if model == nil {
+	p, err := solve(ctx, t)
+	if err != nil {
+		return strategy.Explanation{}, err
+	}
+	if p == nil || p.byCount {
+		why := "no load is measured"
+		if p != nil {
+			why = "the traffic is bursty, and no member has needed relief"
+		}
 		e, err := sticky.Assignor{}.Explain(ctx, t.Group, answer, of)
-		e.Assignor, e.Notes = a.Name(), append(e.Notes, "no load is measured, so load assigns as sticky does")
+		e.Assignor = a.Name()
+		e.Notes = append(e.Notes, why+", so load assigns as sticky does")
 		return e, err
 	}
+	model := p.Model
 	terms := strategy.Terms{Assignor: a.Name(), Weights: model.Work, Capacities: make([]float64, len(model.Members))}
 	for m, member := range model.Members {
 		if !t.Group.Members[m].Draining {
@@ -36,10 +45,6 @@ func (a Assignor) Explain(
 	e, err := strategy.Derive(t.Group, answer, of, terms)
 	holder := e.Holder()
 	if err != nil || holder == nil {
-		return e, err
-	}
-	p, err := solve(ctx, t, model)
-	if err != nil {
 		return e, err
 	}
 	topic, _ := t.Topic(of.Topic)

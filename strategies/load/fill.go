@@ -2,12 +2,18 @@ package load
 
 import (
 	"context"
+	"math"
 	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/workload"
 )
 
 // A member gets more partitions if its load is below this fraction of the load
 // that a perfectly balanced assignment would give it.
 const underfilled = 0.75
+
+// rounding is the relative error that sums of loads may have.
+const rounding = 1e-9
 
 // underused returns the members that should get more work. These members get it
 // even if no member is lagging.
@@ -27,10 +33,14 @@ func (p *plan) isUnderfilled(m int32) bool { return p.level(m, p.load[m]) < unde
 // were just assigned. In that case, fill first rechecks which members are still
 // underused.
 func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
+	typical := p.Typical()
+	isSlow := func(m int32) bool {
+		return len(p.owned[m]) == 0 && p.Members[m].Slowdown > clearlyFaster*typical.Slowdown
+	}
+	healthy := slices.DeleteFunc(slices.Clone(underused), isSlow)
 	if placed {
 		underused = slices.DeleteFunc(underused, func(m int32) bool { return !p.isUnderfilled(m) })
 	}
-	typical := p.Typical()
 	for len(underused) > 0 && ctx.Err() == nil {
 		k := 0
 		for j, m := range underused {
@@ -39,7 +49,8 @@ func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
 			}
 		}
 		to := underused[k]
-		choose, slow := p.bestFor, len(p.owned[to]) == 0 && p.Members[to].Slowdown > clearlyFaster*typical.Slowdown
+		slow := isSlow(to)
+		choose := p.bestFor
 		if slow {
 			choose = p.probeFor
 		}
@@ -51,6 +62,7 @@ func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
 			underused = slices.Delete(underused, k, k+1)
 		}
 	}
+	p.fillQuiet(ctx, healthy)
 }
 
 // probeFor returns a light partition to give to a slow member, so that its
@@ -61,7 +73,7 @@ func (p *plan) probeFor(to int32) int32 {
 	for i, from := range p.owner {
 		// Skip idle partitions, because they cannot show how fast the member
 		// is.
-		if from >= 0 && len(p.owned[from]) > 1 && p.Work[i] > 0 && (best < 0 || p.demand[i] < p.demand[best]) &&
+		if from >= 0 && len(p.owned[from]) > 1 && !p.isQuiet(int32(i)) && (best < 0 || p.demand[i] < p.demand[best]) &&
 			p.table.Subscribed(int(to), int(p.topic[i])) {
 			best = int32(i)
 		}
@@ -81,11 +93,11 @@ func (p *plan) bestFor(to int32) int32 {
 		if level <= highest || len(p.owned[from]) < 2 {
 			continue
 		}
-		peak := level - min(leastGain*p.even, p.reserve/p.Members[from].Speed/2)
+		peak := level * (1 - rounding)
 		for _, i := range p.owned[from] {
 			with := p.level(to, p.load[to]+p.share(i, to))
 			after := max(with, p.level(from, p.load[from]-p.share(i, from)))
-			if after < peak && p.causes[i] != causeFill && p.fits(i, to, with) {
+			if after < peak && p.causes[i] != causeFill && !p.isQuiet(i) && p.fits(i, to, with) {
 				best, peak, highest = i, after, level
 			}
 		}
@@ -99,4 +111,25 @@ func (p *plan) bestFor(to int32) int32 {
 func (p *plan) fits(i, to int32, level float64) bool {
 	return (level <= goal*p.evenLevel() || len(p.owned[to]) == 0) &&
 		!p.tooSlow(i, to, p.Members[p.owner[i]].PartitionSpeed) && p.table.Subscribed(int(to), int(p.topic[i]))
+}
+
+// hasEvenCounts reports whether the members that own partitions have nearly the
+// counts that sticky would give them. A member that is too slow to own any shows
+// that counts are not enough.
+func (p *plan) hasEvenCounts() bool {
+	const slack = 2 // allows for rounding, and for one move
+	var partitions, capacity float64
+	for _, m := range p.active {
+		if len(p.owned[m]) > 0 {
+			partitions += float64(len(p.owned[m]))
+			capacity += float64(p.table.Group.Members[m].Share())
+		}
+	}
+	return !slices.ContainsFunc(p.active, func(m int32) bool {
+		if len(p.owned[m]) == 0 {
+			return p.Members[m].Slowdown >= workload.ClearlySlower
+		}
+		fair := partitions * float64(p.table.Group.Members[m].Share()) / capacity
+		return math.Abs(float64(len(p.owned[m]))-fair) >= slack
+	})
 }

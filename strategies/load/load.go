@@ -9,6 +9,7 @@ package load
 
 import (
 	"context"
+	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -23,7 +24,10 @@ import (
 //     least utilised subscribers.
 //  2. A member without partitions gets its share of the work. If capacities
 //     differ, so does a member that has much less than its share.
-//  3. A member that falls behind gives up partitions, if others have room.
+//  3. A member that stays behind gives up partitions, if others have room.
+//
+// Under bursty traffic, a partition's measured work is partly chance. As long as
+// step 3 has left the partition counts even, sticky then does steps 1 and 2.
 type Assignor struct{}
 
 func init() {
@@ -39,8 +43,8 @@ func (Assignor) Name() string { return "load" }
 // Signals returns the load signals that the assignor uses.
 func (Assignor) Signals() []string {
 	return []string{
-		strategy.SignalLoadBacklog, strategy.SignalLoadCost, strategy.SignalLoadPartitionSpeed,
-		strategy.SignalLoadSlowdown, strategy.SignalLoadSpeed, strategy.SignalLoadWork,
+		strategy.SignalLoadBacklog, strategy.SignalLoadBurst, strategy.SignalLoadCost, strategy.SignalLoadDelay,
+		strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown, strategy.SignalLoadSpeed, strategy.SignalLoadWork,
 	}
 }
 
@@ -50,26 +54,33 @@ func (Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	model := workload.ModelOf(t)
-	if model == nil {
-		return sticky.Assignor{}.Assign(ctx, t.Group)
-	}
-	p, err := solve(ctx, t, model)
+	p, err := solve(ctx, t)
 	if err != nil {
 		return strategy.Assignment{}, err
+	}
+	if p == nil || p.byCount {
+		return sticky.Assignor{}.Assign(ctx, t.Group)
 	}
 	return t.Assignment(p.owner), nil
 }
 
-func solve(ctx context.Context, t *strategy.Table, model *workload.Model) (*plan, error) {
+// solve returns nil if no load is measured.
+func solve(ctx context.Context, t *strategy.Table) (*plan, error) {
+	model := workload.ModelOf(t)
+	if model == nil {
+		return nil, nil
+	}
 	p := newPlan(t, model)
+	uncertain := p.burst > 0 && p.hasEvenCounts()
 	underused := p.underused()
 	placed := p.place(ctx)
-	// A follow-up round only completes the moves of the previous round.
-	if !strategy.HasPromises(ctx) {
-		if p.fill(ctx, underused, placed); !placed {
-			p.relieve(ctx)
-		}
+	followUp := strategy.HasPromises(ctx) // such a round only completes the moves of the previous one
+	if !followUp {
+		p.fill(ctx, underused, placed)
+	}
+	p.byCount = uncertain && (placed || slices.Contains(p.causes, causeFill))
+	if !followUp && !placed {
+		p.relieve(ctx)
 	}
 	return p, ctx.Err()
 }

@@ -22,6 +22,7 @@ type member struct {
 	work                     []float64
 	backlog                  float64
 	speed, perPart, slowdown float64 // speed and slowdown default to 1; perPart defaults to speed
+	delay, burst             float64
 	capacity                 int32
 	draining                 bool
 }
@@ -42,6 +43,7 @@ func groupOf(members ...member) *strategy.Group {
 			Signals: map[string]float64{
 				strategy.SignalLoadSpeed: speed, strategy.SignalLoadPartitionSpeed: cmp.Or(m.perPart, speed),
 				strategy.SignalLoadSlowdown: cmp.Or(m.slowdown, 1),
+				strategy.SignalLoadDelay:    m.delay, strategy.SignalLoadBurst: m.burst,
 			},
 		})
 	}
@@ -68,7 +70,51 @@ func TestWorkedCases(t *testing.T) {
 		},
 		"overloaded": {
 			[]member{{work: times(6, 0.2), backlog: 1}, light},
+			[]int{5, 5}, "is behind", // a member takes one large partition in a round
+		},
+		"overloaded, with small partitions": {
+			[]member{{work: times(30, 0.04), backlog: 1}, light},
+			[]int{27, 7}, "is behind",
+		},
+		"overloaded without a lasting backlog": {
+			[]member{{work: times(6, 0.2), delay: 9}, light},
+			[]int{6, 4}, "",
+		},
+		"a backlog that others have cleared by themselves": {
+			[]member{{work: times(6, 0.2), backlog: 3}, {work: times(4, 0.1), burst: 5}},
+			[]int{6, 4}, "",
+		},
+		"the other has a delay too": {
+			[]member{{work: times(6, 0.2), backlog: 1}, {work: times(4, 0.1), delay: 2}},
+			[]int{6, 4}, "",
+		},
+		"the other is nearly as busy": {
+			[]member{{work: times(20, 0.05), backlog: 1}, {work: times(18, 0.05)}},
+			[]int{20, 18}, "",
+		},
+		"the other is busy, but far less so": {
+			[]member{{work: times(8, 0.2), backlog: 1}, {work: times(9, 0.1)}},
+			[]int{7, 10}, "is behind",
+		},
+		"the other is full": {
+			[]member{{work: times(8, 0.2), backlog: 1}, {work: times(10, 0.1)}},
+			[]int{8, 10}, "",
+		},
+		"small ones go before one that would overload its new owner": {
+			[]member{{work: []float64{0.7, 0.07, 0.07, 0.07, 0.07, 0.07}, backlog: 1}, {work: times(4, 0.07)}},
 			[]int{4, 6}, "is behind",
+		},
+		"quiet ones stay": {
+			[]member{{work: []float64{1.5, 0.001, 0.001}, backlog: 9, speed: 1.5, perPart: 1.5}, light},
+			[]int{3, 4}, "",
+		},
+		"quiet ones are spread in a join": {
+			[]member{{work: append(times(10, 0), 0.3, 0.3)}, {work: times(11, 0)}, {}},
+			[]int{8, 7, 8}, "less than its share",
+		},
+		"quiet ones are spread in a drain": {
+			[]member{{work: times(10, 0), draining: true}, {work: []float64{0.7}}, {work: []float64{0.1}}},
+			[]int{0, 6, 6}, "draining",
 		},
 		"equally behind": {
 			[]member{{work: times(6, 0.2), backlog: 9}, {work: times(6, 0.2), backlog: 9}},
@@ -76,7 +122,7 @@ func TestWorkedCases(t *testing.T) {
 		},
 		"too hot": {
 			[]member{{work: []float64{3, 0.1, 0.1}, backlog: 9}, light},
-			[]int{1, 6}, "is behind",
+			[]int{2, 5}, "is behind",
 		},
 		"too hot, alone": {
 			[]member{{work: []float64{3}, backlog: 9}, light},
@@ -91,19 +137,19 @@ func TestWorkedCases(t *testing.T) {
 		},
 		"slow member": {
 			[]member{{work: times(4, 0.1), backlog: 2, speed: 0.25, slowdown: 4}, light, light},
-			[]int{1, 6, 5}, "is behind",
+			[]int{2, 5, 5}, "is behind",
 		},
 		"slow calls": {
 			[]member{
 				{work: times(2, 0.4), backlog: 2, speed: 1.2, perPart: 0.3, slowdown: 3},
 				{work: times(2, 0.4), speed: 4, perPart: 1},
 			},
-			[]int{0, 4}, "too slow",
+			[]int{1, 3}, "too slow",
 		},
 		"shared slowdown": {
 			[]member{
 				{work: times(6, 0.1), backlog: 9, speed: 0.3, slowdown: 3},
-				{work: times(2, 0.1), speed: 0.3, slowdown: 3},
+				{work: times(2, 0.1), speed: 0.3, slowdown: 3, delay: 4},
 			},
 			[]int{6, 2}, "",
 		},
@@ -114,7 +160,7 @@ func TestWorkedCases(t *testing.T) {
 				{work: times(7, 0.1)},
 				{work: times(7, 0.1)},
 			},
-			[]int{2, 3, 9, 9}, "is behind",
+			[]int{2, 5, 8, 8}, "is behind",
 		},
 		"joins": {
 			[]member{{work: []float64{0.3, 0.1, 0.1, 0.1}}, {}},
@@ -122,7 +168,7 @@ func TestWorkedCases(t *testing.T) {
 		},
 		"joins when idle": {
 			[]member{{work: []float64{1e-9, 0, 0, 0, 0, 0}}, {}},
-			[]int{3, 3}, "less than its share",
+			[]int{4, 2}, "less than its share",
 		},
 		"slow, tried": {
 			[]member{light, light, {speed: 0.3, slowdown: 5}},
@@ -133,7 +179,7 @@ func TestWorkedCases(t *testing.T) {
 			[]int{4, 4, 0}, "",
 		},
 		"draining": {
-			[]member{{work: times(4, 0.1), draining: true}, light, {work: []float64{0.7}}},
+			[]member{{work: times(4, 0.1), draining: true}, light, {work: []float64{0.65}}},
 			[]int{0, 7, 2}, "draining",
 		},
 		"capacity": {
@@ -142,7 +188,7 @@ func TestWorkedCases(t *testing.T) {
 		},
 		"capacity, untrue": {
 			[]member{{work: times(8, 0.08)}, {work: times(8, 0.08), capacity: 3}},
-			[]int{7, 9}, "less than its share",
+			[]int{6, 10}, "less than its share",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -188,6 +234,29 @@ func TestWithoutMeasurementsAsSticky(t *testing.T) {
 	}
 }
 
+func TestBurstyTrafficIsDividedAsStickyDoes(t *testing.T) {
+	lucky := []float64{0.3, 0.1, 0.05, 0.05, 0.05, 0.05}
+	for name, c := range map[string]struct {
+		members []member
+		same    bool
+	}{
+		"a join":         {[]member{{work: lucky, burst: 3}, {work: times(6, 0.02)}, {}}, true},
+		"smooth traffic": {[]member{{work: lucky}, {work: times(6, 0.02)}, {}}, false},
+		"after relief":   {[]member{{work: lucky, burst: 3}, {work: times(12, 0.02)}, {}}, false},
+	} {
+		g := groupOf(c.members...)
+		got, err := load.Assignor{}.Assign(t.Context(), g)
+		want, _ := sticky.Assignor{}.Assign(t.Context(), g)
+		if err != nil || reflect.DeepEqual(got, want) != c.same {
+			t.Errorf("%s: %+v, %v; sticky has %+v", name, got, err, want)
+		}
+		e, err := strategy.Explain(t.Context(), load.Assignor{}, g, &got, strategy.TopicPartition{Topic: "t"})
+		if err != nil || strings.Contains(fmt.Sprint(e.Notes), "bursty") != c.same {
+			t.Errorf("%s: the notes are %q, %v", name, e.Notes, err)
+		}
+	}
+}
+
 func drawGroup(t *rapid.T) *strategy.Group {
 	number := rapid.SampledFrom([]float64{0, 0, 1e-40, 1e-9, 0.05, 0.1, 0.3, 0.7, 1, 3, 20, strategy.MaxWeight, -1})
 	g := &strategy.Group{Generation: 2}
@@ -208,6 +277,7 @@ func drawGroup(t *rapid.T) *strategy.Group {
 		}
 		for _, signal := range []string{
 			strategy.SignalLoadSpeed, strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown,
+			strategy.SignalLoadDelay, strategy.SignalLoadBurst,
 		} {
 			m.Signals[signal] = number.Draw(t, signal)
 		}

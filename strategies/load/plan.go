@@ -11,17 +11,10 @@ import (
 
 const (
 	// catchUp is the time allowed for clearing a backlog, in seconds.
-	catchUp = 20
-	// reserve gives every partition a little extra work, so that idle
-	// partitions are balanced by count. In total, the extra work is this
-	// fraction of the members' combined processing speed.
-	reserve = 0.01
+	catchUp = 30
 	// comfortable is the highest load at which a member still has spare
 	// capacity.
 	comfortable = workload.TargetUtilisation
-	// leastGain is the smallest improvement that justifies a move, as a
-	// fraction of a perfectly even load.
-	leastGain = 0.02
 )
 
 // A cause says why a partition has moved.
@@ -43,18 +36,24 @@ type plan struct {
 	*workload.Model
 	table *strategy.Table
 
-	demand []float64 // each partition's incoming work plus part of its backlog
-	topic  []int32
-	owner  []int32
-	causes []cause
+	readable []int32   // the partitions that have a subscriber
+	demand   []float64 // each partition's incoming work plus part of its backlog
+	topic    []int32
+	owner    []int32
+	causes   []cause
+	byCount  bool // sticky is to assign instead
 
-	owned   [][]int32 // each member's partitions
-	load    []float64
-	active  []int32   // the members that are not draining
-	weight  []float64 // scales each member's load by its Capacity; nil if capacities are equal
-	steep   float64   // added to the load of members without spare capacity, so that they rank highest
-	even    float64   // the load of each member if work could be divided freely
-	reserve float64   // extra work added to each partition
+	owned  [][]int32 // each member's partitions
+	load   []float64
+	quiet  []int     // each member's number of quiet partitions
+	intake []float64 // the load that each member has taken from others
+	active []int32   // the members that are not draining
+	weight []float64 // scales each member's load by its Capacity; nil if capacities are equal
+	steep  float64   // added to the load of members without spare capacity, so that they rank highest
+	even   float64   // the load of each member if work could be divided freely
+
+	burst       float64 // the longest of the members' bursts; they all have similar traffic
+	quietDemand float64 // the highest demand of a quiet partition
 }
 
 func newPlan(t *strategy.Table, model *workload.Model) *plan {
@@ -62,23 +61,32 @@ func newPlan(t *strategy.Table, model *workload.Model) *plan {
 	p := &plan{
 		Model: model, table: t, demand: make([]float64, n), topic: make([]int32, n), owner: t.Unowned(),
 		causes: make([]cause, n), owned: make([][]int32, len(members)), load: make([]float64, len(members)),
+		quiet: make([]int, len(members)), intake: make([]float64, len(members)),
 	}
 	var speed, capacity, fastest, total float64
 	for m := range members {
-		if fastest = max(fastest, p.Members[m].PartitionSpeed); !members[m].Draining {
+		fastest = max(fastest, p.Members[m].PartitionSpeed)
+		p.burst = max(p.burst, p.Members[m].Burst)
+		if !members[m].Draining {
 			p.active = append(p.active, int32(m))
-			speed, capacity = speed+p.Members[m].Speed, capacity+float64(members[m].Share())
+			speed += p.Members[m].Speed
+			capacity += float64(members[m].Share())
 		}
 	}
-	p.reserve = reserve * speed / float64(n)
 	for topic := range t.Group.Topics {
-		readers := t.Readers(topic)
-		for i := t.Base(topic); i < t.Base(topic+1) && len(readers) > 0; i++ {
-			p.demand[i], p.topic[i] = p.Work[i]+p.Backlog[i]/catchUp, int32(topic)
-			total += min(p.demand[i], fastest) + p.reserve
-			if m := t.Keeper(i); m >= 0 && (!members[m].Draining || members[readers[0]].Draining) {
-				p.move(int32(i), int32(m), causeNone)
-			}
+		for i := t.Base(topic); i < t.Base(topic+1) && len(t.Readers(topic)) > 0; i++ {
+			p.readable = append(p.readable, int32(i))
+			p.topic[i] = int32(topic)
+			p.demand[i] = p.Work[i] + p.Backlog[i]/catchUp
+			total += min(p.demand[i], fastest)
+		}
+	}
+	p.quietDemand = quietBelow * total / float64(max(1, len(p.readable)))
+	for _, i := range p.readable {
+		m := t.Keeper(int(i))
+		allDrain := members[t.Readers(int(p.topic[i]))[0]].Draining
+		if m >= 0 && (!members[m].Draining || allDrain) {
+			p.move(i, int32(m), causeNone)
 		}
 	}
 	if len(p.active) == 0 {
@@ -98,7 +106,7 @@ func newPlan(t *strategy.Table, model *workload.Model) *plan {
 // share returns the load that partition i puts on member m.
 func (p *plan) share(i, m int32) float64 {
 	member := &p.Members[m]
-	return (min(p.demand[i], member.PartitionSpeed) + p.reserve) / member.Speed
+	return member.Utilisation(p.demand[i])
 }
 
 // level returns the value that [plan.place] and [plan.fill] equalize across
@@ -125,12 +133,22 @@ func (p *plan) evenLevel() float64 {
 }
 
 func (p *plan) move(i, to int32, why cause) {
+	quiet := 0
+	if p.isQuiet(i) {
+		quiet = 1
+	}
 	if from := p.owner[i]; from >= 0 {
 		k := slices.Index(p.owned[from], i)
-		p.owned[from], p.load[from] = slices.Delete(p.owned[from], k, k+1), p.load[from]-p.share(i, from)
+		p.owned[from] = slices.Delete(p.owned[from], k, k+1)
+		p.load[from] -= p.share(i, from)
+		p.quiet[from] -= quiet
+		p.intake[to] += p.share(i, to)
 	}
-	p.owner[i], p.causes[i] = to, why
-	p.owned[to], p.load[to] = append(p.owned[to], i), p.load[to]+p.share(i, to)
+	p.owner[i] = to
+	p.causes[i] = why
+	p.owned[to] = append(p.owned[to], i)
+	p.load[to] += p.share(i, to)
+	p.quiet[to] += quiet
 }
 
 // tooSlow reports whether member m is too slow for partition i. The last
@@ -144,19 +162,16 @@ func (p *plan) tooSlow(i, m int32, other float64) bool {
 // place assigns the partitions without an owner, the largest first. It reports
 // whether it found any such partitions.
 func (p *plan) place(ctx context.Context) bool {
-	var free []int32
-	for topic := range p.table.Group.Topics {
-		for i := p.table.Base(topic); i < p.table.Base(topic+1) && len(p.table.Readers(topic)) > 0; i++ {
-			if p.owner[i] < 0 {
-				free = append(free, int32(i))
-			}
-		}
-	}
+	free := slices.DeleteFunc(slices.Clone(p.readable), func(i int32) bool { return p.owner[i] >= 0 })
 	slices.SortStableFunc(free, func(a, b int32) int { return cmp.Compare(p.demand[b], p.demand[a]) })
 	typical := p.Typical().PartitionSpeed
 	for _, i := range free {
 		if ctx.Err() != nil {
 			break
+		}
+		if p.isQuiet(i) {
+			p.placeQuiet(i)
+			continue
 		}
 		best, bestLevel, bestSlow := int32(-1), 0.0, false
 		for _, m := range p.table.Readers(int(p.topic[i])) {

@@ -131,10 +131,12 @@ func measureStuckPartition(w *world, protocol consumer.GroupProtocol) {
 			}
 		}),
 	}).start(w)
-	w.feed(40*time.Second, 2, 2)
+	w.feed(160*time.Second, 2, 2) // a stall of less than two minutes is no backlog
 	r := w.report(0)
 	w.expectNear("the arrivals", r.Arrivals, 20)
-	w.expectNear("the waiting records", r.Waiting, 600)
+	if r.Waiting < 200 || r.Waiting > 700 { // the report may be 20 s old
+		w.t.Errorf("%v records have waited for two minutes, want about 600", r.Waiting)
+	}
 	if l := s.Stats().Load; !l.Partitions[0].TooHot || l.Partitions[1].TooHot || l.MembersNeeded > 2 {
 		w.t.Errorf("%+v", l)
 	}
@@ -222,17 +224,18 @@ func TestLoadOfARestartedStaticMember(t *testing.T) {
 		if err := start("other", oneAtATime(nil)).Close(); err != nil {
 			t.Fatal(err)
 		}
-		var calls atomic.Int32 // how many times the handler repeats its work for each record
-		calls.Store(1)
-		handle := oneAtATime(nil)
-		s := start("other", func(ctx context.Context, m *consumer.Message) (err error) {
-			for range calls.Load() {
-				err = handle(ctx, m)
-			}
-			return err
+		var cost atomic.Int64
+		cost.Store(int64(recordCost))
+		slot := make(chan struct{}, 1)
+		s := start("other", func(context.Context, *consumer.Message) error {
+			slot <- struct{}{}
+			time.Sleep(time.Duration(cost.Load()))
+			<-slot
+			return nil
 		})
-		calls.Store(7)
-		if w.feed(15*time.Second, 1, 1, 1, 1); strategy.Count(s.Owned()) > 1 {
+		cost.Store(int64(7 * recordCost))
+		w.feed(30*time.Second, 1, 1, 1, 1)
+		if strategy.Count(s.Owned()) > 1 {
 			t.Errorf("the slow member still has %v", s.Owned())
 		}
 	})

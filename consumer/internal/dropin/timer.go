@@ -16,22 +16,22 @@ const sampleInterval = 2 * time.Millisecond
 // all that was sent. A record is finished when it is marked, or when the handler
 // has received the next one.
 //
-// If the handler does not mark each record before it receives the next, the end
-// of its last record is unknown, and that record is not counted. The timer does
-// nothing if load is not measured.
+// If the handler does not mark each record before it receives the next, the time
+// of its last record may be unknown. The timer does nothing if load is not
+// measured.
 type timer struct {
 	buffer *buffer
 	on     atomic.Bool
 
-	mu        sync.Mutex
-	watch     *meter.Stopwatch
-	busy      bool
-	sent      int64 // the number of records that were sent or are being sent
-	counted   int64 // the number of records that are finished or dropped
-	mark      int64 // the last marked offset
-	marksLate bool
-	sampler   *time.Timer // set while a sample is due
-	backlog   bool        // a sample has seen waiting records since the handler became busy
+	mu      sync.Mutex
+	watch   *meter.Stopwatch
+	busy    bool
+	sent    int64 // the number of records that were sent or are being sent
+	counted int64 // the number of records that are finished or dropped
+	mark    int64 // the last marked offset
+	marks   meter.Marks
+	sampler *time.Timer // set while a sample is due
+	backlog bool        // a sample has seen waiting records since the handler became busy
 }
 
 // sending notes that a record is about to be sent.
@@ -72,12 +72,25 @@ func (t *timer) marked(offset, received int64) {
 		t.countLocked(received)
 	}
 	t.scheduleLocked()
+	if !t.buffer.covers(offset, received) {
+		return
+	}
+	regular := t.marks.Marked(received)
+	if regular {
+		t.watch.StopDropped()
+	}
 }
 
 // observeLocked counts the records before the last one that was received.
 func (t *timer) observeLocked(received int64) {
 	if received-1 > t.counted && !t.buffer.covers(t.mark, received-1) {
-		t.marksLate = true
+		unwatched := t.sampler == nil && !t.marks.Late() && t.mark > 0
+		t.marks.Omitted()
+		if unwatched && t.busy { // the handler may have been idle since the record that it did not mark
+			t.watch.Drop(int(received - 1 - t.counted))
+			t.counted = received - 1
+			t.watch.Start()
+		}
 	}
 	t.countLocked(received - 1)
 }
@@ -98,7 +111,7 @@ func (t *timer) countLocked(finished int64) {
 
 // scheduleLocked keeps sampling a busy handler, unless its marks tell enough.
 func (t *timer) scheduleLocked() {
-	if t.busy && t.sampler == nil && (t.marksLate || t.mark == 0) {
+	if t.busy && t.sampler == nil && (t.marks.Late() || t.mark == 0) {
 		t.sampler = time.AfterFunc(sampleInterval, t.sample)
 	}
 }
@@ -113,10 +126,10 @@ func (t *timer) sample() {
 	received := t.buffer.received()
 	idle := received == t.sent
 	if idle && !t.backlog && received-1 > t.counted { // the records took an unknown part of one interval
-		t.watch.Drop()
+		t.watch.Drop(0)
 		t.watch.Start()
 		t.watch.Stop(int(received - 1 - t.counted))
-		t.marksLate = true
+		t.marks.Omitted()
 		t.dropLocked()
 		return
 	}
@@ -125,13 +138,13 @@ func (t *timer) sample() {
 	switch {
 	case !idle:
 		t.scheduleLocked()
-	case t.marksLate:
+	case t.marks.Late():
 		t.dropLocked()
 	}
 }
 
 func (t *timer) dropLocked() {
-	t.watch.Drop()
+	t.watch.Drop(int(t.sent - t.counted))
 	t.counted = t.sent
 	t.busy = false
 }
@@ -141,5 +154,6 @@ func (t *timer) dropLocked() {
 func (t *timer) stop() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.counted = t.sent
 	t.dropLocked()
 }

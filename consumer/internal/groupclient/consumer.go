@@ -74,7 +74,7 @@ func (s socket) describe(ctx context.Context, r *wire.ConsumerDescribe, timeout 
 		m := &g.Members[i]
 		reply.Members = append(reply.Members, wire.DescribedMember{
 			ID: m.MemberID, Epoch: m.MemberEpoch, Owned: listed(m.Assignment), Target: listed(m.TargetAssignment),
-			Topics: m.SubscribedTopics, Rack: text(m.RackID),
+			Topics: m.SubscribedTopics, Rack: text(m.RackID), InstanceID: text(m.InstanceID),
 		})
 	}
 	return reply, nil

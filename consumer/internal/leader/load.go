@@ -16,9 +16,6 @@ const (
 	// doubles periodically. The period starts at firstRetrial. It doubles, up
 	// to maxRetrial, each time the member loses its partitions again.
 	firstRetrial, maxRetrial = 20 * time.Second, 10 * time.Minute
-	// clearlySlower is the smallest slowdown factor that is not treated as
-	// noise.
-	clearlySlower = 1.5
 )
 
 // A sighting is a member's last reported load. A member without partitions
@@ -51,21 +48,25 @@ func (c *collector) measureLoad(ctx context.Context, scope *signals.Scope, names
 // It gradually raises their assumed speed, until the assignor gives them
 // partitions again.
 func (c *collector) recall(s *workload.Survey, members []strategy.Member) {
-	now, sightings := time.Now(), make(map[workload.Writer]sighting, len(members))
+	now := time.Now()
+	sightings := make(map[workload.Writer]sighting, len(members))
 	for i := range members {
 		w := workload.WriterOf(members[i].ID, members[i].InstanceID)
-		last, known := c.sightings[w]
-		if m, reports := s.Members[w]; reports {
-			if last.Member, last.at, last.absent = m, now, false; m.Slowdown < clearlySlower {
-				last.retrial = 0
-			}
-		} else if known && last.Slowdown >= clearlySlower {
+		last := c.sightings[w]
+		m, reports := s.Members[w]
+		switch {
+		case reports && m.Slowdown < workload.ClearlySlower:
+			continue
+		case reports:
+			last = sighting{Member: m, at: now, retrial: last.retrial}
+		case last.at.IsZero():
+			continue
+		default:
 			if !last.absent {
-				last.absent, last.retrial = true, min(maxRetrial, max(firstRetrial, 2*last.retrial))
+				last.absent = true
+				last.retrial = min(maxRetrial, max(firstRetrial, 2*last.retrial))
 			}
 			s.Members[w] = last.Recovering(now.Sub(last.at).Seconds() / last.retrial.Seconds())
-		} else {
-			continue
 		}
 		sightings[w] = last
 	}
@@ -89,24 +90,25 @@ func (c *collector) storeLoad(g *strategy.Group, names []string) error {
 	return errors.Join(errs...)
 }
 
-// strainOf returns the highest utilisation and the highest lag of any member
-// under the current assignment.
-func strainOf(g *strategy.Group) (s signals.Strain) {
+func hasSlowedDown(m strategy.Member) bool {
+	return m.Signals[strategy.SignalLoadSlowdown] >= workload.ClearlySlower
+}
+
+// highestLag returns the highest lag of any member under the current
+// assignment.
+func highestLag(g *strategy.Group) (highest float64) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
-		return s
-	}
-	if model := workload.ModelOf(t); model != nil && len(g.Members) > 0 {
-		s.Utilisation = slices.Max(model.Utilisation(t.Keepers()))
+		return 0
 	}
 	lags := make([]float64, len(g.Members))
 	for topic := range t.Group.Topics {
 		for p, lag := range t.Group.Topics[topic].Signals[strategy.SignalLag] {
 			if m := t.Keeper(t.Base(topic) + p); m >= 0 {
 				lags[m] += lag
-				s.Lag = max(s.Lag, lags[m])
+				highest = max(highest, lags[m])
 			}
 		}
 	}
-	return s
+	return highest
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -38,7 +39,10 @@ func (c *collector) trial(ctx context.Context) {
 		return
 	}
 	moved := max(countMoved(&was.Assignment, &result), countMoved(&result, &was.Assignment))
-	trial := signals.Trial{Moves: moved > 0, Meant: activeChanged(was.Group, g), Strain: strainOf(g)}
+	trial := signals.Trial{
+		Moves: moved > 0, Meant: activeChanged(was.Group, g), Lag: highestLag(g),
+		ByLoad: slices.ContainsFunc(was.uses, workload.IsSignal), Slowed: slices.ContainsFunc(g.Members, hasSlowedDown),
+	}
 	c.mu.Lock()
 	rebalance := c.stable == was && c.trigger.Tried(c.now(), trial)
 	c.mu.Unlock()

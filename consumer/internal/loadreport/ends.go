@@ -21,13 +21,17 @@ const endTimeout = Interval
 // responses. A partition with a full buffer is not being fetched, so read sends
 // ListOffsets to its leader.
 func (r *Reporter) read(ctx context.Context, workers []*partition.Worker, readings []meter.Reading) {
-	positions, index := make([]int64, len(workers)), map[strategy.TopicPartition]int{}
+	positions := make([]int64, len(workers))
+	index := map[strategy.TopicPartition]int{}
 	var stale []strategy.TopicPartition
 	for i, w := range workers {
 		s := w.Stats()
-		readings[i], positions[i] = meter.Reading{Account: w.Account, End: s.End, Paused: w.Paused()}, s.Position
+		readings[i] = meter.Reading{Account: w.Account, End: s.End, Paused: w.Paused()}
+		positions[i] = s.Position
 		if f := w.Fetch.Load(); f != nil && f.State().Full {
-			readings[i].End, index[w.At], stale = partition.NoOffset, i, append(stale, w.At)
+			readings[i].End = partition.NoOffset
+			index[w.At] = i
+			stale = append(stale, w.At)
 		}
 		readings[i].Lag = max(0, s.End-s.Position)
 	}
@@ -43,7 +47,8 @@ func (r *Reporter) read(ctx context.Context, workers []*partition.Worker, readin
 		asking.Go(func() {
 			for k, end := range r.listEnds(ctx, asker, leader.Addr, parts) {
 				if i := index[parts[k]]; end.Err == nil {
-					readings[i].End, readings[i].Lag = end.Offset, max(0, end.Offset-positions[i])
+					readings[i].End = end.Offset
+					readings[i].Lag = max(0, end.Offset-positions[i])
 				}
 			}
 		})

@@ -5,77 +5,86 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-const (
-	// surveyInterval is how often the number of members that the group needs is
-	// estimated.
-	surveyInterval = 5 * time.Second
-	// sharedSlowdown is a threshold for the members' median slowdown factor.
-	// Beyond it, the slowdown probably has a common cause, such as a slow
-	// database.
-	sharedSlowdown = 1.5
-	// maxRise limits how fast the estimated number of needed members may grow.
-	// At the same traffic, an estimate is at most maxRise times the higher of
-	// two recent estimates. The limit gives members a few seconds to
-	// distinguish a slowdown from records that take more work. firstCounts is
-	// the number of initial estimates that have no such limit.
-	firstCounts, maxRise = 4, 1.1
-)
-
-// A census estimates how many members a group needs.
+// A census computes how many members the group needs. Only the owner of the
+// group's first partition has one, because it reads all load reports.
 type census struct {
-	needed float64
-	at     time.Time
-	// perRecord holds the last two estimates of the members needed, each
-	// divided by the record arrival rate. Estimates made while handlers are
-	// slowed down are left out. Two values are kept because the start of a
-	// slowdown may already have inflated the later estimate.
-	perRecord [2]float64
-	counts    int
+	first *partition.Worker
+	gauge workload.Gauge
+	at    time.Time
+	err   error // of the latest count
+	known bool  // the latest count has succeeded
 }
 
-// count updates the number of members needed. While most members are slowed
-// down, their usual speed is only a guess, so only a higher arrival rate can
-// raise the number.
-func (c *census) count(s *workload.Survey) {
-	model, arrivals := s.Model(), 0.0
-	for _, r := range s.Reports {
-		arrivals += r.Arrivals
-	}
-	c.needed, c.at = model.MembersNeeded(), time.Now()
-	if c.counts++; c.counts > firstCounts && c.perRecord[1] > 0 {
-		c.needed = max(1, min(c.needed, maxRise*slices.Max(c.perRecord[:])*arrivals))
-	}
-	if model.Typical().Slowdown < sharedSlowdown && arrivals > 0 {
-		c.perRecord = [2]float64{c.perRecord[1], c.needed / arrivals}
-	} else if c.perRecord[0] > 0 {
-		c.needed = max(1, min(c.needed, c.perRecord[0]*arrivals))
-	}
-}
-
-// survey estimates how many members the group needs. Only the owner of the
-// group's first partition does this, because it requires reading all load
-// reports.
-func (r *Reporter) survey(ctx context.Context, owned []strategy.TopicPartition) error {
-	subscribed := r.opts.Topics.Subscribed()
-	first := slices.IndexFunc(subscribed, func(topic string) bool {
-		return r.opts.Topics.Exists(strategy.TopicPartition{Topic: topic})
-	})
-	if first < 0 || !slices.Contains(owned, strategy.TopicPartition{Topic: subscribed[first]}) {
+// count updates the number of members needed, if it is this member's turn and
+// the number is due.
+func (r *Reporter) count(ctx context.Context, workers []*partition.Worker) error {
+	first := r.firstOf(workers)
+	if first == nil {
 		r.census = census{}
 		return nil
 	}
-	if time.Since(r.census.at) < surveyInterval && !r.failing {
-		return nil
+	c := &r.census
+	if c.first != first {
+		*c = census{first: first, gauge: workload.ResumeGauge(r.owned[first].inherited)}
 	}
-	reports, err := r.opts.Store.ReadAll(ctx)
-	if s := workload.NewSurvey(reports, nil, time.Now()); len(s.Reports) > 0 {
-		r.census.count(s)
-	} else {
-		r.census.needed = 0
+	if time.Since(c.at) < workload.GaugeInterval {
+		return c.err
 	}
-	return err
+	c.at = time.Now()
+	c.known = false
+	var need *workload.Need
+	need, c.err = r.need(ctx)
+	if need == nil {
+		return c.err
+	}
+	before := c.gauge.Reason
+	c.gauge.Update(time.Now(), *need)
+	c.known = true
+	if c.gauge.Reason == workload.ReasonVain && before != workload.ReasonVain {
+		r.opts.Log.Warn("members needed has stopped rising: "+workload.ReasonVain,
+			"members", need.Members, "estimate", need.Estimate, "throughput", need.Throughput)
+	}
+	return c.err
+}
+
+// firstOf returns the worker of the group's first partition, or nil.
+func (r *Reporter) firstOf(workers []*partition.Worker) *partition.Worker {
+	for _, topic := range r.opts.Topics.Subscribed() {
+		first := strategy.TopicPartition{Topic: topic}
+		if !r.opts.Topics.Exists(first) {
+			continue
+		}
+		i := slices.IndexFunc(workers, func(w *partition.Worker) bool { return w.At == first })
+		if i >= 0 {
+			return workers[i]
+		}
+		break
+	}
+	return nil
+}
+
+// need returns nil if nothing is known. It may return both a need and an error
+// about unreadable reports.
+func (r *Reporter) need(ctx context.Context) (*workload.Need, error) {
+	reports, unreadable := r.opts.Store.ReadAll(ctx)
+	if len(reports) == 0 {
+		return nil, unreadable
+	}
+	members, err := r.opts.Members(ctx)
+	if len(members) == 0 {
+		return nil, err
+	}
+	var partitions []strategy.TopicPartition
+	for _, topic := range r.opts.Topics.Subscribed() {
+		for p := (strategy.TopicPartition{Topic: topic}); r.opts.Topics.Exists(p); p.Partition++ {
+			partitions = append(partitions, p)
+		}
+	}
+	need := workload.NewSurvey(reports, members, time.Now()).Need(members, partitions)
+	return &need, unreadable
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -23,9 +24,6 @@ const (
 	// Interval is the time between two measurements.
 	Interval       = time.Second
 	requestTimeout = 5 * time.Second
-	// tolerance is the relative change in load above which a new report is
-	// stored.
-	tolerance = 0.05
 )
 
 // Options configure a [Reporter].
@@ -38,6 +36,8 @@ type Options struct {
 	Log        *slog.Logger
 	MemberID   func() string
 	InstanceID string
+	// Members returns the ids and instance ids of the group's members.
+	Members func(context.Context) ([]strategy.Member, error)
 	// Trouble is called with an error when reading or writing load reports
 	// fails, and with nil after recovery.
 	Trouble func(error)
@@ -48,6 +48,7 @@ type Status struct {
 	Partitions    []strategy.TopicPartition // sorted
 	Results       []meter.Result            // one result for each of Partitions
 	MembersNeeded float64                   // 0 unless this member computes the group's estimate
+	Reason        string                    // why MembersNeeded is not what the work needs, or ""
 }
 
 // A Reporter measures a member's partitions at intervals, and stores the reports.
@@ -59,15 +60,18 @@ type Reporter struct {
 	owned    map[*partition.Worker]*history
 	leaders  map[int32]*transport.Asker
 	census   census
+	newest   workload.Report // the last report that was stored
 	failing  bool
 	warnings wait.LogLimit
 }
 
-// A history holds a partition's last stored report, and whether the partition
-// was overloaded.
+// A history is what a reporter knows about an owned partition.
 type history struct {
-	stored workload.Report
-	tooHot bool
+	stored    workload.Report
+	end       int64               // the latest known log end offset; negative if there is none
+	inherited workload.GaugeState // from the previous owner
+
+	tooHot, unmeasured bool
 }
 
 // New returns a reporter that is not running yet.
@@ -90,7 +94,8 @@ func (r *Reporter) Run(ctx context.Context) {
 	for wait.Sleep(ctx, Interval) {
 		requests, cancel := context.WithTimeout(ctx, requestTimeout)
 		err := r.report(requests)
-		if cancel(); ctx.Err() == nil && r.failing != (err != nil) {
+		cancel()
+		if ctx.Err() == nil && r.failing != (err != nil) {
 			r.failing = err != nil
 			r.opts.Trouble(err)
 		}
@@ -99,18 +104,26 @@ func (r *Reporter) Run(ctx context.Context) {
 
 func (r *Reporter) report(ctx context.Context) error {
 	workers := r.opts.Table.Workers()
-	status, readings := &Status{}, make([]meter.Reading, len(workers))
-	for _, w := range workers {
-		status.Partitions = append(status.Partitions, w.At)
-	}
 	inheriting := r.inherit(ctx, workers)
+	readings := make([]meter.Reading, len(workers))
 	r.read(ctx, workers, readings)
-	status.Results, status.MembersNeeded = r.opts.Meter.Update(readings), r.census.needed
-	r.status.Store(status)
+	status := &Status{Results: r.opts.Meter.Update(readings)}
 	for i, w := range workers {
+		status.Partitions = append(status.Partitions, w.At)
+		if readings[i].End >= 0 {
+			r.owned[w].end = readings[i].End
+		}
 		r.warnIfHot(w, &status.Results[i])
+		r.warnIfUnmeasured(w, &status.Results[i])
 	}
-	return errors.Join(r.write(ctx, workers, status.Results), inheriting, r.survey(ctx, status.Partitions))
+	if r.census.known && slices.Contains(workers, r.census.first) {
+		status.MembersNeeded = r.census.gauge.Needed
+		status.Reason = r.census.gauge.Reason
+	}
+	r.status.Store(status)
+	counting := r.count(ctx, workers)
+	writing := r.write(ctx, workers, status.Results)
+	return errors.Join(writing, inheriting, counting)
 }
 
 // inherit initialises newly assigned partitions from their previous owners'
@@ -119,17 +132,22 @@ func (r *Reporter) inherit(ctx context.Context, workers []*partition.Worker) err
 	owned := make(map[*partition.Worker]*history, len(workers))
 	var parts []strategy.TopicPartition
 	for _, w := range workers {
-		if owned[w] = r.owned[w]; owned[w] == nil {
-			owned[w], parts = &history{}, append(parts, w.At)
+		owned[w] = r.owned[w]
+		if owned[w] == nil {
+			owned[w] = &history{end: partition.NoOffset}
+			parts = append(parts, w.At)
 		}
 	}
-	if r.owned = owned; len(parts) == 0 {
+	r.owned = owned
+	if len(parts) == 0 {
 		return nil
 	}
 	reports, err := r.opts.Store.Read(ctx, parts)
 	for _, w := range workers {
-		if report, ok := reports[w.At]; ok && time.Since(report.At) < workload.MaxAge {
-			w.Account.Inherit(report.Arrivals, report.Cost)
+		report, ok := reports[w.At]
+		if ok && time.Since(report.At) < workload.MaxAge {
+			w.Account.Inherit(report.Cost)
+			owned[w].inherited = report.Gauge
 		}
 	}
 	return err
@@ -137,40 +155,50 @@ func (r *Reporter) inherit(ctx context.Context, workers []*partition.Worker) err
 
 // write stores the reports that have changed, or are about to expire.
 func (r *Reporter) write(ctx context.Context, workers []*partition.Worker, results []meter.Result) error {
-	id, now, due := r.opts.MemberID(), time.Now(), workload.Reports{}
+	id := r.opts.MemberID()
+	if id == "" {
+		return nil
+	}
+	now := time.Now()
+	due := map[strategy.TopicPartition]Entry{}
 	for i, w := range workers {
-		report, stored := results[i].Report, &r.owned[w].stored
-		report.Writer, report.At = workload.WriterOf(id, r.opts.InstanceID), now
-		if id != "" && results[i].Known && differs(&report, stored, len(workers), len(due) == 0) {
-			due[w.At] = report
+		h := r.owned[w]
+		if !results[i].Known || h.end < 0 {
+			continue
+		}
+		report := results[i].Report
+		report.Writer = workload.WriterOf(id, r.opts.InstanceID)
+		report.At = now
+		if w == r.census.first {
+			report.Gauge = r.census.gauge.GaugeState
+		}
+		if partitionDiffers(&report, &h.stored, len(workers)) || len(due) == 0 && memberDiffers(&report, &r.newest) {
+			due[w.At] = Entry{Report: report, End: h.end}
 		}
 	}
 	if len(due) == 0 {
 		return nil
 	}
-	if err := r.opts.Store.Write(ctx, due); err != nil {
+	err := r.opts.Store.Write(ctx, due)
+	if err != nil {
 		return err
 	}
 	for _, w := range workers {
-		if report, ok := due[w.At]; ok {
-			r.owned[w].stored = report
+		entry, ok := due[w.At]
+		if ok {
+			r.owned[w].stored = entry.Report
+			r.newest = entry.Report
 		}
 	}
 	return nil
 }
 
-// differs reports whether a load report has changed or aged enough to be stored
-// again. The parameter named first is true if no other partition's report is
-// due yet. A change in the member's speed counts only in that case, because one
-// report is enough to publish the speed.
-func differs(now, stored *workload.Report, partitions int, first bool) bool {
-	far := func(a, b, least float64) bool { return math.Abs(a-b) > tolerance*max(a, b, least) }
-	speed := now.Member().Speed
-	share := speed / float64(partitions) // an average partition's work on a fully loaded member
-	return now.Writer != stored.Writer || now.At.Sub(stored.At) >= workload.Refresh ||
-		far(now.Work(), stored.Work(), share) || far(now.Backlog(), stored.Backlog(), 4*share) ||
-		(now.Work() == 0) != (stored.Work() == 0) ||
-		first && (far(speed, stored.Member().Speed, 0) || far(now.Slowdown, stored.Slowdown, 0))
+func (r *Reporter) warnIfUnmeasured(w *partition.Worker, result *meter.Result) {
+	h := r.owned[w]
+	if result.Unmeasured && !h.unmeasured {
+		r.warnings.Warn(r.opts.Log, workload.UnmeasuredAdvice, "partition", partition.Name(w.At))
+	}
+	h.unmeasured = result.Unmeasured
 }
 
 func (r *Reporter) warnIfHot(w *partition.Worker, result *meter.Result) {

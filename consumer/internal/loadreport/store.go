@@ -25,6 +25,8 @@ type Store struct {
 	group  string
 	client *groupclient.Client
 
+	reads, writes backoff
+
 	mu   sync.Mutex
 	seen map[strategy.TopicPartition]seenReport
 }
@@ -82,29 +84,49 @@ func (s *Store) ReadAll(ctx context.Context) (workload.Reports, error) {
 // Read returns the reports of partitions. If some are unreadable, it returns the
 // others and an error.
 func (s *Store) Read(ctx context.Context, parts []strategy.TopicPartition) (workload.Reports, error) {
-	stored, err := s.client.Annotations(ctx, parts)
-	if stored == nil {
-		return nil, fmt.Errorf("reading load reports failed: %w", err)
+	var stored map[strategy.TopicPartition]groupclient.Offset
+	var err error
+	failure := s.reads.do(ctx, func() error {
+		stored, err = s.client.Annotations(ctx, parts)
+		if stored == nil {
+			return err
+		}
+		return nil
+	})
+	if failure != nil {
+		return nil, fmt.Errorf("reading load reports failed: %w", failure)
 	}
-	reports, first := make(workload.Reports, len(stored)), strategy.TopicPartition{}
+	reports := make(workload.Reports, len(stored))
+	var first strategy.TopicPartition
 	for p, o := range stored {
 		r, unreadable := workload.Decode(o.Metadata)
 		if unreadable == nil {
 			reports[p] = r
 		} else if err == nil || p.Compare(first) < 0 {
-			first, err = p, fmt.Errorf("%s-%d in group %s is unreadable: %w", p.Topic, p.Partition, s.group, unreadable)
+			first = p
+			err = fmt.Errorf("%s-%d in group %s is unreadable: %w", p.Topic, p.Partition, s.group, unreadable)
 		}
 	}
 	return reports, err
 }
 
+// An Entry is a report with its partition's log end offset. That offset is
+// committed with the report, so that lag monitors see a group that keeps up.
+type Entry struct {
+	workload.Report
+	End int64
+}
+
 // Write stores reports.
-func (s *Store) Write(ctx context.Context, reports workload.Reports) error {
+func (s *Store) Write(ctx context.Context, entries map[strategy.TopicPartition]Entry) error {
+	return s.writes.do(ctx, func() error { return s.commit(ctx, entries) })
+}
+
+func (s *Store) commit(ctx context.Context, entries map[strategy.TopicPartition]Entry) error {
 	var offsets []wire.Offset
-	for _, p := range slices.SortedFunc(maps.Keys(reports), strategy.TopicPartition.Compare) {
-		r := reports[p]
-		offsets = append(offsets,
-			wire.Offset{TopicPartition: p, Offset: workload.NoOffset, LeaderEpoch: -1, Metadata: r.Encode()})
+	for _, p := range slices.SortedFunc(maps.Keys(entries), strategy.TopicPartition.Compare) {
+		e := entries[p]
+		offsets = append(offsets, wire.Offset{TopicPartition: p, Offset: e.End, LeaderEpoch: -1, Metadata: e.Encode()})
 	}
 	codes, err := s.client.CommitOutside(ctx, offsets)
 	for _, code := range codes {

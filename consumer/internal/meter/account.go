@@ -1,22 +1,19 @@
 package meter
 
 import (
-	"math"
 	"sync/atomic"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/workload"
 )
 
 const (
-	// The first three constants are the windows of the moving averages, in
-	// seconds. The next two are the minimum numbers of samples that the
-	// averages keep, regardless of age.
-	arrivalMemory, costMemory, densityMemory = 6, 3, 30
-	fewestArrivals, fewestCalls              = 30, 10
-	// surprise is the distance, in standard deviations, at which a sample
-	// counts as an outlier and resets the average.
-	surprise = 4
-	// bursty is the number of recent outliers at which traffic counts as
-	// bursty.
-	bursty = 3.5
+	// settleTime is how long a partition that has moved may be costly because its
+	// caches are cold, in seconds.
+	settleTime = 60
+	// blockedAfter is how many seconds a partition's records may wait for an idle
+	// member. It allows for a batch that fills.
+	blockedAfter = 15
 )
 
 // An Account measures one partition for as long as the member owns it. A nil
@@ -30,37 +27,39 @@ type Account struct {
 
 	// Meter.mu guards the remaining fields.
 	tick     usage
+	due      time.Duration // the latest time to which the handler has postponed a record
 	service  serviceTime
 	expected float64 // relative cost per record; used to split a Poll result's time among partitions
 	batches  batchFit
 
-	last       usage // the usage in the latest update interval
-	end        int64
-	unseen     float64 // seconds since the log end offset was last read
-	density    ratio   // records per offset
-	arrivals   ratio   // offsets per second
-	surprises  float64 // number of recent sudden changes in the arrival rate
-	finished   ratio   // records per second
-	cost       ratio   // seconds per record
-	costs      int     // number of updates averaged into cost
-	unfinished float64 // seconds since a record was last finished
-	// needed is the fraction of the time per record that the handler would
-	// still need if every batch were full.
-	needed       float64
-	age, idleFor float64
-	inherited    inheritance
-	normal       float64 // seconds per record on a member of normal speed; 0 until it is known
-	hotFor       float64
-	result       Result // the latest result with Known set
+	last, before usage // the two latest update intervals
+	age          float64
+
+	end      int64
+	unseen   float64 // seconds since the log end offset was last read
+	density  ratio   // records per offset
+	arrivals history // records per second
+
+	costs   history // seconds per record
+	cost    ratio   // the average of costs
+	untimed ratio   // the fraction of records whose time is unknown
+	needed  float64 // the fraction of the cost that full batches would need
+	normal  float64 // seconds per record on a member of normal speed; 0 until it is known
+	warm    float64 // the previous owner's cost; 0 once the partition has settled
+
+	waiting history
+	notDue  float64 // the records that waited when the handler last postponed one
+	idleFor float64 // how long records have waited for an idle member
+	hotFor  float64
 }
 
-// usage is the handler time and record count since the last update.
-type usage struct{ seconds, inFlight, records float64 }
-
-// An inheritance holds the measurements of the partition's previous owner.
-type inheritance struct {
-	arrivals, cost float64
-	compared       bool // the inherited cost was already used to compare the old and new owners' speeds
+// usage is what has happened in one update interval.
+type usage struct {
+	seconds, records  float64 // of the calls that have ended
+	untimed, failures float64
+	inFlight          float64 // seconds of calls, with their waits for a slot
+	spent             float64 // seconds used by the calls that have not ended
+	waiting           float64 // records at the interval's end that the member could handle
 }
 
 // NewAccount returns an account, or nil for a nil meter.
@@ -71,12 +70,14 @@ func (m *Meter) NewAccount() *Account {
 	return &Account{meter: m, next: -1, end: -1, expected: 1, needed: 1}
 }
 
-// Inherit initialises the account with the arrival rate and the cost per record
-// that the partition's previous owner reported.
-func (a *Account) Inherit(arrivals, cost float64) {
+// Inherit sets the cost per record that the partition's previous owner reported.
+func (a *Account) Inherit(cost float64) {
 	a.meter.mu.Lock()
 	defer a.meter.mu.Unlock()
-	a.inherited = inheritance{arrivals: arrivals, cost: cost}
+	a.normal = cost
+	if a.meter.slowdown < workload.ClearlySlower { // on a slow member, a high cost is no sign of a cold cache
+		a.warm = cost
+	}
 }
 
 // Read counts records that were read, given the last record's offset. The epoch
@@ -90,82 +91,103 @@ func (a *Account) Read(records int, last int64, epoch uint64) {
 		a.records.Add(int64(records))
 		a.offsets.Add(last + 1 - a.next)
 	}
-	a.next, a.epoch = last+1, epoch
+	a.next = last + 1
+	a.epoch = epoch
 }
 
-// update adds the last dt seconds to the averages. The parameter end is the log
-// end offset, or negative if unknown. If jumped is true, the member's time per
-// record has suddenly changed.
-func (a *Account) update(dt float64, end int64, jumped bool) {
-	a.last, a.tick, a.age = a.tick, usage{}, a.age+dt
-	a.density.add(fade(dt, densityMemory), float64(a.records.Swap(0)), float64(a.offsets.Swap(0)))
-	a.finished.add(fade(dt, arrivalMemory), a.last.records, dt)
-	a.updateCost(dt, jumped)
-	if a.unseen += dt; end < 0 {
+// Failed counts a handler call that has failed.
+func (a *Account) Failed() {
+	if a == nil {
+		return
+	}
+	a.meter.mu.Lock()
+	defer a.meter.mu.Unlock()
+	a.tick.failures++
+}
+
+// Postponed notes that the handler wants a record again after the delay. The
+// records after it are taken to be due later still.
+func (a *Account) Postponed(delay time.Duration) {
+	if a == nil {
+		return
+	}
+	a.meter.mu.Lock()
+	defer a.meter.mu.Unlock()
+	a.due = max(a.due, a.meter.now()+min(delay, 24*365*time.Hour))
+}
+
+// update adds the last dt seconds to the histories. The parameter end is the
+// log end offset, or negative if unknown.
+func (a *Account) update(dt float64, end int64) {
+	a.before = a.last
+	a.last = a.tick
+	a.tick = usage{}
+	a.age += dt
+	keep := fade(dt, fadeTime)
+	a.density.add(keep, float64(a.records.Swap(0)), float64(a.offsets.Swap(0)))
+	a.untimed.add(keep, a.last.untimed, a.last.untimed+a.last.records)
+	a.costs.add(a.last.seconds, a.last.records)
+	a.batches.fade(dt)
+
+	a.unseen += dt
+	if end < 0 {
 		return
 	}
 	if a.end >= 0 && end >= a.end {
-		a.updateArrivals(a.unseen, float64(end-a.end))
+		a.arrivals.add(float64(end-a.end)*a.recordsPerOffset(), a.unseen)
 	}
-	a.end, a.unseen = end, 0
+	a.end = end
+	a.unseen = 0
 }
 
-func (a *Account) updateArrivals(dt, offsets float64) {
-	if rate := a.inherited.arrivals / a.recordsPerOffset(); a.arrivals.units == 0 && rate > 0 {
-		a.arrivals = ratio{rate * arrivalMemory, arrivalMemory}
+// updateWaiting notes the records that wait for the handler. The parameter full
+// says that the member has no free slot, which explains why they wait.
+func (a *Account) updateWaiting(dt float64, r Reading, postponed, full bool) {
+	lag := float64(r.Lag) * a.recordsPerOffset()
+	if postponed {
+		a.notDue = lag
 	}
-	keep, expected := fade(dt, arrivalMemory), a.arrivals.value()*dt
-	surprised := math.Abs(offsets-expected) > surprise*math.Sqrt(expected+1)+expected/4
-	if a.surprises *= fade(dt, 2*densityMemory); surprised {
-		a.surprises++
+	a.notDue = min(a.notDue, lag)
+	due := lag - a.notDue
+
+	working := !r.Paused && (full || a.last.inFlight > dt/2)
+	if working {
+		a.last.waiting = due
 	}
-	switch {
-	case a.surprises > bursty:
-		keep = fade(dt, densityMemory)
-	case surprised:
-		keep = min(keep, dt/2/max(dt, a.arrivals.units))
-	case a.arrivals.amount < fewestArrivals && a.arrivals.units < densityMemory:
-		keep = 1
+	a.waiting.add(a.last.waiting, 1)
+
+	a.idleFor += dt
+	if working || due <= a.arrivals.sum(0, steadyWindow).value() { // a second's records may be on their way
+		a.idleFor = 0
 	}
-	a.arrivals.add(keep, offsets, dt)
 }
 
-func (a *Account) updateCost(dt float64, jumped bool) {
-	if a.idleFor += dt; a.last.records == 0 && a.last.seconds == 0 {
-		return
+// settle reports whether the partition has just moved, and still costs more
+// than it did.
+func (a *Account) settle() (cold bool) {
+	cold = a.measuredCost() > workload.ClearlySlower*a.warm
+	if a.age > settleTime || a.showsCost() && !cold {
+		a.warm = 0
 	}
-	a.idleFor = 0
-	if a.unfinished += a.last.seconds; a.last.records == 0 {
-		return
-	}
-	keep := max(fade(dt, costMemory), min(1, fewestCalls/max(1, a.cost.units+a.last.records)))
-	if jumped || isJump(a.last.records, a.unfinished, a.last.records*a.cost.value()) {
-		keep = min(keep, a.last.records/4/a.cost.units)
-	}
-	a.cost.add(keep, a.unfinished, a.last.records)
-	a.unfinished, a.costs = 0, a.costs+1
+	return a.warm > 0 && cold
 }
 
-// isJump reports whether the time per record has suddenly doubled or halved. It
-// requires at least three records. After such a jump, older samples lose most
-// of their weight.
-func isJump(records, seconds, expected float64) bool {
-	return records >= 3 && (seconds > 2*expected || seconds < expected/2)
-}
+// showsCost reports whether enough records were timed.
+func (a *Account) showsCost() bool { return a.cost.units >= enoughRecords && a.cost.amount > 0 }
 
 // measuredCost returns the handler time per record on this member, in seconds.
-// An unfinished call counts too, once it has run longer than a full batch is
+// Calls in flight count too, once they have run longer than a full batch is
 // expected to take.
 func (a *Account) measuredCost() float64 {
 	largest := float64(max(1, a.meter.opts.MaxBatch))
-	if a.unfinished <= largest*a.cost.value() {
+	if a.last.spent <= largest*a.cost.value() {
 		return a.cost.value()
 	}
-	return (a.cost.amount + a.unfinished) / (a.cost.units + largest)
+	return (a.cost.amount + a.last.spent) / (a.cost.units + largest)
 }
 
 func (a *Account) recordsPerOffset() float64 {
-	if a.density.amount == 0 {
+	if a.density.amount < 1 {
 		return 1
 	}
 	return a.density.value()

@@ -1,18 +1,17 @@
 package meter
 
-import (
-	"math"
-	"time"
-)
+import "math"
 
-// A ratio is a moving average of an amount per unit.
+// A ratio is an amount per unit, such as seconds per record.
 type ratio struct{ amount, units float64 }
 
+// add adds a sample. Earlier samples keep the given part of their weight.
 func (r *ratio) add(keep, amount, units float64) {
-	r.amount, r.units = r.amount*keep+amount, r.units*keep+units
+	r.amount = r.amount*keep + amount
+	r.units = r.units*keep + units
 }
 
-func (r *ratio) value() float64 {
+func (r ratio) value() float64 {
 	if r.units == 0 {
 		return 0
 	}
@@ -23,37 +22,18 @@ func (r *ratio) value() float64 {
 // parameter is the time constant.
 func fade(dt, memory float64) float64 { return math.Exp(-dt / memory) }
 
-// A batchFit is a linear regression of a call's time on its number of records.
-// A handler with a fixed cost per call always looks busy, because under low
-// load it just gets more, smaller batches. Only the cost per record shows its
-// spare capacity.
-type batchFit struct{ calls, n, t, nn, nt float64 }
-
-// batchMemory is the regression's window, in calls.
-const batchMemory = 200
-
-func (f *batchFit) add(records int, took time.Duration) {
-	const keep = 1 - 1.0/batchMemory
-	if n, t := float64(records), took.Seconds(); n > 0 {
-		*f = batchFit{f.calls*keep + 1, f.n*keep + n, f.t*keep + t, f.nn*keep + n*n, f.nt*keep + n*t}
-	}
+// A peak is the highest value of the last two to four minutes.
+type peak struct {
+	older, newer float64
+	age          float64 // of newer, in seconds
 }
 
-// needed returns the fraction of the measured time that the same records would
-// take in full batches.
-func (f *batchFit) needed(maxBatch int) float64 {
-	if f.calls < 15 || f.t == 0 {
-		return 1
+func (p *peak) add(dt, value float64) {
+	p.age += dt
+	if p.age > memory {
+		*p = peak{older: p.newer}
 	}
-	size := f.n / f.calls
-	variance := f.nn/f.calls - size*size
-	if variance < 0.1 {
-		return 1
-	}
-	perRecord := (f.nt/f.calls - size*f.t/f.calls) / variance
-	variable := min(1, max(0, perRecord*f.n/f.t))
-	if variable > 0.75 { // the fixed cost per call is so small that it may be noise
-		return 1
-	}
-	return variable + (1-variable)*min(1, size/float64(maxBatch))
+	p.newer = max(p.newer, value)
 }
+
+func (p *peak) value() float64 { return max(p.older, p.newer) }

@@ -26,13 +26,17 @@ type cpuLimit struct {
 // saturated CPU. It stops counting as CPU-bound when its calls mostly wait for
 // something else. The calls parameter is the mean number of calls in flight.
 func (c *cpuLimit) update(dt, used time.Duration, calls float64) int {
-	processors, busy := float64(runtime.GOMAXPROCS(0)), (used-c.used).Seconds()/dt.Seconds()
+	processors := float64(runtime.GOMAXPROCS(0))
+	busy := (used - c.used).Seconds() / dt.Seconds()
 	if c.quota > 0 {
 		processors = min(processors, c.quota)
 	}
 	full := c.used > 0 && busy >= saturated*processors
-	c.limits = full && c.saturated || c.limits && (full || c.saturated || calls <= 2*busy/min(1, processors)+0.1)
-	if c.used, c.saturated = used, full; c.limits {
+	computing := calls <= 2*busy/min(1, processors)+0.1
+	c.limits = full && c.saturated || c.limits && (full || c.saturated || computing)
+	c.used = used
+	c.saturated = full
+	if c.limits {
 		return int(math.Ceil(processors))
 	}
 	return 0

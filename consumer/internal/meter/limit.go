@@ -25,8 +25,6 @@ const (
 	// rarely is the fraction of calls that may finish out of order merely
 	// because of goroutine scheduling.
 	rarely = 0.03
-	// peakMemory is how long the peak concurrency is remembered, in seconds.
-	peakMemory = 600
 )
 
 // candidates lists the concurrency limits that the estimator tries: 1 to 18,
@@ -57,8 +55,8 @@ type limit struct {
 	found      int           // the estimated number of slots; 0 if no limit was detected
 	sharing    bool          // calls share the slots, instead of queueing
 
-	peak, newPeak int // the highest concurrency seen recently, and since peakAt
-	peakAt        time.Duration
+	calls int  // the most calls in flight since the last update
+	peak  peak // the most calls in flight recently
 }
 
 // disciplines holds a statistic, such as a mean or an error, computed under two
@@ -77,7 +75,8 @@ type serviceTime struct {
 // duration may be used as a sample. The calls parameter is the harmonic mean of
 // the number of calls in flight during that time.
 func (l *limit) end(s *Span, now time.Duration, records int, calls float64) {
-	if l.newPeak = max(l.newPeak, s.others+1); records > 0 && l.samples < maxSamples {
+	l.calls = max(l.calls, s.others+1)
+	if records > 0 && l.samples < maxSamples {
 		l.samples++
 		l.sample(s, now, records, calls)
 	}
@@ -92,9 +91,12 @@ func (l *limit) sample(s *Span, now time.Duration, records int, calls float64) {
 		reached++
 	}
 	t := &s.account.service
-	l.errors, l.overtaking = extend(l.errors, reached+1), extend(l.overtaking, reached+1)
-	t.means, t.samples = extend(t.means, len(l.errors)), min(t.samples+1, 20)
-	whole, weight := float64(max(1, now-s.began)), float64(min(records, maxWeight))
+	l.errors = extend(l.errors, reached+1)
+	l.overtaking = extend(l.overtaking, reached+1)
+	t.means = extend(t.means, len(l.errors))
+	t.samples = min(t.samples+1, 20)
+	whole := float64(max(1, now-s.began))
+	weight := float64(min(records, maxWeight))
 	for c := range l.errors {
 		queued, shared := whole, whole
 		if c < reached {
@@ -109,7 +111,8 @@ func (l *limit) sample(s *Span, now time.Duration, records int, calls float64) {
 		}
 		for k, took := range (disciplines{queued, shared}) {
 			d := math.Log(took/float64(records)) - t.means[c][k]
-			if t.means[c][k] += d / t.samples; t.samples > 1 {
+			t.means[c][k] += d / t.samples
+			if t.samples > 1 {
 				l.errors[c][k] = l.errors[c][k]*keep + min(d*d, maxError)*weight
 			}
 		}
@@ -146,13 +149,18 @@ func (l *limit) service(s *Span, now time.Duration, slots int) (took time.Durati
 
 // update returns the estimated number of slots, or 0 if no limit was detected.
 // It also returns the recent peak concurrency.
-func (l *limit) update(now time.Duration, running int) (found, peak int) {
-	l.samples, l.newPeak = 0, max(l.newPeak, running)
-	if l.peak = max(1, l.peak, l.newPeak); now-l.peakAt > peakMemory*time.Second {
-		l.peak, l.newPeak, l.peakAt = max(1, l.newPeak), 0, now
-	}
+func (l *limit) update(dt float64, running int) (found, peak int) {
+	l.peak.add(dt, float64(max(1, l.calls, running)))
+	l.calls = 0
+	l.samples = 0
+	peak = int(l.peak.value())
 	if len(l.errors) == 0 {
-		return 0, l.peak
+		return 0, peak
+	}
+	keep := fade(dt, 2*fadeTime) // forget even if calls are rare
+	for c := range l.errors {
+		l.errors[c] = disciplines{keep * l.errors[c][0], keep * l.errors[c][1]}
+		l.overtaking[c].add(keep, 0, 0)
 	}
 	none := len(l.errors) - 1
 	best, last := none, none
@@ -166,13 +174,14 @@ func (l *limit) update(now time.Duration, running int) (found, peak int) {
 		}
 	}
 	if scores[best]+leastEvidence < betterFit*scores[last] {
-		if l.found = 0; best != none {
+		l.found = 0
+		if best != none {
 			l.found = candidates[best]
 		}
 		last = best
 	}
 	l.sharing = sharing[last]
-	return l.found, l.peak
+	return l.found, peak
 }
 
 // scores returns each candidate limit's error under the queueing or the
@@ -181,10 +190,11 @@ func (l *limit) update(now time.Duration, running int) (found, peak int) {
 // so hides their variance. A candidate is therefore penalised if a lower limit
 // also explains the order in which calls finished.
 func (l *limit) scores() (scores []float64, sharing []bool) {
-	scores, sharing = make([]float64, len(l.errors)), make([]bool, len(l.errors))
+	scores = make([]float64, len(l.errors))
+	sharing = make([]bool, len(l.errors))
 	needed, handicap := 0, 1.0
 	for c, errors := range l.errors {
-		slots := l.peak
+		slots := int(l.peak.value())
 		if c < len(scores)-1 {
 			slots = candidates[c]
 		}
@@ -199,7 +209,8 @@ func (l *limit) scores() (scores []float64, sharing []bool) {
 	// unlimited concurrency.
 	for c, errors := range l.errors {
 		if score := sharingHandicap * handicap * errors[1]; score < scores[c] {
-			scores[c], sharing[c] = score, true
+			scores[c] = score
+			sharing[c] = true
 		}
 	}
 	return scores, sharing

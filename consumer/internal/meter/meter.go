@@ -1,11 +1,3 @@
-// Package meter measures a member's load: each partition's arrival rate and
-// handler time, and the member's capacity. It does no I/O.
-//
-// A member's concurrency is often limited inside the handler, for example by a
-// connection pool or the CPU. The meter therefore estimates the member's slots:
-// the number of calls that can make progress at once. With n slots, it charges
-// time only to the n oldest calls, and counts the other calls as waiting. If
-// the calls time-share the slots instead, each call is charged an equal share.
 package meter
 
 import (
@@ -28,6 +20,7 @@ type Meter struct {
 	serves  int   // how many calls can make progress at once (the slots)
 	sharing bool  // calls share the slots equally instead of queueing
 	limit   limit
+	served  float64 // seconds charged to calls since the last update
 
 	// callTime and shareTime are virtual clocks, in seconds, last updated at
 	// clocksAt. With n calls in flight, callTime advances at 1/n of real time.
@@ -36,15 +29,16 @@ type Meter struct {
 	clocksAt            time.Duration
 
 	// The remaining fields are used by Update.
-	updated    time.Duration
-	slots      int     // the concurrency limit that load reports state
-	usualSlots int     // the concurrency limit before the member slowed down
-	owned      int     // number of owned partitions at the last update
-	calls      float64 // mean calls in flight during the last update interval
-	active     float64 // total length, in seconds, of the update intervals that had handler calls
-	cpu        cpuLimit
-	speed      speed
-	polls      batchFit
+	updated  time.Duration
+	slots    int     // the concurrency limit that load reports state
+	owned    int     // number of owned partitions at the last update
+	calls    float64 // mean calls in flight during the last update interval
+	cpu      cpuLimit
+	slowdown float64
+	burst    burst
+	finished ratio // records per second
+	failures ratio // failed calls per second
+	polls    batchFit
 }
 
 // Options describe how the consumer delivers records to the handler.
@@ -61,10 +55,20 @@ type Options struct {
 func New(opts Options) *Meter {
 	m := &Meter{
 		opts: opts, began: time.Now(), serves: cmp.Or(opts.MaxSlots, unlimited), slots: max(1, opts.MaxSlots),
-		speed: speed{slowness: 1, usual: 1}, cpu: cpuLimit{quota: readQuota(quotaFile)},
+		slowdown: 1, cpu: cpuLimit{quota: readQuota(quotaFile)},
 	}
-	m.head.next, m.head.previous, m.waiting = &m.head, &m.head, &m.head
+	m.head.next = &m.head
+	m.head.previous = &m.head
+	m.waiting = &m.head
 	return m
 }
 
 func (m *Meter) now() time.Duration { return time.Since(m.began) }
+
+// partitionSlots returns how many slots one partition can use.
+func (m *Meter) partitionSlots() float64 {
+	if m.opts.MaxSlots > 0 {
+		return float64(m.slots)
+	}
+	return 1
+}

@@ -76,8 +76,11 @@ func TestBatchesWithAFixedCost(t *testing.T) {
 		records := 5 + i%11
 		f.add(records, 90*time.Millisecond+time.Duration(records)*time.Millisecond)
 	}
-	if got := f.needed(1000); math.Abs(got-0.11) > 0.01 {
+	if got := f.needed(1000, 20); math.Abs(got-0.11) > 0.01 {
 		t.Errorf("full batches take %.2f of the time, want 0.11", got)
+	}
+	if got := f.needed(1000, 100); got != 1 {
+		t.Errorf("with a growing backlog, full batches take %.2f of the time", got)
 	}
 }
 

@@ -14,10 +14,10 @@ type Span struct {
 	parts          []Part   // set only if the span times the records of one Poll
 
 	began     time.Duration
-	served    time.Duration // start of the processing time that is not yet added to an account
+	served    time.Duration // start of the time in a slot that is not charged yet
 	charged   time.Duration
 	callTime  float64 // Meter.callTime when the span began
-	shareTime float64 // Meter.shareTime when the span's time was last added to an account
+	shareTime float64 // Meter.shareTime when the span was last charged
 	hasSlot   bool
 	// tied is true if this span and the previous span began at almost the same
 	// time, so that their order is unknown.
@@ -45,32 +45,40 @@ func (m *Meter) begin(s *Span, a *Account, parts []Part) {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s.previous, s.next, s.account, s.parts = m.head.previous, &m.head, a, parts
-	s.began, s.others, s.endedBefore, s.callTime = now, m.running, m.limit.ended, m.advance(now)
-	s.shareTime = m.shareTime
-	s.tied = m.running > 0 && now-s.previous.began < tie
-	s.previous.next, m.head.previous = s, s
-	if m.running++; m.waiting == &m.head {
+	m.advance(now)
+	newest := m.head.previous
+	*s = Span{
+		previous: newest, next: &m.head, account: a, parts: parts,
+		began: now, callTime: m.callTime, shareTime: m.shareTime,
+		tied: m.running > 0 && now-newest.began < tie, others: m.running, endedBefore: m.limit.ended,
+	}
+	newest.next = s
+	m.head.previous = s
+	m.running++
+	if m.waiting == &m.head {
 		m.waiting = s
 	}
 	m.serve(now)
 }
 
-// advance updates the virtual clocks callTime and shareTime, and returns
-// callTime.
-func (m *Meter) advance(now time.Duration) float64 {
-	if now > m.clocksAt {
-		dt := (now - m.clocksAt).Seconds()
-		m.callTime, m.clocksAt = m.callTime+dt/float64(max(1, m.running)), now
-		m.shareTime += dt * min(1, float64(m.serves)/float64(max(1, m.running)))
+// advance updates the virtual clocks callTime and shareTime.
+func (m *Meter) advance(now time.Duration) {
+	if now <= m.clocksAt {
+		return
 	}
-	return m.callTime
+	dt := (now - m.clocksAt).Seconds()
+	running := float64(max(1, m.running))
+	m.callTime += dt / running
+	m.shareTime += dt * min(1, float64(m.serves)/running)
+	m.clocksAt = now
 }
 
 // serve marks the oldest queued calls as running, up to the concurrency limit.
 func (m *Meter) serve(now time.Duration) {
-	for ; m.serving < m.serves && m.waiting != &m.head; m.waiting = m.waiting.next {
-		m.waiting.hasSlot, m.waiting.served = true, now
+	for m.serving < m.serves && m.waiting != &m.head {
+		m.waiting.hasSlot = true
+		m.waiting.served = now
+		m.waiting = m.waiting.next
 		m.serving++
 	}
 }
@@ -81,104 +89,128 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	a, took := s.account, now-s.began
-	if holder := m.waiting.previous; !s.hasSlot && holder.hasSlot && !m.sharing {
+	holder := m.waiting.previous
+	if !s.hasSlot && holder.hasSlot && !m.sharing {
 		// The call ended while it still counted as queued. Assume that it ran
 		// in place of the newest call that counts as running.
 		from := max(holder.served, s.began)
-		holder.chargeSlot(from)
-		holder.served, s.served = now, from
-		s.chargeSlot(now)
+		m.chargeSlot(holder, from)
+		holder.served = now
+		s.served = from
+		m.chargeSlot(s, now)
 	}
 	m.charge(s, now)
-	if a.tick.records += float64(records); m.opts.MaxBatch > 0 {
+	a := s.account
+	a.tick.seconds += s.charged.Seconds()
+	a.tick.records += float64(records)
+	if m.opts.MaxBatch > 0 {
 		a.batches.add(records, s.charged)
 	}
-	m.limit.end(s, now, records, took.Seconds()/max(1e-9, m.advance(now)-s.callTime))
+	took := now - s.began
+	m.limit.end(s, now, records, took.Seconds()/max(1e-9, m.callTime-s.callTime))
 	m.remove(s, now)
 	return took
 }
 
-// EndPoll ends a span that BeginPoll started.
+// EndPoll ends a span that BeginPoll started. Records that were not processed
+// count as failures.
 func (m *Meter) EndPoll(s *Span, processed bool) {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.charge(s, now); processed {
-		records := 0
-		for _, part := range s.parts {
+	m.charge(s, now)
+	s.divide(func(a *Account, seconds float64) { a.tick.seconds += seconds })
+	records := 0
+	for _, part := range s.parts {
+		if processed {
 			part.Account.tick.records += float64(part.Records)
 			records += part.Records
+		} else {
+			part.Account.tick.failures += float64(part.Records)
 		}
-		m.polls.add(records, s.charged)
 	}
+	m.polls.add(records, s.charged)
 	m.remove(s, now)
 }
 
-// Drop ends a span whose length is unknown.
-func (m *Meter) Drop(s *Span) {
+// drop ends a span whose length is unknown.
+func (m *Meter) drop(s *Span, records int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := m.now()
+	s.account.tick.untimed += float64(records)
 	m.limit.end(s, now, 0, 0)
 	m.remove(s, now)
 }
 
 func (m *Meter) remove(s *Span, now time.Duration) {
 	m.advance(now)
-	if m.running--; s.hasSlot {
+	m.running--
+	if s.hasSlot {
 		m.serving--
 	} else if m.waiting == s {
 		m.waiting = s.next
 	}
-	s.previous.next, s.next.previous = s.next, s.previous
+	s.previous.next = s.next
+	s.next.previous = s.previous
 	*s = Span{}
 	m.serve(now)
 }
 
-// charge adds the time that a span has used so far to its partitions' accounts.
+// charge brings the time that a span has used up to date.
 func (m *Meter) charge(s *Span, now time.Duration) {
-	if a := s.account; a != nil {
-		a.tick.inFlight += max(0, now-max(s.began, m.updated)).Seconds()
+	if s.account != nil {
+		s.account.tick.inFlight += max(0, now-max(s.began, m.updated)).Seconds()
 	}
-	if m.advance(now); m.sharing {
+	m.advance(now)
+	if m.sharing {
 		s.served = now - time.Duration((m.shareTime-s.shareTime)*float64(time.Second))
 	}
-	if s.shareTime = m.shareTime; s.hasSlot || m.sharing {
-		s.chargeSlot(now)
+	s.shareTime = m.shareTime
+	if s.hasSlot || m.sharing {
+		m.chargeSlot(s, now)
 	}
 }
 
-// chargeSlot adds the time that a span has run, excluding queueing, to its
-// partitions' accounts. The time for a Poll result is split among its
-// partitions in proportion to the expected cost of their records.
-func (s *Span) chargeSlot(now time.Duration) {
+// chargeSlot charges a span for its time in a slot.
+func (m *Meter) chargeSlot(s *Span, now time.Duration) {
 	if now < s.served {
 		return
 	}
 	took := now - s.served
-	s.served, s.charged = now, s.charged+took
+	s.served = now
+	s.charged += took
+	m.served += took.Seconds()
+}
+
+// divide passes each of the span's partitions its part of the charged time. A
+// Poll result is divided by the expected cost of its records.
+func (s *Span) divide(add func(a *Account, seconds float64)) {
 	if s.account != nil {
-		s.account.tick.seconds += took.Seconds()
+		add(s.account, s.charged.Seconds())
 	}
 	total := 0.0
 	for _, part := range s.parts {
 		total += float64(part.Records) * part.Account.expected
 	}
 	for _, part := range s.parts {
-		part.Account.tick.seconds += took.Seconds() * float64(part.Records) * part.Account.expected / total
+		add(part.Account, s.charged.Seconds()*float64(part.Records)*part.Account.expected/total)
 	}
 }
 
-// setServes changes how many calls count as running at once. It first records
-// the time that the calls in flight have used, so that a stuck call is counted
+// setServes changes how many calls count as running at once. It first notes the
+// time that the calls in flight have used, so that a stuck call is counted
 // before it ends.
 func (m *Meter) setServes(slots int, now time.Duration) {
 	for s := m.head.next; s != &m.head; s = s.next {
 		m.charge(s, now)
+		s.divide(func(a *Account, seconds float64) { a.tick.spent += seconds })
 		s.hasSlot = false
 	}
 	m.advance(now)
-	m.serves, m.sharing, m.serving, m.waiting = slots, m.limit.sharing, 0, m.head.next
+	m.serves = slots
+	m.sharing = m.limit.sharing
+	m.serving = 0
+	m.waiting = m.head.next
 	m.serve(now)
 }

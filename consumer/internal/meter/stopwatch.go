@@ -18,6 +18,10 @@ type Stopwatch struct {
 	span    Span
 	records int
 	stride  int // number of records that are timed together
+
+	// The dropped span, until the stopwatch is started again.
+	droppedAt      time.Duration // when it began
+	droppedRecords int
 }
 
 // Stopwatch returns a stopwatch for the account, or nil for a nil account.
@@ -31,6 +35,7 @@ func (a *Account) Stopwatch() *Stopwatch {
 // Start starts the stopwatch, unless it is already running.
 func (w *Stopwatch) Start() {
 	if w != nil && w.span.account == nil {
+		w.droppedRecords = 0
 		w.account.Begin(&w.span)
 	}
 }
@@ -38,10 +43,12 @@ func (w *Stopwatch) Start() {
 // Lap counts a finished record. The stopwatch may keep running, so the next
 // handler call or Stop must follow immediately.
 func (w *Stopwatch) Lap() {
-	if w != nil {
-		if w.records++; w.records >= w.stride {
-			w.Stop(0)
-		}
+	if w == nil {
+		return
+	}
+	w.records++
+	if w.records >= w.stride {
+		w.Stop(0)
 	}
 }
 
@@ -51,16 +58,35 @@ func (w *Stopwatch) Stop(records int) {
 	if w == nil || w.span.account == nil {
 		return
 	}
-	records, w.records = records+w.records, 0
+	records += w.records
+	w.records = 0
 	took := w.account.meter.End(&w.span, records)
-	w.stride = int(max(1, min(maxStride, 2*int64(w.stride), int64(records)*int64(shortestSpan)/int64(max(1, took)))))
+	fitting := int64(records) * int64(shortestSpan) / int64(max(1, took))
+	w.stride = int(max(1, min(maxStride, 2*int64(w.stride), fitting)))
 }
 
-// Drop stops the stopwatch and discards the time. Use it if a call's end time
-// is unknown.
-func (w *Stopwatch) Drop() {
-	if w != nil && w.span.account != nil {
-		w.account.meter.Drop(&w.span)
-		w.records = 0
+// Drop is like Stop, but the records' time is unknown.
+func (w *Stopwatch) Drop(records int) {
+	if w == nil || w.span.account == nil {
+		return
 	}
+	w.droppedAt = w.span.began
+	w.droppedRecords = w.records + records
+	w.records = 0
+	w.account.meter.drop(&w.span, w.droppedRecords)
+}
+
+// StopDropped times the records of the last Drop after all: they were finished
+// just now. It does nothing if the stopwatch was started in between.
+func (w *Stopwatch) StopDropped() {
+	if w == nil || w.droppedRecords == 0 {
+		return
+	}
+	a := w.account
+	a.meter.mu.Lock()
+	defer a.meter.mu.Unlock()
+	a.tick.seconds += (a.meter.now() - w.droppedAt).Seconds()
+	a.tick.records += float64(w.droppedRecords)
+	a.tick.untimed -= float64(w.droppedRecords)
+	w.droppedRecords = 0
 }

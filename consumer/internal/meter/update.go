@@ -2,22 +2,28 @@ package meter
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/workload"
 )
 
 const (
-	// settled is the warm-up period in seconds, counting only time with handler
-	// calls.
-	settled = 8
-	// heldUp is the lag, in seconds of traffic, that a partition may have while
-	// its handler is idle. A larger lag means that something else blocks the
-	// partition, such as a retry backoff.
-	heldUp = 2
+	// knownAfter is how many seconds a partition is watched before it is
+	// reported. Until then, its previous owner's report counts.
+	knownAfter = 4
 	// hotAfter is how many seconds a partition's load must exceed the member's
 	// capacity before TooHot is set.
 	hotAfter = 10
+	// throughputTime is the time constant of the finished and the failed calls,
+	// in seconds.
+	throughputTime = 15
+	// failing is the number of failed calls per record at which a member counts
+	// as failing.
+	failing = 0.1
+	// mostlyTimed is the largest fraction of untimed records at which a cost still
+	// counts as measured.
+	mostlyTimed = 0.2
 )
 
 // A Reading is the state of one owned partition.
@@ -40,138 +46,143 @@ type Result struct {
 func (m *Meter) Update(readings []Reading) []Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, oldServes, oldSlots := m.now(), m.serves, m.slots
-	dt := (now - m.updated).Seconds()
+	now := m.now()
+	last := m.updated
+	dt := (now - last).Seconds()
 	m.updateSlots(now)
 	m.updated = now
-	accounts, served, calls := make([]*Account, len(readings)), 0.0, 0.0
-	jumped := costsJumped(readings)
+
+	accounts := make([]*Account, len(readings))
 	for i, r := range readings {
 		accounts[i] = r.Account
-		r.Account.update(dt, r.End, jumped)
-		served, calls = served+r.Account.last.seconds/dt, calls+r.Account.last.inFlight/dt
 	}
-	// A new concurrency limit affects the measured costs only if the number of
-	// calls in flight came close to the old or new limit.
-	if oldServes != m.serves && (m.active == 0 || calls > 0.5*float64(min(oldServes, m.serves))) {
-		m.recount(accounts, served > workload.TargetUtilisation*float64(min(oldSlots, m.slots)))
+	if len(accounts) != m.owned || slices.ContainsFunc(accounts, func(a *Account) bool { return a.age == 0 }) {
+		m.burst.helped = true
 	}
-	if m.opts.MaxSlots == 1 && m.opts.MaxBatch > 0 && m.owned != len(accounts) {
-		// With Poll, partitions are timed together, so a change of assignment
-		// changes their measured costs. That must not count as a change in the
-		// member's speed.
-		for _, a := range accounts {
-			a.normal, a.inherited.compared = 0, true
-		}
-	}
-	m.calls, m.owned, m.usualSlots = calls, len(accounts), max(m.usualSlots, m.slots)
-	if served > 0 {
-		m.active += dt
-	}
-	busy := served > workload.TargetUtilisation*float64(m.slots)
-	m.updateCosts(readings)
-	m.speed.update(dt, accounts, !busy)
-	if m.cpu.limits { // do not report a CPU limit as a slowdown, because more members would help
-		m.speed.usual, m.usualSlots = m.speed.slowness, m.slots
-	}
-	results := make([]Result, len(readings))
-	for i, r := range readings {
-		if results[i] = m.result(r, dt, busy); results[i].Known || !r.Account.result.Known {
-			r.Account.result = results[i]
-		}
-		results[i] = r.Account.result
-	}
-	return results
-}
+	m.owned = len(accounts)
 
-// recount drops the costs that were measured under the old concurrency limit.
-// If the member is past its warm-up and is now busy, a slowdown probably
-// changed the limit. In that case recount keeps Account.normal, each
-// partition's cost at normal speed.
-func (m *Meter) recount(accounts []*Account, busy bool) {
-	slowed := m.active > settled && !m.cpu.limits &&
-		(busy || m.speed.slowness > slowerThanExpected*m.speed.usual)
-	for _, a := range accounts {
-		if a.cost, a.costs, a.batches = (ratio{}), 0, (batchFit{}); !slowed {
-			a.normal = 0
-		}
-	}
-	if !slowed {
-		m.usualSlots = m.slots
-	}
-}
-
-// costsJumped reports whether the time per record has suddenly changed. It
-// combines all partitions, because a slow member finishes too few records to
-// judge each partition.
-func costsJumped(readings []Reading) bool {
-	var records, seconds, expected float64
+	full := m.opts.MaxSlots > 0 && m.served/dt > workload.TargetUtilisation*float64(m.slots)
+	m.served = 0
 	for _, r := range readings {
-		if a := r.Account; a.cost.units > 0 && a.tick.records > 0 {
-			records, seconds = records+a.tick.records, seconds+a.unfinished+a.tick.seconds
-			expected += a.tick.records * a.cost.value()
-		}
+		r.Account.update(dt, r.End)
+		r.Account.updateWaiting(dt, r, r.Account.due > last, full)
 	}
-	return isJump(records, seconds, expected)
+	m.updateCalls(dt, accounts)
+	m.updateCosts(accounts)
+	m.burst.update(dt, accounts, float64(m.slots))
+	m.slowdown = updateSlowdown(dt, m.slowdown, accounts, m.burst.window())
+	return m.results(dt, readings)
 }
 
 func (m *Meter) updateSlots(now time.Duration) {
-	found, peak := m.limit.update(now, m.running)
+	found, peak := m.limit.update((now - m.updated).Seconds(), m.running)
 	processors := m.cpu.update(now-m.updated, processTime(), m.calls)
 	serves := min(cmp.Or(found, unlimited), cmp.Or(processors, unlimited), cmp.Or(m.opts.MaxSlots, unlimited))
-	// Until a limit is detected, rely only on the observed peak concurrency.
-	if m.slots = serves; found == 0 {
+	m.slots = serves
+	if found == 0 { // without a sign of a limit, trust only the calls that were seen at once
 		m.slots = min(serves, max(peak, m.opts.MaxSlots))
 	}
 	m.setServes(serves, now)
 }
 
-func (m *Meter) updateCosts(readings []Reading) {
-	var mean ratio
-	for _, r := range readings {
-		mean.add(1, r.Account.cost.amount, r.Account.cost.units)
+// updateCalls adds up the calls of all partitions.
+func (m *Meter) updateCalls(dt float64, accounts []*Account) {
+	var total usage
+	for _, a := range accounts {
+		total.inFlight += a.last.inFlight
+		total.records += a.last.records + a.last.untimed
+		total.failures += a.last.failures
 	}
-	for _, r := range readings {
-		a := r.Account
-		if a.needed = a.batches.needed(m.opts.MaxBatch); m.opts.MaxSlots > 0 {
-			a.needed = m.polls.needed(m.opts.MaxBatch)
-		}
-		if r.Lag > int64(2*m.opts.MaxBatch) { // a lagging partition already gets full batches
-			a.needed = 1
+	m.calls = total.inFlight / dt
+	m.finished.add(fade(dt, throughputTime), total.records, dt)
+	m.failures.add(fade(dt, throughputTime), total.failures, dt)
+	m.polls.fade(dt)
+}
+
+func (m *Meter) updateCosts(accounts []*Account) {
+	var mean ratio
+	var waiting float64
+	for _, a := range accounts {
+		a.cost = a.costs.average(m.burst.window(), costVariance)
+		mean.add(1, a.cost.amount, a.cost.units)
+		waiting += a.last.waiting
+	}
+	for _, a := range accounts {
+		a.needed = a.batches.needed(m.opts.MaxBatch, a.last.waiting)
+		if m.opts.MaxSlots > 0 {
+			a.needed = m.polls.needed(m.opts.MaxBatch, waiting)
 		}
 		// Store the cost relative to the mean, so that a new partition's
 		// default of 1 means average cost.
-		if cost := a.cost.value(); cost > 0 {
-			a.expected = cost / mean.value()
+		if a.cost.value() > 0 {
+			a.expected = a.cost.value() / mean.value()
 		}
 	}
 }
 
-func (m *Meter) result(r Reading, dt float64, busy bool) Result {
-	a, slots := r.Account, float64(m.slots)
-	report := workload.Report{
-		Arrivals: a.arrivals.value() * a.recordsPerOffset(), Waiting: float64(r.Lag) * a.recordsPerOffset(),
-		Cost: a.needed * a.measuredCost() / m.speed.slowness, Slots: slots, PartitionSlots: 1,
-		Slowness: m.speed.slowness,
-		Slowdown: max(1/maxSlowness, m.speed.slowness/m.speed.usual*float64(m.usualSlots)/slots),
+func (m *Meter) results(dt float64, readings []Reading) []Result {
+	member := workload.Report{
+		Slots: float64(m.slots), PartitionSlots: m.partitionSlots(), Slowness: m.slowdown, Slowdown: m.slowdown,
+		Delay: noticeable(m.delay(readings)), Burst: noticeable(m.burst.peak.value()),
 	}
-	if m.opts.MaxSlots > 0 {
-		report.PartitionSlots = slots
+	if member.Delay > 0 {
+		member.Throughput = m.finished.value()
 	}
-	if report.Cost == 0 || a.cost.units < enoughCalls && a.inherited.cost > report.Cost/slowerThanExpected {
-		report.Cost = a.inherited.cost
+	member.Failing = m.failures.amount > max(0.5, failing*m.finished.amount)
+	settling := false
+	for _, r := range readings {
+		cold := r.Account.settle()
+		settling = settling || cold
+		member.Failing = member.Failing || r.Account.idleFor >= blockedAfter
 	}
-	if a.arrivals.units == 0 {
-		report.Arrivals = a.inherited.arrivals
+	results := make([]Result, len(readings))
+	for i, r := range readings {
+		results[i] = m.result(dt, r, member)
+		if settling {
+			results[i].Waiting = 0
+		}
 	}
-	working := busy || a.last.inFlight > dt/2
-	if r.Paused || !working && report.Waiting > heldUp*(report.Arrivals+1) {
-		report.Arrivals, report.Waiting = min(report.Arrivals, a.finished.value()), 0
+	return results
+}
+
+// delay returns the seconds that the member needs for the records that wait.
+func (m *Meter) delay(readings []Reading) float64 {
+	var total, largest float64
+	for _, r := range readings {
+		a := r.Account
+		work := max(0, a.last.waiting-m.partitionSlots()) * a.needed * a.measuredCost()
+		total += work
+		largest = max(largest, work)
 	}
-	report.Waiting = max(0, report.Waiting-1) // one record is already being handled
-	known := report.Cost > 0 || report.Waiting == 0 && a.last.inFlight == 0 && a.age > heldUp
-	if a.hotFor += dt; report.Work()*min(m.speed.slowness, m.speed.usual) <= report.PartitionSlots {
+	return max(total/float64(m.slots), largest/m.partitionSlots())
+}
+
+// noticeable returns 0 for a delay that is too short to be reported.
+func noticeable(delay float64) float64 {
+	if delay < workload.LeastDelay {
+		return 0
+	}
+	return delay
+}
+
+// result adds a partition's measurements to those of its member.
+func (m *Meter) result(dt float64, r Reading, report workload.Report) Result {
+	a := r.Account
+	window := m.burst.window()
+	report.Arrivals = a.arrivals.average(window, arrivalVariance).value()
+	if r.Paused { // only the records that are handled between pauses are work
+		report.Arrivals = min(report.Arrivals, a.costs.sum(0, window).units/float64(window))
+	}
+	report.Waiting = max(0, a.waiting.least(window)-1) // one record is being handled
+	report.Cost = a.needed * a.measuredCost() / m.slowdown
+	if !a.showsCost() && a.normal > report.Cost/workload.ClearlySlower {
+		report.Cost = a.needed * a.normal
+	}
+	report.Unmeasured = report.Arrivals > 0 && a.untimed.value() > mostlyTimed
+
+	a.hotFor += dt
+	if report.Work() <= report.PartitionSlots {
 		a.hotFor = 0
 	}
-	return Result{Report: report, Known: known, TooHot: a.hotFor >= hotAfter}
+	return Result{Report: report, Known: a.arrivals.added >= knownAfter, TooHot: a.hotFor >= hotAfter}
 }

@@ -10,16 +10,17 @@ import (
 // A claimTimer estimates the time per record in ConsumeClaim, which has no
 // per-record calls. A record counts as finished when the handler receives the
 // next record. The last available record counts as finished when its offset is
-// marked, provided that the handler marks every record. The timer does nothing
+// marked. If it may never be marked, its time is unknown. The timer does nothing
 // if load is not measured.
 type claimTimer struct {
 	on          atomic.Bool // true if the timer has a stopwatch
 	mu          sync.Mutex
 	watch       *meter.Stopwatch
 	taken, mark int64 // offsets after the last records that the handler received and marked
+	received    int64 // the number of records
 	pending     bool  // the last record that the handler received is not counted yet
 	idle        bool  // no record is waiting for the handler
-	marksLate   bool
+	marks       meter.Marks
 }
 
 func (t *claimTimer) begin(watch *meter.Stopwatch) {
@@ -34,8 +35,9 @@ func (t *claimTimer) begin(watch *meter.Stopwatch) {
 func (t *claimTimer) drop() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.watch.Drop()
-	t.pending, t.taken = false, 0
+	t.watch.Drop(0)
+	t.pending = false
+	t.taken = 0
 }
 
 // took notes that the handler has received the record at the given offset.
@@ -45,13 +47,18 @@ func (t *claimTimer) took(offset int64) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.marksLate = t.marksLate || t.mark < t.taken
-	if t.pending && t.idle && t.marksLate {
-		t.watch.Drop()
+	if t.mark < t.taken {
+		t.marks.Omitted()
+	}
+	if t.pending && t.idle && t.marks.Late() {
+		t.watch.Drop(1)
 	} else if t.pending {
 		t.watch.Lap()
 	}
-	t.taken, t.pending, t.idle = offset+1, true, false
+	t.taken = offset + 1
+	t.received++
+	t.pending = true
+	t.idle = false
 	t.watch.Start()
 }
 
@@ -65,6 +72,13 @@ func (t *claimTimer) marked(offset int64) {
 	t.mark = offset
 	if t.idle {
 		t.stopLocked()
+	}
+	if offset < t.taken {
+		return
+	}
+	regular := t.marks.Marked(t.received)
+	if regular {
+		t.watch.StopDropped()
 	}
 }
 
@@ -85,8 +99,8 @@ func (t *claimTimer) stopLocked() {
 	case t.mark >= t.taken:
 		t.watch.Stop(1)
 		t.pending = false
-	case t.marksLate:
-		t.watch.Drop()
+	case t.marks.Late():
+		t.watch.Drop(1)
 		t.pending = false
 	}
 }

@@ -41,6 +41,7 @@ var public = map[string][]string{
 		strategy.SignalLag, strategy.SignalRate, strategy.SignalActive, strategy.SignalUptime,
 		strategy.SignalLoadWork, strategy.SignalLoadBacklog, strategy.SignalLoadArrivals, strategy.SignalLoadCost,
 		strategy.SignalLoadSpeed, strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown,
+		strategy.SignalLoadDelay, strategy.SignalLoadBurst,
 	},
 
 	// Other programs may write any text in these fields, so only known values

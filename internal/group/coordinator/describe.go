@@ -16,6 +16,18 @@ func (m *Machine) State(name string) (s State, generation int32, members int) {
 	return Empty, 0, 0
 }
 
+// Members returns the instance id of each member of a group, by member id. It
+// is "" for a dynamic member.
+func (m *Machine) Members(name string) map[string]string {
+	instances := map[string]string{}
+	if g := m.groups[name]; g != nil {
+		for _, x := range g.members {
+			instances[x.id] = x.instance
+		}
+	}
+	return instances
+}
+
 // MayCommit reports whether the coordinator would now accept a commit by this
 // member in this generation. It changes no state.
 func (m *Machine) MayCommit(name, id, instance string, generation int32) bool {

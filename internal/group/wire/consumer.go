@@ -58,12 +58,13 @@ type ConsumerDescribeReply struct {
 
 // A DescribedMember is one member of a [ConsumerDescribeReply].
 type DescribedMember struct {
-	ID     string
-	Epoch  int32
-	Rack   string
-	Topics []string          // topics that the member subscribes to by name
-	Owned  []TopicPartitions // newer brokers include partitions pending revocation
-	Target []TopicPartitions
+	ID         string
+	InstanceID string
+	Epoch      int32
+	Rack       string
+	Topics     []string          // topics that the member subscribes to by name
+	Owned      []TopicPartitions // newer brokers include partitions pending revocation
+	Target     []TopicPartitions
 }
 
 func (ConsumerHeartbeat) request()    {}

@@ -8,15 +8,25 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TargetUtilisation is the utilisation that [Model.MembersNeeded] aims for.
-const TargetUtilisation = 0.8
+const (
+	// TargetUtilisation is the utilisation that [Model.MembersNeeded] aims for.
+	TargetUtilisation = 0.8
+	// ClearlySlower is the smallest slowdown that is not treated as noise.
+	ClearlySlower = 1.5
+	// LeastDelay is the delay, in seconds, from which a member counts as behind.
+	LeastDelay = 2
+)
 
 // HotAdvice is the advice shown for a partition that no member can keep up
 // with.
 const HotAdvice = "use (more) Workers, or a key that spreads its records over more partitions"
 
+// UnmeasuredAdvice is the advice shown for a partition whose records cannot be
+// timed.
+const UnmeasuredAdvice = "the load is uncertain; mark each record after handling it"
+
 // A Member holds a member's load signals.
-type Member struct{ Speed, PartitionSpeed, Slowdown float64 }
+type Member struct{ Speed, PartitionSpeed, Slowdown, Delay, Burst float64 }
 
 // Utilisation returns the fraction of the member's processing capacity that a
 // partition with the given work uses. The work is capped at PartitionSpeed, the
@@ -24,7 +34,9 @@ type Member struct{ Speed, PartitionSpeed, Slowdown float64 }
 func (m Member) Utilisation(work float64) float64 { return min(work, m.PartitionSpeed) / m.Speed }
 
 // times returns a copy of m with its speeds multiplied by n.
-func (m Member) times(n float64) Member { return Member{m.Speed * n, m.PartitionSpeed * n, m.Slowdown} }
+func (m Member) times(n float64) Member {
+	return Member{Speed: m.Speed * n, PartitionSpeed: m.PartitionSpeed * n, Slowdown: m.Slowdown}
+}
 
 // Recovering returns m with its speed doubled the given number of times, up to
 // its usual speed. Slowdown is unchanged, as the recovery is only a guess.
@@ -34,8 +46,8 @@ func (m Member) Recovering(doublings float64) Member {
 
 // A Model holds a group's load signals, indexed as in its [strategy.Table].
 type Model struct {
-	Work, Backlog, Cost []float64
-	Members             []Member
+	Work, Backlog []float64
+	Members       []Member
 }
 
 // ModelOf returns the model of a group, or nil if no partition has measured
@@ -51,12 +63,12 @@ func ModelOf(t *strategy.Table) *Model {
 	}
 	m := &Model{
 		Work: signalOf(t, strategy.SignalLoadWork), Backlog: signalOf(t, strategy.SignalLoadBacklog),
-		Cost: signalOf(t, strategy.SignalLoadCost), Members: make([]Member, len(g.Members)),
+		Members: make([]Member, len(g.Members)),
 	}
 	for i := range g.Members {
 		signals := g.Members[i].Signals
 		if speed := signals[strategy.SignalLoadSpeed]; isPositive(speed) {
-			m.Members[i] = Member{speed, speed, 1}
+			m.Members[i] = Member{Speed: speed, PartitionSpeed: speed, Slowdown: 1}
 			if n := signals[strategy.SignalLoadPartitionSpeed]; isPositive(n) {
 				m.Members[i].PartitionSpeed = min(n, speed)
 			}
@@ -66,6 +78,10 @@ func ModelOf(t *strategy.Table) *Model {
 		}
 	}
 	fillUnknown(m.Members, g.Members)
+	for i := range g.Members {
+		m.Members[i].Delay = max(0, g.Members[i].Signals[strategy.SignalLoadDelay])
+		m.Members[i].Burst = max(0, g.Members[i].Signals[strategy.SignalLoadBurst])
+	}
 	return m
 }
 
@@ -97,7 +113,8 @@ func fillUnknown(list []Member, members []strategy.Member) {
 	t := typical(known)
 	for i := range list {
 		if list[i].Speed == 0 {
-			list[i] = Member{t.Speed * capacity(i), min(t.PartitionSpeed, t.Speed*capacity(i)), t.Slowdown}
+			speed := t.Speed * capacity(i)
+			list[i] = Member{Speed: speed, PartitionSpeed: min(t.PartitionSpeed, speed), Slowdown: t.Slowdown}
 		}
 	}
 }
@@ -107,7 +124,7 @@ func fillUnknown(list []Member, members []strategy.Member) {
 // make the group look slow.
 func typical(members []Member) Member {
 	if len(members) == 0 {
-		return Member{1, 1, 1}
+		return Member{Speed: 1, PartitionSpeed: 1, Slowdown: 1}
 	}
 	at := func(i int, signal func(Member) float64) float64 {
 		values := make([]float64, len(members))
@@ -143,21 +160,28 @@ func (m *Model) Utilisation(owner []int32) []float64 {
 
 // MembersNeeded returns how many typical members the arriving work needs, at
 // TargetUtilisation. It is at least 1. No partition needs more than one member.
-// The estimate uses the members' speed before any slowdown, because adding
-// members would not help if all have slowed down together.
+// The estimate uses the members' speed before any recent slowdown. A [Gauge]
+// also counts lasting slowdowns and backlogs.
 func (m *Model) MembersNeeded() float64 {
 	before := make([]Member, len(m.Members))
 	for i, member := range m.Members {
 		before[i] = member.times(member.Slowdown)
 	}
 	t := m.Typical()
-	if usual := typical(before); usual.Speed > t.Speed {
+	usual := typical(before)
+	if usual.Speed > t.Speed {
 		t = usual
 	}
+	return t.needed(m.Work)
+}
+
+// needed returns how many members like m the partitions' work needs.
+func (m Member) needed(work []float64) float64 {
 	var needed, large float64
-	for _, work := range m.Work {
-		share := t.Utilisation(work)
-		if needed += min(1, share/TargetUtilisation); share > 0.5 {
+	for _, w := range work {
+		share := m.Utilisation(w)
+		needed += min(1, share/TargetUtilisation)
+		if share > 0.5 {
 			large++ // no two such partitions fit on one member
 		}
 	}

@@ -20,10 +20,6 @@ import (
 // may commit at any time.
 const GroupSuffix = ".assignkit-load"
 
-// NoOffset is the offset committed with every report. Tools treat it as no
-// commit.
-const NoOffset = -1
-
 const (
 	prefix  = "assignkit-load:"
 	version = "1"
@@ -51,7 +47,7 @@ type Report struct {
 
 	Arrivals float64 // incoming records per second
 	Cost     float64 // handler seconds per record, on a member of normal speed
-	Waiting  float64 // records that wait for the handler
+	Waiting  float64 // records that have kept waiting for the handler
 
 	Slowness float64 // the member's handler time, relative to normal
 	Slowdown float64 // the part of Slowness that arose while the member was running
@@ -59,6 +55,24 @@ type Report struct {
 	// PartitionSlots is the number of concurrent handler calls that one
 	// partition can use.
 	PartitionSlots float64
+
+	// The remaining fields are optional. Reports of e9ed79df lack them.
+
+	// Delay is the seconds that the member needs for the records that wait now,
+	// or 0 if that is less than LeastDelay.
+	Delay float64
+	// Burst is the longest delay that the member has recently cleared without
+	// help, or 0 if that is less than LeastDelay.
+	Burst float64
+	// Throughput is the records that the member finishes per second. It is set
+	// only with a Delay, as it otherwise equals the arrivals.
+	Throughput float64
+	// Failing says that the member's calls fail, or that records are held up.
+	Failing bool
+	// Unmeasured says that many of the partition's records could not be timed.
+	// Cost is then a guess, or 0.
+	Unmeasured bool
+	Gauge      GaugeState // set only for the group's first partition
 }
 
 // Work returns the seconds of handler time needed for one second of incoming
@@ -72,7 +86,7 @@ func (r *Report) Backlog() float64 { return min(r.Waiting*r.Cost, maxValue) }
 func (r *Report) Member() Member {
 	return Member{
 		Speed: min(r.Slots/r.Slowness, maxValue), PartitionSpeed: min(r.PartitionSlots/r.Slowness, maxValue),
-		Slowdown: r.Slowdown,
+		Slowdown: r.Slowdown, Delay: r.Delay, Burst: r.Burst,
 	}
 }
 
@@ -80,18 +94,50 @@ func (r *Report) numbers() []*float64 {
 	return []*float64{&r.Arrivals, &r.Cost, &r.Waiting, &r.Slowness, &r.Slowdown, &r.Slots, &r.PartitionSlots}
 }
 
+// An option is an optional field. It is written as its name, and with "=" and a
+// value unless it is a flag.
+type option struct {
+	name   string
+	number *float64
+	flag   *bool
+}
+
+func (r *Report) options() []option {
+	return []option{
+		{name: "delay", number: &r.Delay},
+		{name: "burst", number: &r.Burst},
+		{name: "done", number: &r.Throughput},
+		{name: "failing", flag: &r.Failing},
+		{name: "unmeasured", flag: &r.Unmeasured},
+		{name: "needed", number: &r.Gauge.Needed},
+		{name: "from", number: &r.Gauge.Members},
+		{name: "from-done", number: &r.Gauge.Throughput},
+		{name: "up-to", number: &r.Gauge.Limit},
+		{name: "vain", number: &r.Gauge.Vain},
+	}
+}
+
 // Encode returns the report as commit metadata.
 func (r *Report) Encode() string {
 	text := fmt.Appendf(nil, "%s%s %x %d", prefix, version, uint64(r.Writer), r.At.UnixMilli())
 	for _, n := range r.numbers() {
-		text = strconv.AppendFloat(append(text, ' '), min(*n, maxValue), 'g', 3, 64)
+		text = fmt.Appendf(text, " %.3g", min(*n, maxValue))
+	}
+	for _, o := range r.options() {
+		switch {
+		case o.flag != nil && *o.flag:
+			text = fmt.Appendf(text, " %s", o.name)
+		case o.number != nil && *o.number > 0:
+			text = fmt.Appendf(text, " %s=%.4g", o.name, min(*o.number, maxValue))
+		}
 	}
 	return string(text)
 }
 
-// Decode reads a report. It ignores further fields, which later releases may add.
+// Decode reads a report. It ignores unknown fields, which later releases may add.
 func Decode(metadata string) (r Report, err error) {
-	fields, numbers := strings.Fields(metadata), r.numbers()
+	fields := strings.Fields(metadata)
+	numbers := r.numbers()
 	if len(fields) == 0 || !strings.HasPrefix(fields[0], prefix) {
 		return Report{}, errors.New("it is no load report")
 	}
@@ -106,14 +152,44 @@ func Decode(metadata string) (r Report, err error) {
 	if badWriter != nil || badTime != nil {
 		return Report{}, errors.New("the report's writer or time is invalid")
 	}
-	r.Writer, r.At = Writer(writer), time.UnixMilli(millis)
+	r.Writer = Writer(writer)
+	r.At = time.UnixMilli(millis)
 	for i, n := range numbers {
-		if *n, err = strconv.ParseFloat(fields[3+i], 64); err != nil || math.IsNaN(*n) || *n < 0 || *n > maxValue {
-			return Report{}, fmt.Errorf("%q is no valid number", fields[3+i])
+		*n, err = parseNumber(fields[3+i])
+		if err != nil {
+			return Report{}, err
+		}
+	}
+	for _, field := range fields[3+len(numbers):] {
+		err = r.decodeOption(field)
+		if err != nil {
+			return Report{}, err
 		}
 	}
 	if min(r.Slowness, r.Slowdown, r.Slots, r.PartitionSlots) < 1/maxValue {
 		return Report{}, errors.New("the report's member has no speed")
 	}
 	return r, nil
+}
+
+func (r *Report) decodeOption(field string) (err error) {
+	name, value, _ := strings.Cut(field, "=")
+	for _, o := range r.options() {
+		switch {
+		case o.name != name:
+		case o.flag != nil:
+			*o.flag = true
+		default:
+			*o.number, err = parseNumber(value)
+		}
+	}
+	return err
+}
+
+func parseNumber(text string) (float64, error) {
+	n, err := strconv.ParseFloat(text, 64)
+	if err != nil || math.IsNaN(n) || n < 0 || n > maxValue {
+		return 0, fmt.Errorf("%q is no valid number", text)
+	}
+	return n, nil
 }

@@ -1,8 +1,8 @@
 package workload
 
 import (
+	"cmp"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -27,6 +27,8 @@ var (
 		strategy.SignalLoadSpeed:          func(m Member) float64 { return m.Speed },
 		strategy.SignalLoadPartitionSpeed: func(m Member) float64 { return m.PartitionSpeed },
 		strategy.SignalLoadSlowdown:       func(m Member) float64 { return m.Slowdown },
+		strategy.SignalLoadDelay:          func(m Member) float64 { return m.Delay },
+		strategy.SignalLoadBurst:          func(m Member) float64 { return m.Burst },
 	}
 )
 
@@ -41,6 +43,8 @@ type Survey struct {
 	Reports Reports
 	// Members holds each writer's latest load signals.
 	Members map[Writer]Member
+
+	newest map[Writer]Report
 }
 
 // NewSurvey builds a survey from the reports that have not expired. If one of
@@ -56,32 +60,36 @@ func NewSurvey(reports Reports, members []strategy.Member, now time.Time) *Surve
 			newest[r.Writer] = r
 		}
 	}
-	s := &Survey{Reports: make(Reports, len(reports)), Members: map[Writer]Member{}}
+	s := &Survey{Reports: make(Reports, len(reports)), Members: map[Writer]Member{}, newest: newest}
 	for p, r := range reports {
 		last, until := newest[r.Writer], now
 		if present[r.Writer] {
 			until = last.At
 		}
 		if until.Sub(r.At) <= MaxAge {
-			s.Reports[p], s.Members[r.Writer] = r, last.Member()
+			s.Reports[p] = r
+			s.Members[r.Writer] = last.Member()
 		}
 	}
 	return s
 }
 
 // Apply adds the load signals to a group, in new maps. A partition without a
-// report gets the mean arrivals and cost of the reported partitions. A member
-// without reports gets the median signals of the other members.
+// report gets the mean arrivals and cost of the reported partitions, and one
+// without a cost gets their mean cost. A member without reports gets the median
+// signals of the other members.
 func (s *Survey) Apply(g *strategy.Group) {
 	mean := s.meanReport(g)
 	for i := range g.Topics {
 		t := &g.Topics[i]
 		reports := make([]Report, t.Partitions)
 		for p := range reports {
-			var ok bool
-			if reports[p], ok = s.Reports[strategy.TopicPartition{Topic: t.Name, Partition: int32(p)}]; !ok {
-				reports[p] = mean
+			r, ok := s.Reports[strategy.TopicPartition{Topic: t.Name, Partition: int32(p)}]
+			if !ok {
+				r = mean
 			}
+			r.Cost = cmp.Or(r.Cost, mean.Cost)
+			reports[p] = r
 		}
 		t.Signals = cloneOrMake(t.Signals)
 		for name, value := range PartitionSignals {
@@ -115,27 +123,23 @@ func cloneOrMake[V any](m map[string]V) map[string]V {
 // meanReport returns the mean arrivals and cost of the reported partitions. It
 // sums in the group's order, so that rounding is reproducible.
 func (s *Survey) meanReport(g *strategy.Group) Report {
-	var arrivals, work, n float64
+	var n, arrivals, timed, work float64
 	for i := range g.Topics {
 		for p := range g.Topics[i].Partitions {
-			if r, ok := s.Reports[strategy.TopicPartition{Topic: g.Topics[i].Name, Partition: p}]; ok {
-				arrivals, work, n = arrivals+r.Arrivals, work+r.Work(), n+1
+			r, ok := s.Reports[strategy.TopicPartition{Topic: g.Topics[i].Name, Partition: p}]
+			if !ok {
+				continue
+			}
+			n++
+			arrivals += r.Arrivals
+			if r.Cost > 0 {
+				timed += r.Arrivals
+				work += r.Work()
 			}
 		}
 	}
-	if arrivals == 0 {
+	if timed == 0 {
 		return Report{}
 	}
-	return Report{Arrivals: arrivals / n, Cost: work / arrivals}
-}
-
-// Model returns the model of all partitions with a report. Only Work and
-// Members are set, and their indexes do not match any [strategy.Table].
-func (s *Survey) Model() *Model {
-	m := &Model{Members: slices.Collect(maps.Values(s.Members))}
-	for _, r := range s.Reports {
-		m.Work = append(m.Work, r.Work())
-	}
-	slices.Sort(m.Work)
-	return m
+	return Report{Arrivals: arrivals / n, Cost: work / timed}
 }

@@ -31,6 +31,27 @@ func TestVersion1(t *testing.T) {
 	}
 }
 
+// Members of e9ed79df read the first ten fields, and ignore the rest.
+func TestOptionalFields(t *testing.T) {
+	const text = sample + " delay=3.5 burst=2 done=90 failing unmeasured needed=7.25 from=4 from-done=80 up-to=8 vain=1"
+	want, _ := workload.Decode(sample)
+	want.Delay, want.Burst, want.Throughput, want.Failing, want.Unmeasured = 3.5, 2, 90, true, true
+	want.Gauge = workload.GaugeState{Needed: 7.25, Members: 4, Throughput: 80, Limit: 8, Vain: 1}
+	got, err := workload.Decode(text)
+	if got != want || err != nil || want.Encode() != text {
+		t.Errorf("decoded as %+v, %v; encoded as %q", got, err, want.Encode())
+	}
+}
+
+func TestAnUnknownCostIsTheMeanCost(t *testing.T) {
+	g, unknown := group(2, "a"), report("a", 0, 6, 1)
+	unknown.Cost, unknown.Unmeasured = 0, true
+	workload.NewSurvey(workload.Reports{at(0): report("a", 0, 2, 1), at(1): unknown}, g.Members, now).Apply(g)
+	if got := g.Topics[0].Signals[strategy.SignalLoadWork]; !slices.Equal(got, []float64{2, 6}) {
+		t.Errorf("work %v", got)
+	}
+}
+
 func TestBadReports(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                       "no load report",
@@ -40,6 +61,7 @@ func TestBadReports(t *testing.T) {
 		strings.Replace(sample, "af", "z", 1):    "writer or time",
 		strings.Replace(sample, "120", "NaN", 1): `"NaN"`,
 		strings.Replace(sample, "120", "-1", 1):  `"-1"`,
+		sample + " delay=soon":                   `"soon"`,
 		strings.Replace(sample, "1.5", "0", 1):   "no speed",
 	} {
 		if _, err := workload.Decode(text); err == nil || !strings.Contains(err.Error(), want) {
@@ -51,6 +73,7 @@ func TestBadReports(t *testing.T) {
 // FuzzDecode checks that any readable report gives valid signals.
 func FuzzDecode(f *testing.F) {
 	f.Add(sample)
+	f.Add(sample + " delay=1e12 burst=3 failing")
 	f.Add("assignkit-load:1 af63dc4c8601ec8c 1700000000000 1e12 1e12 1e12 1e-12 1e12 1e12 1e12")
 	f.Fuzz(func(t *testing.T, text string) {
 		if r, err := workload.Decode(text); err == nil {

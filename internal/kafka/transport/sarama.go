@@ -26,6 +26,7 @@ var saramaReleases = map[kmsg.Key][]release{
 		{sarama.V2_3_0_0, 8}, {sarama.V2_4_0_0, 9}, {sarama.V2_8_0_0, 11},
 	},
 	kmsg.FindCoordinator: {{sarama.V0_10_2_0, 0}, {sarama.V0_11_0_0, 1}, {sarama.V2_0_0_0, 2}, {sarama.V2_4_0_0, 3}},
+	kmsg.DescribeGroups:  {{sarama.V0_10_2_0, 0}, {sarama.V2_4_0_0, 5}},
 	kmsg.JoinGroup: {
 		{sarama.V0_10_2_0, 1}, {sarama.V0_11_0_0, 2}, {sarama.V2_0_0_0, 3}, {sarama.V2_2_0_0, 4}, {sarama.V2_3_0_0, 5},
 		{sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_2_0_0, 8},

@@ -46,6 +46,7 @@ var releases = map[kmsg.Key][]release{
 	kmsg.SyncGroup:       {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}, {sarama.V2_5_0_0, 5}},
 	kmsg.Heartbeat:       {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}},
 	kmsg.LeaveGroup:      {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 4}, {sarama.V3_2_0_0, 5}},
+	kmsg.DescribeGroups:  {{sarama.V0_11_0_0, 1}, {sarama.V2_4_0_0, 5}},
 	kmsg.OffsetCommit:    {{sarama.V0_11_0_0, 3}, {sarama.V2_4_0_0, 8}, {sarama.V3_6_0_0, 9}, {sarama.V4_2_0_0, 10}},
 	kmsg.OffsetFetch: {
 		{sarama.V0_11_0_0, 3}, {sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_0_0_0, 8}, {sarama.V3_7_0_0, 9},

@@ -1,6 +1,8 @@
 package fakecluster
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -156,6 +158,24 @@ func (c *Cluster) leaveGroup(conn *connection, r *kmsg.LeaveGroupRequest) kmsg.R
 		code := ask[wire.LeaveReply](c, conn, leave).Code
 		response.Members = append(response.Members,
 			kmsg.LeaveGroupResponseMember{MemberID: m.MemberID, InstanceID: m.InstanceID, ErrorCode: int16(code)})
+	}
+	return response
+}
+
+// describeGroups returns only the ids of each group's members.
+func (c *Cluster) describeGroups(r *kmsg.DescribeGroupsRequest) kmsg.Response {
+	response := kmsg.NewPtrDescribeGroupsResponse()
+	for _, name := range r.Groups {
+		group := kmsg.DescribeGroupsResponseGroup{Group: name}
+		instances := c.groups.machine.Members(name)
+		for _, id := range slices.Sorted(maps.Keys(instances)) {
+			member := kmsg.DescribeGroupsResponseGroupMember{MemberID: id}
+			if instances[id] != "" {
+				member.InstanceID = new(instances[id])
+			}
+			group.Members = append(group.Members, member)
+		}
+		response.Groups = append(response.Groups, group)
 	}
 	return response
 }

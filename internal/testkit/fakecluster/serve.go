@@ -26,6 +26,7 @@ var maxVersions = map[kmsg.Key]struct{ newest, kafka24 int16 }{
 	kmsg.Heartbeat:            {4, 4},
 	kmsg.LeaveGroup:           {5, 4},
 	kmsg.SyncGroup:            {5, 4},
+	kmsg.DescribeGroups:       {6, 5},
 	kmsg.ApiVersions:          {4, 3},
 	kmsg.OffsetForLeaderEpoch: {4, 3},
 
@@ -175,6 +176,8 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 	case *kmsg.LeaveGroupRequest:
 		conn.client.traffic.Leaves++
 		return c.leaveGroup(conn, r)
+	case *kmsg.DescribeGroupsRequest:
+		return c.describeGroups(r)
 	case *kmsg.ConsumerGroupHeartbeatRequest:
 		if r.MemberEpoch < 0 {
 			conn.client.traffic.Leaves++

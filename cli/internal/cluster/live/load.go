@@ -32,12 +32,7 @@ func (g *Group) BalancesLoad() bool { return strings.TrimPrefix(g.Protocol, "coo
 // ReportsOf checks whether g is an auxiliary group that only stores another
 // group's load reports. It returns that other group's name, or "" if g is an
 // ordinary group.
-func (g *Group) ReportsOf() string {
-	if len(g.Topics) > 0 { // a group with real offsets is an ordinary group
-		return ""
-	}
-	return ReportsOf(g.Name, len(g.Members))
-}
+func (g *Group) ReportsOf() string { return ReportsOf(g.Name, len(g.Members)) }
 
 // ReportsOf is like [Group.ReportsOf], but decides from only the group's name
 // and member count.
@@ -73,6 +68,10 @@ func (s *session) load(g *Group) error {
 	if !slices.ContainsFunc(g.Members, reports) {
 		return nil
 	}
+	usable := g.noteUnmeasured(survey)
+	if !usable {
+		return nil
+	}
 	survey.Apply(&group)
 	t, err := strategy.Tabulate(&group)
 	if err != nil {
@@ -80,6 +79,23 @@ func (s *session) load(g *Group) error {
 	}
 	g.Load = newLoad(survey, t)
 	return nil
+}
+
+// noteUnmeasured adds a remark if members could not time their records. It
+// reports whether the survey still says anything about the work.
+func (g *Group) noteUnmeasured(survey *workload.Survey) (usable bool) {
+	unmeasured := 0
+	for _, r := range survey.Reports {
+		usable = usable || r.Cost > 0
+		if r.Unmeasured {
+			unmeasured++
+		}
+	}
+	if unmeasured > 0 {
+		g.Remarks = append(g.Remarks,
+			fmt.Sprintf("partitions with untimed records: %d; %s", unmeasured, workload.UnmeasuredAdvice))
+	}
+	return usable || unmeasured == 0
 }
 
 type reportBlocks = map[string]map[int32]*sarama.OffsetFetchResponseBlock
@@ -114,7 +130,7 @@ func (g *Group) decodeReports(blocks reportBlocks) workload.Reports {
 		t := &g.Topics[i]
 		for p := range int32(len(t.Owner)) {
 			b := blocks[t.Name][p]
-			if b == nil || b.Err == sarama.ErrNoError && b.Offset == workload.NoOffset && b.Metadata == "" {
+			if b == nil || b.Err == sarama.ErrNoError && b.Offset < 0 && b.Metadata == "" {
 				continue
 			}
 			r, err := workload.Decode(b.Metadata)
@@ -158,7 +174,7 @@ func newLoad(survey *workload.Survey, t *strategy.Table) *Load {
 		}
 	}
 	for i, m := range t.Keepers() {
-		if r, measured := survey.Reports[t.Name(i)]; measured && m >= 0 && speeds[m] > 0 {
+		if r, measured := survey.Reports[t.Name(i)]; measured && !r.Unmeasured && m >= 0 && speeds[m] > 0 {
 			l.Shares[t.Name(i)] = r.Work() / speeds[m]
 		}
 	}

@@ -9,30 +9,26 @@ const (
 	// maxDoublings limits how often HoldDown doubles. By default, the longest
 	// wait is about five hours.
 	maxDoublings = 6
-	// keepsUp is the highest utilisation at which a member does not count as
-	// overloaded.
-	keepsUp = 0.97
-	// The constant severe is the utilisation at which a rebalance does not wait
-	// for HoldDown.
-	severe = 1.3
-	// maxUrgent is how many consecutive rebalances may skip the wait for
-	// HoldDown.
-	maxUrgent = 4
-	// settleTime is how long measurements take to show the effect of moving a
-	// partition.
-	settleTime = 2 * time.Second
-	// The constant worsening is a threshold for lag growth. If the highest lag
-	// of any member has grown by this factor since the last rebalance, the next
-	// rebalance waits only for the initial HoldDown.
+	// worsening is a threshold for lag growth. If the highest lag of any member
+	// has grown by this factor since the last rebalance, the next rebalance waits
+	// only for the initial HoldDown.
 	worsening = 1.5
+	// calmTime is how long no trial by load must propose moves, to undo one
+	// doubling.
+	calmTime = 2 * time.Minute
+	// needless is how many doublings a rebalance adds if it was for a slowdown
+	// that then passed. The next slowdown will probably pass too.
+	needless = 3
 )
 
 // A Trigger decides when measurements justify a rebalance. It enforces a
 // minimum time between rebalances, the hold-down. The hold-down doubles after
-// each rebalance, because an assignor may propose moves in every [Trial]. The
-// hold-down resets when a trial finds nothing to move. While a member is
-// overloaded, the reset is delayed. It then requires that twice the hold-down,
-// and at least a minute, has passed since the last rebalance.
+// each rebalance, because an assignor may propose moves in every [Trial]. It
+// resets when a trial finds nothing to move.
+//
+// Load comes and goes, so one calm trial does not show that a rebalance has
+// helped. With load signals, the hold-down therefore shrinks only slowly, and
+// trials must propose moves for all of it.
 type Trigger struct {
 	HoldDown time.Duration // the minimum time between rebalances; a negative value disables them
 
@@ -40,46 +36,86 @@ type Trigger struct {
 	last    Time    // time of the last rebalance
 	lastLag float64 // the highest lag of any member at the last rebalance
 	showing int     // number of consecutive assignor trial runs that would move partitions
+	since   Time    // time of the first of those trials
+	calm    Time    // time from which the trials without moves count
+	slowed  bool    // a member has been slow ever since the last rebalance
 	vain    int     // number of rebalances since the wait was last reset to HoldDown
 }
 
 // A Trial is the result of running the assignor on a stable group.
 type Trial struct {
-	Moves bool
-	Meant bool // a signal was changed deliberately, so the change is not noise
-	Strain
+	Moves  bool
+	Meant  bool    // a signal was changed deliberately, so the change is not noise
+	ByLoad bool    // the assignor uses load signals
+	Slowed bool    // a member has slowed down
+	Lag    float64 // the highest lag of any member; 0 if it is not measured
 }
 
-// A Strain holds the highest utilisation and the highest lag of any member.
-// Unmeasured values are 0.
-type Strain struct{ Utilisation, Lag float64 }
+// confirmations returns how many trials in a row must propose moves.
+func (t Trial) confirmations() int {
+	switch {
+	case t.Meant:
+		return 1
+	case t.Slowed: // a slowdown is more likely to pass than a change of traffic
+		return 4
+	}
+	return 2
+}
 
 // Tried records a trial run of the assignor, and reports whether to request a
-// rebalance. Normally two consecutive trials must propose moves. One trial is
-// enough if a signal was changed deliberately or a member is severely
-// overloaded.
+// rebalance.
 func (t *Trigger) Tried(now Time, trial Trial) bool {
+	if t.slowed && !trial.Slowed {
+		t.slowed = false
+		t.double(needless)
+	}
 	if !trial.Moves {
-		if t.showing = 0; trial.Utilisation <= keepsUp || (now-t.last)/2 >= max(t.wait(), time.Minute/2) {
-			t.vain = 0
-		}
+		t.showing = 0
+		t.relax(now, trial)
 		return false
 	}
-	urgent := trial.Utilisation >= severe && t.vain < maxUrgent
-	if t.showing = min(t.showing+1, 2); t.showing < 2 && !trial.Meant && !urgent {
+	if t.showing == 0 {
+		t.since = now
+	}
+	t.showing++
+	t.calm = now
+	if t.HoldDown < 0 || t.showing < trial.confirmations() {
 		return false
 	}
-	wait := t.wait()
-	if urgent {
-		wait = min(t.HoldDown, settleTime)
-	} else if t.lastLag > 0 && trial.Lag >= worsening*t.lastLag {
-		wait = t.HoldDown
-	}
-	if t.HoldDown < 0 || t.asked && now-t.last < wait {
+	if t.asked && !t.waited(now, trial) {
 		return false
 	}
-	t.asked, t.last, t.lastLag, t.showing, t.vain = true, now, trial.Lag, 0, min(t.vain+1, maxDoublings+1)
+	t.asked = true
+	t.last = now
+	t.lastLag = trial.Lag
+	t.showing = 0
+	t.slowed = trial.Slowed
+	t.double(1)
 	return true
+}
+
+func (t *Trigger) double(times int) { t.vain = min(t.vain+times, maxDoublings+1) }
+
+// relax shortens the wait after a trial without moves.
+func (t *Trigger) relax(now Time, trial Trial) {
+	switch {
+	case !trial.ByLoad:
+		t.vain = 0
+	case now-t.calm >= calmTime:
+		t.vain = max(0, t.vain-1)
+		t.calm = now
+	}
+}
+
+// waited reports whether the wait after the last rebalance is over.
+func (t *Trigger) waited(now Time, trial Trial) bool {
+	switch {
+	case t.lastLag > 0 && trial.Lag >= worsening*t.lastLag:
+		return now-t.last >= t.HoldDown
+	case trial.ByLoad && !trial.Meant && t.vain > 0:
+		return now-t.since >= t.wait()
+	}
+	return now-t.last >= t.wait()
 }
 
 // Settled discards the results of earlier trials. Call it when the group has a

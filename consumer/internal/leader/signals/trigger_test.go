@@ -69,19 +69,28 @@ func TestTriggerDoublesNoTimeBeyondAll(t *testing.T) {
 	}
 }
 
-// Every trial run of the assignor proposes moves. HoldDown is 10 s.
-func TestTriggerUnderStrain(t *testing.T) {
+func TestTriggerWaits(t *testing.T) {
+	const second = time.Second
+	byLoad := func(moves bool) Trial { return Trial{Moves: moves, ByLoad: true} }
 	for name, c := range map[string]struct {
-		strain func(second int) Strain
-		want   []int // times of the expected rebalances, in seconds
+		trial func(s int) Trial
+		want  []int // times of the expected rebalances, in seconds
 	}{
-		"steady":      {func(int) Strain { return Strain{Utilisation: 1.1, Lag: 100} }, []int{1, 11, 31}},
-		"severe":      {func(int) Strain { return Strain{Utilisation: 5.6} }, []int{0, 2, 4, 6}},
-		"growing lag": {func(s int) Strain { return Strain{Lag: math.Exp(float64(s) / 10)} }, []int{1, 11, 21, 31, 41}},
+		"steady": {func(s int) Trial { return Trial{Moves: s < 50, Lag: 100} }, []int{1, 11, 31}},
+		"growing lag": {
+			func(s int) Trial { return Trial{Moves: s < 50, Lag: math.Exp(float64(s) / 10)} },
+			[]int{1, 11, 21, 31, 41},
+		},
+		"load that comes and goes": {func(s int) Trial { return byLoad(s%60 < 15) }, []int{1, 12}},
+		"load after calm minutes":  {func(s int) Trial { return byLoad(s%300 < 15) }, []int{1, 12, 301, 312}},
+		"slowdowns that pass": {
+			func(s int) Trial { return Trial{Moves: s < 5 || s >= 100 && s < 200, ByLoad: true, Slowed: s%100 < 50} },
+			[]int{3, 180},
+		},
 	} {
-		trigger, got := Trigger{HoldDown: 10 * time.Second}, []int(nil)
-		for s := range 50 {
-			if trigger.Tried(time.Duration(s)*time.Second, Trial{Moves: true, Strain: c.strain(s)}) {
+		trigger, got := Trigger{HoldDown: 10 * second}, []int(nil)
+		for s := range 400 {
+			if trigger.Tried(time.Duration(s)*second, c.trial(s)) {
 				got = append(got, s)
 			}
 		}

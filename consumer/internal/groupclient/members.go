@@ -1,0 +1,84 @@
+package groupclient
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Members returns the ids and instance ids of the group's members. The parameter
+// says that the group uses the consumer protocol of KIP-848. Members makes one
+// attempt, on the connection of CommittedSoFar.
+func (l *Client) Members(ctx context.Context, consumerProtocol bool) ([]strategy.Member, error) {
+	f := l.lags
+	select {
+	case f.turn <- struct{}{}:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	defer func() { <-f.turn }()
+	if l.ended.Err() != nil {
+		return nil, errClosed
+	}
+	err := f.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	list := f.conn.classicMembers
+	if consumerProtocol {
+		list = f.conn.consumerMembers
+	}
+	members, err := conn.Timed(f.timeout, func(timeout time.Duration) ([]strategy.Member, error) {
+		return list(ctx, l.cfg.Group, timeout)
+	})
+	if err != nil {
+		f.drop() // another broker may be the coordinator by now
+	}
+	return members, conn.Explain(err)
+}
+
+func (s socket) classicMembers(ctx context.Context, group string, timeout time.Duration) ([]strategy.Member, error) {
+	request := kmsg.NewPtrDescribeGroupsRequest()
+	request.Version = s.Version(kmsg.DescribeGroups)
+	request.Groups = []string{group}
+	resp, err := transport.Do[*kmsg.DescribeGroupsResponse](ctx, s.Conn, request, timeout)
+	if err != nil {
+		return nil, err
+	}
+	if len(resp.Groups) != 1 {
+		return nil, fmt.Errorf("broker %s described %d groups instead of one", s.Addr(), len(resp.Groups))
+	}
+	g := &resp.Groups[0]
+	if g.ErrorCode != 0 {
+		return nil, sarama.KError(g.ErrorCode)
+	}
+	members := make([]strategy.Member, len(g.Members))
+	for i := range g.Members {
+		members[i] = strategy.Member{ID: g.Members[i].MemberID, InstanceID: text(g.Members[i].InstanceID)}
+	}
+	return members, nil
+}
+
+func (s socket) consumerMembers(ctx context.Context, group string, timeout time.Duration) ([]strategy.Member, error) {
+	reply, err := s.describe(ctx, &wire.ConsumerDescribe{Group: group}, timeout)
+	if err != nil {
+		return nil, err
+	}
+	g := reply.(wire.ConsumerDescribeReply)
+	if g.Code != wire.None {
+		return nil, sarama.KError(g.Code)
+	}
+	members := make([]strategy.Member, len(g.Members))
+	for i := range g.Members {
+		members[i] = strategy.Member{ID: g.Members[i].ID, InstanceID: g.Members[i].InstanceID}
+	}
+	return members, nil
+}

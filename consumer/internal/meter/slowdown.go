@@ -1,0 +1,51 @@
+package meter
+
+import (
+	"math"
+	"slices"
+)
+
+const maxSlowdown = 1e6
+
+// updateSlowdown returns how many times slower than normal the member is, given
+// the previous result. It also updates the partitions' normal costs.
+func updateSlowdown(dt, slowdown float64, accounts []*Account, window int) float64 {
+	if len(accounts) == 0 { // an emptied member is still slow when it is tried again
+		return slowdown
+	}
+	keep := fade(dt, fadeTime)
+	slowdown = math.Pow(slowdown, keep)
+	var times []float64
+	for _, a := range accounts {
+		if a.normal > 0 && a.showsCost() && a.costs.sum(0, window).units > 0 {
+			times = append(times, a.measuredCost()/a.normal)
+		}
+	}
+	slowdown = min(maxSlowdown, medianNear(times, slowdown))
+	// A member is never faster than normal. Otherwise one that has recovered
+	// would seem to have room for everything.
+	faster := min(1, slowdown)
+	slowdown = max(1, slowdown)
+	for _, a := range accounts {
+		a.normal *= faster
+		switch {
+		case !a.showsCost():
+		case a.normal == 0:
+			a.normal = a.measuredCost() / slowdown
+		default:
+			a.normal *= math.Pow(a.measuredCost()/a.normal, 1-keep)
+		}
+	}
+	return slowdown
+}
+
+// medianNear returns the median. For an even count, any value between the two
+// middle elements is a median, so it picks the value closest to the previous
+// estimate.
+func medianNear(list []float64, last float64) float64 {
+	if len(list)%2 == 0 {
+		list = append(list, last)
+	}
+	slices.Sort(list)
+	return list[len(list)/2]
+}

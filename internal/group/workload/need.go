@@ -1,0 +1,87 @@
+package workload
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	// catchUpTime is the seconds in which added members should clear a backlog.
+	catchUpTime = 240
+	// mostGrowth is the most that a single member may multiply the members by.
+	mostGrowth = 2
+	// longDelay is the delay, in seconds, at which one member alone puts its group
+	// behind. A shorter one may be a burst, which more members would not prevent.
+	longDelay = 30
+)
+
+// A Need is what the reports say about a group's size at one moment.
+type Need struct {
+	Estimate   float64 // the members that the work and the backlog need, at the present speed
+	Members    float64 // the members that the group has
+	Throughput float64 // records finished per second
+
+	Behind, Failing, SlowedDown, Unmeasured bool
+}
+
+// A memberLoad adds up the reports of one member.
+type memberLoad struct {
+	arrivals, utilisation, backlog float64
+	hot                            bool // one partition nearly fills its slots
+}
+
+// Need returns the need of a group with these members and partitions.
+func (s *Survey) Need(members []strategy.Member, partitions []strategy.TopicPartition) Need {
+	need := Need{Members: float64(len(members))}
+	need.Unmeasured = slices.ContainsFunc(partitions, func(p strategy.TopicPartition) bool {
+		_, reported := s.Reports[p]
+		return !reported
+	})
+	loads := map[Writer]memberLoad{}
+	var work []float64
+	for _, p := range slices.SortedFunc(maps.Keys(s.Reports), strategy.TopicPartition.Compare) {
+		r := s.Reports[p]
+		m := s.Members[r.Writer]
+		work = append(work, max(r.Work(), TargetUtilisation*r.Backlog()/catchUpTime))
+		need.Unmeasured = need.Unmeasured || r.Unmeasured
+		l := loads[r.Writer]
+		l.arrivals += r.Arrivals
+		l.utilisation += m.Utilisation(r.Work())
+		l.backlog += r.Backlog()
+		l.hot = l.hot || r.Work() > TargetUtilisation*m.PartitionSpeed
+		loads[r.Writer] = l
+	}
+
+	var present []Member
+	var uneven, delays float64
+	for i := range members {
+		w := WriterOf(members[i].ID, members[i].InstanceID)
+		l, reports := loads[w]
+		if !reports {
+			continue
+		}
+		r := s.newest[w]
+		m := s.Members[w]
+		present = append(present, m)
+		need.Failing = need.Failing || r.Failing
+		need.Behind = need.Behind || r.Delay >= longDelay || l.backlog >= LeastDelay*m.Speed
+		delays += r.Delay
+		if r.Delay > 0 {
+			need.Throughput += r.Throughput
+		} else {
+			need.Throughput += l.arrivals
+		}
+		// Where work is not balanced, a member is relieved only as all are.
+		if l.backlog >= LeastDelay*m.Speed && l.utilisation > 1 && !l.hot {
+			uneven = max(uneven, need.Members*min(mostGrowth, l.utilisation/TargetUtilisation))
+		}
+	}
+	need.Behind = need.Behind || delays >= LeastDelay*need.Members
+	t := typical(present)
+	need.Estimate = t.needed(work)
+	need.SlowedDown = t.Slowdown >= ClearlySlower
+	need.Estimate = max(need.Estimate, min(uneven, float64(len(work))))
+	return need
+}
