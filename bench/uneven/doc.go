@@ -1,6 +1,8 @@
 // Package uneven measures a consumer group's end-to-end latency under uneven
 // load. Six members read 450 records a second from 48 partitions, which is 75%
-// of their capacity. Handlers sleep instead of computing.
+// of their capacity. Handlers sleep instead of computing. The longer workloads
+// have fewer and costlier records, and some setups have a model of an
+// autoscaler.
 //
 // The benchmark is a test, because virtual time needs a test binary:
 //
@@ -24,4 +26,8 @@
 //	-timeline    print each second and each move; also -args -trace
 //	-chart FILE  draw the mode one-slot as SVG
 //	-fewest      find the fewest members that keep the p99 under 1 s
+//
+// TestDrawn compares load with sticky on workloads that seeds draw:
+//
+//	go test -tags e2e ./bench/uneven -run TestDrawn -v -timeout 0 -drawn 100 -first 1001
 package uneven

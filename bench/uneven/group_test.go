@@ -19,6 +19,7 @@ type group struct {
 	brokers  []string
 	topic    string    // also the group's name
 	members  []*member // only the run's own goroutine uses the slice
+	scaler   scaler    // the same holds for this
 	running  sync.WaitGroup
 	draining chan struct{} // once this is closed, handlers no longer sleep
 
@@ -38,9 +39,10 @@ type group struct {
 type member struct {
 	number   int
 	limit    limit
-	consumer *consumer.Consumer // nil with franz-go
+	consumer *consumer.Consumer // nil with franz-go and saramagroup
 	stop     func()             // begins the shutdown
 	left     bool
+	cpu      float64 // seconds since the autoscaler last looked
 }
 
 type partitionLog struct {
@@ -48,10 +50,11 @@ type partitionLog struct {
 	owner   *member
 	records []record // by offset
 	lag     int
+	warmAt  float64 // when the owner's caches are warm
 }
 
 type record struct {
-	cost, produced, finished float64
+	cost, produced, finished float64 // a delayed record counts as produced when it is due
 	handled                  bool
 }
 
@@ -115,6 +118,7 @@ func (g *group) assigned(m *member, added []int32) {
 		l := &g.logs[p]
 		if g.measuring && l.owner != m {
 			g.result.moves++
+			l.warmAt = g.now() + coldTime
 			g.result.lastMove = g.now()
 			g.tracef("move partition %d (work %.2f, lag %d) from member %d to %d",
 				p, g.load.work(g.now(), l.number), l.lag, l.owner.number, m.number)
@@ -163,7 +167,7 @@ func (g *group) beginIfSettled() bool {
 // that are never handled count as lost.
 func (g *group) drain() {
 	close(g.draining)
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(tick) {
+	for deadline := time.Now().Add(3 * time.Minute); ; time.Sleep(tick) {
 		g.mu.Lock()
 		lag := 0
 		for _, l := range g.logs {

@@ -6,6 +6,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/assignkit/assignkit/consumer"
 )
 
 // realSlack is the longest scheduling delay, in seconds, that runs on a real
@@ -28,6 +30,10 @@ func (l limit) reserve(notBefore, seconds float64) float64 {
 // processing time.
 func (g *group) handler(m *member) handler {
 	return func(ctx context.Context, partition int32, offsets ...int64) error {
+		due := g.dueAt(partition, offsets[len(offsets)-1])
+		if time.Until(due) > time.Millisecond {
+			return consumer.NotBefore(due)
+		}
 		timer := time.NewTimer(g.schedule(m, partition, offsets))
 		defer timer.Stop()
 		select {
@@ -50,6 +56,16 @@ func (g *group) handler(m *member) handler {
 	}
 }
 
+func (g *group) dueAt(partition int32, offset int64) time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	l := &g.logs[partition]
+	if g.load.delay(l.number) == 0 {
+		return g.began
+	}
+	return g.began.Add(duration(l.records[offset].produced))
+}
+
 // schedule returns the records' processing time, including any wait imposed by
 // the concurrency limit.
 func (g *group) schedule(m *member, partition int32, offsets []int64) time.Duration {
@@ -61,18 +77,23 @@ func (g *group) schedule(m *member, partition int32, offsets []int64) time.Durat
 		cost, produced = cost+r.cost, max(produced, r.produced)
 	}
 	cost *= g.load.slowness(now, m.number)
+	if now < g.logs[partition].warmAt {
+		cost *= g.load.cold
+	}
+	m.cpu += cost
+	stall := g.load.stall(now, m.number)
 	stretched := cost * float64(g.mode.parallel)
 	switch {
 	case g.load.downstream != nil:
-		return duration(g.downstream.reserve(now, cost*g.load.downstream(now)) - now)
+		return duration(g.downstream.reserve(now+stall, cost*g.load.downstream(now)) - now)
 	case g.load.unlimited:
-		return duration(cost)
+		return duration(stall + cost)
 	case g.mode.workers:
-		return duration(stretched)
-	case g.cluster != nil && len(m.limit) == 1 && produced <= m.limit[0] && now-m.limit[0] < realSlack:
+		return duration(stall + stretched)
+	case g.cluster != nil && stall == 0 && len(m.limit) == 1 && produced <= m.limit[0] && now-m.limit[0] < realSlack:
 		return duration(m.limit.reserve(produced, stretched) - now)
 	default:
-		return duration(m.limit.reserve(now, stretched) - now)
+		return duration(m.limit.reserve(now+stall, stretched) - now)
 	}
 }
 

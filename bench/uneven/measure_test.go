@@ -23,6 +23,11 @@ type result struct {
 	needs     []float64 // required member count that the group reported each second; 0 if there was no report
 	trueNeeds []float64
 
+	commits, reports int64 // partitions written to __consumer_offsets; 0 on a real broker
+
+	memberHours float64
+	mostMembers int
+
 	repeated, lost int
 	timeline       string // empty unless scenario.trace is set
 }
@@ -42,6 +47,8 @@ func (g *group) sample(t float64) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	g.result.memberHours += float64(len(g.live())) / 3600
+	g.result.mostMembers = max(g.result.mostMembers, len(g.live()))
 	if t >= needsFrom {
 		g.result.needs = append(g.result.needs, need)
 		g.result.trueNeeds = append(g.result.trueNeeds, g.load.membersNeeded(t))
@@ -85,6 +92,9 @@ func (g *group) finish() {
 	var all, late, last []float64
 	for _, l := range g.logs {
 		for _, r := range l.records {
+			if r.produced > end {
+				continue
+			}
 			if !r.handled {
 				r.finished = end
 			}

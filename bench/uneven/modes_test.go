@@ -17,22 +17,24 @@ type mode struct {
 	// parallel is how many records a member handles at once. Each record's
 	// processing time is multiplied by this number, so a member's capacity is
 	// the same in every mode.
-	parallel int
-	workers  bool // Config.Workers limits concurrency, instead of a semaphore in the handler
-	franz    bool // franz-go is also measured in this mode
-	consume  func(context.Context, *consumer.Consumer, handler) error
+	parallel  int
+	workers   bool                                                     // Config.Workers limits concurrency, instead of a semaphore in the handler
+	franz     bool                                                     // franz-go is also measured in this mode
+	postpones bool                                                     // the handler may return NotBefore for a record
+	consume   func(context.Context, *consumer.Consumer, handler) error // nil: package saramagroup
 }
 
 // A handler processes records of one partition.
 type handler func(ctx context.Context, partition int32, offsets ...int64) error
 
 var modes = []mode{
-	{name: "one-slot", parallel: 1, franz: true, consume: consumeRecords},
-	{name: "four-slots", parallel: 4, franz: true, consume: consumeRecords},
-	{name: "workers", parallel: 4, workers: true, consume: consumeRecords},
+	{name: "one-slot", parallel: 1, franz: true, postpones: true, consume: consumeRecords},
+	{name: "four-slots", parallel: 4, franz: true, postpones: true, consume: consumeRecords},
+	{name: "workers", parallel: 4, workers: true, postpones: true, consume: consumeRecords},
 	{name: "batches", parallel: 1, consume: consumeBatches},
 	{name: "poll", parallel: 1, consume: consumePolls},
 	{name: "sarama", parallel: 1, consume: consumeClaims},
+	{name: "drop-in", parallel: 1},
 }
 
 func (m mode) String() string { return m.name }

@@ -4,6 +4,7 @@ package uneven
 
 import (
 	"context"
+	"math"
 	"math/rand/v2"
 	"strconv"
 	"time"
@@ -33,6 +34,7 @@ func (g *group) produce(ctx context.Context) error {
 		time.Sleep(time.Until(g.began.Add(at)))
 		if at%time.Second == 0 {
 			g.sample(at.Seconds())
+			g.fail(g.autoscale(at.Seconds()))
 		}
 		for _, record := range g.arrivals(r, at.Seconds()) {
 			client.Produce(ctx, record, func(_ *kgo.Record, err error) { g.fail(err) })
@@ -51,7 +53,7 @@ func (g *group) produce(ctx context.Context) error {
 
 // arrivals generates the random records for one tick. They arrive as a Poisson
 // process and have distinct keys. Each takes 50% to 150% of the mean processing
-// time.
+// time, unless the workload has a tail.
 func (g *group) arrivals(r *rand.Rand, t float64) (records []*kgo.Record) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -63,9 +65,18 @@ func (g *group) arrivals(r *rand.Rand, t float64) (records []*kgo.Record) {
 		l, expected := &g.logs[p], g.load.rate(t, number)*tick.Seconds()
 		for x := r.ExpFloat64(); x < expected; x += r.ExpFloat64() {
 			records = append(records, &kgo.Record{Partition: p, Key: []byte(strconv.Itoa(len(l.records)))})
-			l.records = append(l.records, record{produced: t, cost: g.load.cost(t, number) * (0.5 + r.Float64())})
+			cost := g.load.cost(t, number) * g.load.spread(r)
+			l.records = append(l.records, record{produced: t + g.load.delay(number), cost: cost})
 			l.lag++
 		}
 	}
 	return records
+}
+
+// spread returns a random factor for a record's cost, with a mean of 1.
+func (w workload) spread(r *rand.Rand) float64 {
+	if w.tail == 0 {
+		return 0.5 + r.Float64()
+	}
+	return math.Exp(w.tail*r.NormFloat64() - w.tail*w.tail/2)
 }

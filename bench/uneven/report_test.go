@@ -3,6 +3,7 @@
 package uneven
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -10,22 +11,22 @@ import (
 	"runtime"
 	"sync"
 	"testing"
-	"time"
 )
 
 var (
 	reportFlag    = flag.Bool("report", false, "run the benchmark")
 	workloadsFlag = flag.String("workloads", ".*", "a regular expression for whole workload names")
 	modesFlag     = flag.String("modes", "one-slot|four-slots|workers", "a regular expression for whole mode names")
-	setupsFlag    = flag.String("setups", ".*", "a regular expression for whole setup names")
-	seedsFlag     = flag.Int("seeds", 5, "runs per row")
-	forFlag       = flag.Duration("for", 90*time.Second, "how long records arrive")
-	membersFlag   = flag.Int("members", fleet, "members at full strength")
-	eachFlag      = flag.Bool("each", false, "also print each seed")
-	timelineFlag  = flag.Bool("timeline", false, "print the members each second, and each move")
-	traceFlag     = flag.Bool("trace", false, "the same as -timeline; go test passes it on only after -args")
-	chartFlag     = flag.String("chart", "", "write an SVG chart of the mode one-slot to this file")
-	fewestFlag    = flag.Bool("fewest", false, "find the fewest members that keep the p99 under 1 s")
+	setupsFlag    = flag.String("setups", "sticky|franz-go|true-weights|load|rules|lag",
+		"a regular expression for whole setup names")
+	seedsFlag    = flag.Int("seeds", 5, "runs per row")
+	forFlag      = flag.Duration("for", 0, "how long records arrive; 0: as the workload says")
+	membersFlag  = flag.Int("members", fleet, "members at full strength")
+	eachFlag     = flag.Bool("each", false, "also print each seed")
+	timelineFlag = flag.Bool("timeline", false, "print the members each second, and each move")
+	traceFlag    = flag.Bool("trace", false, "the same as -timeline; go test passes it on only after -args")
+	chartFlag    = flag.String("chart", "", "write an SVG chart of the mode one-slot to this file")
+	fewestFlag   = flag.Bool("fewest", false, "find the fewest members that keep the p99 under 1 s")
 )
 
 const mostMembers = 24
@@ -45,10 +46,10 @@ func TestReport(t *testing.T) {
 	if !*reportFlag {
 		return
 	}
-	if *seedsFlag < 1 || *membersFlag < 1 || *forFlag <= 0 {
+	if *seedsFlag < 1 || *membersFlag < 1 || *forFlag < 0 {
 		t.Fatal("-seeds, -members and -for must be positive")
 	}
-	if *fewestFlag && forFlag.Seconds() <= window {
+	if *fewestFlag && *forFlag > 0 && forFlag.Seconds() <= window {
 		t.Fatalf("-fewest needs -for above %v s", window)
 	}
 	if *fewestFlag {
@@ -73,7 +74,7 @@ func selectScenarios(t *testing.T) (list []scenario) {
 	for _, p := range selectByName(t, profiles, *workloadsFlag) {
 		for _, m := range selectByName(t, modes, *modesFlag) {
 			for _, s := range selectByName(t, setups, *setupsFlag) {
-				if m.franz || !s.franz {
+				if canRun(p, m, s) {
 					list = append(list, scenario{
 						profile: p, mode: m, setup: s,
 						length: *forFlag, strength: *membersFlag, trace: *timelineFlag || *traceFlag,
@@ -87,6 +88,17 @@ func selectScenarios(t *testing.T) (list []scenario) {
 		list[i].cluster = c
 	}
 	return list
+}
+
+func canRun(p profile, m mode, s setup) bool {
+	delayed := p.workload(1).delay(0) > 0
+	switch {
+	case s.franz:
+		return m.franz && !delayed
+	case m.consume == nil && (s.metric != nil || s.name == "true-weights"):
+		return false
+	}
+	return m.postpones || !delayed
 }
 
 // selectByName returns the items whose whole name matches the pattern. It fails
@@ -133,6 +145,7 @@ func measureRows(t *testing.T, list []scenario, measure func(*testing.T, scenari
 var cores = make(chan struct{}, runtime.GOMAXPROCS(0))
 
 func runSeeds(t *testing.T, s scenario) row {
+	s.length = cmp.Or(s.length, s.profile.workload(1).length)
 	results := make([]result, *seedsFlag)
 	var runs sync.WaitGroup
 	for i := range results {

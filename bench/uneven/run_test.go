@@ -6,9 +6,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -20,7 +23,7 @@ type scenario struct {
 	mode     mode
 	setup    setup
 	seed     uint64
-	length   time.Duration // defaults to 90 s
+	length   time.Duration // defaults to the workload's
 	strength int           // the normal number of members; defaults to 6
 	trace    bool          // fills result.timeline
 	cluster  *cluster      // nil: an in-memory broker, on virtual time
@@ -61,7 +64,9 @@ func run(t *testing.T, s scenario) (r result) {
 	} else {
 		embeddedtest.Virtual(t, func(t *testing.T) {
 			c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "uneven", Partitions: partitions})
+			commits, reports := countCommits(c)
 			r, err = runOn(t.Context(), s, c.Addrs(), "uneven")
+			r.commits, r.reports = commits.Load(), reports.Load()
 		})
 	}
 	if err != nil {
@@ -70,10 +75,28 @@ func run(t *testing.T, s scenario) (r result) {
 	return r
 }
 
+func countCommits(c *embedded.Cluster) (commits, reports *atomic.Int64) {
+	commits, reports = new(atomic.Int64), new(atomic.Int64)
+	c.Fake().ControlKey(int16(kmsg.OffsetCommit), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		request := r.(*kmsg.OffsetCommitRequest)
+		count := commits
+		if strings.HasSuffix(request.Group, ".assignkit-load") {
+			count = reports
+		}
+		for _, topic := range request.Topics {
+			count.Add(int64(len(topic.Partitions)))
+		}
+		return nil, nil, false
+	})
+	return commits, reports
+}
+
 func runOn(ctx context.Context, s scenario, brokers []string, topic string) (result, error) {
-	s.length, s.strength = cmp.Or(s.length, 90*time.Second), cmp.Or(s.strength, fleet)
+	load := s.profile.workload(s.seed)
+	s.length = cmp.Or(s.length, load.length)
+	s.strength = cmp.Or(s.strength, fleet)
 	g := &group{
-		scenario: s, load: s.profile.workload(s.seed), brokers: brokers, topic: topic,
+		scenario: s, load: load, brokers: brokers, topic: topic,
 		draining: make(chan struct{}), byID: map[string]*member{}, downstream: make(limit, fleet),
 	}
 	g.fail(g.measure(ctx))

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/rules"
@@ -19,6 +20,7 @@ type setup struct {
 	name      string
 	franz     bool                                 // the client is franz-go
 	configure func(*group, *consumer.Config) error // nil: the defaults
+	metric    metric                               // of an autoscaler, if there is one
 }
 
 var setups = []setup{
@@ -28,6 +30,10 @@ var setups = []setup{
 	{name: "load", configure: withSpec("load?cooperative")},
 	{name: "rules", configure: withRules("../../examples/rules/load.yaml")},
 	{name: "lag", configure: withRules("../../examples/rules/testdata/lag.yaml")},
+	{name: "load-needed", configure: withSpec("load?cooperative"), metric: neededMetric},
+	{name: "sticky-needed", configure: withMeasuring, metric: neededMetric},
+	{name: "sticky-lag", metric: lagMetric},
+	{name: "sticky-cpu", metric: cpuMetric},
 }
 
 func (s setup) String() string { return s.name }
@@ -38,6 +44,11 @@ func withSpec(spec string) func(*group, *consumer.Config) error {
 		cfg.Assignors = []strategy.Assignor{a}
 		return err
 	}
+}
+
+func withMeasuring(_ *group, cfg *consumer.Config) error {
+	cfg.MeasureLoad = true
+	return nil
 }
 
 func withRules(path string) func(*group, *consumer.Config) error {
@@ -100,7 +111,8 @@ func (g *group) startConsumer(m *member) error {
 	cfg := consumer.Config{
 		Brokers: g.brokers, Group: g.topic, Topics: []string{g.topic},
 		Sarama: embeddedtest.ConfigFor(g.brokers), Logger: slog.New(slog.DiscardHandler),
-		Observer: consumer.ObserverFunc(func(e consumer.Event) { g.observe(m, e) }),
+		Observer:  consumer.ObserverFunc(func(e consumer.Event) { g.observe(m, e) }),
+		Callbacks: callbacks.Funcs{OnAssign: g.onAssign},
 	}
 	if g.mode.workers {
 		cfg.Workers = g.mode.parallel
@@ -110,12 +122,22 @@ func (g *group) startConsumer(m *member) error {
 			return err
 		}
 	}
+	if g.mode.consume == nil {
+		return g.startDropIn(m, cfg)
+	}
 	c, err := consumer.New(cfg)
 	if err != nil {
 		return err
 	}
 	m.consumer, m.stop = c, c.Stop
 	g.running.Go(func() { g.fail(g.mode.consume(context.Background(), c, g.handler(m))) })
+	return nil
+}
+
+func (g *group) onAssign(_ context.Context, a *callbacks.Assignment) error {
+	if len(a.Added) > 0 {
+		time.Sleep(duration(g.load.assigning))
+	}
 	return nil
 }
 

@@ -8,7 +8,8 @@ import (
 )
 
 const tableHeader = "| workload | mode | setup | p99 (s) | last 20 s | moves | last move (s) " +
-	"| needed | at most | truth | repeated | lost |\n|---|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n"
+	"| needed | at most | truth | repeated | lost | most members | member-hours |\n" +
+	"|---|---|---|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|--:|\n"
 
 const fewestHeader = "| workload | mode | setup | fewest members | p99 after 20 s (s) |\n|---|---|---|--:|--:|\n"
 
@@ -30,7 +31,7 @@ func printMedians(s scenario, note string, results []result) {
 	for _, r := range results {
 		repeated, lost = repeated+r.repeated, lost+r.lost
 	}
-	fmt.Printf("| %v | %v | %v%s | %.2f | %.2f | %.0f | %s | %s | %s | %s | %d | %d |\n",
+	fmt.Printf("| %v | %v | %v%s | %.2f | %.2f | %.0f | %s | %s | %s | %s | %d | %d | %.0f | %.1f |\n",
 		s.profile, s.mode, s.setup, note,
 		median(results, func(r result) float64 { return r.p99 }),
 		median(results, func(r result) float64 { return r.p99Last }),
@@ -39,7 +40,9 @@ func printMedians(s scenario, note string, results []result) {
 		orDash(median(results, func(r result) float64 { return quantile(r.needs, 0.5) })),
 		orDash(median(results, func(r result) float64 { return quantile(r.needs, 1) })),
 		orDash(median(results, func(r result) float64 { return quantile(r.trueNeeds, 0.5) })),
-		repeated, lost)
+		repeated, lost,
+		median(results, func(r result) float64 { return float64(r.mostMembers) }),
+		median(results, func(r result) float64 { return r.memberHours }))
 }
 
 func printFewest(r row) {

@@ -3,7 +3,6 @@
 package uneven
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -24,40 +23,72 @@ func TestStickyLagsOnSkewedRates(t *testing.T) {
 	}
 }
 
-// The limits on latency and moves are generous, because results vary with
-// goroutine scheduling.
-func TestLoadKeepsUp(t *testing.T) {
-	for _, c := range []struct {
-		workload, mode string
-		p99            float64
-		moves          int
-	}{
-		{"zipf", "one-slot", 2, 20}, {"cost", "one-slot", 4, 30}, {"slow", "four-slots", 4, 25},
-		{"slow", "workers", 4, 25}, {"noise", "one-slot", 1, 0}, {"nolimit", "one-slot", 10, 8},
+// Results vary with goroutine scheduling. The cases of these tests are far from
+// their limits.
+
+func TestLoadRelievesLastingSkew(t *testing.T) {
+	for _, c := range []struct{ workload, mode string }{
+		{"zipf", "one-slot"}, {"zipf", "drop-in"}, {"cost", "poll"}, {"twohot", "batches"}, {"slowstays", "four-slots"},
+		{"slowstays", "workers"}, {"zipfcold", "one-slot"},
 	} {
 		t.Run(c.workload+"/"+c.mode, func(t *testing.T) {
 			t.Parallel()
-			s := newScenario(t, c.workload, c.mode, "load")
-			s.length = 50 * time.Second
-			if r := run(t, s); r.lost != 0 || r.repeated != 0 || r.p99 > c.p99 || r.moves > c.moves {
-				t.Errorf("%d records lost, %d repeated, p99 %.2f s and %d moves; want at most %v s and %d",
-					r.lost, r.repeated, r.p99, r.moves, c.p99, c.moves)
+			got := compare(t, newScenario(t, c.workload, c.mode, "load"))
+			expectAllHandledOnce(t, got.load)
+			if got.load.p99 > got.sticky.p99/2 {
+				t.Error(got.row())
 			}
 		})
 	}
 }
 
-// Results vary with goroutine scheduling, so the test takes the median of five
-// runs.
-func TestSharedSlowdownNeedsNoMembers(t *testing.T) {
-	var results []result
-	for range 5 {
-		s := newScenario(t, "shared", "one-slot", "load")
-		s.length = 40 * time.Second // processing takes twice as long after 20 s
-		results = append(results, run(t, s))
+func TestLoadLeavesEvenTrafficAlone(t *testing.T) {
+	for _, c := range []struct{ workload, mode string }{
+		{"noise", "one-slot"}, {"keyless", "one-slot"}, {"minutely", "poll"}, {"stalls", "sarama"},
+		{"delayed", "workers"}, {"shared", "one-slot"},
+	} {
+		t.Run(c.workload+"/"+c.mode, func(t *testing.T) {
+			t.Parallel()
+			s := newScenario(t, c.workload, c.mode, "load")
+			s.length = 150 * time.Second
+			got := compare(t, s)
+			expectAllHandledOnce(t, got.load)
+			if got.harm() > 1 || got.load.moves > 2 {
+				t.Error(got.row())
+			}
+		})
 	}
-	needs := median(results, func(r result) float64 { return slices.Max(r.needs) })
-	if moves := median(results, func(r result) float64 { return float64(r.moves) }); needs > fleet+1 || moves > 8 {
-		t.Errorf("%v moves; %.1f members needed", moves, needs)
+}
+
+func TestScaledGroupRecovers(t *testing.T) {
+	for workload, mostMembers := range map[string]int{"hang": 8, "dearer": 12, "bottleneck": 12} {
+		t.Run(workload, func(t *testing.T) {
+			t.Parallel()
+			s := newScenario(t, workload, "one-slot", "load-needed")
+			s.length = 10 * time.Minute
+			r := run(t, s)
+			expectAllHandledOnce(t, r)
+			recovered := r.p99Last < 10 || workload == "bottleneck" // its downstream is still too slow
+			if !recovered || r.mostMembers > mostMembers {
+				t.Errorf("the p99 is %.1f s in the end, with up to %d members", r.p99Last, r.mostMembers)
+			}
+		})
+	}
+}
+
+func TestCalmGroupWritesFewReports(t *testing.T) {
+	s := newScenario(t, "noise", "one-slot", "load")
+	s.profile.shape = nothing
+	s.length = 3 * time.Minute
+	r := run(t, s)
+	if r.reports == 0 || r.reports > r.commits/4 {
+		t.Errorf("%d reports for %d commits", r.reports, r.commits)
+	}
+}
+
+func expectAllHandledOnce(t *testing.T, r result) {
+	t.Helper()
+	if r.lost != 0 || r.repeated != 0 {
+		t.Errorf("%d records lost and %d repeated", r.lost, r.repeated)
 	}
 }

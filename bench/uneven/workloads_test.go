@@ -5,6 +5,8 @@ package uneven
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
+	"time"
 )
 
 const (
@@ -13,6 +15,7 @@ const (
 	totalRate  = 450.0 // records per second
 	meanCost   = 0.010 // seconds per record
 	slowMember = 2
+	coldTime   = 20 // seconds
 
 	// targetUtilisation is the utilisation per member that is assumed when
 	// computing how many members are needed.
@@ -39,8 +42,15 @@ type workload struct {
 	// factor by which the service is slowed at time t.
 	downstream func(t float64) float64
 
-	extra   int      // initial members in addition to the normal number; may be negative
-	changes []change // in order of time
+	stall     func(t float64, member int) float64 // how long a call waits before it begins
+	delay     func(p int) float64                 // how much later the partition's records are due
+	tail      float64                             // if set, costs are log-normal with this deviation
+	cold      float64                             // multiplies the cost for coldTime after a move
+	assigning float64                             // seconds that OnAssign takes
+
+	length  time.Duration // how long records arrive
+	extra   int           // initial members in addition to the normal number; may be negative
+	changes []change      // in order of time
 }
 
 // A change adds or removes members.
@@ -57,7 +67,9 @@ type profile struct {
 	shape func(w *workload, d draw)
 }
 
-var profiles = []profile{
+var profiles = slices.Concat(skewedProfiles, evenProfiles, scaledProfiles)
+
+var skewedProfiles = []profile{
 	{"zipf", func(w *workload, d draw) { w.rate = d.skewed }},
 	{"cost", func(w *workload, d draw) { w.cost = d.costly }},
 	{"slow", func(w *workload, _ draw) { w.slowness = slowBetween(3, 20, 60) }},
@@ -108,6 +120,14 @@ var profiles = []profile{
 	{"sharedzipf", func(w *workload, d draw) {
 		w.rate, w.downstream = d.skewed, func(t float64) float64 { return step(t >= 20, 2, 1) }
 	}},
+	{"zipfcold", func(w *workload, d draw) {
+		w.rate = d.skewed
+		w.slower(0.04, 0.75, fiveMinutes)
+		w.cold = 5
+	}},
+	{"twohot", func(w *workload, _ draw) { // one member has two partitions, of which no other has room for one
+		w.rate = func(_ float64, p int) float64 { return step(p < 2, 58, step(p < 8, 0, 8.4)) }
+	}},
 	{"toohot", func(w *workload, d draw) { // one partition needs 1.5 members
 		w.rate = func(_ float64, p int) float64 { return step(d.rank[p] == 0, 150, 5) }
 	}},
@@ -116,7 +136,10 @@ var profiles = []profile{
 func (p profile) String() string { return p.name }
 
 func (p profile) workload(seed uint64) workload {
-	w := workload{rate: constant(totalRate / partitions), cost: constant(meanCost), slowness: constant(1)}
+	w := workload{
+		rate: constant(totalRate / partitions), cost: constant(meanCost), slowness: constant(1), stall: constant(0),
+		delay: func(int) float64 { return 0 }, cold: 1, length: 90 * time.Second,
+	}
 	r := rand.New(rand.NewPCG(seed, 7))
 	p.shape(&w, draw{seed: seed, rates: zipfRates(r), laterRates: zipfRates(r), rank: r.Perm(partitions)})
 	return w
@@ -163,8 +186,7 @@ func (d draw) costly(_ float64, p int) float64 {
 // noisy varies each partition's rate by a random amount of up to 30%, which
 // changes every 5 s.
 func (d draw) noisy(t float64, p int) float64 {
-	r := rand.New(rand.NewPCG(d.seed<<20+uint64(t/5), uint64(p)*0x9e3779b97f4a7c15))
-	return (0.7 + 0.6*r.Float64()) * totalRate / partitions
+	return (0.7 + 0.6*d.uniform(int(t/5), p)) * totalRate / partitions
 }
 
 func step(cond bool, yes, no float64) float64 {
