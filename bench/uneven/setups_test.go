@@ -114,6 +114,9 @@ func (g *group) startConsumer(m *member) error {
 		Observer:  consumer.ObserverFunc(func(e consumer.Event) { g.observe(m, e) }),
 		Callbacks: callbacks.Funcs{OnAssign: g.onAssign},
 	}
+	if g.mode.name == "batches" {
+		cfg.Batch.MaxRecords = 400 // without a limit, a batch is that of the producer
+	}
 	if g.mode.workers {
 		cfg.Workers = g.mode.parallel
 	}

@@ -117,6 +117,9 @@ var skewedProfiles = []profile{
 		w.rate, w.cost = func(t float64, p int) float64 { return d.skewed(t, p) / 20 }, constant(20*meanCost)
 	}},
 	{"flush", func(w *workload, d draw) { w.rate, w.batchCost = d.skewed, meanCost/5 }},
+	{"idleflush", func(w *workload, _ draw) { // the members always work, but only because their batches are small
+		w.cost, w.batchCost = constant(meanCost/4), 5*meanCost
+	}},
 	{"sharedzipf", func(w *workload, d draw) {
 		w.rate, w.downstream = d.skewed, func(t float64) float64 { return step(t >= 20, 2, 1) }
 	}},

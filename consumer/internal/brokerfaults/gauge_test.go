@@ -44,7 +44,7 @@ func TestGaugeKeepsTheMembersWhileTheyHang(t *testing.T) {
 				w.t.Errorf("%s: %.2f members needed, want %v to %v", when, needed, least, most)
 			}
 		}
-		w.feed(30*time.Second, 2, 2)
+		w.feed(80*time.Second, 2, 2)
 		expect("before", 1, 1)
 		hangUntil.Store(new(time.Now().Add(25 * time.Second)))
 		w.feed(25*time.Second, 2, 2)

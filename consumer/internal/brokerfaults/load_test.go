@@ -137,10 +137,21 @@ func measureStuckPartition(w *world, protocol consumer.GroupProtocol) {
 	if r.Waiting < 200 || r.Waiting > 700 { // the report may be 20 s old
 		w.t.Errorf("%v records have waited for two minutes, want about 600", r.Waiting)
 	}
-	if l := s.Stats().Load; !l.Partitions[0].TooHot || l.Partitions[1].TooHot || l.MembersNeeded > 2 {
-		w.t.Errorf("%+v", l)
+	if l := s.Stats().Load; !r.Failing || l.Partitions[0].TooHot || l.MembersNeeded > 2 {
+		w.t.Errorf("%+v, %+v", l, r)
 	}
-	s.expectLog(workload.HotAdvice)
+}
+
+func TestAPartitionThatIsTooHot(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 2)
+		s := (&service{config: consumer.Config{MeasureLoad: true}, handle: oneAtATime(nil)}).start(w)
+		w.feed(50*time.Second, 15, 1)
+		if l := s.Stats().Load; !l.Partitions[0].TooHot || l.Partitions[1].TooHot || l.MembersNeeded > 2 {
+			w.t.Errorf("%+v", l)
+		}
+		s.expectLog(workload.HotAdvice)
+	})
 }
 
 func TestAPausedPartitionIsNoLoad(t *testing.T) {

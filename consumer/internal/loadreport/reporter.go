@@ -121,8 +121,8 @@ func (r *Reporter) report(ctx context.Context) error {
 		status.Reason = r.census.gauge.Reason
 	}
 	r.status.Store(status)
-	counting := r.count(ctx, workers)
 	writing := r.write(ctx, workers, status.Results)
+	counting := r.count(ctx, workers)
 	return errors.Join(writing, inheriting, counting)
 }
 

@@ -14,6 +14,8 @@ const (
 	// blockedAfter is how many seconds a partition's records may wait for an idle
 	// member. It allows for a batch that fills.
 	blockedAfter = 15
+	// stuckAfter is how many seconds a call may take, however cheap it should be.
+	stuckAfter = 5
 )
 
 // An Account measures one partition for as long as the member owns it. A nil
@@ -170,6 +172,14 @@ func (a *Account) settle() (cold bool) {
 		a.warm = 0
 	}
 	return a.warm > 0 && cold
+}
+
+// isHeldUp reports whether a call is stuck, or records wait for no visible
+// reason.
+func (a *Account) isHeldUp() bool {
+	longest := 2 * float64(max(1, a.meter.opts.MaxBatch)) * a.cost.value()
+	stuck := a.last.spent > max(stuckAfter, longest*a.meter.partitionSlots())
+	return stuck || a.idleFor >= blockedAfter
 }
 
 // showsCost reports whether enough records were timed.

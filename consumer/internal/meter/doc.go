@@ -44,7 +44,8 @@
 // A partition's normal cost follows its measured cost slowly, and moves with it
 // to the next owner. If most of a member's partitions cost more than normal, the
 // member has slowed down. Reports then give the normal costs and a lower speed,
-// so that the leader knows what a partition would cost elsewhere.
+// so that the leader knows what a partition would cost elsewhere. Once the
+// member keeps up, its slowdown becomes the new normal.
 //
 // # Forgetting
 //

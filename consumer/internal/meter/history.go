@@ -46,7 +46,7 @@ func (h *history) least(n int) float64 {
 		return 0
 	}
 	least := math.Inf(1)
-	for age := range n {
+	for age := 0; age < n && least > 0; age++ {
 		least = min(least, h.sum(age, age+1).amount)
 	}
 	return least

@@ -9,7 +9,10 @@ const maxSlowdown = 1e6
 
 // updateSlowdown returns how many times slower than normal the member is, given
 // the previous result. It also updates the partitions' normal costs.
-func updateSlowdown(dt, slowdown float64, accounts []*Account, window int) float64 {
+//
+// A slowdown becomes normal only while the member keeps up. Until then, the
+// leader must know that its partitions would cost less elsewhere.
+func updateSlowdown(dt, slowdown float64, accounts []*Account, window int, behind bool) float64 {
 	if len(accounts) == 0 { // an emptied member is still slow when it is tried again
 		return slowdown
 	}
@@ -26,6 +29,10 @@ func updateSlowdown(dt, slowdown float64, accounts []*Account, window int) float
 	// would seem to have room for everything.
 	faster := min(1, slowdown)
 	slowdown = max(1, slowdown)
+	remembered := 1.0
+	if behind {
+		remembered = slowdown
+	}
 	for _, a := range accounts {
 		a.normal *= faster
 		switch {
@@ -33,7 +40,7 @@ func updateSlowdown(dt, slowdown float64, accounts []*Account, window int) float
 		case a.normal == 0:
 			a.normal = a.measuredCost() / slowdown
 		default:
-			a.normal *= math.Pow(a.measuredCost()/a.normal, 1-keep)
+			a.normal *= math.Pow(a.measuredCost()/remembered/a.normal, 1-keep)
 		}
 	}
 	return slowdown

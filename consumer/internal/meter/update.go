@@ -70,8 +70,9 @@ func (m *Meter) Update(readings []Reading) []Result {
 	m.updateCalls(dt, accounts)
 	m.updateCosts(accounts)
 	m.burst.update(dt, accounts, float64(m.slots))
-	m.slowdown = updateSlowdown(dt, m.slowdown, accounts, m.burst.window())
-	return m.results(dt, readings)
+	delay := noticeable(m.delay(accounts))
+	m.slowdown = updateSlowdown(dt, m.slowdown, accounts, m.burst.window(), delay > 0)
+	return m.results(dt, readings, delay)
 }
 
 func (m *Meter) updateSlots(now time.Duration) {
@@ -120,10 +121,10 @@ func (m *Meter) updateCosts(accounts []*Account) {
 	}
 }
 
-func (m *Meter) results(dt float64, readings []Reading) []Result {
+func (m *Meter) results(dt float64, readings []Reading, delay float64) []Result {
 	member := workload.Report{
 		Slots: float64(m.slots), PartitionSlots: m.partitionSlots(), Slowness: m.slowdown, Slowdown: m.slowdown,
-		Delay: noticeable(m.delay(readings)), Burst: noticeable(m.burst.peak.value()),
+		Delay: delay, Burst: noticeable(m.burst.peak.value()),
 	}
 	if member.Delay > 0 {
 		member.Throughput = m.finished.value()
@@ -133,7 +134,7 @@ func (m *Meter) results(dt float64, readings []Reading) []Result {
 	for _, r := range readings {
 		cold := r.Account.settle()
 		settling = settling || cold
-		member.Failing = member.Failing || r.Account.idleFor >= blockedAfter
+		member.Failing = member.Failing || r.Account.isHeldUp()
 	}
 	results := make([]Result, len(readings))
 	for i, r := range readings {
@@ -146,10 +147,9 @@ func (m *Meter) results(dt float64, readings []Reading) []Result {
 }
 
 // delay returns the seconds that the member needs for the records that wait.
-func (m *Meter) delay(readings []Reading) float64 {
+func (m *Meter) delay(accounts []*Account) float64 {
 	var total, largest float64
-	for _, r := range readings {
-		a := r.Account
+	for _, a := range accounts {
 		work := max(0, a.last.waiting-m.partitionSlots()) * a.needed * a.measuredCost()
 		total += work
 		largest = max(largest, work)
@@ -181,7 +181,7 @@ func (m *Meter) result(dt float64, r Reading, report workload.Report) Result {
 	report.Unmeasured = report.Arrivals > 0 && a.untimed.value() > mostlyTimed
 
 	a.hotFor += dt
-	if report.Work() <= report.PartitionSlots {
+	if report.Work() <= report.PartitionSlots || report.Waiting == 0 || report.Failing {
 		a.hotFor = 0
 	}
 	return Result{Report: report, Known: a.arrivals.added >= knownAfter, TooHot: a.hotFor >= hotAfter}

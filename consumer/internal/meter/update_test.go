@@ -73,6 +73,18 @@ func TestHeldUpRecordsAreNoBacklogButAFailure(t *testing.T) {
 	})
 }
 
+func TestAStuckCallIsAFailureAndNoHotPartition(t *testing.T) {
+	withMember(t, func(t *testing.T, m *member) {
+		m.change(func() { m.stallUntil = time.Now().Add(5 * time.Minute) })
+		for _, seconds := range []int{stuckAfter + 1, 280} {
+			got, _ := m.run(seconds)
+			if !got.Failing || got.TooHot {
+				t.Errorf("after %d s more: %+v", seconds, got)
+			}
+		}
+	})
+}
+
 func TestFailingCalls(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
 		m.change(func() { m.partitions[1].fails = true })
@@ -115,7 +127,8 @@ func TestSlowMemberOrCostlyPartition(t *testing.T) {
 		got, _ := m.run(10)
 		expectNear(t, "the slowdown", got.Slowdown, 2.8)
 		expectNear(t, "the utilisation", got.utilisation, 1.8)
-		m.run(30)
+		got, _ = m.run(30)
+		expectNear(t, "the slowdown of a member that stays behind", got.Slowdown, 2.8)
 		m.change(func() { m.slowness = 1 })
 		got, _ = m.run(130)
 		expectNear(t, "the slowdown after the recovery", got.Slowdown, 1)

@@ -94,6 +94,7 @@ func (c *claim) supervise(a *attempt) {
 		})
 		err := m.Enter(func() error { return r.opts.Handler.ConsumeClaim(claimSession{c.session, c}, a) })
 		recovered.Stop()
+		f.timer.drop() // the wait for a retry is no handler time
 		ended := c.ctx.Err() != nil || m.RunContext.Err() != nil
 		a.cancel()
 		failure := Failure{f.At, f.lastTaken(), err}

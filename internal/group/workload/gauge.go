@@ -12,6 +12,8 @@ const (
 	// lasting is the time over which the gauge takes the median of its estimates.
 	// Added members also get this long to raise the throughput.
 	lasting = time.Minute
+	// kept is the number of estimates in that time.
+	kept = int(lasting / GaugeInterval)
 	// leastReturn is the part of their share by which added members must raise
 	// the throughput.
 	leastReturn = 1.0 / 3
@@ -22,6 +24,7 @@ const (
 
 // The reasons why a [Gauge] differs from its estimate.
 const (
+	ReasonStarting   = "measuring has just begun"
 	ReasonBehind     = "the group is behind"
 	ReasonFailing    = "records fail or are held up"
 	ReasonSlowedDown = "the members have slowed down"
@@ -62,7 +65,7 @@ func ResumeGauge(state GaugeState) Gauge {
 
 // halfWindow returns as many estimates as keep the median for half a minute.
 func halfWindow(estimate float64) []float64 {
-	return slices.Repeat([]float64{estimate}, int(lasting/GaugeInterval/2))
+	return slices.Repeat([]float64{estimate}, kept/2)
 }
 
 // Update sets Needed and Reason. Call it once per GaugeInterval.
@@ -72,9 +75,13 @@ func (g *Gauge) Update(now time.Time, n Need) {
 		g.resized = now
 	}
 	g.estimates = append(g.estimates, n.Estimate)
-	g.estimates = g.estimates[max(0, len(g.estimates)-int(lasting/GaugeInterval)):]
+	g.estimates = g.estimates[max(0, len(g.estimates)-kept):]
 	g.Needed = slices.Sorted(slices.Values(g.estimates))[(len(g.estimates)-1)/2]
 	g.Reason = ""
+	if len(g.estimates) < kept/2 { // the first estimates precede the search for the members' slots
+		g.Needed = n.Members
+		g.Reason = ReasonStarting
+	}
 
 	reason := g.judgeGrowth(now, n)
 	if reason != "" && max(g.Needed, n.Estimate) > g.Limit {

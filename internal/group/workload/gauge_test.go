@@ -28,6 +28,14 @@ func (g *gauge) after(d time.Duration, n workload.Need, want float64, reason str
 	}
 }
 
+func TestGaugeBeginsAtTheGroupsSize(t *testing.T) {
+	for _, estimate := range []float64{1, 9} {
+		g := &gauge{t: t}
+		g.after(25*time.Second, workload.Need{Estimate: estimate, Members: 4}, 4, workload.ReasonStarting)
+		g.after(5*time.Second, workload.Need{Estimate: estimate, Members: 4}, estimate, "")
+	}
+}
+
 func TestGaugeIgnoresBursts(t *testing.T) {
 	g := &gauge{t: t}
 	g.after(time.Minute, workload.Need{Estimate: 3, Members: 4}, 3, "")
@@ -113,6 +121,10 @@ func TestNeed(t *testing.T) {
 		"a burst on one member": {
 			func(p int32, r *workload.Report) { r.Delay = 5 * float64(p/4) },
 			workload.Need{Estimate: 1},
+		},
+		"a delay that has begun to last": {
+			func(p int32, r *workload.Report) { r.Delay, r.Waiting = 3*float64(p/4), 0.1*float64(p/4) },
+			workload.Need{Estimate: 1, Behind: true},
 		},
 		"a burst on both": {func(_ int32, r *workload.Report) { r.Delay = 5 }, workload.Need{Estimate: 1, Behind: true}},
 		"failing":         {func(_ int32, r *workload.Report) { r.Failing = true }, workload.Need{Estimate: 1, Failing: true}},

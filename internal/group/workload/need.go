@@ -66,7 +66,8 @@ func (s *Survey) Need(members []strategy.Member, partitions []strategy.TopicPart
 		m := s.Members[w]
 		present = append(present, m)
 		need.Failing = need.Failing || r.Failing
-		need.Behind = need.Behind || r.Delay >= longDelay || l.backlog >= LeastDelay*m.Speed
+		lasts := l.backlog > 0 && max(r.Delay, l.backlog/m.Speed) >= LeastDelay
+		need.Behind = need.Behind || lasts || r.Delay >= longDelay
 		delays += r.Delay
 		if r.Delay > 0 {
 			need.Throughput += r.Throughput

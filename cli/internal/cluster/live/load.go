@@ -160,7 +160,7 @@ func newLoad(survey *workload.Survey, t *strategy.Table) *Load {
 	if model := workload.ModelOf(t); model != nil { // nil if the group is idle
 		utilisation, l.MembersNeeded = model.Utilisation(t.Keepers()), model.MembersNeeded()
 		for _, i := range model.TooHot() {
-			if _, measured := survey.Reports[t.Name(i)]; measured {
+			if r, measured := survey.Reports[t.Name(i)]; measured && !r.Failing { // a stuck call is no hot partition
 				l.TooHot = append(l.TooHot, t.Name(i))
 			}
 		}

@@ -74,7 +74,7 @@ partition went unprocessed. When a member is killed, the gap lasts for the
 session timeout (3 s) under every strategy. Such gaps are therefore reported
 separately.
 
---scene load shows something else, in 20 s. Two groups, of sticky and of load,
+--scene load shows something else, in 30 s. Two groups, of sticky and of load,
 each start with a member that gets more records than it can handle. Every 2 s, a
 line shows each group's worst latency, its members' utilisation and its moves.
 Only --duration and --output apply to this scene.`

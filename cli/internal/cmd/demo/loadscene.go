@@ -24,7 +24,7 @@ const (
 const (
 	recordCost   = 10 * time.Millisecond // handler time per record
 	loadSample   = 2 * time.Second       // sampling interval
-	loadDuration = 20 * time.Second
+	loadDuration = 30 * time.Second
 	maxDuration  = 10 * time.Minute // the duration is limited because all records stay in memory
 )
 

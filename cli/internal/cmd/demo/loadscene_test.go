@@ -28,10 +28,10 @@ func TestLoadSceneRelievesTheOverloadedMember(t *testing.T) {
 			}
 			records = append(records, r)
 		}
-		if len(records) != 22 {
-			t.Fatalf("want 10 samples and a summary of each group:\n%s", out)
+		if len(records) != 32 {
+			t.Fatalf("want 15 samples and a summary of each group:\n%s", out)
 		}
-		lastSticky, lastLoad, sticky, load := records[18], records[19], records[20], records[21]
+		lastSticky, lastLoad, sticky, load := records[28], records[29], records[30], records[31]
 		if slices.Max(lastSticky.Utilisation) < 1.1 || sticky.Moves != 0 || sticky.LatencyMS < 5000 {
 			t.Errorf("sticky is not overloaded:\n%s", out)
 		}

@@ -80,6 +80,9 @@ func (h *commitHistory) markStandalone(ctx context.Context, client *connect.Clie
 		t := &g.Topics[i]
 		if last := a.Committing(t.Name, h.read); !last.IsZero() {
 			t.Standalone = true
+			if g.ReportsOf() != "" { // another remark explains those commits
+				continue
+			}
 			g.Remarks = append(g.Remarks, fmt.Sprintf(
 				"a client commits offsets of topic %q without joining, last %s ago",
 				t.Name, max(0, time.Since(last)).Round(time.Second)))
