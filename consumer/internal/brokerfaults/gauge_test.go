@@ -85,6 +85,19 @@ func TestFailuresAndDelaysAreMeasured(t *testing.T) {
 	}
 }
 
+func TestAnUnreadablePartitionIsNotIdle(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		(&service{config: consumer.Config{MeasureLoad: true}}).start(w)
+		w.feed(10*time.Second, 1)
+		w.Ignore(kmsg.Fetch)
+		w.feed(time.Minute, 1)
+		if r := w.report(0); !r.Failing {
+			t.Errorf("%+v", r)
+		}
+	})
+}
+
 func TestReportsCarryTheLogsEnd(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		w.CreateTopic(orders, 1)

@@ -26,7 +26,7 @@ func (r *Reporter) read(ctx context.Context, workers []*partition.Worker, readin
 	var stale []strategy.TopicPartition
 	for i, w := range workers {
 		s := w.Stats()
-		readings[i] = meter.Reading{Account: w.Account, End: s.End, Paused: w.Paused()}
+		readings[i] = meter.Reading{Account: w.Account, End: s.End, Paused: w.Paused(), Unreadable: s.Err != nil}
 		positions[i] = s.Position
 		if f := w.Fetch.Load(); f != nil && f.State().Full {
 			readings[i].End = partition.NoOffset

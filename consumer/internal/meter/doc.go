@@ -49,6 +49,6 @@
 //
 // # Forgetting
 //
-// No sample is kept for more than four minutes, and everything else fades. After
+// No sample is kept for more than four minutes, and the estimates fade. After
 // a disturbance, a member therefore soon reports what a new one would.
 package meter

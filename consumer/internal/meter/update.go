@@ -32,6 +32,8 @@ type Reading struct {
 	End     int64 // log end offset; negative if unknown
 	Lag     int64
 	Paused  bool
+	// Unreadable says that fetches fail. The partition then only seems idle.
+	Unreadable bool
 }
 
 // A Result is the measured load of one partition.
@@ -134,7 +136,7 @@ func (m *Meter) results(dt float64, readings []Reading, delay float64) []Result 
 	for _, r := range readings {
 		cold := r.Account.settle()
 		settling = settling || cold
-		member.Failing = member.Failing || r.Account.isHeldUp()
+		member.Failing = member.Failing || r.Unreadable || r.Account.isHeldUp()
 	}
 	results := make([]Result, len(readings))
 	for i, r := range readings {
@@ -181,7 +183,7 @@ func (m *Meter) result(dt float64, r Reading, report workload.Report) Result {
 	report.Unmeasured = report.Arrivals > 0 && a.untimed.value() > mostlyTimed
 
 	a.hotFor += dt
-	if report.Work() <= report.PartitionSlots || report.Waiting == 0 || report.Failing {
+	if report.Work() <= report.PartitionSlots || report.Waiting == 0 || a.isHeldUp() {
 		a.hotFor = 0
 	}
 	return Result{Report: report, Known: a.arrivals.added >= knownAfter, TooHot: a.hotFor >= hotAfter}
