@@ -18,10 +18,11 @@ type mode struct {
 	// processing time is multiplied by this number, so a member's capacity is
 	// the same in every mode.
 	parallel  int
-	workers   bool                                                     // Config.Workers limits concurrency, instead of a semaphore in the handler
-	franz     bool                                                     // franz-go is also measured in this mode
-	postpones bool                                                     // the handler may return NotBefore for a record
-	consume   func(context.Context, *consumer.Consumer, handler) error // nil: package saramagroup
+	workers   bool // Config.Workers limits concurrency, instead of a semaphore in the handler
+	franz     bool // franz-go is also measured in this mode
+	postpones bool // the handler may return NotBefore for a record
+	// consume is nil for package saramagroup.
+	consume func(context.Context, *consumer.Consumer, handler) error
 }
 
 // A handler processes records of one partition.

@@ -44,7 +44,8 @@ func (Assignor) Name() string { return "load" }
 func (Assignor) Signals() []string {
 	return []string{
 		strategy.SignalLoadBacklog, strategy.SignalLoadBurst, strategy.SignalLoadCost, strategy.SignalLoadDelay,
-		strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown, strategy.SignalLoadSpeed, strategy.SignalLoadWork,
+		strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown, strategy.SignalLoadSpeed,
+		strategy.SignalLoadWork,
 	}
 }
 

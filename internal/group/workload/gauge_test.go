@@ -126,8 +126,14 @@ func TestNeed(t *testing.T) {
 			func(p int32, r *workload.Report) { r.Delay, r.Waiting = 3*float64(p/4), 0.1*float64(p/4) },
 			workload.Need{Estimate: 1, Behind: true},
 		},
-		"a burst on both": {func(_ int32, r *workload.Report) { r.Delay = 5 }, workload.Need{Estimate: 1, Behind: true}},
-		"failing":         {func(_ int32, r *workload.Report) { r.Failing = true }, workload.Need{Estimate: 1, Failing: true}},
+		"a burst on both": {
+			func(_ int32, r *workload.Report) { r.Delay = 5 },
+			workload.Need{Estimate: 1, Behind: true},
+		},
+		"failing": {
+			func(_ int32, r *workload.Report) { r.Failing = true },
+			workload.Need{Estimate: 1, Failing: true},
+		},
 		"untimed": {
 			func(p int32, r *workload.Report) { r.Unmeasured = p == 3 },
 			workload.Need{Estimate: 1, Unmeasured: true},
