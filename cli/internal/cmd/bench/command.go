@@ -28,6 +28,7 @@ type options struct {
 
 	workloads  []string // names, prefixes, patterns or files
 	strategies []string
+	traits     traits
 	seeds      int
 	first      uint64
 	time       bool
@@ -56,6 +57,9 @@ partition leaders between racks, and "all" selects everything. --list shows the
 names. A workload can also be a scenario file or a consumer's trace. Files are
 not random, so every seed gives the same result.
 
+If a policy depends on labels, racks or topic names, give them to the generated
+workloads with --label, --racks and --topics.
+
 The output is the same on every machine, except for the columns that --time
 adds. To detect regressions, save the results with -o json and compare a later
 run with that file:
@@ -76,6 +80,8 @@ const example = `  assignctl bench --list
   assignctl bench --workload profiles --strategy sticky --seeds 1 \
     --assert 'excess == 0' --assert 'regret == 0'
   assignctl bench --workload 'grid/nested/*/members=20' --time
+  assignctl bench --workload herd --racks a,b,c --topics orders=60 \
+    --strategy 'sticky,sticky?locality'
   assignctl bench --workload growth -o csv --steps
   assignctl bench --workload rolling/one --html rolling.html`
 
@@ -111,6 +117,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 		"(default profiles)", func(s string) error { return add(&o.workloads, s) })
 	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... (default sticky,range,roundrobin)",
 		func(s string) error { return add(&o.strategies, s) })
+	o.traits.addFlags(flags)
 	flags.IntVar(&o.seeds, "seeds", 5, "number of seeds to run each workload with")
 	flags.Uint64Var(&o.first, "seed", 1, "the first `SEED`; further seeds count up from it")
 	flags.BoolVar(&o.time, "time", false, "measure each strategy's time and memory, one run at a time")

@@ -53,7 +53,7 @@ func (o *options) load() ([]bench.Workload, error) {
 			}
 		}
 	}
-	return list, nil
+	return o.traits.apply(list)
 }
 
 // find returns the workloads that a name, pattern or file path selects.
