@@ -146,12 +146,21 @@ func (d *decoder) grow(n *node) (Event, error) {
 	}
 	e := Grow{Topics: make(map[string]int32, len(n.pairs))}
 	for _, p := range n.pairs {
-		x, err := d.number(p.value, "a number of partitions", 0, strategy.MaxPartitions)
+		count := *p.value
+		count.text = strings.TrimPrefix(count.text, "+")
+		x, err := d.number(&count, "a number of partitions", 0, strategy.MaxPartitions)
 		if err != nil {
 			return nil, err
 		}
 		d.subject(p.key.text, p.value)
-		e.Topics[p.key.text] = int32(x)
+		if count.text == p.value.text {
+			e.Topics[p.key.text] = int32(x)
+			continue
+		}
+		if e.By == nil {
+			e.By = map[string]int32{}
+		}
+		e.By[p.key.text] = int32(x)
 	}
 	return e, nil
 }
@@ -191,6 +200,9 @@ func (d *decoder) set(n *node) (Event, error) {
 		"topics": func(v *node) (err error) { e.Topics, err = d.subscription(v); return err },
 		"labels": func(v *node) (err error) { e.Labels, err = d.labels(v); return err },
 		"uptime": func(v *node) error {
+			if strings.HasPrefix(v.text, "+") {
+				return d.at(v, "uptime %s: give the new value, not an increase", clip(v.text))
+			}
 			uptime, err := d.uptime(v)
 			e.Uptime = &uptime
 			return err

@@ -48,6 +48,10 @@ func (d *decoder) members(n *node, start bool) ([]strategy.Member, error) {
 func (d *decoder) member(n *node) (strategy.Member, error) {
 	m := strategy.Member{Generation: strategy.NoGeneration}
 	if n.kind == scalar {
+		if hasProperty(n) {
+			return m, d.at(n, "%q is not a member's id; describe a member as {id: c, rack: a, labels: {tier: gold}}",
+				clip(n.text))
+		}
 		id, err := d.name(n, "a member's id")
 		d.subject(id, n)
 		m.ID = id
@@ -82,6 +86,16 @@ func (d *decoder) member(n *node) (strategy.Member, error) {
 	}
 	d.subject(m.ID, id)
 	return m, nil
+}
+
+// hasProperty reports whether a bare id has a KEY=VALUE in it, as a flag would.
+// A quoted id is literal, unless the pair follows a comma.
+func hasProperty(n *node) bool {
+	text := n.text
+	if n.quoted {
+		_, text, _ = strings.Cut(text, ",")
+	}
+	return strings.Contains(text, "=")
 }
 
 func (d *decoder) capacity(n *node) (int32, error) {

@@ -35,6 +35,9 @@ type Join struct {
 	// Count is the number of members to add if Members is empty. [NewMembers]
 	// generates their ids.
 	Count int
+	// Like, if not nil, gives the members that Count adds their rack, topics,
+	// capacity, labels, uptime and signals.
+	Like *strategy.Member
 }
 
 // Leave permanently removes all matching members in one step.
@@ -60,7 +63,10 @@ type Restart struct{ Members []string }
 
 // Grow adds partitions to topics. Racks, weights and signals are extended by
 // repeating their existing pattern.
-type Grow struct{ Topics map[string]int32 } // Topics maps a topic to its new partition count
+type Grow struct {
+	Topics map[string]int32 // maps a topic to its new partition count
+	By     map[string]int32 // maps another topic to the number of partitions to add
+}
 
 // Create adds topics.
 type Create struct{ Topics []strategy.Topic }
@@ -96,6 +102,9 @@ func (e Grow) String() string {
 	var list []string
 	for _, topic := range slices.Sorted(maps.Keys(e.Topics)) {
 		list = append(list, fmt.Sprintf("%s to %d", topic, e.Topics[topic]))
+	}
+	for _, topic := range slices.Sorted(maps.Keys(e.By)) {
+		list = append(list, fmt.Sprintf("%s by %d", topic, e.By[topic]))
 	}
 	return "grow " + enumerate(list)
 }

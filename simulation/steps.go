@@ -30,12 +30,27 @@ func (e Join) changes(s *state) ([]change, error) {
 		if err := s.spend(len(s.members) + e.Count); err != nil {
 			return nil, err
 		}
-		members = NewMembers(s.members, e.Count)
+		members = e.generate(s.members)
 	}
 	if len(members) == 0 {
 		return []change{{text: "join nobody", quiet: true}}, nil
 	}
 	return []change{{text: "join " + enumerate(ids(members)), join: members}}, nil
+}
+
+// generate returns the members that Count adds to the existing ones.
+func (e Join) generate(existing []strategy.Member) []strategy.Member {
+	members := NewMembers(existing, e.Count)
+	if e.Like == nil {
+		return members
+	}
+	for i := range members {
+		m := &members[i]
+		m.Rack, m.Topics, m.Labels = e.Like.Rack, e.Like.Topics, e.Like.Labels
+		m.Capacity, m.Draining = e.Like.Capacity, e.Like.Draining
+		m.Uptime, m.Signals = e.Like.Uptime, e.Like.Signals
+	}
+	return members
 }
 
 func (e Leave) changes(s *state) ([]change, error) {
@@ -142,10 +157,22 @@ func (e Restart) changes(s *state) ([]change, error) {
 }
 
 func (e Grow) changes(s *state) ([]change, error) {
-	if len(e.Topics) == 0 {
+	if len(e.Topics)+len(e.By) == 0 {
 		return nil, fail("", "names no topics")
 	}
-	return []change{{text: e.String(), topics: func(t *state) error { return t.grow(e.Topics) }}}, nil
+	to := map[string]int32{}
+	maps.Copy(to, e.Topics)
+	for _, name := range slices.Sorted(maps.Keys(e.By)) {
+		if _, twice := to[name]; twice {
+			return nil, fail(name, "topic %q is named twice", name)
+		}
+		i, err := s.topic(name)
+		if err != nil {
+			return nil, err
+		}
+		to[name] = s.topics[i].Partitions + min(e.By[name], strategy.MaxPartitions+1) // cannot overflow
+	}
+	return []change{{text: Grow{Topics: to}.String(), topics: func(t *state) error { return t.grow(to) }}}, nil
 }
 
 func (e Create) changes(s *state) ([]change, error) {

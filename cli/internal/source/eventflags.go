@@ -2,15 +2,12 @@ package source
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/assignkit/assignkit/simulation"
-	"github.com/assignkit/assignkit/strategy"
 )
 
 // eventFlags lists the flags that add events. All append to one list, so events
@@ -19,19 +16,19 @@ var eventFlags = []struct {
 	name, usage string
 	parse       func(string) (simulation.Event, error)
 }{
-	{"join", "add members: a number, or their `NAMES`", join},
+	{"join", "add members: a number, or their `NAMES`, then any KEY=VALUE of --set, as in c,rack=a", join},
 	{"leave", "remove the members with these `NAMES`",
 		patterns(func(p []string) simulation.Event { return simulation.Leave{Members: p} })},
 	{"restart", "restart the members with these `NAMES`, all at once",
 		patterns(func(p []string) simulation.Event { return simulation.Restart{Members: p} })},
 	{"deploy", "replace members one by one: `NAMES`[,surge=N][,max-unavailable=N]; with --static they keep their " +
 		"identity", deploy},
-	{"grow", "grow topics to N partitions: `TOPIC=N`,...", grow},
+	{"grow", "grow topics to N partitions, or by +N: `TOPIC=N`,...", grow},
 	{"create", "create topics with N partitions: `TOPIC=N`,...", create},
 	{"delete", "delete the `TOPICS`",
 		patterns(func(p []string) simulation.Event { return simulation.Delete{Topics: p} })},
 	{"set", "change a member: `NAME:KEY=VALUE`,... where KEY is capacity (0 drains it), rack, " +
-		"uptime (such as 10m), label.KEY or signal.KEY", set},
+		"topics (such as a+b), uptime (such as 10m), label.KEY or signal.KEY", set},
 }
 
 // AddEventFlags registers the flags that add events to a scenario.
@@ -59,16 +56,14 @@ func patterns(event func([]string) simulation.Event) func(string) (simulation.Ev
 }
 
 func join(text string) (simulation.Event, error) {
-	n, names, err := countOrNames(text)
-	switch {
-	case err != nil:
+	e, err := parseMembers(text)
+	if err != nil {
 		return nil, err
-	case names != nil:
-		return simulation.Join{Members: named(names)}, nil
-	case n == 0:
+	}
+	if e.Count+len(e.Members) == 0 {
 		return nil, fmt.Errorf("at least one member must join")
 	}
-	return simulation.Join{Count: n}, nil
+	return e, nil
 }
 
 func create(text string) (simulation.Event, error) {
@@ -85,8 +80,16 @@ func grow(text string) (simulation.Event, error) {
 		return nil, err
 	}
 	e := simulation.Grow{Topics: map[string]int32{}}
-	for _, t := range list {
-		e.Topics[t.Name] = t.Partitions
+	for i, item := range strings.Split(text, ",") {
+		_, count, _ := strings.Cut(item, "=")
+		if !strings.Contains(count, "+") {
+			e.Topics[list[i].Name] = list[i].Partitions
+			continue
+		}
+		if e.By == nil {
+			e.By = map[string]int32{}
+		}
+		e.By[list[i].Name] = list[i].Partitions
 	}
 	return e, nil
 }
@@ -136,57 +139,10 @@ func set(text string) (simulation.Event, error) {
 	}
 	e := simulation.Set{Members: []string{text[:colon]}}
 	for _, item := range items {
-		key, value, ok := strings.Cut(item, "=")
-		label, isLabel := strings.CutPrefix(key, "label.")
-		switch {
-		case !ok:
-			return nil, fmt.Errorf("%q is not KEY=VALUE", item)
-		case strings.Contains(key, ":") && !isLabel:
+		if member, _ := cutMember(item); member != "" {
 			return nil, fmt.Errorf("%q: repeat --set for each member: --set %s:... --set %s", item, text[:colon], item)
-		case isLabel && label != "":
-			if e.Labels == nil {
-				e.Labels = map[string]string{}
-			}
-			e.Labels[label] = value
-		default:
-			if err := setOne(&e, key, value); err != nil {
-				return nil, err
-			}
 		}
 	}
-	return e, nil
-}
-
-// setOne parses one KEY=VALUE that is not a label.
-func setOne(e *simulation.Set, key, value string) error {
-	signal, isSignal := strings.CutPrefix(key, "signal.")
-	switch {
-	case key == "capacity":
-		n, err := strconv.ParseInt(value, 10, 32)
-		if err != nil || n < 0 || n > strategy.MaxCapacity {
-			return fmt.Errorf("capacity %q is not a number from 0 to %d", value, strategy.MaxCapacity)
-		}
-		capacity := int32(n)
-		e.Capacity = &capacity
-	case key == "rack":
-		e.Rack = &value
-	case key == "uptime":
-		uptime, err := time.ParseDuration(value)
-		if err != nil || uptime < 0 {
-			return fmt.Errorf("uptime %q is not a duration such as 10m", value)
-		}
-		e.Uptime = &uptime
-	case isSignal && signal != "":
-		x, err := strconv.ParseFloat(value, 64)
-		if err != nil || !(math.Abs(x) <= strategy.MaxWeight) {
-			return fmt.Errorf("signal %q: %q is not a number within ±%v", signal, value, strategy.MaxWeight)
-		}
-		if e.Signals == nil {
-			e.Signals = map[string]float64{}
-		}
-		e.Signals[signal] = x
-	default:
-		return fmt.Errorf("unknown key %q; use capacity, rack, uptime, label.NAME or signal.NAME", key)
-	}
-	return nil
+	err = eachProperty(items, func(key, value string) error { return setProperty(&e, key, value) })
+	return e, err
 }

@@ -55,6 +55,9 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 		for _, e := range o.Events {
 			s.Events = append(s.Events, inputs[i].resolve(e))
 		}
+		if err := o.checkSubscriptions(s); err != nil {
+			return nil, err
+		}
 		if len(s.Group.Topics) == 0 && len(s.Events) == 0 {
 			return nil, fmt.Errorf("%sthe group has no topics to assign", Prefix(inputs[i].Name))
 		}
@@ -76,7 +79,7 @@ func (o *Options) warnUnmatched(table *membertable.Table, cases []Case) {
 		members = append(members, c.Scenario.Group.Members...)
 		for _, e := range c.Scenario.Events {
 			if join, ok := e.(simulation.Join); ok {
-				members = append(members, join.Members...)
+				members = append(members, joiners(join)...)
 			}
 		}
 	}
@@ -113,7 +116,7 @@ func (o *Options) source(ctx context.Context) ([]Case, error) {
 	}
 	members := slices.Clone(o.Members)
 	for i := range members {
-		if o.Static {
+		if o.Static && members[i].InstanceID == "" {
 			members[i].InstanceID = members[i].ID
 		}
 	}

@@ -51,7 +51,7 @@ type Options struct {
 func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Func("topics", "the group's topics: `TOPIC=N`,... where N is the partition count", o.addTopics)
-	flags.Func("members", "the group's members: a number, or their `NAMES`", o.addMembers)
+	flags.Func("members", "the group's members: a number, or their `NAMES`, with properties as in --join", o.addMembers)
 	flags.BoolVar(&o.Static, "static", false, "give instance IDs to the members in --members, which makes them static")
 	membertable.AddFlag(cmd, &o.MemberTable)
 	flags.StringVar(&o.Import, "import", "",

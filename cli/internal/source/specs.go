@@ -3,11 +3,9 @@ package source
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -35,6 +33,7 @@ func topics(text string) ([]strategy.Topic, error) {
 	out := make([]strategy.Topic, len(items))
 	for i, item := range items {
 		name, number, ok := strings.Cut(item, "=")
+		name, number = strings.TrimSpace(name), strings.TrimSpace(number)
 		if !ok || name == "" {
 			return nil, fmt.Errorf("%q is not TOPIC=PARTITIONS, such as orders=12", item)
 		}
@@ -58,52 +57,3 @@ func topics(text string) ([]strategy.Topic, error) {
 }
 
 func isRange(err error) bool { return errors.Is(err, strconv.ErrRange) }
-
-// members parses --members, which is a count or a list of names. For a count,
-// [simulation.NewMembers] supplies the names.
-func members(text string) ([]strategy.Member, error) {
-	n, names, err := countOrNames(text)
-	if err != nil {
-		return nil, err
-	}
-	if names == nil {
-		return simulation.NewMembers(nil, n), nil
-	}
-	return named(names), nil
-}
-
-func named(names []string) []strategy.Member {
-	out := make([]strategy.Member, len(names))
-	for i, name := range names {
-		out[i] = strategy.Member{ID: name, Generation: strategy.NoGeneration}
-	}
-	return out
-}
-
-// countOrNames parses either a member count or a list of names. For a count,
-// the returned list is nil.
-func countOrNames(text string) (int, []string, error) {
-	if text != "" && strings.Trim(text, "-+0123456789") == "" {
-		n, err := strconv.Atoi(text)
-		switch {
-		case err != nil && !isRange(err):
-			return 0, nil, fmt.Errorf("%q is neither a number nor a list of names", text)
-		case n < 0:
-			return 0, nil, fmt.Errorf("%s: the number of members must not be negative", text)
-		case n > simulation.MaxMembers:
-			return 0, nil, fmt.Errorf("%s: the maximum is %d members", text, simulation.MaxMembers)
-		}
-		return n, nil, nil
-	}
-	names, err := List(text)
-	if err != nil {
-		return 0, nil, err
-	}
-	sorted := slices.Sorted(slices.Values(names))
-	for i := 1; i < len(sorted); i++ {
-		if sorted[i] == sorted[i-1] {
-			return 0, nil, fmt.Errorf("member %s is listed twice", sorted[i])
-		}
-	}
-	return 0, names, nil
-}

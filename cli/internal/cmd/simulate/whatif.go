@@ -35,7 +35,7 @@ func (c *counts) parse(text string) error {
 	from, err1 := strconv.Atoi(low)
 	to, err2 := strconv.Atoi(high)
 	switch {
-	case err1 != nil || err2 != nil:
+	case err1 != nil || err2 != nil || strings.Contains(span, "+"):
 		return fmt.Errorf("%q is not members=FROM..TO", text)
 	case from < 1 || to < from:
 		return fmt.Errorf("%q: the range must be ascending and start at 1 or higher", text)

@@ -1,0 +1,151 @@
+package source
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// members parses --members. For a count, [simulation.NewMembers] supplies the
+// names.
+func members(text string) ([]strategy.Member, error) {
+	e, err := parseMembers(text)
+	if err != nil || e.Members != nil {
+		return e.Members, err
+	}
+	list := simulation.NewMembers(nil, e.Count)
+	if e.Like != nil {
+		for i := range list {
+			list[i] = withID(*e.Like, list[i].ID)
+		}
+	}
+	return list, nil
+}
+
+func withID(m strategy.Member, id string) strategy.Member {
+	m.ID = id
+	return m
+}
+
+// parseMembers parses a count or a list of names, with their properties:
+// "2,rack=x" or "a,b,rack=x,c,rack=y".
+func parseMembers(text string) (simulation.Join, error) {
+	var e simulation.Join
+	batches, err := splitBatches(text)
+	if err != nil {
+		return e, err
+	}
+	seen := map[string]bool{}
+	for _, b := range batches {
+		like, err := b.template()
+		if err != nil {
+			return e, err
+		}
+		if b.isCount() {
+			if len(batches) > 1 {
+				return e, fmt.Errorf("the number %s cannot be combined with other members; name them all", b.names[0])
+			}
+			if b.properties != nil {
+				e.Like = &like
+			}
+			e.Count, err = memberCount(b.names[0])
+			return e, err
+		}
+		for _, name := range b.names {
+			if seen[name] {
+				return e, fmt.Errorf("member %s is listed twice", name)
+			}
+			seen[name] = true
+			e.Members = append(e.Members, withID(like, name))
+		}
+	}
+	return e, nil
+}
+
+// A batch is a run of names, or a count, and the properties that follow it.
+type batch struct{ names, properties []string }
+
+func splitBatches(text string) ([]*batch, error) {
+	items, err := List(text)
+	if err != nil {
+		return nil, err
+	}
+	var batches []*batch
+	var last *batch
+	for _, item := range items {
+		name, property := cutMember(item)
+		if isYAML(name) {
+			return nil, fmt.Errorf("%q is not a member's name; write properties as in c,rack=a", name)
+		}
+		if name != "" {
+			if last == nil || last.properties != nil {
+				last = &batch{}
+				batches = append(batches, last)
+			}
+			last.names = append(last.names, name)
+		}
+		if last == nil {
+			return nil, fmt.Errorf("%q: a property must follow a name or a number, as in c,rack=a", item)
+		}
+		if property != "" {
+			last.properties = append(last.properties, property)
+		}
+	}
+	return batches, nil
+}
+
+// isYAML reports whether a name is a piece of a scenario file's syntax.
+func isYAML(name string) bool {
+	key, _, colon := strings.Cut(name, ":")
+	keys := []string{"rack", "capacity", "topics", "uptime", "labels"}
+	return strings.HasPrefix(name, "{") || colon && (slices.Contains(keys, key) || strings.HasPrefix(key, "label."))
+}
+
+// isCount reports whether the batch is meant as a number. An IP address is not.
+func (b *batch) isCount() bool {
+	return len(b.names) == 1 && strings.Trim(b.names[0], "-+.0123456789") == "" && strings.Count(b.names[0], ".") < 3
+}
+
+// template returns a member with the batch's properties and no ID.
+func (b *batch) template() (strategy.Member, error) {
+	m := strategy.Member{Generation: strategy.NoGeneration}
+	var set simulation.Set
+	err := eachProperty(b.properties, func(key, value string) error {
+		if key != "instance" {
+			return setProperty(&set, key, value)
+		}
+		if b.isCount() || len(b.names) > 1 {
+			return fmt.Errorf("instance=%s must follow a single name", value)
+		}
+		m.InstanceID = value
+		return nil
+	})
+	m.Topics, m.Labels, m.Signals = set.Topics, set.Labels, set.Signals
+	if set.Capacity != nil {
+		m.Capacity, m.Draining = *set.Capacity, *set.Capacity == 0
+	}
+	if set.Rack != nil {
+		m.Rack = *set.Rack
+	}
+	if set.Uptime != nil {
+		m.Uptime = *set.Uptime
+	}
+	return m, err
+}
+
+func memberCount(text string) (int, error) {
+	n, err := strconv.Atoi(text)
+	switch {
+	case err != nil && !isRange(err):
+		return 0, fmt.Errorf("%q is neither a number nor a list of names", text)
+	case n < 0:
+		return 0, fmt.Errorf("%s: the number of members must not be negative", text)
+	case n > simulation.MaxMembers:
+		return 0, fmt.Errorf("%s: the maximum is %d members", text, simulation.MaxMembers)
+	}
+	return n, nil
+}

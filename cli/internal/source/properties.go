@@ -1,0 +1,97 @@
+package source
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// cutMember splits an item of the form MEMBER:KEY=VALUE. If the item is only a
+// property, the member is "". If it is only a name, the property is "".
+func cutMember(item string) (member, property string) {
+	key, _, ok := strings.Cut(item, "=")
+	if !ok {
+		return item, ""
+	}
+	colon := strings.LastIndexByte(key, ':')
+	if colon < 0 || strings.HasPrefix(key, "label.") {
+		return "", item
+	}
+	return strings.TrimSpace(item[:colon]), item[colon+1:]
+}
+
+// eachProperty calls f with each KEY=VALUE. It rejects a repeated key.
+func eachProperty(items []string, f func(key, value string) error) error {
+	seen := map[string]bool{}
+	for _, item := range items {
+		key, value, ok := strings.Cut(item, "=")
+		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
+		switch {
+		case !ok:
+			return fmt.Errorf("%q is not KEY=VALUE", item)
+		case seen[key]:
+			return fmt.Errorf("%s is given twice", key)
+		case strings.Contains(value, "=") && strings.ContainsAny(value, " ;&"):
+			return fmt.Errorf("%q: separate properties with commas", item)
+		}
+		seen[key] = true
+		err := f(key, value)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setProperty parses one property of a member.
+func setProperty(e *simulation.Set, key, value string) error {
+	signal, isSignal := strings.CutPrefix(key, "signal.")
+	label, isLabel := strings.CutPrefix(key, "label.")
+	switch {
+	case strings.HasPrefix(value, "+") && !isLabel:
+		return fmt.Errorf("%s=%s: give the new value, not an increase", key, value)
+	case isLabel && label != "":
+		if e.Labels == nil {
+			e.Labels = map[string]string{}
+		}
+		e.Labels[label] = value
+	case key == "topics":
+		e.Topics = strings.Split(value, "+")
+		if slices.Contains(e.Topics, "") {
+			return fmt.Errorf("topics %q is not a list such as orders+payments", value)
+		}
+	case key == "capacity":
+		n, err := strconv.ParseInt(value, 10, 32)
+		if err != nil || n < 0 || n > strategy.MaxCapacity {
+			return fmt.Errorf("capacity %q is not a number from 0 to %d", value, strategy.MaxCapacity)
+		}
+		capacity := int32(n)
+		e.Capacity = &capacity
+	case key == "rack":
+		e.Rack = &value
+	case key == "uptime":
+		uptime, err := time.ParseDuration(value)
+		if err != nil || uptime < 0 {
+			return fmt.Errorf("uptime %q is not a duration such as 10m", value)
+		}
+		e.Uptime = &uptime
+	case isSignal && signal != "":
+		x, err := strconv.ParseFloat(value, 64)
+		if err != nil || !(math.Abs(x) <= strategy.MaxWeight) {
+			return fmt.Errorf("signal %q: %q is not a number within ±%v", signal, value, strategy.MaxWeight)
+		}
+		if e.Signals == nil {
+			e.Signals = map[string]float64{}
+		}
+		e.Signals[signal] = x
+	default:
+		return fmt.Errorf("unknown key %q; use capacity, rack, topics, uptime, label.NAME or signal.NAME", key)
+	}
+	return nil
+}
