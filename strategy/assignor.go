@@ -29,6 +29,8 @@ import (
 // wrappers (see [As]):
 //
 //   - [Protocoler], to rebalance cooperatively. The default is eager.
+//   - [Constrainer], to have its constraints kept when it fails.
+//   - [Balancer], to be judged by what it balances.
 //   - [UnitProvider], to move some partitions only together.
 //   - [UserDataProvider], to send its own data with each join.
 //   - [Notifier], to be notified of each assignment.

@@ -22,9 +22,8 @@ import (
 // partition goes to the chosen member, and does not move back while it is being
 // released.
 //
-// If the assignor is a [UnitProvider], partitions that must move together are
-// withheld together. An assignor that is already cooperative is returned
-// unchanged.
+// Partitions that must move together are withheld together; see [UnitsOf]. An
+// assignor that is already cooperative is returned unchanged.
 func Cooperative(a Assignor) Assignor {
 	if ProtocolOf(a) == ProtocolCooperative {
 		return a
@@ -32,9 +31,11 @@ func Cooperative(a Assignor) Assignor {
 	return cooperative{a}
 }
 
+const cooperativePrefix = "cooperative-"
+
 type cooperative struct{ inner Assignor }
 
-func (c cooperative) Name() string       { return "cooperative-" + c.inner.Name() }
+func (c cooperative) Name() string       { return cooperativePrefix + c.inner.Name() }
 func (c cooperative) Unwrap() Assignor   { return c.inner }
 func (c cooperative) Protocol() Protocol { return ProtocolCooperative }
 
@@ -48,7 +49,10 @@ func (c cooperative) Assign(ctx context.Context, g *Group) (Assignment, error) {
 	if err != nil {
 		return Assignment{}, err
 	}
-	provider, _ := As[UnitProvider](c.inner)
+	provider, err := UnitsOf(ctx, c.inner, promised)
+	if err != nil {
+		return Assignment{}, err
+	}
 	withhold(t, &a, provider)
 	return a, nil
 }

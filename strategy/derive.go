@@ -27,6 +27,8 @@ type Terms struct {
 	// move as a unit. It is ignored unless it includes the partition being
 	// explained.
 	Together []int32
+	// Within, unless it is zero, takes the place of Barred and Together.
+	Within Constraints
 	// Prefer holds each member's score for the partition. Nil means no
 	// preferences.
 	Prefer []float64
@@ -61,6 +63,7 @@ func Derive(g *Group, answer *Assignment, of TopicPartition, terms Terms) (Expla
 	d.holder = int(d.owner[i])
 	e := Explanation{Topic: of.Topic, Partition: of.Partition, Assignor: terms.Assignor, Derived: terms.Derived}
 	d.setFate(&e)
+	d.applyConstraints()
 	d.together(&e)
 	d.setCandidates(&e)
 	d.decide(&e)

@@ -1,8 +1,10 @@
 package strategy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 )
 
 // Explainer is an optional interface for an [Assignor] that can explain its
@@ -21,7 +23,8 @@ type Explainer interface {
 // Explain explains the placement of one partition. The answer parameter is the
 // assignment that the assignor returned for g. An assignor that implements
 // [Explainer] supplies the explanation. For any other assignor, Explain calls
-// [Derive] and sets [Explanation.Derived].
+// [Derive] and sets [Explanation.Derived]. A wrapper gets the explanation of
+// the assignor that it wraps or embeds only if both assign the same.
 //
 // Explain returns a [*GroupError] if the group is invalid or has no such
 // partition. A panic in the assignor is returned as an error.
@@ -34,10 +37,31 @@ func Explain(ctx context.Context, a Assignor, g *Group, answer *Assignment, of T
 	if _, err := t.partition(of); err != nil {
 		return Explanation{}, err
 	}
-	if x, ok := As[Explainer](a); ok {
-		return x.Explain(ctx, t.Group, answer, of)
+	answer = cmp.Or(answer, &Assignment{})
+	if x, ok := a.(Explainer); ok {
+		e, err = x.Explain(ctx, t.Group, answer, of)
+		inner := embeddedExplainer(a)
+		if err != nil || inner == nil || e.Assignor != inner.Name() {
+			return e, err
+		}
+		if sameName(a.Name(), inner.Name()) && passesOn(ctx, a, inner, t, answer) {
+			return e, nil
+		}
+		return explainWrapper(ctx, a, inner, t, answer, of)
 	}
-	return Derive(t.Group, answer, of, Terms{Assignor: a.Name(), Derived: true})
+	if _, ok := As[Explainer](a); ok {
+		return explainWrapper(ctx, a, chain(a)[1], t, answer, of)
+	}
+	return deriveFor(ctx, a, t, answer, of)
+}
+
+// deriveFor infers an explanation within an assignor's constraints.
+func deriveFor(ctx context.Context, a Assignor, t *Table, answer *Assignment, of TopicPartition) (Explanation, error) {
+	c, err := ConstraintsOf(ctx, a, t)
+	if err != nil {
+		return Explanation{}, err
+	}
+	return Derive(t.Group, answer, of, Terms{Assignor: a.Name(), Derived: true, Within: c})
 }
 
 // partition returns a partition's group-wide number; see [Table].
@@ -64,13 +88,7 @@ func (c cooperative) Explain(ctx context.Context, g *Group, answer *Assignment, 
 	if err != nil {
 		return Explanation{}, err
 	}
-	promised, whole := t.promised(), t.Assignment(t.intended(answer))
-	whole.Stopped = answer.Stopped
-	for _, u := range answer.Unassigned {
-		if u.Reason != ReasonWithheld {
-			whole.Unassigned = append(whole.Unassigned, u)
-		}
-	}
+	promised, whole := t.promised(), t.withoutWithholding(answer)
 	e, err := Explain(notePromises(ctx, promised != t.Group), c.inner, promised, &whole, of)
 	if err != nil {
 		return Explanation{}, err
@@ -82,6 +100,20 @@ func (c cooperative) Explain(ctx context.Context, g *Group, answer *Assignment, 
 	}
 	e.describeWithheld()
 	return e, nil
+}
+
+// withoutWithholding returns the assignment in which withheld partitions are
+// with their next owners, where those are named.
+func (t *Table) withoutWithholding(a *Assignment) Assignment {
+	whole := t.Assignment(t.intended(a))
+	whole.Stopped = a.Stopped
+	whole.UserData = a.UserData
+	for _, u := range a.Unassigned {
+		if u.Reason != ReasonWithheld || u.For == "" {
+			whole.Unassigned = append(whole.Unassigned, u)
+		}
+	}
+	return whole
 }
 
 // intended is like Owners, but counts a withheld partition as owned by the
@@ -115,20 +147,19 @@ func (f *FallbackAssignor) Explain(ctx context.Context, g *Group, answer *Assign
 	if err != nil {
 		return Explanation{}, err
 	}
-	protocol := f.Protocol()
-	assignors := f.assignors(protocol)
 	var notes []string
-	for i, a := range assignors {
-		_, cause, err := f.runAssignor(ctx, a, g, protocol, len(assignors)-i)
-		if err != nil {
-			notes = append(notes, fmt.Sprintf("%s returned no usable assignment (%s): %v", a.Name(), cause, err))
-			continue
-		}
-		e, err := Explain(ctx, a, g, answer, of)
-		e.Notes = append(notes, e.Notes...)
-		return e, err
+	quiet := *f
+	quiet.Logger = slog.New(slog.DiscardHandler)
+	quiet.OnFailure = func(x Failure) {
+		notes = append(notes, fmt.Sprintf("%s returned no usable assignment (%s): %v", x.Assignor, x.Cause, x.Err))
 	}
-	e, err := Derive(t.Group, answer, of, Terms{Assignor: lastResortName, Derived: true})
+	var e Explanation
+	result := quiet.try(ctx, g, t, lastResortName)
+	if result.by != nil {
+		e, err = Explain(ctx, result.by, g, answer, of)
+	} else {
+		e, err = Derive(t.Group, answer, of, Terms{Assignor: lastResortName, Derived: true, Within: result.within})
+	}
 	e.Notes = append(notes, e.Notes...)
 	return e, err
 }

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,11 +18,14 @@ const (
 	CausePanic    Cause = "panic"
 	CauseError    Cause = "error"
 	CauseDeadline Cause = "deadline" // the assignor timed out, and may still be running
-	CauseInvalid  Cause = "invalid"  // Validate rejected the assignment
+	CauseInvalid  Cause = "invalid"  // the assignment is invalid, or breaks the constraints
 )
 
 // ErrUnanswered is the error of a [Failure] whose assignor timed out.
 var ErrUnanswered = errors.New("assignor timed out")
+
+// noAssignor is the [Failure.Next] after which nothing is tried.
+const noAssignor = "none"
 
 // A Failure describes an assignor whose result a [FallbackAssignor] did not
 // use.
@@ -63,6 +67,11 @@ type FallbackAssignor struct {
 // resort leaves partitions with their owners and gives the rest to the least
 // loaded members. Every failure is logged and reported; see [FallbackAssignor].
 //
+// A failure keeps the first assignor's [Constraints]. A fallback that breaks
+// them counts as failed, and the last resort then also evens out the partition
+// counts in its place. Asking for the constraints may take up to a second
+// beyond the deadline.
+//
 // The name, protocol and optional interfaces come from the first assignor. The
 // other assignors are adapted to the first one's rebalance protocol by adding
 // or removing the [Cooperative] wrapper.
@@ -98,41 +107,68 @@ var _ io.Closer = (*FallbackAssignor)(nil)
 // Assign returns the first valid assignment. It fails only if the group is
 // invalid. It returns an assignment even after ctx is done.
 func (f *FallbackAssignor) Assign(ctx context.Context, g *Group) (Assignment, error) {
-	if err := g.Check(); err != nil {
+	t, err := Tabulate(g)
+	if err != nil {
 		return Assignment{}, err
 	}
-	if answer, err := f.try(ctx, g, lastResortName); err == nil {
-		return answer, nil
+	result := f.try(ctx, g, t, lastResortName)
+	switch {
+	case result.by != nil:
+		return result.answer, nil
+	case result.within.IsZero():
+		return lastResort(t.Group, f.Protocol())
 	}
-	return lastResort(g, f.Protocol())
+	return f.adapt(constrainedLastResort{within: result.within, balances: result.overruled}).Assign(ctx, t.Group)
 }
 
 // Try is like Assign, but if all assignors fail, it returns their errors
-// instead of a built-in assignment.
+// instead of a built-in assignment. The last resort stands in only for a
+// fallback that works but breaks the constraints.
 func (f *FallbackAssignor) Try(ctx context.Context, g *Group) (Assignment, error) {
-	if err := g.Check(); err != nil {
+	t, err := Tabulate(g)
+	if err != nil {
 		return Assignment{}, err
 	}
-	return f.try(ctx, g, "none")
+	result := f.try(ctx, g, t, noAssignor)
+	switch {
+	case result.by != nil:
+		return result.answer, nil
+	case result.overruled:
+		return f.adapt(constrainedLastResort{within: result.within, balances: true}).Assign(ctx, t.Group)
+	}
+	return Assignment{}, errors.Join(result.errs...)
 }
 
-// try runs the assignors until one succeeds. If the last assignor fails, its
-// [Failure.Next] is set to afterLast.
-func (f *FallbackAssignor) try(ctx context.Context, g *Group, afterLast string) (Assignment, error) {
-	protocol := f.Protocol()
-	assignors := f.assignors(protocol)
-	var errs []error
+// A chainResult is the outcome of trying a chain of assignors.
+type chainResult struct {
+	answer    Assignment
+	by        Assignor // nil if all failed
+	errs      []error
+	within    Constraints // those of First, once it has failed
+	overruled bool        // a fallback's assignment was valid, but broke the constraints
+}
+
+// try runs the assignors on g, whose table is t, until one succeeds. If the
+// last assignor fails, its [Failure.Next] is set to afterLast.
+func (f *FallbackAssignor) try(ctx context.Context, g *Group, t *Table, afterLast string) (r chainResult) {
+	assignors := f.assignors()
 	for i, a := range assignors {
 		started := time.Now()
-		answer, cause, err := f.runAssignor(ctx, a, g, protocol, len(assignors)-i)
+		answer, cause, err := f.runAssignor(ctx, a, g, t, len(assignors)-i)
 		if err == nil {
-			return answer, nil
+			err = keepWithin(t, &answer, r.within)
+			if err == nil {
+				return chainResult{answer: answer, by: a}
+			}
+			cause = CauseInvalid
+			r.overruled = true
+			afterLast = lastResortName
 		}
 		outcome := "failed"
 		if cause == CauseDeadline {
 			outcome = "timed out"
 		}
-		errs = append(errs, fmt.Errorf("assignor %s %s: %w", a.Name(), outcome, err))
+		r.errs = append(r.errs, fmt.Errorf("assignor %s %s: %w", a.Name(), outcome, err))
 		next := afterLast
 		if i+1 < len(assignors) {
 			next = assignors[i+1].Name()
@@ -141,61 +177,78 @@ func (f *FallbackAssignor) try(ctx context.Context, g *Group, afterLast string) 
 			Group: g.Name, Generation: g.Generation, Assignor: a.Name(), Position: i, Next: next,
 			Cause: cause, Err: err, Took: time.Since(started),
 		})
+		if i == 0 && next != noAssignor {
+			r.within = f.constraints(ctx, t)
+		}
 	}
-	return Assignment{}, errors.Join(errs...)
+	return r
 }
 
-// assignors returns First, followed by the fallbacks adapted to protocol p.
-func (f *FallbackAssignor) assignors(p Protocol) []Assignor {
+// assignors returns First, followed by the adapted fallbacks.
+func (f *FallbackAssignor) assignors() []Assignor {
 	all := make([]Assignor, 0, 1+len(f.Then))
 	all = append(all, f.First)
 	for _, a := range f.Then {
-		if p == ProtocolCooperative {
-			a = Cooperative(a)
-		} else if c, ok := a.(cooperative); ok {
-			a = c.inner
-		}
-		all = append(all, a)
+		all = append(all, f.adapt(a))
 	}
 	return all
 }
 
-// runAssignor runs one assignor and validates its result. It uses a separate
-// goroutine, which it abandons after a timeout.
+// adapt gives an assignor the protocol of First.
+func (f *FallbackAssignor) adapt(a Assignor) Assignor {
+	if f.Protocol() == ProtocolCooperative {
+		return Cooperative(a)
+	}
+	if c, ok := a.(cooperative); ok {
+		return c.inner
+	}
+	return a
+}
+
+// runAssignor runs one assignor and validates its result.
 func (f *FallbackAssignor) runAssignor(
-	ctx context.Context, a Assignor, g *Group, p Protocol, left int,
+	ctx context.Context, a Assignor, g *Group, t *Table, left int,
 ) (Assignment, Cause, error) {
+	protocol := f.Protocol()
 	ctx, cancel := context.WithTimeout(ctx, f.timeout(ctx, left))
 	defer cancel()
+	own := g.Clone()
+	answer, err := await(ctx, func() (Assignment, error) { return a.Assign(ctx, own) })
+	var panicked *PanicError
+	switch {
+	case errors.As(err, &panicked):
+		return Assignment{}, CausePanic, err
+	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
+		return Assignment{}, CauseDeadline, err
+	case err != nil:
+		return Assignment{}, CauseError, err
+	}
+	if err := t.Validate(&answer, protocol); err != nil {
+		return Assignment{}, CauseInvalid, err
+	}
+	return answer, "", nil
+}
+
+// await calls an assignor's code on a separate goroutine, which it abandons
+// once ctx is done. A panic is returned as an error.
+func await[T any](ctx context.Context, call func() (T, error)) (T, error) {
 	type result struct {
-		answer Assignment
-		err    error
+		value T
+		err   error
 	}
 	done := make(chan result, 1)
-	own := g.Clone()
 	go func() {
 		r := result{err: errors.New("the assignor exited its goroutine without returning")}
 		defer func() { done <- r }()
 		defer Recover(&r.err)
-		r.answer, r.err = a.Assign(ctx, own)
+		r.value, r.err = call()
 	}()
 	select {
 	case r := <-done:
-		var panicked *PanicError
-		switch {
-		case errors.As(r.err, &panicked):
-			return Assignment{}, CausePanic, r.err
-		case ctx.Err() != nil && errors.Is(r.err, ctx.Err()):
-			return Assignment{}, CauseDeadline, r.err
-		case r.err != nil:
-			return Assignment{}, CauseError, r.err
-		}
-		if err := Validate(g, &r.answer, p); err != nil {
-			return Assignment{}, CauseInvalid, err
-		}
-		return r.answer, "", nil
+		return r.value, r.err
 	case <-ctx.Done():
-		return Assignment{}, CauseDeadline, fmt.Errorf("%w: %w", ErrUnanswered, ctx.Err())
+		var none T
+		return none, fmt.Errorf("%w: %w", ErrUnanswered, ctx.Err())
 	}
 }
 
@@ -211,11 +264,9 @@ func (f *FallbackAssignor) timeout(ctx context.Context, left int) time.Duration 
 	return 5 * time.Second
 }
 
+func (f *FallbackAssignor) logger() *slog.Logger { return cmp.Or(f.Logger, slog.Default()) }
+
 func (f *FallbackAssignor) report(x Failure) {
-	logger := f.Logger
-	if logger == nil {
-		logger = slog.Default()
-	}
 	attrs := []slog.Attr{
 		slog.String("group", x.Group), slog.Int("generation", int(x.Generation)), slog.String("assignor", x.Assignor),
 		slog.String("next", x.Next), slog.String("cause", string(x.Cause)), slog.Any("error", x.Err), slog.Duration("took", x.Took),
@@ -224,7 +275,7 @@ func (f *FallbackAssignor) report(x Failure) {
 	if errors.As(x.Err, &panicked) {
 		attrs = append(attrs, slog.String("stack", string(panicked.Stack)))
 	}
-	logger.LogAttrs(context.Background(), slog.LevelWarn, "assignor failed; trying the next", attrs...)
+	f.logger().LogAttrs(context.Background(), slog.LevelWarn, "assignor failed; trying the next", attrs...)
 	if f.OnFailure != nil {
 		f.OnFailure(x)
 	}

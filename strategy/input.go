@@ -20,8 +20,8 @@ const (
 // as racks, that some clients or brokers do not provide. The code that runs the
 // assignor warns once about each missing input.
 type InputUser interface {
-	// Inputs returns names such as [InputRacks]. It may be called concurrently
-	// with Assign, and must not block.
+	// Inputs returns names such as [InputRacks], or "member.labels.tier" for
+	// one label. It may be called concurrently with Assign, and must not block.
 	Inputs() []string
 }
 

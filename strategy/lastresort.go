@@ -3,7 +3,10 @@ package strategy
 import (
 	"cmp"
 	"container/heap"
+	"context"
 	"slices"
+
+	"github.com/assignkit/assignkit/internal/balance/weighted"
 )
 
 // lastResort leaves partitions with their owners, and gives each remaining one
@@ -45,6 +48,36 @@ func lastResort(g *Group, p Protocol) (Assignment, error) {
 	a := t.Assignment(owner)
 	a.Unassigned = unassigned
 	return a, nil
+}
+
+// constrainedLastResort is the last resort for one group with constraints.
+type constrainedLastResort struct {
+	within   Constraints
+	balances bool // also move partitions that could stay
+}
+
+func (constrainedLastResort) Name() string { return lastResortName }
+
+func (r constrainedLastResort) Constraints(context.Context, *Table) (Constraints, error) {
+	return r.within, nil
+}
+
+// Assign ignores the deadline, which may have passed. The solver's budget
+// bounds its work.
+func (r constrainedLastResort) Assign(ctx context.Context, g *Group) (Assignment, error) {
+	t, err := Tabulate(g)
+	if err != nil {
+		return Assignment{}, err
+	}
+	o := weighted.Options{Exact: true}
+	if !r.balances {
+		o.MaxMoves = -1
+	}
+	solved, err := weighted.Solve(context.WithoutCancel(ctx), t.problem(r.within), o)
+	if err != nil {
+		return Assignment{}, err
+	}
+	return t.AssignmentWithin(solved.Owner, r.within), nil
 }
 
 // loadHeap orders members by the load per capacity that they would have with

@@ -30,14 +30,19 @@ func (t *Table) Measure(a *Assignment) (Metrics, error) {
 	if a == nil {
 		a = &Assignment{}
 	}
-	start, subscribers := t.Subscriptions()
-	best, err := balance.Optimum(&balance.Problem{
-		Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares(), Start: start, Subscribers: subscribers, Owner: t.Keepers(),
-	}, balance.Options{})
+	return t.measure(a, t.hasWeights())
+}
+
+func (t *Table) hasWeights() bool {
+	return slices.ContainsFunc(t.Group.Topics, func(topic Topic) bool { return len(topic.Weights) > 0 })
+}
+
+func (t *Table) measure(a *Assignment, weighted bool) (Metrics, error) {
+	best, err := balance.Optimum(&t.problem(Constraints{}).Problem, balance.Options{})
 	if err != nil {
 		return Metrics{}, &GroupError{Subject: "group", Problem: err.Error()}
 	}
-	m := measurement{table: t, owner: t.Owners(a)}
+	m := measurement{table: t, owner: t.Owners(a), weighted: weighted}
 	m.count()
 	m.loads()
 	m.movement(best)
@@ -61,9 +66,6 @@ type measurement struct {
 func (m *measurement) count() {
 	g := m.table.Group
 	m.units, m.load = make([]int64, len(g.Members)), make([]float64, len(g.Members))
-	for i := range g.Topics {
-		m.weighted = m.weighted || len(g.Topics[i].Weights) > 0
-	}
 	inTopic := make([]int, len(g.Members)) // each member's count in the current topic
 	for n := range g.Topics {
 		all := len(m.table.Subscribers(n))
@@ -126,6 +128,10 @@ func (m *measurement) spread(topic int, inTopic []int, most, holders, live int) 
 }
 
 func (m *measurement) misses(topic, partition int, member *Member) {
+	leaders := m.table.Group.Topics[topic].LeaderRacks
+	if len(leaders) > 0 && member.Rack != "" && leaders[partition] != "" && leaders[partition] != member.Rack {
+		m.LeaderRackMisses++
+	}
 	racks := m.table.Group.Topics[topic].Racks
 	if len(racks) == 0 || member.Rack == "" || len(racks[partition]) == 0 {
 		return

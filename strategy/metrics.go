@@ -43,7 +43,40 @@ type Metrics struct {
 	// RackMisses counts the partitions that have no replica in their owner's
 	// rack. It counts only cases where the racks are known.
 	RackMisses int `json:"rack_misses"`
+	// LeaderRackMisses counts the partitions whose leader is not in their
+	// owner's rack, where both racks are known.
+	LeaderRackMisses int `json:"leader_rack_misses,omitempty"`
 	// Misplaced counts the partitions on draining members that another member
 	// could take.
 	Misplaced int `json:"misplaced,omitempty"`
+
+	// Policy is set only by [Table.MeasureFor]. It is zero if the figures above
+	// already are the assignor's own.
+	Policy PolicyMetrics `json:"policy,omitzero"`
+}
+
+// PolicyMetrics measures an assignment by what its assignor balances, within
+// the assignor's [Constraints]. Its fields mean the same as those of [Metrics].
+type PolicyMetrics struct {
+	// Balances is the assignor's [Balance.Of]. If it is [BalancesUnknown], the
+	// figures count partitions.
+	Balances    string `json:"balances"`
+	Constrained bool   `json:"constrained,omitempty"`
+	Violations  int    `json:"violations,omitempty"` // breaches of the constraints
+
+	Max  float64 `json:"max"`
+	Min  float64 `json:"min"`
+	Skew float64 `json:"skew"`
+
+	// Known is true if the assignor's own optimum is known. Otherwise Regret and
+	// RegretRatio allow no verdict, even if they are 0.
+	Known       bool    `json:"known"`
+	Regret      float64 `json:"regret"`
+	RegretRatio float64 `json:"regret_ratio"`
+
+	VoluntaryMinimum int `json:"voluntary_minimum"`
+	Excess           int `json:"excess"`
+	// Bound is true if the assignor may need more moves than VoluntaryMinimum.
+	// Excess then allows no verdict.
+	Bound bool `json:"bound,omitempty"`
 }

@@ -11,13 +11,18 @@ type promisesKey struct{}
 // rebalance has already chosen new owners for some partitions. [Cooperative]
 // presents those partitions to Assign as owned by their new owners. The group
 // then looks stable, although a rebalance is in progress.
-func HasPromises(ctx context.Context) bool { return ctx.Value(promisesKey{}) != nil }
+func HasPromises(ctx context.Context) bool {
+	some, _ := ctx.Value(promisesKey{}).(bool)
+	return some
+}
+
+// IsCooperative reports whether [Cooperative] makes this call of Assign. A
+// partition without an owner may then have been revoked in an earlier round,
+// even without [HasPromises]: other clients do not report what they expect.
+func IsCooperative(ctx context.Context) bool { return ctx.Value(promisesKey{}) != nil }
 
 func notePromises(ctx context.Context, some bool) context.Context {
-	if !some {
-		return ctx
-	}
-	return context.WithValue(ctx, promisesKey{}, true)
+	return context.WithValue(ctx, promisesKey{}, some || HasPromises(ctx))
 }
 
 // promised returns a copy of the group in which members already own the

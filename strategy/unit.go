@@ -1,5 +1,7 @@
 package strategy
 
+import "context"
+
 // UnitProvider is an optional interface for an [Assignor] that keeps some
 // partitions together. For example, a stream join needs the same partition of
 // several topics on one member. Such a set of partitions is a unit.
@@ -12,4 +14,39 @@ type UnitProvider interface {
 	// result must depend only on the arguments and the assignor's
 	// configuration.
 	Unit(g *Group, t *Topic, partition int32) string
+}
+
+// UnitsOf returns an assignor's units in g. They come from its [UnitProvider],
+// or else from [Constraints.Together]. The result is nil if there are none.
+func UnitsOf(ctx context.Context, a Assignor, g *Group) (UnitProvider, error) {
+	if provider, ok := As[UnitProvider](a); ok {
+		return provider, nil
+	}
+	t, err := Tabulate(g)
+	if err != nil {
+		return nil, err
+	}
+	c, err := ConstraintsOf(ctx, a, t)
+	return unitsOf(t, c), err
+}
+
+func unitsOf(t *Table, c Constraints) UnitProvider {
+	if c.Together == nil {
+		return nil
+	}
+	return tableUnits{t, c.Together}
+}
+
+// tableUnits provides the units of one group.
+type tableUnits struct {
+	table    *Table
+	together func(partition int) string
+}
+
+func (u tableUnits) Unit(_ *Group, t *Topic, partition int32) string {
+	i, err := u.table.partition(TopicPartition{Topic: t.Name, Partition: partition})
+	if err != nil {
+		return ""
+	}
+	return u.together(i)
 }

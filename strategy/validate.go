@@ -26,6 +26,10 @@ const (
 	RuleOwned  Rule = "owned" // no member gets a partition that another owns (cooperative only)
 )
 
+// RuleConstraint is the rule that [Table.ValidateConstraints] checks: the
+// assignment keeps the assignor's [Constraints].
+const RuleConstraint Rule = "constraint"
+
 // A Violation describes one place where an assignment breaks a rule.
 type Violation struct {
 	Rule      Rule
@@ -113,6 +117,11 @@ func (t *Table) Validate(a *Assignment, p Protocol) error {
 	v.members()
 	v.unassigned()
 	v.complete()
+	return v.result()
+}
+
+// result returns the violations as an error, or nil.
+func (v *validator) result() error {
 	if len(v.found) == 0 {
 		return nil
 	}

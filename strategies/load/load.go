@@ -9,9 +9,8 @@ package load
 
 import (
 	"context"
-	"slices"
 
-	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategies/internal/loadplan"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -28,7 +27,16 @@ import (
 //
 // Under bursty traffic, a partition's measured work is partly chance. As long as
 // step 3 has left the partition counts even, sticky then does steps 1 and 2.
-type Assignor struct{}
+//
+// A partition that moves goes to a replica's rack if a member there has room.
+// Racks never cause a move.
+type Assignor struct {
+	// Within, if not nil, states constraints that every step keeps. It may be a
+	// [strategy.ConstraintsFunc], or an assignor such as a rules file.
+	Within strategy.Constrainer
+}
+
+func (a Assignor) sticky() sticky.Assignor { return sticky.Assignor{Within: a.Within} }
 
 func init() {
 	strategy.Register("load", strategy.Definition{
@@ -40,48 +48,34 @@ func init() {
 // Name returns the protocol name, "load".
 func (Assignor) Name() string { return "load" }
 
-// Signals returns the load signals that the assignor uses.
-func (Assignor) Signals() []string {
-	return []string{
-		strategy.SignalLoadBacklog, strategy.SignalLoadBurst, strategy.SignalLoadCost, strategy.SignalLoadDelay,
-		strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown, strategy.SignalLoadSpeed,
-		strategy.SignalLoadWork,
-	}
+// Signals returns the load signals that the assignor uses, and those of Within.
+func (a Assignor) Signals() []string {
+	return append(loadplan.Signals(), a.sticky().Signals()...)
+}
+
+// Inputs returns the inputs that Within reads; see [strategy.InputUser].
+func (a Assignor) Inputs() []string { return a.sticky().Inputs() }
+
+// Constraints returns the constraints of Within; see [strategy.Constrainer].
+func (a Assignor) Constraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
+	return a.sticky().Constraints(ctx, t)
+}
+
+// Balance returns the measured work and speeds, if there are any; see
+// [strategy.Balancer].
+func (a Assignor) Balance(_ context.Context, t *strategy.Table) (strategy.Balance, error) {
+	return loadplan.Balance(a.Name(), t), nil
 }
 
 // Assign returns an assignment by the steps listed at [Assignor].
-func (Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	t, err := strategy.Tabulate(g)
-	if err != nil {
-		return strategy.Assignment{}, err
-	}
-	p, err := solve(ctx, t)
-	if err != nil {
-		return strategy.Assignment{}, err
-	}
-	if p == nil || p.byCount {
-		return sticky.Assignor{}.Assign(ctx, t.Group)
-	}
-	return t.Assignment(p.owner), nil
+func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	return loadplan.Assign(ctx, a.sticky(), g)
 }
 
-// solve returns nil if no load is measured.
-func solve(ctx context.Context, t *strategy.Table) (*plan, error) {
-	model := workload.ModelOf(t)
-	if model == nil {
-		return nil, nil
-	}
-	p := newPlan(t, model)
-	uncertain := p.burst > 0 && p.hasEvenCounts()
-	underused := p.underused()
-	placed := p.place(ctx)
-	followUp := strategy.HasPromises(ctx) // such a round only completes the moves of the previous one
-	if !followUp {
-		p.fill(ctx, underused, placed)
-	}
-	p.byCount = uncertain && (placed || slices.Contains(p.causes, causeFill))
-	if !followUp && !placed {
-		p.relieve(ctx)
-	}
-	return p, ctx.Err()
+// Explain says which of the steps listed at [Assignor] placed a partition. It
+// computes the assignment again.
+func (a Assignor) Explain(
+	ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition,
+) (strategy.Explanation, error) {
+	return loadplan.Explain(ctx, a.Name(), a.sticky(), g, answer, of)
 }

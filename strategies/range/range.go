@@ -167,3 +167,9 @@ func init() {
 		"gives each member, in order, a chunk of each topic; the chunk size is partitions / members, rounded up", false)
 	register("range-even", "splits each topic into even ranges, like Kafka's range assignor; rack-aware", true)
 }
+
+// Balance says that the assignor balances partition counts; see
+// [strategy.Balancer].
+func (a Assignor) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+	return strategy.Balance{Assignor: a.Name()}, nil
+}

@@ -75,3 +75,9 @@ func init() {
 		New:     func(strategy.Spec) (strategy.Assignor, error) { return Assignor{}, nil },
 	})
 }
+
+// Balance says that the assignor balances partition counts; see
+// [strategy.Balancer].
+func (a Assignor) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+	return strategy.Balance{Assignor: a.Name()}, nil
+}

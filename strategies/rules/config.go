@@ -21,8 +21,7 @@ import (
 //
 // If both Tolerance and Hysteresis are disabled, the solver finds the best
 // balance that it can, no matter how many partitions move. A cooperative group
-// may then need several rounds to become stable. MaxMoves can also cause
-// several rounds, because it applies to each round separately.
+// may then need several rounds to become stable.
 type Config struct {
 	// Name identifies the rules. It consists of lowercase letters and digits,
 	// with "-", "_" or "." allowed between them.
@@ -51,6 +50,10 @@ type Config struct {
 	// Limit returns the maximum number of partitions for the member, 0 or more,
 	// rounded down. By default, there is no limit.
 	Limit string
+	// ByLoad balances measured load as the load assignor does, within Eligible,
+	// Together and Limit. [New] fails if it is combined with another rule, or
+	// with an option other than Budget. In a file, write "balance: load".
+	ByLoad bool
 
 	// Tolerance is the fraction by which a member's load may differ from its
 	// fair share before the member gives up partitions. The default is 0.02, or
@@ -62,6 +65,8 @@ type Config struct {
 	Hysteresis float64
 	// MaxMoves limits how many partitions one rebalance takes from owners that
 	// could keep them. 0 means no limit. A negative value allows no such moves.
+	// The limit covers all rounds of a cooperative rebalance. A round that
+	// places partitions without an owner may be the second, so it takes none.
 	MaxMoves int
 	// Locality gives rack locality priority over stickiness, like the sticky
 	// assignor's Locality option. It can be combined with the Eligible and
@@ -127,7 +132,7 @@ func compile(c Config, at places) (*Assignor, error) {
 			continue
 		}
 		p, err := expression.Compile(rule.source, expression.Options{
-			Env: rule.env, Want: rule.want, At: at.of(rule.name), Functions: []expression.Function{number},
+			Env: rule.env, Want: rule.want, At: at.of(rule.name), Functions: functionsFor(rule.source),
 			Elsewhere: []string{"member", "partition", "group"}, FromText: `number(member.labels, "name", 1)`,
 			Missing: missing,
 		})
@@ -176,7 +181,24 @@ func (c *Config) check(at places) (errs []error) {
 		fail("hysteresis", "invalid fraction %v: the maximum is %d", c.Hysteresis, maxOption)
 	}
 	c.checkLocality(fail)
+	c.checkByLoad(fail)
 	return errs
+}
+
+// checkByLoad rejects the settings that the load assignor would ignore.
+func (c *Config) checkByLoad(fail func(field, format string, args ...any)) {
+	for _, other := range []struct {
+		field string
+		set   bool
+	}{
+		{"weight", c.Weight != ""}, {"capacity", c.Capacity != ""}, {"prefer", c.Prefer != ""},
+		{"tolerance", c.Tolerance != 0}, {"hysteresis", c.Hysteresis != 0}, {"max_moves", c.MaxMoves != 0},
+		{"locality", c.Locality},
+	} {
+		if c.ByLoad && other.set {
+			fail(other.field, "cannot be combined with balance: load, which takes only eligible, together and limit")
+		}
+	}
 }
 
 // checkLocality validates the locality options. Only the exact solver in
@@ -219,6 +241,7 @@ func validName(name string) bool {
 func (c *Config) options(ctx context.Context) weighted.Options {
 	o := weighted.Options{Tolerance: thousandths(c.Tolerance), Noise: thousandths(c.Hysteresis), MaxMoves: int32(max(c.MaxMoves, -1))}
 	o.Even.Locality, o.Even.LocalityMoves = c.Locality, solverinput.LocalityMoves(ctx, int32(c.LocalityMoves))
+	o.Exact = c.ByLoad
 	if c.Hysteresis < 0 {
 		o.Gain = -1
 	}

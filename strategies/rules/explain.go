@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -9,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
-	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/strategies/internal/loadplan"
 	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -27,6 +26,15 @@ var (
 // without the move limit. Explain may therefore take as long as three calls of
 // Assign.
 func (a *Assignor) Explain(ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
+	if a.config.ByLoad {
+		return loadplan.Explain(ctx, a.Name(), counter{a}, g, answer, of)
+	}
+	return a.explain(ctx, g, answer, of)
+}
+
+func (a *Assignor) explain(
+	ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition,
+) (strategy.Explanation, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
 		return strategy.Explanation{}, err
@@ -37,10 +45,11 @@ func (a *Assignor) Explain(ctx context.Context, g *strategy.Group, answer *strat
 		return strategy.Derive(g, answer, of, strategy.Terms{Assignor: a.Name()})
 	}
 	x := &explainer{Assignor: a, ctx: ctx, t: t, number: t.Base(topic) + int(of.Partition), weightUnit: 1, capacityUnit: 1}
-	if err := x.evaluate(ctx); err != nil {
-		return strategy.Explanation{}, fmt.Errorf("rules %s: %w", a.config.Name, err)
+	err = x.evaluate(ctx)
+	if err != nil {
+		return strategy.Explanation{}, err
 	}
-	x.got, err = weighted.Solve(ctx, x.p, a.config.options(ctx))
+	x.got, err = a.solve(ctx, x.p)
 	if err != nil {
 		return strategy.Explanation{}, fmt.Errorf("rules %s: %w", a.config.Name, err)
 	}
@@ -93,34 +102,17 @@ func (x *explainer) member(id string) int32 {
 
 // evaluate builds the solver input, and computes the factors by which weights
 // and capacities were scaled.
-func (x *explainer) evaluate(ctx context.Context) (err error) {
-	if x.p, err = x.problem(ctx, x.t); err != nil {
+func (x *explainer) evaluate(ctx context.Context) error {
+	p, raw, err := x.problem(ctx, x.t)
+	if err != nil {
 		return err
 	}
-	e := expression.NewEvaluator(ctx, cmp.Or(x.config.Budget, defaultBudget))
-	defer e.Close()
-	r := newRun(x.Assignor, x.t, e)
-	if i := largest(x.p.Weight); i >= 0 && x.weight != nil {
-		topic, _ := x.t.Locate(i)
-		err := r.each(x.weight, topic, func(class []int32) error {
-			if !slices.Contains(class, int32(i)) {
-				return nil
-			}
-			w, err := e.Number(x.weight, &r.onPartition)
-			x.weightUnit = unit(w, float64(x.p.Weight[i]))
-			return err
-		})
-		if err != nil {
-			return err
-		}
+	x.p = p
+	if i := largest(p.Weight); i >= 0 {
+		x.weightUnit = unit(raw.Weights[i], float64(p.Weight[i]))
 	}
-	if m := largest(x.p.Capacity); m >= 0 && x.capacity != nil {
-		r.member.set(&x.t.Group.Members[m])
-		c, err := e.Number(x.capacity, &r.onMember)
-		if err != nil {
-			return err
-		}
-		x.capacityUnit = unit(c, float64(x.p.Capacity[m]))
+	if m := largest(p.Capacity); m >= 0 && raw.Capacities != nil {
+		x.capacityUnit = unit(raw.Capacities[m], float64(p.Capacity[m]))
 	}
 	return nil
 }
@@ -148,7 +140,7 @@ func unit(raw, scaled float64) float64 {
 
 // terms describes the evaluated rules for [strategy.Derive].
 func (x *explainer) terms() strategy.Terms {
-	terms := strategy.Terms{Assignor: x.Name(), Count: true, Barred: x.barred(), Together: x.companions()}
+	terms := strategy.Terms{Assignor: x.Name(), Count: true, Within: strategy.Constraints(x.p.Constraints())}
 	if largest(x.p.Weight) >= 0 {
 		terms.Count, terms.Weights = false, make([]float64, len(x.p.Weight))
 		for i, w := range x.p.Weight {
@@ -174,53 +166,6 @@ func (x *explainer) terms() strategy.Terms {
 	return terms
 }
 
-// companions lists the partitions that the "together" rule groups with this
-// partition. It returns nil if there is no such rule or the solver had to split
-// them up.
-func (x *explainer) companions() (unit []int32) {
-	if x.p.Together == nil || slices.Contains(x.got.Split, x.p.Together[x.number]) {
-		return nil
-	}
-	for i, key := range x.p.Together {
-		if key == x.p.Together[x.number] {
-			unit = append(unit, int32(i))
-		}
-	}
-	return unit
-}
-
-// allows reports whether m subscribes to partition i's topic and is eligible.
-func (x *explainer) allows(m int, i int32) bool {
-	topic, _ := x.t.Locate(int(i))
-	return x.t.Subscribed(m, topic) && (x.p.Eligible == nil || x.p.Eligible[int(i)*x.p.Words()+m>>6]>>(m&63)&1 == 1)
-}
-
-// barred returns one entry per member: the constraint that prevents the member
-// from owning the partition, or "".
-func (x *explainer) barred() []strategy.Objective {
-	list, unit := make([]strategy.Objective, x.p.Members), x.companions()
-	if unit == nil {
-		unit = []int32{int32(x.number)}
-	}
-	for m := range list {
-		lacks := int32(0)
-		for _, i := range unit {
-			if x.got.Owner[i] != int32(m) {
-				lacks++
-			}
-		}
-		switch {
-		case !x.allows(m, int32(x.number)):
-			list[m] = strategy.ObjectiveEligibility
-		case slices.ContainsFunc(unit, func(i int32) bool { return !x.allows(m, i) }):
-			list[m] = strategy.ObjectiveTogether
-		case x.p.Limits != nil && lacks > 0 && x.got.Counts[m]+lacks > x.p.Limits[m]:
-			list[m] = strategy.ObjectiveLimit
-		}
-	}
-	return list
-}
-
 // notes adds the text of each rule to the explanation.
 func (x *explainer) notes() {
 	e := x.e
@@ -230,7 +175,7 @@ func (x *explainer) notes() {
 		}
 	}
 	add("eligible", x.config.Eligible, "")
-	if w := x.p.Weight; w != nil {
+	if w := x.p.Weight; w != nil && len(x.p.Candidates()[x.number]) > 0 {
 		add("weight", x.config.Weight, " is "+brief(float64(w[x.number])*x.weightUnit))
 	}
 	add("capacity", x.config.Capacity, "")

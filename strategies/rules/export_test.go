@@ -8,6 +8,6 @@ import (
 
 // Evaluate evaluates all rules on a group, without running the solver.
 func Evaluate(ctx context.Context, a *Assignor, t *strategy.Table) error {
-	_, err := a.problem(ctx, t)
+	_, _, err := a.problem(ctx, t)
 	return err
 }

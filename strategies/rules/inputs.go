@@ -2,6 +2,7 @@ package rules
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/strategies/internal/solverinput"
@@ -20,16 +21,42 @@ func (a *Assignor) Inputs() []string {
 			names = append(names, name)
 		}
 	}
-	if a.reads("member.host") || a.reads("group.members_with") {
+	if a.reads("group.racks") {
+		names = append(names, strategy.InputMemberRack)
+	}
+	if a.reads("group.members_with") {
 		names = append(names, strategy.InputLabels)
+	}
+	for _, label := range a.labels() {
+		names = append(names, strategy.InputLabels, solverinput.LabelInput(label))
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
+// labels returns the labels that the rules read by a literal name.
+func (a *Assignor) labels() (names []string) {
+	if a.reads("member.host") || a.reads("group.hosts") {
+		names = append(names, hostLabel)
+	}
+	for _, p := range a.programs() {
+		names = append(names, p.Entries("member.labels")...)
+		for _, pair := range p.Entries("group.members_with") {
+			name, _, _ := strings.Cut(pair, "=")
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// programs returns the rules that are set.
+func (a *Assignor) programs() []*expression.Program {
+	all := []*expression.Program{a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit}
+	return slices.DeleteFunc(all, func(p *expression.Program) bool { return p == nil })
+}
+
 func (a *Assignor) reads(variable string) bool {
-	return slices.ContainsFunc([]*expression.Program{a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit},
-		func(p *expression.Program) bool { return p != nil && p.LooksAt(variable) })
+	return slices.ContainsFunc(a.programs(), func(p *expression.Program) bool { return p.LooksAt(variable) })
 }
 
 // Inputs reloads the file if it has changed, and calls [Assignor.Inputs].

@@ -59,6 +59,7 @@ func Parse(file string, text []byte) (*Assignor, error) {
 	fields := map[string]func(*yaml.Node) error{
 		"name":    p.text(&p.config.Name),
 		"wire":    p.text(&p.config.Wire),
+		"balance": p.either("balance", "weight", "load", &p.config.ByLoad),
 		"options": func(n *yaml.Node) error { return p.mapping(n, "options", p.optionFields()) },
 	}
 	for name, to := range map[string]*string{

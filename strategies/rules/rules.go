@@ -12,7 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/expression"
-	"github.com/assignkit/assignkit/strategies/internal/solverinput"
+	"github.com/assignkit/assignkit/strategies/internal/loadplan"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -33,6 +33,8 @@ import (
 // their replicas' racks. Locality ranks between objectives 2 and 3. The result
 // is then optimal for balance, locality and movement, in that order.
 //
+// With [Config.ByLoad], the load assignor takes the place of objectives 2 to 4.
+//
 // With equal weights and no rule other than capacity, the result matches the
 // sticky assignor. With unequal weights it is close to optimal; see
 // internal/balance/weighted.
@@ -44,7 +46,8 @@ import (
 //
 // Assign fails if a numeric rule returns a value that is not a number, is
 // infinite, or is out of range. The error names the member and partition.
-// Passing a missing label to the rule function number() is not an error.
+// Passing a missing label to the rule function number() is not an error. Nor
+// is a failure for a member or partition that the rule eligible excludes.
 type Assignor struct {
 	config  Config
 	reports *reports
@@ -74,6 +77,13 @@ func (a *Assignor) Name() string { return a.config.Wire }
 
 // Assign assigns the partitions of g by the objectives listed at [Assignor].
 func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	if a.config.ByLoad {
+		return loadplan.Assign(ctx, counter{a}, g)
+	}
+	return a.assign(ctx, g)
+}
+
+func (a *Assignor) assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if err := ctx.Err(); err != nil {
 		return strategy.Assignment{}, err
 	}
@@ -81,51 +91,44 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	p, err := a.problem(ctx, t)
+	p, _, err := a.problem(ctx, t)
 	if err != nil {
-		if ctx.Err() != nil {
-			return strategy.Assignment{}, ctx.Err()
-		}
-		return strategy.Assignment{}, fmt.Errorf("rules %s: %w", a.config.Name, err)
+		return strategy.Assignment{}, err
 	}
-	r, err := weighted.Solve(ctx, p, a.config.options(ctx))
+	r, err := a.solve(ctx, p)
 	if ctx.Err() != nil {
 		return strategy.Assignment{}, ctx.Err()
 	}
 	if err != nil {
 		return strategy.Assignment{}, fmt.Errorf("rules %s: %w", a.config.Name, err)
 	}
-	answer := t.Assignment(r.Owner)
+	answer := t.AssignmentWithin(r.Owner, strategy.Constraints(p.Constraints()))
 	answer.Stopped = r.Stopped
-	answer.Unassigned = unassigned(t, &r)
-	if len(r.Split) > 0 {
-		a.reports.once("split", "no member may own all partitions of a together group; assigning them separately",
-			slog.Int("units", len(r.Split)), slog.String("group", g.Name))
-	}
+	a.warnOfSplits(g, r.Split)
 	return answer, nil
 }
 
-// unassigned converts the solver's reasons for unassigned partitions. It
-// reports ReasonLimit only if every non-draining subscriber has a partition.
-// Validate would reject that reason in any other case.
-func unassigned(t *strategy.Table, r *weighted.Result) (list []strategy.Unassigned) {
-	last, full := -1, false
-	for _, u := range r.Unassigned {
-		topic, number := t.Locate(int(u.Partition))
-		readers := t.Subscribers(topic)
-		if len(readers) == 0 {
-			continue // no member subscribes
-		}
-		if topic != last {
-			last, full = topic, !slices.ContainsFunc(readers, func(m int32) bool { return r.Counts[m] == 0 && !t.Group.Members[m].Draining })
-		}
-		reason := strategy.ReasonIneligible
-		if u.Lack == weighted.Full && full {
-			reason = strategy.ReasonLimit
-		}
-		list = append(list, strategy.Unassigned{Topic: t.Group.Topics[topic].Name, Partition: number, Reason: reason})
+// solve runs the solver. MaxMoves covers all rounds of a cooperative rebalance,
+// so a round that may be a later one makes no voluntary moves.
+func (a *Assignor) solve(ctx context.Context, p *weighted.Problem) (weighted.Result, error) {
+	o := a.config.options(ctx)
+	r, err := weighted.Solve(ctx, p, o)
+	if err != nil || o.MaxMoves <= 0 || !strategy.IsCooperative(ctx) {
+		return r, err
 	}
-	return list
+	places := slices.ContainsFunc(r.Moves, func(m weighted.Move) bool { return m.From == weighted.None })
+	if r.Voluntary > 0 && (places || strategy.HasPromises(ctx)) {
+		o.MaxMoves = -1
+		return weighted.Solve(ctx, p, o)
+	}
+	return r, nil
+}
+
+func (a *Assignor) warnOfSplits(g *strategy.Group, split []int32) {
+	if len(split) > 0 {
+		a.reports.once("split", "no member may own all partitions of a together group; assigning them separately",
+			slog.Int("units", len(split)), slog.String("group", g.Name))
+	}
 }
 
 // Unit returns the value of the "together" rule for a partition. In a
@@ -150,20 +153,11 @@ func (a *Assignor) Unit(g *strategy.Group, t *strategy.Topic, partition int32) s
 	return key
 }
 
-// problem evaluates the rules on a group, and returns the solver's input.
-func (a *Assignor) problem(ctx context.Context, t *strategy.Table) (*weighted.Problem, error) {
-	e := expression.NewEvaluator(ctx, cmp.Or(a.config.Budget, defaultBudget))
-	defer e.Close()
-	r := newRun(a, t, e)
-	input := solverinput.Of
-	if a.config.LeaderRacks {
-		input = solverinput.OfLeaders
-	}
-	p := &weighted.Problem{Problem: *input(t)}
-	for _, evaluate := range []func(*weighted.Problem) error{r.capacities, r.weights, r.eligibility, r.preferences, r.units, r.limits} {
-		if err := evaluate(p); err != nil {
-			return nil, err
-		}
-	}
-	return p, nil
+// problem evaluates all rules on a group. It returns the solver's input, and the
+// weights and capacities before they were scaled to integers.
+func (a *Assignor) problem(ctx context.Context, t *strategy.Table) (*weighted.Problem, strategy.Balance, error) {
+	r := newRun(ctx, a, t)
+	defer r.e.Close()
+	p, err := r.problem(r.eligibility, r.capacities, r.weights, r.preferences, r.units, r.limits)
+	return p, r.balance, err
 }

@@ -1,22 +1,32 @@
 package rules
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"log/slog"
 	"math"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A run is one evaluation of all rules on a group.
 type run struct {
 	*Assignor
-	t *strategy.Table
-	e *expression.Evaluator
+	t   *strategy.Table
+	e   *expression.Evaluator
+	ctx context.Context
+
+	lenient    bool             // a constraint that fails is no error; see Assignor.Constraints
+	pinned     map[int32]bool   // the partitions for which the rule together failed
+	candidates func() [][]int32 // each partition's eligible members; call it after eligibility
+	balance    strategy.Balance // the values of the rules weight and capacity, unscaled
 
 	// The expressions' variables, updated before each evaluation.
 	member      memberVariables
@@ -27,8 +37,10 @@ type run struct {
 	onPair      onPair
 }
 
-func newRun(a *Assignor, t *strategy.Table, e *expression.Evaluator) *run {
-	r := &run{Assignor: a, t: t, e: e}
+// newRun starts a run. The caller must close its evaluator.
+func newRun(ctx context.Context, a *Assignor, t *strategy.Table) *run {
+	e := expression.NewEvaluator(ctx, cmp.Or(a.config.Budget, defaultBudget))
+	r := &run{Assignor: a, t: t, e: e, ctx: ctx, pinned: map[int32]bool{}}
 	r.group.set(t.Group, a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit)
 	with := base{reports: a.reports, topic: func(name string) *strategy.Topic {
 		n, _ := t.Topic(name)
@@ -39,6 +51,27 @@ func newRun(a *Assignor, t *strategy.Table, e *expression.Evaluator) *run {
 	r.onPartition = onPartition{with, &r.partition, &r.group}
 	r.onPair = onPair{with, &r.member, &r.partition, &r.group}
 	return r
+}
+
+// problem evaluates some rules, and returns the solver's input. The rule
+// eligible must come first.
+func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem, error) {
+	input := solverinput.Of
+	if r.config.LeaderRacks {
+		input = solverinput.OfLeaders
+	}
+	p := &weighted.Problem{Problem: *input(r.t)}
+	r.candidates = sync.OnceValue(p.Candidates)
+	for _, evaluate := range rules {
+		err := evaluate(p)
+		if r.ctx.Err() != nil {
+			return nil, r.ctx.Err()
+		}
+		if err != nil {
+			return nil, fmt.Errorf("rules %s: %w", r.config.Name, err)
+		}
+	}
+	return p, nil
 }
 
 // The about method adds the name of the current member, the current partition
@@ -65,6 +98,23 @@ func check(rule *expression.Program, x, least, most float64) error {
 	return rule.Unfit(x, fmt.Sprintf("a number from %v to %v", least, most))
 }
 
+// ofMember evaluates a rule that gives a member a number. It is 0 if the rule
+// fails for a member that is eligible for nothing.
+func (r *run) ofMember(rule *expression.Program, m int) (float64, error) {
+	r.member.set(&r.t.Group.Members[m])
+	x, err := r.e.Number(rule, &r.onMember)
+	if err == nil {
+		err = check(rule, x, 0, math.MaxFloat64)
+	}
+	switch {
+	case err == nil:
+		return x, nil
+	case r.isCandidate(m):
+		return 0, r.about(err, true, false)
+	}
+	return 0, nil
+}
+
 // capacities evaluates the capacity rule. Draining members always get 0.
 func (r *run) capacities(p *weighted.Problem) error {
 	if r.capacity == nil {
@@ -74,13 +124,9 @@ func (r *run) capacities(p *weighted.Problem) error {
 	list := make([]float64, len(members))
 	some := false
 	for m := range members {
-		r.member.set(&members[m])
-		x, err := r.e.Number(r.capacity, &r.onMember)
-		if err == nil {
-			err = check(r.capacity, x, 0, math.MaxFloat64)
-		}
+		x, err := r.ofMember(r.capacity, m)
 		if err != nil {
-			return r.about(err, true, false)
+			return err
 		}
 		if list[m] = x; members[m].Draining {
 			list[m] = 0
@@ -91,110 +137,9 @@ func (r *run) capacities(p *weighted.Problem) error {
 		r.reports.once("capacity", "all capacities are 0; treating all members as equal",
 			slog.String("group", r.t.Group.Name))
 	}
-	p.Capacity = scaleCapacities(list)
-	return nil
-}
-
-// limits evaluates the limit rule.
-func (r *run) limits(p *weighted.Problem) error {
-	if r.limit == nil {
-		return nil
-	}
-	members := r.t.Group.Members
-	p.Limits = make([]int32, len(members))
-	for m := range members {
-		r.member.set(&members[m])
-		x, err := r.e.Number(r.limit, &r.onMember)
-		if err == nil {
-			err = check(r.limit, x, 0, math.MaxFloat64)
-		}
-		if err != nil {
-			return r.about(err, true, false)
-		}
-		p.Limits[m] = int32(min(x, math.MaxInt32))
-	}
-	return nil
-}
-
-// units evaluates the "together" rule, and numbers its distinct values in order
-// of first appearance.
-func (r *run) units(p *weighted.Problem) error {
-	if r.together == nil {
-		return nil
-	}
-	p.Together = make([]int32, r.t.Len())
-	number := map[string]int32{}
-	for topic := range r.t.Group.Topics {
-		err := r.each(r.together, topic, func(class []int32) error {
-			key, err := r.e.Key(r.together, &r.onPartition)
-			if err != nil {
-				return r.about(err, false, true)
-			}
-			n, known := number[key]
-			if !known {
-				n = int32(len(number))
-				number[key] = n
-			}
-			for _, i := range class {
-				p.Together[i] = n
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// eligibility evaluates the "eligible" rule. It leaves p.Eligible nil if the
-// rule excludes nothing.
-func (r *run) eligibility(p *weighted.Problem) error {
-	if r.eligible == nil {
-		return nil
-	}
-	words := p.Words()
-	rows := make([]uint64, r.t.Len()*words)
-	kinds, count := r.kinds(r.eligible)
-	const yes, no = 1, 2
-	results := make([]uint8, count) // one cached result per set of equivalent members; 0 if not evaluated
-	row := make([]uint64, words)
-	everything := true
-	for topic := range r.t.Group.Topics {
-		readers := r.t.Subscribers(topic)
-		err := r.each(r.eligible, topic, func(class []int32) error {
-			clear(results)
-			clear(row)
-			for _, m := range readers {
-				result := &results[kinds[m]]
-				if *result == 0 {
-					r.member.set(&r.t.Group.Members[m])
-					b, err := r.e.Bool(r.eligible, &r.onPair)
-					if err != nil {
-						return r.about(err, true, true)
-					}
-					if *result = no; b {
-						*result = yes
-					}
-				}
-				if *result == yes {
-					row[m>>6] |= 1 << (m & 63)
-				} else {
-					everything = false
-				}
-			}
-			for _, i := range class {
-				copy(rows[int(i)*words:], row)
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	if !everything {
-		p.Eligible = rows
-	}
+	p.Capacity = weighted.ScaleCapacities(list)
+	p.SetLeaving(r.t.Shares())
+	r.balance.Capacities = list
 	return nil
 }
 
@@ -225,6 +170,10 @@ func (r *run) preferences(p *weighted.Problem) error {
 					x, err := r.e.Number(r.prefer, &r.onPair)
 					if err == nil {
 						err = check(r.prefer, x, -MaxPreference, MaxPreference)
+					}
+					isEligible := func(i int32) bool { return p.Allows(int(m), int(i)) }
+					if err != nil && !slices.ContainsFunc(list, isEligible) {
+						continue
 					}
 					if err != nil {
 						return r.about(err, true, true)

@@ -3,7 +3,7 @@ package rules
 import (
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/strategies/internal/loadplan"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -14,10 +14,10 @@ import (
 // available only if something else requests it.
 func (a *Assignor) Signals() []string {
 	var names []string
-	for _, p := range []*expression.Program{a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit} {
-		if p == nil {
-			continue
-		}
+	if a.config.ByLoad {
+		names = loadplan.Signals()
+	}
+	for _, p := range a.programs() {
 		for _, v := range []struct{ path, signal string }{
 			{"partition.lag", strategy.SignalLag}, {"partition.rate", strategy.SignalRate}, {"partition.active", strategy.SignalActive},
 			{"member.uptime", strategy.SignalUptime}, {"group.uptime", strategy.SignalUptime},

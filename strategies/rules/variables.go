@@ -29,6 +29,7 @@ type memberVariables struct {
 type partitionVariables struct {
 	Topic  string   `expr:"topic" doc:"Topic name."`
 	Number int      `expr:"number" doc:"Partition number, from 0."`
+	Count  int      `expr:"count" doc:"Number of partitions in the topic."`
 	Racks  []string `expr:"racks" doc:"Racks of the replicas, or empty if unknown."`
 	Weight float64  `expr:"weight" doc:"Supplied weight, such as bytes per second, or 1 if unknown."`
 
@@ -49,6 +50,9 @@ type groupVariables struct {
 
 	Draining    int                 `expr:"draining" doc:"Number of draining members."`
 	MembersWith map[string][]string `expr:"members_with" doc:"IDs of the non-draining members with each label, keyed by \"name=value\"."`
+
+	Racks []string `expr:"racks" doc:"Racks of the non-draining members, sorted, each once."`
+	Hosts []string `expr:"hosts" doc:"Hosts of the non-draining members, sorted, each once."`
 }
 
 // base holds the state that is common to the expression environments of all
@@ -97,6 +101,7 @@ func (v *partitionVariables) set(t *strategy.Topic, number int32, signals bool) 
 		Topic: t.Name, Number: int(number), Racks: of(t.Racks, number, nil), Weight: of(t.Weights, number, 1), LeaderRack: of(t.LeaderRacks, number, ""),
 		Rate: of(t.Signals[strategy.SignalRate], number, 0), Active: of(t.Signals[strategy.SignalActive], number, 1) != 0,
 	}
+	v.Count = int(t.Partitions)
 	v.Lag = of(t.Signals[strategy.SignalLag], number, v.Weight)
 	if !signals {
 		return
@@ -119,12 +124,20 @@ func of[T any](list []T, number int32, otherwise T) T {
 	return otherwise
 }
 
-// set fills in the group's variables. It builds MembersWith only if a rule
-// reads it.
+// set fills in the group's variables. It builds only the lists that a rule
+// reads.
 func (v *groupVariables) set(g *strategy.Group, rules ...*expression.Program) {
 	*v = groupVariables{Name: g.Name, Members: len(g.Members)}
-	reads := func(p *expression.Program) bool { return p != nil && p.LooksAt("group.members_with") }
-	if slices.ContainsFunc(rules, reads) {
+	reads := func(path string) bool {
+		return slices.ContainsFunc(rules, func(p *expression.Program) bool { return p != nil && p.LooksAt(path) })
+	}
+	if reads("group.racks") {
+		v.Racks = distinct(g, func(m *strategy.Member) string { return m.Rack })
+	}
+	if reads("group.hosts") {
+		v.Hosts = distinct(g, func(m *strategy.Member) string { return m.Labels[hostLabel] })
+	}
+	if reads("group.members_with") {
 		v.MembersWith = map[string][]string{}
 	}
 	for i := range g.Topics {
@@ -142,6 +155,18 @@ func (v *groupVariables) set(g *strategy.Group, rules ...*expression.Program) {
 			}
 		}
 	}
+}
+
+// distinct returns the sorted values of the non-draining members, without "".
+func distinct(g *strategy.Group, valueOf func(*strategy.Member) string) (values []string) {
+	for i := range g.Members {
+		m := &g.Members[i]
+		if value := valueOf(m); value != "" && !m.Draining {
+			values = append(values, value)
+		}
+	}
+	slices.Sort(values)
+	return slices.Compact(values)
 }
 
 // The reports type logs each kind of warning once.

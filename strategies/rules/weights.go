@@ -18,11 +18,16 @@ func (r *run) weights(p *weighted.Problem) error {
 		return nil
 	}
 	list := make([]float64, r.t.Len())
+	var excluded []int32
 	for topic := range r.t.Group.Topics {
 		err := r.each(r.weight, topic, func(class []int32) error {
 			x, err := r.e.Number(r.weight, &r.onPartition)
 			if err == nil {
 				err = check(r.weight, x, 0, strategy.MaxWeight)
+			}
+			if err != nil && !slices.ContainsFunc(class, r.isAssignable) {
+				excluded = append(excluded, class...)
+				return nil
 			}
 			if err != nil {
 				return r.about(err, false, true)
@@ -36,7 +41,14 @@ func (r *run) weights(p *weighted.Problem) error {
 			return err
 		}
 	}
-	p.Weight = scaleWeights(list)
+	if len(excluded) > 0 {
+		usual := slices.Max(list) // equal weights must stay equal, or the solver would expect noise
+		for _, i := range excluded {
+			list[i] = usual
+		}
+	}
+	p.Weight = weighted.ScaleWeights(list)
+	r.balance.Weights = list
 	return nil
 }
 
@@ -49,7 +61,8 @@ func (r *run) unmeasured() (missing bool) {
 	signals, weights := r.needed()
 	for topic := range r.t.Group.Topics {
 		t := &r.t.Group.Topics[topic]
-		if t.Partitions == 0 || len(r.t.Subscribers(topic)) == 0 {
+		candidates := r.candidates()[r.t.Base(topic):r.t.Base(topic+1)]
+		if !slices.ContainsFunc(candidates, func(members []int32) bool { return len(members) > 0 }) {
 			continue
 		}
 		if weights && len(t.Weights) == 0 {

@@ -20,10 +20,20 @@ var _ strategy.Explainer = Assignor{}
 func (a Assignor) Explain(
 	ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition,
 ) (strategy.Explanation, error) {
-	if a.LeaderRacks && g != nil {
-		g = solverinput.ByLeader(g)
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return strategy.Explanation{}, err
 	}
-	e, err := strategy.Derive(g, answer, of, strategy.Terms{
+	within, err := a.Constraints(ctx, t)
+	if err != nil {
+		return strategy.Explanation{}, err
+	}
+	shown := t.Group
+	if a.LeaderRacks {
+		shown = solverinput.ByLeader(g)
+	}
+	e, err := strategy.Derive(shown, answer, of, strategy.Terms{
+		Within:   within,
 		Assignor: a.Name(), Count: true, Ties: []strategy.Objective{strategy.ObjectiveRacks, strategy.ObjectiveSpread},
 	})
 	if err == nil && a.Locality {
@@ -64,10 +74,10 @@ func (a Assignor) localized(ctx context.Context, g *strategy.Group, of strategy.
 	if err != nil {
 		return false, err
 	}
-	r, err := a.solve(ctx, t)
+	_, localized, err := a.solve(ctx, t)
 	if err != nil {
 		return false, fmt.Errorf("sticky: %w", err)
 	}
 	topic, _ := t.Topic(of.Topic)
-	return slices.Contains(r.Localized, int32(t.Base(topic))+of.Partition), nil
+	return slices.Contains(localized, int32(t.Base(topic))+of.Partition), nil
 }

@@ -68,6 +68,11 @@ type Assignor struct {
 	// LeaderRacks counts only the leader's rack as local, for members that
 	// fetch from leaders. Where that rack is unknown, all replicas count.
 	LeaderRacks bool
+	// Within, if not nil, states constraints that rank above all objectives.
+	// With eligibility alone, balance and moves stay exact. Units and limits
+	// need a heuristic solver, which ignores racks and the spread of topics.
+	// Assign fails if they are combined with another option than Budget.
+	Within strategy.Constrainer
 }
 
 func init() {
@@ -127,20 +132,17 @@ func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	r, err := a.solve(ctx, t)
+	answer, _, err := a.solve(ctx, t)
 	if err != nil {
 		return strategy.Assignment{}, fmt.Errorf("sticky: %w", err)
-	}
-	answer := t.Assignment(r.Owner)
-	if r.Stopped != balance.Complete {
-		answer.Stopped = r.Stopped.String()
 	}
 	return answer, ctx.Err()
 }
 
-func (a Assignor) solve(ctx context.Context, t *strategy.Table) (balance.Result, error) {
+// solve also returns the partitions that move only because of Locality.
+func (a Assignor) solve(ctx context.Context, t *strategy.Table) (strategy.Assignment, []int32, error) {
 	if err := a.check(); err != nil {
-		return balance.Result{}, err
+		return strategy.Assignment{}, nil, err
 	}
 	input := solverinput.Of
 	if a.LeaderRacks {
@@ -148,10 +150,22 @@ func (a Assignor) solve(ctx context.Context, t *strategy.Table) (balance.Result,
 	}
 	p := input(t)
 	p.Host = a.hosts(t.Group)
-	return balance.Solve(p, balance.Options{
+	o := balance.Options{
 		Tolerance: a.Tolerance, Budget: a.Budget, Locality: a.Locality,
 		LocalityMoves: solverinput.LocalityMoves(ctx, a.LocalityMoves),
-	})
+	}
+	if a.Within != nil {
+		return a.solveWithin(ctx, t, p, o)
+	}
+	r, err := balance.Solve(p, o)
+	if err != nil {
+		return strategy.Assignment{}, nil, err
+	}
+	answer := t.Assignment(r.Owner)
+	if r.Stopped != balance.Complete {
+		answer.Stopped = r.Stopped.String()
+	}
+	return answer, r.Localized, nil
 }
 
 // hosts returns a host index for each member, or -1 for a member without the
@@ -183,7 +197,16 @@ func (a Assignor) hosts(g *strategy.Group) []int32 {
 func (a Assignor) Inputs() []string {
 	names := solverinput.RackInputs(a.Locality, a.LeaderRacks)
 	if a.Host != "" {
-		names = append(names, strategy.InputLabels)
+		names = append(names, strategy.InputLabels, solverinput.LabelInput(a.Host))
+	}
+	if user, ok := a.Within.(strategy.InputUser); ok {
+		names = append(names, user.Inputs()...)
 	}
 	return names
+}
+
+// Balance says that the assignor balances partition counts; see
+// [strategy.Balancer].
+func (a Assignor) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+	return strategy.Balance{Assignor: a.Name()}, nil
 }

@@ -126,33 +126,42 @@ func (c *classes) order(weight []float64) []int32 {
 
 // close fills c.usable and the member list of each class. No class may be added
 // afterwards.
-func (c *classes) close(capacity []int32) {
+func (c *classes) close(capacity []int32, leaving []bool) {
 	c.usable = slices.Clone(c.rows)
-	live := make([]uint64, c.words)
-	for j := range live {
-		live[j] = ^uint64(0)
-	}
+	idle, gone := make([]uint64, c.words), make([]uint64, c.words)
 	for m, x := range capacity {
 		if x == 0 {
-			live[m>>6] &^= 1 << (m & 63)
+			idle[m>>6] |= 1 << (m & 63)
+		}
+		if leaving != nil && leaving[m] {
+			gone[m>>6] |= 1 << (m & 63)
 		}
 	}
 	c.start = make([]int32, 1, c.len()+1)
 	for k := range c.len() {
 		row := c.usable[k*c.words : (k+1)*c.words]
-		left := uint64(0)
+		avoid(row, idle)
+		avoid(row, gone)
 		for j := range row {
-			left |= row[j] & live[j]
-		}
-		for j := range row {
-			if left != 0 {
-				row[j] &= live[j]
-			}
 			for w := row[j]; w != 0; w &= w - 1 {
 				c.members = append(c.members, int32(j<<6+bits.TrailingZeros64(w)))
 			}
 		}
 		c.start = append(c.start, int32(len(c.members)))
+	}
+}
+
+// avoid removes some members from a row, unless it has no others.
+func avoid(row, members []uint64) {
+	others := uint64(0)
+	for j := range row {
+		others |= row[j] &^ members[j]
+	}
+	if others == 0 {
+		return
+	}
+	for j := range row {
+		row[j] &^= members[j]
 	}
 }
 

@@ -118,14 +118,17 @@ func (s *solver) fewer(m, than int32) bool {
 }
 
 // lastResort gives an item that fits nowhere else to an eligible draining
-// member, preferably its previous owner.
+// member. It prefers one that is not leaving, and then the previous owner.
 func (s *solver) lastResort(i int32) {
 	x := &s.item[i]
-	best := int32(None)
+	var members []int32
 	for m := range int32(s.p.Members) {
-		if !s.drains[m] || !s.classes.allows(x.class, m) || s.count[m] > s.limit[m]-x.size {
-			continue
+		if s.drains[m] && s.classes.allows(x.class, m) && s.count[m] <= s.limit[m]-x.size {
+			members = append(members, m)
 		}
+	}
+	best := int32(None)
+	for _, m := range s.p.staying(members) {
 		if m == s.p.owner(s.parts[x.first]) {
 			best = m
 			break

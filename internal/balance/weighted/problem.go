@@ -44,7 +44,27 @@ type Problem struct {
 	// number selects the row.
 	Prefer      []int32
 	PreferClass []int32
+
+	leaving []bool // see SetLeaving
 }
+
+// SetLeaving tells apart two kinds of member whose Capacity is 0. Those whose
+// configured capacity is 0 too are leaving. The others are standbys, which take
+// the partitions of leaving members. Call it after setting Capacity.
+func (p *Problem) SetLeaving(configured []int32) {
+	leaving := make([]bool, p.Members)
+	standbys := false
+	for m, c := range configured {
+		leaving[m] = c == 0
+		standbys = standbys || c > 0 && p.Capacity != nil && p.Capacity[m] == 0
+	}
+	if !standbys || !slices.Contains(leaving, true) {
+		leaving = nil
+	}
+	p.leaving = leaving
+}
+
+func (p *Problem) isLeaving(m int32) bool { return p.leaving != nil && p.leaving[m] }
 
 // MaxScore is the largest score that Prefer may have.
 const MaxScore = 1 << 20
@@ -85,6 +105,9 @@ type Options struct {
 	// then still allowed, but unequal weights and all other constraints are
 	// errors.
 	Even balance.Options
+	// Exact also delegates to package balance if eligibility is the only
+	// constraint.
+	Exact bool
 }
 
 // These are the defaults for Options. DefaultBudget is in steps, and the other

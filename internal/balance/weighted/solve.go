@@ -18,7 +18,7 @@ func Solve(ctx context.Context, p *Problem, o Options) (Result, error) {
 	if o.Even.Locality && (!p.countable() || o.MaxMoves != 0 || o.MaxWeight != 0) {
 		return Result{}, malformed("locality with weights, units, limits, preferences or bounds of movement")
 	}
-	if p.plain() || o.Even.Locality {
+	if p.plain() || o.Even.Locality || o.Exact && p.countable() {
 		r, decided, err := solveEven(p, o)
 		if decided || err != nil {
 			return r, err
@@ -74,36 +74,32 @@ func (p *Problem) countable() bool {
 // Consecutive partitions of a topic with the same eligible members become a
 // separate topic.
 func (p *Problem) subscriptions() *balance.Problem {
-	if p.Eligible == nil {
+	if p.Eligible == nil && p.leaving == nil {
 		return &p.Problem
 	}
 	q := p.Problem
 	q.Partitions, q.Start, q.Subscribers = nil, []int32{0}, nil
-	var readers []int32
-	for m := range int32(p.Members) {
-		readers = append(readers, m)
-	}
-	rows, words := p.Eligible, p.Words()
-	for t, n := range p.Partitions {
-		if p.Start != nil {
-			readers = p.Subscribers[p.Start[t]:p.Start[t+1]]
-		}
-		var last []uint64
-		for i := range n {
-			row := rows[:words]
-			if i == 0 || !slices.Equal(row, last) {
-				for _, m := range readers {
-					if row[m>>6]>>(m&63)&1 == 1 {
-						q.Subscribers = append(q.Subscribers, m)
-					}
-				}
+	candidates := p.Candidates()
+	for _, n := range p.Partitions {
+		for i, members := range candidates[:n] {
+			if i == 0 || !slices.Equal(members, candidates[i-1]) {
+				q.Subscribers = append(q.Subscribers, p.staying(members)...)
 				q.Partitions, q.Start = append(q.Partitions, 0), append(q.Start, int32(len(q.Subscribers)))
 			}
 			q.Partitions[len(q.Partitions)-1]++
-			last, rows = row, rows[words:]
 		}
+		candidates = candidates[n:]
 	}
 	return &q
+}
+
+// staying returns the members that are not leaving, or all if none stays.
+func (p *Problem) staying(members []int32) []int32 {
+	list := slices.DeleteFunc(slices.Clone(members), p.isLeaving)
+	if len(list) == 0 {
+		return members
+	}
+	return list
 }
 
 // solveEven delegates to package balance, which ignores MaxMoves and MaxWeight.
@@ -121,7 +117,7 @@ func solveEven(p *Problem, o Options) (r Result, decided bool, err error) {
 	before := make([]int64, p.Members)
 	class := newClasses(p.Words())
 	of := class.of(p)
-	class.close(p.Capacity)
+	class.close(p.Capacity, p.leaving)
 	for i := range got.Owner {
 		if from := p.owner(int32(i)); from != None {
 			before[from] += w

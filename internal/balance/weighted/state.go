@@ -118,7 +118,7 @@ func newSolver(ctx context.Context, p *Problem, o Options) *solver {
 	class := s.classes.of(p)
 	s.items(class)
 	s.orderClasses()
-	s.classes.close(shares)
+	s.classes.close(shares, p.leaving)
 	s.cause = make([]cause, len(s.item))
 	if p.Prefer != nil && p.PreferClass == nil {
 		s.topic = make([]int32, 0, len(class))

@@ -131,3 +131,6 @@ func rackAware(topics []strategy.Topic) bool {
 	}
 	return false
 }
+
+// LabelInput returns the name of one label for a [strategy.InputUser].
+func LabelInput(label string) string { return strategy.InputLabels + "." + label }

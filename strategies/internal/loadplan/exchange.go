@@ -1,4 +1,4 @@
-package load
+package loadplan
 
 import "slices"
 
@@ -41,7 +41,7 @@ func (p *plan) exchange(from int32) bool {
 func (p *plan) roomiest(i int32) int32 {
 	best := int32(-1)
 	lowest := p.load[p.owner[i]]
-	for _, m := range p.table.Readers(int(p.topic[i])) {
+	for _, m := range p.unit[i].Members {
 		if len(p.owned[m]) == 0 || !p.mayTake(i, m) {
 			continue
 		}

@@ -1,11 +1,13 @@
-package load
+package loadplan
 
 import (
 	"cmp"
 	"context"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -22,28 +24,31 @@ type cause uint8
 
 const (
 	causeNone     cause = iota
-	causeUnowned        // the partition had no owner, or its owner is draining
+	causeUnowned        // the partition had no owner, or none that could keep it
 	causeFill           // the new owner had less than its share of the work
 	causeOverload       // the old owner could not keep up
 	causeTooSlow        // the old owner was too slow for this partition alone
 	causeMakeRoom       // the old owner needs capacity for a larger partition
+	causeLimit          // the members' limits left no other choice
 )
 
 // A plan is an assignment under construction. A member's load is its
 // utilisation plus the work needed to clear its backlog within [catchUp]
-// seconds.
+// seconds. The plan moves whole units: a "partition i" stands for its unit.
 type plan struct {
 	*workload.Model
-	table *strategy.Table
+	table   *strategy.Table
+	problem *weighted.Problem // the constraints and racks
 
-	readable []int32   // the partitions that have a subscriber
-	demand   []float64 // each partition's incoming work plus part of its backlog
-	topic    []int32
+	readable []int32   // one partition of each unit that has an eligible member
+	demand   []float64 // each unit's incoming work plus part of its backlog
+	unit     []*weighted.Unit
 	owner    []int32
 	causes   []cause
 	byCount  bool // sticky is to assign instead
 
-	owned  [][]int32 // each member's partitions
+	owned  [][]int32 // each member's units
+	count  []int32   // each member's number of partitions
 	load   []float64
 	quiet  []int     // each member's number of quiet partitions
 	intake []float64 // the load that each member has taken from others
@@ -56,13 +61,16 @@ type plan struct {
 	quietDemand float64 // the highest demand of a quiet partition
 }
 
-func newPlan(t *strategy.Table, model *workload.Model) *plan {
+func newPlan(t *strategy.Table, model *workload.Model, c strategy.Constraints) *plan {
 	n, members := t.Len(), t.Group.Members
 	p := &plan{
-		Model: model, table: t, demand: make([]float64, n), topic: make([]int32, n), owner: t.Unowned(),
+		Model: model, table: t, demand: make([]float64, n), unit: make([]*weighted.Unit, n), owner: t.Unowned(),
 		causes: make([]cause, n), owned: make([][]int32, len(members)), load: make([]float64, len(members)),
-		quiet: make([]int, len(members)), intake: make([]float64, len(members)),
+		quiet: make([]int, len(members)), intake: make([]float64, len(members)), count: make([]int32, len(members)),
+		problem: &weighted.Problem{Problem: *solverinput.Of(t)},
 	}
+	p.problem.Constrain(weighted.Constraints(c))
+	p.gather()
 	var speed, capacity, fastest, total float64
 	for m := range members {
 		fastest = max(fastest, p.Members[m].PartitionSpeed)
@@ -73,22 +81,13 @@ func newPlan(t *strategy.Table, model *workload.Model) *plan {
 			capacity += float64(members[m].Share())
 		}
 	}
-	for topic := range t.Group.Topics {
-		for i := t.Base(topic); i < t.Base(topic+1) && len(t.Readers(topic)) > 0; i++ {
-			p.readable = append(p.readable, int32(i))
-			p.topic[i] = int32(topic)
-			p.demand[i] = p.Work[i] + p.Backlog[i]/catchUp
-			total += min(p.demand[i], fastest)
+	for _, i := range p.readable {
+		for _, j := range p.unit[i].Partitions {
+			total += min(p.demandOf(j), fastest)
 		}
 	}
 	p.quietDemand = quietBelow * total / float64(max(1, len(p.readable)))
-	for _, i := range p.readable {
-		m := t.Keeper(int(i))
-		allDrain := members[t.Readers(int(p.topic[i]))[0]].Draining
-		if m >= 0 && (!members[m].Draining || allDrain) {
-			p.move(i, int32(m), causeNone)
-		}
-	}
+	p.keep()
 	if len(p.active) == 0 {
 		return p
 	}
@@ -103,10 +102,20 @@ func newPlan(t *strategy.Table, model *workload.Model) *plan {
 	return p
 }
 
+// demandOf returns the demand of partition j alone, without the rest of its unit.
+func (p *plan) demandOf(j int32) float64 { return p.Work[j] + p.Backlog[j]/catchUp }
+
 // share returns the load that partition i puts on member m.
 func (p *plan) share(i, m int32) float64 {
 	member := &p.Members[m]
-	return member.Utilisation(p.demand[i])
+	if p.problem.Together == nil {
+		return member.Utilisation(p.demand[i])
+	}
+	var sum float64
+	for _, j := range p.unit[i].Partitions {
+		sum += member.Utilisation(p.demandOf(j))
+	}
+	return sum
 }
 
 // level returns the value that [plan.place] and [plan.fill] equalize across
@@ -142,10 +151,14 @@ func (p *plan) move(i, to int32, why cause) {
 		p.owned[from] = slices.Delete(p.owned[from], k, k+1)
 		p.load[from] -= p.share(i, from)
 		p.quiet[from] -= quiet
+		p.count[from] -= p.size(i)
 		p.intake[to] += p.share(i, to)
 	}
-	p.owner[i] = to
-	p.causes[i] = why
+	for _, j := range p.unit[i].Partitions {
+		p.owner[j] = to
+		p.causes[j] = why
+	}
+	p.count[to] += p.size(i)
 	p.owned[to] = append(p.owned[to], i)
 	p.load[to] += p.share(i, to)
 	p.quiet[to] += quiet
@@ -160,8 +173,8 @@ func (p *plan) tooSlow(i, m int32, other float64) bool {
 }
 
 // place assigns the partitions without an owner, the largest first. It reports
-// whether it found any such partitions.
-func (p *plan) place(ctx context.Context) bool {
+// whether any of them got a new owner.
+func (p *plan) place(ctx context.Context) (bool, error) {
 	free := slices.DeleteFunc(slices.Clone(p.readable), func(i int32) bool { return p.owner[i] >= 0 })
 	slices.SortStableFunc(free, func(a, b int32) int { return cmp.Compare(p.demand[b], p.demand[a]) })
 	typical := p.Typical().PartitionSpeed
@@ -174,13 +187,23 @@ func (p *plan) place(ctx context.Context) bool {
 			continue
 		}
 		best, bestLevel, bestSlow := int32(-1), 0.0, false
-		for _, m := range p.table.Readers(int(p.topic[i])) {
+		for _, m := range p.unit[i].Members {
+			if !p.belowLimit(i, m) {
+				continue
+			}
 			level, slow := p.level(m, p.load[m]+p.share(i, m)), p.tooSlow(i, m, typical)
 			if best < 0 || bestSlow && !slow || slow == bestSlow && level < bestLevel {
 				best, bestLevel, bestSlow = m, level, slow
 			}
 		}
-		p.move(i, best, causeUnowned)
+		if best >= 0 {
+			suits := func(m int32) bool {
+				return p.belowLimit(i, m) && !p.tooSlow(i, m, typical) && p.Members[m].Delay == 0
+			}
+			p.move(i, p.preferLocal(i, best, suits), causeUnowned)
+		}
 	}
-	return len(free) > 0
+	err := p.placeRest(ctx)
+	hasNewOwner := func(i int32) bool { return p.owner[i] >= 0 && int(p.owner[i]) != p.table.Keeper(int(i)) }
+	return slices.ContainsFunc(free, hasNewOwner), err
 }

@@ -1,4 +1,4 @@
-package rules
+package weighted_test
 
 import (
 	"math"
@@ -19,7 +19,7 @@ func TestScale(t *testing.T) {
 		{[]float64{0.5, 0.25, 0}, []int64{1 << 45 * 2 / 4, 1 << 45 / 4, 0}},
 		{[]float64{1e100, 1}, []int64{20107646833859, 1}},
 	} {
-		if got := scaleWeights(c.weights); !slices.Equal(got, c.want) {
+		if got := weighted.ScaleWeights(c.weights); !slices.Equal(got, c.want) {
 			t.Errorf("%v become %v, want %v", c.weights, got, c.want)
 		}
 	}
@@ -30,7 +30,7 @@ func TestScale(t *testing.T) {
 		{nil, nil}, {[]float64{1, 1}, nil}, {[]float64{1, 0}, []int32{1, 0}}, {[]float64{7, 2}, []int32{7, 2}}, {[]float64{0.5, 0.25}, []int32{1 << 18, 1 << 17}},
 		{[]float64{1e300, 1}, []int32{391439, 1}},
 	} {
-		if got := scaleCapacities(c.capacities); !slices.Equal(got, c.want) {
+		if got := weighted.ScaleCapacities(c.capacities); !slices.Equal(got, c.want) {
 			t.Errorf("%v become %v, want %v", c.capacities, got, c.want)
 		}
 	}
@@ -45,7 +45,7 @@ func TestScaleBounds(t *testing.T) {
 				weights[i] = math.Trunc(weights[i])
 			}
 		}
-		sum, scaled, capacities := int64(0), scaleWeights(weights), scaleCapacities(weights)
+		sum, scaled, capacities := int64(0), weighted.ScaleWeights(weights), weighted.ScaleCapacities(weights)
 		for i, w := range scaled {
 			sum += w
 			if w < 0 || (w == 0) != (weights[i] == 0) || sum >= weighted.MaxWeight {

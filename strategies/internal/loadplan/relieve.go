@@ -1,4 +1,4 @@
-package load
+package loadplan
 
 import (
 	"cmp"
@@ -44,6 +44,9 @@ func (p *plan) relieve(ctx context.Context) {
 		if !moved {
 			moved = p.exchange(from)
 		}
+		if !moved {
+			moved = p.swap(from)
+		}
 		if !moved { // at least share the overload
 			moved = p.shed(from, p.load[from]/clearGain, causeOverload)
 		}
@@ -56,7 +59,9 @@ func (p *plan) relieve(ctx context.Context) {
 func (p *plan) isOverloaded(m int32) bool {
 	var backlog float64
 	for _, i := range p.owned[m] {
-		backlog += p.Backlog[i]
+		for _, j := range p.unit[i].Partitions {
+			backlog += p.Backlog[j]
+		}
 	}
 	return p.load[m] > overloaded && p.isLasting(backlog/p.Members[m].Speed)
 }
@@ -64,9 +69,11 @@ func (p *plan) isOverloaded(m int32) bool {
 // isLasting reports whether a backlog of so many seconds is more than a burst.
 func (p *plan) isLasting(seconds float64) bool { return seconds > max(behind, p.burst) }
 
-// mayTake reports whether member m may relieve the owner of partition i. A member
+func (p *plan) mayTake(i, m int32) bool { return p.belowLimit(i, m) && p.mayRelieve(i, m) }
+
+// mayRelieve reports whether member m has the capacity for partition i. A member
 // with a delay may be falling behind too, before its averages show that.
-func (p *plan) mayTake(i, m int32) bool {
+func (p *plan) mayRelieve(i, m int32) bool {
 	from := p.owner[i]
 	hasRoom := p.load[m] < max(roomy, min(full, p.load[from]-gap))
 	mayGrow := p.intake[m] == 0 || p.intake[m]+p.share(i, m) <= mostIntake
@@ -79,7 +86,7 @@ func (p *plan) mayTake(i, m int32) bool {
 // load. The member is -1 if none would stay below the limit.
 func (p *plan) lightest(i int32, limit float64, accepts func(m int32) bool) (best int32, load float64) {
 	best = -1
-	for _, m := range p.table.Readers(int(p.topic[i])) {
+	for _, m := range p.unit[i].Members {
 		if p.load[m] >= limit {
 			continue
 		}
@@ -103,8 +110,10 @@ func (p *plan) rescue(from int32) {
 			continue
 		}
 		limit := max(1, p.load[from], p.Work[i]/speed)
-		to, _ := p.lightest(i, limit, func(m int32) bool { return p.tooSlow(i, from, p.Members[m].PartitionSpeed) })
+		isFaster := func(m int32) bool { return p.tooSlow(i, from, p.Members[m].PartitionSpeed) }
+		to, _ := p.lightest(i, limit, isFaster)
 		if to >= 0 {
+			to = p.preferLocal(i, to, func(m int32) bool { return p.mayTake(i, m) && isFaster(m) })
 			p.move(i, to, causeTooSlow)
 		}
 	}
@@ -134,6 +143,7 @@ func (p *plan) shed(from int32, limit float64, why cause) bool {
 		}
 	}
 	if best >= 0 {
+		to = p.preferLocal(best, to, func(m int32) bool { return p.mayTake(best, m) })
 		p.move(best, to, why)
 	}
 	return best >= 0

@@ -1,4 +1,4 @@
-package load
+package loadplan
 
 import (
 	"context"
@@ -6,22 +6,19 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/workload"
-	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-var _ strategy.Explainer = Assignor{}
-
-// Explain says which of the steps listed at [Assignor] placed a partition. It
-// computes the assignment again.
-func (a Assignor) Explain(
-	ctx context.Context, g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition,
+// Explain explains a result of [Assign] for the assignor of the given name.
+func Explain(
+	ctx context.Context, name string, counter Counter,
+	g *strategy.Group, answer *strategy.Assignment, of strategy.TopicPartition,
 ) (strategy.Explanation, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
 		return strategy.Explanation{}, err
 	}
-	p, err := solve(ctx, t)
+	p, err := solve(ctx, counter, t)
 	if err != nil {
 		return strategy.Explanation{}, err
 	}
@@ -30,13 +27,14 @@ func (a Assignor) Explain(
 		if p != nil {
 			why = "the traffic is bursty, and no member has needed relief"
 		}
-		e, err := sticky.Assignor{}.Explain(ctx, t.Group, answer, of)
-		e.Assignor = a.Name()
+		e, err := counter.Explain(ctx, t.Group, answer, of)
+		e.Assignor = name
 		e.Notes = append(e.Notes, why+", so load assigns as sticky does")
 		return e, err
 	}
 	model := p.Model
-	terms := strategy.Terms{Assignor: a.Name(), Weights: model.Work, Capacities: make([]float64, len(model.Members))}
+	terms := strategy.Terms{Assignor: name, Weights: model.Work, Capacities: make([]float64, len(model.Members))}
+	terms.Within = strategy.Constraints(p.problem.Constraints())
 	for m, member := range model.Members {
 		if !t.Group.Members[m].Draining {
 			terms.Capacities[m] = member.Speed
@@ -68,14 +66,27 @@ func (p *plan) explain(i int) (strategy.Objective, string) {
 	var why string
 	objective := strategy.ObjectiveBalance
 	switch c := p.causes[i]; {
-	case from == to && c == causeNone && len(p.table.Readers(int(p.topic[i]))) == 1:
+	case from == to && c == causeNone && len(p.unit[i].Members) == 1:
 		objective, why = strategy.ObjectiveSubscription, "No other member can take it."
+		if topic, _ := p.table.Locate(i); len(p.table.Readers(topic)) > 1 {
+			objective = strategy.ObjectiveEligibility
+		}
 	case from == to:
 		objective, why = strategy.ObjectiveMovement, "It stays, as moving it would help no member to keep up."
+	case c == causeNone:
+		objective, why = strategy.ObjectiveTogether, "It joins the partitions that must stay together with it."
+	case c == causeLimit:
+		objective, why = strategy.ObjectiveLimit, "The members' partition limits leave no other choice."
+	case from < 0 && p.problem.MemberRack != nil:
+		why = "It had no owner, and goes to the member with the most room, in a replica's rack if one has room."
 	case from < 0:
 		why = "It had no owner, and goes to the member with the most room."
 	case p.table.Group.Members[from].Draining:
 		objective, why = strategy.ObjectiveDraining, "Its owner is draining."
+	case !p.unit[i].Admits(int32(from)):
+		objective, why = strategy.ObjectiveEligibility, "Its owner is no longer eligible."
+	case c == causeUnowned:
+		objective, why = strategy.ObjectiveLimit, "Its owner is above its partition limit."
 	case c == causeFill:
 		why = "Its new owner had less than its share of the work."
 	case c == causeTooSlow:

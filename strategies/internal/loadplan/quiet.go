@@ -1,4 +1,4 @@
-package load
+package loadplan
 
 import (
 	"context"
@@ -17,16 +17,26 @@ func (p *plan) crowding(m int32, more int) float64 {
 	return float64(p.quiet[m]+more) / float64(max(1, p.table.Group.Members[m].Share()))
 }
 
-// placeQuiet gives a quiet partition to the subscriber that has the fewest.
+// placeQuiet gives a quiet partition to the eligible member that has the fewest.
 func (p *plan) placeQuiet(i int32) {
+	isBetter := func(m, than int32) bool {
+		switch {
+		case p.crowding(m, 1) != p.crowding(than, 1):
+			return p.crowding(m, 1) < p.crowding(than, 1)
+		case p.isLocal(i, m) != p.isLocal(i, than):
+			return p.isLocal(i, m)
+		}
+		return len(p.owned[m]) < len(p.owned[than])
+	}
 	best := int32(-1)
-	for _, m := range p.table.Readers(int(p.topic[i])) {
-		if best < 0 || p.crowding(m, 1) < p.crowding(best, 1) ||
-			p.crowding(m, 1) == p.crowding(best, 1) && len(p.owned[m]) < len(p.owned[best]) {
+	for _, m := range p.unit[i].Members {
+		if p.belowLimit(i, m) && (best < 0 || isBetter(m, best)) {
 			best = m
 		}
 	}
-	p.move(i, best, causeUnowned)
+	if best >= 0 {
+		p.move(i, best, causeUnowned)
+	}
 }
 
 // fillQuiet gives the members their share of the quiet partitions, in turns.
@@ -53,9 +63,11 @@ func (p *plan) quietFor(to int32) int32 {
 		if p.crowding(from, 0) <= highest {
 			continue
 		}
-		k := slices.IndexFunc(p.owned[from], func(i int32) bool {
-			return p.isQuiet(i) && p.table.Subscribed(int(to), int(p.topic[i]))
-		})
+		movable := func(i int32) bool { return p.isQuiet(i) && p.allows(i, to) }
+		k := slices.IndexFunc(p.owned[from], func(i int32) bool { return movable(i) && p.isLocal(i, to) })
+		if k < 0 {
+			k = slices.IndexFunc(p.owned[from], movable)
+		}
 		if k >= 0 {
 			best = p.owned[from][k]
 			highest = p.crowding(from, 0)

@@ -1,4 +1,4 @@
-package rules
+package weighted
 
 import "math"
 
@@ -10,9 +10,9 @@ const (
 	capacityBits = 20
 )
 
-// scaleWeights converts weights to integers. Equal weights stay equal, because
+// ScaleWeights converts weights to integers. Equal weights stay equal, because
 // only equal weights allow the exact solver in package balance.
-func scaleWeights(weights []float64) []int64 {
+func ScaleWeights(weights []float64) []int64 {
 	whole, sum := true, 0.0
 	for _, w := range weights {
 		whole = whole && w == math.Trunc(w)
@@ -30,8 +30,8 @@ func scaleWeights(weights []float64) []int64 {
 	return scaled
 }
 
-// scaleCapacities converts capacities to integers. It returns nil if all are 1.
-func scaleCapacities(capacities []float64) []int32 {
+// ScaleCapacities converts capacities to integers. It returns nil if all are 1.
+func ScaleCapacities(capacities []float64) []int32 {
 	ones, whole, most := true, true, 0.0
 	for _, c := range capacities {
 		ones = ones && c == 1

@@ -1,4 +1,4 @@
-package load
+package loadplan
 
 import (
 	"context"
@@ -70,12 +70,13 @@ func (p *plan) fill(ctx context.Context, underused []int32, placed bool) {
 // any partition.
 func (p *plan) probeFor(to int32) int32 {
 	best := int32(-1)
-	for i, from := range p.owner {
+	for _, i := range p.readable {
+		from := p.owner[i]
 		// Skip idle partitions, because they cannot show how fast the member
 		// is.
-		if from >= 0 && len(p.owned[from]) > 1 && !p.isQuiet(int32(i)) && (best < 0 || p.demand[i] < p.demand[best]) &&
-			p.table.Subscribed(int(to), int(p.topic[i])) {
-			best = int32(i)
+		if from >= 0 && len(p.owned[from]) > 1 && !p.isQuiet(i) && (best < 0 || p.demand[i] < p.demand[best]) &&
+			p.allows(i, to) {
+			best = i
 		}
 	}
 	if best < 0 || p.demand[best] > comfortable*p.Members[to].PartitionSpeed {
@@ -85,7 +86,8 @@ func (p *plan) probeFor(to int32) int32 {
 }
 
 // bestFor returns the partition that should move to an underused member, or -1.
-// The partition comes from the most loaded member that can give up a partition.
+// The partition comes from the most loaded member that can give up a partition,
+// and is in the new owner's rack if that member has such a partition.
 func (p *plan) bestFor(to int32) int32 {
 	best, highest := int32(-1), p.level(to, p.load[to])
 	for _, from := range p.active {
@@ -94,11 +96,18 @@ func (p *plan) bestFor(to int32) int32 {
 			continue
 		}
 		peak := level * (1 - rounding)
+		foundLocal := false
 		for _, i := range p.owned[from] {
 			with := p.level(to, p.load[to]+p.share(i, to))
 			after := max(with, p.level(from, p.load[from]-p.share(i, from)))
-			if after < peak && p.causes[i] != causeFill && !p.isQuiet(i) && p.fits(i, to, with) {
+			local := p.isLocal(i, to)
+			better := after < peak
+			if local != foundLocal {
+				better = local && after < level*(1-rounding)
+			}
+			if better && p.causes[i] != causeFill && !p.isQuiet(i) && p.fits(i, to, with) {
 				best, peak, highest = i, after, level
+				foundLocal = local
 			}
 		}
 	}
@@ -110,7 +119,7 @@ func (p *plan) bestFor(to int32) int32 {
 // above the average would only cause more moves.
 func (p *plan) fits(i, to int32, level float64) bool {
 	return (level <= goal*p.evenLevel() || len(p.owned[to]) == 0) &&
-		!p.tooSlow(i, to, p.Members[p.owner[i]].PartitionSpeed) && p.table.Subscribed(int(to), int(p.topic[i]))
+		!p.tooSlow(i, to, p.Members[p.owner[i]].PartitionSpeed) && p.allows(i, to)
 }
 
 // hasEvenCounts reports whether the members that own partitions have nearly the

@@ -1,0 +1,196 @@
+package weighted
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/balance"
+)
+
+// Optimal describes the best balance within a problem's constraints.
+type Optimal struct {
+	// Excess is the fraction by which an assignment's Σ load²/capacity exceeds
+	// the optimum. It is valid if Known is true.
+	Excess float64
+	Known  bool
+	// Moves is the fewest partitions that must leave their owners to reach the
+	// optimum. It is only a lower bound unless MovesKnown is true.
+	Moves      int
+	MovesKnown bool
+}
+
+// Optimum compares an assignment that keeps p's constraints with the best one.
+// That takes polynomial time only if all units that have a weight are alike, so
+// the optimum of other problems is not known.
+func Optimum(p *Problem, owner []int32) (Optimal, error) {
+	all := p.Units()
+	moves, whole := p.evictions(all)
+	best := Optimal{Moves: moves}
+	units := slices.DeleteFunc(slices.Clone(all), func(u Unit) bool { return u.Weight == 0 })
+	differs := func(u Unit) bool {
+		return u.Weight != units[0].Weight || len(u.Partitions) != len(units[0].Partitions)
+	}
+	misplaced := func(u Unit) bool { return owner[u.Partitions[0]] >= 0 && !u.Admits(owner[u.Partitions[0]]) }
+	if len(units) == 0 || slices.ContainsFunc(units, differs) || slices.ContainsFunc(all, misplaced) {
+		return best, nil
+	}
+	if p.Limits != nil && len(units) < len(all) { // weightless units compete for the limits
+		return best, nil
+	}
+	c := newComparison(p, units, owner)
+	unlimited, err := balance.Optimum(c.problem(), balance.Options{})
+	if err != nil {
+		return best, err
+	}
+	if unlimited.Stopped != balance.Complete || len(c.unowned) > 0 || !c.withinLimits(unlimited.Loads) {
+		best.Known = !c.improvable()
+		return best, nil
+	}
+	best.Known = true
+	if excess := c.squares(c.counts)/c.squares(unlimited.Loads) - 1; excess > roundingError {
+		best.Excess = excess
+	}
+	if whole {
+		best.Moves += int(unlimited.Voluntary) * int(c.size)
+		best.MovesKnown = true
+	}
+	return best, nil
+}
+
+// roundingError is the relative error that a sum of squared loads may have.
+const roundingError = 1e-12
+
+// evictions counts the owned partitions whose owner should not keep them. It
+// also reports whether every unit with a home was wholly there.
+func (p *Problem) evictions(units []Unit) (n int, whole bool) {
+	for i := range p.Owner {
+		if p.owner(int32(i)) != None {
+			n++
+		}
+	}
+	whole = true
+	for _, u := range units {
+		for _, i := range u.Partitions {
+			if u.Admits(p.owner(i)) {
+				n--
+			}
+			whole = whole && (u.Home == None || u.Home == p.owner(i))
+		}
+	}
+	return n, whole
+}
+
+// A comparison holds an assignment of units that are all alike.
+type comparison struct {
+	units   []Unit
+	size    int32 // partitions per unit
+	shares  []int32
+	limits  []int32
+	counts  []int32   // units per member
+	held    [][]*Unit // per member
+	unowned []*Unit
+}
+
+func newComparison(p *Problem, units []Unit, owner []int32) *comparison {
+	c := &comparison{
+		units: units, size: int32(len(units[0].Partitions)), shares: p.shares(),
+		counts: make([]int32, p.Members), held: make([][]*Unit, p.Members),
+	}
+	c.limits, _ = p.limits()
+	for k := range units {
+		m := owner[units[k].Partitions[0]]
+		if m < 0 {
+			c.unowned = append(c.unowned, &units[k])
+			continue
+		}
+		c.held[m] = append(c.held[m], &units[k])
+		c.counts[m]++
+	}
+	return c
+}
+
+// problem presents each unit as a partition. Consecutive units with the same
+// members form a topic.
+func (c *comparison) problem() *balance.Problem {
+	q := &balance.Problem{Members: len(c.counts), Capacity: c.shares, Start: []int32{0}}
+	for k, u := range c.units {
+		if k == 0 || !slices.Equal(u.Members, c.units[k-1].Members) {
+			q.Subscribers = append(q.Subscribers, u.Members...)
+			q.Start = append(q.Start, int32(len(q.Subscribers)))
+			q.Partitions = append(q.Partitions, 0)
+		}
+		q.Partitions[len(q.Partitions)-1]++
+		q.Owner = append(q.Owner, u.Home)
+	}
+	return q
+}
+
+func (c *comparison) withinLimits(counts []int32) bool {
+	for m, n := range counts {
+		if n*c.size > c.limits[m] {
+			return false
+		}
+	}
+	return true
+}
+
+// capacity treats members without capacity as equals. They compete only with
+// each other.
+func (c *comparison) capacity(m int) float64 {
+	if c.shares == nil {
+		return 1
+	}
+	return float64(max(1, c.shares[m]))
+}
+
+func (c *comparison) squares(counts []int32) (sum float64) {
+	for m, n := range counts {
+		sum += float64(n) * float64(n) / c.capacity(m)
+	}
+	return sum
+}
+
+// marginal returns what member m's nth unit adds to the sum of squares.
+func (c *comparison) marginal(m int, n int32) float64 { return float64(2*n-1) / c.capacity(m) }
+
+// improvable reports whether a chain of moves would place an unowned unit or
+// lower the sum of squares. The sum is convex, so it is minimal if none does.
+func (c *comparison) improvable() bool {
+	reached := make([]bool, len(c.counts))
+	if c.findsRoom(c.unowned, reached, func(int) bool { return true }) {
+		return true
+	}
+	givers := make([]int, len(c.counts))
+	for m := range givers {
+		givers[m] = m
+	}
+	saving := func(m int) float64 { return c.marginal(m, c.counts[m]) }
+	// A member that is of no use to one giver is of none to the later ones.
+	slices.SortFunc(givers, func(a, b int) int { return cmp.Compare(saving(b), saving(a)) })
+	for _, from := range givers {
+		cheaper := func(m int) bool { return c.marginal(m, c.counts[m]+1) < saving(from) }
+		if c.findsRoom(c.held[from], reached, cheaper) {
+			return true
+		}
+	}
+	return false
+}
+
+// findsRoom reports whether a chain of moves leads from one of the units to an
+// accepted member below its limit. It marks the members that it reaches.
+func (c *comparison) findsRoom(units []*Unit, reached []bool, accepts func(m int) bool) bool {
+	queue := slices.Clone(units)
+	for k := 0; k < len(queue); k++ {
+		for _, m := range queue[k].Members {
+			if reached[m] {
+				continue
+			}
+			reached[m] = true
+			if (c.counts[m]+1)*c.size <= c.limits[m] && accepts(int(m)) {
+				return true
+			}
+			queue = append(queue, c.held[m]...)
+		}
+	}
+	return false
+}

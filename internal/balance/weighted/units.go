@@ -1,0 +1,48 @@
+package weighted
+
+import (
+	"cmp"
+	"context"
+	"slices"
+)
+
+// A Unit is an item, as code outside the solver sees it.
+type Unit struct {
+	Partitions []int32 // ascending
+	Weight     int64
+	// Members lists those that should get the unit, in ascending order. It has
+	// draining members only if no others are eligible.
+	Members []int32
+	Home    int32 // the previous owner if it is among Members, or None
+}
+
+// Admits reports whether m is among u.Members.
+func (u *Unit) Admits(m int32) bool {
+	_, found := slices.BinarySearch(u.Members, m)
+	return found
+}
+
+// Units returns the items that have an eligible member, in the order of their
+// first partitions.
+func (p *Problem) Units() []Unit {
+	s := newSolver(context.Background(), p.withoutZeroWeights(), Options{})
+	s.findHomes()
+	units := make([]Unit, 0, len(s.item))
+	for i := range s.item {
+		x := &s.item[i]
+		members := s.classes.list(x.class)
+		if len(members) > 0 {
+			units = append(units, Unit{Partitions: s.partitions(x), Weight: x.weight, Members: members, Home: x.home})
+		}
+	}
+	slices.SortFunc(units, func(a, b Unit) int { return cmp.Compare(a.Partitions[0], b.Partitions[0]) })
+	return units
+}
+
+// Split returns [Result.Split] without solving the problem.
+func (p *Problem) Split() []int32 {
+	if p.Together == nil {
+		return nil
+	}
+	return newSolver(context.Background(), p, Options{}).split
+}

@@ -1,0 +1,103 @@
+package loadplan
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/balance/weighted"
+)
+
+// gather fills in the units and their demand. The partition with the most work
+// stands for its unit, as it decides which members are too slow.
+func (p *plan) gather() {
+	moreWork := func(a, b int32) int { return cmp.Compare(p.Work[a], p.Work[b]) }
+	units := p.problem.Units()
+	for k := range units {
+		u := &units[k]
+		i := slices.MaxFunc(u.Partitions, moreWork)
+		p.readable = append(p.readable, i)
+		for _, j := range u.Partitions {
+			p.unit[j] = u
+			p.demand[i] += p.demandOf(j)
+		}
+	}
+}
+
+// keep leaves units with their owners, as far as the limits allow.
+func (p *plan) keep() {
+	for _, i := range p.readable {
+		m := p.unit[i].Home
+		if m >= 0 && p.belowLimit(i, m) {
+			p.move(i, m, causeNone)
+		}
+	}
+}
+
+func (p *plan) size(i int32) int32 { return int32(len(p.unit[i].Partitions)) }
+
+// mayAdd reports whether member m's limit allows n more partitions.
+func (p *plan) mayAdd(m, n int32) bool {
+	return p.problem.Limits == nil || p.count[m]+n <= p.problem.Limits[m]
+}
+
+func (p *plan) belowLimit(i, m int32) bool { return p.mayAdd(m, p.size(i)) }
+
+// allows reports whether the constraints let member m take partition i.
+func (p *plan) allows(i, m int32) bool { return p.belowLimit(i, m) && p.unit[i].Admits(m) }
+
+// placeRest places the partitions whose eligible members were all at their
+// limits. The solver makes room for them, or leaves them with draining members.
+func (p *plan) placeRest(ctx context.Context) error {
+	if !slices.ContainsFunc(p.readable, func(i int32) bool { return p.owner[i] < 0 }) {
+		return nil
+	}
+	rest := *p.problem
+	rest.Owner = slices.Clone(p.owner)
+	for i, m := range p.table.Keepers() {
+		if p.owner[i] < 0 && m >= 0 && p.table.Group.Members[m].Draining {
+			rest.Owner[i] = m
+		}
+	}
+	solved, err := weighted.Solve(ctx, &rest, weighted.Options{MaxMoves: -1})
+	if err != nil {
+		return err
+	}
+	for _, i := range p.readable {
+		if solved.Owner[i] != p.owner[i] {
+			p.move(i, solved.Owner[i], causeLimit)
+		}
+	}
+	return nil
+}
+
+// swap relieves a member by trading a partition for a smaller one of a member
+// at its limit. It reports whether any trade helps.
+func (p *plan) swap(from int32) bool {
+	if p.problem.Limits == nil || p.load[from] <= overloaded {
+		return false
+	}
+	give, take := int32(-1), int32(-1)
+	peak := p.load[from] / clearGain
+	for _, i := range p.owned[from] {
+		for _, to := range p.unit[i].Members {
+			if p.belowLimit(i, to) || !p.mayRelieve(i, to) {
+				continue
+			}
+			for _, j := range p.owned[to] {
+				after := max(p.load[from]-p.share(i, from)+p.share(j, from), p.load[to]+p.share(i, to)-p.share(j, to))
+				if after < peak && p.size(i) == p.size(j) && p.unit[j].Admits(from) {
+					give = i
+					take = j
+					peak = after
+				}
+			}
+		}
+	}
+	if give < 0 {
+		return false
+	}
+	p.move(give, p.owner[take], causeOverload)
+	p.move(take, from, causeMakeRoom)
+	return true
+}

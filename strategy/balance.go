@@ -1,0 +1,101 @@
+package strategy
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+)
+
+// What an assignor balances; see [Balance.Of] and [PolicyMetrics.Balances].
+const (
+	BalancesPartitions = "partitions"
+	BalancesWeight     = "weight"
+	BalancesLoad       = "load"    // measured work, in relation to each member's speed
+	BalancesUnknown    = "unknown" // the assignor does not say
+)
+
+// A Balance says what an assignor spreads evenly over the members of a group.
+// Its slices are indexed as in the group's [Table], and hold values within
+// 0..[MaxWeight].
+type Balance struct {
+	// Assignor is the assignor's name. A Balance counts only for an assignor of
+	// this name, so a wrapper with its own name does not inherit it.
+	Assignor string
+	// Of names the quantity. The default is [BalancesPartitions] if Weights is
+	// nil, and otherwise [BalancesWeight].
+	Of string
+	// Weights holds each partition's weight. If it is nil, each weighs 1.
+	Weights []float64
+	// Capacities holds each member's capacity. If it is nil, [Member.Share]
+	// applies. A draining member always has 0.
+	Capacities []float64
+}
+
+// Balancer is an optional interface for an [Assignor] that says what it
+// balances. Without it, [Table.MeasureFor] cannot know the assignor's optimum,
+// and the tools give no verdict on its balance.
+type Balancer interface {
+	// Balance describes the assignor's aim for a group. The rules for Assign
+	// apply.
+	Balance(ctx context.Context, t *Table) (Balance, error)
+}
+
+// balanceOf returns an assignor's own Balance. It is unknown if the assignor
+// fails, because a fallback has then made the assignment.
+func balanceOf(ctx context.Context, a Assignor, t *Table) Balance {
+	unknown := Balance{Of: BalancesUnknown}
+	balancer, ok := As[Balancer](a)
+	if !ok {
+		return unknown
+	}
+	b, err := balancer.Balance(ctx, t)
+	if err != nil || !sameName(b.Assignor, a.Name()) {
+		return unknown
+	}
+	if b.Weights != nil {
+		b.Of = cmp.Or(b.Of, BalancesWeight)
+	}
+	b.Of = cmp.Or(b.Of, BalancesPartitions)
+	return b
+}
+
+// sameName reports whether two names stand for one policy.
+func sameName(a, b string) bool {
+	return strings.TrimPrefix(a, cooperativePrefix) == strings.TrimPrefix(b, cooperativePrefix)
+}
+
+func (b *Balance) fits(t *Table) bool {
+	outOfRange := func(x float64) bool { return x < 0 || notSignal(x) }
+	fits := func(list []float64, n int) bool {
+		return list == nil || len(list) == n && !slices.ContainsFunc(list, outOfRange)
+	}
+	return fits(b.Weights, t.Len()) && fits(b.Capacities, len(t.Group.Members))
+}
+
+// capacities returns each member's capacity.
+func (b *Balance) capacities(t *Table) []float64 {
+	list := make([]float64, len(t.Group.Members))
+	for m := range list {
+		list[m] = float64(t.Group.Members[m].Share())
+		if b.Capacities != nil && list[m] > 0 {
+			list[m] = b.Capacities[m]
+		}
+	}
+	return list
+}
+
+// loads returns the weight that each member owns.
+func (b *Balance) loads(t *Table, owner []int32) []float64 {
+	list := make([]float64, len(t.Group.Members))
+	for i, m := range owner {
+		switch {
+		case m < 0:
+		case b.Weights == nil:
+			list[m]++
+		default:
+			list[m] += b.Weights[i]
+		}
+	}
+	return list
+}

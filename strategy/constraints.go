@@ -1,0 +1,104 @@
+package strategy
+
+import (
+	"context"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/balance"
+	"github.com/assignkit/assignkit/internal/balance/weighted"
+)
+
+// Constraints are the conditions that a policy puts on every assignment of one
+// group. Members and partitions are numbered as in the group's [Table]. A nil
+// function sets no condition.
+type Constraints struct {
+	// Eligible reports whether a subscriber may own a partition.
+	Eligible func(member, partition int) bool
+	// Together names a partition's unit, or returns "" for none. A unit has one
+	// owner, and moves in one cooperative round. If no member is eligible for a
+	// whole unit, its partitions are assigned separately.
+	Together func(partition int) string
+	// Limit returns the most partitions that a member may own.
+	Limit func(member int) int
+}
+
+// IsZero reports whether c sets no condition.
+func (c Constraints) IsZero() bool { return c.Eligible == nil && c.Together == nil && c.Limit == nil }
+
+// Constrainer is an optional interface for an [Assignor] that states the
+// constraints of its policy. [Fallback] then keeps them if the assignor fails,
+// and [Table.MeasureFor] measures within them. Assign itself must keep them too.
+//
+// A [Wrapper] has the constraints of the assignor that it wraps. If it changes
+// them, or the inputs that they read, it must state its own.
+type Constrainer interface {
+	// Constraints returns the constraints for a group. The rules for Assign
+	// apply. It is called after Assign has failed, so it should depend on as
+	// little as possible.
+	Constraints(ctx context.Context, t *Table) (Constraints, error)
+}
+
+// ConstraintsFunc adapts a function to a [Constrainer].
+type ConstraintsFunc func(t *Table) Constraints
+
+// Constraints calls f.
+func (f ConstraintsFunc) Constraints(_ context.Context, t *Table) (Constraints, error) {
+	return f(t), nil
+}
+
+// ConstraintsOf returns the constraints that an assignor states for a group, or
+// the zero value. It evaluates them at once, so the returned functions run none
+// of the assignor's code. A panic is returned as an error.
+func ConstraintsOf(ctx context.Context, a Assignor, t *Table) (_ Constraints, err error) {
+	defer Recover(&err)
+	constrainer, ok := As[Constrainer](a)
+	if !ok {
+		return Constraints{}, nil
+	}
+	c, err := constrainer.Constraints(ctx, t)
+	if err != nil || c.IsZero() {
+		return Constraints{}, err
+	}
+	return Constraints(t.problem(c).Constraints()), nil
+}
+
+// problem returns the solvers' input for the group, without racks.
+func (t *Table) problem(c Constraints) *weighted.Problem {
+	p := &weighted.Problem{Problem: balance.Problem{
+		Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares(), Owner: t.Keepers(),
+	}}
+	p.Start, p.Subscribers = t.Subscriptions()
+	p.Constrain(weighted.Constraints(c))
+	return p
+}
+
+// AssignmentWithin is like [Table.Assignment], and also lists the subscribed
+// partitions without an owner. Their reason is [ReasonLimit] if a member is
+// eligible and [Validate] accepts that reason, and otherwise
+// [ReasonIneligible].
+func (t *Table) AssignmentWithin(owner []int32, c Constraints) Assignment {
+	a := t.Assignment(owner)
+	isIdle := func(m int32) bool {
+		return !t.Group.Members[m].Draining && len(a.Members[t.Group.Members[m].ID]) == 0
+	}
+	for topic := range t.Group.Topics {
+		subscribers := t.Subscribers(topic)
+		if len(subscribers) == 0 {
+			continue
+		}
+		mayBeFull := c.Limit != nil && !slices.ContainsFunc(subscribers, isIdle)
+		for i := t.Base(topic); i < t.Base(topic+1); i++ {
+			if owner[i] >= 0 {
+				continue
+			}
+			name := t.Name(i)
+			u := Unassigned{Topic: name.Topic, Partition: name.Partition, Reason: ReasonIneligible}
+			isEligible := func(m int32) bool { return c.Eligible == nil || c.Eligible(int(m), i) }
+			if mayBeFull && slices.ContainsFunc(subscribers, isEligible) {
+				u.Reason = ReasonLimit
+			}
+			a.Unassigned = append(a.Unassigned, u)
+		}
+	}
+	return a
+}
