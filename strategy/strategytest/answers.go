@@ -41,6 +41,7 @@ func checkAnswers(c *checker) {
 			c.faultAt(g, "%s", describe(err))
 		}
 	}
+	c.checkLike()
 }
 
 // describe formats an error, panic or hang of Assign as the message of a
@@ -65,8 +66,34 @@ func checkValid(c *checker) {
 		}
 		if err := strategy.Validate(g.Group, &a, protocol); err != nil {
 			c.faultAt(g, "%v", err)
+			continue
 		}
+		c.checkConstraints(g, &a)
 	}
+}
+
+// checkConstraints checks that an assignment keeps the assignor's constraints.
+func (c *checker) checkConstraints(g testGroup, a *strategy.Assignment) {
+	broken := new(error)
+	err := c.callWithTimeout("Constraints for group "+g.name, func() { *broken = keeps(c.shared, g.Clone(), a) })
+	if err == nil {
+		err = *broken
+	}
+	if err != nil {
+		c.faultAt(g, "by the assignor's Constraints: %v", err)
+	}
+}
+
+func keeps(assignor strategy.Assignor, g *strategy.Group, a *strategy.Assignment) error {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return err
+	}
+	within, err := strategy.ConstraintsOf(context.Background(), assignor, t)
+	if err != nil {
+		return err
+	}
+	return t.ValidateConstraints(a, within)
 }
 
 // checkReasons checks that partitions are unassigned only for reasons that

@@ -7,7 +7,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/format/groupjson"
@@ -27,8 +27,8 @@ type checker struct {
 	fix         string              // the default advice for fixing a violation of the current rule
 	more        int                 // number of faults beyond maxFaults
 
-	lock sync.Mutex
-	hung map[string]bool // names of the calls that timed out
+	timeout atomic.Pointer[timeout]
+	ended   bool // the timeout has been reported
 }
 
 // A result holds the return values of Assign.
@@ -58,8 +58,8 @@ func newChecker(o Options, newAssignor func() strategy.Assignor) *checker {
 		o.Patience = 5 * time.Second
 	}
 	return &checker{
-		Options: o, newAssignor: newAssignor, groups: groups(),
-		baselines: map[string]result{}, hung: map[string]bool{},
+		Options: o, newAssignor: newAssignor, groups: append(groups(), groupsLike(o.Like)...),
+		baselines: map[string]result{},
 	}
 }
 
@@ -78,6 +78,7 @@ func (c *checker) apply(r rule) []*Fault {
 	if c.more > 0 {
 		faults = append(faults, &Fault{Detail: fmt.Sprintf("and %d more", c.more)})
 	}
+	faults = append(faults, c.endOnTimeout(r)...)
 	for _, f := range faults {
 		f.Rule = r.name
 	}
@@ -90,6 +91,9 @@ const maxFaults = 3
 
 // fault records a violation of the current rule.
 func (c *checker) fault(format string, args ...any) {
+	if c.timeout.Load() != nil {
+		return
+	}
 	if len(c.faults) == maxFaults {
 		c.more++
 		return
@@ -120,24 +124,20 @@ func (c *checker) make() strategy.Assignor {
 func (c *checker) close() error {
 	var errs []error
 	for _, a := range c.made {
-		err := c.callWithTimeout("Close", func() {
+		err := c.await(func() {
 			if err := strategy.Close(a); err != nil {
 				errs = append(errs, err)
 			}
 		})
+		if errors.Is(err, errHang) && c.ended {
+			return nil // Close waits for the call that was reported
+		}
 		if err != nil {
 			return err // the hung call may still append to errs
 		}
 	}
 	return errors.Join(errs...)
 }
-
-// errHang is wrapped by the error for a call that timed out.
-var errHang = errors.New("does not return")
-
-// maxHangs is the number of hung calls after which the checker stops calling
-// the assignor.
-const maxHangs = 2
 
 // A panicError is a panic recovered from the assignor.
 type panicError struct {
@@ -170,31 +170,6 @@ func trimStack(stack string) string {
 	return strings.Join(lines[:min(len(lines), 12)], "\n")
 }
 
-// callWithTimeout runs f, and waits for at most [Options.Patience]. The first
-// argument identifies the call. After a timeout f keeps running, so the caller
-// must not access the variables that f writes.
-func (c *checker) callWithTimeout(what string, f func()) error {
-	c.lock.Lock()
-	hung := c.hung[what] || len(c.hung) >= maxHangs
-	c.lock.Unlock()
-	if hung {
-		return fmt.Errorf("%w: it hung before, so it is not called again; %s", errHang, fixPatience)
-	}
-	done := make(chan error, 1)
-	go func() { done <- guard(f) }()
-	timer := time.NewTimer(c.Patience)
-	defer timer.Stop()
-	select {
-	case err := <-done:
-		return err
-	case <-timer.C:
-		c.lock.Lock()
-		c.hung[what] = true
-		c.lock.Unlock()
-		return fmt.Errorf("%w within %v; %s", errHang, c.Patience, fixPatience)
-	}
-}
-
 // assign calls Assign on a copy of g, so that an assignor that modifies its
 // input cannot affect other calls.
 func (c *checker) assign(ctx context.Context, a strategy.Assignor, g testGroup) (strategy.Assignment, error) {
@@ -204,13 +179,22 @@ func (c *checker) assign(ctx context.Context, a strategy.Assignor, g testGroup) 
 // assignDirect calls Assign on g itself. It returns the assignor's error, a
 // [*panicError], or an error that wraps errHang.
 func (c *checker) assignDirect(ctx context.Context, a strategy.Assignor, g testGroup) (strategy.Assignment, error) {
+	if c.timeout.Load() != nil {
+		return strategy.Assignment{}, errHang
+	}
 	// A hung call may write r later, so read r only if the call finished.
 	r := new(result)
-	err := c.callWithTimeout("Assign for group "+g.name, func() { r.answer, r.err = a.Assign(ctx, g.Group) })
+	err := c.await(func() { r.answer, r.err = a.Assign(ctx, g.Group) })
+	if err == nil {
+		err = r.err
+	}
+	if errors.Is(err, errHang) || errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
+		c.noteAssignTimeout(g, err)
+	}
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	return r.answer, r.err
+	return r.answer, nil
 }
 
 // first returns the shared assignor's first result for g. Later results are

@@ -28,7 +28,8 @@ var violationFixes = map[strategy.Rule]string{
 		"(plugin test: --ineligible, --limit)",
 	strategy.RuleReason: "list only unassigned partitions in Assignment.Unassigned, each with the Unassigned.Reason " +
 		"that applies; ReasonWithheld needs a Protocol method that returns ProtocolCooperative",
-	strategy.RuleOrder: "sort each list in Assignment.Members by topic and partition, and leave out empty topics",
+	strategy.RuleConstraint: "make Assign agree with Constraints; a wrapper that changes them must state its own",
+	strategy.RuleOrder:      "sort each list in Assignment.Members by topic and partition, and leave out empty topics",
 	strategy.RuleOwned: "wrap the assignor in strategy.Cooperative, or list the partition in Assignment.Unassigned " +
 		"with ReasonWithheld until its owner has revoked it",
 }

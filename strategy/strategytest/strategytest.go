@@ -12,7 +12,7 @@
 // "assignctl assign" reads.
 //
 // The package checks only rules that apply to every assignor. To measure the
-// quality of an assignment, use [strategy.Measure].
+// quality of an assignment, use [strategy.Table.MeasureFor].
 package strategytest
 
 import (
@@ -25,7 +25,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Options relaxes some of the checks. The zero value suits most assignors.
+// Options adjusts the checks. The zero value suits most assignors.
 type Options struct {
 	// Ineligible allows the assignor to leave a partition unassigned because no
 	// member is eligible.
@@ -35,7 +35,14 @@ type Options struct {
 	Limit bool
 	// Patience is how long one call may take before it counts as hung. The
 	// default is five seconds.
+	// The first timeout ends the checks.
 	Patience time.Duration
+	// Like is a group with the topics, labels and racks that the policy is
+	// written for. The checks also run on it, and on variations in which members
+	// are absent, copied or draining. A member with nil Topics subscribes to all.
+	// If Like is set, it is a fault to read a label that no member has; see
+	// [strategy.InputUser].
+	Like *strategy.Group
 }
 
 // Run checks an assignor with the zero [Options], using one subtest per rule.
@@ -68,6 +75,12 @@ func (o Options) Run(t *testing.T, newAssignor func() strategy.Assignor) {
 				t.Errorf("%s\n%s", r.explanation, f.Detail)
 			}
 		})
+		if c.ended {
+			return
+		}
+	}
+	for _, label := range c.missingLabels() {
+		t.Logf("the assignor reads the label %q, which no member has; give it to one in Options.Like", label)
 	}
 }
 
@@ -84,11 +97,15 @@ func (o Options) Check(newAssignor func() strategy.Assignor) error {
 
 // Each is like Check, but reports progress. After each rule, it calls report
 // with the rule's name, a one-sentence description, and the faults found, if
-// any. It returns only errors from closing the assignors.
+// any. The rules after a timeout are not reported. It returns only errors from
+// closing the assignors.
 func (o Options) Each(newAssignor func() strategy.Assignor, report func(rule, demand string, faults []*Fault)) error {
 	c := newChecker(o, newAssignor)
 	for _, r := range rules {
 		report(r.name, r.explanation, c.apply(r))
+		if c.ended {
+			break
+		}
 	}
 	if err := c.close(); err != nil {
 		return fmt.Errorf("closing the assignors: %w", err)

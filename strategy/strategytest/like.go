@@ -1,0 +1,94 @@
+package strategytest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// groupsLike returns the author's group and variations of it, from fixed seeds.
+func groupsLike(model *strategy.Group) []testGroup {
+	if model == nil {
+		return nil
+	}
+	model = model.Clone()
+	for i := range model.Members {
+		m := &model.Members[i]
+		if m.Topics != nil {
+			continue
+		}
+		for _, t := range model.Topics {
+			m.Topics = append(m.Topics, t.Name)
+		}
+	}
+	all := []testGroup{{"Options.Like", model}}
+	if model.Check() != nil || len(model.Members) == 0 {
+		return all
+	}
+	for seed := range uint64(30) {
+		g := vary(model, rand.New(rand.NewPCG(seed, 2028)))
+		all = append(all, testGroup{fmt.Sprintf("Options.Like, variation %d", seed), g})
+	}
+	return all
+}
+
+// vary draws members from the model, so that some are absent and some have
+// copies. It lets some drain, and gives the partitions arbitrary owners.
+func vary(model *strategy.Group, r *rand.Rand) *strategy.Group {
+	g := &strategy.Group{Name: model.Name, Generation: 9, Topics: model.Topics}
+	drawn := map[string]bool{}
+	for n := range 1 + r.IntN(2*len(model.Members)) {
+		m := model.Members[r.IntN(len(model.Members))]
+		if drawn[m.ID] {
+			m.ID = fmt.Sprintf("%s-copy-%d", m.ID, n)
+			m.InstanceID = ""
+		}
+		drawn[m.ID] = true
+		m.Owned = nil
+		m.Generation = strategy.NoGeneration
+		m.Draining = r.IntN(8) == 0
+		g.Members = append(g.Members, m)
+	}
+	g.Leader = g.Members[0].ID
+	shape{members: len(g.Members)}.claim(r, g)
+	return g.Clone()
+}
+
+// missingLabels returns the labels that the assignor reads, and that no member
+// of any test group has.
+func (c *checker) missingLabels() (missing []string) {
+	inputs := new([]string)
+	err := c.callWithTimeout("Inputs", func() { *inputs = strategy.InputsOf(c.shared) })
+	if err != nil {
+		c.fault("Inputs %v", err)
+		return nil
+	}
+	for _, input := range *inputs {
+		label, isLabel := strings.CutPrefix(input, strategy.InputLabels+".")
+		if isLabel && !slices.ContainsFunc(c.groups, func(g testGroup) bool { return g.hasLabel(label) }) {
+			missing = append(missing, label)
+		}
+	}
+	return missing
+}
+
+func (g testGroup) hasLabel(name string) bool {
+	return slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
+		_, ok := m.Labels[name]
+		return ok
+	})
+}
+
+// checkLike checks that the author's group exercises the policy.
+func (c *checker) checkLike() {
+	if c.Like == nil {
+		return
+	}
+	c.fix = "correct the label's name, or give it to a member of Options.Like"
+	for _, label := range c.missingLabels() {
+		c.fault("the assignor reads the label %q, which no member has", label)
+	}
+}

@@ -1,0 +1,66 @@
+package strategytest
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/format/groupjson"
+)
+
+// errHang is wrapped by the error for a call that timed out.
+var errHang = errors.New("does not return")
+
+// A timeout is the first call that timed out. It ends the checks: the call may
+// still hold a lock, or its plugin was killed, so later faults would only
+// repeat it.
+type timeout struct {
+	detail   string
+	inAssign bool
+}
+
+// callWithTimeout runs f, and waits for at most [Options.Patience]. The first
+// argument identifies the call. After a timeout f keeps running, so the caller
+// must not access the variables that f writes.
+func (c *checker) callWithTimeout(what string, f func()) error {
+	if c.timeout.Load() != nil {
+		return errHang
+	}
+	err := c.await(f)
+	if errors.Is(err, errHang) {
+		c.timeout.CompareAndSwap(nil, &timeout{detail: fmt.Sprintf("%s %v\n%s", what, err, checksEnd)})
+	}
+	return err
+}
+
+const checksEnd = "the checks end here, because a timeout affects later calls"
+
+func (c *checker) await(f func()) error {
+	done := make(chan error, 1)
+	go func() { done <- guard(f) }()
+	timer := time.NewTimer(c.Patience)
+	defer timer.Stop()
+	select {
+	case err := <-done:
+		return err
+	case <-timer.C:
+		return fmt.Errorf("%w within %v; %s", errHang, c.Patience, fixPatience)
+	}
+}
+
+func (c *checker) noteAssignTimeout(g testGroup, err error) {
+	detail := fmt.Sprintf("group %q: %s\n%s\nfix: return from Assign sooner, and once its context is done\n%s",
+		g.name, describe(err), checksEnd, groupjson.AppendGroup(nil, g.Group))
+	c.timeout.CompareAndSwap(nil, &timeout{detail: detail, inAssign: true})
+}
+
+// endOnTimeout ends the checks if a call has timed out, and returns that fault.
+// The rule "name" leaves a timeout of Assign to the rule "answers".
+func (c *checker) endOnTimeout(r rule) []*Fault {
+	t := c.timeout.Load()
+	if t == nil || c.ended || t.inAssign && r.name == "name" {
+		return nil
+	}
+	c.ended = true
+	return []*Fault{{Detail: t.detail}}
+}
