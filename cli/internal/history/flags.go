@@ -153,7 +153,7 @@ func idle(selected []*Generation) (flags []Flag) {
 func avoidable(selected []*Generation) []Flag {
 	f := Flag{Kind: Avoidable}
 	for _, g := range selected {
-		if !g.Measured || g.Metrics.Bound || g.Metrics.Excess == 0 {
+		if !g.Judged() || g.Metrics.Excess == 0 {
 			continue
 		}
 		f.Times += g.Metrics.Excess

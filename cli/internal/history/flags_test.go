@@ -113,3 +113,16 @@ func TestLinesInAnyOrder(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+func TestMovesOfAnUnknownStrategyAreNotAvoidable(t *testing.T) {
+	for assignor, want := range map[string]bool{"range": true, "gold": false, "cooperative-load": false} {
+		list := script(time.Hour, "a1=0 b1=1", "a1=1 b1=0")
+		for _, s := range list {
+			s.Assignor = assignor
+		}
+		flags := flagsOf(build(t, list))
+		if strings.Contains(flags, "avoidable") != want {
+			t.Errorf("%s: flags %q", assignor, flags)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package history
 import (
 	"time"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -52,6 +53,12 @@ type Generation struct {
 	// revokes the partition.
 	Metrics  strategy.Metrics
 	Measured bool
+}
+
+// Judged reports whether Metrics.Excess counts moves that the generation's
+// strategy could have avoided.
+func (g *Generation) Judged() bool {
+	return g.Measured && !g.Metrics.Bound && judge.ByCounts(g.Assignor)
 }
 
 // A Cause is the reason for a generation, as inferred from the group's state.

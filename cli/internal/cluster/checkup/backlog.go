@@ -60,10 +60,10 @@ const (
 	failed            // the leader did not respond
 )
 
-// judge classifies the lag of every tracked partition. A first pass only
+// judgeLag classifies the lag of every tracked partition. A first pass only
 // collects the necessary offset lookups, so that all groups can share
 // ListOffsets requests.
-func judge(ctx context.Context, cluster Cluster, groups []*watched) error {
+func judgeLag(ctx context.Context, cluster Cluster, groups []*watched) error {
 	var found map[live.Lookup]int64
 	pass := func() (missing []live.Lookup) {
 		for _, w := range groups {

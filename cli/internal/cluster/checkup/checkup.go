@@ -142,7 +142,7 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 		}
 	}
 	all := slices.Collect(maps.Values(groups))
-	if err := judge(ctx, cluster, all); err != nil {
+	if err := judgeLag(ctx, cluster, all); err != nil {
 		return nil, err
 	}
 	if err := watch(ctx, cluster, o, names, groups, start); err != nil {
@@ -151,7 +151,7 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 	polled := slices.DeleteFunc(all, func(w *watched) bool { return w.polled.Equal(start) })
 	// Unless ctx has ended, a failed lookup only marks the affected groups as
 	// not checked.
-	if err := judge(ctx, cluster, polled); err != nil && ctx.Err() != nil {
+	if err := judgeLag(ctx, cluster, polled); err != nil && ctx.Err() != nil {
 		return nil, err
 	}
 	for _, name := range names {

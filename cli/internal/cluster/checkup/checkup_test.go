@@ -212,3 +212,18 @@ func TestWorstGroupComesFirst(t *testing.T) {
 		t.Errorf("order %s, want ddcba", order)
 	}
 }
+
+func TestOnlyKnownStrategiesAreJudgedByCounts(t *testing.T) {
+	for protocol, want := range map[string][2]int{"cooperative-sticky": {1, 0}, "gold": {0, 1}, "load": {0, 0}} {
+		g := group(5, 5)
+		g.Protocol = protocol
+		g.Members[0].Owned[0].Partitions = []int32{0, 1}
+		g.Members = append(g.Members, live.Member{ID: "n", Topics: []string{"t"}})
+		g.Topics[0].Owner, g.Topics[0].Committed, g.Topics[0].End = []int32{0, 0}, []int64{5, 5}, []int64{5, 5}
+		var r Report
+		r.addBalance(g, func(f Finding, _ string, _ ...any) { r.Findings = append(r.Findings, f) })
+		if [2]int{len(r.Findings), len(r.Notes)} != want {
+			t.Errorf("%s: findings %v, notes %q", protocol, r.Findings, r.Notes)
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -135,12 +136,26 @@ func (r *Report) addFindings(w *watched, o *Options) {
 		found(Finding{Kind: Missing}, "no subscribed topic exists: %s", strings.Join(names, ", "))
 	}
 	w.reportLag(lasted, found)
+	if !slices.Contains(o.Ignore, string(Unbalanced)) {
+		r.addBalance(g, found)
+	}
+}
+
+// addBalance reports uneven partition counts. They are a finding only if the
+// group's strategy is known to balance them.
+func (r *Report) addBalance(g *live.Group, found func(Finding, string, ...any)) {
 	if g.BalancesLoad() {
 		return
 	}
-	if b, err := g.Balance(); err != nil {
+	b, err := g.Balance()
+	switch {
+	case err != nil:
 		r.Notes = append(r.Notes, "balance was not checked: "+err.Error())
-	} else if !b.Even && b.Moves > 0 {
+	case b.Even || b.Moves == 0:
+	case !judge.ByCounts(g.Protocol):
+		r.Notes = append(r.Notes, fmt.Sprintf("group %s: members have %s to %s partitions; %s",
+			g.Name, output.Number(b.Min), output.Number(b.Max), judge.NotByCounts(g.Protocol)))
+	default:
 		found(Finding{Kind: Unbalanced, Moves: b.Moves},
 			"members have %s to %s partitions under %s; %s would make it %s each",
 			output.Number(b.Min), output.Number(b.Max), g.Protocol, output.Count(b.Moves, "move"),

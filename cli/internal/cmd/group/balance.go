@@ -4,17 +4,20 @@ import (
 	"fmt"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
 // balanceText describes how evenly a group's partitions are spread. It returns
 // "" if there are no members to compare.
-func balanceText(c *live.Balance) string {
+func balanceText(c *live.Balance, protocol string) string {
 	if c.Members == 0 {
 		return ""
 	}
 	text := "loads " + loads(c.Max, c.Min)
 	switch {
+	case !judge.ByCounts(protocol):
+		return text + "; " + judge.NotByCounts(output.Clean(protocol))
 	case c.Even:
 		return text + ", optimally balanced"
 	case c.Moves == 0: // only unowned partitions need assigning

@@ -48,7 +48,8 @@ the command that makes the broker assign them.
   assignor    the group uses an assignor that --expect-assignor does not list
   unstable    5 or more rebalances in 10 minutes, not counting scaling
   empty       the group has lag, but no members and no commits
-  unbalanced  partition counts could be more even, unless the strategy is load
+  unbalanced  partition counts could be more even, under range, roundrobin,
+              sticky or uniform; load and custom strategies are not judged
 
 If a group looks stuck or stalled, the command watches it for up to 15 seconds.
 With --watch, the command watches all groups for the time that you give. Use at

@@ -2,6 +2,7 @@ package group
 
 import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -25,12 +26,13 @@ type description struct {
 }
 
 type balanceDoc struct {
-	Max     float64 `json:"max"`
-	Min     float64 `json:"min"`
-	BestMax float64 `json:"best_max"`
-	BestMin float64 `json:"best_min"`
-	Moves   int     `json:"moves"`
-	Bound   bool    `json:"bound,omitempty"`
+	Max      float64 `json:"max"`
+	Min      float64 `json:"min"`
+	BestMax  float64 `json:"best_max"`
+	BestMin  float64 `json:"best_min"`
+	Moves    int     `json:"moves"`
+	Bound    bool    `json:"bound,omitempty"`
+	Unjudged bool    `json:"unjudged,omitempty"` // the strategy is not known to balance partition counts
 }
 
 type memberDoc struct {
@@ -79,7 +81,7 @@ func groupDocument(g *live.Group, c *live.Balance) description {
 	}
 	if c.Members > 0 && !g.Moving() {
 		d.Balance = &balanceDoc{Max: c.Max, Min: c.Min, BestMax: c.BestMax, BestMin: c.BestMin, Moves: c.Moves,
-			Bound: c.Estimated}
+			Bound: c.Estimated, Unjudged: !judge.ByCounts(g.Protocol)}
 	}
 	for i := range g.Members {
 		m := &g.Members[i]

@@ -120,7 +120,7 @@ func (r *report) summary() string {
 	if n := unknownLags(g); n > 0 {
 		text += fmt.Sprintf(" (partitions with unknown lag: %d)", n)
 	}
-	if c := balanceText(r.comparison); c != "" && !g.Moving() && (g.Load == nil || !g.BalancesLoad()) {
+	if c := balanceText(r.comparison, g.Protocol); c != "" && !g.Moving() && (g.Load == nil || !g.BalancesLoad()) {
 		text += "; " + c
 	}
 	return text

@@ -182,7 +182,7 @@ func TestComparison(t *testing.T) {
 		{&live.Group{Name: "g"}, ""},
 	} {
 		got, err := c.group.Balance()
-		if err != nil || balanceText(got) != c.want {
+		if err != nil || balanceText(got, "range") != c.want {
 			t.Errorf("got %v, %v, want %s", got, err, c.want)
 		}
 	}
@@ -220,5 +220,16 @@ func TestMemberRemarks(t *testing.T) {
 	const want = "idle members, without partitions: 1 of 4\nsubscriptions differ: only some members read b"
 	if got := strings.Join(memberRemarks(g), "\n"); got != want {
 		t.Error(got)
+	}
+}
+
+func TestAnUnknownStrategyGetsNoVerdict(t *testing.T) {
+	g := uneven()
+	g.Protocol = "gold"
+	for format, want := range map[output.Format]string{output.Table: "not judged", output.JSON: `"unjudged":true`} {
+		text := strings.Join(strings.Fields(render(t, g, format, false)), " ")
+		if !strings.Contains(text, want) {
+			t.Errorf("no %s in %s", want, text)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/history"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
@@ -126,6 +127,10 @@ func sentences(a *findings) []string {
 	if moved := s.Voluntary + s.Forced; moved > 0 {
 		list = append(list, fmt.Sprintf("Partitions: %d moved, %d of them because their owner was gone.", moved, s.Forced))
 	}
+	i := slices.IndexFunc(told, func(g *history.Generation) bool { return g.Measured && !judge.ByCounts(g.Assignor) })
+	if i >= 0 {
+		list = append(list, "Moves are "+judge.NotByCounts(output.Clean(told[i].Assignor))+".")
+	}
 	return list
 }
 
@@ -190,11 +195,11 @@ func (r *report) generations() *output.Grid {
 	g.Columns = append(g.Columns, output.Column{Title: "WHY", Fold: true})
 	for _, x := range r.list {
 		row := []output.Cell{{Text: strconv.Itoa(int(x.Generation))}, {Text: r.when(x.Time)}, number(x.Count, x.Count >= 0), number(x.Voluntary+x.Forced, !x.Noted),
-			number(x.Metrics.Excess, x.Measured && !x.Metrics.Bound), dash("")}
+			number(x.Metrics.Excess, x.Judged()), dash("")}
 		if x.Deleted {
 			row[0] = dash("")
 		}
-		if x.Metrics.Excess > 0 {
+		if x.Judged() && x.Metrics.Excess > 0 {
 			row[4].Style = output.Bad
 		}
 		if x.Measured {
