@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -17,6 +18,10 @@ type Result struct {
 
 	Total Total  `json:"total"`
 	Steps []Step `json:"steps,omitempty"` // the first step is the initial assignment
+
+	// MissingInputs names what the assignor reads but no step has, such as
+	// "member.labels.tier" or "signal lag".
+	MissingInputs []string `json:"missing_inputs,omitempty"`
 
 	Asserted []*simulation.Assertion `json:"-"` // the assertions that were checked, or nil
 	Failed   []simulation.Failure    `json:"-"` // the failed assertions, ordered by step
@@ -98,6 +103,15 @@ func newStep(s *simulation.Step) Step {
 	return Step{
 		Event: s.Event, Metrics: s.Metrics, Moved: len(s.Moved), Rounds: s.Rounds, Disturbed: disturbed(s), Stopped: s.Assignment.Stopped,
 	}
+}
+
+// missingInputs returns the inputs that the assignor reads but no step has.
+func missingInputs(a strategy.Assignor, steps []simulation.Step) []string {
+	groups := make([]*strategy.Group, len(steps))
+	for i := range steps {
+		groups[i] = steps[i].Group
+	}
+	return policy.Absent(policy.Reads(a), groups...)
 }
 
 // disturbed counts the members that owned partitions and whose assignment

@@ -74,6 +74,7 @@ func run(ctx context.Context, w Workload, seed uint64, spec string, a strategy.A
 		r.Simulation = s
 	}
 	r.Total = total(r.Steps)
+	r.MissingInputs = missingInputs(a, s.Steps)
 	return r, r.assert(ctx, s, append(q.Scenario.Assertions[:len(q.Scenario.Assertions):len(q.Scenario.Assertions)], o.Assertions...))
 }
 

@@ -27,9 +27,9 @@ func Measured(g *strategy.Group) (*strategy.Table, *workload.Model) {
 	return t, workload.ModelOf(t)
 }
 
-// Unmeasured returns a warning if an assignor uses load signals but no step has
+// unmeasured returns a warning if an assignor uses load signals but no step has
 // load measurements. In all other cases, it returns "".
-func (s *Case) Unmeasured(spec string, a strategy.Assignor, steps []simulation.Step) string {
+func (s *Case) unmeasured(spec string, a strategy.Assignor, steps []simulation.Step) string {
 	measured := func(step simulation.Step) bool {
 		_, model := Measured(step.Group)
 		return model != nil

@@ -14,7 +14,10 @@ import (
 // MissingMessage is the log message for the result of [Inputs.Missing].
 const MissingMessage = "the assignor reads inputs that are missing here"
 
-const signalPrefix = "signal "
+const (
+	signalPrefix = "signal "
+	labelPrefix  = strategy.InputLabels + "."
+)
 
 // Reads returns the names of the inputs and signals that the assignor reads.
 // Signal names have a prefix, as in "signal lag".
@@ -32,8 +35,11 @@ func Reads(a strategy.Assignor) []string {
 func Has(g *strategy.Group, input string) bool {
 	member := func(has func(strategy.Member) bool) bool { return slices.ContainsFunc(g.Members, has) }
 	topic := func(has func(strategy.Topic) bool) bool { return slices.ContainsFunc(g.Topics, has) }
-	if len(g.Members) == 0 || !topic(func(t strategy.Topic) bool { return t.Partitions > 0 }) {
+	if isEmpty(g) {
 		return true
+	}
+	if label, ok := strings.CutPrefix(input, labelPrefix); ok {
+		return member(func(m strategy.Member) bool { _, ok := m.Labels[label]; return ok })
 	}
 	switch input {
 	case strategy.InputGroupName:
@@ -57,6 +63,12 @@ func Has(g *strategy.Group, input string) bool {
 	return !signal || name == strategy.SignalLag && Has(g, strategy.InputWeights) || // weights stand in for lag
 		topic(func(t strategy.Topic) bool { return len(t.Signals[name]) > 0 }) ||
 		member(func(m strategy.Member) bool { _, ok := m.Signals[name]; return ok })
+}
+
+// isEmpty reports whether g has no members or no partitions.
+func isEmpty(g *strategy.Group) bool {
+	return len(g.Members) == 0 ||
+		!slices.ContainsFunc(g.Topics, func(t strategy.Topic) bool { return t.Partitions > 0 })
 }
 
 func hasRack(racks []string) bool {

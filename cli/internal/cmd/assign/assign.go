@@ -18,6 +18,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -117,6 +118,7 @@ type lineAssigner struct {
 	assignor         strategy.Assignor
 	members          *membertable.Table
 	warner           output.Warner
+	inputs           policy.Inputs
 	answered, failed int
 	line             []byte // reused buffer
 }
@@ -200,6 +202,10 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 			err = fmt.Errorf("%s panicked: %v", w.opts.strategy, r)
 		}
 	}()
+	missing := w.inputs.Missing(policy.Absent(policy.Reads(w.assignor), group), group)
+	if len(missing) > 0 {
+		w.warner.Warn(where, []string{policy.MissingWarning(missing)})
+	}
 	if answer, err = w.assignor.Assign(ctx, group); err != nil {
 		return strategy.Assignment{}, err
 	}

@@ -103,16 +103,22 @@ func closeAll(list []bench.Strategy) error {
 func (o *options) runAll(ctx context.Context, s *bench.Suite, w writer, pages *book) (done int, err error) {
 	o.io.Linger.Store(int64(linger))
 	bar := newBar(o.io, s.Runs())
-	defer bar.clear()
+	var missing missingInputs
 	err = s.Run(ctx, func(r *bench.Result) error {
 		done++
 		bar.show(done, r.Workload)
 		w.verdicts().add(r)
+		missing.add(r)
 		if err := pages.add(r); err != nil {
 			return err
 		}
 		return w.result(r)
 	})
+	bar.clear()
+	for _, note := range missing.notes() {
+		fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, note)
+		pages.note(note)
+	}
 	return done, err
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -72,6 +73,9 @@ type session struct {
 	failure  atomic.Pointer[error] // first output error
 
 	hookOutput io.Writer
+
+	assignors []strategy.Assignor
+	inputs    policy.Inputs
 }
 
 func (s *session) close() {
@@ -118,6 +122,7 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 		}
 		cfg.Assignors = append(cfg.Assignors, specified{a, spec})
 	}
+	s.assignors = cfg.Assignors
 	if o.trace != "" {
 		f, err := os.OpenFile(o.trace, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 		if err != nil {
@@ -242,6 +247,7 @@ func (s *session) hook(flag, command string) *hook {
 func (s *session) observe(e consumer.Event) {
 	if ended, ok := e.(consumer.RebalanceEnded); ok {
 		s.ask(&ended)
+		s.warnOfPolicy(&ended)
 	}
 	if text := warning(e); text != "" {
 		s.problem(text)

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // warning returns the message to print for an event, or "" if the user need not
@@ -55,4 +57,25 @@ func warning(e consumer.Event) string {
 		return fmt.Sprintf("the group coordinator is unavailable: %v", e.Err)
 	}
 	return ""
+}
+
+// warnOfPolicy warns of missing inputs and unassigned partitions, if this
+// member led the rebalance.
+func (s *session) warnOfPolicy(e *consumer.RebalanceEnded) {
+	d := e.Decision
+	if d == nil {
+		return
+	}
+	var missing []string
+	for _, a := range s.assignors {
+		if a.Name() == e.Assignor {
+			missing = s.inputs.Missing(policy.Absent(strategy.InputsOf(a), d.Group), d.Group)
+		}
+	}
+	unassigned := policy.UnassignedOf(d.Group, d.Assignment)
+	for _, text := range []string{policy.MissingWarning(missing), unassigned.Warning()} {
+		if text != "" {
+			s.problem(text)
+		}
+	}
 }

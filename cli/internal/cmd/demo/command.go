@@ -5,6 +5,7 @@ package demo
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -186,11 +188,24 @@ func (o *options) check(hasDuration bool) error {
 		if err != nil {
 			return err
 		}
+		o.warnOfInputs(spec, a)
 		if err := strategy.Close(a); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// warnOfInputs names the inputs that a strategy reads but the demo's members
+// lack: they have no labels, racks or instance ids.
+func (o *options) warnOfInputs(spec string, a strategy.Assignor) {
+	reads := slices.DeleteFunc(strategy.InputsOf(a), func(name string) bool {
+		return !strings.HasPrefix(name, "member.")
+	})
+	missing := policy.Absent(reads, &strategy.Group{Topics: o.topics, Members: make([]strategy.Member, 1)})
+	if len(missing) > 0 {
+		fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, source.MissingNote(spec, "here", missing))
+	}
 }
 
 // live reports whether the demo can draw a full-screen view on a terminal.

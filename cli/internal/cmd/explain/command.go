@@ -157,7 +157,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	if note := inputs[0].Unmeasured(spec, a, result.Steps); note != "" {
+	for _, note := range inputs[0].Missing(spec, a, result.Steps) {
 		o.Say(o.IO.Name + ": " + note)
 	}
 	if o.step >= len(result.Steps) {

@@ -24,6 +24,7 @@ type replayed struct {
 	results  []*simulation.Result
 	failed   [][]simulation.Failure // failed assertions per result; nil without assertions
 	costs    [][]protocols.Costs    // rebalance costs per result and protocol
+	notes    []string               // inputs that the strategies miss
 	verdicts verdict.Verdicts
 }
 
@@ -61,6 +62,10 @@ func run(ctx context.Context, o *options) (err error) {
 		result, err := simulation.Run(ctx, &r.loaded.Scenario, list[i], a)
 		if err != nil {
 			return err
+		}
+		for _, note := range r.loaded.Missing(list[i], a, result.Steps) {
+			o.Say(o.IO.Name + ": " + note)
+			r.notes = append(r.notes, note)
 		}
 		failed, err := r.verdicts.Check(ctx, "", result, o.assertions)
 		if err != nil {

@@ -282,7 +282,7 @@ func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case
 		return fmt.Errorf("--what-if accepts only one case, but the input has %d", len(inputs))
 	}
 	r.counts = r.counts && !o.structured()
-	list, err := r.whatIf(ctx, &inputs[0].Scenario, o.whatIf)
+	list, err := r.whatIf(ctx, &inputs[0], o.whatIf)
 	if err != nil {
 		return err
 	}

@@ -154,15 +154,11 @@ func utilisationRows(g *output.Grid, columns []utilisations, names *output.Names
 	g.Heading(fmt.Sprintf("--full shows all %d members", len(all)))
 }
 
-// noteWhatIf warns that --what-if ignores utilisation. It also warns of inputs
-// that a strategy reads but the scenario does not provide.
+// noteWhatIf warns that --what-if ignores utilisation.
 func (r *runner) noteWhatIf(s *source.Case) {
 	g := &s.Scenario.Group
 	if _, model := source.Measured(g); model != nil {
 		r.note("--what-if does not compare utilisation, but --join N does. In all, " +
 			output.MembersNeeded(model.MembersNeeded(), len(g.Members)) + ".")
-	}
-	for _, c := range r.strategies {
-		r.noteMissing(s, c, []simulation.Step{{Group: g}})
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -73,7 +74,8 @@ type comparison struct {
 
 // whatIf computes a fresh assignment for each group size. It uses the existing
 // members first, and adds new ones as needed.
-func (r *runner) whatIf(ctx context.Context, of *simulation.Scenario, c counts) ([]comparison, error) {
+func (r *runner) whatIf(ctx context.Context, input *source.Case, c counts) ([]comparison, error) {
+	of := &input.Scenario
 	group := &of.Group
 	all := slices.Clone(group.Members)
 	for i := range all {
@@ -96,6 +98,9 @@ func (r *runner) whatIf(ctx context.Context, of *simulation.Scenario, c counts) 
 			scenario := simulation.Scenario{Group: *group, Describe: of.Describe}
 			scenario.Group.Members = all[:n]
 			result, err := simulation.Run(ctx, &scenario, s.spec, s.assignor)
+			if err == nil && n == c.to {
+				r.noteMissing(input, *s, result.Steps)
+			}
 			if err == nil && r.counts {
 				result, err = byCounts(result)
 			}
