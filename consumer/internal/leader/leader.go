@@ -77,8 +77,7 @@ type Planner struct {
 	opts      *Options
 	assignors map[string]*strategy.FallbackAssignor // by protocol name
 	names     []string                              // the protocol names of opts.Assignors
-	// the result of [protocol.IsRaw] for each assignor, by protocol name
-	raw       map[string]bool
+	formats   map[string]policy.Format              // by protocol name
 	hooks     *policy.HookQueue
 	recovery  policy.Recovery
 	collector *collector
@@ -89,7 +88,7 @@ type Planner struct {
 func New(ctx context.Context, opts Options) *Planner {
 	opts.failures = &wait.LogLimit{}
 	p := &Planner{
-		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{}, raw: map[string]bool{},
+		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{}, formats: map[string]policy.Format{},
 		hooks: &policy.HookQueue{Timeout: HookTimeout}, collector: newCollector(ctx, &opts),
 	}
 	p.hooks.OnHang = func(hook string) {
@@ -106,7 +105,7 @@ func New(ctx context.Context, opts Options) *Planner {
 			own.Logger = opts.AssignorLogger
 		}
 		p.assignors[a.Name()], p.names = &own, append(p.names, a.Name())
-		p.raw[a.Name()] = protocol.IsRaw(a)
+		p.formats[a.Name()] = policy.FormatOf(a)
 	}
 	return p
 }
@@ -174,11 +173,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		result.Err = fmt.Errorf("consumer: the group chose assignor %q, which this member did not offer", req.Protocol)
 		return result
 	}
-	decode := protocol.DecodeJoin
-	if p.raw[req.Protocol] {
-		decode = protocol.DecodeRawJoin
-	}
-	join := decode(req.Protocol, req.Members)
+	join := p.formats[req.Protocol].DecodeJoin(req.Members)
 	for _, r := range join.Remarks {
 		o.Log.Warn("a member sent unusual subscription metadata", "remark", r.String())
 	}
@@ -260,9 +255,9 @@ func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()
 			return
 		}
 		var err error
-		if r.Group = p.opts.Group; p.raw[assignorName] {
-			r.UserData = slices.Clone(r.UserData) // the member still reads the original slice
-		} else if r.UserData, err = policy.ReceivedData(assignorName, r.UserData); err != nil {
+		r.Group = p.opts.Group
+		r.UserData, err = p.formats[assignorName].ReceivedData(r.UserData)
+		if err != nil {
 			p.opts.Log.Warn("decoding the assignment's user data failed", "error", err)
 		}
 		p.opts.guard("notifying an assignor", assignorName, func() error {

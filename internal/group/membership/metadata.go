@@ -38,14 +38,7 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 			Version: protocol.Newest, Topics: topics, Owned: owned, Generation: generation, Rack: m.cfg.Rack,
 		}
 		var err error
-		switch {
-		case o.Name != protocol.StickyName && o.Raw:
-			s.UserData = m.userData[o.Name]
-		case o.Name != protocol.StickyName:
-			s.UserData, err = m.userDataOf(&o, releasing)
-		case m.generation != strategy.NoGeneration:
-			s.UserData, err = protocol.AppendSticky(nil, m.previous.lists(), m.generation)
-		}
+		s.UserData, err = m.userDataOf(&o, releasing)
 		if err == nil {
 			out[i].Metadata, err = s.AppendBinary(nil)
 		}
@@ -69,8 +62,7 @@ func (m *Machine) described() *protocol.UserData {
 	return &protocol.UserData{Labels: m.cfg.Labels, Capacity: m.cfg.Capacity, Draining: m.draining}
 }
 
-// userDataOf encodes a [protocol.UserData] for an assignor. The partition lists
-// in the user data are only hints, so they are truncated to fit the size limit.
+// userDataOf encodes the user data of one assignor's subscription.
 func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u := m.described()
 	u.Follows, u.Nudge, u.Assignor = m.cfg.handsOver(), m.cfg.Nudge, m.userData[o.Name]
@@ -78,25 +70,12 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	if slices.Contains(m.uptime, o.Name) {
 		u.Started = m.cfg.Started
 	}
-	data, err := u.AppendBinary(nil)
-	if err != nil {
-		return nil, err
+	j := protocol.Joiner{Name: o.Name, Protocol: o.Protocol, Raw: o.Raw, Self: *u, Preparation: m.describePreparation}
+	j.Previous.Generation = m.generation
+	if !m.cfg.cooperative() || o.Name == protocol.StickyName {
+		j.Previous.Partitions = m.previous.lists()
 	}
-	if u.Preparation = m.describePreparation((protocol.MaxUserData - len(data)) / 2); !u.Fits(u.Assignor) {
-		u.Preparation = protocol.Preparation{}
-	}
-	if data, err = u.AppendBinary(data[:0]); err != nil {
-		return nil, err
-	}
-	room := protocol.MaxUserData - len(data)
-	understood := o.Protocol != strategy.ProtocolCooperative || protocol.NamedCooperative(o.Name)
-	if len(m.previous) > 0 && understood && !m.cfg.cooperative() {
-		u.Previous = &protocol.Previous{Generation: m.generation, Partitions: protocol.Fit(m.previous.lists(), room-4)}
-	}
-	u.Releasing = protocol.Fit(releasing.lists(), room)
-	u.Expecting = protocol.Fit(m.coming.lists(), room/2)
-	if len(u.Expecting) > 0 {
-		u.Releasing = protocol.Fit(u.Releasing, room/2)
-	}
-	return u.AppendBinary(data[:0])
+	j.Releasing = releasing.lists()
+	j.Expecting = m.coming.lists()
+	return j.UserData()
 }

@@ -7,14 +7,30 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// RemoteHooks is an assignor that has both hooks only to forward them, as a
+// plugin's has.
+type RemoteHooks interface {
+	// Hooks reports which hooks have an effect.
+	Hooks() (userData, onAssignment bool)
+}
+
+// HasHooks reports which hooks an assignor has.
+func HasHooks(a strategy.Assignor) (userData, onAssignment bool) {
+	provider, userData := strategy.As[strategy.UserDataProvider](a)
+	if remote, ok := provider.(RemoteHooks); ok {
+		userData, _ = remote.Hooks()
+	}
+	notifier, onAssignment := strategy.As[strategy.Notifier](a)
+	if remote, ok := notifier.(RemoteHooks); ok {
+		_, onAssignment = remote.Hooks()
+	}
+	return userData, onAssignment
+}
+
 // Hooks returns the names of the assignor's hooks. A caller that cannot run
 // hooks uses the names in its warning.
 func Hooks(a strategy.Assignor) (names []string) {
-	_, userData := strategy.As[strategy.UserDataProvider](a)
-	_, onAssignment := strategy.As[strategy.Notifier](a)
-	if plugin, ok := strategy.As[interface{ Hooks() (bool, bool) }](a); ok {
-		userData, onAssignment = plugin.Hooks()
-	}
+	userData, onAssignment := HasHooks(a)
 	if userData {
 		names = append(names, "the UserData hook")
 	}

@@ -1,0 +1,62 @@
+package protocol
+
+import "github.com/assignkit/assignkit/strategy"
+
+// A Joiner is what a member reports in the user data of one subscription.
+type Joiner struct {
+	Name     string            // the assignor's protocol name
+	Protocol strategy.Protocol // the assignor's rebalance protocol
+	Raw      bool              // see [IsRaw]
+
+	Self UserData // without lists of partitions
+	// Previous is the last assignment of a member that has revoked it.
+	Previous             Previous
+	Releasing, Expecting []strategy.TopicPartitions
+	// Preparation describes the member's preparations in at most room bytes. It
+	// may be nil.
+	Preparation func(room int) Preparation
+}
+
+// UserData encodes as much as the assignor's format can carry.
+func (j *Joiner) UserData() ([]byte, error) {
+	switch {
+	case j.Name == StickyName && j.Previous.Generation == strategy.NoGeneration:
+		return nil, nil
+	case j.Name == StickyName:
+		return AppendSticky(nil, j.Previous.Partitions, j.Previous.Generation)
+	case j.Raw:
+		return j.Self.Assignor, nil
+	}
+	return j.envelope()
+}
+
+// envelope encodes a [UserData]. Its partition lists are only hints, so they
+// are truncated to fit the size limit.
+func (j *Joiner) envelope() ([]byte, error) {
+	u := j.Self
+	data, err := u.AppendBinary(nil)
+	if err != nil {
+		return nil, err
+	}
+	if j.Preparation != nil {
+		u.Preparation = j.Preparation((MaxUserData - len(data)) / 2)
+	}
+	if !u.Fits(u.Assignor) {
+		u.Preparation = Preparation{}
+	}
+	data, err = u.AppendBinary(data[:0])
+	if err != nil {
+		return nil, err
+	}
+	room := MaxUserData - len(data)
+	understood := j.Protocol != strategy.ProtocolCooperative || NamedCooperative(j.Name)
+	if len(j.Previous.Partitions) > 0 && understood {
+		u.Previous = &Previous{Generation: j.Previous.Generation, Partitions: Fit(j.Previous.Partitions, room-4)}
+	}
+	u.Releasing = Fit(j.Releasing, room)
+	u.Expecting = Fit(j.Expecting, room/2)
+	if len(u.Expecting) > 0 {
+		u.Releasing = Fit(u.Releasing, room/2)
+	}
+	return u.AppendBinary(data[:0])
+}
