@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -44,7 +45,7 @@ func run(ctx context.Context, w Workload, seed uint64, spec string, a strategy.A
 	if err != nil {
 		return nil, err
 	}
-	m := &measured{Assignor: a, other: q.Other, time: o.Time, answering: a}
+	m := &measured{Assignor: a, other: q.Other, time: o.Time}
 	s, err := simulation.Run(ctx, q.Scenario, spec, m)
 	if err != nil {
 		return nil, err
@@ -101,32 +102,37 @@ func (r *Result) assert(ctx context.Context, s *simulation.Result, assertions []
 // assignor. It is not safe for concurrent use.
 type measured struct {
 	strategy.Assignor
-	other     func(*strategy.Group) strategy.Assignor
-	answering strategy.Assignor // the assignor of the last call
-	time      bool
-	calls     []Cost
+	other  func(*strategy.Group) strategy.Assignor
+	chosen strategy.Assignor // the last result of Choose
+	time   bool
+	calls  []Cost
 }
 
 func (m *measured) Unwrap() strategy.Assignor { return m.Assignor }
 
-// Protocol returns the rebalance protocol of the assignor that handled the last
-// call, so that the assignment is validated under that protocol.
-func (m *measured) Protocol() strategy.Protocol { return strategy.ProtocolOf(m.answering) }
+var _ preview.Chooser = (*measured)(nil)
+
+// Choose tells the simulation whose protocol, hooks and metrics apply to g.
+func (m *measured) Choose(g *strategy.Group) (a strategy.Assignor, substitute bool) {
+	m.chosen = m.Assignor
+	if m.other == nil {
+		return m.chosen, false
+	}
+	other := m.other(g)
+	if other != nil {
+		m.chosen = other
+	}
+	return m.chosen, other != nil
+}
 
 func (m *measured) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	m.answering = m.Assignor
-	if m.other != nil {
-		if a := m.other(g); a != nil {
-			m.answering = a
-		}
-	}
 	if !m.time {
-		return m.answering.Assign(ctx, g)
+		return m.chosen.Assign(ctx, g)
 	}
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	began := time.Now()
-	answer, err := m.answering.Assign(ctx, g)
+	answer, err := m.chosen.Assign(ctx, g)
 	took := time.Since(began)
 	runtime.ReadMemStats(&after)
 	m.calls = append(m.calls, Cost{took.Nanoseconds(), after.Mallocs - before.Mallocs, after.TotalAlloc - before.TotalAlloc})

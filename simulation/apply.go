@@ -13,6 +13,7 @@ import (
 type change struct {
 	text    string
 	leave   []string          // member ids
+	restart []string          // ids of static members that restart in place
 	replace []strategy.Member // new metadata for existing members; nil Topics means all topics
 	join    []strategy.Member
 	topics  func(t *state) error // changes the topics

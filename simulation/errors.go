@@ -55,16 +55,22 @@ func (e *RunError) Error() string {
 
 func (e *RunError) Unwrap() error { return e.Err }
 
-// UnsettledError names the partitions that a cooperative assignor still withheld in the last of [MaxRounds] rounds.
+// UnsettledError names the partitions that a cooperative assignor still withheld
+// when the simulation gave up; see [MaxRounds].
 type UnsettledError struct {
 	Partitions []string // the first few partitions, sorted, each as "topic-number"
 	More       int      // the number of partitions that are not listed
+	Rounds     int      // the number of rounds that ran
 }
 
 func (e *UnsettledError) Error() string {
+	prefix := fmt.Sprintf("not settled after %d rounds", max(e.Rounds, MaxRounds))
+	if len(e.Partitions) == 0 {
+		return prefix + ": each round revokes partitions"
+	}
 	more := ""
 	if e.More > 0 {
 		more = fmt.Sprintf(" and %d more", e.More)
 	}
-	return fmt.Sprintf("not settled after %d rounds: %s%s still withheld", MaxRounds, strings.Join(e.Partitions, ", "), more)
+	return fmt.Sprintf("%s: %s%s still withheld", prefix, strings.Join(e.Partitions, ", "), more)
 }

@@ -39,7 +39,7 @@ func (r *runner) playBack(step *Step) error {
 		if err := checkRecorded(table, &a); err != nil {
 			return fmt.Errorf("round %d: %w", i+1, err)
 		}
-		r.round(step, table, &a)
+		r.round(step, table, &a, nil)
 	}
 	return nil
 }

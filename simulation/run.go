@@ -3,14 +3,11 @@ package simulation
 import (
 	"context"
 	"slices"
-	"strconv"
 
+	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// MaxRounds is the maximum number of rounds in a cooperative rebalance. Two
-// rounds are enough for any event.
-const MaxRounds = 5
 
 // A Result is the outcome of running a scenario with one strategy.
 type Result struct {
@@ -70,6 +67,7 @@ func (r *runner) run(ctx context.Context, s *Scenario, spec string) (*Result, er
 	if err != nil {
 		return nil, err
 	}
+	defer r.closeHooks()
 	r.state, r.result = t, &Result{Strategy: spec, Steps: make([]Step, 0, steps)}
 	if err := r.step(ctx, &change{text: "start"}, nil); err != nil {
 		return nil, err
@@ -95,6 +93,7 @@ func (r *runner) run(ctx context.Context, s *Scenario, spec string) (*Result, er
 type runner struct {
 	state    *state
 	assignor strategy.Assignor
+	hooks    *preview.Hooks          // nil before the assignor's first round
 	played   bool                    // replay recorded assignments instead of calling the assignor
 	recorded [][]strategy.Assignment // indexed by step and round
 	result   *Result
@@ -108,6 +107,7 @@ func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) er
 	fail := func(err error) error {
 		return &RunError{Strategy: r.result.Strategy, Step: len(r.result.Steps), Event: c.text, Err: err}
 	}
+	r.stopMembers(c)
 	err := ctx.Err()
 	switch {
 	case err != nil:
@@ -148,31 +148,33 @@ func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) er
 	return nil
 }
 
-// rebalance runs the assignor in rounds until it withholds no partition.
-func (r *runner) rebalance(ctx context.Context, step *Step) error {
-	for step.Rounds < MaxRounds {
-		r.state.generation++
-		g := r.state.group()
-		table, err := strategy.Tabulate(g)
-		if err != nil {
-			return err
-		}
-		a, err := assign(ctx, r.assignor, table)
-		if err != nil {
-			return err
-		}
-		if r.round(step, table, &a) == 0 {
-			return nil
-		}
+func (r *runner) closeHooks() {
+	if r.hooks != nil {
+		r.hooks.Close()
 	}
-	return unsettled(&step.Assignment)
+}
+
+// stopMembers discards the hook state of the members that a change stops.
+func (r *runner) stopMembers(c *change) {
+	if r.hooks == nil {
+		return
+	}
+	for _, id := range c.leave {
+		r.hooks.Leave(id)
+	}
+	for _, id := range c.restart {
+		r.hooks.Restart(id)
+	}
 }
 
 // round applies an assignment and returns the number of withheld partitions.
-func (r *runner) round(step *Step, table *strategy.Table, a *strategy.Assignment) (withheld int) {
+func (r *runner) round(
+	step *Step, table *strategy.Table, a *strategy.Assignment, hints map[string]protocol.UserData,
+) (withheld int) {
 	g := table.Group
 	share(g, a)
-	r.state.settle(a)
+	r.state.leader = g.Leader // a leader stays one until it leaves
+	r.state.settle(a, hints)
 	for i := range a.Unassigned {
 		if a.Unassigned[i].Reason == strategy.ReasonWithheld {
 			withheld++
@@ -183,31 +185,6 @@ func (r *runner) round(step *Step, table *strategy.Table, a *strategy.Assignment
 	}
 	step.Assignment = *a
 	return withheld
-}
-
-// assign runs the assignor and validates its result. A panic becomes an error.
-// If ctx is done first, assign abandons the assignor's goroutine.
-func assign(ctx context.Context, a strategy.Assignor, t *strategy.Table) (strategy.Assignment, error) {
-	type result struct {
-		answer strategy.Assignment
-		err    error
-	}
-	done := make(chan result, 1)
-	go func() {
-		var r result
-		defer func() { done <- r }()
-		defer strategy.Recover(&r.err)
-		r.answer, r.err = a.Assign(ctx, t.Group)
-	}()
-	select {
-	case r := <-done:
-		if r.err != nil {
-			return r.answer, r.err
-		}
-		return r.answer, t.Validate(&r.answer, strategy.ProtocolOf(a))
-	case <-ctx.Done():
-		return strategy.Assignment{}, ctx.Err()
-	}
 }
 
 // share saves memory between consecutive steps. If a member's assignment has
@@ -235,19 +212,4 @@ func share(g *strategy.Group, a *strategy.Assignment) {
 
 func equalLists(a, b []strategy.TopicPartitions) bool {
 	return slices.EqualFunc(a, b, strategy.TopicPartitions.Equal)
-}
-
-func unsettled(a *strategy.Assignment) error {
-	const shown = 10
-	e := &UnsettledError{}
-	for i := range a.Unassigned {
-		switch u := &a.Unassigned[i]; {
-		case u.Reason != strategy.ReasonWithheld:
-		case len(e.Partitions) < shown:
-			e.Partitions = append(e.Partitions, u.Topic+"-"+strconv.Itoa(int(u.Partition)))
-		default:
-			e.More++
-		}
-	}
-	return e
 }

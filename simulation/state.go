@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -106,12 +107,13 @@ func (t *state) group() *strategy.Group {
 }
 
 // settle records each member's assigned partitions as owned in the current
-// generation.
-func (t *state) settle(a *strategy.Assignment) {
+// generation, and those that the hints announce as expected.
+func (t *state) settle(a *strategy.Assignment, hints map[string]protocol.UserData) {
 	members := slices.Clone(t.members)
 	for i := range members {
 		members[i].Owned = a.Members[members[i].ID]
 		members[i].Generation = t.generation
+		members[i].Releasing, members[i].Expecting = nil, hints[members[i].ID].Coming
 	}
 	t.members = members
 }

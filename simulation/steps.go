@@ -111,7 +111,7 @@ func (d *deployment) batch(members []*strategy.Member, surge int) {
 		if m.InstanceID == "" {
 			d.steps = append(d.steps, change{text: "leave " + m.ID, leave: []string{m.ID}})
 		} else {
-			d.steps = append(d.steps, change{text: "leave " + m.ID, quiet: true})
+			d.steps = append(d.steps, change{text: "leave " + m.ID, restart: []string{m.ID}, quiet: true})
 		}
 	}
 	for _, m := range later {
@@ -150,6 +150,8 @@ func (e Restart) changes(s *state) ([]change, error) {
 			c.quiet = false
 			c.leave = append(c.leave, m.ID)
 			c.join = append(c.join, s.replacement(m, taken))
+		} else {
+			c.restart = append(c.restart, m.ID)
 		}
 	}
 	c.text = "restart " + enumerate(names)

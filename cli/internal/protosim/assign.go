@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -45,7 +46,10 @@ func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 			asked.Leader = name
 		}
 		m.ID, m.Capacity, m.Draining, m.Labels = name, p.spec.Capacity, m.Draining || p.spec.Draining, p.spec.Labels
-		m.Rack, m.Uptime, m.Signals, m.UserData = p.spec.Rack, p.spec.Uptime, p.spec.Signals, p.spec.UserData
+		m.Rack, m.Uptime, m.Signals = p.spec.Rack, p.spec.Uptime, p.spec.Signals
+		if !c.hooks.Exist() {
+			m.UserData = p.spec.UserData
+		}
 	}
 	slices.SortFunc(asked.Members, func(a, b strategy.Member) int { return a.Compare(&b) })
 	answer, err := c.runAssignor(&asked)
@@ -58,7 +62,10 @@ func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 	for name, list := range answer.Members {
 		named.Members[wireID[name]] = list
 	}
-	named.UserData = nil
+	named.UserData = make(map[string][]byte, len(answer.UserData))
+	for name, data := range answer.UserData {
+		named.UserData[wireID[name]] = data
+	}
 	named.Unassigned = slices.Clone(answer.Unassigned)
 	for i := range named.Unassigned {
 		if u := &named.Unassigned[i]; u.For != "" {
@@ -75,7 +82,11 @@ func (c *classic) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 	if c.owners != nil {
 		return claimed(c.owners, g), nil
 	}
-	answer, err := c.assignor.Assign(c.ctx, g)
+	ctx, err := c.hooks.Lead(c.ctx, g)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	answer, err := c.assignor.Assign(ctx, g)
 	if err == nil {
 		err = strategy.Validate(g, &answer, strategy.ProtocolOf(c.assignor))
 	}
@@ -139,6 +150,9 @@ func (c *classic) encode(
 // adaptAssignor returns an eager or cooperative version of the assignor, as the
 // protocol requires.
 func adaptAssignor(p Protocol, a strategy.Assignor) (strategy.Assignor, error) {
+	if each, ok := a.(*preview.PerMember); ok {
+		return each.Map(func(a strategy.Assignor) (strategy.Assignor, error) { return adaptAssignor(p, a) })
+	}
 	cooperative := strategy.ProtocolOf(a) == strategy.ProtocolCooperative
 	switch {
 	case p == Eager && cooperative:

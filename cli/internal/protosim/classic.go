@@ -10,6 +10,8 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -22,6 +24,8 @@ type classic struct {
 	clock
 	cfg      Config
 	assignor strategy.Assignor
+	format   policy.Format
+	hooks    *preview.Hooks
 	rng      *rand.Rand
 	ctx      context.Context // the context of the change being simulated
 
@@ -46,6 +50,7 @@ type classic struct {
 
 func newClassic(cfg Config, topics []strategy.Topic, a strategy.Assignor) *classic {
 	c := &classic{cfg: cfg, assignor: a, rng: rand.New(rand.NewPCG(cfg.Seed, 1)), members: map[string]*process{}, ledger: newLedger()}
+	c.format, c.hooks = policy.FormatOf(a), preview.NewHooks(groupName, a)
 	c.broker = newBroker(c)
 	c.setTopics(topics)
 	return c

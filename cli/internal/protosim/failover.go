@@ -68,6 +68,7 @@ func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strate
 		if err != nil {
 			return nil, Cost{}, err
 		}
+		defer g.Close()
 		c := g.simulator.(*classic)
 		if _, err := c.apply(ctx, &Change{Join: members}); err != nil {
 			return nil, Cost{}, err

@@ -60,3 +60,10 @@ func (g *Group) Apply(ctx context.Context, c Change) (Cost, error) { return g.si
 
 // Owned returns the members and the partitions that they claim, sorted by id.
 func (g *Group) Owned() []strategy.Member { return g.simulator.owned() }
+
+// Close closes the assignors that were created for the members.
+func (g *Group) Close() {
+	if c, ok := g.simulator.(*classic); ok {
+		c.hooks.Close()
+	}
+}

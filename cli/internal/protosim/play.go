@@ -28,6 +28,7 @@ func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assi
 	if err != nil {
 		return nil, err
 	}
+	defer g.Close()
 	costs := make([]Cost, len(r.Steps))
 	var before *strategy.Group
 	for i := range r.Steps {

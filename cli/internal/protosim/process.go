@@ -6,7 +6,6 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -33,13 +32,15 @@ type process struct {
 
 // launch starts a process.
 func (c *classic) launch(spec strategy.Member) {
-	name := c.assignor.Name()
 	cfg := membership.Config{
 		Group: groupName, ClientID: spec.ID, InstanceID: spec.InstanceID, Rack: spec.Rack,
-		Offers:   []membership.Offer{{Name: name, Protocol: strategy.ProtocolOf(c.assignor)}},
+		Offers:   []membership.Offer{{Name: c.format.Name, Raw: c.format.Raw, Protocol: strategy.ProtocolOf(c.assignor)}},
 		HandOver: c.cfg.Protocol == HandOver, Steady: c.cfg.Protocol != HandOver,
 		Prepares: c.cfg.Protocol == HandOver && c.cfg.Prepare > 0,
 		Session:  c.cfg.Session, Rebalance: c.cfg.Rebalance, Heartbeat: c.cfg.Heartbeat, Seed: c.rng.Uint64(),
+	}
+	if c.hooks.Exist() {
+		cfg.UserData = time.Second // joins wait for sendUserData, which takes no time
 	}
 	machine, err := membership.New(cfg)
 	if err != nil {
@@ -55,6 +56,7 @@ func (c *classic) launch(spec strategy.Member) {
 	c.order = append(c.order, p)
 	p.step(membership.Subscribe{Topics: spec.Topics, Known: c.counts})
 	p.step(membership.Start{})
+	p.sendUserData()
 }
 
 // update changes the member's metadata and makes it rejoin.
@@ -63,6 +65,7 @@ func (p *process) update(spec strategy.Member) {
 	p.spec = spec
 	if !slices.Equal(topics, spec.Topics) {
 		p.step(membership.Subscribe{Topics: spec.Topics, Known: p.c.counts})
+		p.sendUserData()
 		return
 	}
 	p.step(membership.Rejoin{Reason: "the member says something else of itself", Cause: membership.MemberChanged})
@@ -80,6 +83,7 @@ func (p *process) crash() {
 
 func (p *process) exit() {
 	p.gone = true
+	p.c.hooks.Leave(p.spec.ID)
 	p.end()
 }
 
@@ -94,6 +98,9 @@ func (p *process) step(in membership.Input) {
 	}
 	for _, tp := range out.Stop {
 		p.stop(tp)
+	}
+	if out.Assigned != nil {
+		p.receive(out.Assigned)
 	}
 	if out.Callback != nil {
 		p.call(out.Callback)
@@ -228,7 +235,7 @@ func (p *process) settled() bool {
 // plan computes and encodes the leader's assignment.
 func (c *classic) plan(compute *membership.Compute) membership.Computed {
 	in := membership.Computed{Generation: compute.Generation, Topics: c.counts}
-	join := protocol.DecodeJoin(compute.Protocol, compute.Members)
+	join := c.format.DecodeJoin(compute.Members)
 	group := handover.Pin(join, join.Group(groupName, compute.Generation, compute.Leader, c.topics))
 	answer, err := c.decide(group)
 	if err == nil {

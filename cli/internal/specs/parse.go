@@ -15,7 +15,7 @@ import (
 // Parse is [strategy.Parse] for command lines, and also accepts Kafka's
 // assignor names. A malformed specification is a usage error; an unreadable
 // file is not.
-func Parse(spec string) (strategy.Assignor, error) { return usage(parseAny(spec)) }
+func Parse(spec string) (strategy.Assignor, error) { return usage(parseForPreview(spec)) }
 
 // ParseForMember is [Parse] for a real member, which cannot use the assignors
 // that only a broker runs.
@@ -37,7 +37,7 @@ func OfScenario(s *simulation.Scenario, i int) (strategy.Assignor, error) {
 		return nil, s.StrategyError(i, errors.New("a scenario may name a plugin, but may not set its lock file or "+
 			"limits; if you trust those settings, give them with --strategy"))
 	}
-	a, err := parseAny(s.Strategies[i])
+	a, err := parseForPreview(s.Strategies[i])
 	if err != nil {
 		return nil, s.StrategyError(i, err)
 	}

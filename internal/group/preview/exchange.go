@@ -1,0 +1,142 @@
+package preview
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// An Exchange is the JoinGroup and SyncGroup of one round, for members that use
+// hand-over. It encodes only what the scenario does not state: user data and
+// announced moves. A round that has neither encodes nothing.
+type Exchange struct {
+	// Group is the group as the leader decodes it.
+	Group *strategy.Group
+
+	hooks    *Hooks
+	protocol strategy.Protocol
+	members  []strategy.Member // as the scenario states them
+	join     *protocol.Join    // nil until it is needed
+}
+
+// Join begins a round with the members of g, which must be in canonical order.
+func Join(ctx context.Context, hooks *Hooks, p strategy.Protocol, g *strategy.Group) (*Exchange, error) {
+	e := &Exchange{Group: g, hooks: hooks, protocol: p, members: g.Members}
+	expects := slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return len(m.Expecting) > 0 })
+	if !hooks.Exist() && !expects {
+		return e, nil
+	}
+	err := e.decodeJoin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	decoded := *g
+	decoded.Members = slices.Clone(g.Members)
+	for i := range decoded.Members {
+		m, sent := &decoded.Members[i], &e.join.Members[i]
+		m.UserData, m.Expecting = sent.UserData, sent.Expecting
+	}
+	e.Group = &decoded
+	return e, nil
+}
+
+func (e *Exchange) decodeJoin(ctx context.Context) error {
+	if e.join != nil {
+		return nil
+	}
+	joined := make([]protocol.JoinMember, len(e.members))
+	for i := range e.members {
+		m := &e.members[i]
+		data, err := e.hooks.UserData(ctx, m)
+		if err != nil {
+			return err
+		}
+		metadata, err := e.subscription(e.hooks.format, m, data)
+		if err != nil {
+			return fmt.Errorf("encoding the subscription of member %q: %w", m.ID, err)
+		}
+		joined[i] = protocol.JoinMember{ID: m.ID, InstanceID: m.InstanceID, Metadata: metadata}
+	}
+	e.join = e.hooks.format.DecodeJoin(joined)
+	return nil
+}
+
+func (e *Exchange) subscription(f policy.Format, m *strategy.Member, data []byte) ([]byte, error) {
+	joiner := protocol.Joiner{
+		Name: f.Name, Raw: f.Raw, Protocol: e.protocol, Expecting: m.Expecting,
+		Self:     protocol.UserData{Assignor: data, Follows: e.protocol == strategy.ProtocolCooperative},
+		Previous: protocol.Previous{Generation: m.Generation},
+	}
+	if f.Name == protocol.StickyName && len(m.Owned) > 0 {
+		joiner.Previous = protocol.Previous{Generation: max(m.Generation, 0), Partitions: m.Owned}
+	}
+	userData, err := joiner.UserData()
+	if err != nil {
+		return nil, err
+	}
+	s := protocol.Subscription{Version: protocol.Newest, Generation: m.Generation, UserData: userData}
+	return s.AppendBinary(nil)
+}
+
+// Input returns the assignor's input, given the table of e.Group. A leader knows
+// only subscribed topics. Eager members report their last assignment only if
+// their format has room for it.
+func (e *Exchange) Input(t *strategy.Table) *strategy.Group {
+	g := *t.Group
+	g.Topics = make([]strategy.Topic, 0, len(t.Group.Topics))
+	for i := range t.Group.Topics {
+		if len(t.Subscribers(i)) > 0 {
+			g.Topics = append(g.Topics, t.Group.Topics[i])
+		}
+	}
+	if f := e.hooks.format; f.Raw && e.protocol == strategy.ProtocolEager && f.Name != protocol.StickyName {
+		g.Members = slices.Clone(g.Members)
+		for i := range g.Members {
+			g.Members[i].Owned = nil
+		}
+		return &g
+	}
+	if len(g.Topics) == len(t.Group.Topics) {
+		return t.Group // it remembers its table
+	}
+	return &g
+}
+
+// Sync sends a valid assignment to the members, and returns the hand-over hints
+// by member id. The table is that of e.Group.
+func (e *Exchange) Sync(
+	ctx context.Context, t *strategy.Table, a *strategy.Assignment,
+) (map[string]protocol.UserData, error) {
+	sendsData := e.hooks.listens || len(a.UserData) > 0
+	if !sendsData && !a.Withholds() {
+		return nil, nil
+	}
+	err := e.decodeJoin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	hints := handover.Announce(e.join, t.Group, a, handover.Timing{})
+	if !sendsData {
+		return hints, nil
+	}
+	encoded, err := e.join.EncodeAssignments(t.Group.Generation, a, hints)
+	if err != nil {
+		return nil, err
+	}
+	for i := range encoded {
+		received, err := protocol.DecodeAssignment(encoded[i].Assignment)
+		if err != nil {
+			return nil, err
+		}
+		err = e.hooks.Receive(ctx, &e.members[i], t.Group.Generation, received.Partitions, received.UserData)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return hints, nil
+}

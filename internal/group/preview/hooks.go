@@ -1,0 +1,253 @@
+package preview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Hooks runs an assignor's UserData and OnAssignment hooks for the members of
+// one simulated group. It is not safe for concurrent use.
+//
+// With a [PerMember], each member has its own instance. Otherwise members take
+// turns with one: a turn begins with OnAssignment for the member's last
+// assignment, which is empty for a new member.
+//
+// As in a live group, a hook's error or panic is logged and the member goes on.
+// Methods fail only if their context ends, or an instance cannot be created.
+type Hooks struct {
+	assignor          strategy.Assignor
+	format            policy.Format
+	group             string
+	provides, listens bool
+	factory           *PerMember // nil if members share the assignor
+	members           map[string]*member
+	log               *slog.Logger
+	warned            map[string]bool // by operation
+}
+
+type member struct {
+	instance strategy.Assignor // nil until it is needed
+	last     strategy.Received
+	assigned bool // last comes from a simulated round
+}
+
+// turn is held while a member uses a shared instance. Concurrent simulations
+// may share an instance too.
+var turn = make(chan struct{}, 1)
+
+// NewHooks returns the hooks of an empty group. The caller must close them.
+func NewHooks(group string, a strategy.Assignor) *Hooks {
+	h := &Hooks{
+		assignor: a, format: policy.FormatOf(a), group: group,
+		members: map[string]*member{}, log: slog.Default(), warned: map[string]bool{},
+	}
+	h.provides, h.listens = policy.HasHooks(a)
+	if p, ok := strategy.As[*PerMember](a); ok {
+		h.log = cmp.Or(p.logger, h.log)
+		if p.New != nil && !hooksAround(p, a) {
+			h.factory = p
+		}
+	}
+	return h
+}
+
+// hooksAround reports whether a wrapper around p has hooks of its own, which
+// p's instances lack. The assignor a must be p or wrap it.
+func hooksAround(p *PerMember, a strategy.Assignor) bool {
+	for ; a != strategy.Assignor(p); a = a.(strategy.Wrapper).Unwrap() {
+		switch a.(type) {
+		case strategy.Notifier, strategy.UserDataProvider:
+			return true
+		}
+	}
+	return false
+}
+
+// Exist reports whether the assignor has any hook.
+func (h *Hooks) Exist() bool { return h.provides || h.listens }
+
+// UserData returns the assignor's user data for m's next join. What the scenario
+// gives as m.UserData stands in for the hook's data, until the hook returns some
+// after an OnAssignment.
+func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error) {
+	if !h.provides {
+		return m.UserData, nil
+	}
+	own, err := h.member(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	if m.UserData != nil && !own.assigned {
+		return m.UserData, nil
+	}
+	release, err := h.takeTurn(ctx, own)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	var data []byte
+	instance, topics := own.instance, slices.Clone(m.Topics)
+	err = h.call(ctx, "getting an assignor's user data", func() (err error) {
+		data, err = policy.JoinData(instance, topics)
+		return err
+	})
+	if err != nil || data == nil {
+		return m.UserData, err
+	}
+	return data, nil
+}
+
+// Receive gives m an assignment, with the user data of the SyncGroup response.
+func (h *Hooks) Receive(
+	ctx context.Context, m *strategy.Member, generation int32, partitions []strategy.TopicPartitions, userData []byte,
+) error {
+	if !h.listens {
+		return nil
+	}
+	own, err := h.member(ctx, m)
+	if err != nil {
+		return err
+	}
+	own.assigned = true
+	own.last.Generation, own.last.Partitions = generation, partitions
+	own.last.UserData, err = h.format.ReceivedData(userData)
+	h.warn("decoding the assignment's user data", err)
+	if h.factory == nil {
+		return nil // the member's next turn delivers it
+	}
+	return h.notify(ctx, own)
+}
+
+// Lead returns the context in which Assign has the state of g's leader.
+func (h *Hooks) Lead(ctx context.Context, g *strategy.Group) (context.Context, error) {
+	i := slices.IndexFunc(g.Members, func(m strategy.Member) bool { return m.ID == g.Leader })
+	if i < 0 || h.factory == nil && !h.listens {
+		return ctx, nil
+	}
+	own, err := h.member(ctx, &g.Members[i])
+	if err != nil {
+		return nil, err
+	}
+	if h.factory != nil {
+		return context.WithValue(ctx, leaderKey{h.factory}, own.instance), nil
+	}
+	release, err := h.takeTurn(ctx, own)
+	if err != nil {
+		return nil, err
+	}
+	release()
+	return ctx, nil
+}
+
+// Restart closes a static member's instance. The next one begins with the
+// member's last assignment, which the coordinator sends again.
+func (h *Hooks) Restart(id string) {
+	own := h.members[id]
+	if own == nil || own.instance == nil || h.factory == nil {
+		return
+	}
+	err := guard.Call(func() error { return strategy.Close(own.instance) })
+	h.warn("closing an assignor", err)
+	own.instance = nil
+}
+
+// Leave forgets a member and closes its instance.
+func (h *Hooks) Leave(id string) {
+	h.Restart(id)
+	delete(h.members, id)
+}
+
+// Close closes the instances of all members.
+func (h *Hooks) Close() {
+	for id := range h.members {
+		h.Leave(id)
+	}
+}
+
+// member returns m's state, with an instance. Partitions that a member owns from
+// the start count as its last assignment.
+func (h *Hooks) member(ctx context.Context, m *strategy.Member) (*member, error) {
+	own := h.members[m.ID]
+	if own == nil {
+		last := strategy.Received{Group: h.group, Generation: m.Generation, Member: m.ID, Partitions: m.Owned}
+		own = &member{last: last}
+		h.members[m.ID] = own
+	}
+	if h.factory == nil {
+		own.instance = h.assignor
+	}
+	if own.instance != nil {
+		return own, nil
+	}
+	instance, err := h.factory.New(m)
+	if err == nil && instance == nil {
+		err = errors.New("it is nil")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("creating the assignor of member %q: %w", m.ID, err)
+	}
+	h.factory.shareLogger(instance)
+	own.instance = instance
+	if own.assigned || len(own.last.Partitions) > 0 {
+		return own, h.notify(ctx, own)
+	}
+	return own, nil
+}
+
+// takeTurn gives a shared instance the state of one member, until release.
+func (h *Hooks) takeTurn(ctx context.Context, own *member) (release func(), err error) {
+	if h.factory != nil {
+		return func() {}, nil
+	}
+	select {
+	case turn <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	release = func() { <-turn }
+	err = h.notify(ctx, own)
+	if err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}
+
+func (h *Hooks) notify(ctx context.Context, own *member) error {
+	instance, received := own.instance, own.last
+	return h.call(ctx, "notifying an assignor", func() error {
+		strategy.Notify(instance, received)
+		return nil
+	})
+}
+
+// call runs a hook and logs its failure. If ctx ends first, call abandons the
+// hook's goroutine and returns ctx's error.
+func (h *Hooks) call(ctx context.Context, operation string, hook func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- guard.Call(hook) }()
+	select {
+	case err := <-done:
+		h.warn(operation, err)
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// warn logs the first failure of each operation.
+func (h *Hooks) warn(operation string, err error) {
+	if err == nil || h.warned[operation] {
+		return
+	}
+	h.warned[operation] = true
+	h.log.Warn(operation+" failed", "assignor", h.format.Name, "error", err)
+}

@@ -1,0 +1,131 @@
+package simulation
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// hooked reports the generations of its assignments as user data.
+type hooked struct {
+	keep
+	onlyLast    bool
+	generations []int32
+	closed      bool
+	fail        func() error
+}
+
+func (h *hooked) OnAssignment(r strategy.Received) {
+	if h.onlyLast {
+		h.generations = nil
+	}
+	h.generations = append(h.generations, r.Generation)
+}
+
+func (h *hooked) UserData([]string) ([]byte, error) {
+	if h.fail != nil {
+		return nil, h.fail()
+	}
+	return fmt.Append(nil, h.generations), nil
+}
+
+func (h *hooked) Close() error {
+	h.closed = true
+	return nil
+}
+
+func hookScenario() *Scenario {
+	s := &Scenario{Group: strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 6}}}}
+	s.Group.Members = []strategy.Member{{ID: "a", InstanceID: "a"}, {ID: "b", UserData: []byte("given")}}
+	s.Events = []Event{Join{Members: []strategy.Member{{ID: "c"}}}, Restart{Members: []string{"a", "c"}}}
+	return s
+}
+
+func checkUserData(t *testing.T, a strategy.Assignor, want string) {
+	t.Helper()
+	r, err := Run(t.Context(), hookScenario(), "spec", a)
+	if err != nil {
+		t.Error(err)
+		return
+	}
+	got := ""
+	for _, step := range r.Steps {
+		for _, m := range step.Group.Members {
+			got += string(m.UserData)
+		}
+		got += ";"
+	}
+	if got != want {
+		t.Errorf("members sent %s, want %s", got, want)
+	}
+}
+
+func TestPerMember(t *testing.T) {
+	var instances []*hooked
+	a := PerMember(&hooked{}, func(*strategy.Member) (strategy.Assignor, error) {
+		h := &hooked{}
+		instances = append(instances, h)
+		return h, nil
+	})
+	checkUserData(t, a, "[]given;[1][1][];[2][1 2][];")
+	for i, h := range instances {
+		if !h.closed {
+			t.Errorf("instance %d is not closed", i)
+		}
+	}
+}
+
+func TestLeadersInstanceAssigns(t *testing.T) {
+	a := PerMember(keep{}, func(m *strategy.Member) (strategy.Assignor, error) {
+		err := errors.New("instance of " + m.ID)
+		return broken{assign: func(*strategy.Group) (strategy.Assignment, error) { return strategy.Assignment{}, err }}, nil
+	})
+	s := hookScenario()
+	s.Group.Leader = "b"
+	_, err := Run(t.Context(), s, "spec", strategy.Cooperative(a))
+	if err == nil || !strings.HasSuffix(err.Error(), "instance of b") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestConcurrentRunsShareAnInstance(t *testing.T) {
+	a := &hooked{onlyLast: true}
+	var runs sync.WaitGroup
+	for range 8 {
+		runs.Go(func() { checkUserData(t, a, "[-1]given;[1][1][-1];[2][2][-1];") })
+	}
+	runs.Wait()
+}
+
+func TestFailingHookIsLoggedOnce(t *testing.T) {
+	for _, fail := range []func() error{func() error { return errors.New("cause") }, func() error { panic("cause") }} {
+		var log bytes.Buffer
+		a := &preview.PerMember{Assignor: &hooked{fail: fail}}
+		a.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+		checkUserData(t, a, "given;given;given;")
+		if strings.Count(log.String(), "cause") != 1 {
+			t.Errorf("logged %q", &log)
+		}
+	}
+}
+
+func TestHangingHookIsAbandoned(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	_, err := Run(ctx, hookScenario(), "spec", &hooked{fail: func() error {
+		cancel()
+		<-t.Context().Done()
+		return nil
+	}})
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}

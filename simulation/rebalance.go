@@ -1,0 +1,166 @@
+package simulation
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// MaxRounds limits the rounds of a cooperative rebalance that make no progress.
+// Most assignors need two rounds in all. One that moves a few partitions at a
+// time may take up to 1,000, while each withholds a partition for the first time.
+const MaxRounds = 5
+
+// maxGradualRounds limits all rounds of a step.
+const maxGradualRounds = 1000
+
+// rebalance runs rounds until no member has a reason to rejoin.
+func (r *runner) rebalance(ctx context.Context, step *Step) (err error) {
+	defer strategy.Recover(&err) // for methods such as Name
+	if r.hooks == nil {
+		r.hooks = preview.NewHooks(r.state.name, r.assignor)
+	}
+	withheld := map[strategy.TopicPartition]bool{}
+	for stalled := 0; stalled < MaxRounds && step.Rounds < maxGradualRounds; {
+		again, err := r.runRound(ctx, step)
+		if err != nil || !again {
+			return err
+		}
+		before := len(withheld)
+		if step.Rounds > 1 { // spares the usual two rounds this work
+			addWithheld(withheld, &step.Assignment)
+		}
+		if len(withheld) == before {
+			stalled++
+		}
+	}
+	return unsettled(step)
+}
+
+// runRound runs one round, and reports whether another follows.
+func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err error) {
+	r.state.generation++
+	g := r.state.group()
+	chosen, substitute := r.chosen(g)
+	hooks, protocol := r.hooks, strategy.ProtocolOf(chosen)
+	if substitute {
+		hooks = preview.NewHooks(g.Name, chosen)
+		defer hooks.Close()
+	}
+	exchange, err := preview.Join(ctx, hooks, protocol, g)
+	if err != nil {
+		return false, err
+	}
+	table, err := strategy.Tabulate(exchange.Group)
+	if err != nil {
+		return false, err
+	}
+	leading, err := hooks.Lead(ctx, g)
+	if err != nil {
+		return false, err
+	}
+	input := exchange.Input(table)
+	a, err := call(ctx, func() (strategy.Assignment, error) { return r.assignor.Assign(leading, input) })
+	if err != nil {
+		return false, err
+	}
+	err = table.Validate(&a, protocol)
+	if err != nil {
+		return false, err
+	}
+	hints, err := exchange.Sync(ctx, table, &a)
+	if err != nil {
+		return false, err
+	}
+	withheld := r.round(step, table, &a, hints)
+	return withheld > 0 || protocol == strategy.ProtocolCooperative && revokes(g, &a), nil
+}
+
+// chosen returns the assignor that handles g, and whether it is a substitute.
+func (r *runner) chosen(g *strategy.Group) (a strategy.Assignor, substitute bool) {
+	if c, ok := r.assignor.(preview.Chooser); ok {
+		return c.Choose(g)
+	}
+	return r.assignor, false
+}
+
+// call runs an assignor's code. A panic becomes an error. If ctx is done first,
+// call abandons the assignor's goroutine.
+func call[T any](ctx context.Context, f func() (T, error)) (T, error) {
+	type result struct {
+		value T
+		err   error
+	}
+	done := make(chan result, 1)
+	go func() {
+		r := result{err: guard.ErrExited}
+		defer func() { done <- r }()
+		defer strategy.Recover(&r.err)
+		r.value, r.err = f()
+	}()
+	select {
+	case r := <-done:
+		return r.value, r.err
+	case <-ctx.Done():
+		var none T
+		return none, ctx.Err()
+	}
+}
+
+// revokes reports whether a member loses a partition. A cooperative member then
+// rejoins, even if nobody waits for the partition.
+func revokes(g *strategy.Group, a *strategy.Assignment) bool {
+	for i := range g.Members {
+		if m := &g.Members[i]; !containsAll(a.Members[m.ID], m.Owned) {
+			return true
+		}
+	}
+	return false
+}
+
+func containsAll(sorted, wanted []strategy.TopicPartitions) bool {
+	if len(wanted) == 0 || len(sorted) == len(wanted) && &sorted[0] == &wanted[0] {
+		return true
+	}
+	byTopic := func(a, b strategy.TopicPartitions) int { return strings.Compare(a.Topic, b.Topic) }
+	for _, tp := range wanted {
+		var partitions []int32
+		if i, ok := slices.BinarySearchFunc(sorted, tp, byTopic); ok {
+			partitions = sorted[i].Partitions
+		}
+		for _, p := range tp.Partitions {
+			if _, ok := slices.BinarySearch(partitions, p); !ok {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func addWithheld(to map[strategy.TopicPartition]bool, a *strategy.Assignment) {
+	for _, u := range a.Unassigned {
+		if u.Reason == strategy.ReasonWithheld {
+			to[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = true
+		}
+	}
+}
+
+func unsettled(step *Step) error {
+	const shown = 10
+	e := &UnsettledError{Rounds: step.Rounds}
+	for _, u := range step.Assignment.Unassigned {
+		switch {
+		case u.Reason != strategy.ReasonWithheld:
+		case len(e.Partitions) < shown:
+			e.Partitions = append(e.Partitions, u.Topic+"-"+strconv.Itoa(int(u.Partition)))
+		default:
+			e.More++
+		}
+	}
+	return e
+}
