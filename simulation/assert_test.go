@@ -159,6 +159,9 @@ func TestAssertionMeasures(t *testing.T) {
 	for i := range all.NumField() {
 		name, _, _ := strings.Cut(all.Type().Field(i).Tag.Get("json"), ",")
 		source := fmt.Sprintf("%s == %v", name, all.Field(i).Interface())
+		if name == "policy" { // see TestPolicyVariables
+			continue
+		}
 		if name == "members" || name == "partitions" { // these are lists, see TestAssertionsHold
 			continue
 		}

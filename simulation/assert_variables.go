@@ -30,10 +30,12 @@ type variables struct {
 	Forced           int     `expr:"forced"`
 	Placed           int     `expr:"placed"`
 	RackMisses       int     `expr:"rack_misses"`
+	LeaderRackMisses int     `expr:"leader_rack_misses"`
 	Misplaced        int     `expr:"misplaced"`
 	Rounds           int     `expr:"rounds"`
 
 	Moved      movedVariable       `expr:"moved"`
+	Policy     policyVariable      `expr:"policy"`
 	Step       stepVariable        `expr:"step"`
 	Strategy   string              `expr:"strategy"`
 	Members    []memberVariable    `expr:"members"`
@@ -51,6 +53,34 @@ type movedVariable struct {
 	Excess           int `expr:"excess"`
 	Forced           int `expr:"forced"`
 	Total            int `expr:"total"`
+}
+
+// policyVariable has the fields of [strategy.PolicyMetrics].
+type policyVariable struct {
+	Balances         string  `expr:"balances"`
+	Constrained      bool    `expr:"constrained"`
+	Violations       int     `expr:"violations"`
+	Max              float64 `expr:"max"`
+	Min              float64 `expr:"min"`
+	Skew             float64 `expr:"skew"`
+	Known            bool    `expr:"known"`
+	Regret           float64 `expr:"regret"`
+	RegretRatio      float64 `expr:"regret_ratio"`
+	VoluntaryMinimum int     `expr:"voluntary_minimum"`
+	Excess           int     `expr:"excess"`
+	Bound            bool    `expr:"bound"`
+}
+
+// policyOf returns the policy's own figures, which may be the general ones.
+func policyOf(m *strategy.Metrics) policyVariable {
+	if m.Policy != (strategy.PolicyMetrics{}) {
+		return policyVariable(m.Policy)
+	}
+	return policyVariable{
+		Balances: strategy.BalancesPartitions, Max: m.Max, Min: m.Min, Skew: m.Skew,
+		Known: !m.Bound, Regret: m.Regret, RegretRatio: m.RegretRatio,
+		VoluntaryMinimum: m.VoluntaryMinimum, Excess: m.Excess, Bound: m.Bound,
+	}
 }
 
 type stepVariable struct {
@@ -89,6 +119,7 @@ func newVariables(r *Result, number int, assertions []*Assertion) (*variables, e
 		Regret: m.Regret, RegretRatio: m.RegretRatio, Bound: m.Bound, TopicSkew: m.TopicSkew,
 		Voluntary: m.Voluntary, VoluntaryMinimum: m.VoluntaryMinimum, Excess: m.Excess, Forced: m.Forced, Placed: m.Placed,
 		RackMisses: m.RackMisses, Misplaced: m.Misplaced, Rounds: s.Rounds,
+		LeaderRackMisses: m.LeaderRackMisses, Policy: policyOf(m),
 		Moved: movedVariable{
 			Voluntary: m.Voluntary, VoluntaryMinimum: m.VoluntaryMinimum, Excess: m.Excess, Forced: m.Forced, Total: len(s.Moved),
 		},

@@ -86,7 +86,8 @@ func TestPerMember(t *testing.T) {
 func TestLeadersInstanceAssigns(t *testing.T) {
 	a := PerMember(keep{}, func(m *strategy.Member) (strategy.Assignor, error) {
 		err := errors.New("instance of " + m.ID)
-		return broken{assign: func(*strategy.Group) (strategy.Assignment, error) { return strategy.Assignment{}, err }}, nil
+		fail := func(*strategy.Group) (strategy.Assignment, error) { return strategy.Assignment{}, err }
+		return broken{assign: fail}, nil
 	})
 	s := hookScenario()
 	s.Group.Leader = "b"

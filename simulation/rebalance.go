@@ -65,7 +65,7 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 		return false, err
 	}
 	input := exchange.Input(table)
-	a, err := call(ctx, func() (strategy.Assignment, error) { return r.assignor.Assign(leading, input) })
+	a, err := guard.Await(ctx, func() (strategy.Assignment, error) { return r.assignor.Assign(leading, input) })
 	if err != nil {
 		return false, err
 	}
@@ -87,29 +87,6 @@ func (r *runner) chosen(g *strategy.Group) (a strategy.Assignor, substitute bool
 		return c.Choose(g)
 	}
 	return r.assignor, false
-}
-
-// call runs an assignor's code. A panic becomes an error. If ctx is done first,
-// call abandons the assignor's goroutine.
-func call[T any](ctx context.Context, f func() (T, error)) (T, error) {
-	type result struct {
-		value T
-		err   error
-	}
-	done := make(chan result, 1)
-	go func() {
-		r := result{err: guard.ErrExited}
-		defer func() { done <- r }()
-		defer strategy.Recover(&r.err)
-		r.value, r.err = f()
-	}()
-	select {
-	case r := <-done:
-		return r.value, r.err
-	case <-ctx.Done():
-		var none T
-		return none, ctx.Err()
-	}
 }
 
 // revokes reports whether a member loses a partition. A cooperative member then

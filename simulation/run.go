@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -36,7 +37,8 @@ type Step struct {
 	// Metrics holds the metrics of Assignment. Metrics.Forced counts every
 	// forced move in Moved, even if the owner has left or the partition is now
 	// unassigned; [strategy.Measure] does not. Metrics.Placed counts only
-	// partitions that had no owner.
+	// partitions that had no owner. Metrics.Policy refers to the assignor that
+	// handled the step; [PlayBack] leaves it zero.
 	Metrics strategy.Metrics
 	// Rounds is the number of rebalances in the step: usually 1, or 2 with a
 	// follow-up round. It is 0 if the group is empty or the broker does not
@@ -133,7 +135,8 @@ func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) er
 	}
 	moved, placed := moves(table, gone, &step.Assignment, r.moved)
 	r.moved, step.Moved = moved, retain(moved)
-	if step.Metrics, err = table.Measure(&step.Assignment); err != nil {
+	step.Metrics, err = r.metrics(ctx, table, &step.Assignment)
+	if err != nil {
 		return fail(err)
 	}
 	// strategy.Measure ignores members that have left, so recount the forced
@@ -146,6 +149,15 @@ func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) er
 	}
 	r.result.Steps = append(r.result.Steps, step)
 	return nil
+}
+
+// metrics measures an assignment for the assignor that made it.
+func (r *runner) metrics(ctx context.Context, t *strategy.Table, a *strategy.Assignment) (strategy.Metrics, error) {
+	if r.played || len(t.Group.Members) == 0 {
+		return t.Measure(a)
+	}
+	chosen, _ := r.chosen(t.Group)
+	return guard.Await(ctx, func() (strategy.Metrics, error) { return t.MeasureFor(ctx, chosen, a) })
 }
 
 func (r *runner) closeHooks() {

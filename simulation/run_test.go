@@ -96,7 +96,8 @@ func TestUnsettled(t *testing.T) {
 	s.Group.Members[0].Generation = 1
 	_, err := Run(context.Background(), s, "spec", a)
 	var e *UnsettledError
-	if !errors.As(err, &e) || !strings.Contains(err.Error(), "spec: step 0 (start): not settled after 7 rounds: t-3, t-4, t-5 still withheld") && !strings.Contains(err.Error(), "t-0, t-1, t-2 still withheld") {
+	const want = "spec: step 0 (start): not settled after 7 rounds: t-0, t-1, t-2 still withheld"
+	if !errors.As(err, &e) || err.Error() != want {
 		t.Errorf("got %v", err)
 	}
 }

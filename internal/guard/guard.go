@@ -28,6 +28,28 @@ func Call(f func() error) error {
 	return err
 }
 
+// Await is like [Call], but abandons f's goroutine once ctx is done.
+func Await[T any](ctx context.Context, f func() (T, error)) (T, error) {
+	type result struct {
+		value T
+		err   error
+	}
+	done := make(chan result, 1)
+	go func() {
+		r := result{err: ErrExited}
+		defer func() { done <- r }()
+		defer strategy.Recover(&r.err)
+		r.value, r.err = f()
+	}()
+	select {
+	case r := <-done:
+		return r.value, r.err
+	case <-ctx.Done():
+		var none T
+		return none, ctx.Err()
+	}
+}
+
 // WithLimit is context.WithTimeoutCause, except that [Pause] moves the deadline.
 // The cause must wrap context.DeadlineExceeded.
 func WithLimit(parent context.Context, d time.Duration, cause error) (context.Context, context.CancelFunc) {

@@ -52,6 +52,7 @@ func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
 		}
 	}
 	slices.SortFunc(asked.Members, func(a, b strategy.Member) int { return a.Compare(&b) })
+	c.asked = &asked
 	answer, err := c.runAssignor(&asked)
 	if err != nil {
 		return nil, err
@@ -137,7 +138,10 @@ func (c *classic) encode(
 ) ([]protocol.MemberAssignment, error) {
 	var hints map[string]protocol.UserData
 	if c.cfg.Protocol == HandOver {
-		units, _ := strategy.As[strategy.UnitProvider](c.assignor)
+		units, err := strategy.UnitsOf(c.ctx, c.assignor, c.asked)
+		if err != nil && handover.CanPostpone(join) {
+			return nil, err
+		}
 		a, hints = handover.Arrange(join, group, a, units, handover.Timing{Heartbeat: c.cfg.Heartbeat})
 	}
 	out, err := join.EncodeAssignments(group.Generation, a, hints)

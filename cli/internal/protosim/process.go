@@ -32,9 +32,10 @@ type process struct {
 
 // launch starts a process.
 func (c *classic) launch(spec strategy.Member) {
+	offer := membership.Offer{Name: c.format.Name, Raw: c.format.Raw, Protocol: strategy.ProtocolOf(c.assignor)}
 	cfg := membership.Config{
 		Group: groupName, ClientID: spec.ID, InstanceID: spec.InstanceID, Rack: spec.Rack,
-		Offers:   []membership.Offer{{Name: c.format.Name, Raw: c.format.Raw, Protocol: strategy.ProtocolOf(c.assignor)}},
+		Offers:   []membership.Offer{offer},
 		HandOver: c.cfg.Protocol == HandOver, Steady: c.cfg.Protocol != HandOver,
 		Prepares: c.cfg.Protocol == HandOver && c.cfg.Prepare > 0,
 		Session:  c.cfg.Session, Rebalance: c.cfg.Rebalance, Heartbeat: c.cfg.Heartbeat, Seed: c.rng.Uint64(),

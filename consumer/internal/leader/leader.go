@@ -202,7 +202,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		}
 		return nil
 	})
-	sent, hints := p.arrange(join, plan)
+	sent, hints := p.arrange(context.WithoutCancel(ctx), join, plan) // the assignor may have used up the time
 	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, sent, hints)
 	return result
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
-	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
@@ -117,13 +116,15 @@ func (p *Plan) withoutUptime() (ids []string) {
 // moves stay with their owners. It also returns each member's user data. That
 // data lists upcoming and postponed moves, newly added partitions, and the
 // addresses of peers to notify of rebalances.
-func (p *Planner) arrange(join *protocol.Join, plan *Plan) (*strategy.Assignment, map[string]protocol.UserData) {
+func (p *Planner) arrange(
+	ctx context.Context, join *protocol.Join, plan *Plan,
+) (*strategy.Assignment, map[string]protocol.UserData) {
 	sent, hints := &plan.Assignment, map[string]protocol.UserData(nil)
 	if timing := p.opts.HandOver; timing != nil {
-		p.opts.guard("arranging hand-overs", plan.Spec, func() error { // Arrange calls the assignor's code
-			units, _ := strategy.As[strategy.UnitProvider](plan.DecidedBy)
-			sent, hints = handover.Arrange(join, plan.Group, &plan.Assignment, units, *timing)
-			return nil
+		p.opts.guard("arranging hand-overs", plan.Spec, func() (err error) { // Arrange calls the assignor's code
+			// A fallback keeps the first assignor's constraints, and so its units.
+			sent, hints, err = policy.Arrange(ctx, plan.assignor.First, HookTimeout, join, plan.Group, sent, *timing)
+			return err
 		})
 	}
 	postponed := 0

@@ -40,7 +40,7 @@ func (g *liveGroup) join(m strategy.Member) {
 	cfg.Sarama.ClientID = m.ID // member ids begin with it, and so sort as in the scenario
 	cfg.Labels, cfg.Capacity = m.Labels, m.Capacity
 	cfg.Assignors = []strategy.Assignor{g.policy.create()}
-	cfg.HeartbeatInterval, cfg.CommitInterval, cfg.TopicInterval = 500*time.Millisecond, time.Hour, time.Hour
+	cfg.HeartbeatInterval, cfg.CommitInterval, cfg.TopicInterval = 500*time.Millisecond, time.Hour, 5*time.Second
 	member := membertest.New(g.t, m.ID)
 	c := member.NewConsumer(cfg)
 	member.Start(func(ctx context.Context) error {
@@ -64,7 +64,7 @@ func (g *liveGroup) apply(event simulation.Event) {
 		g.refreshTopics()
 	case simulation.Delete:
 		g.must(embeddedtest.Admin(g.t, g.cluster).DeleteTopic(e.Topics[0]))
-		g.refreshTopics()
+		g.awaitDeletion(e.Topics[0])
 	case simulation.Set:
 		switch c := g.members[e.Members[0]]; {
 		case e.Capacity != nil:
@@ -81,6 +81,17 @@ func (g *liveGroup) refreshTopics() {
 	for _, c := range g.members {
 		g.must(c.RefreshTopics(g.t.Context()))
 	}
+}
+
+// awaitDeletion waits for the rebalance that a deletion causes. Consumers believe
+// it only once the topic has been absent for a while.
+func (g *liveGroup) awaitDeletion(topic string) {
+	before := g.cluster.Fake().GroupInfo(g.name).Epoch
+	embeddedtest.Eventually(g.t, "a rebalance without "+topic, func() bool {
+		g.refreshTopics()
+		time.Sleep(time.Second)
+		return g.cluster.Fake().GroupInfo(g.name).Epoch > before
+	})
 }
 
 // settle waits until the group has kept its generation for longer than a member

@@ -50,7 +50,7 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 func Arrange(
 	j *protocol.Join, g *strategy.Group, a *strategy.Assignment, units strategy.UnitProvider, timing Timing,
 ) (*strategy.Assignment, map[string]protocol.UserData) {
-	if !canPostpone(j) {
+	if !CanPostpone(j) {
 		return a, Announce(j, g, a, timing)
 	}
 	t, err := strategy.Tabulate(g)
@@ -106,7 +106,8 @@ func Arrange(
 	return &sent, hints
 }
 
-func canPostpone(j *protocol.Join) bool {
+// CanPostpone reports whether a member prepares, and all support postponed moves.
+func CanPostpone(j *protocol.Join) bool {
 	return slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool { return p.Enabled }) &&
 		!slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool { return !p.Known })
 }

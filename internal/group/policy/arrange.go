@@ -1,0 +1,34 @@
+package policy
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Arrange is [handover.Arrange] with an assignor's units. If they are not known
+// before the timeout, it announces all moves, postpones none, and also returns
+// an error.
+func Arrange(
+	ctx context.Context, assignor strategy.Assignor, timeout time.Duration,
+	j *protocol.Join, g *strategy.Group, a *strategy.Assignment, timing handover.Timing,
+) (*strategy.Assignment, map[string]protocol.UserData, error) {
+	if !handover.CanPostpone(j) {
+		return a, handover.Announce(j, g, a, timing), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	own := g.Clone() // the call may outlast the timeout
+	units, err := guard.Await(ctx, func() (strategy.UnitProvider, error) { return strategy.UnitsOf(ctx, assignor, own) })
+	if err != nil {
+		err = fmt.Errorf("no move waits for OnPrepare, as the assignor's units are unknown: %w", err)
+		return a, handover.Announce(j, g, a, timing), err
+	}
+	sent, hints := handover.Arrange(j, g, a, units, timing)
+	return sent, hints, nil
+}
