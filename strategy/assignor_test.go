@@ -29,6 +29,12 @@ func (a able) Signals() []string                 { return []string{SignalRate, S
 func (a able) Explain(_ context.Context, _ *Group, _ *Assignment, of TopicPartition) (Explanation, error) {
 	return Explanation{Topic: of.Topic, Assignor: "able"}, a.err
 }
+func (a able) Constraints(context.Context, *Table) (Constraints, error) {
+	return Constraints{Limit: func(int) int { return 1 }}, nil
+}
+func (a able) Balance(context.Context, *Table) (Balance, error) {
+	return Balance{Assignor: a.Name(), Of: "heat"}, nil
+}
 func (a able) Close() error { *a.calls = append(*a.calls, "closed"); return a.err }
 
 // plainWrapper is a Wrapper without optional interfaces.
@@ -72,6 +78,11 @@ func TestOptionalInterfacesBehindWrappers(t *testing.T) {
 			g := &Group{Topics: []Topic{{Name: "t", Partitions: 1}}}
 			if e, err := Explain(context.Background(), a, g, &Assignment{}, TopicPartition{Topic: "t"}); err != nil || e.Assignor != "able" {
 				t.Errorf("explained by %q: %v", e.Assignor, err)
+			}
+			table, _ := Tabulate(&Group{Members: []Member{{ID: "m"}}})
+			m, err := table.MeasureFor(t.Context(), a, nil)
+			if err != nil || !m.Policy.Constrained || m.Policy.Balances != "heat" {
+				t.Errorf("the constraints or the balance are hidden: %+v, %v", m, err)
 			}
 			if names := SignalsOf(a); !slices.Equal(names, []string{SignalLag, SignalRate}) {
 				t.Errorf("signals %q", names)

@@ -69,6 +69,7 @@ func TestMeasureMovement(t *testing.T) {
 // computed.
 func TestEveryMetricIsMeasured(t *testing.T) {
 	topics := []Topic{{Name: "t", Partitions: 6, Racks: [][]string{{"a"}, {"b"}, {"b"}, {"b"}, {"b"}, {"b"}}}, {Name: "u", Partitions: 1}}
+	topics[0].LeaderRacks = slices.Repeat([]string{"b"}, 6)
 	weighted := slices.Clone(topics)
 	weighted[1].Weights = []float64{3}
 	members := []Member{
@@ -83,7 +84,8 @@ func TestEveryMetricIsMeasured(t *testing.T) {
 		topics []Topic
 		answer *Assignment
 	}{{topics, &some}, {topics, &all}, {weighted, &some}} {
-		m, err := Measure(&Group{Topics: test.topics, Members: members}, test.answer)
+		table, _ := Tabulate(&Group{Topics: test.topics, Members: members})
+		m, err := table.MeasureFor(t.Context(), able{}, test.answer)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -28,7 +28,7 @@ var setups = []setup{
 	{name: "franz-go", franz: true},
 	{name: "true-weights", configure: withTrueWeights},
 	{name: "load", configure: withSpec("load?cooperative")},
-	{name: "rules", configure: withRules("../../examples/rules/load.yaml")},
+	{name: "rules", configure: withRules("../../examples/rules/testdata/load-weights.yaml")},
 	{name: "lag", configure: withRules("../../examples/rules/testdata/lag.yaml")},
 	{name: "load-needed", configure: withSpec("load?cooperative"), metric: neededMetric},
 	{name: "sticky-needed", configure: withMeasuring, metric: neededMetric},

@@ -1,4 +1,4 @@
-topics: {signals.logs.noisy: 4, signals.traces.noisy: 4, signals.logs.quiet: 4, signals.traces.quiet: 4}
+topics: {audit: 2, signals.logs.noisy: 4, signals.traces.noisy: 4, signals.logs.quiet: 4, signals.traces.quiet: 4}
 members:
   - m1
   - m2
@@ -6,3 +6,4 @@ members:
   - m4
 assert:
   - all(members, let id = .id; count(partitions, .owner == id and .topic endsWith ".noisy") == 2)
+  - unassigned == 2 # audit belongs to no tenant

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -71,11 +72,14 @@ var features = []feature{
 	variable("member.topics", `[0] == "t"`, ""),
 	variable("partition.topic", ` == "t"`, ""),
 	variable("partition.number", ` >= 0`, ""),
+	variable("partition.count", ` == 4`, ""),
 	variable("partition.racks", `[0] == "krack"`, "partition.racks"),
 	variable("partition.leader_rack", ` == "krack"`, "partition.leader_rack"),
 	variable("group.members", ` == 1`, ""),
 	variable("group.partitions", ` == 4`, ""),
 	variable("group.members_with", `["tier=gold"][0] == member.id`, "member.labels"),
+	variable("group.racks", `[0] == "krack"`, "member.rack"),
+	variable("group.hosts", `[0] == "h"`, "member.labels"),
 	variable("group.name", ` == "g"`, "group.name"),
 	variable("group.draining", ` == 0`, "group.draining"),
 	variable("partition.weight", ` == 5`, "partition.weight"),
@@ -160,6 +164,18 @@ var features = []feature{
 	// This test cannot run in parallel, because every running serve command
 	// reloads all plugins in the process.
 	{name: "Reloading plugins", except: liveOnly, serial: true, test: reloadPlugin},
+	{name: "`Constrainer`: a fallback keeps the constraints", test: func(c *cell) string {
+		c.start(c.probe() + "?broken&constrained")
+		return c.outcome("", c.owns(byPolicy))
+	}},
+	{
+		name:   "`Balancer`",
+		except: map[string]string{"Consumer": "-", "franz-go": "-", "Sarama": "-", "Java": "-", "Broker": "-"},
+		test: func(c *cell) string {
+			c.start(c.probe())
+			return c.outcome("", c.saw("asked for its balance"))
+		},
+	},
 	{name: "The strategy fails", test: func(c *cell) string {
 		c.start(c.probe() + "?broken")
 		return c.outcome("out of order", func() bool { return false })
@@ -221,15 +237,26 @@ type probe struct {
 	broken bool // Assign fails until the test writes "mended" to the log
 }
 
+// A constrainedProbe has the constraints of its rules.
+type constrainedProbe struct{ probe }
+
+func (p constrainedProbe) Unwrap() strategy.Assignor { return p.Assignor }
+
 var probes sync.Map // maps each cell's directory to the cell
 
 func init() {
 	strategy.Register("probe", strategy.Definition{
-		Argument: "KEY", Parameters: []strategy.Parameter{{Name: "broken", Kind: strategy.KindBool}},
+		Argument: "KEY", Parameters: []strategy.Parameter{
+			{Name: "broken", Kind: strategy.KindBool}, {Name: "constrained", Kind: strategy.KindBool},
+		},
 		New: func(s strategy.Spec) (strategy.Assignor, error) {
 			c, _ := probes.Load(s.Argument)
 			a, err := strategy.Parse(c.(*cell).rules("true"))
-			return probe{a, c.(*cell), s.Bool("broken")}, err
+			p := probe{a, c.(*cell), s.Bool("broken")}
+			if s.Bool("constrained") {
+				return strategy.Fallback(constrainedProbe{p}, sticky.Assignor{}), err
+			}
+			return p, err
 		},
 	})
 }
@@ -250,6 +277,11 @@ func (p probe) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 	a, err := p.Assignor.Assign(ctx, g)
 	a.UserData = map[string][]byte{m.ID: []byte("hello")}
 	return a, err
+}
+
+func (p probe) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+	fmt.Fprintln(p.cell, "asked for its balance")
+	return strategy.Balance{Assignor: p.Name()}, nil
 }
 
 func (p probe) Unit(*strategy.Group, *strategy.Topic, int32) string {

@@ -113,7 +113,7 @@ func TestTableIsComplete(t *testing.T) {
 		}
 	}
 	for _, name := range names {
-		exempt := name == "broken" // this parameter belongs to the test-only probe strategy
+		exempt := name == "broken" || name == "constrained" // these belong to the test-only probe strategy
 		covers := func(f feature) bool { return strings.Contains(f.name, "`"+name+"`") }
 		if !exempt && !slices.ContainsFunc(features, covers) {
 			t.Errorf("%s has no row", name)

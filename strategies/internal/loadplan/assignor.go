@@ -70,7 +70,7 @@ func solve(ctx context.Context, within strategy.Constrainer, t *strategy.Table) 
 	p := newPlan(t, model, c)
 	uncertain := p.burst > 0 && p.hasEvenCounts()
 	underused := p.underused()
-	placed, err := p.place(ctx)
+	placed, err := p.place(ctx, underused)
 	if err != nil {
 		return nil, err
 	}

@@ -174,7 +174,7 @@ func (p *plan) tooSlow(i, m int32, other float64) bool {
 
 // place assigns the partitions without an owner, the largest first. It reports
 // whether any of them got a new owner.
-func (p *plan) place(ctx context.Context) (bool, error) {
+func (p *plan) place(ctx context.Context, underused []int32) (bool, error) {
 	free := slices.DeleteFunc(slices.Clone(p.readable), func(i int32) bool { return p.owner[i] >= 0 })
 	slices.SortStableFunc(free, func(a, b int32) int { return cmp.Compare(p.demand[b], p.demand[a]) })
 	typical := p.Typical().PartitionSpeed
@@ -196,12 +196,17 @@ func (p *plan) place(ctx context.Context) (bool, error) {
 				best, bestLevel, bestSlow = m, level, slow
 			}
 		}
-		if best >= 0 {
-			suits := func(m int32) bool {
-				return p.belowLimit(i, m) && !p.tooSlow(i, m, typical) && p.Members[m].Delay == 0
-			}
-			p.move(i, p.preferLocal(i, best, suits), causeUnowned)
+		if best < 0 {
+			continue
 		}
+		// An underused member comes before racks. Otherwise fill would revoke
+		// other partitions for it, round after round.
+		if p.problem.Owner == nil || !slices.Contains(underused, best) {
+			best = p.preferLocal(i, best, func(m int32) bool {
+				return p.belowLimit(i, m) && !p.tooSlow(i, m, typical) && p.Members[m].Delay == 0
+			})
+		}
+		p.move(i, best, causeUnowned)
 	}
 	err := p.placeRest(ctx)
 	hasNewOwner := func(i int32) bool { return p.owner[i] >= 0 && int(p.owner[i]) != p.table.Keeper(int(i)) }

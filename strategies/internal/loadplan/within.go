@@ -55,7 +55,8 @@ func (p *plan) placeRest(ctx context.Context) error {
 	rest := *p.problem
 	rest.Owner = slices.Clone(p.owner)
 	for i, m := range p.table.Keepers() {
-		if p.owner[i] < 0 && m >= 0 && p.table.Group.Members[m].Draining {
+		// Only a draining owner can get it back: any other is at its limit.
+		if p.owner[i] < 0 && p.unit[i] != nil && !p.unit[i].Admits(m) {
 			rest.Owner[i] = m
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
@@ -33,15 +34,21 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 	// A plugin may leave a moving partition unassigned until the next round, as
 	// a cooperative assignor does. Run all rounds here, because the broker does
 	// not request a second assignment.
+	log := s.log
 	for range simulation.MaxRounds {
 		f := strategy.Fallback(assignors[0], assignors[1:]...)
 		if slices.ContainsFunc(f.Then, isCooperative) {
 			f.First = strategy.Cooperative(f.First) // only a cooperative assignor may withhold partitions
 		}
-		f.Logger = s.log
+		f.Logger = log
 		f.OnFailure = func(x strategy.Failure) {
+			if _, again := assignors[x.Position].(failed); again {
+				return
+			}
 			s.degraded.Store(true)
-			if assignors = assignors[1:]; len(assignors) > 0 { // later rounds skip the failed assignor
+			assignors[x.Position] = failed{assignors[x.Position], x.Err}
+			log = slog.New(slog.DiscardHandler) // later rounds would repeat the failure
+			if x.Next != "none" {
 				s.warn("assignor %s failed (%s), so its fallback %s applies", x.Assignor, x.Cause, x.Next)
 			}
 		}
@@ -63,6 +70,19 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 		}
 	}
 	return nil, fmt.Errorf("%s still withholds partitions after %d rounds", s.assignor.Name(), simulation.MaxRounds)
+}
+
+// failed stands in for an assignor that failed in an earlier round. It takes no
+// time, and still has that assignor's constraints.
+type failed struct {
+	strategy.Assignor
+	err error
+}
+
+func (f failed) Unwrap() strategy.Assignor { return f.Assignor }
+
+func (f failed) Assign(context.Context, *strategy.Group) (strategy.Assignment, error) {
+	return strategy.Assignment{}, f.err
 }
 
 func isCooperative(a strategy.Assignor) bool {

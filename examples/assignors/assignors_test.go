@@ -1,0 +1,97 @@
+package assignors
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategies/load"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/strategy/strategytest"
+)
+
+var byCount = strategy.Cooperative(sticky.Assignor{Within: GoldOnly})
+var byLoad = strategy.Cooperative(load.Assignor{Within: GoldOnly})
+
+func TestGoldOnly(t *testing.T) {
+	like := &strategy.Group{
+		Topics: []strategy.Topic{{Name: "orders", Partitions: 12}, {Name: "payments", Partitions: 4}},
+		Members: []strategy.Member{
+			{ID: "a", Rack: "east", Labels: map[string]string{"tier": "gold"}},
+			{ID: "b", Rack: "west", Labels: map[string]string{"tier": "trial"}},
+		},
+	}
+	strategytest.Options{Like: like, Ineligible: true}.Run(t, func() strategy.Assignor { return byCount })
+}
+
+func TestContract(t *testing.T) {
+	for _, a := range []strategy.Assignor{PerTopic{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}} {
+		strategytest.Run(t, func() strategy.Assignor { return strategy.Cooperative(a) })
+	}
+}
+
+func TestPerTopicStaysEven(t *testing.T) {
+	const text = "topics: {a: 12, b: 7, c: 2}\nmembers: [x, y, z]\nevents: [{join: w}, {leave: x}, {grow: {c: 9}}]"
+	s, err := simulation.Read("scenario.yaml", strings.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := simulation.Run(t.Context(), s, "per-topic", strategy.Cooperative(PerTopic{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, moves := range []int{0, 4, 0, 0} {
+		if m := r.Steps[i].Metrics; m.TopicSkew > 1 || m.Voluntary != moves {
+			t.Errorf("%s: %+v", r.Steps[i].Event, m)
+		}
+	}
+}
+
+func TestByCPU(t *testing.T) {
+	g := &strategy.Group{Topics: []strategy.Topic{{Name: "orders", Partitions: 8}, {Name: "payments", Partitions: 1}}}
+	for _, cpus := range []int{1, 3} {
+		data, _ := ByCPU{CPUs: cpus}.UserData(nil)
+		g.Members = append(g.Members,
+			strategy.Member{ID: fmt.Sprint("m", cpus), Topics: []string{"orders", "payments"}, UserData: data})
+	}
+	table, _ := strategy.Tabulate(g)
+	for _, inner := range []strategy.Assignor{byCount, byLoad} {
+		a, err := ByCPU{Inner: inner}.Assign(t.Context(), g)
+		if err != nil || a.Count("m1") != 2 || a.Count("m3") != 6 || len(a.Unassigned) != 1 {
+			t.Errorf("%+v, %v", a, err)
+		}
+		m, err := table.MeasureFor(t.Context(), ByCPU{Inner: inner}, &a)
+		if err != nil || !m.Policy.Known || m.Policy.Regret != 0 {
+			t.Errorf("%+v, %v", m, err)
+		}
+	}
+}
+
+func TestManualShowsThisCode(t *testing.T) {
+	read := func(name string) string {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	files, _ := filepath.Glob("*.go")
+	var source strings.Builder
+	for _, file := range files {
+		source.WriteString(read(file))
+	}
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/assignors.md"), -1)
+	if len(blocks) == 0 {
+		t.Fatal("the page has no code")
+	}
+	for _, block := range blocks {
+		if !strings.Contains(source.String(), block[1]) {
+			t.Errorf("not in this package:\n%s", block[1])
+		}
+	}
+}

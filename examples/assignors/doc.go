@@ -1,0 +1,2 @@
+// Package assignors has the small assignors that docs/assignors.md explains.
+package assignors

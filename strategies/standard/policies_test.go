@@ -1,0 +1,172 @@
+package standard_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategies/rules"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// tiered returns a gold and a trial member, in which gold owns some partitions.
+func tiered(partitions int32, owned ...int32) *strategy.Group {
+	return &strategy.Group{
+		Topics: []strategy.Topic{{Name: "t", Partitions: partitions}},
+		Members: []strategy.Member{
+			{
+				ID: "gold", Topics: []string{"t"}, Rack: "b", Labels: map[string]string{"cpu": "2", "host": "h"},
+				Owned: []strategy.TopicPartitions{{Topic: "t", Partitions: owned}},
+			},
+			{ID: "trial", Topics: []string{"t"}, Rack: "a", Labels: map[string]string{"cpu": "500m", "host": "h"}},
+		},
+	}
+}
+
+func ruled(t *testing.T, text string) strategy.Assignor {
+	t.Helper()
+	a, err := rules.Parse("p.yaml", []byte("name: p\n"+text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a
+}
+
+func checkCounts(t *testing.T, what string, by strategy.Assignor, g *strategy.Group, gold, trial int) {
+	t.Helper()
+	a, err := by.Assign(t.Context(), g)
+	if err != nil || a.Count("gold") != gold || a.Count("trial") != trial {
+		t.Errorf("%s: got %+v, %v; want %d and %d partitions", what, a, err, gold, trial)
+	}
+}
+
+func TestFailingRulesKeepConstraints(t *testing.T) {
+	const reserved = "eligible: member.id == 'gold' || partition.number == 5\n"
+	for text, want := range map[string][2]int{
+		reserved + "capacity: int(member.labels.cpu)":         {5, 1},
+		"eligible: int(member.labels.cpu) > 0":                {6, 0},
+		"eligible: int(member.labels.cpu) > 0\nbalance: load": {6, 0},
+		"eligible: int(member.rack) > 0":                      {1, 0},
+		"limit: int(member.labels.cpu)":                       {2, 0},
+		"together: int(partition.topic)":                      {1, 0},
+	} {
+		checkCounts(t, text, quietFallback(ruled(t, text)), tiered(6, 0), want[0], want[1])
+		checkCounts(t, text, quietFallback(ruled(t, text), sticky.Assignor{}), tiered(6, 0), want[0], want[1])
+	}
+}
+
+type failingConstrainer func() error
+
+func (f failingConstrainer) Constraints(context.Context, *strategy.Table) (strategy.Constraints, error) {
+	return strategy.Constraints{}, f()
+}
+
+func TestUnknownConstraintsAllowNoNewOwner(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		defer time.Sleep(time.Hour)
+		for name, c := range map[string]strategy.Constrainer{
+			"error": failingConstrainer(func() error { return errors.New("no") }),
+			"hang":  failingConstrainer(func() error { time.Sleep(time.Minute); return nil }),
+			"panic": always(strategy.Constraints{Limit: func(int) int { panic("no") }}),
+		} {
+			checkCounts(t, name, quietFallback(outOfOrder{c}, sticky.Assignor{}), tiered(6, 0, 1, 2, 3), 4, 0)
+		}
+	})
+}
+
+func TestEligibleGuardsOtherRules(t *testing.T) {
+	for _, rule := range []string{
+		"weight: 1 / partition.number", "together: 1 / partition.number", "prefer: 1 / partition.number",
+		"capacity: int(member.labels.cpu)", "limit: int(member.labels.cpu)", "prefer: int(member.labels.cpu)",
+	} {
+		checkCounts(t, rule, ruled(t, "eligible: member.id == 'gold' && partition.number > 0\n"+rule), tiered(3), 2, 0)
+	}
+}
+
+func TestStandbyTakesAllFromDrainingMember(t *testing.T) {
+	g := tiered(4, 0, 1, 2, 3)
+	g.Members[0].Draining = true
+	for more, trial := range map[string]int{
+		"": 4, "weight: partition.number + 1": 4, "together: partition.number % 2": 4, "options: {locality: true}": 4,
+		"options: {max_moves: 1}": 4, "limit: 3": 3, "eligible: member.id == 'gold' || partition.number > 0": 3,
+	} {
+		checkCounts(t, more, ruled(t, "capacity: \"member.id == 'gold' ? 1 : 0\"\n"+more), g, 4-trial, trial)
+	}
+}
+
+func TestMaxMovesCoversAllRounds(t *testing.T) {
+	by := strategy.Cooperative(ruled(t, "options: {max_moves: 2}"))
+	g := tiered(10, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
+	first, err := by.Assign(t.Context(), g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, promises := range []bool{true, false} {
+		checkCounts(t, fmt.Sprint("promises: ", promises), by, afterRound(g, &first, promises).Group, 8, 2)
+	}
+}
+
+func TestFactsOfRules(t *testing.T) {
+	for _, fact := range []string{
+		"partition.count == 4", `len(group.racks) == 2 && group.racks[0] == "a"`, `len(group.hosts) == 1`,
+		`hash("abc") == 1564216159`, // SHA-256 begins with ba7816bf
+		`hash(12) == hash("12")`, "let hash = 1; hash == 1",
+	} {
+		checkCounts(t, fact, ruled(t, "eligible: "+fact), tiered(4), 2, 2)
+	}
+	inputs := strategy.InputsOf(ruled(t, `eligible: member.labels.teir in group.members_with["role=vip"]`))
+	if !slices.Equal(inputs, []string{"member.labels", "member.labels.role", "member.labels.teir"}) {
+		t.Error(inputs)
+	}
+}
+
+func TestBalanceLoadRefusesWhatItWouldIgnore(t *testing.T) {
+	for _, line := range []string{"weight: 1", "capacity: 1", "prefer: 1", "options: {max_moves: 0}"} {
+		_, err := rules.Parse("p.yaml", []byte("name: p\nbalance: load\n"+line))
+		if err == nil || !strings.Contains(err.Error(), "cannot be combined with balance: load") {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
+
+// embedding and unwrapping wrap sticky, and drain the trial member.
+type (
+	embedding  struct{ sticky.Assignor }
+	unwrapping struct{}
+)
+
+func (embedding) Name() string { return "wrapper" }
+func (embedding) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	return unwrapping{}.Assign(ctx, g)
+}
+
+func (unwrapping) Name() string              { return "wrapper" }
+func (unwrapping) Unwrap() strategy.Assignor { return sticky.Assignor{} }
+func (unwrapping) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	g = g.Clone()
+	g.Members[1].Draining = true
+	return sticky.Assignor{}.Assign(ctx, g)
+}
+
+func TestWrapperInheritsNeitherReasonsNorOptimum(t *testing.T) {
+	for _, by := range []strategy.Assignor{embedding{}, &embedding{}, unwrapping{}, strategy.Cooperative(embedding{})} {
+		for partitions, note := range map[int32]string{4: "may assign differently", 1: "the reasons of sticky"} {
+			table, _ := strategy.Tabulate(tiered(partitions, 0))
+			a, _ := by.Assign(t.Context(), table.Group)
+			e, err := strategy.Explain(t.Context(), by, table.Group, &a, table.Name(0))
+			if err != nil || e.Derived != (partitions == 4) || !strings.Contains(fmt.Sprint(e.Notes), note) {
+				t.Errorf("%T: %+v, %v", by, e, err)
+			}
+			m, err := table.MeasureFor(t.Context(), by, &a)
+			if err != nil || m.Policy.Balances != strategy.BalancesUnknown || m.Policy.Known {
+				t.Errorf("%T: %+v, %v", by, m, err)
+			}
+		}
+	}
+}
