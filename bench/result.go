@@ -96,6 +96,11 @@ type Total struct {
 	// Stopped counts the steps in which the assignor reached its work limit.
 	Stopped int `json:"stopped,omitempty"`
 
+	LeaderRackMisses int `json:"leader_rack_misses"`
+	// Policy measures the steps by what the assignor balances, within its
+	// constraints. It is zero if the figures above already do.
+	Policy strategy.PolicyMetrics `json:"policy,omitzero"`
+
 	Cost
 }
 
@@ -150,6 +155,7 @@ func partitionSets(list []strategy.TopicPartitions) map[string][]int32 {
 // total sums up steps.
 func total(steps []Step) Total {
 	var t Total
+	var own policy.Total
 	first := true
 	for i := range steps {
 		s := &steps[i]
@@ -173,6 +179,7 @@ func total(steps []Step) Total {
 			t.Stopped++
 		}
 		t.add(s.Cost)
+		own.Add(m, s.Rounds)
 		if m.Members == 0 {
 			continue
 		}
@@ -184,6 +191,8 @@ func total(steps []Step) Total {
 		t.Bound = t.Bound || m.Bound
 		t.TopicSkew, t.Unassigned = max(t.TopicSkew, m.TopicSkew), max(t.Unassigned, m.Unassigned)
 		t.RackMisses, t.Misplaced = max(t.RackMisses, m.RackMisses), max(t.Misplaced, m.Misplaced)
+		t.LeaderRackMisses = max(t.LeaderRackMisses, m.LeaderRackMisses)
 	}
+	t.Policy = own.Metrics()
 	return t
 }

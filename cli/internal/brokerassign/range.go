@@ -18,6 +18,11 @@ type Range struct{}
 // Name returns the value of group.remote.assignor that selects this assignor.
 func (Range) Name() string { return "range" }
 
+// Balance says that the assignor balances partition counts.
+func (a Range) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+	return strategy.Balance{Assignor: a.Name()}, nil
+}
+
 // Assign returns the assignment that the broker computes.
 func (Range) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	rackless := *g

@@ -19,6 +19,11 @@ type Uniform struct{}
 // Name returns the value of group.remote.assignor that selects this assignor.
 func (Uniform) Name() string { return "uniform" }
 
+// Balance says that the assignor balances partition counts.
+func (a Uniform) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+	return strategy.Balance{Assignor: a.Name()}, nil
+}
+
 // Assign returns the assignment that the broker computes.
 func (Uniform) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	t, err := strategy.Tabulate(g)

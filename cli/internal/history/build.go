@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
+	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -299,9 +301,13 @@ func (b *builder) measure(group string, g *Generation) {
 	}
 	// Ignore an error from Measure: the generation is still valid without
 	// metrics.
-	if metrics, err := strategy.Measure(asked, given); err == nil {
-		g.Metrics, g.Measured = metrics, true
+	metrics, err := strategy.Measure(asked, given)
+	if err != nil {
+		return
 	}
+	step := simulation.Step{Group: asked, Assignment: *given, Metrics: metrics}
+	err = judge.Recorded(&step, g.Assignor)
+	g.Metrics, g.Measured = step.Metrics, err == nil
 }
 
 func (b *builder) cause(g *Generation) Cause {

@@ -1,6 +1,3 @@
-// Package judge decides what the commands may say about an assignment's
-// balance. A strategy is judged by what it balances, within its constraints.
-// Where its optimum is not known, there is no verdict.
 package judge
 
 import "strings"

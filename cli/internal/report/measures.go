@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -37,6 +38,8 @@ var measures = []measure{
 	{"MEAN", "mean member load", evenness, true, number(func(s *simulation.Step) float64 { return s.Metrics.Mean })},
 	{"SKEW", "highest minus lowest member load", evenness, false,
 		number(func(s *simulation.Step) float64 { return s.Metrics.Skew })},
+	{"OWN SKEW", "skew in the strategy's own weights and capacities", evenness, true,
+		number(func(s *simulation.Step) float64 { return judge.Of(&s.Metrics).Skew })},
 	{"CV", "standard deviation of the loads, divided by their mean", evenness, true,
 		number(func(s *simulation.Step) float64 { return s.Metrics.CV })},
 	{"JAIN", "Jain's fairness index of the loads; 1 is perfectly even", evenness, true,
@@ -46,9 +49,9 @@ var measures = []measure{
 		count(func(s *simulation.Step) int { return s.Metrics.TopicSkew })},
 	{"VOLUNTARY", "partitions moved although their owner could have kept them", moving, false, voluntary},
 	{"MINIMUM", "fewest voluntary moves needed for the best possible balance", moving, false,
-		unlessBound(func(s *simulation.Step) int { return s.Metrics.VoluntaryMinimum })},
+		unlessBound(func(s *simulation.Step) int { return judge.Of(&s.Metrics).VoluntaryMinimum })},
 	{"EXCESS", "voluntary moves beyond those needed for the best possible balance", moving, true,
-		unlessBound(func(s *simulation.Step) int { return s.Metrics.Excess })},
+		unlessBound(func(s *simulation.Step) int { return judge.Of(&s.Metrics).Excess })},
 	{"FORCED", "partitions moved because their owner left or unsubscribed", moving, false,
 		count(func(s *simulation.Step) int { return s.Metrics.Forced })},
 	{"PLACED", "previously unowned partitions that got an owner", moving, true,
@@ -56,8 +59,12 @@ var measures = []measure{
 	{"ROUNDS", "number of rebalances", moving, false, count(func(s *simulation.Step) int { return s.Rounds })},
 	{"UNASSIGNED", "partitions of subscribed topics that have no owner", violations,
 		true, badCount(func(s *simulation.Step) int { return s.Metrics.Unassigned })},
+	{"VIOLATIONS", "breaches of the strategy's own constraints", violations, true,
+		badCount(func(s *simulation.Step) int { return s.Metrics.Policy.Violations })},
 	{"RACK MISSES", "partitions with no replica in their owner's rack", violations, true,
 		count(func(s *simulation.Step) int { return s.Metrics.RackMisses })},
+	{"LEADER MISSES", "partitions whose leader is outside their owner's rack", violations, true,
+		count(func(s *simulation.Step) int { return s.Metrics.LeaderRackMisses })},
 	{"MISPLACED", "a draining member's partitions that another member could take", violations, true,
 		badCount(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
 }
@@ -84,19 +91,23 @@ func Legend() output.Legend {
 	return legend
 }
 
-// BoundNote explains the cells of a result whose optimum is unknown.
-const BoundNote = `"<=" and "-": the exact optimum is unknown, as with weighted partitions`
-
 // shownMeasures returns the columns named in titles, or the default columns if
-// titles is nil. It adds UNASSIGNED if that column has a nonzero value. For
-// wide output, it adds every column that has a nonzero value.
+// titles is nil. It adds OWN SKEW if that differs from SKEW, and UNASSIGNED and
+// VIOLATIONS if they are not 0. For wide output, it adds every column that has
+// a nonzero value.
 func shownMeasures(results []*simulation.Result, titles []string, wide bool) []measure {
 	columns := slices.DeleteFunc(slices.Clone(measures), func(m measure) bool {
 		shown := !m.wide
 		if titles != nil {
 			shown = slices.Contains(titles, m.title)
 		}
-		return !shown && (!wide && m.title != "UNASSIGNED" || m.absent(results))
+		switch m.title {
+		case "OWN SKEW":
+			return !slices.ContainsFunc(results, hasOwnSkew)
+		case "UNASSIGNED", "VIOLATIONS":
+			return m.absent(results)
+		}
+		return !shown && (!wide || m.absent(results))
 	})
 	// Unassigned partitions matter more than balance, so they come first.
 	if i := slices.IndexFunc(columns, func(m measure) bool { return m.title == "UNASSIGNED" }); i > 0 {
@@ -105,6 +116,14 @@ func shownMeasures(results []*simulation.Result, titles []string, wide bool) []m
 		columns = slices.Insert(slices.Delete(columns, i, i+1), 0, first)
 	}
 	return columns
+}
+
+// hasOwnSkew reports whether a strategy's own skew ever differs from the plain
+// one.
+func hasOwnSkew(r *simulation.Result) bool {
+	return slices.ContainsFunc(r.Steps, func(s simulation.Step) bool {
+		return output.Number(judge.Of(&s.Metrics).Skew) != output.Number(s.Metrics.Skew)
+	})
 }
 
 // absent reports whether the column's value is 0 in all steps.
@@ -146,7 +165,7 @@ func badCount(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 // dash if only a bound on the optimum is known, as with weighted partitions.
 func unlessBound(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 	return func(s *simulation.Step) output.Cell {
-		if s.Metrics.Bound {
+		if judge.Of(&s.Metrics).Bound {
 			return output.Cell{Text: unknown, Style: output.Faint}
 		}
 		return count(f)(s)
@@ -154,12 +173,14 @@ func unlessBound(f func(*simulation.Step) int) func(*simulation.Step) output.Cel
 }
 
 func regret(s *simulation.Step) output.Cell {
-	m := &s.Metrics
-	text := output.Number(m.Regret)
+	v := judge.Of(&s.Metrics)
+	text := output.Number(v.Regret)
 	switch {
-	case m.Regret == 0:
+	case !v.HasRegret():
+		return output.Cell{Text: unknown, Style: output.Faint}
+	case v.Even():
 		return output.Cell{Text: "0", Style: output.Good}
-	case m.Bound:
+	case !v.Known:
 		text = "<=" + text
 	}
 	return output.Cell{Text: text, Style: output.Changed}
@@ -167,7 +188,7 @@ func regret(s *simulation.Step) output.Cell {
 
 func voluntary(s *simulation.Step) output.Cell {
 	c := output.Cell{Text: strconv.Itoa(s.Metrics.Voluntary)}
-	if s.Metrics.Excess > 0 && !s.Metrics.Bound {
+	if judge.Of(&s.Metrics).Wasteful() {
 		c.Style = output.Changed
 	}
 	return c

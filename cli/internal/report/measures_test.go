@@ -32,6 +32,8 @@ func TestMeasuresAreMetrics(t *testing.T) {
 			f.SetBool(true)
 		case reflect.Int:
 			f.SetInt(7)
+		case reflect.Struct:
+			s.Metrics.Policy.Violations = 7
 		default:
 			f.SetFloat(7)
 		}

@@ -3,6 +3,7 @@ package report
 import (
 	"slices"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -14,8 +15,7 @@ func SummaryTable(results []*simulation.Result) page.Table {
 		{Title: "Moves", Help: "Partitions that changed owner, voluntary and forced. In the summary: in all steps " +
 			"after the start."},
 		{Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
-		{Title: "Minimum", Help: "Fewest voluntary moves needed for the best possible balance; unknown for weighted " +
-			"partitions."},
+		{Title: "Minimum", Help: "Fewest voluntary moves for the strategy's own best balance, if known."},
 		{Title: "Excess", Help: "Voluntary moves above the minimum."},
 		{Title: "Forced", Help: "Partitions moved because their owner left or unsubscribed."},
 		{Title: "Placed", Help: "Partitions assigned that had no owner before."},
@@ -35,42 +35,60 @@ func SummaryTable(results []*simulation.Result) page.Table {
 		t.Columns[2].Title = "Moves after the start"
 	}
 	for _, r := range results {
-		sums, ever, last := Sum(r.Steps[1:]), Worst(r.Steps), &LastStep(r).Metrics
-		excess := 0
-		for i := range r.Steps[1:] {
-			excess += r.Steps[i+1].Metrics.Excess
-		}
-		row := []page.Cell{page.Text(r.Strategy)}
-		for _, n := range []int{sums.Moves(), sums.Voluntary, sums.VoluntaryMinimum, excess, sums.Forced, sums.Placed,
-			sums.Rounds} {
-			row = append(row, page.Number(float64(n)))
-		}
-		const minimum, over = 3, 4
-		if slices.ContainsFunc(r.Steps, func(s simulation.Step) bool { return s.Metrics.Bound }) {
-			row[minimum], row[over] = page.Unknown(), page.Unknown()
-		} else {
-			row[over].Mark = good(excess == 0)
-		}
-		regret := page.Number(last.Regret)
-		if regret.Mark = good(last.Regret == 0 && last.Unassigned == 0); last.Bound && last.Regret > 0 {
-			regret.Text, regret.Mark = "≤", page.Plain
-		}
-		unassigned := page.Number(float64(last.Unassigned))
-		if last.Unassigned > 0 {
-			unassigned.Mark = page.Bad
-		}
+		row := summaryRow(r)
 		if takeover {
 			row = slices.Insert(row, 1, page.Number(float64(len(r.Steps[0].Moved))))
 		}
-		t.Rows = append(t.Rows, append(row, page.Number(ever.Max), page.Number(ever.Skew), page.Number(last.Skew),
-			regret, unassigned))
+		t.Rows = append(t.Rows, row)
 	}
+	addFaults(&t, results, page.Column{Title: "Worst unassigned", Help: "The most unassigned partitions in any step."},
+		func(v judge.Verdict) int { return v.Unassigned })
+	addFaults(&t, results, page.Column{Title: "Violations", Help: "Breaches of the strategy's own constraints."},
+		func(v judge.Verdict) int { return v.Violations })
 	return t
 }
 
-func good(is bool) page.Mark {
-	if is {
-		return page.Good
+func summaryRow(r *simulation.Result) []page.Cell {
+	sums, ever, last := Sum(r.Steps[1:]), Worst(r.Steps), &LastStep(r).Metrics
+	whole, moves, end := judge.OfSteps(r.Steps), judge.OfSteps(r.Steps[1:]), judge.Of(last)
+	count := func(n int) page.Cell { return page.Number(float64(n)) }
+	minimum, excess := page.Unknown(), page.Unknown()
+	if !whole.Bound {
+		minimum, excess = count(moves.VoluntaryMinimum), count(moves.Excess)
+		excess.Mark = mark(whole.Sound() && moves.Frugal(), moves.Wasteful())
 	}
-	return page.Bad
+	regret := page.Regret(end)
+	regret.Mark = mark(whole.Sound() && end.Even(), end.Sound() && end.Known && !end.Even())
+	return []page.Cell{
+		page.Text(r.Strategy), count(sums.Moves()), count(sums.Voluntary), minimum, excess, count(sums.Forced),
+		count(sums.Placed), count(sums.Rounds), page.Number(ever.Max), page.Number(ever.Skew), page.Number(last.Skew),
+		regret, faultCell(last.Unassigned),
+	}
+}
+
+// addFaults adds a column, unless it is 0 for every result.
+func addFaults(t *page.Table, results []*simulation.Result, c page.Column, of func(judge.Verdict) int) {
+	if !slices.ContainsFunc(results, func(r *simulation.Result) bool { return of(judge.OfSteps(r.Steps)) > 0 }) {
+		return
+	}
+	t.Columns = append(t.Columns, c)
+	for i, r := range results {
+		t.Rows[i] = append(t.Rows[i], faultCell(of(judge.OfSteps(r.Steps))))
+	}
+}
+
+func faultCell(n int) page.Cell {
+	c := page.Number(float64(n))
+	c.Mark = mark(false, n > 0)
+	return c
+}
+
+func mark(good, bad bool) page.Mark {
+	switch {
+	case good:
+		return page.Good
+	case bad:
+		return page.Bad
+	}
+	return page.Plain
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -30,15 +31,19 @@ func (t *StepTable) Append(dst []byte, term output.Terminal) []byte {
 		columns = slices.Insert(columns, at, lagMeasures(t.Results[0].Steps[0].Group)...)
 	}
 	dst = Legend().Append(t.appendRows(dst, columns, term), term, t.grid(columns, true))
-	if slices.ContainsFunc(t.Results, bounded) {
-		dst = append(term.Wrap(dst, output.Cell{Text: BoundNote, Style: output.Faint}), '\n')
+	for _, note := range notes(t.Results) {
+		dst = append(term.Wrap(dst, output.Cell{Text: note, Style: output.Faint}), '\n')
 	}
 	return dst
 }
 
-// bounded reports whether the optimum of any step is unknown.
-func bounded(r *simulation.Result) bool {
-	return slices.ContainsFunc(r.Steps, func(s simulation.Step) bool { return s.Metrics.Bound })
+// notes explains the figures of the results that a table omits or qualifies.
+func notes(results []*simulation.Result) []string {
+	var verdicts []judge.Verdict
+	for _, r := range results {
+		verdicts = append(verdicts, judge.OfSteps(r.Steps))
+	}
+	return judge.Notes(verdicts)
 }
 
 // appendRows writes the table. If the table is too wide, each step becomes a

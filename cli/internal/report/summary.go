@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -19,15 +20,13 @@ func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byt
 	total := Sum(events)
 	pieces := []output.Cell{{Text: output.Clean(r.Strategy), Style: output.Bold}, {Text: ": "}}
 	add := func(text string) { pieces = append(pieces, output.Cell{Text: text}) }
-	if n := unassigned(last); n > 0 && last.Metrics.Members > 0 {
-		text := fmt.Sprintf("%d unassigned (%s)", n, whyUnassigned(last))
+	for _, text := range faults(r) {
 		pieces = append(pieces, output.Cell{Text: text, Style: output.Bad}, output.Cell{Text: "; "})
 	}
-	bound := bounded(r)
 	if len(events) == 0 {
-		add(startSummary(start, bound))
+		add(startSummary(start))
 	} else {
-		add(movement(events, &total, bound))
+		add(movement(events, &total))
 		if n := len(start.Moved); n > 0 {
 			add(fmt.Sprintf(", and %d at the start", n))
 		}
@@ -37,7 +36,8 @@ func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byt
 		add(", ")
 	default:
 		w := Worst(events)
-		add(fmt.Sprintf("; at worst max %s, min %s, skew %s; ", output.Number(w.Max), output.Number(w.Min), output.Number(w.Skew)))
+		add(fmt.Sprintf("; at worst max %s, min %s, skew %s; ",
+			output.Number(w.Max), output.Number(w.Min), output.Number(w.Skew)))
 		if last.Metrics.Members > 0 {
 			add("in the end ")
 		}
@@ -47,6 +47,21 @@ func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byt
 		pieces = append(pieces, output.Cell{Text: "; "}, output.Cell{Text: text, Style: output.Changed})
 	}
 	return append(term.Wrap(dst, pieces...), '\n')
+}
+
+// faults describes a result's unassigned partitions and broken constraints.
+func faults(r *simulation.Result) (list []string) {
+	last, ever := LastStep(r), judge.OfSteps(r.Steps)
+	if n := unassigned(last); n > 0 && last.Metrics.Members > 0 {
+		list = append(list, fmt.Sprintf("%d unassigned (%s)", n, whyUnassigned(last)))
+	}
+	if ever.Unassigned > last.Metrics.Unassigned {
+		list = append(list, fmt.Sprintf("up to %d unassigned in earlier steps", ever.Unassigned))
+	}
+	if ever.Violations > 0 {
+		list = append(list, "breaks its own constraints")
+	}
+	return list
 }
 
 // The stopped function describes the steps in which the assignor stopped early
@@ -69,17 +84,16 @@ func stopped(steps []simulation.Step) string {
 }
 
 // startSummary describes a simulation without events.
-func startSummary(start *simulation.Step, bound bool) string {
+func startSummary(start *simulation.Step) string {
 	if n := len(start.Moved); n > 0 {
-		t := Sum([]simulation.Step{*start})
-		return fmt.Sprintf("%s at the start%s", ofAll(n, start), reasons(&t, bound))
+		return fmt.Sprintf("%s at the start%s", ofAll(n, start), reasons([]simulation.Step{*start}))
 	}
 	m := &start.Metrics
 	return output.Count(m.Partitions-m.Unassigned, "partition") + " on " + output.Count(m.Members, "member")
 }
 
 // movement describes the numbers of moves and rebalances after step 0.
-func movement(events []simulation.Step, t *Totals, bound bool) string {
+func movement(events []simulation.Step, t *Totals) string {
 	text := "nothing moves"
 	switch moves := t.Moves(); {
 	case moves == 0 && t.Placed > 0:
@@ -95,7 +109,7 @@ func movement(events []simulation.Step, t *Totals, bound bool) string {
 		text += " in " + output.Count(t.Rounds, "rebalance")
 	}
 	if t.Moves() > 0 {
-		text += reasons(t, bound)
+		text += reasons(events)
 		if t.Placed > 0 {
 			text += fmt.Sprintf(", %d newly placed", t.Placed)
 		}
@@ -113,10 +127,11 @@ func ofAll(moves int, s *simulation.Step) string {
 
 // reasons formats the numbers of voluntary and forced moves. It adds the
 // minimum number of voluntary moves, if that minimum is known exactly.
-func reasons(t *Totals, bound bool) string {
+func reasons(steps []simulation.Step) string {
+	t, v := Sum(steps), judge.OfSteps(steps)
 	text := fmt.Sprintf(" (%d voluntary", t.Voluntary)
-	if !bound {
-		text += fmt.Sprintf(", minimum %d", t.VoluntaryMinimum)
+	if !v.Bound {
+		text += fmt.Sprintf(", minimum %d", v.VoluntaryMinimum)
 	}
 	if t.Forced > 0 {
 		text += fmt.Sprintf("; %d forced", t.Forced)
@@ -130,19 +145,34 @@ func balance(s *simulation.Step) []output.Cell {
 	if m.Members == 0 {
 		return []output.Cell{{Text: "group is empty"}}
 	}
-	out := []output.Cell{{Text: "skew " + output.Number(m.Skew) + ", "}}
-	regret, above := output.Number(m.Regret), output.Number(100*m.RegretRatio)
-	switch {
-	case m.Regret == 0 && unassigned(s) > 0:
-		return []output.Cell{{Text: "skew " + output.Number(m.Skew)}}
-	case m.Regret == 0: // zero regret proves that the balance is optimal, even if only a lower bound is known
-		out = append(out, output.Cell{Text: "optimal", Style: output.Good})
-	case m.Bound:
-		out = append(out, output.Cell{Text: fmt.Sprintf("regret %s against a lower bound (%s%% above it)", regret, above), Style: output.Changed})
-	default:
-		out = append(out, output.Cell{Text: fmt.Sprintf("regret %s (%s%% above the optimum)", regret, above), Style: output.Changed})
+	skew, v := "skew "+output.Number(m.Skew), judge.Of(m)
+	if !v.Sound() || v.Even() && unassigned(s) > 0 {
+		return []output.Cell{{Text: skew}}
 	}
-	return out
+	return []output.Cell{{Text: skew + ", "}, verdictCell(m)}
+}
+
+// verdictCell puts the verdict on a sound assignment into words.
+func verdictCell(m *strategy.Metrics) output.Cell {
+	v := judge.Of(m)
+	terms := " within its policy"
+	switch {
+	case v.Plain:
+		terms = ""
+	case m.Bound && !v.Constrained && v.Balances == strategy.BalancesPartitions:
+		terms = " by partition count"
+	}
+	regret, above := output.Number(v.Regret), output.Number(100*v.RegretRatio)
+	text := fmt.Sprintf("regret %s (%s%% above the optimum%s)", regret, above, terms)
+	switch {
+	case v.Even():
+		return output.Cell{Text: "optimal" + terms, Style: output.Good}
+	case !v.HasRegret():
+		return output.Cell{Text: "no verdict: " + v.WhyUnknown()}
+	case !v.Known:
+		text = fmt.Sprintf("regret %s against a lower bound (%s%% above it)", regret, above)
+	}
+	return output.Cell{Text: text, Style: output.Changed}
 }
 
 // unassigned counts the partitions without an owner, whether or not a member

@@ -1,6 +1,10 @@
 package report
 
-import "github.com/assignkit/assignkit/simulation"
+import (
+	"github.com/assignkit/assignkit/cli/internal/judge"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
 
 // Totals holds a strategy's sums over several steps, in JSON form.
 type Totals struct {
@@ -10,6 +14,8 @@ type Totals struct {
 	Placed           int `json:"placed"`
 	Rounds           int `json:"rounds"`
 	Steps            int `json:"steps"`
+
+	Policy strategy.PolicyMetrics `json:"policy,omitzero"`
 }
 
 // Moves returns the total number of partition moves.
@@ -17,7 +23,7 @@ func (t *Totals) Moves() int { return t.Voluntary + t.Forced }
 
 // Sum returns the totals over the given steps.
 func Sum(steps []simulation.Step) Totals {
-	t := Totals{Steps: len(steps)}
+	t := Totals{Steps: len(steps), Policy: judge.Sum(steps).Policy}
 	for i := range steps {
 		s := &steps[i]
 		t.Voluntary += s.Metrics.Voluntary
@@ -36,17 +42,6 @@ type Extremes struct{ Max, Min, Skew float64 }
 
 // Worst returns the extremes over all steps that have members.
 func Worst(steps []simulation.Step) Extremes {
-	var e Extremes
-	first := true
-	for i := range steps {
-		m := &steps[i].Metrics
-		if m.Members == 0 {
-			continue
-		}
-		if first {
-			e.Min, first = m.Min, false
-		}
-		e.Max, e.Min, e.Skew = max(e.Max, m.Max), min(e.Min, m.Min), max(e.Skew, m.Skew)
-	}
-	return e
+	m := judge.Sum(steps)
+	return Extremes{Max: m.Max, Min: m.Min, Skew: m.Skew}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source/replay"
 	"github.com/assignkit/assignkit/internal/format/trace"
@@ -77,7 +78,7 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 	case p.Answers == nil:
 		o.Say(fmt.Sprintf("%s: cannot show the recorded result: an assignment is missing from the trace", o.IO.Name))
 	default:
-		s.Recorded, err = simulation.PlayBack(ctx, &p.Scenario, RecordedName, p.Answers)
+		s.Recorded, err = playBack(ctx, p)
 		var run *simulation.RunError
 		switch {
 		case ctx.Err() != nil:
@@ -124,11 +125,13 @@ func (o *Options) pastNote(p *replay.Past) string {
 	for i, name := range p.Assignors {
 		names[i] = cmp.Or(output.Clean(name), "an unnamed assignor")
 	}
-	which := fmt.Sprintf("%d generations, %d to %d, from %s to %s", p.Generations, p.First, p.Last, p.From.Format(time.RFC3339), p.To.Format(time.RFC3339))
+	which := fmt.Sprintf("%d generations, %d to %d, from %s to %s",
+		p.Generations, p.First, p.Last, p.From.Format(time.RFC3339), p.To.Format(time.RFC3339))
 	if p.Generations == 1 {
 		which = fmt.Sprintf("generation %d, at %s", p.Last, p.To.Format(time.RFC3339))
 	}
-	note := fmt.Sprintf("%s: group %s: %s, assigned by %s", o.IO.Name, output.Clean(p.Group), which, strings.Join(names, ", "))
+	note := fmt.Sprintf("%s: group %s: %s, assigned by %s",
+		o.IO.Name, output.Clean(p.Group), which, strings.Join(names, ", "))
 	var sources []string
 	for _, source := range p.Sources {
 		switch source {
@@ -166,4 +169,19 @@ func unweigh(p *replay.Past) {
 			weighNothing(&topics[i])
 		}
 	}
+}
+
+// playBack measures the assignments that a trace recorded.
+func playBack(ctx context.Context, p *replay.Past) (*simulation.Result, error) {
+	r, err := simulation.PlayBack(ctx, &p.Scenario, RecordedName, p.Answers)
+	if err != nil {
+		return nil, err
+	}
+	for i := range r.Steps {
+		err = cmp.Or(ctx.Err(), judge.Recorded(&r.Steps[i], p.Moments[i].Assignor))
+		if err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
 }

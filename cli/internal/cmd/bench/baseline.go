@@ -62,6 +62,33 @@ func (o *options) readBefore() (*baseline, error) {
 	return readBaseline(src.Name, limited)
 }
 
+// notSaved stands for a figure that a baseline lacks.
+const notSaved = -1
+
+// A savedTotal is a total in a file. It tells a missing figure from 0.
+type savedTotal struct {
+	bench.Total
+	LeaderMisses *int `json:"leader_rack_misses"`
+}
+
+func (s *savedTotal) total() bench.Total {
+	t := s.Total
+	t.LeaderRackMisses = notSaved
+	if s.LeaderMisses != nil {
+		t.LeaderRackMisses = *s.LeaderMisses
+	}
+	return t
+}
+
+// totals returns the results of k for the seeds.
+func (b *baseline) totals(k key, seeds []uint64) []bench.Total {
+	list := make([]bench.Total, len(seeds))
+	for i, seed := range seeds {
+		list[i] = b.runs[k][seed]
+	}
+	return list
+}
+
 // readBaseline reads the output of -o json. It ignores unknown fields, which a
 // later version may have added.
 func readBaseline(name string, in io.Reader) (*baseline, error) {
@@ -80,10 +107,10 @@ func readBaseline(name string, in io.Reader) (*baseline, error) {
 			return fail("%w", err)
 		}
 		var r struct {
-			Workload *string      `json:"workload"`
-			Strategy *string      `json:"strategy"`
-			Seed     *uint64      `json:"seed"`
-			Total    *bench.Total `json:"total"`
+			Workload *string     `json:"workload"`
+			Strategy *string     `json:"strategy"`
+			Seed     *uint64     `json:"seed"`
+			Total    *savedTotal `json:"total"`
 		}
 		if err := json.Unmarshal(text, &r); err != nil {
 			return fail("not a result from bench -o json: %w", err)
@@ -91,7 +118,7 @@ func readBaseline(name string, in io.Reader) (*baseline, error) {
 		switch {
 		case r.Workload == nil || r.Strategy == nil || r.Seed == nil || r.Total == nil:
 			return fail("not a result from bench -o json: workload, strategy, seed or total is missing")
-		case !b.add(key{*r.Workload, *r.Strategy}, *r.Seed, *r.Total):
+		case !b.add(key{*r.Workload, *r.Strategy}, *r.Seed, r.Total.total()):
 			return fail("duplicate result for %s, %s, seed %d",
 				output.Clean(*r.Workload), output.Clean(*r.Strategy), *r.Seed)
 		}

@@ -78,7 +78,7 @@ The tables have these columns:
 const example = `  assignctl bench --list
   assignctl bench --workload rolling,herd --strategy sticky,range
   assignctl bench --workload profiles --strategy sticky --seeds 1 \
-    --assert 'excess == 0' --assert 'regret == 0'
+    --assert 'excess == 0' --assert 'regret == 0 && unassigned == 0'
   assignctl bench --workload 'grid/nested/*/members=20' --time
   assignctl bench --workload herd --racks a,b,c --topics orders=60 \
     --strategy 'sticky,sticky?locality'

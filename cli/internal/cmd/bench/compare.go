@@ -71,16 +71,9 @@ func compare(before, after *baseline) *contrast {
 			continue
 		}
 		c.runs += len(seeds)
-		for i := range figures {
-			f := &figures[i]
-			was, is := make([]float64, len(seeds)), make([]float64, len(seeds))
-			for n, seed := range seeds {
-				was[n], is[n] = f.value(before, k, seed), f.value(after, k, seed)
-			}
-			if d := f.compare(was, is); d != nil {
-				d.Workload, d.Strategy = k.workload, k.strategy
-				c.differences = append(c.differences, *d)
-			}
+		for _, d := range differences(before.totals(k, seeds), after.totals(k, seeds)) {
+			d.Workload, d.Strategy = k.workload, k.strategy
+			c.differences = append(c.differences, d)
 		}
 	}
 	for _, k := range before.order {
@@ -89,11 +82,6 @@ func compare(before, after *baseline) *contrast {
 		}
 	}
 	return c
-}
-
-func (f *figure) value(b *baseline, k key, seed uint64) float64 {
-	t := b.runs[k][seed]
-	return f.of(&t)
 }
 
 // compare compares a metric's old and new values for the same seeds, and

@@ -31,6 +31,9 @@ func TestEveryFigure(t *testing.T) {
 		f := &figures[i]
 		var less, more bench.Total
 		set := func(to *bench.Total, x float64) {
+			if f.name == "policy_violations" {
+				to.Policy.Violations = int(x)
+			}
 			v := reflect.ValueOf(to).Elem()
 			for _, field := range reflect.VisibleFields(v.Type()) {
 				name, _, _ := strings.Cut(field.Tag.Get("json"), ",")

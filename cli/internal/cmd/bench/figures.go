@@ -35,6 +35,10 @@ const (
 
 // docs/bench.md describes the figures.
 var figures = []figure{
+	{name: "unassigned", title: "UNASSIGNED", help: "subscribed partitions without an owner, in the worst step",
+		kind: nonzero, lower: true, of: func(t *bench.Total) float64 { return float64(t.Unassigned) }},
+	{name: "policy_violations", title: "VIOLATIONS", help: "breaches of the strategy's own constraints (worst step)",
+		kind: nonzero, lower: true, of: func(t *bench.Total) float64 { return float64(t.Policy.Violations) }},
 	{name: "steps", title: "STEPS", help: "steps, including the start, unless handled by another strategy", kind: wide,
 		of: func(t *bench.Total) float64 { return float64(t.Steps) }},
 	{name: "voluntary", title: "VOLUNTARY", help: "partitions moved although their owner could have kept them",
@@ -70,11 +74,10 @@ var figures = []figure{
 		kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.FollowUps) }},
 	{name: "disturbed", title: "DISTURBED", help: "assignment changes for members that already owned partitions",
 		lower: true, of: func(t *bench.Total) float64 { return float64(t.Disturbed) }},
-	{name: "unassigned", title: "UNASSIGNED", help: "subscribed partitions without an owner, in the worst step",
-		kind: wide, lower: true,
-		of: func(t *bench.Total) float64 { return float64(t.Unassigned) }},
 	{name: "rack_misses", title: "RACK MISSES", help: "partitions with no replica in their owner's rack (worst step)",
 		kind: nonzero, lower: true, of: func(t *bench.Total) float64 { return float64(t.RackMisses) }},
+	{name: "leader_rack_misses", title: "LEADER MISSES", help: "partitions led outside their owner's rack (worst step)",
+		kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.LeaderRackMisses) }},
 	{name: "misplaced", title: "MISPLACED", help: "partitions on a draining member, in the worst step", kind: wide,
 		lower: true, of: func(t *bench.Total) float64 { return float64(t.Misplaced) }},
 	{name: "stopped", title: "STOPPED", help: "steps in which the strategy ran out of its work budget", kind: wide,
@@ -98,7 +101,7 @@ func explain() string {
 		}
 	}
 	section(always)
-	b.WriteString("\nThis column appears unless it is 0 in every row:\n\n")
+	b.WriteString("\nThese columns appear unless they are 0 in every row:\n\n")
 	section(nonzero)
 	b.WriteString("\n-o wide adds these columns, unless they are 0 in every row:\n\n")
 	section(wide)
@@ -110,9 +113,10 @@ func explain() string {
 // legend explains the columns of the summary and of the workload tables.
 func legend() output.Legend {
 	l := output.Legend{
-		"RUNS":      "workloads times seeds",
-		"EVEN":      "runs with the best possible balance in every step",
-		"NO EXCESS": "runs without excess moves",
+		"RUNS":       "workloads times seeds",
+		"EVEN":       "runs with everything assigned and the best possible balance in every step",
+		"NO EXCESS":  "runs with everything assigned and without excess moves",
+		"NO VERDICT": "runs in which the strategy's own optimum is not always known",
 	}
 	for _, f := range figures {
 		l[f.title] = f.help

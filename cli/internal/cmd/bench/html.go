@@ -131,48 +131,36 @@ func (b *book) facts() string {
 
 // ofAll returns the table that summarizes all workloads.
 func (b *book) ofAll() page.Table {
-	t := page.Table{Caption: "All workloads and seeds", Columns: []page.Column{
-		{Title: "Strategy"},
-		{Title: "Runs", Help: "Workloads times seeds."},
-		{Title: "Even", Help: "Runs with the best possible balance after every step."},
-		{Title: "No excess", Help: "Runs without unnecessary moves."},
-		{Title: "Voluntary", Help: b.help("voluntary")},
-		{Title: "Excess", Help: b.help("excess")},
-		{Title: "Rounds", Help: b.help("rounds")},
-		{Title: "Disturbed", Help: b.help("disturbed")},
-	}}
-	for _, s := range b.sums() {
-		row := []page.Cell{page.Text(s.strategy)}
-		for _, n := range []int{s.runs, s.even, s.frugal, s.Voluntary, s.Excess, s.Rounds, s.Disturbed} {
-			row = append(row, page.Number(float64(n)))
+	t := growing{page.Table{Caption: "All workloads and seeds", Columns: []page.Column{{Title: "Strategy"}}}}
+	sums := b.sums()
+	for _, s := range sums {
+		t.Rows = append(t.Rows, []page.Cell{page.Text(s.strategy)})
+	}
+	for _, c := range sumColumns(sums) {
+		var cells []page.Cell
+		for _, s := range sums {
+			cells = append(cells, c.of(s).pageCell())
 		}
-		const even, frugal = 2, 3
-		row[even].Mark, row[frugal].Mark = good(s.even == s.runs), good(s.frugal == s.runs)
-		t.Rows = append(t.Rows, row)
+		t.add(page.Column{Title: titleCase(c.title), Help: sentence(legend()[c.title])}, cells)
 	}
-	return t
+	return t.Table
 }
 
-func good(is bool) page.Mark {
-	if is {
-		return page.Good
+func (t tally) pageCell() page.Cell {
+	if t.unknown {
+		return page.Unknown()
 	}
-	return page.Plain
+	c := page.Number(float64(t.n))
+	c.Mark = marks[t.style]
+	return c
 }
 
-// help returns a figure's description as a sentence.
-func (b *book) help(name string) string {
-	for i := range figures {
-		if f := &figures[i]; f.name == name {
-			return f.sentence()
-		}
-	}
-	return ""
-}
+// marks translates the styles of a table.
+var marks = map[output.Style]page.Mark{output.Good: page.Good, output.Changed: page.Bad, output.Bad: page.Bad}
 
-func (f *figure) sentence() string {
-	return strings.ToUpper(f.help[:1]) + f.help[1:] + "."
-}
+func titleCase(title string) string { return title[:1] + strings.ToLower(title[1:]) }
+
+func sentence(help string) string { return strings.ToUpper(help[:1]) + help[1:] + "." }
 
 // ofSeeds summarizes a workload with each figure's median and, if different,
 // its worst value.
@@ -188,13 +176,13 @@ func (b *book) ofSeeds(workload string) page.Table {
 		t.Rows = append(t.Rows, []page.Cell{page.Text(r.strategy)})
 	}
 	for _, f := range b.shown([]bench.Workload{{Name: workload}}) {
-		title, differs := f.title[:1]+strings.ToLower(f.title[1:]), false
+		title, differs := titleCase(f.title), false
 		middles, worsts := make([]page.Cell, len(rows)), make([]page.Cell, len(rows))
 		for i, r := range rows {
 			middles[i], worsts[i] = r.figure(f)
 			differs = differs || middles[i].Text != worsts[i].Text || middles[i].Number < worsts[i].Number || middles[i].Number > worsts[i].Number
 		}
-		t.add(page.Column{Title: title, Help: f.sentence()}, middles)
+		t.add(page.Column{Title: title, Help: sentence(f.help)}, middles)
 		if differs {
 			t.add(page.Column{Title: title + " at worst"}, worsts)
 		}
@@ -214,10 +202,10 @@ func (t *growing) add(c page.Column, cells []page.Cell) {
 
 // figure returns the cells for a figure's median and worst value.
 func (r *row) figure(f *figure) (middle, worst page.Cell) {
-	mid, most, bound := r.sum(f)
+	read := r.read(f)
 	cell := func(x float64) page.Cell {
 		switch {
-		case bound && (f.name == "excess" || f.name == "voluntary_minimum"):
+		case read.unknown:
 			return page.Unknown()
 		case f.kind == cost:
 			return page.Text(f.format(x))
@@ -225,23 +213,11 @@ func (r *row) figure(f *figure) (middle, worst page.Cell) {
 			x *= 100
 		}
 		c := page.Number(x)
-		if bound && x > 0 && strings.HasPrefix(f.name, "regret") {
-			c.Text = "≤"
-		}
-		switch f.name {
-		case "regret", "regret_ratio", "excess":
-			if c.Mark = page.Good; x > 0 {
-				c.Mark = page.Bad
-			}
-			if bound && x > 0 {
-				c.Mark = page.Plain
-			}
-		case "unassigned", "misplaced", "stopped":
-			if x > 0 {
-				c.Mark = page.Bad
-			}
+		c.Mark = marks[read.style(x)]
+		if read.atMost && x > 0 {
+			c.Text, c.Mark = "≤", page.Plain
 		}
 		return c
 	}
-	return cell(mid), cell(most)
+	return cell(read.median), cell(read.worst)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // writer chooses how results are printed.
@@ -87,12 +88,13 @@ func (l *csvLines) result(r *bench.Result) error {
 	start := []string{csvText(r.Workload), csvText(r.Strategy), strconv.FormatUint(r.Seed, 10)}
 	titles := []string{"workload", "strategy", "seed"}
 	if !l.steps {
-		names, values := l.columns(reflect.ValueOf(r.Total))
+		names, values := l.record(r.Total, r.Total.LeaderRackMisses, r.Total.Policy)
 		return l.rows(append(titles, names...), [][]string{append(start, values...)})
 	}
 	var rows [][]string
 	for i := range r.Steps {
-		names, values := l.columns(reflect.ValueOf(r.Steps[i]))
+		m := &r.Steps[i].Metrics
+		names, values := l.record(r.Steps[i], m.LeaderRackMisses, m.Policy)
 		if i == 0 {
 			titles = append(append(titles, "step"), names...)
 		}
@@ -115,6 +117,23 @@ func (l *csvLines) rows(titles []string, rows [][]string) error {
 	return l.out.Error()
 }
 
+// record returns the columns of a total or a step. The leader misses and the
+// policy come last, because scripts may select the others by position. The
+// cells of a zero policy are empty.
+func (l *csvLines) record(of any, leaderMisses int, policy strategy.PolicyMetrics) (names, values []string) {
+	names, values = l.columns(reflect.ValueOf(of))
+	names = append(names, "leader_rack_misses")
+	values = append(values, strconv.Itoa(leaderMisses))
+	ownNames, own := l.columns(reflect.ValueOf(policy))
+	for _, name := range ownNames {
+		names = append(names, "policy_"+name)
+	}
+	if policy == (strategy.PolicyMetrics{}) {
+		clear(own)
+	}
+	return names, append(values, own...)
+}
+
 // columns flattens a struct into its fields' JSON names and values.
 func (l *csvLines) columns(v reflect.Value) (names, values []string) {
 	for i := range v.NumField() {
@@ -122,6 +141,7 @@ func (l *csvLines) columns(v reflect.Value) (names, values []string) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		switch x := v.Field(i); {
 		case field.Type == reflect.TypeFor[bench.Cost]() && !l.time:
+		case name == "leader_rack_misses" || name == "policy": // see record
 		case x.Kind() == reflect.Struct:
 			n, t := l.columns(x)
 			names, values = append(names, n...), append(values, t...)

@@ -2,11 +2,10 @@ package bench
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/cli/internal/report"
 )
 
 // tables is a [writer] that collects the totals of each run. At the end, it
@@ -79,76 +78,18 @@ func (t *tables) groups() (list [][]bench.Workload) {
 	return list
 }
 
-// A sum totals all runs of one strategy.
-type sum struct {
-	bench.Total
-	strategy           string
-	runs, even, frugal int // counts of all runs, optimally balanced runs, and runs without excess moves
-}
-
-func (t *tables) sums() []sum {
-	var list []sum
-	for _, s := range t.suite.Strategies {
-		all := sum{strategy: s.Spec}
-		for _, r := range t.rows {
-			if r.strategy != s.Spec {
-				continue
-			}
-			for i := range r.totals {
-				x := &r.totals[i]
-				all.runs++
-				if x.Regret == 0 {
-					all.even++
-				}
-				if x.Excess == 0 {
-					all.frugal++
-				}
-				all.Voluntary, all.Excess = all.Voluntary+x.Voluntary, all.Excess+x.Excess
-				all.Rounds, all.Disturbed = all.Rounds+x.Rounds, all.Disturbed+x.Disturbed
-			}
-		}
-		if all.runs > 0 { // an interrupt may leave a strategy without runs
-			list = append(list, all)
-		}
-	}
-	return list
-}
-
-// summary returns a table with each strategy's totals over all runs.
-func (t *tables) summary() *output.Grid {
-	g := &output.Grid{Columns: []output.Column{
-		{Title: "STRATEGY"}, {Title: "RUNS", Right: true}, {Title: "EVEN", Right: true}, {Title: "NO EXCESS", Right: true},
-		{Title: "VOLUNTARY", Right: true}, {Title: "EXCESS", Right: true}, {Title: "ROUNDS", Right: true}, {Title: "DISTURBED", Right: true},
-	}}
-	for _, s := range t.sums() {
-		cells := []output.Cell{{Text: output.Clean(s.strategy)}, {Text: strconv.Itoa(s.runs)}, ofRuns(s.even, s.runs), ofRuns(s.frugal, s.runs)}
-		for _, n := range []int{s.Voluntary, s.Excess, s.Rounds, s.Disturbed} {
-			cells = append(cells, output.Cell{Text: strconv.Itoa(n)})
-		}
-		g.Row(cells...)
-	}
-	return g
-}
-
-func ofRuns(n, of int) output.Cell {
-	c := output.Cell{Text: strconv.Itoa(n)}
-	if n == of && of > 0 {
-		c.Style = output.Good
-	}
-	return c
-}
-
 // notes explains the cells that are not plain numbers.
 func (t *tables) notes() (list []string) {
 	if len(t.rows[0].totals) > 1 {
 		list = append(list, `Workload rows show the median over seeds; "(N)" or "worst" is the worst seed.`)
 	}
+	var all []judge.Verdict
 	for _, r := range t.rows {
-		if slices.ContainsFunc(r.totals, func(x bench.Total) bool { return x.Bound }) {
-			return append(list, report.BoundNote)
+		for i := range r.totals {
+			all = append(all, verdictOf(&r.totals[i]))
 		}
 	}
-	return list
+	return append(list, judge.Notes(all)...)
 }
 
 // groupGrid returns the table for a group of workloads. If the table is too
@@ -182,7 +123,7 @@ func (t *tables) absent(f *figure, workloads []bench.Workload) bool {
 	for _, w := range workloads {
 		for _, r := range t.of(w.Name) {
 			for i := range r.totals {
-				if f.of(&r.totals[i]) != 0 {
+				if x, _ := f.own(&r.totals[i]); x != 0 {
 					return false
 				}
 			}
@@ -235,41 +176,17 @@ func (t *tables) grid(workloads []bench.Workload, shown []*figure, below bool) *
 // cell formats a metric's median. It also returns the worst value, unless both
 // print as the same text.
 func (r *row) cell(f *figure) (c output.Cell, worst string) {
-	middle, x, bound := r.sum(f)
-	c.Text, worst = f.format(middle), f.format(x)
-	switch f.name {
-	case "regret", "regret_ratio", "excess":
-		if c.Style = output.Changed; x == 0 {
-			c.Style = output.Good
-		}
-	case "unassigned", "misplaced", "stopped":
-		if x > 0 {
-			c.Style = output.Bad
-		}
+	x := r.read(f)
+	if x.unknown {
+		return output.Cell{Text: "-", Style: output.Faint}, ""
 	}
-	if bound {
-		switch f.name {
-		case "regret", "regret_ratio":
-			if x > 0 {
-				c.Text, worst = "<="+c.Text, "<="+worst
-			}
-		case "excess", "voluntary_minimum": // these figures are unknown without the exact optimum
-			return output.Cell{Text: "-", Style: output.Faint}, ""
-		}
+	c = output.Cell{Text: f.format(x.median), Style: x.style(x.worst)}
+	worst = f.format(x.worst)
+	if x.atMost {
+		c.Text, worst = "<="+c.Text, "<="+worst
 	}
 	if worst == c.Text {
 		worst = ""
 	}
 	return c, worst
-}
-
-// sum returns a metric's median and worst value over the seeds. The last result
-// is true if the exact optimum is unknown for at least one seed.
-func (r *row) sum(f *figure) (middle, worst float64, bound bool) {
-	list := make([]float64, len(r.totals))
-	for i := range r.totals {
-		list[i] = f.of(&r.totals[i])
-		bound = bound || r.totals[i].Bound
-	}
-	return median(list), f.worst(list), bound
 }

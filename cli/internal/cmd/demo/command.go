@@ -24,6 +24,8 @@ import (
 
 // options holds the command's flags.
 type options struct {
+	protocols map[string]string // the protocol name of each strategy
+
 	io     *iostreams.Streams
 	format output.Format
 
@@ -183,11 +185,13 @@ func (o *options) check(hasDuration bool) error {
 	case !hasDuration && !o.live():
 		o.duration = defaultDuration
 	}
+	o.protocols = map[string]string{}
 	for _, spec := range o.strategies {
 		a, err := specs.ParseForMember(spec)
 		if err != nil {
 			return err
 		}
+		o.protocols[spec] = a.Name()
 		o.warnOfInputs(spec, a)
 		if err := strategy.Close(a); err != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -35,6 +36,7 @@ type totals struct {
 	// the longest pause after a member was killed.
 	gap, killed time.Duration
 	took        time.Duration // longest time to become stable
+	unassigned  int           // most unassigned partitions after any change
 }
 
 func (t *totals) moved() int { return t.voluntary + t.forced }
@@ -42,7 +44,8 @@ func (t *totals) moved() int { return t.voluntary + t.forced }
 func (t *totals) add(o *outcome, kind string) {
 	m := &o.step.Metrics
 	t.skew, t.regret, t.worstSkew = m.Skew, m.Regret, max(t.worstSkew, m.Skew)
-	t.bound = t.bound || m.Bound
+	t.bound = t.bound || judge.Of(m).Bound
+	t.unassigned = max(t.unassigned, m.Unassigned)
 	if kind == start {
 		return
 	}

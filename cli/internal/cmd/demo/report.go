@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -50,6 +51,7 @@ type record struct {
 	Excess      *int     `json:"excess,omitempty"`
 	Skew        *float64 `json:"skew,omitempty"`
 	WorstSkew   *float64 `json:"worst_skew,omitempty"`
+	Unassigned  int      `json:"worst_unassigned,omitempty"`
 	Records     *int64   `json:"records,omitempty"`
 	Repeated    *int64   `json:"repeated,omitempty"`
 }
@@ -123,9 +125,13 @@ func (r *report) stable(s *show, i int, o *outcome) error {
 	}
 	text := fmt.Sprintf("  %s  ", r.padded(s, i))
 	if s.current.kind != start {
-		text += fmt.Sprintf("moved %d, excess %s, gap %s, ", o.moved(), excess(m.Excess, m.Bound), seconds(o.gap))
+		text += fmt.Sprintf("moved %d, excess %s, gap %s, ",
+			o.moved(), excess(m.Excess, judge.Of(m).Bound), seconds(o.gap))
 	}
 	text += "skew " + output.Number(m.Skew)
+	if m.Unassigned > 0 {
+		text += fmt.Sprintf(", %d unassigned", m.Unassigned)
+	}
 	if o.late {
 		text += ", not stable"
 	}
@@ -166,6 +172,7 @@ func (r *report) end(s *show) error {
 		if err := r.print(s, "", &record{
 			Event: "end", Strategy: g.spec, Changes: &t.changes, Voluntary: &t.voluntary, Forced: &t.forced, Excess: &t.excess, Rebalances: &t.rounds,
 			Skew: &t.skew, WorstSkew: &t.worstSkew, GapMS: &gap, KilledGapMS: &killed, TookMS: &took, Records: &records, Repeated: &repeated,
+			Unassigned: t.unassigned,
 		}); err != nil {
 			return err
 		}
@@ -188,11 +195,14 @@ func summary(s *show) *output.Grid {
 		case t.bound:
 		case t.excess > 0:
 			over.Style = output.Bad
-		default:
+		case t.unassigned == 0:
 			over.Style = output.Good
 		}
 		grid.Row(output.Cell{Text: output.Clean(g.spec)}, cell(t.changes), cell(t.moved()), over, cell(t.rounds), output.Cell{Text: output.Number(t.skew)},
 			output.Cell{Text: seconds(t.gap)}, output.Cell{Text: seconds(t.killed)}, cell(records), cell(repeated))
+		if t.unassigned > 0 {
+			grid.Heading(fmt.Sprintf("  up to %d unassigned", t.unassigned))
+		}
 	}
 	return grid
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/simulation"
@@ -327,6 +328,9 @@ func (s *show) recordStable(i int, now time.Time, late bool) error {
 	g.removeDeparted()
 	has := holdings(g.ownedByMember())
 	step, err := compare(s.options.topics, s.had[i], has, s.current)
+	if err == nil {
+		err = judge.Recorded(&step, s.options.protocols[g.spec])
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %s: %w", g.spec, s.current, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/simulation"
@@ -23,13 +24,21 @@ type sums struct {
 	WorstSkew float64 `json:"worst_skew"`
 	MeanSkew  float64 `json:"mean_skew"`
 	Skew      float64 `json:"skew"` // skew in the last step in which the group had members
+
+	WorstUnassigned int `json:"worst_unassigned,omitempty"`
+
+	moves judge.Verdict // on the steps after the first
+	sound bool          // in all steps
 }
 
-// sum adds up the costs of a result's steps. Only the skew figures include the
-// first step.
+// sum adds up the costs of a result's steps. Only the skew figures and the
+// unassigned partitions include the first step.
 func sum(r *simulation.Result) sums {
 	s := sums{Totals: report.Sum(r.Steps[1:])}
 	s.Moved = s.Moves()
+	s.moves = judge.OfSteps(r.Steps[1:])
+	whole := judge.OfSteps(r.Steps)
+	s.WorstUnassigned, s.sound = whole.Unassigned, whole.Sound()
 	inhabited := 0
 	for i := range r.Steps {
 		m := &r.Steps[i].Metrics
@@ -52,15 +61,19 @@ type sumColumn struct {
 	title, help string
 	of          func(*sums) float64
 	compared    bool // also show the difference from the recorded result
-	exact       bool // the value is known only if partitions have no weights
+	exact       bool // the value is known only if the strategy's optimum is
 }
 
+const unassigned = "UNASSIGNED"
+
 var sumColumns = []sumColumn{
+	{unassigned, "most partitions without an owner in any step; omitted if 0",
+		func(s *sums) float64 { return float64(s.WorstUnassigned) }, false, false},
 	{"MOVED", "partitions moved", func(s *sums) float64 { return float64(s.Moved) }, true, false},
 	{"VOLUNTARY", "partitions moved although their owner could have kept them",
 		func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
 	{"EXCESS", "voluntary moves beyond those needed for the best possible balance",
-		func(s *sums) float64 { return float64(s.Excess) }, false, true},
+		func(s *sums) float64 { return float64(s.moves.Excess) }, false, true},
 	{"FORCED", "partitions moved because their owner left or unsubscribed",
 		func(s *sums) float64 { return float64(s.Forced) }, false, false},
 	{"PLACED", "previously unowned partitions that got an owner", func(s *sums) float64 { return float64(s.Placed) },
@@ -84,7 +97,11 @@ func columns() string {
 // sumTable returns the table of totals, with a row for each strategy.
 func sumTable(r *replayed) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}, Legend: output.Legend{}}
-	for _, c := range sumColumns {
+	shown := sumColumns
+	if !slices.ContainsFunc(r.results, func(r *simulation.Result) bool { return sum(r).WorstUnassigned > 0 }) {
+		shown = sumColumns[1:]
+	}
+	for _, c := range shown {
 		if !slices.Contains(titles, c.title) { // the step table's legend explains the other columns
 			g.Legend[c.title] = c.help
 		}
@@ -94,7 +111,7 @@ func sumTable(r *replayed) *output.Grid {
 	for _, result := range r.results {
 		s := sum(result)
 		row := []output.Cell{{Text: output.Clean(result.Strategy)}}
-		for _, c := range sumColumns {
+		for _, c := range shown {
 			row = append(row, c.cell(&s, recorded))
 		}
 		g.Row(row...)
@@ -109,10 +126,13 @@ func sumTable(r *replayed) *output.Grid {
 // cell formats a value, such as "6". A difference from the trace's recorded
 // result follows in parentheses, as in "4 (-2)".
 func (c *sumColumn) cell(s, recorded *sums) output.Cell {
-	if c.exact && s.Bound {
+	if c.exact && s.moves.Bound {
 		return output.Cell{Text: "-", Style: output.Faint}
 	}
 	cell := output.Cell{Text: output.Number(c.of(s))}
+	if c.title == unassigned && s.WorstUnassigned > 0 {
+		cell.Style = output.Bad
+	}
 	if recorded == nil || !c.compared {
 		return cell
 	}
@@ -120,9 +140,9 @@ func (c *sumColumn) cell(s, recorded *sums) output.Cell {
 	switch {
 	case more > 0:
 		cell.Style = output.Bad
-	case more < 0:
+	case more < 0 && s.sound:
 		cell.Style = output.Good
-	default:
+	case more == 0:
 		return output.Cell{Text: cell.Text + " (=)"}
 	}
 	cell.Text += " (" + signed(more) + ")"

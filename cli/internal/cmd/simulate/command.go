@@ -78,6 +78,10 @@ also to those that join later. With the table and the strategy of a broker's
 assignor, simulate predicts its assignment; add --weights none for a live group,
 as a broker shows no lag. 'assignctl help serve' describes the table.
 
+In --members and --join, properties describe the names or the count before them:
+
+  --members a,b,rack=x,c,rack=y --join 2,label.tier=gold,topics=orders+payments
+
 A deploy replaces each member with a new member that has a new ID. Static
 members keep their identity, so no partitions move. Compare:
 
@@ -102,6 +106,9 @@ rebalance after the initial assignment. That rebalance runs five times, and the
 coordinator dies in a different phase each time. The output shows what state the
 new coordinator loads, what the members see and how long recovery takes. See
 docs/protocols.md.
+
+REGRET, MINIMUM and EXCESS go by what each strategy balances, within its
+constraints. They are "-" if its optimum is not known.
 
 The table of steps has these columns:
 

@@ -34,6 +34,7 @@ func byCounts(r *simulation.Result) (*simulation.Result, error) {
 		// partitions belonged to members that left, so they cannot be
 		// recomputed here.
 		m.Forced, m.Placed = s.Metrics.Forced, s.Metrics.Placed
+		m.Policy = s.Metrics.Policy
 		s.Group, s.Metrics = &g, m
 	}
 	return counted, nil

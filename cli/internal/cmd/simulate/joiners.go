@@ -47,6 +47,11 @@ func placeJoiners(c *candidate, s *simulation.Scenario, position int) strategy.A
 	return p
 }
 
+// Balance says that the assignor balances partition counts.
+func (p placed) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+	return strategy.Balance{Assignor: p.Name()}, nil
+}
+
 // Assign runs the wrapped assignor with temporary member IDs that sort in the
 // required order.
 func (p placed) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {

@@ -57,12 +57,39 @@ type outcome struct {
 	Regret     float64 `json:"regret"`
 	Unassigned int     `json:"unassigned"` // unassigned partitions, including those of topics without subscribers
 	Helps      bool    `json:"helps"`      // this size does better than every smaller size tried
+
+	Policy strategy.PolicyMetrics `json:"policy,omitzero"`
+	// OwnHelps is like Helps, but goes by Policy.Max. It is set only for a
+	// strategy that has its own weights.
+	OwnHelps *bool `json:"own_helps,omitempty"`
 }
 
-// better reports whether o has fewer unassigned partitions than other. The
-// lower maximum load breaks a tie.
-func (o *outcome) better(other *outcome) bool {
-	return cmp.Or(cmp.Compare(o.Unassigned, other.Unassigned), cmp.Compare(o.Max, other.Max)) < 0
+// ownMax returns the highest load, in the strategy's own weights if it has any.
+func (o *outcome) ownMax() float64 {
+	if o.Policy.Balances == strategy.BalancesWeight {
+		return o.Policy.Max
+	}
+	return o.Max
+}
+
+// helps returns the verdict that tables show.
+func (o *outcome) helps() bool { return *cmp.Or(o.OwnHelps, &o.Helps) }
+
+// A record is the best outcome so far: the fewest unassigned partitions, and
+// then the lowest maximum load.
+type record struct {
+	set        bool
+	unassigned int
+	load       float64
+}
+
+// improve notes an outcome, and reports whether it beats an earlier record.
+func (r *record) improve(unassigned int, load float64) bool {
+	better := r.set && cmp.Or(cmp.Compare(unassigned, r.unassigned), cmp.Compare(load, r.load)) < 0
+	if better || !r.set {
+		*r = record{true, unassigned, load}
+	}
+	return better
 }
 
 // A comparison holds one strategy's outcomes for all group sizes.
@@ -91,7 +118,7 @@ func (r *runner) whatIf(ctx context.Context, input *source.Case, c counts) ([]co
 	for k := range r.strategies {
 		s := &r.strategies[k]
 		out[k].Strategy, out[k].Own = s.spec, s.own
-		var best *outcome
+		var best, ownBest record
 		// Start one size below the range, because computing the Helps field
 		// needs a smaller size to compare with.
 		for n := max(1, c.from-1); n <= c.to; n++ {
@@ -108,9 +135,10 @@ func (r *runner) whatIf(ctx context.Context, input *source.Case, c counts) ([]co
 				return nil, err
 			}
 			o := newOutcome(&result.Steps[0])
-			o.Helps = best != nil && o.better(best)
-			if best == nil || o.Helps {
-				best = &o
+			o.Helps = best.improve(o.Unassigned, o.Max)
+			ownHelps := ownBest.improve(o.Unassigned, o.ownMax())
+			if o.Policy.Balances == strategy.BalancesWeight {
+				o.OwnHelps = &ownHelps
 			}
 			if n >= c.from {
 				out[k].WhatIf = append(out[k].WhatIf, o)
@@ -139,7 +167,7 @@ func (r *runner) checkWhatIfSize(group *strategy.Group, c counts) error {
 
 func newOutcome(step *simulation.Step) outcome {
 	m := &step.Metrics
-	o := outcome{Members: m.Members, Max: m.Max, Min: m.Min, Skew: m.Skew, Regret: m.Regret}
+	o := outcome{Members: m.Members, Max: m.Max, Min: m.Min, Skew: m.Skew, Regret: m.Regret, Policy: m.Policy}
 	o.Unassigned = report.Partitions(step)
 	for _, list := range step.Assignment.Members {
 		if len(list) == 0 {
@@ -180,6 +208,7 @@ func appendWhatIf(dst []byte, list []comparison, term output.Terminal) []byte {
 	}
 	legend := report.Legend()
 	legend["IDLE"] = "members without partitions"
+	legend["OWN MAX"] = "MAX in the strategy's own weights, if it has any; HELPS goes by this"
 	legend["UNASSIGNED"] = "partitions that have no owner"
 	legend["HELPS"] = "lower MAX, or fewer unassigned partitions, than in any smaller group"
 	dst = append(legend.Append(dst, term, grid), '\n')
@@ -194,6 +223,12 @@ func whatIfGrid(list []comparison) *output.Grid {
 	unassigned := slices.ContainsFunc(list, func(c comparison) bool { return c.unassigned() })
 	if unassigned {
 		titles = append(titles, "UNASSIGNED")
+	}
+	own := slices.ContainsFunc(list, func(c comparison) bool {
+		return slices.ContainsFunc(c.WhatIf, func(o outcome) bool { return o.ownMax() != o.Max })
+	})
+	if own {
+		titles = append(titles, "OWN MAX")
 	}
 	g := &output.Grid{Columns: []output.Column{{Title: "MEMBERS", Right: true}}}
 	for k := range list {
@@ -211,7 +246,10 @@ func whatIfGrid(list []comparison) *output.Grid {
 			if unassigned {
 				row = append(row, badCell(o.Unassigned))
 			}
-			row = append(row, helpsCell(o.Helps))
+			if own {
+				row = append(row, output.Cell{Text: output.Number(o.ownMax())})
+			}
+			row = append(row, helpsCell(o))
 		}
 		g.Row(row...)
 	}
@@ -226,11 +264,14 @@ func badCell(n int) output.Cell {
 	return c
 }
 
-func helpsCell(helps bool) output.Cell {
-	if helps {
-		return output.Cell{Text: "yes", Style: output.Good}
+func helpsCell(o *outcome) output.Cell {
+	switch {
+	case !o.helps():
+		return output.Cell{Text: "-", Style: output.Faint}
+	case o.Unassigned > 0:
+		return output.Cell{Text: "yes"}
 	}
-	return output.Cell{Text: "-", Style: output.Faint}
+	return output.Cell{Text: "yes", Style: output.Good}
 }
 
 // unassigned reports whether any group size leaves partitions unassigned.
@@ -243,7 +284,7 @@ func (c *comparison) unassigned() bool {
 func (c *comparison) summary() string {
 	var helping []int32
 	for _, o := range c.WhatIf {
-		if o.Helps {
+		if o.helps() {
 			helping = append(helping, int32(o.Members))
 		}
 	}

@@ -3,6 +3,9 @@ package page
 import (
 	"fmt"
 	"math"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/judge"
 )
 
 // chartHeight is the height of the moves and skew charts, in pixels.
@@ -28,6 +31,8 @@ type scale struct {
 	skew    float64
 	load    float64
 	optimum bool // the optimum is known for at least one step
+
+	unassigned bool // some step has unassigned partitions
 }
 
 func (s *scale) fit(columns []column) {
@@ -35,6 +40,7 @@ func (s *scale) fit(columns []column) {
 		c := &columns[i]
 		s.moves = max(s.moves, c.metrics.Voluntary+c.metrics.Forced)
 		s.skew = max(s.skew, c.metrics.Skew)
+		s.unassigned = s.unassigned || c.metrics.Unassigned > 0
 		if !math.IsNaN(c.optimum) {
 			s.optimum, s.skew = true, max(s.skew, c.optimum)
 		}
@@ -58,8 +64,9 @@ func movesChart(columns []column, s *scale, atStart int) *chart {
 	unit := float64(chartHeight) / float64(max(1, s.moves))
 	for i := range columns {
 		m := &columns[i].metrics
-		needed, class := m.Voluntary-min(m.Excess, m.Voluntary), "needed"
-		if m.Bound {
+		v := judge.Of(m)
+		needed, class := m.Voluntary-min(v.Excess, m.Voluntary), "needed"
+		if v.Bound {
 			needed, class = m.Voluntary, "voluntary"
 		}
 		n := m.Voluntary + m.Forced
@@ -95,7 +102,7 @@ func movesChart(columns []column, s *scale, atStart int) *chart {
 // skewChart plots the actual and the optimal skew as lines.
 func skewChart(columns []column, s *scale) *chart {
 	c := &chart{Kind: "skew", Title: "Skew", Columns: len(columns), Height: chartHeight, Top: decimal(s.skew)}
-	if s.optimum {
+	if slices.ContainsFunc(columns, func(c column) bool { return !math.IsNaN(c.optimum) }) {
 		c.Title = "Skew, compared with the optimum"
 	}
 	y := func(skew float64) float64 { return chartHeight - 1 - (chartHeight-2)*skew/math.Max(s.skew, 1e-9) }

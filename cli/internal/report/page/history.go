@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
+	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -14,6 +16,7 @@ type column struct {
 	from, to int // inclusive range of steps
 	event    string
 	metrics  strategy.Metrics // total moves and worst balance over the steps
+	own      hostpolicy.Total
 	rounds   int
 	optimum  float64 // optimal skew in the step with the worst skew
 }
@@ -43,6 +46,11 @@ func optimum(c *Case, step int) float64 {
 func (c *column) add(s *Step, optimum float64, first bool) {
 	c.rounds += s.Rounds
 	sum, m := s.Metrics, &c.metrics
+	c.own.Add(&s.Metrics, s.Rounds)
+	sum.Policy = c.own.Metrics()
+	if v := judge.Of(&s.Metrics); !v.Plain || !v.Sound() {
+		optimum = math.NaN() // the case's optimum is not this strategy's
+	}
 	if first {
 		c.metrics, c.optimum = sum, optimum
 		return
@@ -52,6 +60,7 @@ func (c *column) add(s *Step, optimum float64, first bool) {
 	sum.Excess += m.Excess
 	sum.Forced += m.Forced
 	sum.Placed += m.Placed
+	sum.Unassigned = max(sum.Unassigned, m.Unassigned)
 	sum.Bound = sum.Bound || m.Bound
 	sum.Max, sum.Min, sum.Regret = max(sum.Max, m.Max), min(sum.Min, m.Min), max(sum.Regret, m.Regret)
 	if sum.Skew < m.Skew {

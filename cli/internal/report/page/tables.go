@@ -3,6 +3,7 @@ package page
 import (
 	"math"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
@@ -94,13 +95,13 @@ var stepColumns = []Column{
 	colMin:        {Title: "Min", Help: "Lowest member load."},
 	colSkew:       {Title: "Skew", Help: "Highest minus lowest member load."},
 	colOptimum: {Title: "Optimum", Help: "The skew of an optimally balanced assignment; unknown for weighted " +
-		"partitions."},
+		"partitions, and for a strategy with its own aim or constraints."},
 	colRegret: {Title: "Regret", Help: "Sum of squared loads minus its optimum; 0 is the best possible balance. " +
-		"≤ marks a comparison with a lower bound."},
-	colMoves:     {Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
-	colVoluntary: {Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
-	colMinimum: {Title: "Minimum", Help: "Fewest voluntary moves needed for the best possible balance; unknown " +
-		"for weighted partitions."},
+		"It goes by what the strategy balances, within its constraints. ≤ marks a comparison with a lower bound. " +
+		"A dash means no verdict: the optimum is not known, partitions are unassigned or constraints are broken."},
+	colMoves:      {Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
+	colVoluntary:  {Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
+	colMinimum:    {Title: "Minimum", Help: "Fewest voluntary moves for the strategy's own best balance, if known."},
 	colExcess:     {Title: "Excess", Help: "Voluntary moves above the minimum."},
 	colForced:     {Title: "Forced", Help: "Partitions moved because their owner left or unsubscribed."},
 	colPlaced:     {Title: "Placed", Help: "Partitions assigned that had no owner before."},
@@ -110,7 +111,7 @@ var stepColumns = []Column{
 
 // readouts are the metrics shown beside a strategy's name for the selected
 // step.
-var readouts = []int{colMoves, colExcess, colSkew, colOptimum, colMax, colMin}
+var readouts = []int{colUnassigned, colMoves, colExcess, colSkew, colOptimum, colMax, colMin}
 
 // stepTable returns a table with a row for each column of the charts.
 func stepTable(strategy string, columns []column) Table {
@@ -118,6 +119,7 @@ func stepTable(strategy string, columns []column) Table {
 	for i := range columns {
 		c := &columns[i]
 		m := &c.metrics
+		v := judge.Of(m)
 		row := make([]Cell, len(stepColumns))
 		row[colStep] = Text(grouped(c.from))
 		if c.to > c.from {
@@ -126,8 +128,10 @@ func stepTable(strategy string, columns []column) Table {
 		row[colEvent] = Text(c.event)
 		for k, x := range [...]float64{
 			colMembers: float64(m.Members), colPartitions: float64(m.Partitions), colMax: m.Max, colMin: m.Min, colSkew: m.Skew, colOptimum: c.optimum,
-			colRegret: m.Regret, colMoves: float64(m.Voluntary + m.Forced), colVoluntary: float64(m.Voluntary), colMinimum: float64(m.VoluntaryMinimum),
-			colExcess: float64(m.Excess), colForced: float64(m.Forced), colPlaced: float64(m.Placed), colRounds: float64(c.rounds),
+			colMoves: float64(m.Voluntary + m.Forced), colVoluntary: float64(m.Voluntary),
+			colMinimum: float64(v.VoluntaryMinimum),
+			colExcess:  float64(v.Excess),
+			colForced:  float64(m.Forced), colPlaced: float64(m.Placed), colRounds: float64(c.rounds),
 			colUnassigned: float64(m.Unassigned),
 		} {
 			switch {
@@ -138,13 +142,11 @@ func stepTable(strategy string, columns []column) Table {
 				row[k] = Number(x)
 			}
 		}
-		if m.Bound {
+		row[colRegret] = Regret(v)
+		if v.Bound {
 			row[colMinimum], row[colExcess] = Unknown(), Unknown()
-			if m.Regret > 0 {
-				row[colRegret].Text = "≤"
-			}
 		}
-		if m.Excess > 0 && !m.Bound {
+		if v.Wasteful() {
 			row[colExcess].Mark = Bad
 		}
 		if m.Unassigned > 0 {
@@ -153,6 +155,18 @@ func stepTable(strategy string, columns []column) Table {
 		t.Rows[i] = row
 	}
 	return t
+}
+
+// Regret returns the cell for a verdict's regret.
+func Regret(v judge.Verdict) Cell {
+	if !v.HasRegret() {
+		return Unknown()
+	}
+	c := Number(v.Regret)
+	if !v.Known {
+		c.Text = "≤"
+	}
+	return c
 }
 
 // A term is a glossary entry.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
@@ -284,7 +285,7 @@ func (v *caseView) series(i int, c *Case, columns []column, h *history, s *scale
 	sv := seriesView{ID: fmt.Sprintf("c%d-s%d", v.ID, i), Case: v.ID, Index: i, Name: output.Clean(c.Series[i].Name), Table: view(&t)}
 	last := sv.Table.Rows[len(sv.Table.Rows)-1]
 	for _, k := range readouts {
-		if k != colOptimum || s.optimum {
+		if (k != colOptimum || s.optimum) && (k != colUnassigned || s.unassigned) {
 			sv.Readouts = append(sv.Readouts, readout{stepColumns[k].Title, k, last[k].Text})
 		}
 	}
@@ -318,10 +319,10 @@ func (l *legend) fill(columns [][]column, s *scale, histories []*history) {
 	l.Optimum, l.Low, l.High = s.optimum, "0", decimal(s.load)
 	for i := range columns {
 		for k := range columns[i] {
-			m := &columns[i][k].metrics
-			l.Excess = l.Excess || !m.Bound && m.Excess > 0
-			l.Needed = l.Needed || !m.Bound
-			l.Voluntary = l.Voluntary || m.Bound
+			v := judge.Of(&columns[i][k].metrics)
+			l.Excess = l.Excess || v.Wasteful()
+			l.Needed = l.Needed || !v.Bound
+			l.Voluntary = l.Voluntary || v.Bound
 		}
 		if histories[i] != nil {
 			for k := range histories[i].loads {

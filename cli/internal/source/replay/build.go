@@ -35,6 +35,7 @@ func (p *Past) build(lines []*trace.Rebalance) {
 			p.Scenario.Events = append(p.Scenario.Events, e)
 			p.Answers, p.Moments = append(p.Answers, nil), append(p.Moments, moment)
 		}
+		p.Moments[len(p.Moments)-1].Assignor = r.Assignor
 		rounds := &p.Answers[len(p.Answers)-1]
 		*rounds = append(*rounds, answer)
 		before, p.Now = group, after(group, r.Answer, &answer)

@@ -49,6 +49,7 @@ type Past struct {
 type Moment struct {
 	Generation int32
 	Time       time.Time
+	Assignor   string // the protocol name in the step's last generation
 }
 
 // A SizeError says that a group's history exceeds a size limit.

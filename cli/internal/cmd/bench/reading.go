@@ -1,0 +1,75 @@
+package bench
+
+import (
+	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/cli/internal/judge"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// verdictOf returns the verdict on a run.
+func verdictOf(t *bench.Total) judge.Verdict {
+	return judge.Of(&strategy.Metrics{
+		Unassigned: t.Unassigned, Max: t.Max, Min: t.Min, Skew: t.Skew, Regret: t.Regret, RegretRatio: t.RegretRatio,
+		VoluntaryMinimum: t.VoluntaryMinimum, Excess: t.Excess, Bound: t.Bound, Policy: t.Policy,
+	})
+}
+
+// own returns a figure as tables show it. One that depends on the optimum is in
+// the strategy's own terms, and may be unknown.
+func (f *figure) own(t *bench.Total) (x float64, known bool) {
+	v := verdictOf(t)
+	switch f.name {
+	case "regret":
+		return v.Regret, v.HasRegret()
+	case "regret_ratio":
+		return v.RegretRatio, v.HasRegret()
+	case "voluntary_minimum":
+		return float64(v.VoluntaryMinimum), !v.Bound
+	case "excess":
+		return float64(v.Excess), !v.Bound
+	}
+	return f.of(t), true
+}
+
+// A reading is a figure over the seeds of a row, for a table or a page.
+type reading struct {
+	figure        *figure
+	median, worst float64
+	unknown       bool // for at least one seed
+	atMost        bool // the values are upper bounds
+	unsound       bool // for at least one seed; see [judge.Verdict.Sound]
+}
+
+func (r *row) read(f *figure) reading {
+	out := reading{figure: f}
+	list := make([]float64, len(r.totals))
+	for i := range r.totals {
+		x, known := f.own(&r.totals[i])
+		v := verdictOf(&r.totals[i])
+		list[i] = x
+		out.unknown = out.unknown || !known
+		out.atMost = out.atMost || !v.Known && (f.name == "regret" || f.name == "regret_ratio")
+		out.unsound = out.unsound || !v.Sound()
+	}
+	out.median, out.worst = median(list), f.worst(list)
+	return out
+}
+
+// style returns the colour of the median or the worst value.
+func (r *reading) style(x float64) output.Style {
+	switch r.figure.name {
+	case "regret", "regret_ratio", "excess":
+		if x > 0 {
+			return output.Changed
+		}
+		if !r.unsound {
+			return output.Good
+		}
+	case "unassigned", "policy_violations", "misplaced", "stopped":
+		if x > 0 {
+			return output.Bad
+		}
+	}
+	return output.Plain
+}

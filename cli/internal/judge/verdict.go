@@ -1,0 +1,76 @@
+// Package judge decides what the commands may say about an assignment's
+// balance. A strategy is judged by what it balances, within its constraints.
+// Where its optimum is not known, there is no verdict.
+package judge
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Verdict holds a strategy's own figures for a step or a run.
+type Verdict struct {
+	strategy.PolicyMetrics
+	Unassigned int
+	// Plain is true if the figures are those that all strategies share.
+	Plain bool
+}
+
+// Of returns the verdict on the metrics of a step, or on those of a [Sum].
+func Of(m *strategy.Metrics) Verdict {
+	shared := *m
+	shared.Policy = strategy.PolicyMetrics{}
+	own := policy.OwnMetrics(m)
+	return Verdict{PolicyMetrics: own, Unassigned: m.Unassigned, Plain: own == policy.OwnMetrics(&shared)}
+}
+
+// Sound reports whether every partition has an owner that the policy allows.
+// Nothing about an unsound result counts as good.
+func (v Verdict) Sound() bool { return v.Unassigned == 0 && v.Violations == 0 }
+
+// Even reports whether the balance is the best that the policy allows.
+func (v Verdict) Even() bool { return v.Sound() && v.Known && v.Regret == 0 }
+
+// HasRegret reports whether Regret may be shown. Unless Known is set, it is an
+// upper bound.
+func (v Verdict) HasRegret() bool { return v.Sound() && (v.Known || v.Plain) }
+
+// Frugal reports whether the result is sound and has no needless move. Meeting
+// a lower bound proves that too.
+func (v Verdict) Frugal() bool {
+	return v.Sound() && v.Excess == 0 && v.Balances != strategy.BalancesUnknown && v.Balances != strategy.BalancesLoad
+}
+
+// Wasteful reports whether some moves are known to be needless.
+func (v Verdict) Wasteful() bool { return !v.Bound && v.Excess > 0 }
+
+// WhyUnknown says why Known is false.
+func (v Verdict) WhyUnknown() string {
+	switch v.Balances {
+	case strategy.BalancesUnknown:
+		return "what it balances is not known"
+	case strategy.BalancesLoad:
+		return "it follows measured load"
+	}
+	return "its own optimum is not known"
+}
+
+// Notes explains the figures that a table of verdicts omits or qualifies.
+func Notes(verdicts []Verdict) (list []string) {
+	note := func(text string, applies func(Verdict) bool) {
+		if slices.ContainsFunc(verdicts, applies) {
+			list = append(list, text)
+		}
+	}
+	note("Regret, minimum and excess go by each strategy's own aim and constraints.",
+		func(v Verdict) bool { return !v.Plain })
+	note("Regret is not shown where partitions are unassigned or constraints are broken.",
+		func(v Verdict) bool { return !v.Sound() })
+	note(`"<=" and "-": the exact optimum is unknown, as with weighted partitions`,
+		func(v Verdict) bool { return v.Plain && v.Bound })
+	note(`"-": no verdict, because the strategy's own optimum is not known`,
+		func(v Verdict) bool { return !v.Plain && (v.Bound || !v.Known) })
+	return list
+}
