@@ -55,6 +55,9 @@ const maxSpec = 4096
 // Parse creates the assignor that a specification describes; see [Spec]. The
 // text may be at most 4096 bytes long. The caller must close the assignor with
 // [Close]. Any error is a [*SpecError].
+//
+// Only registered names are known. Import strategies/standard for the built-in
+// ones, and register plugin.Definition for "plugin:NAME".
 func Parse(text string) (Assignor, error) {
 	s, d, err := parseSpec(text)
 	if err != nil {
@@ -188,10 +191,19 @@ func (s Spec) Bool(parameter string) bool { return s.values[parameter] == "true"
 
 // strategyHint suggests a registered name for an unknown strategy. Unlike
 // [hint], it also recognizes protocol names such as "cooperative-sticky", which
-// Kafka's tools show.
+// Kafka's tools show. For a strategy of this module, it says how to register it.
 func strategyHint(name string) string {
-	if eager := strings.TrimPrefix(name, "cooperative-"); slices.Contains(Names(), eager) {
+	eager := strings.TrimPrefix(name, "cooperative-")
+	if slices.Contains(Names(), eager) {
 		return fmt.Sprintf("; did you mean %q?", eager+"?cooperative")
+	}
+	const module = "github.com/assignkit/assignkit"
+	switch eager {
+	case "plugin":
+		return fmt.Sprintf("; import %q and first call %s", module+"/plugin",
+			`strategy.Register("plugin", plugin.Definition(plugin.Config{}))`)
+	case "load", "range", "range-even", "roundrobin", "rules", "sticky":
+		return fmt.Sprintf("; to register it, import _ %q", module+"/strategies/"+strings.TrimSuffix(eager, "-even"))
 	}
 	return hint(name, Names())
 }

@@ -178,3 +178,22 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestParseNamesTheMissingRegistration(t *testing.T) {
+	registered.Lock()
+	before := registered.definitions
+	registered.definitions = map[string]Definition{}
+	registered.Unlock()
+	defer func() { registered.definitions = before }()
+	for spec, want := range map[string]string{
+		"plugin:pinned":      `strategy.Register("plugin", plugin.Definition(plugin.Config{}))`,
+		"rules:a.yaml":       `import _ "github.com/assignkit/assignkit/strategies/rules"`,
+		"range-even":         `/strategies/range"`,
+		"cooperative-sticky": `/strategies/sticky"`,
+	} {
+		_, err := Parse(spec)
+		if !errors.Is(err, ErrUnknownStrategy) || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("%s: got %v, want it to end with %s", spec, err, want)
+		}
+	}
+}
