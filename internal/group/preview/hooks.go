@@ -29,6 +29,7 @@ type Hooks struct {
 	provides, listens bool
 	factory           *PerMember // nil if members share the assignor
 	members           map[string]*member
+	started           bool // startPlugin has run
 	log               *slog.Logger
 	warned            map[string]bool // by operation
 }
@@ -175,6 +176,7 @@ func (h *Hooks) Close() {
 // member returns m's state, with an instance. Partitions that a member owns from
 // the start count as its last assignment.
 func (h *Hooks) member(ctx context.Context, m *strategy.Member) (*member, error) {
+	h.startPlugin(ctx)
 	own := h.members[m.ID]
 	if own == nil {
 		last := strategy.Received{Group: h.group, Generation: m.Generation, Member: m.ID, Partitions: m.Owned}
@@ -200,6 +202,23 @@ func (h *Hooks) member(ctx context.Context, m *strategy.Member) (*member, error)
 		return own, h.notify(ctx, own)
 	}
 	return own, nil
+}
+
+// startPlugin waits for a shared plugin's process. Its first hook could
+// otherwise time out, and the result would depend on the machine's speed.
+func (h *Hooks) startPlugin(ctx context.Context) {
+	if h.started || h.factory != nil {
+		return
+	}
+	h.started = true
+	type process interface {
+		policy.RemoteHooks
+		Start(ctx context.Context) error
+	}
+	if p, ok := strategy.As[process](h.assignor); ok {
+		err := p.Start(ctx)
+		h.warn("starting a plugin", err)
+	}
 }
 
 // takeTurn gives a shared instance the state of one member, until release.
