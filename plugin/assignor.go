@@ -26,6 +26,7 @@ type description struct {
 	onAssignment bool
 	userData     bool
 	signals      []string // sorted, without duplicates
+	policy       policyDescription
 }
 
 // nameSize is the length to which a plugin's name and version are truncated.
@@ -42,6 +43,7 @@ func described(r *pluginproto.DescribeResponse) description {
 	for _, name := range r.GetSignals()[:min(len(r.GetSignals()), maxSignals+1)] {
 		d.signals = append(d.signals, printable(name, nameSize))
 	}
+	d.policy = describedPolicy(r)
 	slices.Sort(d.signals)
 	d.signals = slices.Compact(d.signals)
 	return d
@@ -95,7 +97,8 @@ func (d description) equal(other description) bool {
 // exits or is killed is also replaced, without waiting for the next call.
 //
 // An Assignor always implements [strategy.UserDataProvider],
-// [strategy.Notifier] and [strategy.SignalUser]. Each of them does nothing
+// [strategy.Notifier], [strategy.SignalUser], [strategy.InputUser],
+// [strategy.Constrainer] and [strategy.Balancer]. Each of them does nothing
 // unless the plugin implements it too.
 type Assignor struct {
 	supervisor *supervisor
@@ -103,6 +106,7 @@ type Assignor struct {
 	timeouts   timeouts
 	release    func() error
 	notices    notices
+	stated     constraintCache
 	closing    sync.Once
 	closed     atomic.Bool
 }
@@ -170,10 +174,16 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (answer strate
 		options = append(options, grpc.UseCompressor(gzip.Name))
 	}
 	defer a.supervisor.took(time.Now())
-	err = a.supervisor.call(ctx, "assign", func(ctx context.Context, c pluginproto.AssignorServiceClient) (err error) {
-		answer, err = askAssign(ctx, c, t, request, options...)
-		return err
-	})
+	stated, err := a.rememberConstraints(ctx, t)
+	if err == nil {
+		err = a.supervisor.call(ctx, "assign", func(ctx context.Context, c client) (err error) {
+			answer, err = askAssign(ctx, c, t, request, options...)
+			return err
+		})
+	}
+	if stated != nil {
+		stated.assigned.Store(err == nil)
+	}
 	if err != nil && errors.Is(caller.Err(), context.DeadlineExceeded) {
 		a.supervisor.log.Warn("plugin call failed after the caller's deadline", "error", err)
 	}
@@ -181,7 +191,9 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (answer strate
 }
 
 // askAssign sends an Assign request and decodes the response.
-func askAssign(ctx context.Context, c pluginproto.AssignorServiceClient, t *strategy.Table, request *pluginproto.AssignRequest, options ...grpc.CallOption) (strategy.Assignment, error) {
+func askAssign(
+	ctx context.Context, c client, t *strategy.Table, request *pluginproto.AssignRequest, options ...grpc.CallOption,
+) (strategy.Assignment, error) {
 	r, err := c.Assign(ctx, request, options...)
 	if err != nil {
 		return strategy.Assignment{}, err
@@ -220,7 +232,7 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 			ErrUnresponsive, err))
 	}
 	var data []byte
-	err := a.supervisor.call(ctx, "user data", func(ctx context.Context, c pluginproto.AssignorServiceClient) error {
+	err := a.supervisor.call(ctx, "user data", func(ctx context.Context, c client) error {
 		r, err := c.UserData(ctx, wire.UserDataRequest(topics))
 		data = r.GetUserData()
 		return err
@@ -241,7 +253,7 @@ func (a *Assignor) OnAssignment(r strategy.Received) {
 	dropped, queued := a.notices.add(a.supervisor.background, func() {
 		ctx, cancel := context.WithTimeout(a.supervisor.closed, a.timeouts.notice)
 		defer cancel()
-		err := a.supervisor.call(ctx, "on assignment", func(ctx context.Context, c pluginproto.AssignorServiceClient) error {
+		err := a.supervisor.call(ctx, "on assignment", func(ctx context.Context, c client) error {
 			_, err := c.OnAssignment(ctx, request)
 			return err
 		})

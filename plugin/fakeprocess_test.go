@@ -65,7 +65,7 @@ func (s *fakeSystem) start(l *launch, ctx context.Context) (*process, error) {
 	s.processes = append(s.processes, f)
 	s.mu.Unlock()
 	p := &process{
-		client: pluginproto.NewAssignorServiceClient(f), out: l.out, runner: f.runner,
+		client: newClient(f), out: l.out, runner: f.runner,
 		host: goplugin.NewClient(&goplugin.ClientConfig{}),
 	}
 	return l.awaitReady(ctx, p, func(ctx context.Context) (err error) {
@@ -166,6 +166,8 @@ func (p *fakeProcess) handle(ctx context.Context, request any) (proto.Message, e
 		return p.service.Assign(ctx, r)
 	case *pluginproto.OnAssignmentRequest:
 		return p.service.OnAssignment(ctx, r)
+	case *pluginproto.ConstraintsRequest:
+		return policyService{assignor: p.service.assignor}.Constraints(ctx, r)
 	case *pluginproto.UserDataRequest:
 		return p.service.UserData(ctx, r)
 	}

@@ -37,13 +37,24 @@ var _ goplugin.GRPCPlugin = (*grpcPlugin)(nil)
 
 func (p *grpcPlugin) GRPCServer(_ *goplugin.GRPCBroker, s *grpc.Server) error {
 	pluginproto.RegisterAssignorServiceServer(s, newService(p.served, p.began))
+	pluginproto.RegisterPolicyServiceServer(s, policyService{assignor: p.served})
 	return nil
 }
 
 func (p *grpcPlugin) GRPCClient(_ context.Context, _ *goplugin.GRPCBroker, c *grpc.ClientConn) (any, error) {
-	return pluginproto.NewAssignorServiceClient(c), nil
+	return newClient(c), nil
 }
 
 func pluginSets(p *grpcPlugin) map[int]goplugin.PluginSet {
 	return map[int]goplugin.PluginSet{ProtocolVersion: {pluginName: p}}
+}
+
+// A client calls a plugin's services.
+type client struct {
+	pluginproto.AssignorServiceClient
+	pluginproto.PolicyServiceClient
+}
+
+func newClient(c grpc.ClientConnInterface) client {
+	return client{pluginproto.NewAssignorServiceClient(c), pluginproto.NewPolicyServiceClient(c)}
 }

@@ -72,7 +72,11 @@ func (i *image) check(r *pluginproto.DescribeResponse) error {
 	if i.says == nil {
 		i.says = &said
 	}
-	return agree(said, *i.says)
+	err := agree(said, *i.says)
+	if err == nil {
+		i.says = &said // for its policy
+	}
+	return err
 }
 
 // description returns the plugin's description, if known.

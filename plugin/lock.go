@@ -39,6 +39,9 @@ type Locked struct {
 	UserData     bool   `yaml:"user-data,omitempty"`     // the plugin implements UserData
 	OnAssignment bool   `yaml:"on-assignment,omitempty"` // the plugin implements OnAssignment
 
+	// Constraints is true if the plugin states constraints. The file has it as a
+	// directive in a comment, because older hosts reject unknown keys.
+	Constraints bool `yaml:"-"`
 	// Signals lists the signals that the plugin uses, sorted. See
 	// [strategy.SignalUser].
 	Signals []string `yaml:"signals,omitempty,flow"`
@@ -207,6 +210,7 @@ func (p *Locked) says() string {
 // description returns the description that the plugin must report.
 func (p *Locked) description() description {
 	d := description{name: p.Assignor, version: p.Version, onAssignment: p.OnAssignment, userData: p.UserData, signals: p.Signals}
+	d.policy.constraints = p.Constraints
 	if p.Rebalance == strategy.ProtocolCooperative.String() {
 		d.protocol = strategy.ProtocolCooperative
 	}

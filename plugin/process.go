@@ -46,7 +46,7 @@ type launch struct {
 
 // process is one running process of a plugin.
 type process struct {
-	client  pluginproto.AssignorServiceClient
+	client  client
 	out     *output
 	timeout time.Duration // start timeout
 	said    *pluginproto.DescribeResponse
@@ -158,7 +158,7 @@ func (p *process) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.client = offered.(pluginproto.AssignorServiceClient)
+	p.client = offered.(client)
 	if p.said, err = p.client.Describe(ctx, &pluginproto.DescribeRequest{}); err != nil {
 		return fmt.Errorf("describe: %w", cleanStatus(err))
 	}

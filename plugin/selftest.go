@@ -42,7 +42,13 @@ func tryGroup(ctx context.Context, p *process, g *strategy.Group, timeout time.D
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if answer, err = askAssign(ctx, p.client, t, wire.AssignRequest(t)); err != nil {
+	if p.said.GetConstraints() {
+		_, err = askConstraints(ctx, p.client, t)
+	}
+	if err == nil {
+		answer, err = askAssign(ctx, p.client, t, wire.AssignRequest(t))
+	}
+	if err != nil {
 		_, err = judge(ctx, p, err)
 	}
 	return answer, err

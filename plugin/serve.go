@@ -29,10 +29,13 @@ const closeTime = 300 * time.Millisecond
 //
 //   - [strategy.Notifier], [strategy.UserDataProvider] and [Versioner] are
 //     exposed to the host.
-//   - [strategy.SignalUser] is exposed too, and must always return the same
-//     signals.
-//   - [strategy.UnitProvider] is not exposed. To rebalance cooperatively with
-//     units, wrap the assignor in [strategy.Cooperative] before serving it.
+//   - [strategy.SignalUser] and [strategy.InputUser] are exposed too, and must
+//     always return the same names.
+//   - [strategy.Constrainer] and [strategy.Balancer] are exposed. At startup,
+//     Constraints gets a sample group. If that has no constraints, it gets a nil
+//     table, and may panic. If it returns none again, the host never asks.
+//   - [strategy.UnitProvider] is not exposed. State units as constraints, or
+//     wrap the assignor in [strategy.Cooperative] before serving it.
 //   - An [io.Closer] is closed at shutdown, and has 300 ms to return.
 //
 // Serve replaces slog's default logger, so log records reach the host's log

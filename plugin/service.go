@@ -53,18 +53,22 @@ func serverOptions(more []grpc.ServerOption) []grpc.ServerOption {
 		grpc.InitialWindowSize(window), grpc.InitialConnWindowSize(window))
 }
 
-func (s *service) Describe(context.Context, *pluginproto.DescribeRequest) (r *pluginproto.DescribeResponse, err error) {
+func (s *service) Describe(
+	ctx context.Context, _ *pluginproto.DescribeRequest,
+) (r *pluginproto.DescribeResponse, err error) {
 	s.began()
 	defer answerPanic(&err)
 	_, notified := strategy.As[strategy.Notifier](s.assignor)
 	_, provides := strategy.As[strategy.UserDataProvider](s.assignor)
+	_, balances := strategy.As[strategy.Balancer](s.assignor)
 	protocol := pluginproto.RebalanceProtocol_REBALANCE_PROTOCOL_EAGER
 	if strategy.ProtocolOf(s.assignor) == strategy.ProtocolCooperative {
 		protocol = pluginproto.RebalanceProtocol_REBALANCE_PROTOCOL_COOPERATIVE
 	}
 	return &pluginproto.DescribeResponse{
 		Name: s.assignor.Name(), Version: version(s.assignor), RebalanceProtocol: protocol, OnAssignment: notified, UserData: provides,
-		Signals: strategy.SignalsOf(s.assignor),
+		Signals: strategy.SignalsOf(s.assignor), Inputs: strategy.InputsOf(s.assignor),
+		Constraints: statesConstraints(ctx, s.assignor), Balance: balances,
 	}, nil
 }
 

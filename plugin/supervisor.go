@@ -8,8 +8,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
 // clearTime limits how long [supervisor.close] waits for a process that cannot
@@ -60,7 +58,7 @@ func newSupervisor(name string, log *slog.Logger, i *image) *supervisor {
 
 // call runs f against the plugin. If the process has died, it retries once with
 // a new process.
-func (s *supervisor) call(ctx context.Context, op string, f func(context.Context, pluginproto.AssignorServiceClient) error) error {
+func (s *supervisor) call(ctx context.Context, op string, f func(context.Context, client) error) error {
 	var crash *Error // set if the first process crashed
 	if err := ctx.Err(); err != nil {
 		return s.fail(op, err)
@@ -85,7 +83,7 @@ func (s *supervisor) call(ctx context.Context, op string, f func(context.Context
 }
 
 // ask runs the call f on process p, and then releases the process.
-func (s *supervisor) ask(ctx context.Context, p *process, op string, f func(context.Context, pluginproto.AssignorServiceClient) error) error {
+func (s *supervisor) ask(ctx context.Context, p *process, op string, f func(context.Context, client) error) error {
 	err := f(ctx, p.client)
 	if err == nil {
 		s.answered(p)

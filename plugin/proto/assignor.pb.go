@@ -224,7 +224,14 @@ type DescribeResponse struct {
 	//   - "active": 0 if a partition has nothing to read and no records are
 	//     expected soon.
 	//   - "uptime": how long a member has been running.
-	Signals       []string `protobuf:"bytes,6,rep,name=signals,proto3" json:"signals,omitempty"`
+	Signals []string `protobuf:"bytes,6,rep,name=signals,proto3" json:"signals,omitempty"`
+	// Whether the host should call PolicyService.Constraints.
+	Constraints bool `protobuf:"varint,7,opt,name=constraints,proto3" json:"constraints,omitempty"`
+	// Whether the host may call PolicyService.Balance.
+	Balance bool `protobuf:"varint,8,opt,name=balance,proto3" json:"balance,omitempty"`
+	// The optional inputs that the assignor reads, such as "member.rack" or
+	// "member.labels.tier". The host warns if a group lacks one of the first 1000.
+	Inputs        []string `protobuf:"bytes,9,rep,name=inputs,proto3" json:"inputs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -297,6 +304,27 @@ func (x *DescribeResponse) GetUserData() bool {
 func (x *DescribeResponse) GetSignals() []string {
 	if x != nil {
 		return x.Signals
+	}
+	return nil
+}
+
+func (x *DescribeResponse) GetConstraints() bool {
+	if x != nil {
+		return x.Constraints
+	}
+	return false
+}
+
+func (x *DescribeResponse) GetBalance() bool {
+	if x != nil {
+		return x.Balance
+	}
+	return false
+}
+
+func (x *DescribeResponse) GetInputs() []string {
+	if x != nil {
+		return x.Inputs
 	}
 	return nil
 }
@@ -1252,19 +1280,297 @@ func (x *UserDataResponse) GetUserData() []byte {
 	return nil
 }
 
+type ConstraintsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         *AssignRequest         `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConstraintsRequest) Reset() {
+	*x = ConstraintsRequest{}
+	mi := &file_assignkit_plugin_v1_assignor_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConstraintsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConstraintsRequest) ProtoMessage() {}
+
+func (x *ConstraintsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assignkit_plugin_v1_assignor_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConstraintsRequest.ProtoReflect.Descriptor instead.
+func (*ConstraintsRequest) Descriptor() ([]byte, []int) {
+	return file_assignkit_plugin_v1_assignor_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ConstraintsRequest) GetGroup() *AssignRequest {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+// Partitions are ordered as in AssignResponse.owners. An empty list sets no
+// condition.
+type ConstraintsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sets that eligible refers to.
+	MemberSets []*MemberSet `protobuf:"bytes,1,rep,name=member_sets,json=memberSets,proto3" json:"member_sets,omitempty"`
+	// For each partition, the subscribers that may own it, as a zero-based index
+	// into member_sets.
+	Eligible []int32 `protobuf:"varint,2,rep,packed,name=eligible,proto3" json:"eligible,omitempty"`
+	// For each partition, its unit, or 0 for none. Partitions with the same positive
+	// number have one owner and move together.
+	Units []int32 `protobuf:"varint,3,rep,packed,name=units,proto3" json:"units,omitempty"`
+	// For each member, the most partitions that it may own. Never negative.
+	Limits        []int32 `protobuf:"varint,4,rep,packed,name=limits,proto3" json:"limits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConstraintsResponse) Reset() {
+	*x = ConstraintsResponse{}
+	mi := &file_assignkit_plugin_v1_assignor_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConstraintsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConstraintsResponse) ProtoMessage() {}
+
+func (x *ConstraintsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assignkit_plugin_v1_assignor_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConstraintsResponse.ProtoReflect.Descriptor instead.
+func (*ConstraintsResponse) Descriptor() ([]byte, []int) {
+	return file_assignkit_plugin_v1_assignor_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *ConstraintsResponse) GetMemberSets() []*MemberSet {
+	if x != nil {
+		return x.MemberSets
+	}
+	return nil
+}
+
+func (x *ConstraintsResponse) GetEligible() []int32 {
+	if x != nil {
+		return x.Eligible
+	}
+	return nil
+}
+
+func (x *ConstraintsResponse) GetUnits() []int32 {
+	if x != nil {
+		return x.Units
+	}
+	return nil
+}
+
+func (x *ConstraintsResponse) GetLimits() []int32 {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
+type MemberSet struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Zero-based indexes into AssignRequest.members.
+	Members       []int32 `protobuf:"varint,1,rep,packed,name=members,proto3" json:"members,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberSet) Reset() {
+	*x = MemberSet{}
+	mi := &file_assignkit_plugin_v1_assignor_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberSet) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberSet) ProtoMessage() {}
+
+func (x *MemberSet) ProtoReflect() protoreflect.Message {
+	mi := &file_assignkit_plugin_v1_assignor_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberSet.ProtoReflect.Descriptor instead.
+func (*MemberSet) Descriptor() ([]byte, []int) {
+	return file_assignkit_plugin_v1_assignor_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *MemberSet) GetMembers() []int32 {
+	if x != nil {
+		return x.Members
+	}
+	return nil
+}
+
+type BalanceRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Group         *AssignRequest         `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BalanceRequest) Reset() {
+	*x = BalanceRequest{}
+	mi := &file_assignkit_plugin_v1_assignor_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BalanceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BalanceRequest) ProtoMessage() {}
+
+func (x *BalanceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_assignkit_plugin_v1_assignor_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BalanceRequest.ProtoReflect.Descriptor instead.
+func (*BalanceRequest) Descriptor() ([]byte, []int) {
+	return file_assignkit_plugin_v1_assignor_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *BalanceRequest) GetGroup() *AssignRequest {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+// An empty response means that the assignor balances partition counts in
+// proportion to Member.capacity. Values range from 0 to 1e100.
+type BalanceResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// "partitions", "weight", "load" or "unknown". The default is "weight" if
+	// there are weights, and otherwise "partitions".
+	Of string `protobuf:"bytes,1,opt,name=of,proto3" json:"of,omitempty"`
+	// Each partition's weight, ordered as in AssignResponse.owners. May be empty.
+	Weights []float64 `protobuf:"fixed64,2,rep,packed,name=weights,proto3" json:"weights,omitempty"`
+	// Each member's capacity. May be empty.
+	Capacities    []float64 `protobuf:"fixed64,3,rep,packed,name=capacities,proto3" json:"capacities,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BalanceResponse) Reset() {
+	*x = BalanceResponse{}
+	mi := &file_assignkit_plugin_v1_assignor_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BalanceResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BalanceResponse) ProtoMessage() {}
+
+func (x *BalanceResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_assignkit_plugin_v1_assignor_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BalanceResponse.ProtoReflect.Descriptor instead.
+func (*BalanceResponse) Descriptor() ([]byte, []int) {
+	return file_assignkit_plugin_v1_assignor_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *BalanceResponse) GetOf() string {
+	if x != nil {
+		return x.Of
+	}
+	return ""
+}
+
+func (x *BalanceResponse) GetWeights() []float64 {
+	if x != nil {
+		return x.Weights
+	}
+	return nil
+}
+
+func (x *BalanceResponse) GetCapacities() []float64 {
+	if x != nil {
+		return x.Capacities
+	}
+	return nil
+}
+
 var File_assignkit_plugin_v1_assignor_proto protoreflect.FileDescriptor
 
 const file_assignkit_plugin_v1_assignor_proto_rawDesc = "" +
 	"\n" +
 	"\"assignkit/plugin/v1/assignor.proto\x12\x13assignkit.plugin.v1\"\x11\n" +
-	"\x0fDescribeRequest\"\xf3\x01\n" +
+	"\x0fDescribeRequest\"\xc7\x02\n" +
 	"\x10DescribeResponse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12U\n" +
 	"\x12rebalance_protocol\x18\x03 \x01(\x0e2&.assignkit.plugin.v1.RebalanceProtocolR\x11rebalanceProtocol\x12#\n" +
 	"\ron_assignment\x18\x04 \x01(\bR\fonAssignment\x12\x1b\n" +
 	"\tuser_data\x18\x05 \x01(\bR\buserData\x12\x18\n" +
-	"\asignals\x18\x06 \x03(\tR\asignals\"\x8a\x03\n" +
+	"\asignals\x18\x06 \x03(\tR\asignals\x12 \n" +
+	"\vconstraints\x18\a \x01(\bR\vconstraints\x12\x18\n" +
+	"\abalance\x18\b \x01(\bR\abalance\x12\x16\n" +
+	"\x06inputs\x18\t \x03(\tR\x06inputs\"\x8a\x03\n" +
 	"\rAssignRequest\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x1e\n" +
 	"\n" +
@@ -1358,7 +1664,25 @@ const file_assignkit_plugin_v1_assignor_proto_rawDesc = "" +
 	"\x0fUserDataRequest\x12\x16\n" +
 	"\x06topics\x18\x01 \x03(\tR\x06topics\"/\n" +
 	"\x10UserDataResponse\x12\x1b\n" +
-	"\tuser_data\x18\x01 \x01(\fR\buserData*y\n" +
+	"\tuser_data\x18\x01 \x01(\fR\buserData\"N\n" +
+	"\x12ConstraintsRequest\x128\n" +
+	"\x05group\x18\x01 \x01(\v2\".assignkit.plugin.v1.AssignRequestR\x05group\"\xa0\x01\n" +
+	"\x13ConstraintsResponse\x12?\n" +
+	"\vmember_sets\x18\x01 \x03(\v2\x1e.assignkit.plugin.v1.MemberSetR\n" +
+	"memberSets\x12\x1a\n" +
+	"\beligible\x18\x02 \x03(\x05R\beligible\x12\x14\n" +
+	"\x05units\x18\x03 \x03(\x05R\x05units\x12\x16\n" +
+	"\x06limits\x18\x04 \x03(\x05R\x06limits\"%\n" +
+	"\tMemberSet\x12\x18\n" +
+	"\amembers\x18\x01 \x03(\x05R\amembers\"J\n" +
+	"\x0eBalanceRequest\x128\n" +
+	"\x05group\x18\x01 \x01(\v2\".assignkit.plugin.v1.AssignRequestR\x05group\"[\n" +
+	"\x0fBalanceResponse\x12\x0e\n" +
+	"\x02of\x18\x01 \x01(\tR\x02of\x12\x18\n" +
+	"\aweights\x18\x02 \x03(\x01R\aweights\x12\x1e\n" +
+	"\n" +
+	"capacities\x18\x03 \x03(\x01R\n" +
+	"capacities*y\n" +
 	"\x11RebalanceProtocol\x12\"\n" +
 	"\x1eREBALANCE_PROTOCOL_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18REBALANCE_PROTOCOL_EAGER\x10\x01\x12\"\n" +
@@ -1373,7 +1697,10 @@ const file_assignkit_plugin_v1_assignor_proto_rawDesc = "" +
 	"\bDescribe\x12$.assignkit.plugin.v1.DescribeRequest\x1a%.assignkit.plugin.v1.DescribeResponse\x12Q\n" +
 	"\x06Assign\x12\".assignkit.plugin.v1.AssignRequest\x1a#.assignkit.plugin.v1.AssignResponse\x12c\n" +
 	"\fOnAssignment\x12(.assignkit.plugin.v1.OnAssignmentRequest\x1a).assignkit.plugin.v1.OnAssignmentResponse\x12W\n" +
-	"\bUserData\x12$.assignkit.plugin.v1.UserDataRequest\x1a%.assignkit.plugin.v1.UserDataResponseB9Z7github.com/assignkit/assignkit/plugin/proto;pluginprotob\x06proto3"
+	"\bUserData\x12$.assignkit.plugin.v1.UserDataRequest\x1a%.assignkit.plugin.v1.UserDataResponse2\xc7\x01\n" +
+	"\rPolicyService\x12`\n" +
+	"\vConstraints\x12'.assignkit.plugin.v1.ConstraintsRequest\x1a(.assignkit.plugin.v1.ConstraintsResponse\x12T\n" +
+	"\aBalance\x12#.assignkit.plugin.v1.BalanceRequest\x1a$.assignkit.plugin.v1.BalanceResponseB9Z7github.com/assignkit/assignkit/plugin/proto;pluginprotob\x06proto3"
 
 var (
 	file_assignkit_plugin_v1_assignor_proto_rawDescOnce sync.Once
@@ -1388,7 +1715,7 @@ func file_assignkit_plugin_v1_assignor_proto_rawDescGZIP() []byte {
 }
 
 var file_assignkit_plugin_v1_assignor_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_assignkit_plugin_v1_assignor_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_assignkit_plugin_v1_assignor_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_assignkit_plugin_v1_assignor_proto_goTypes = []any{
 	(RebalanceProtocol)(0),       // 0: assignkit.plugin.v1.RebalanceProtocol
 	(Reason)(0),                  // 1: assignkit.plugin.v1.Reason
@@ -1406,9 +1733,14 @@ var file_assignkit_plugin_v1_assignor_proto_goTypes = []any{
 	(*OnAssignmentResponse)(nil), // 13: assignkit.plugin.v1.OnAssignmentResponse
 	(*UserDataRequest)(nil),      // 14: assignkit.plugin.v1.UserDataRequest
 	(*UserDataResponse)(nil),     // 15: assignkit.plugin.v1.UserDataResponse
-	nil,                          // 16: assignkit.plugin.v1.Member.LabelsEntry
-	nil,                          // 17: assignkit.plugin.v1.Member.SignalsEntry
-	nil,                          // 18: assignkit.plugin.v1.AssignResponse.UserDataEntry
+	(*ConstraintsRequest)(nil),   // 16: assignkit.plugin.v1.ConstraintsRequest
+	(*ConstraintsResponse)(nil),  // 17: assignkit.plugin.v1.ConstraintsResponse
+	(*MemberSet)(nil),            // 18: assignkit.plugin.v1.MemberSet
+	(*BalanceRequest)(nil),       // 19: assignkit.plugin.v1.BalanceRequest
+	(*BalanceResponse)(nil),      // 20: assignkit.plugin.v1.BalanceResponse
+	nil,                          // 21: assignkit.plugin.v1.Member.LabelsEntry
+	nil,                          // 22: assignkit.plugin.v1.Member.SignalsEntry
+	nil,                          // 23: assignkit.plugin.v1.AssignResponse.UserDataEntry
 }
 var file_assignkit_plugin_v1_assignor_proto_depIdxs = []int32{
 	0,  // 0: assignkit.plugin.v1.DescribeResponse.rebalance_protocol:type_name -> assignkit.plugin.v1.RebalanceProtocol
@@ -1419,25 +1751,32 @@ var file_assignkit_plugin_v1_assignor_proto_depIdxs = []int32{
 	9,  // 5: assignkit.plugin.v1.Member.owned:type_name -> assignkit.plugin.v1.Partitions
 	9,  // 6: assignkit.plugin.v1.Member.releasing:type_name -> assignkit.plugin.v1.Partitions
 	9,  // 7: assignkit.plugin.v1.Member.expecting:type_name -> assignkit.plugin.v1.Partitions
-	16, // 8: assignkit.plugin.v1.Member.labels:type_name -> assignkit.plugin.v1.Member.LabelsEntry
-	17, // 9: assignkit.plugin.v1.Member.signals:type_name -> assignkit.plugin.v1.Member.SignalsEntry
+	21, // 8: assignkit.plugin.v1.Member.labels:type_name -> assignkit.plugin.v1.Member.LabelsEntry
+	22, // 9: assignkit.plugin.v1.Member.signals:type_name -> assignkit.plugin.v1.Member.SignalsEntry
 	11, // 10: assignkit.plugin.v1.AssignResponse.unassigned:type_name -> assignkit.plugin.v1.Unassigned
-	18, // 11: assignkit.plugin.v1.AssignResponse.user_data:type_name -> assignkit.plugin.v1.AssignResponse.UserDataEntry
+	23, // 11: assignkit.plugin.v1.AssignResponse.user_data:type_name -> assignkit.plugin.v1.AssignResponse.UserDataEntry
 	1,  // 12: assignkit.plugin.v1.Unassigned.reasons:type_name -> assignkit.plugin.v1.Reason
 	9,  // 13: assignkit.plugin.v1.OnAssignmentRequest.partitions:type_name -> assignkit.plugin.v1.Partitions
-	2,  // 14: assignkit.plugin.v1.AssignorService.Describe:input_type -> assignkit.plugin.v1.DescribeRequest
-	4,  // 15: assignkit.plugin.v1.AssignorService.Assign:input_type -> assignkit.plugin.v1.AssignRequest
-	12, // 16: assignkit.plugin.v1.AssignorService.OnAssignment:input_type -> assignkit.plugin.v1.OnAssignmentRequest
-	14, // 17: assignkit.plugin.v1.AssignorService.UserData:input_type -> assignkit.plugin.v1.UserDataRequest
-	3,  // 18: assignkit.plugin.v1.AssignorService.Describe:output_type -> assignkit.plugin.v1.DescribeResponse
-	10, // 19: assignkit.plugin.v1.AssignorService.Assign:output_type -> assignkit.plugin.v1.AssignResponse
-	13, // 20: assignkit.plugin.v1.AssignorService.OnAssignment:output_type -> assignkit.plugin.v1.OnAssignmentResponse
-	15, // 21: assignkit.plugin.v1.AssignorService.UserData:output_type -> assignkit.plugin.v1.UserDataResponse
-	18, // [18:22] is the sub-list for method output_type
-	14, // [14:18] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	4,  // 14: assignkit.plugin.v1.ConstraintsRequest.group:type_name -> assignkit.plugin.v1.AssignRequest
+	18, // 15: assignkit.plugin.v1.ConstraintsResponse.member_sets:type_name -> assignkit.plugin.v1.MemberSet
+	4,  // 16: assignkit.plugin.v1.BalanceRequest.group:type_name -> assignkit.plugin.v1.AssignRequest
+	2,  // 17: assignkit.plugin.v1.AssignorService.Describe:input_type -> assignkit.plugin.v1.DescribeRequest
+	4,  // 18: assignkit.plugin.v1.AssignorService.Assign:input_type -> assignkit.plugin.v1.AssignRequest
+	12, // 19: assignkit.plugin.v1.AssignorService.OnAssignment:input_type -> assignkit.plugin.v1.OnAssignmentRequest
+	14, // 20: assignkit.plugin.v1.AssignorService.UserData:input_type -> assignkit.plugin.v1.UserDataRequest
+	16, // 21: assignkit.plugin.v1.PolicyService.Constraints:input_type -> assignkit.plugin.v1.ConstraintsRequest
+	19, // 22: assignkit.plugin.v1.PolicyService.Balance:input_type -> assignkit.plugin.v1.BalanceRequest
+	3,  // 23: assignkit.plugin.v1.AssignorService.Describe:output_type -> assignkit.plugin.v1.DescribeResponse
+	10, // 24: assignkit.plugin.v1.AssignorService.Assign:output_type -> assignkit.plugin.v1.AssignResponse
+	13, // 25: assignkit.plugin.v1.AssignorService.OnAssignment:output_type -> assignkit.plugin.v1.OnAssignmentResponse
+	15, // 26: assignkit.plugin.v1.AssignorService.UserData:output_type -> assignkit.plugin.v1.UserDataResponse
+	17, // 27: assignkit.plugin.v1.PolicyService.Constraints:output_type -> assignkit.plugin.v1.ConstraintsResponse
+	20, // 28: assignkit.plugin.v1.PolicyService.Balance:output_type -> assignkit.plugin.v1.BalanceResponse
+	23, // [23:29] is the sub-list for method output_type
+	17, // [17:23] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_assignkit_plugin_v1_assignor_proto_init() }
@@ -1451,9 +1790,9 @@ func file_assignkit_plugin_v1_assignor_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_assignkit_plugin_v1_assignor_proto_rawDesc), len(file_assignkit_plugin_v1_assignor_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   17,
+			NumMessages:   22,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_assignkit_plugin_v1_assignor_proto_goTypes,
 		DependencyIndexes: file_assignkit_plugin_v1_assignor_proto_depIdxs,

@@ -23,9 +23,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestHungPlugin suspends the plugin's process before a rebalance. The fallback
-// assignor takes over, and the reason is logged. The next rebalance uses the
-// plugin again.
+// TestHungPlugin suspends the plugin's process before a rebalance. Sticky would
+// break the plugin's constraints, so the last resort takes over, and the reason
+// is logged. The next rebalance uses the plugin again.
 func TestHungPlugin(t *testing.T) {
 	t.Parallel()
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: goldTopic, Partitions: partitions},
@@ -42,7 +42,10 @@ func TestHungPlugin(t *testing.T) {
 	}
 	leader.limitNext.Store(true)
 	g.join("other", "")
-	embeddedtest.Eventually(t, "sticky decides", func() bool { return strings.Contains(trace.String(), `"strategy":"sticky"`) })
+	const lastResort = `"strategy":"last resort"`
+	embeddedtest.Eventually(t, "the last resort decides", func() bool {
+		return strings.Contains(trace.String(), lastResort)
+	})
 	s.startPlugin()
 	if err := g.members["other"].Rejoin("test"); err != nil {
 		t.Fatal(err)
@@ -51,8 +54,8 @@ func TestHungPlugin(t *testing.T) {
 
 	const line = `msg="assignor failed; trying the next"`
 	text := s.log()
-	if n := strings.Count(text, line); n != 1 {
-		t.Fatalf("%d lines say that the plugin failed", n)
+	if n := strings.Count(text, line); n != 2 {
+		t.Fatalf("%d lines say that an assignor failed, want the plugin and sticky", n)
 	}
 	_, said, _ := strings.Cut(text, line)
 	said, _, _ = strings.Cut(said, "\n")
@@ -62,12 +65,12 @@ func TestHungPlugin(t *testing.T) {
 		}
 	}
 	embeddedtest.Eventually(t, "the log has the cause", func() bool { return strings.Contains(s.log(), "in time") })
-	embeddedtest.Eventually(t, "the trace has sticky decide, and then the plugin", func() bool {
-		var sticky bool
+	embeddedtest.Eventually(t, "the trace has the last resort decide, and then the plugin", func() bool {
+		var failed bool
 		for line := range strings.Lines(trace.String()) {
-			if strings.Contains(line, `"strategy":"sticky"`) && strings.Contains(line, `"failures":[{"assignor":"cooperative-labels"`) {
-				sticky = true
-			} else if sticky && strings.Contains(line, `"strategy":"plugin:labels"`) {
+			if strings.Contains(line, lastResort) && strings.Contains(line, `"failures":[{"assignor":"cooperative-labels"`) {
+				failed = true
+			} else if failed && strings.Contains(line, `"strategy":"plugin:labels"`) {
 				return true
 			}
 		}
@@ -111,7 +114,8 @@ func (g *group) joinWithDeadline(name, tier string) *deadlineAssignor {
 	return a
 }
 
-// The example's member falls back to sticky if its plugin cannot start.
+// The example's member takes no partitions while its plugin cannot start, as
+// the constraints are unknown. It takes them once the plugin is back.
 func TestMemberFallsBack(t *testing.T) {
 	t.Parallel()
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: goldTopic, Partitions: partitions},
@@ -126,10 +130,14 @@ func TestMemberFallsBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	g.run("other", m)
-	g.settles(goldTopic, "other")
 	embeddedtest.Eventually(t, "the log names the fallback", func() bool {
 		return strings.Contains(s.log(), "next=cooperative-sticky")
 	})
+	embeddedtest.Eventually(t, "the log reports unassigned partitions", func() bool {
+		return strings.Contains(s.log(), "left partitions without an owner")
+	})
+	s.install("1.0.0")
+	g.settles(goldTopic, "other")
 }
 
 // TestHangup upgrades the plugin by sending SIGHUP to the consumer's process.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -17,8 +16,8 @@ const label = "tier"
 // topic without a tier prefix. Any subscriber may also read a topic whose tier
 // has no subscriber, so that no topic goes unread.
 //
-// The assignor removes the forbidden topics from each member's subscription,
-// and then delegates to the sticky assignor.
+// The assignor states this as a constraint, within which sticky balances. If
+// Assign fails, the host's fallback keeps the constraint too.
 type labels struct{}
 
 func (labels) Name() string { return "labels" }
@@ -26,17 +25,23 @@ func (labels) Name() string { return "labels" }
 // Version returns the version that appears in the lock file and the log.
 func (labels) Version() string { return version }
 
-func (labels) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	readers := readersByTier(g)
-	own := g.Clone()
-	for i := range own.Members {
-		m := &own.Members[i]
-		m.Topics = slices.DeleteFunc(m.Topics, func(topic string) bool {
-			t := tier(topic)
-			return t != m.Labels[label] && readers[t][topic]
-		})
+func (l labels) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	return sticky.Assignor{Within: l}.Assign(ctx, g)
+}
+
+// Constraints says which members may read a partition.
+func (labels) Constraints(_ context.Context, t *strategy.Table) (strategy.Constraints, error) {
+	readers := readersByTier(t.Group)
+	eligible := func(member, partition int) bool {
+		topic := t.Name(partition).Topic
+		return tier(topic) == t.Group.Members[member].Labels[label] || !readers[tier(topic)][topic]
 	}
-	return sticky.Assignor{}.Assign(ctx, own)
+	return strategy.Constraints{Eligible: eligible}, nil
+}
+
+// Balance lets previews judge the assignor by partition counts.
+func (l labels) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+	return strategy.Balance{Assignor: l.Name()}, nil
 }
 
 // readersByTier returns the topics that each tier's members subscribe to. It

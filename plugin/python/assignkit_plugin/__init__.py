@@ -17,6 +17,9 @@ The assignor is an object with these attributes and methods:
     signals()             Optional. Returns the keys of Topic.signals and Member.signals that assign reads, such
                           as ["lag"]. Include "uptime" to read Member.uptime. Always return the same names;
                           only these signals are collected.
+    constraints(group)    Optional. Returns the Constraints that the host keeps if assign fails.
+    inputs()              Optional. Returns the optional inputs that assign reads, such as ["member.labels.tier"].
+    balances_partitions   Optional. True if assign aims at partition counts in proportion to the members' capacities.
 
 assign must be deterministic, independent of the order of members and topics, and keep no state between calls.
 Methods are called concurrently from several threads. An exception fails the call: the host logs the traceback and
@@ -29,9 +32,10 @@ host uses standard output for the handshake.
 import os
 import sys
 
+from .constraints import Constraints
 from .group import Answer, Assignment, Group, Member, Topic
 
-__all__ = ["Answer", "Assignment", "Group", "Member", "Topic", "serve"]
+__all__ = ["Answer", "Assignment", "Constraints", "Group", "Member", "Topic", "serve"]
 
 COOKIE = ("ASSIGNKIT_PLUGIN", "b0a1d1c5f8714e0e9d2d5c3f6f0e4a77")
 

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Callable
+from typing import Any
 
 import grpc
 
 from . import assignor_pb2 as pb
-from . import columns
+from . import columns, constraints
 
 COMPRESS_ABOVE = 4 << 20
 
@@ -35,6 +37,10 @@ class Service:
         self._user_data = getattr(assignor, "user_data", None)
         self._on_assignment = getattr(assignor, "on_assignment", None)
         self._signals = getattr(assignor, "signals", None)
+        # An older assignor may have data attributes with these names.
+        self._constraints = _method(assignor, "constraints")
+        self._inputs = _method(assignor, "inputs")
+        self._balances = bool(getattr(assignor, "balances_partitions", False))
         if not isinstance(self.name, str) or not callable(self._assign):
             raise TypeError(f"serve needs a function and a name, or an object with name and assign; got {assignor!r}")
 
@@ -50,6 +56,12 @@ class Service:
             "UserData": _handler(self.user_data, pb.UserDataRequest),
         }
         server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler("assignkit.plugin.v1.AssignorService", handlers),))
+        policy = {
+            "Constraints": _handler(self.constraints, pb.ConstraintsRequest),
+            "Balance": _handler(self.balance, pb.BalanceRequest),
+        }
+        service = grpc.method_handlers_generic_handler("assignkit.plugin.v1.PolicyService", policy)
+        server.add_generic_rpc_handlers((service,))
 
     def describe(self, _request: pb.DescribeRequest) -> pb.DescribeResponse:
         protocol = pb.REBALANCE_PROTOCOL_COOPERATIVE if self.cooperative else pb.REBALANCE_PROTOCOL_EAGER
@@ -60,7 +72,16 @@ class Service:
             on_assignment=self._on_assignment is not None,
             user_data=self._user_data is not None,
             signals=self._looks_at(),
+            constraints=self._constraints is not None,
+            balance=self._balances,
+            inputs=self._input_names(),
         )
+
+    def _input_names(self) -> list[str]:
+        names = [] if self._inputs is None else self._inputs()
+        if isinstance(names, str):
+            raise TypeError(f"inputs must return a list of names; got {names!r}")
+        return sorted(set(names))
 
     def _looks_at(self) -> list[str]:
         names = [] if self._signals is None else self._signals()
@@ -72,6 +93,15 @@ class Service:
         group = columns.group(request)
         return columns.response(group, self._assign(group))
 
+    def constraints(self, request: pb.ConstraintsRequest) -> pb.ConstraintsResponse:
+        if self._constraints is None:
+            return pb.ConstraintsResponse()
+        group = columns.group(request.group)
+        return pb.ConstraintsResponse(**constraints.encode(group, self._constraints(group)))
+
+    def balance(self, _request: pb.BalanceRequest) -> pb.BalanceResponse:
+        return pb.BalanceResponse(of="partitions" if self._balances else "unknown")
+
     def on_assignment(self, request: pb.OnAssignmentRequest) -> pb.OnAssignmentResponse:
         given = columns.assignment(request)
         if self._on_assignment is not None:
@@ -81,6 +111,11 @@ class Service:
     def user_data(self, request: pb.UserDataRequest) -> pb.UserDataResponse:
         data = None if self._user_data is None else self._user_data(list(request.topics))
         return pb.UserDataResponse(user_data=data or b"")
+
+
+def _method(assignor: object, name: str) -> Callable[..., Any] | None:
+    found = getattr(assignor, name, None)
+    return found if callable(found) else None
 
 
 def _handler(method, request_type):

@@ -98,6 +98,9 @@ func kind(p host.Locked) string {
 	if p.OnAssignment {
 		text += ", is notified of assignments"
 	}
+	if p.Constraints {
+		text += ", states constraints"
+	}
 	if len(p.Signals) > 0 {
 		text += ", uses the signals " + strings.Join(p.Signals, ", ")
 	}

@@ -1,0 +1,161 @@
+//go:build unix
+
+package plugin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"testing"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func init() { faulty["constrained"] = func() { Serve(constrained{}) } }
+
+// constrained allows only the last member to own anything.
+type constrained struct {
+	sticky.Assignor
+	fail func() // if set, Assign calls it and fails
+}
+
+func (constrained) Inputs() []string { return []string{"member.labels.tier"} }
+
+func (constrained) Constraints(_ context.Context, t *strategy.Table) (strategy.Constraints, error) {
+	return strategy.Constraints{Eligible: func(m, _ int) bool { return m == len(t.Group.Members)-1 }}, nil
+}
+
+func (c constrained) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	if c.fail == nil {
+		return sticky.Assignor{Within: c}.Assign(ctx, g)
+	}
+	c.fail()
+	return strategy.Assignment{}, errors.New("the cause")
+}
+
+// followUp returns a group whose last member expects a partition, and in which
+// nobody owns any.
+func followUp() *strategy.Group {
+	g := testGroups()[0]
+	g.Members = g.Members[:2]
+	g.Members[1].Expecting = []strategy.TopicPartitions{{Topic: "orders", Partitions: []int32{0}}}
+	return g
+}
+
+func checkFallback(t *testing.T, a strategy.Assignor, g *strategy.Group, first, last int) {
+	t.Helper()
+	f := strategy.Fallback(a, sticky.Assignor{})
+	f.Logger = slog.New(slog.DiscardHandler)
+	got, err := f.Assign(t.Context(), g)
+	if err != nil || got.Count("a") != first || got.Count("b") != last {
+		t.Errorf("generation %d: got %v, %v, want %d and %d partitions", g.Generation, got.Members, err, first, last)
+	}
+}
+
+func TestConstraintsSurviveAssign(t *testing.T) {
+	for name, fail := range map[string]func(*fakeProcess){
+		"error": func(*fakeProcess) {},
+		"crash": func(p *fakeProcess) { p.exit("exit status 4") },
+		"hang":  (*fakeProcess).hang,
+	} {
+		for _, restarts := range []bool{true, false} {
+			t.Run(fmt.Sprint(name, " restarts=", restarts), func(t *testing.T) {
+				tune.Bubble(t, func(t *testing.T) { testConstraintsSurvive(t, fail, restarts) })
+			})
+		}
+	}
+}
+
+func testConstraintsSurvive(t *testing.T, fail func(*fakeProcess), restarts bool) {
+	a := newStage(t).plugin(t, Config{}, "sticky") // its lock entry is silent on constraints
+	useFakes(t, a, func(p *fakeProcess) strategy.Assignor {
+		if !restarts && a.Stats().Starts > 0 {
+			return hangsAtStart(p)
+		}
+		return constrained{fail: func() { fail(p) }}
+	})
+	checkFallback(t, strategy.Cooperative(a), followUp(), 0, 9)
+	for generation := int32(2); restarts && generation < 12; generation++ {
+		g := followUp()
+		g.Generation = generation
+		checkFallback(t, a, g, 0, 9)
+	}
+}
+
+func TestConstraintsOfPluginThatNeverStarts(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		marked := newStage(t).plugin(t, Config{}, "sticky")
+		marked.supervisor.image.says.policy.constraints = true
+		useFakes(t, marked, exitsAtStart)
+		checkFallback(t, marked, testGroups()[0], 0, 0)
+
+		plain := newStage(t).plugin(t, Config{}, "sticky")
+		system := useFakes(t, plain, exitsAtStart)
+		table, _ := strategy.Tabulate(followUp())
+		c, err := plain.Constraints(t.Context(), table)
+		if !c.IsZero() || err != nil || len(system.all()) > 0 {
+			t.Errorf("got %v, %v from %d processes", c, err, len(system.all()))
+		}
+		checkFallback(t, plain, testGroups()[0], 3, 3)
+	})
+}
+
+func TestStatesConstraints(t *testing.T) {
+	sometimes := strategy.ConstraintsFunc(func(t *strategy.Table) (c strategy.Constraints) {
+		if t.Len() > 1000 {
+			c.Limit = func(int) int { return 1000 }
+		}
+		return c
+	})
+	for want, list := range map[bool][]strategy.Assignor{
+		false: {sticky.Assignor{}, measuring{}, strategy.Cooperative(strategy.Fallback(sticky.Assignor{}))},
+		true:  {constrained{}, strategy.Fallback(constrained{}), sticky.Assignor{Within: sometimes}},
+	} {
+		for _, a := range list {
+			if statesConstraints(t.Context(), a) != want {
+				t.Errorf("%#v: want %t", a, want)
+			}
+		}
+	}
+}
+
+func TestPolicyOfLockedPlugin(t *testing.T) {
+	dir := folder(t)
+	cfg := quiet(t, dir)
+	entry, err := Describe(t.Context(), cfg, executable(t, dir, "constrained"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	lock := &Lock{Plugins: []Locked{entry}}
+	relock(t, cfg, lock)
+	var keys struct{ Plugins []map[string]any }
+	data, _ := lock.encode()
+	err = yaml.Load(data, &keys)
+	if err != nil || len(keys.Plugins[0]) != 6 {
+		t.Errorf("older hosts reject new keys: %v\n%s", err, data)
+	}
+	c, err := Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	a, err := c.Load("constrained")
+	if err != nil {
+		t.Fatal(err)
+	}
+	table, _ := strategy.Tabulate(followUp())
+	answer, _ := constrained{}.Assign(t.Context(), table.Group)
+	m, err := table.MeasureFor(t.Context(), a, &answer)
+	if p := m.Policy; err != nil || !p.Constrained || !p.Known || p.Regret != 0 || m.Regret == 0 {
+		t.Errorf("got %+v, %v", m, err)
+	}
+	if got := strategy.InputsOf(a); !slices.Equal(got, constrained{}.Inputs()) {
+		t.Errorf("inputs are %q", got)
+	}
+}

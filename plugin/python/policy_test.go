@@ -1,0 +1,54 @@
+//go:build python
+
+package python_test
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"testing"
+
+	"github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const constrained = `
+import os
+from assignkit_plugin import Constraints, serve
+
+class Crashes:
+    name = "crashes"
+    balances_partitions = True
+
+    def inputs(self):
+        return ["member.labels.tier"]
+
+    def constraints(self, group):
+        return Constraints(
+            eligible=lambda member, topic, partition: member.id != "m000",
+            together=lambda topic, partition: partition,
+            limit=lambda member: 2 if member.id == "m001" else None,
+        )
+
+    def assign(self, group):
+        os._exit(4)
+
+serve(Crashes())
+`
+
+func TestPolicy(t *testing.T) {
+	a, _ := open(t, plugin.Config{}, constrained)
+	table, _ := strategy.Tabulate(groupOf(3, 2, 4))
+	b, err := a.Balance(t.Context(), table)
+	if err != nil || b.Of != strategy.BalancesPartitions || !slices.Equal(a.Inputs(), []string{"member.labels.tier"}) {
+		t.Errorf("balance %v, %v; inputs %q", b, err, a.Inputs())
+	}
+	f := strategy.Fallback(a)
+	f.Logger, f.Timeout = slog.New(slog.DiscardHandler), patience
+	got, err := f.Assign(t.Context(), table.Group)
+	owners := table.Owners(&got)
+	counts := fmt.Sprint(got.Count("m000"), got.Count("m001"), got.Count("m002"))
+	if err != nil || counts != "0 2 6" || !slices.Equal(owners[:4], owners[4:]) {
+		t.Errorf("got %v, %v", got.Members, err)
+	}
+}
