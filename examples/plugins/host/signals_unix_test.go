@@ -68,7 +68,8 @@ func TestHungPlugin(t *testing.T) {
 	embeddedtest.Eventually(t, "the trace has the last resort decide, and then the plugin", func() bool {
 		var failed bool
 		for line := range strings.Lines(trace.String()) {
-			if strings.Contains(line, lastResort) && strings.Contains(line, `"failures":[{"assignor":"cooperative-labels"`) {
+			if strings.Contains(line, lastResort) &&
+				strings.Contains(line, `"failures":[{"assignor":"cooperative-labels"`) {
 				failed = true
 			} else if failed && strings.Contains(line, `"strategy":"plugin:labels"`) {
 				return true

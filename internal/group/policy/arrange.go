@@ -24,7 +24,9 @@ func Arrange(
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	own := g.Clone() // the call may outlast the timeout
-	units, err := guard.Await(ctx, func() (strategy.UnitProvider, error) { return strategy.UnitsOf(ctx, assignor, own) })
+	units, err := guard.Await(ctx, func() (strategy.UnitProvider, error) {
+		return strategy.UnitsOf(ctx, assignor, own)
+	})
 	if err != nil {
 		err = fmt.Errorf("no move waits for OnPrepare, as the assignor's units are unknown: %w", err)
 		return a, handover.Announce(j, g, a, timing), err
