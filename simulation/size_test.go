@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/strategies/roundrobin"
 	_ "github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -118,6 +119,18 @@ func BenchmarkRun(b *testing.B) {
 	a := newSticky(b)
 	for b.Loop() {
 		if _, err := Run(context.Background(), s, "sticky", a); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
+// Nearly every partition is withheld and announced in each step.
+func BenchmarkRunCooperative(b *testing.B) {
+	s := large(100, 10)
+	a := strategy.Cooperative(roundrobin.Assignor{})
+	for b.Loop() {
+		_, err := Run(b.Context(), s, a.Name(), a)
+		if err != nil {
 			b.Fatal(err)
 		}
 	}

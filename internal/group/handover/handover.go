@@ -129,8 +129,11 @@ func (s *withheldPartitions) members() {
 // look records one partition that stays unassigned until the second rebalance.
 func (s *withheldPartitions) look(u *strategy.Unassigned) {
 	p := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
-	if u.For != "" && s.follows[u.For] {
+	if u.For != "" {
 		s.coming[u.For] = append(s.coming[u.For], p)
+	}
+	if s.fresh && !s.foreign {
+		return // no further owner can change the schedule
 	}
 	topic, ok := s.table.Topic(u.Topic)
 	if !ok || s.releasing[p] {
