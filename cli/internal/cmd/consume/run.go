@@ -74,8 +74,9 @@ type session struct {
 
 	hookOutput io.Writer
 
-	assignors []strategy.Assignor
-	inputs    policy.Inputs
+	assignors  []strategy.Assignor
+	inputs     policy.Inputs
+	unassigned string // the last rebalance's warning; only the observer uses it
 }
 
 func (s *session) close() {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/strategy"
@@ -72,10 +73,17 @@ func (s *session) warnOfPolicy(e *consumer.RebalanceEnded) {
 			missing = s.inputs.Missing(policy.Absent(strategy.InputsOf(a), d.Group), d.Group)
 		}
 	}
-	unassigned := policy.UnassignedOf(d.Group, d.Assignment)
-	for _, text := range []string{policy.MissingWarning(missing), unassigned.Warning()} {
-		if text != "" {
-			s.problem(text)
-		}
+	s.warn(policy.MissingWarning(missing))
+	unassigned := policy.UnassignedOf(d.Group, d.Assignment).Warning()
+	if unassigned != s.unassigned {
+		s.warn(unassigned)
+	}
+	s.unassigned = unassigned
+}
+
+// warn prints a warning to standard error, unless it is empty.
+func (s *session) warn(text string) {
+	if text != "" {
+		fmt.Fprintf(s.hookOutput, "%s: %s\n", s.options.io.Name, output.CleanText(text))
 	}
 }
