@@ -1,6 +1,7 @@
 package output
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -35,4 +36,14 @@ func (l Legend) Append(dst []byte, p Terminal, grids ...*Grid) []byte {
 		dst = append(p.Wrap(dst, Cell{Text: line, Style: Faint}), '\n')
 	}
 	return dst
+}
+
+// ColumnHelp returns a column's entry in a command's help. A long title gets a
+// line of its own.
+func ColumnHelp(title, help string) string {
+	const width = 11
+	if len(title) > width {
+		return "  " + title + "\n" + ColumnHelp("", help)
+	}
+	return fmt.Sprintf("  %-*s  %s\n", width, title, help)
 }

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,7 +74,7 @@ func MeasureHelp(wide bool) string {
 	var b strings.Builder
 	for _, m := range measures {
 		if m.wide == wide {
-			fmt.Fprintf(&b, "  %-11s  %s\n", m.title, m.help)
+			b.WriteString(output.ColumnHelp(m.title, m.help))
 		}
 	}
 	return b.String()

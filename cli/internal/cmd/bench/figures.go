@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -96,7 +95,7 @@ func explain() string {
 	section := func(k kind) {
 		for _, f := range figures {
 			if f.kind == k {
-				fmt.Fprintf(&b, "  %-11s  %s\n", f.title, f.help)
+				b.WriteString(output.ColumnHelp(f.title, f.help))
 			}
 		}
 	}

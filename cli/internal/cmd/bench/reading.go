@@ -49,7 +49,7 @@ func (r *row) read(f *figure) reading {
 		v := verdictOf(&r.totals[i])
 		list[i] = x
 		out.unknown = out.unknown || !known
-		out.atMost = out.atMost || !v.Known && (f.name == "regret" || f.name == "regret_ratio")
+		out.atMost = out.atMost || v.Plain && v.Bound && (f.name == "regret" || f.name == "regret_ratio")
 		out.unsound = out.unsound || !v.Sound()
 	}
 	out.median, out.worst = median(list), f.worst(list)

@@ -182,7 +182,7 @@ func (r *row) cell(f *figure) (c output.Cell, worst string) {
 	}
 	c = output.Cell{Text: f.format(x.median), Style: x.style(x.worst)}
 	worst = f.format(x.worst)
-	if x.atMost {
+	if x.atMost && x.worst > 0 {
 		c.Text, worst = "<="+c.Text, "<="+worst
 	}
 	if worst == c.Text {
