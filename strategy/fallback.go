@@ -161,6 +161,8 @@ func (f *FallbackAssignor) try(ctx context.Context, g *Group, t *Table, afterLas
 				return chainResult{answer: answer, by: a}
 			}
 			cause = CauseInvalid
+		}
+		if invalid, ok := errors.AsType[*InvalidError](err); ok && i > 0 && invalid.Breaks(RuleConstraint) {
 			r.overruled = true
 			afterLast = lastResortName
 		}

@@ -122,12 +122,25 @@ func comeToRest(
 		if err != nil {
 			return err
 		}
+		if handsOverHalfAUnit(t, &a, c) {
+			return errors.New("half a unit moves")
+		}
 		if !a.Withholds() && slices.Equal(t.Owners(&a), t.Keepers()) {
 			return leftNeedlessly(t, &a, c)
 		}
 		t = afterRound(t.Group, &a, promises)
 	}
 	return errors.New("partitions keep moving")
+}
+
+func handsOverHalfAUnit(t *strategy.Table, a *strategy.Assignment, c strategy.Constraints) bool {
+	owners := t.Owners(a)
+	return c.Together != nil && slices.ContainsFunc(a.Unassigned, func(u strategy.Unassigned) bool {
+		topic, _ := t.Topic(u.Topic)
+		partner := t.Base(1-topic) + int(u.Partition)
+		m := int(owners[partner])
+		return m >= 0 && m != t.Keeper(partner) && t.Group.Members[m].ID == u.For
+	})
 }
 
 func leftNeedlessly(t *strategy.Table, a *strategy.Assignment, c strategy.Constraints) error {

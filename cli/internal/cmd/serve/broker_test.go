@@ -41,6 +41,11 @@ func testBrokerHonoursFallback(t *testing.T) {
 	serve("range,odd:start").expect(q, "[2 4] [2 4]", "")
 	serve("odd:start,range").ask(q)
 	serve("odd:invalid,odd:panic,odd:error").expectError(q, "odd failed: oops")
+
+	// A cooperative fallback causes a second round, in which the constraints still hold.
+	const failing = `{name: x, eligible: 'partition.topic == "orders"', capacity: 'int(member.id)'}`
+	rules := write(t, filepath.Join(t.TempDir(), "rules.yaml"), failing)
+	serve("rules:"+rules+",odd:error,sticky").expect(q, "[0 4] [0 4]", "last resort")
 }
 
 func TestBrokerWarnsOnceOfMissingInputs(t *testing.T) {
