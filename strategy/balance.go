@@ -30,6 +30,9 @@ type Balance struct {
 	// Capacities holds each member's capacity. If it is nil, [Member.Share]
 	// applies. A draining member always has 0.
 	Capacities []float64
+	// Gradual says that the assignor limits its moves, and may need several
+	// rebalances to be even. An uneven assignment then gets no verdict.
+	Gradual bool
 }
 
 // Balancer is an optional interface for an [Assignor] that says what it

@@ -34,7 +34,7 @@ func (t *Table) MeasureFor(ctx context.Context, a Assignor, answer *Assignment) 
 		var counted Metrics
 		counted, err = t.measure(answer, false)
 		m.Policy = counted.asPolicy()
-	case b.Of == BalancesPartitions:
+	case b.Of == BalancesPartitions && !b.Gradual:
 		return m, nil
 	default:
 		m.Policy = m.asPolicy()
@@ -42,7 +42,7 @@ func (t *Table) MeasureFor(ctx context.Context, a Assignor, answer *Assignment) 
 	m.Policy.Balances = b.Of
 	m.Policy.Excess = max(0, m.Voluntary-m.Policy.VoluntaryMinimum)
 	// An assignor that follows measured load aims to keep up, not to be even.
-	if b.Of == BalancesUnknown || b.Of == BalancesLoad {
+	if b.Of == BalancesUnknown || b.Of == BalancesLoad || b.Gradual && m.Policy.Regret > 0 {
 		m.Policy.Known = false
 		m.Policy.Bound = true
 	}

@@ -29,6 +29,7 @@ func (a *Assignor) Balance(ctx context.Context, t *strategy.Table) (b strategy.B
 		b.Capacities[m] = min(capacity, strategy.MaxWeight)
 	}
 	b.Assignor = a.Name()
+	b.Gradual = a.config.MaxMoves != 0
 	return b, err
 }
 

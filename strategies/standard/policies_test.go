@@ -110,6 +110,12 @@ func TestMaxMovesCoversAllRounds(t *testing.T) {
 	for _, promises := range []bool{true, false} {
 		checkCounts(t, fmt.Sprint("promises: ", promises), by, afterRound(g, &first, promises).Group, 8, 2)
 	}
+	table := afterRound(g, &first, true)
+	second, _ := by.Assign(t.Context(), table.Group)
+	m, err := table.MeasureFor(t.Context(), by, &second)
+	if err != nil || m.Policy.Known || m.Policy.Skew != 6 {
+		t.Errorf("the intended imbalance is judged: %+v, %v", m, err)
+	}
 }
 
 func TestFactsOfRules(t *testing.T) {
