@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -86,7 +87,7 @@ func (s Shape) Group(ctx context.Context, phase string, a strategy.Assignor) (*s
 	if !slices.Contains(Phases, phase) {
 		return nil, fmt.Errorf("bench: unknown phase %q; choose from %v", phase, Phases)
 	}
-	answer, err := a.Assign(ctx, fresh)
+	answer, err := a.Assign(ctx, preview.Subscribed(fresh))
 	if err != nil {
 		return nil, err
 	}

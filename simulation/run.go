@@ -25,7 +25,8 @@ type Step struct {
 	Event string
 	// Group is the assignor's input, in canonical order. It lists the members
 	// present after the event, each with the partitions that it owned before
-	// the event.
+	// the event. It also lists topics without a subscriber, which the assignor
+	// does not get.
 	Group *strategy.Group
 	// Assignment is the result of the last round. If the step had no rebalance,
 	// it is the previous assignment, or empty if the group is empty.

@@ -83,28 +83,18 @@ func (e *Exchange) subscription(f policy.Format, m *strategy.Member, data []byte
 	return s.AppendBinary(nil)
 }
 
-// Input returns the assignor's input, given the table of e.Group. A leader knows
-// only subscribed topics. Eager members report their last assignment only if
-// their format has room for it.
+// Input returns the assignor's input, given the table of e.Group. Eager members
+// report their last assignment only if their format has room for it.
 func (e *Exchange) Input(t *strategy.Table) *strategy.Group {
-	g := *t.Group
-	g.Topics = make([]strategy.Topic, 0, len(t.Group.Topics))
-	for i := range t.Group.Topics {
-		if len(t.Subscribers(i)) > 0 {
-			g.Topics = append(g.Topics, t.Group.Topics[i])
-		}
+	g := Subscribed(t.Group)
+	if f := e.hooks.format; !f.Raw || e.protocol != strategy.ProtocolEager || f.Name == protocol.StickyName {
+		return g
 	}
-	if f := e.hooks.format; f.Raw && e.protocol == strategy.ProtocolEager && f.Name != protocol.StickyName {
-		g.Members = slices.Clone(g.Members)
-		for i := range g.Members {
-			g.Members[i].Owned = nil
-		}
-		return &g
+	g = g.Clone()
+	for i := range g.Members {
+		g.Members[i].Owned = nil
 	}
-	if len(g.Topics) == len(t.Group.Topics) {
-		return t.Group // it remembers its table
-	}
-	return &g
+	return g
 }
 
 // Sync sends a valid assignment to the members, and returns the hand-over hints

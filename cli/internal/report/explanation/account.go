@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -45,11 +46,14 @@ func Of(ctx context.Context, r *simulation.Result, a strategy.Assignor, step int
 		return nil, fmt.Errorf("step %d (%s) leaves no members, so %s-%d has no owner", step, output.Clean(s.Event),
 			output.Clean(of.Topic), of.Partition)
 	}
-	answer := &s.Assignment
+	answer, input := &s.Assignment, preview.Subscribed(s.Group)
+	if !slices.ContainsFunc(input.Topics, func(t strategy.Topic) bool { return t.Name == of.Topic }) {
+		input = s.Group // to explain that nobody subscribes
+	}
 	// Run the assignor again, because only the first round of a cooperative
 	// rebalance shows which partitions are revoked.
 	if s.WithheldFirst > 0 && a != nil {
-		first, err := a.Assign(ctx, s.Group)
+		first, err := a.Assign(ctx, input)
 		if err != nil {
 			return nil, err
 		}
@@ -60,7 +64,7 @@ func Of(ctx context.Context, r *simulation.Result, a strategy.Assignor, step int
 	if a == nil {
 		e, err = strategy.Derive(s.Group, answer, of, strategy.Terms{Assignor: r.Strategy, Derived: true})
 	} else {
-		e, err = strategy.Explain(ctx, a, s.Group, answer, of)
+		e, err = strategy.Explain(ctx, a, input, answer, of)
 	}
 	if err != nil {
 		return nil, err
