@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"math"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -88,14 +89,18 @@ func (d *decoder) member(n *node) (strategy.Member, error) {
 	return m, nil
 }
 
-// hasProperty reports whether a bare id has a KEY=VALUE in it, as a flag would.
-// A quoted id is literal, unless the pair follows a comma.
+// property matches a member's property as a flag has it. Other ids with an
+// equals sign, such as CN=app, are ordinary.
+var property = regexp.MustCompile(`(^|[,;\s])(rack|capacity|topics|instance|uptime|(label|signal)s?(\.[^=]+)?)=`)
+
+// hasProperty reports whether a bare id has a property in it. A quoted id is
+// literal, unless the property follows a comma.
 func hasProperty(n *node) bool {
 	text := n.text
 	if n.quoted {
 		_, text, _ = strings.Cut(text, ",")
 	}
-	return strings.Contains(text, "=")
+	return property.MatchString(text)
 }
 
 func (d *decoder) capacity(n *node) (int32, error) {

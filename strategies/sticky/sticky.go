@@ -119,8 +119,15 @@ func (a Assignor) check() error {
 	return nil
 }
 
-// Name returns the protocol name, "sticky".
-func (Assignor) Name() string { return "sticky" }
+// Name returns the protocol name, "sticky". With Within it is
+// "constrained-sticky", because other clients and tools take "sticky" for an
+// assignor without constraints.
+func (a Assignor) Name() string {
+	if a.Within != nil {
+		return "constrained-sticky"
+	}
+	return "sticky"
+}
 
 // Assign returns an assignment that is best by the objectives listed at
 // [Assignor].
