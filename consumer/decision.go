@@ -21,7 +21,8 @@ type Decision struct {
 	// Failures lists the assignors that were tried first and failed, in order.
 	Failures []strategy.Failure
 
-	by strategy.Assignor // the assignor that computed the assignment; nil for the last-resort assignor
+	by    strategy.Assignor // the assignor that computed the assignment; nil for the last-resort assignor
+	chain strategy.Assignor // has the constraints that the last resort kept
 }
 
 // Explain says why a partition was assigned as it was, like [strategy.Explain].
@@ -35,7 +36,7 @@ func (d *Decision) Explain(ctx context.Context, of strategy.TopicPartition) (e s
 	case d.Group == nil || d.Assignment == nil:
 		return e, errors.New("consumer: a decision without group or assignment cannot be explained")
 	case d.by == nil:
-		e, err = strategy.Derive(d.Group, d.Assignment, of, strategy.Terms{Assignor: d.Assignor, Derived: true})
+		e, err = d.explainLastResort(ctx, of)
 	default:
 		e, err = strategy.Explain(ctx, d.by, d.Group, d.Assignment, of)
 	}
@@ -48,6 +49,19 @@ func (d *Decision) Explain(ctx context.Context, of strategy.TopicPartition) (e s
 	}
 	e.Notes = append(notes, e.Notes...)
 	return e, nil
+}
+
+func (d *Decision) explainLastResort(ctx context.Context, of strategy.TopicPartition) (strategy.Explanation, error) {
+	t, err := strategy.Tabulate(d.Group)
+	if err != nil {
+		return strategy.Explanation{}, err
+	}
+	within, err := strategy.ConstraintsOf(ctx, d.chain, t)
+	if err != nil {
+		return strategy.Explanation{}, err
+	}
+	terms := strategy.Terms{Assignor: d.Assignor, Derived: true, Within: within}
+	return strategy.Derive(t.Group, d.Assignment, of, terms)
 }
 
 // Specified is an optional interface of an assignor that was made from a
@@ -68,5 +82,8 @@ func decisionOf(p *leader.Plan) *Decision {
 	if p == nil {
 		return nil
 	}
-	return &Decision{Group: p.Group, Assignment: &p.Assignment, Assignor: p.Spec, Failures: p.Failures, by: p.DecidedBy}
+	return &Decision{
+		Group: p.Group, Assignment: &p.Assignment, Assignor: p.Spec, Failures: p.Failures,
+		by: p.DecidedBy, chain: p.Chain(),
+	}
 }

@@ -118,7 +118,8 @@ func TestStatesConstraints(t *testing.T) {
 		true:  {constrained{}, strategy.Fallback(constrained{}), sticky.Assignor{Within: sometimes}},
 	} {
 		for _, a := range list {
-			if statesConstraints(t.Context(), a) != want {
+			r, err := newService(a, func() {}).Describe(t.Context(), nil)
+			if err != nil || r.GetConstraints() != want {
 				t.Errorf("%#v: want %t", a, want)
 			}
 		}

@@ -4,12 +4,10 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/plugin/internal/wire"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 	"github.com/assignkit/assignkit/strategy"
@@ -30,7 +28,7 @@ func (s policyService) Constraints(
 		return nil, err
 	}
 	var c strategy.Constraints
-	if constrainer, ok := strategy.As[strategy.Constrainer](s.assignor); ok {
+	if constrainer := strategy.ConstrainerOf(s.assignor); constrainer != nil {
 		c, err = constrainer.Constraints(ctx, t)
 	}
 	if err != nil {
@@ -80,28 +78,4 @@ func tableOf(r *pluginproto.AssignRequest) (*strategy.Table, error) {
 		return nil, status.Error(codes.InvalidArgument, "invalid group: its members or topics are not sorted")
 	}
 	return t, nil
-}
-
-// statesConstraints reports whether an assignor may have constraints for some
-// group. The interface does not tell, as whatever wraps sticky has it. An
-// assignor has none if it returns none for a sample group, and does so without
-// reading the table.
-func statesConstraints(ctx context.Context, a strategy.Assignor) bool {
-	constrainer, ok := strategy.As[strategy.Constrainer](a)
-	if !ok {
-		return false
-	}
-	if f, ok := constrainer.(*strategy.FallbackAssignor); ok {
-		return statesConstraints(ctx, f.First)
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	sample, _ := strategy.Tabulate(testGroups()[0]) // the group is valid
-	for _, t := range []*strategy.Table{sample, nil} {
-		c, err := guard.Await(ctx, func() (strategy.Constraints, error) { return constrainer.Constraints(ctx, t) })
-		if err != nil || !c.IsZero() {
-			return true
-		}
-	}
-	return false
 }

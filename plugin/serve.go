@@ -31,9 +31,7 @@ const closeTime = 300 * time.Millisecond
 //     exposed to the host.
 //   - [strategy.SignalUser] and [strategy.InputUser] are exposed too, and must
 //     always return the same names.
-//   - [strategy.Constrainer] and [strategy.Balancer] are exposed. At startup,
-//     Constraints gets a sample group. If that has no constraints, it gets a nil
-//     table, and may panic. If it returns none again, the host never asks.
+//   - [strategy.Constrainer] and [strategy.Balancer] are exposed.
 //   - [strategy.UnitProvider] is not exposed. State units as constraints, or
 //     wrap the assignor in [strategy.Cooperative] before serving it.
 //   - An [io.Closer] is closed at shutdown, and has 300 ms to return.

@@ -54,7 +54,7 @@ func serverOptions(more []grpc.ServerOption) []grpc.ServerOption {
 }
 
 func (s *service) Describe(
-	ctx context.Context, _ *pluginproto.DescribeRequest,
+	context.Context, *pluginproto.DescribeRequest,
 ) (r *pluginproto.DescribeResponse, err error) {
 	s.began()
 	defer answerPanic(&err)
@@ -68,7 +68,7 @@ func (s *service) Describe(
 	return &pluginproto.DescribeResponse{
 		Name: s.assignor.Name(), Version: version(s.assignor), RebalanceProtocol: protocol, OnAssignment: notified, UserData: provides,
 		Signals: strategy.SignalsOf(s.assignor), Inputs: strategy.InputsOf(s.assignor),
-		Constraints: statesConstraints(ctx, s.assignor), Balance: balances,
+		Constraints: strategy.ConstrainerOf(s.assignor) != nil, Balance: balances,
 	}, nil
 }
 

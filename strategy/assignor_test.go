@@ -113,7 +113,11 @@ func TestOptionalInterfacesListed(t *testing.T) {
 	}
 	for _, o := range optional {
 		name, method := string(o[1]), string(o[2])
-		for _, want := range []string{"//   - [" + name + "], ", "[" + name + "](", "func (a able) " + method + "("} {
+		lookup := "[" + name + "]("
+		if name == "Constrainer" {
+			lookup = "func ConstrainerOf("
+		}
+		for _, want := range []string{"//   - [" + name + "], ", lookup, "func (a able) " + method + "("} {
 			if !bytes.Contains(source, []byte(want)) {
 				t.Errorf("%s: there is no %q", name, want)
 			}

@@ -27,13 +27,16 @@ func (c Constraints) IsZero() bool { return c.Eligible == nil && c.Together == n
 
 // Constrainer is an optional interface for an [Assignor] that states the
 // constraints of its policy. [Fallback] then keeps them if the assignor fails,
-// and [Table.MeasureFor] measures within them. Assign itself must keep them too.
+// and [Table.MeasureFor] measures within them.
+//
+// Fallback also rejects an assignment that breaks them. A Constrainer that keeps
+// them by construction can save that work with an empty method KeepsConstraints.
 //
 // A [Wrapper] has the constraints of the assignor that it wraps. If it changes
 // them, or the inputs that they read, it must state its own.
 type Constrainer interface {
 	// Constraints returns the constraints for a group. The rules for Assign
-	// apply. It is called after Assign has failed, so it should depend on as
+	// apply. It is also called after Assign has failed, so it should depend on as
 	// little as possible.
 	Constraints(ctx context.Context, t *Table) (Constraints, error)
 }
@@ -46,13 +49,28 @@ func (f ConstraintsFunc) Constraints(_ context.Context, t *Table) (Constraints, 
 	return f(t), nil
 }
 
+// ConstrainerOf returns what states an assignor's constraints, or nil if it
+// never has any. Like [As], it follows wrappers. An assignor whose constraints
+// are an option, such as sticky, returns that from a method ConstrainedBy.
+func ConstrainerOf(a Assignor) Constrainer {
+	for _, x := range chain(a) {
+		if c, ok := x.(Constrainer); ok {
+			return c
+		}
+		if optional, ok := x.(interface{ ConstrainedBy() Constrainer }); ok {
+			return optional.ConstrainedBy()
+		}
+	}
+	return nil
+}
+
 // ConstraintsOf returns the constraints that an assignor states for a group, or
 // the zero value. It evaluates them at once, so the returned functions run none
 // of the assignor's code. A panic is returned as an error.
 func ConstraintsOf(ctx context.Context, a Assignor, t *Table) (_ Constraints, err error) {
 	defer Recover(&err)
-	constrainer, ok := As[Constrainer](a)
-	if !ok {
+	constrainer := ConstrainerOf(a)
+	if constrainer == nil {
 		return Constraints{}, nil
 	}
 	c, err := constrainer.Constraints(ctx, t)

@@ -63,9 +63,11 @@ type FallbackAssignor struct {
 
 // Fallback returns an assignor that tries the given assignors in order. It
 // moves on to the next when an assignor panics, returns an error, times out, or
-// returns an assignment that [Validate] rejects. If all fail, a built-in last
-// resort leaves partitions with their owners and gives the rest to the least
-// loaded members. Every failure is logged and reported; see [FallbackAssignor].
+// returns an assignment that is invalid or breaks its own [Constraints].
+//
+// If all fail, a built-in last resort leaves partitions with their owners and
+// gives the rest to the least loaded members. Every failure is logged and
+// reported; see [FallbackAssignor].
 //
 // A failure keeps the first assignor's [Constraints]. A fallback that breaks
 // them counts as failed, and the last resort then also evens out the partition
@@ -215,7 +217,13 @@ func (f *FallbackAssignor) runAssignor(
 	ctx, cancel := context.WithTimeout(ctx, f.timeout(ctx, left))
 	defer cancel()
 	own := g.Clone()
-	answer, err := await(ctx, func() (Assignment, error) { return a.Assign(ctx, own) })
+	r, err := await(ctx, func() (r chainResult, err error) {
+		r.answer, err = a.Assign(ctx, own)
+		if err == nil {
+			r.within, err = constraintsToCheck(ctx, a, own)
+		}
+		return r, err
+	})
 	var panicked *PanicError
 	switch {
 	case errors.As(err, &panicked):
@@ -225,10 +233,14 @@ func (f *FallbackAssignor) runAssignor(
 	case err != nil:
 		return Assignment{}, CauseError, err
 	}
-	if err := t.Validate(&answer, protocol); err != nil {
+	err = t.Validate(&r.answer, protocol)
+	if err == nil {
+		err = t.ValidateConstraints(&r.answer, r.within)
+	}
+	if err != nil {
 		return Assignment{}, CauseInvalid, err
 	}
-	return answer, "", nil
+	return r.answer, "", nil
 }
 
 // await calls an assignor's code on a separate goroutine, which it abandons

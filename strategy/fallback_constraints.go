@@ -9,15 +9,27 @@ import (
 // if it has used up the deadline.
 const leastConstraintsTime = time.Second
 
-// Constraints returns the constraints of First, and never fails. If First
-// cannot state them, that is logged. Only a partition's present owner is then
-// eligible, because any other member might break the policy.
-func (f *FallbackAssignor) Constraints(ctx context.Context, t *Table) (Constraints, error) {
-	return f.constraints(ctx, t), nil
+// ConstrainedBy returns a source of First's constraints that never fails, or nil
+// if First has none. If First cannot state them, that is logged. Only a
+// partition's present owner is then eligible, because any other member might
+// break the policy.
+func (f *FallbackAssignor) ConstrainedBy() Constrainer {
+	if ConstrainerOf(f.First) == nil {
+		return nil
+	}
+	return fallbackConstrainer{f}
+}
+
+type fallbackConstrainer struct{ fallback *FallbackAssignor }
+
+func (fallbackConstrainer) KeepsConstraints() {}
+
+func (c fallbackConstrainer) Constraints(ctx context.Context, t *Table) (Constraints, error) {
+	return c.fallback.constraints(ctx, t), nil
 }
 
 func (f *FallbackAssignor) constraints(ctx context.Context, t *Table) Constraints {
-	if _, states := As[Constrainer](f.First); !states {
+	if ConstrainerOf(f.First) == nil {
 		return Constraints{}
 	}
 	own := t.Group.Clone()
@@ -43,6 +55,23 @@ func (f *FallbackAssignor) constraints(ctx context.Context, t *Table) Constraint
 		}
 		return member == t.Keeper(partition)
 	}}
+}
+
+// constraintsToCheck returns the constraints by which an assignor's own result
+// is checked. They are those of the group that its Assign saw.
+func constraintsToCheck(ctx context.Context, a Assignor, g *Group) (Constraints, error) {
+	c := ConstrainerOf(a)
+	if _, keeps := c.(interface{ KeepsConstraints() }); keeps || c == nil {
+		return Constraints{}, nil
+	}
+	t, err := Tabulate(g)
+	if _, wrapped := As[cooperative](a); wrapped && err == nil {
+		t, err = Tabulate(t.promised())
+	}
+	if err != nil {
+		return Constraints{}, err
+	}
+	return ConstraintsOf(ctx, a, t)
 }
 
 // keepWithin checks a fallback's assignment against the constraints of the

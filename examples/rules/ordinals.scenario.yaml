@@ -6,6 +6,7 @@ members:
 events:
   - leave: b
   - join: {id: d, labels: {host: app-1}}
+  - join: {id: e, labels: {host: laptop}} # has no ordinal, and gets nothing
 assert:
   - unassigned == 0
   - all(partitions, .number % 3 != 0 or .owner == "c")

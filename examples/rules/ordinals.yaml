@@ -5,6 +5,7 @@
 # the last pod's absence must not count as scaling down.
 name: ordinals
 eligible: |
-  let pods = (max(map(group.hosts, int(last(split(#, "-"))))) ?? 0) + 1;
+  let numbered = filter(group.hosts, # matches "-[0-9]{1,4}$");
+  let pods = (max(map(numbered, int(last(split(#, "-"))))) ?? 0) + 1;
   let suffix = "-" + string(partition.number % pods);
   member.host endsWith suffix || none(group.hosts, # endsWith suffix)

@@ -56,10 +56,8 @@ func (a Assignor) Signals() []string {
 // Inputs returns the inputs that Within reads; see [strategy.InputUser].
 func (a Assignor) Inputs() []string { return a.sticky().Inputs() }
 
-// Constraints returns the constraints of Within; see [strategy.Constrainer].
-func (a Assignor) Constraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
-	return a.sticky().Constraints(ctx, t)
-}
+// ConstrainedBy returns Within; see [strategy.ConstrainerOf].
+func (a Assignor) ConstrainedBy() strategy.Constrainer { return a.Within }
 
 // Balance returns the measured work and speeds, if there are any; see
 // [strategy.Balancer].

@@ -41,6 +41,13 @@ func (f *File) Constraints(ctx context.Context, t *strategy.Table) (strategy.Con
 	return f.latest().Constraints(ctx, t)
 }
 
+// KeepsConstraints saves [strategy.Fallback] from evaluating the rules again to
+// check an assignment.
+func (*Assignor) KeepsConstraints() {}
+
+// KeepsConstraints is like [Assignor.KeepsConstraints].
+func (*File) KeepsConstraints() {}
+
 // constraintFailed returns the error of a constraint's rule. In a lenient run,
 // it logs the error and returns nil.
 func (r *run) constraintFailed(err error) error {

@@ -85,7 +85,7 @@ func kindName(t reflect.Type) string {
 }
 
 func functionsList() string {
-	names := append([]string{number.Name}, expression.Builtins()...)
+	names := append([]string{number.Name, hash.Name}, expression.Builtins()...)
 	slices.Sort(names)
 	return "`" + strings.Join(names, "`, `") + "`.\n"
 }

@@ -14,7 +14,7 @@ import (
 // values, so they must never change. Simpler hashes rank similar names alike.
 var hash = expression.Function{
 	Name:  "hash",
-	Usage: "hash(text or integer)",
+	Usage: "hash(text) or hash(int(number))",
 	Types: []any{(func(string) int)(nil), (func(int) int)(nil)},
 	Call: func(_ any, arguments ...any) (any, error) {
 		switch arguments[0].(type) {

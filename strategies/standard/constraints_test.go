@@ -112,6 +112,21 @@ func TestSeededConstraints(t *testing.T) {
 	}
 }
 
+// The control for load is sticky: no more partitions may go unread.
+func TestLoadPlacesAsManyAsSticky(t *testing.T) {
+	for seed := range uint64(10 * constrainedSeeds) {
+		table, c := drawConstrained(seed, 6, 10)
+		if c.Limit == nil {
+			continue
+		}
+		got, err := load.Assignor{Within: always(c)}.Assign(t.Context(), table.Group)
+		control, _ := sticky.Assignor{Within: always(c)}.Assign(t.Context(), table.Group)
+		if err != nil || len(got.Unassigned) > len(control.Unassigned) {
+			t.Errorf("seed %d: %d unassigned against %d; %v", seed, len(got.Unassigned), len(control.Unassigned), err)
+		}
+	}
+}
+
 func comeToRest(
 	ctx context.Context, by strategy.Assignor, t *strategy.Table, c strategy.Constraints, promises bool,
 ) error {

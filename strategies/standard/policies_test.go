@@ -80,6 +80,18 @@ func TestUnknownConstraintsAllowNoNewOwner(t *testing.T) {
 	})
 }
 
+// careless states constraints that its Assign ignores.
+type careless struct {
+	sticky.Assignor
+	strategy.Constrainer
+}
+
+func TestBreakingOwnConstraintsIsAFailure(t *testing.T) {
+	a := careless{Constrainer: always(strategy.Constraints{Eligible: func(m, _ int) bool { return m == 0 }})}
+	checkCounts(t, "eager", quietFallback(a), tiered(4, 0, 1, 2), 4, 0)
+	checkCounts(t, "cooperative", quietFallback(strategy.Cooperative(a)), tiered(4, 0, 1, 2), 4, 0)
+}
+
 func TestEligibleGuardsOtherRules(t *testing.T) {
 	for _, rule := range []string{
 		"weight: 1 / partition.number", "together: 1 / partition.number", "prefer: 1 / partition.number",

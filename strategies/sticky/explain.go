@@ -24,7 +24,7 @@ func (a Assignor) Explain(
 	if err != nil {
 		return strategy.Explanation{}, err
 	}
-	within, err := a.Constraints(ctx, t)
+	within, err := strategy.ConstraintsOf(ctx, a, t)
 	if err != nil {
 		return strategy.Explanation{}, err
 	}

@@ -9,13 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Constraints returns the constraints of Within; see [strategy.Constrainer].
-func (a Assignor) Constraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
-	if a.Within == nil {
-		return strategy.Constraints{}, nil
-	}
-	return a.Within.Constraints(ctx, t)
-}
+// ConstrainedBy returns Within; see [strategy.ConstrainerOf].
+func (a Assignor) ConstrainedBy() strategy.Constrainer { return a.Within }
 
 // Signals returns the signals that Within uses; see [strategy.SignalUser].
 func (a Assignor) Signals() []string {
@@ -28,7 +23,7 @@ func (a Assignor) Signals() []string {
 func (a Assignor) solveWithin(
 	ctx context.Context, t *strategy.Table, input *balance.Problem, o balance.Options,
 ) (answer strategy.Assignment, localized []int32, err error) {
-	c, err := a.Constraints(ctx, t)
+	c, err := a.Within.Constraints(ctx, t)
 	if err != nil {
 		return answer, nil, err
 	}

@@ -72,30 +72,6 @@ func checkValid(c *checker) {
 	}
 }
 
-// checkConstraints checks that an assignment keeps the assignor's constraints.
-func (c *checker) checkConstraints(g testGroup, a *strategy.Assignment) {
-	broken := new(error)
-	err := c.callWithTimeout("Constraints for group "+g.name, func() { *broken = keeps(c.shared, g.Clone(), a) })
-	if err == nil {
-		err = *broken
-	}
-	if err != nil {
-		c.faultAt(g, "by the assignor's Constraints: %v", err)
-	}
-}
-
-func keeps(assignor strategy.Assignor, g *strategy.Group, a *strategy.Assignment) error {
-	t, err := strategy.Tabulate(g)
-	if err != nil {
-		return err
-	}
-	within, err := strategy.ConstraintsOf(context.Background(), assignor, t)
-	if err != nil {
-		return err
-	}
-	return t.ValidateConstraints(a, within)
-}
-
 // checkReasons checks that partitions are unassigned only for reasons that
 // Options allows. [strategy.Validate] checks the reasons that do not depend on
 // Options.

@@ -31,5 +31,13 @@ func TestLikeExercisesThePolicy(t *testing.T) {
 				t.Errorf("%s: %v without Like, and %v with it", rules[i].name, without, with)
 			}
 		}
+		nothing := assignorFunc(func(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
+			table, _ := strategy.Tabulate(g)
+			return table.AssignmentWithin(table.Unowned(), strategy.Constraints{}), nil
+		})
+		faults := newChecker(Options{Like: like, Ineligible: true}, always(careless{nothing})).apply(rules[2])
+		if len(faults) == 0 || !strings.Contains(faults[0].Detail, `member "a" is eligible`) {
+			t.Errorf("assigning nothing gives %v", faults)
+		}
 	})
 }

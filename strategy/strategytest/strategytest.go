@@ -79,6 +79,9 @@ func (o Options) Run(t *testing.T, newAssignor func() strategy.Assignor) {
 			return
 		}
 	}
+	if o.Like != nil {
+		return // a missing label was a fault
+	}
 	for _, label := range c.missingLabels() {
 		t.Logf("the assignor reads the label %q, which no member has; give it to one in Options.Like", label)
 	}

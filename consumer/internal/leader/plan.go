@@ -78,6 +78,9 @@ func (p *Plan) noteDecider(specOf func(strategy.Assignor) string) {
 	}
 }
 
+// Chain returns the group's assignor with its fallbacks.
+func (p *Plan) Chain() *strategy.FallbackAssignor { return p.assignor }
+
 // next returns the state that the group will have once the plan is applied. The
 // result has no signal values.
 func (p *Plan) next(now time.Time) *strategy.Group {

@@ -15,7 +15,6 @@ import (
 type Counter interface {
 	strategy.Assignor
 	strategy.Explainer
-	strategy.Constrainer
 }
 
 // Signals returns the signals that Assign uses.
@@ -51,19 +50,19 @@ func Assign(ctx context.Context, counter Counter, g *strategy.Group) (strategy.A
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	if p == nil || p.byCount {
+	if p == nil || p.byCount != "" {
 		return counter.Assign(ctx, t.Group)
 	}
-	return t.AssignmentWithin(p.owner, strategy.Constraints(p.problem.Constraints())), nil
+	return p.assignment(), nil
 }
 
 // solve returns nil if no load is measured.
-func solve(ctx context.Context, within strategy.Constrainer, t *strategy.Table) (*plan, error) {
+func solve(ctx context.Context, counter Counter, t *strategy.Table) (*plan, error) {
 	model := workload.ModelOf(t)
 	if model == nil {
 		return nil, nil
 	}
-	c, err := within.Constraints(ctx, t)
+	c, err := strategy.ConstraintsOf(ctx, counter, t)
 	if err != nil {
 		return nil, err
 	}
@@ -78,9 +77,20 @@ func solve(ctx context.Context, within strategy.Constrainer, t *strategy.Table) 
 	if !followUp {
 		p.fill(ctx, underused, placed)
 	}
-	p.byCount = uncertain && (placed || slices.Contains(p.causes, causeFill))
+	if uncertain && (placed || slices.Contains(p.causes, causeFill)) {
+		p.byCount = "the traffic is bursty, and no member has needed relief"
+	}
 	if !followUp && !placed {
 		p.relieve(ctx)
+	}
+	if p.hasUnplaced() { // units of unequal size may fit the limits in another arrangement
+		counted, err := counter.Assign(ctx, t.Group)
+		if err != nil {
+			return nil, err
+		}
+		if len(counted.Unassigned) < len(p.assignment().Unassigned) {
+			p.byCount = "more partitions fit the limits that way"
+		}
 	}
 	return p, ctx.Err()
 }

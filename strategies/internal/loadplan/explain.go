@@ -22,10 +22,10 @@ func Explain(
 	if err != nil {
 		return strategy.Explanation{}, err
 	}
-	if p == nil || p.byCount {
+	if p == nil || p.byCount != "" {
 		why := "no load is measured"
 		if p != nil {
-			why = "the traffic is bursty, and no member has needed relief"
+			why = p.byCount
 		}
 		e, err := counter.Explain(ctx, t.Group, answer, of)
 		e.Assignor = name

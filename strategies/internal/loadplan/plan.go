@@ -45,7 +45,7 @@ type plan struct {
 	unit     []*weighted.Unit
 	owner    []int32
 	causes   []cause
-	byCount  bool // sticky is to assign instead
+	byCount  string // why sticky is to assign instead, or ""
 
 	owned  [][]int32 // each member's units
 	count  []int32   // each member's number of partitions
@@ -100,6 +100,10 @@ func newPlan(t *strategy.Table, model *workload.Model, c strategy.Constraints) *
 		p.steep = slices.Max(p.weight)
 	}
 	return p
+}
+
+func (p *plan) assignment() strategy.Assignment {
+	return p.table.AssignmentWithin(p.owner, strategy.Constraints(p.problem.Constraints()))
 }
 
 // demandOf returns the demand of partition j alone, without the rest of its unit.

@@ -46,10 +46,14 @@ func (p *plan) belowLimit(i, m int32) bool { return p.mayAdd(m, p.size(i)) }
 // allows reports whether the constraints let member m take partition i.
 func (p *plan) allows(i, m int32) bool { return p.belowLimit(i, m) && p.unit[i].Admits(m) }
 
+func (p *plan) hasUnplaced() bool {
+	return slices.ContainsFunc(p.readable, func(i int32) bool { return p.owner[i] < 0 })
+}
+
 // placeRest places the partitions whose eligible members were all at their
 // limits. The solver makes room for them, or leaves them with draining members.
 func (p *plan) placeRest(ctx context.Context) error {
-	if !slices.ContainsFunc(p.readable, func(i int32) bool { return p.owner[i] < 0 }) {
+	if !p.hasUnplaced() {
 		return nil
 	}
 	rest := *p.problem

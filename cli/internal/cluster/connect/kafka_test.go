@@ -140,14 +140,17 @@ func consumerHints(t *testing.T, addr, caFile string) {
 	}
 }
 
-// A cancellingLog cancels a context at its first line.
+// A cancellingLog cancels a context at its first line about a failure. A slow
+// handshake causes a warning before that.
 type cancellingLog struct {
 	text   bytes.Buffer
 	cancel context.CancelFunc
 }
 
 func (l *cancellingLog) Write(p []byte) (int, error) {
-	defer l.cancel()
+	if !bytes.Contains(p, []byte("no broker has responded yet")) {
+		defer l.cancel()
+	}
 	return l.text.Write(p)
 }
 
