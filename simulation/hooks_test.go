@@ -56,15 +56,15 @@ func checkUserData(t *testing.T, a strategy.Assignor, want string) {
 		t.Error(err)
 		return
 	}
-	got := ""
+	var got strings.Builder
 	for _, step := range r.Steps {
 		for _, m := range step.Group.Members {
-			got += string(m.UserData)
+			got.Write(m.UserData)
 		}
-		got += ";"
+		got.WriteString(";")
 	}
-	if got != want {
-		t.Errorf("members sent %s, want %s", got, want)
+	if got.String() != want {
+		t.Errorf("members sent %s, want %s", &got, want)
 	}
 }
 

@@ -20,6 +20,8 @@ const label = "tier"
 // Assign fails, the host's fallback keeps the constraint too.
 type labels struct{}
 
+var _ strategy.Balancer = labels{}
+
 func (labels) Name() string { return "labels" }
 
 // Version returns the version that appears in the lock file and the log.
