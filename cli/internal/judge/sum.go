@@ -38,4 +38,26 @@ func Sum(steps []simulation.Step) *strategy.Metrics {
 }
 
 // OfSteps returns the verdict on several steps.
-func OfSteps(steps []simulation.Step) Verdict { return Of(Sum(steps)) }
+func OfSteps(steps []simulation.Step) Verdict {
+	v := Of(Sum(steps))
+	v.Unassigned = 0
+	for i := range steps {
+		step := OfStep(&steps[i])
+		v.Unassigned = max(v.Unassigned, step.Unassigned)
+		v.Withheld = max(v.Withheld, step.Withheld)
+	}
+	return v
+}
+
+// OfStep returns the verdict on a step. A recorded step ends with withheld
+// partitions if the group changed, or the trace ended, between two rounds.
+func OfStep(s *simulation.Step) Verdict {
+	v := Of(&s.Metrics)
+	for _, u := range s.Assignment.Unassigned {
+		if u.Reason == strategy.ReasonWithheld && v.Unassigned > 0 {
+			v.Unassigned--
+			v.Withheld++
+		}
+	}
+	return v
+}

@@ -4,6 +4,7 @@
 package judge
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/policy"
@@ -13,12 +14,15 @@ import (
 // A Verdict holds a strategy's own figures for a step or a run.
 type Verdict struct {
 	strategy.PolicyMetrics
-	Unassigned int
+	// Unassigned counts the partitions that the strategy left without an owner,
+	// and Withheld those that only wait for the next cooperative round.
+	Unassigned, Withheld int
 	// Plain is true if the figures are those that all strategies share.
 	Plain bool
 }
 
 // Of returns the verdict on the metrics of a step, or on those of a [Sum].
+// Metrics count withheld partitions as unassigned; [OfStep] tells them apart.
 func Of(m *strategy.Metrics) Verdict {
 	shared := *m
 	shared.Policy = strategy.PolicyMetrics{}
@@ -26,16 +30,16 @@ func Of(m *strategy.Metrics) Verdict {
 	return Verdict{PolicyMetrics: own, Unassigned: m.Unassigned, Plain: own == policy.OwnMetrics(&shared)}
 }
 
-// Sound reports whether every partition has an owner that the policy allows.
-// Nothing about an unsound result counts as good.
+// Sound reports whether every partition has, or waits for, an owner that the
+// policy allows. Nothing about an unsound result counts as good.
 func (v Verdict) Sound() bool { return v.Unassigned == 0 && v.Violations == 0 }
 
 // Even reports whether the balance is the best that the policy allows.
-func (v Verdict) Even() bool { return v.Sound() && v.Known && v.Regret == 0 }
+func (v Verdict) Even() bool { return v.HasRegret() && v.Known && v.Regret == 0 }
 
 // HasRegret reports whether Regret may be shown. Unless Known is set, it is an
 // upper bound.
-func (v Verdict) HasRegret() bool { return v.Sound() && (v.Known || v.Plain) }
+func (v Verdict) HasRegret() bool { return v.Sound() && v.Withheld == 0 && (v.Known || v.Plain) }
 
 // Frugal reports whether the result is sound and has no needless move. Meeting
 // a lower bound proves that too.
@@ -43,11 +47,17 @@ func (v Verdict) Frugal() bool {
 	return v.Sound() && v.Excess == 0 && v.Balances != strategy.BalancesUnknown && v.Balances != strategy.BalancesLoad
 }
 
+// HasExcess reports whether Excess is exact.
+func (v Verdict) HasExcess() bool { return !v.Bound || v.Frugal() }
+
 // Wasteful reports whether some moves are known to be needless.
 func (v Verdict) Wasteful() bool { return !v.Bound && v.Excess > 0 }
 
-// WhyUnknown says why Known is false.
+// WhyUnknown says why a sound result has no regret.
 func (v Verdict) WhyUnknown() string {
+	if v.Withheld > 0 {
+		return fmt.Sprintf("%d withheld for the next round", v.Withheld)
+	}
 	switch v.Balances {
 	case strategy.BalancesUnknown:
 		return "what it balances is not known"
@@ -66,11 +76,13 @@ func Notes(verdicts []Verdict) (list []string) {
 	}
 	note("Regret, minimum and excess go by each strategy's own aim and constraints.",
 		func(v Verdict) bool { return !v.Plain })
-	note("Regret is not shown where partitions are unassigned or constraints are broken.",
+	note(`"-": no verdict where partitions are unassigned or constraints are broken`,
 		func(v Verdict) bool { return !v.Sound() })
+	note(`"-": no regret while partitions are withheld for the next round`,
+		func(v Verdict) bool { return v.Withheld > 0 })
 	note(`"<=" and "-": the exact optimum is unknown, as with weighted partitions`,
 		func(v Verdict) bool { return v.Plain && v.Bound })
 	note(`"-": no verdict, because the strategy's own optimum is not known`,
-		func(v Verdict) bool { return !v.Plain && (v.Bound || !v.Known) })
+		func(v Verdict) bool { return v.Sound() && !v.Plain && (v.Bound || !v.Known) })
 	return list
 }

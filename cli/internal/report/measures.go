@@ -57,7 +57,7 @@ var measures = []measure{
 		count(func(s *simulation.Step) int { return s.Metrics.Placed })},
 	{"ROUNDS", "number of rebalances", moving, false, count(func(s *simulation.Step) int { return s.Rounds })},
 	{"UNASSIGNED", "partitions of subscribed topics that have no owner", violations,
-		true, badCount(func(s *simulation.Step) int { return s.Metrics.Unassigned })},
+		true, badCount(func(s *simulation.Step) int { return judge.OfStep(s).Unassigned })},
 	{"VIOLATIONS", "breaches of the strategy's own constraints", violations, true,
 		badCount(func(s *simulation.Step) int { return s.Metrics.Policy.Violations })},
 	{"RACK MISSES", "partitions with no replica in their owner's rack", violations, true,
@@ -172,7 +172,7 @@ func unlessBound(f func(*simulation.Step) int) func(*simulation.Step) output.Cel
 }
 
 func regret(s *simulation.Step) output.Cell {
-	v := judge.Of(&s.Metrics)
+	v := judge.OfStep(s)
 	text := output.Number(v.Regret)
 	switch {
 	case !v.HasRegret():

@@ -50,7 +50,7 @@ func SummaryTable(results []*simulation.Result) page.Table {
 
 func summaryRow(r *simulation.Result) []page.Cell {
 	sums, ever, last := Sum(r.Steps[1:]), Worst(r.Steps), &LastStep(r).Metrics
-	whole, moves, end := judge.OfSteps(r.Steps), judge.OfSteps(r.Steps[1:]), judge.Of(last)
+	whole, moves, end := judge.OfSteps(r.Steps), judge.OfSteps(r.Steps[1:]), judge.OfStep(LastStep(r))
 	count := func(n int) page.Cell { return page.Number(float64(n)) }
 	minimum, excess := page.Unknown(), page.Unknown()
 	if !whole.Bound {
@@ -58,11 +58,11 @@ func summaryRow(r *simulation.Result) []page.Cell {
 		excess.Mark = mark(whole.Sound() && moves.Frugal(), moves.Wasteful())
 	}
 	regret := page.Regret(end)
-	regret.Mark = mark(whole.Sound() && end.Even(), end.Sound() && end.Known && !end.Even())
+	regret.Mark = mark(whole.Sound() && end.Even(), end.HasRegret() && end.Known && !end.Even())
 	return []page.Cell{
 		page.Text(r.Strategy), count(sums.Moves()), count(sums.Voluntary), minimum, excess, count(sums.Forced),
 		count(sums.Placed), count(sums.Rounds), page.Number(ever.Max), page.Number(ever.Skew), page.Number(last.Skew),
-		regret, faultCell(last.Unassigned),
+		regret, faultCell(end.Unassigned),
 	}
 }
 

@@ -41,7 +41,9 @@ func (t *StepTable) Append(dst []byte, term output.Terminal) []byte {
 func notes(results []*simulation.Result) []string {
 	var verdicts []judge.Verdict
 	for _, r := range results {
-		verdicts = append(verdicts, judge.OfSteps(r.Steps))
+		for i := range r.Steps {
+			verdicts = append(verdicts, judge.OfStep(&r.Steps[i]))
+		}
 	}
 	return judge.Notes(verdicts)
 }

@@ -13,7 +13,7 @@ import (
 
 // AppendSummary writes one strategy's moves and balance over all steps. It
 // needs the last step's full assignment. From earlier assignments, it reads
-// only the Stopped field.
+// only the Stopped field and the withheld partitions.
 func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byte {
 	start, events := &r.Steps[0], r.Steps[1:]
 	last := &r.Steps[len(r.Steps)-1]
@@ -55,7 +55,7 @@ func faults(r *simulation.Result) (list []string) {
 	if n := unassigned(last); n > 0 && last.Metrics.Members > 0 {
 		list = append(list, fmt.Sprintf("%d unassigned (%s)", n, whyUnassigned(last)))
 	}
-	if ever.Unassigned > last.Metrics.Unassigned {
+	if ever.Unassigned > judge.OfStep(last).Unassigned {
 		list = append(list, fmt.Sprintf("up to %d unassigned in earlier steps", ever.Unassigned))
 	}
 	if ever.Violations > 0 {
@@ -145,16 +145,15 @@ func balance(s *simulation.Step) []output.Cell {
 	if m.Members == 0 {
 		return []output.Cell{{Text: "group is empty"}}
 	}
-	skew, v := "skew "+output.Number(m.Skew), judge.Of(m)
+	skew, v := "skew "+output.Number(m.Skew), judge.OfStep(s)
 	if !v.Sound() || v.Even() && unassigned(s) > 0 {
 		return []output.Cell{{Text: skew}}
 	}
-	return []output.Cell{{Text: skew + ", "}, verdictCell(m)}
+	return []output.Cell{{Text: skew + ", "}, verdictCell(v, m)}
 }
 
 // verdictCell puts the verdict on a sound assignment into words.
-func verdictCell(m *strategy.Metrics) output.Cell {
-	v := judge.Of(m)
+func verdictCell(v judge.Verdict, m *strategy.Metrics) output.Cell {
 	terms := " within its policy"
 	switch {
 	case v.Plain:
@@ -176,9 +175,9 @@ func verdictCell(m *strategy.Metrics) output.Cell {
 }
 
 // unassigned counts the partitions without an owner, whether or not a member
-// subscribes to their topic.
+// subscribes to their topic. It excludes withheld partitions.
 func unassigned(s *simulation.Step) int {
-	return s.Metrics.Unassigned + Partitions(s) - s.Metrics.Partitions
+	return judge.OfStep(s).Unassigned + Partitions(s) - s.Metrics.Partitions
 }
 
 // whyUnassigned returns the reason why partitions are unassigned. If there are
@@ -189,6 +188,7 @@ func whyUnassigned(s *simulation.Step) string {
 	for _, u := range s.Assignment.Unassigned {
 		counts[u.Reason]++
 	}
+	delete(counts, strategy.ReasonWithheld)
 	var parts []string
 	for _, reason := range append(strategy.Reasons(), noSubscriber) {
 		switch n := counts[reason]; {

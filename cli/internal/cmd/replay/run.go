@@ -84,7 +84,9 @@ func run(ctx context.Context, o *options) (err error) {
 
 // add adds a result. It drops unneeded step details, which could exhaust
 // memory.
-func (r *replayed) add(ctx context.Context, o *options, result *simulation.Result, a strategy.Assignor, failed []simulation.Failure) error {
+func (r *replayed) add(
+	ctx context.Context, o *options, result *simulation.Result, a strategy.Assignor, failed []simulation.Failure,
+) error {
 	costs, err := o.protocols.Simulate(ctx, result, a)
 	if err != nil {
 		return fmt.Errorf("%s: %w", result.Strategy, err)
@@ -96,13 +98,17 @@ func (r *replayed) add(ctx context.Context, o *options, result *simulation.Resul
 	return nil
 }
 
-// strip keeps each step's metrics and topics, but only the first and last
-// assignment.
+// strip keeps each step's metrics, topics and withheld partitions, but only the
+// first and last assignment.
 func strip(r *simulation.Result) {
 	for i := 1; i < len(r.Steps)-1; i++ {
 		s := &r.Steps[i]
 		s.Group, s.Moved = &strategy.Group{Topics: s.Group.Topics}, nil
-		s.Assignment = strategy.Assignment{Stopped: s.Assignment.Stopped}
+		kept := strategy.Assignment{Stopped: s.Assignment.Stopped}
+		if s.Assignment.Withholds() {
+			kept.Unassigned = s.Assignment.Unassigned
+		}
+		s.Assignment = kept
 	}
 	r.Steps = slices.Clip(r.Steps)
 }

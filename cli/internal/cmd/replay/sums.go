@@ -25,10 +25,10 @@ type sums struct {
 	MeanSkew  float64 `json:"mean_skew"`
 	Skew      float64 `json:"skew"` // skew in the last step in which the group had members
 
-	WorstUnassigned int `json:"worst_unassigned,omitempty"`
+	WorstUnassigned int `json:"worst_unassigned,omitempty"` // includes withheld partitions
 
 	moves judge.Verdict // on the steps after the first
-	sound bool          // in all steps
+	whole judge.Verdict // on all steps
 }
 
 // sum adds up the costs of a result's steps. Only the skew figures and the
@@ -37,8 +37,8 @@ func sum(r *simulation.Result) sums {
 	s := sums{Totals: report.Sum(r.Steps[1:])}
 	s.Moved = s.Moves()
 	s.moves = judge.OfSteps(r.Steps[1:])
-	whole := judge.OfSteps(r.Steps)
-	s.WorstUnassigned, s.sound = whole.Unassigned, whole.Sound()
+	s.whole = judge.OfSteps(r.Steps)
+	s.WorstUnassigned = judge.Sum(r.Steps).Unassigned
 	inhabited := 0
 	for i := range r.Steps {
 		m := &r.Steps[i].Metrics
@@ -68,7 +68,7 @@ const unassigned = "UNASSIGNED"
 
 var sumColumns = []sumColumn{
 	{unassigned, "most partitions without an owner in any step; omitted if 0",
-		func(s *sums) float64 { return float64(s.WorstUnassigned) }, false, false},
+		func(s *sums) float64 { return float64(s.whole.Unassigned) }, false, false},
 	{"MOVED", "partitions moved", func(s *sums) float64 { return float64(s.Moved) }, true, false},
 	{"VOLUNTARY", "partitions moved although their owner could have kept them",
 		func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
@@ -98,7 +98,7 @@ func columns() string {
 func sumTable(r *replayed) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}, Legend: output.Legend{}}
 	shown := sumColumns
-	if !slices.ContainsFunc(r.results, func(r *simulation.Result) bool { return sum(r).WorstUnassigned > 0 }) {
+	if !slices.ContainsFunc(r.results, func(r *simulation.Result) bool { return sum(r).whole.Unassigned > 0 }) {
 		shown = sumColumns[1:]
 	}
 	for _, c := range shown {
@@ -130,7 +130,7 @@ func (c *sumColumn) cell(s, recorded *sums) output.Cell {
 		return output.Cell{Text: "-", Style: output.Faint}
 	}
 	cell := output.Cell{Text: output.Number(c.of(s))}
-	if c.title == unassigned && s.WorstUnassigned > 0 {
+	if c.title == unassigned && s.whole.Unassigned > 0 {
 		cell.Style = output.Bad
 	}
 	if recorded == nil || !c.compared {
@@ -140,7 +140,7 @@ func (c *sumColumn) cell(s, recorded *sums) output.Cell {
 	switch {
 	case more > 0:
 		cell.Style = output.Bad
-	case more < 0 && s.sound:
+	case more < 0 && s.whole.Sound():
 		cell.Style = output.Good
 	case more == 0:
 		return output.Cell{Text: cell.Text + " (=)"}

@@ -56,8 +56,9 @@ type Series struct {
 
 // A Step is the state of the group after an event.
 type Step struct {
-	Metrics strategy.Metrics
-	Rounds  int // number of rebalances
+	Metrics  strategy.Metrics
+	Rounds   int // number of rebalances
+	Withheld int // how many of Metrics.Unassigned wait for the next round
 	// Loads and Owners hold only the changes since the previous step, to save
 	// memory. The first step lists all members and partitions.
 	Loads  []Load

@@ -18,6 +18,7 @@ type column struct {
 	metrics  strategy.Metrics // total moves and worst balance over the steps
 	own      hostpolicy.Total
 	rounds   int
+	withheld int     // most in any step; not part of metrics.Unassigned
 	optimum  float64 // optimal skew in the step with the worst skew
 }
 
@@ -46,6 +47,8 @@ func optimum(c *Case, step int) float64 {
 func (c *column) add(s *Step, optimum float64, first bool) {
 	c.rounds += s.Rounds
 	sum, m := s.Metrics, &c.metrics
+	sum.Unassigned -= s.Withheld
+	c.withheld = max(c.withheld, s.Withheld)
 	c.own.Add(&s.Metrics, s.Rounds)
 	sum.Policy = c.own.Metrics()
 	if v := judge.Of(&s.Metrics); !v.Plain || !v.Sound() {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -131,7 +132,7 @@ func (c *collector) step(s *simulation.Step) (Step, error) {
 	if err != nil {
 		return Step{}, err
 	}
-	out := Step{Metrics: s.Metrics, Rounds: s.Rounds}
+	out := Step{Metrics: s.Metrics, Rounds: s.Rounds, Withheld: judge.OfStep(s).Withheld}
 	loads, owners := make([]Load, len(c.loads)), slices.Repeat([]int32{Gone}, len(c.owners))
 	for i := range loads {
 		loads[i] = Load{Member: int32(i), Partitions: Gone}

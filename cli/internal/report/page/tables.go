@@ -29,7 +29,10 @@ type cellView struct {
 }
 
 func view(t *Table) tableView {
-	v := tableView{Caption: output.Clean(t.Caption), Columns: make([]columnView, len(t.Columns)), Rows: make([][]cellView, len(t.Rows))}
+	v := tableView{
+		Caption: output.Clean(t.Caption), Columns: make([]columnView, len(t.Columns)),
+		Rows: make([][]cellView, len(t.Rows)),
+	}
 	for i := range t.Columns {
 		v.Columns[i].Title = output.Clean(t.Columns[i].Title)
 	}
@@ -98,15 +101,17 @@ var stepColumns = []Column{
 		"partitions, and for a strategy with its own aim or constraints."},
 	colRegret: {Title: "Regret", Help: "Sum of squared loads minus its optimum; 0 is the best possible balance. " +
 		"It goes by what the strategy balances, within its constraints. ≤ marks a comparison with a lower bound. " +
-		"A dash means no verdict: the optimum is not known, partitions are unassigned or constraints are broken."},
-	colMoves:      {Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
-	colVoluntary:  {Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
-	colMinimum:    {Title: "Minimum", Help: "Fewest voluntary moves for the strategy's own best balance, if known."},
-	colExcess:     {Title: "Excess", Help: "Voluntary moves above the minimum."},
-	colForced:     {Title: "Forced", Help: "Partitions moved because their owner left or unsubscribed."},
-	colPlaced:     {Title: "Placed", Help: "Partitions assigned that had no owner before."},
-	colRounds:     {Title: "Rebalances", Help: "Number of rebalances."},
-	colUnassigned: {Title: "Unassigned", Help: "Partitions of subscribed topics that have no owner."},
+		"A dash means no verdict: the optimum is not known, partitions are unassigned or withheld, " +
+		"or constraints are broken."},
+	colMoves:     {Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
+	colVoluntary: {Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
+	colMinimum:   {Title: "Minimum", Help: "Fewest voluntary moves for the strategy's own best balance, if known."},
+	colExcess:    {Title: "Excess", Help: "Voluntary moves above the minimum."},
+	colForced:    {Title: "Forced", Help: "Partitions moved because their owner left or unsubscribed."},
+	colPlaced:    {Title: "Placed", Help: "Partitions assigned that had no owner before."},
+	colRounds:    {Title: "Rebalances", Help: "Number of rebalances."},
+	colUnassigned: {Title: "Unassigned", Help: "Partitions of subscribed topics that have no owner " +
+		"and are not withheld for the next round."},
 }
 
 // readouts are the metrics shown beside a strategy's name for the selected
@@ -120,6 +125,7 @@ func stepTable(strategy string, columns []column) Table {
 		c := &columns[i]
 		m := &c.metrics
 		v := judge.Of(m)
+		v.Withheld = c.withheld
 		row := make([]Cell, len(stepColumns))
 		row[colStep] = Text(grouped(c.from))
 		if c.to > c.from {
@@ -127,7 +133,8 @@ func stepTable(strategy string, columns []column) Table {
 		}
 		row[colEvent] = Text(c.event)
 		for k, x := range [...]float64{
-			colMembers: float64(m.Members), colPartitions: float64(m.Partitions), colMax: m.Max, colMin: m.Min, colSkew: m.Skew, colOptimum: c.optimum,
+			colMembers: float64(m.Members), colPartitions: float64(m.Partitions),
+			colMax: m.Max, colMin: m.Min, colSkew: m.Skew, colOptimum: c.optimum,
 			colMoves: float64(m.Voluntary + m.Forced), colVoluntary: float64(m.Voluntary),
 			colMinimum: float64(v.VoluntaryMinimum),
 			colExcess:  float64(v.Excess),
