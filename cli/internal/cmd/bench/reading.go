@@ -27,7 +27,7 @@ func (f *figure) own(t *bench.Total) (x float64, known bool) {
 	case "voluntary_minimum":
 		return float64(v.VoluntaryMinimum), !v.Bound
 	case "excess":
-		return float64(v.Excess), !v.Bound
+		return float64(v.Excess), v.HasExcess()
 	}
 	return f.of(t), true
 }

@@ -37,7 +37,7 @@ func (s *sum) add(t *bench.Total) {
 	s.excess += v.Excess
 	s.rounds += t.Rounds
 	s.disturbed += t.Disturbed
-	s.bound = s.bound || v.Bound && !v.Frugal()
+	s.bound = s.bound || !v.HasExcess()
 }
 
 func oneIf(is bool) int {
