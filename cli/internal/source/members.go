@@ -95,7 +95,23 @@ func splitBatches(text string) ([]*batch, error) {
 			last.properties = append(last.properties, property)
 		}
 	}
-	return batches, nil
+	return batches, checkLabelList(batches)
+}
+
+// checkLabelList rejects bare names after a final label, as in
+// "c,label.tier=gold,trial". They read as further values, which bench's --label
+// accepts.
+func checkLabelList(batches []*batch) error {
+	if len(batches) < 2 {
+		return nil
+	}
+	before, last := batches[len(batches)-2], batches[len(batches)-1]
+	property := before.properties[len(before.properties)-1]
+	if last.properties != nil || !strings.HasPrefix(property, "label.") {
+		return nil
+	}
+	return fmt.Errorf("%s,%s: a label takes one value; if %[2]s is a member, give it a property, such as capacity=1",
+		property, last.names[0])
 }
 
 // isYAML reports whether a name is a piece of a scenario file's syntax.

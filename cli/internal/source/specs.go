@@ -41,6 +41,8 @@ func topics(text string) ([]strategy.Topic, error) {
 		switch {
 		case err != nil && !isRange(err):
 			return nil, fmt.Errorf("%s=%s: the partition count must be a number", name, number)
+		case n == 0 && strings.HasPrefix(number, "+"):
+			return nil, fmt.Errorf("%s=%s: add at least 1 partition", name, number)
 		case n < 1:
 			return nil, fmt.Errorf("%s=%s: a topic needs at least 1 partition", name, number)
 		case n > strategy.MaxPartitions:
