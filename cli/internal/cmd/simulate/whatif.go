@@ -109,7 +109,13 @@ func (r *runner) whatIf(ctx context.Context, input *source.Case, c counts) ([]co
 		all[i].Owned, all[i].Generation = nil, strategy.NoGeneration
 	}
 	if missing := c.to - len(all); missing > 0 {
-		all = append(all, simulation.NewMembers(all, missing)...)
+		added := simulation.NewMembers(all, missing)
+		labels := sharedLabels(all)
+		for i := range added {
+			added[i].Labels = labels
+		}
+		r.note(labelNote(of, added))
+		all = append(all, added...)
 	}
 	if err := r.checkWhatIfSize(group, c); err != nil {
 		return nil, err
