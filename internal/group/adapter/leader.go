@@ -72,6 +72,7 @@ type Result struct {
 	Took       time.Duration
 
 	missing []string // inputs that the assignor needs but lacks, except those already warned about
+	hints   []string // inputs that may explain unassigned partitions
 	host    *Host
 	join    *protocol.Join
 }
@@ -110,6 +111,7 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 	}
 	r.Took = time.Since(began)
 	h.call("Signals", func() { r.missing = h.inputs.Missing(policy.Reads(h.assignor), g) })
+	h.call("Inputs", func() { r.hints = policy.HintInputs(h.assignor) })
 	r.log()
 	h.retry(r)
 	return r, nil

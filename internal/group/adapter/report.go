@@ -15,7 +15,7 @@ func (r *Result) log() {
 	if len(r.missing) > 0 {
 		log.Warn(policy.MissingMessage, "inputs", r.missing)
 	}
-	if u := policy.UnassignedOf(r.Group, &r.Assignment); len(u.Partitions) > 0 {
+	if u := policy.UnassignedOf(r.Group, &r.Assignment, r.hints...); len(u.Partitions) > 0 {
 		log.Warn(policy.UnassignedMessage, u.LogArgs()...)
 	}
 	if !r.host.opts.Minimal {
@@ -31,6 +31,7 @@ func (r *Result) Warning() string {
 		list = append(list,
 			fmt.Sprintf("assignor %s failed (%s: %v), so %s was tried", f.Assignor, f.Cause, f.Err, f.Next))
 	}
-	list = append(list, policy.MissingWarning(r.missing), policy.UnassignedOf(r.Group, &r.Assignment).Warning())
+	unassigned := policy.UnassignedOf(r.Group, &r.Assignment, r.hints...)
+	list = append(list, policy.MissingWarning(r.missing), unassigned.Warning())
 	return strings.Join(slices.DeleteFunc(list, func(s string) bool { return s == "" }), "; ")
 }

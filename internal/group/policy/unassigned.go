@@ -18,14 +18,31 @@ type Unassigned struct {
 	Partitions []strategy.TopicPartition // sorted
 	Reasons    map[strategy.Reason]int
 	// Hint names missing inputs, such as labels, that may explain why no member
-	// was eligible. It is set even for assignors that declare no inputs, such
-	// as plugins.
+	// was eligible.
 	Hint string
+}
+
+// HintInputs returns the inputs that [Unassigned.Hint] may name for an
+// assignor: those that it declares, or all if it declares nothing.
+func HintInputs(a strategy.Assignor) []string {
+	user, ok := strategy.As[strategy.InputUser](a)
+	// An empty list from a plugin may mean that its author declared nothing.
+	// Rules, which keep their constraints by construction, list all they read.
+	_, complete := user.(interface{ KeepsConstraints() })
+	if !ok || len(user.Inputs()) == 0 && !complete {
+		return []string{strategy.InputLabels, strategy.InputMemberRack, strategy.InputRacks}
+	}
+	names := strategy.InputsOf(a)
+	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, labelPrefix) }) {
+		names = append(names, strategy.InputLabels)
+	}
+	return names
 }
 
 // UnassignedOf summarizes the partitions that an assignment of g leaves without
 // an owner, except those withheld for a cooperative rebalance's second round.
-func UnassignedOf(g *strategy.Group, a *strategy.Assignment) Unassigned {
+// The hint names only the given inputs; see [HintInputs].
+func UnassignedOf(g *strategy.Group, a *strategy.Assignment, inputs ...string) Unassigned {
 	u := Unassigned{Reasons: map[strategy.Reason]int{}}
 	for _, p := range a.Unassigned {
 		if p.Reason != strategy.ReasonWithheld {
@@ -40,7 +57,7 @@ func UnassignedOf(g *strategy.Group, a *strategy.Assignment) Unassigned {
 		{strategy.InputMemberRack, "no member has a rack"},
 		{strategy.InputRacks, "no racks of partitions are known"},
 	} {
-		if u.Reasons[strategy.ReasonIneligible] > 0 && !Has(g, h.input) {
+		if u.Reasons[strategy.ReasonIneligible] > 0 && slices.Contains(inputs, h.input) && !Has(g, h.input) {
 			hints = append(hints, h.text)
 		}
 	}

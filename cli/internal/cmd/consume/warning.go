@@ -67,14 +67,15 @@ func (s *session) warnOfPolicy(e *consumer.RebalanceEnded) {
 	if d == nil {
 		return
 	}
-	var missing []string
+	var missing, hints []string
 	for _, a := range s.assignors {
 		if a.Name() == e.Assignor {
 			missing = s.inputs.Missing(policy.Absent(strategy.InputsOf(a), d.Group), d.Group)
+			hints = policy.HintInputs(a)
 		}
 	}
 	s.warn(policy.MissingWarning(missing))
-	unassigned := policy.UnassignedOf(d.Group, d.Assignment).Warning()
+	unassigned := policy.UnassignedOf(d.Group, d.Assignment, hints...).Warning()
 	if unassigned != s.unassigned {
 		s.warn(unassigned)
 	}

@@ -59,7 +59,8 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 			return nil, err
 		}
 		if !a.Withholds() {
-			if warning := hostpolicy.UnassignedOf(g, &a).Warning(); warning != "" {
+			unassigned := hostpolicy.UnassignedOf(g, &a, hostpolicy.HintInputs(s.assignor)...)
+			if warning := unassigned.Warning(); warning != "" {
 				s.warn("%s", warning)
 			}
 			return assignments(q, &a, nil), nil
