@@ -24,6 +24,8 @@ func main() {
 		os.Exit(7)
 	case "unfair":
 		plugin.Serve(unfair{new(atomic.Int32)})
+	case "careless":
+		plugin.Serve(careless{dealer{name}})
 	default:
 		plugin.Serve(dealer{name})
 	}
@@ -90,4 +92,14 @@ func (u unfair) Assign(_ context.Context, g *strategy.Group) (strategy.Assignmen
 		}
 	}
 	return t.Assignment(owner), nil
+}
+
+// careless states that only gold members may read the topic "premium", and
+// assigns it to all members.
+type careless struct{ dealer }
+
+func (careless) Constraints(_ context.Context, t *strategy.Table) (strategy.Constraints, error) {
+	return strategy.Constraints{Eligible: func(member, partition int) bool {
+		return t.Name(partition).Topic != "premium" || t.Group.Members[member].Labels["tier"] == "gold"
+	}}, nil
 }

@@ -12,9 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/input"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	host "github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
@@ -26,6 +28,7 @@ type testOptions struct {
 	what  string // an executable's path, or the name of a locked plugin
 	env   []string
 	rules strategytest.Options
+	like  string // a scenario file
 	full  bool
 
 	startTimeout time.Duration
@@ -39,6 +42,9 @@ func newTest(io *iostreams.Streams) *cobra.Command {
 		Long: `Run a plugin on a few hundred groups, and check the rules that every assignor
 must follow. For example, an assignment must be complete and must not depend on
 the order of the input. The plugin can be written in any language.
+
+The built-in groups lack your topics and labels. To test a plugin's constraints,
+give --like a scenario that has them.
 
 For each violation, the command prints an example group that "assignctl assign"
 can read. The exit code is then 3.
@@ -74,6 +80,8 @@ NAME from the lock file.`,
 	f.BoolVar(&opts.rules.Ineligible, "ineligible", false,
 		"allow a partition to stay unassigned if no member is eligible for it")
 	f.BoolVar(&opts.rules.Limit, "limit", false, "allow unassigned partitions when members have reached a limit")
+	f.StringVar(&opts.like, "like", "",
+		"also test on the starting group of the scenario `FILE`, and on variations of it")
 	f.BoolVar(&opts.full, "full", false, "show large groups in full")
 	return cmd
 }
@@ -90,6 +98,10 @@ func (o *testOptions) byPath() bool {
 func runTest(ctx context.Context, o *testOptions) error {
 	linger(o.io)
 	if err := checkTimeouts(o.startTimeout, o.rules.Patience); err != nil {
+		return err
+	}
+	like, err := o.readLike(ctx)
+	if err != nil {
 		return err
 	}
 	first, err := o.start(ctx)
@@ -117,6 +129,7 @@ func runTest(ctx context.Context, o *testOptions) error {
 	}
 	rules, broken := 0, 0
 	rule := o.rules
+	rule.Like = like
 	rule.Patience += o.startTimeout + time.Second // let the plugin's start and call timeouts expire first
 	err = rule.Each(next, func(name, demand string, faults []*strategytest.Fault) {
 		if ctx.Err() != nil {
@@ -143,6 +156,26 @@ func runTest(ctx context.Context, o *testOptions) error {
 	return nil
 }
 
+// readLike returns the starting group of --like, or nil without that flag.
+func (o *testOptions) readLike(ctx context.Context) (*strategy.Group, error) {
+	if o.like == "" {
+		return nil, nil
+	}
+	src, err := input.Open(o.like, o.io.In)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = src.Close() }() // the file was only read
+	s, err := simulation.Read(src.Name, input.Until(ctx, src))
+	if err != nil {
+		return nil, err
+	}
+	if len(s.Group.Members) == 0 || len(s.Group.Topics) == 0 {
+		return nil, fmt.Errorf("%s: the starting group needs members and topics; --like ignores events", src.Name)
+	}
+	return &s.Group, nil
+}
+
 // mostShown is the length in bytes at which an output line is truncated. Most
 // of the example groups that a failed check prints fit within this length.
 const mostShown = 1000
@@ -155,7 +188,8 @@ func (o *testOptions) appendRule(dst []byte, name, demand string, faults []*stra
 	p := output.Terminal{Width: o.io.Width, Color: o.io.Color}
 	dst = append(p.Wrap(dst, output.Cell{Text: fmt.Sprintf("FAIL  %s: %s", name, demand), Style: output.Bold}), '\n')
 	for _, f := range faults {
-		for line := range strings.SplitSeq(f.Detail, "\n") {
+		detail := strings.ReplaceAll(f.Detail, "Options.Like", "--like")
+		for line := range strings.SplitSeq(detail, "\n") {
 			if len(line) > mostShown && !o.full {
 				line = fmt.Sprintf("%s ... (%d bytes; --full shows all)", line[:mostShown], len(line))
 			}
