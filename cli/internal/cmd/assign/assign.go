@@ -41,6 +41,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 		Long: `Read groups as JSON, one per line. Print each group's assignment as soon as its
 line is read. Every assignment is validated. If a group or its assignment is
 invalid, the output line holds the error instead, and the exit code is 1.
+An assignment that breaks the strategy's own constraints gets a warning.
 
 An input line looks like this:
 
@@ -209,5 +210,34 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 	if answer, err = w.assignor.Assign(ctx, group); err != nil {
 		return strategy.Assignment{}, err
 	}
-	return answer, strategy.Validate(group, &answer, strategy.ProtocolOf(w.assignor))
+	table, err := strategy.Tabulate(group)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	err = table.Validate(&answer, strategy.ProtocolOf(w.assignor))
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	err = w.checkConstraints(ctx, table, &answer)
+	if err != nil && ctx.Err() == nil {
+		w.warner.Warn(where, []string{err.Error()})
+	}
+	return answer, nil
+}
+
+// checkConstraints checks an assignment against the assignor's own constraints,
+// unless the assignor keeps them by construction.
+func (w *lineAssigner) checkConstraints(ctx context.Context, t *strategy.Table, a *strategy.Assignment) error {
+	if _, keeps := strategy.ConstrainerOf(w.assignor).(interface{ KeepsConstraints() }); keeps {
+		return nil
+	}
+	c, err := strategy.ConstraintsOf(ctx, w.assignor, t)
+	if err != nil {
+		return fmt.Errorf("reading the assignor's constraints failed: %w", err)
+	}
+	err = t.ValidateConstraints(a, c)
+	if err != nil {
+		return fmt.Errorf("the assignor breaks its own constraints: %w", err)
+	}
+	return nil
 }
