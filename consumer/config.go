@@ -107,6 +107,13 @@ type Config struct {
 	// Capacity is the member's share of the load, relative to other members.
 	// See [ErrSticky] and [Consumer.SetCapacity]. The default is 1.
 	Capacity int32
+	// Revision names the deployed version, such as a pod's pod-template-hash. In
+	// a rolling deploy, each stopping member then hands all its partitions to one
+	// new member, so that they move once. A new member waits for that for up to
+	// CloseTimeout, and a stopping one for a third of it. Revision needs dynamic
+	// members with hand-over, and the classic protocol; otherwise the member logs
+	// a warning. See docs/deploys.md.
+	Revision string
 
 	// SessionTimeout is how long the group waits for a heartbeat before it
 	// removes the member. Brokers allow 6 s to 30 min by default. With
@@ -404,7 +411,7 @@ func (c *Config) checkChoices() error {
 	if c.LeaveOnClose > LeaveNever {
 		errs = append(errs, fmt.Errorf("consumer: invalid LeaveOnClose value %d", c.LeaveOnClose))
 	}
-	errs = append(errs, checkDescription(c.Labels, c.Capacity))
+	errs = append(errs, checkDescription(c.Labels, c.Capacity), checkRevision(c.Revision))
 	if c.Start.From == callbacks.FromCommitted {
 		if c.Start != (callbacks.Start{}) {
 			errs = append(errs, errors.New("consumer: Start has an offset or a time, but its From is FromCommitted"))

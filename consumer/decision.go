@@ -20,6 +20,10 @@ type Decision struct {
 	Assignor string
 	// Failures lists the assignors that were tried first and failed, in order.
 	Failures []strategy.Failure
+	// Deploy has [Stats.Deploy] for the members that take part in a rolling
+	// deploy, by member id. In Group, a new member that waits is draining, and a
+	// stopping member that waits may not be.
+	Deploy map[string]string
 
 	by    strategy.Assignor // the assignor that computed the assignment; nil for the last-resort assignor
 	chain strategy.Assignor // has the constraints that the last resort kept
@@ -84,6 +88,6 @@ func decisionOf(p *leader.Plan) *Decision {
 	}
 	return &Decision{
 		Group: p.Group, Assignment: &p.Assignment, Assignor: p.Spec, Failures: p.Failures,
-		by: p.DecidedBy, chain: p.Chain(),
+		Deploy: p.Deploy(), by: p.DecidedBy, chain: p.Chain(),
 	}
 }

@@ -14,6 +14,7 @@ const (
 	labelsVariable   = "ASSIGNKIT_LABELS"
 	capacityVariable = "ASSIGNKIT_CAPACITY"
 	instanceVariable = "ASSIGNKIT_INSTANCE_ID"
+	revisionVariable = "ASSIGNKIT_REVISION"
 )
 
 // FromEnvironment sets fields of cfg from environment variables:
@@ -24,6 +25,7 @@ const (
 //     label cannot contain a comma, and a key cannot contain "=".
 //   - Capacity from ASSIGNKIT_CAPACITY, which must be 1 or more.
 //   - InstanceID from ASSIGNKIT_INSTANCE_ID.
+//   - Revision from ASSIGNKIT_REVISION, without spaces around it.
 //
 // An unset or empty variable leaves its field alone. If a variable is invalid, the
 // error names it and cfg is unchanged. Nothing else in this package reads the
@@ -36,6 +38,12 @@ func FromEnvironment(cfg *Config) error {
 	}
 	if id := os.Getenv(instanceVariable); id != "" {
 		own.InstanceID = id
+	}
+	if revision := strings.TrimSpace(os.Getenv(revisionVariable)); revision != "" {
+		own.Revision = revision
+		if err := checkRevision(revision); err != nil {
+			errs = append(errs, fmt.Errorf("%w; check %s", err, revisionVariable))
+		}
 	}
 	if text := os.Getenv(labelsVariable); text != "" {
 		var err error

@@ -241,6 +241,9 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 		c.ServerAssignor, c.HoldAfter, c.MaxHold = cfg.ServerAssignor, cfg.HandOver.After, cfg.maxHold()
 		return membership.NewConsumer(c)
 	}
+	if cfg.revisionObstacle() == "" {
+		c.Revision = cfg.Revision
+	}
 	c.Conversion, c.OwnAssignors = cfg.statedConversion(), cfg.ownAssignors
 	for _, a := range cfg.Assignors {
 		offer := membership.Offer{Name: a.Name(), Protocol: strategy.ProtocolOf(a), Raw: protocol.IsRaw(a)}

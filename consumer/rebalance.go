@@ -23,6 +23,7 @@ type rebalanceReporter struct {
 	// byBroker is true if the broker computed the last assignment. Only the
 	// event loop uses the field.
 	byBroker bool
+	deploy   deployLog
 
 	mu        sync.Mutex
 	callbacks []trace.Callback // callbacks that returned since the last rebalance ended
@@ -76,6 +77,7 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 		m.observe(AssignorReplaced{Generation: e.Generation, Assignor: e.Assignor, Replaced: e.ByBroker})
 	}
 	m.observe(e, r.ownership(b)...)
+	r.deploy.note(m, b)
 	if d := e.Decision; d != nil {
 		if u := policy.UnassignedOf(d.Group, d.Assignment); len(u.Partitions) > 0 {
 			e := PartitionsUnassigned{

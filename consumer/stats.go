@@ -20,6 +20,11 @@ type Stats struct {
 	// "reading" or "ended".
 	State string
 
+	Revision string // [Config.Revision]
+	// Deploy says in words for whom the member waits in a rolling deploy, such as
+	// "waits for a successor". It is "" at other times.
+	Deploy string
+
 	Owned      []strategy.TopicPartitions // the owned partitions, as returned by [Consumer.Owned]
 	Partitions []PartitionStats           // the owned partitions that are being read, sorted
 	Load       *LoadStats                 // nil unless the member measures its load
@@ -66,6 +71,7 @@ func (p *PartitionStats) Lag() (offsets int64, known bool) {
 // once, so it suits metrics.
 func (c *Consumer) Stats() Stats {
 	s := Stats{Group: c.cfg.Group, Topics: c.cfg.Topics, Generation: strategy.NoGeneration, State: membership.Down.String()}
+	s.Revision = c.cfg.Revision
 	c.mu.Lock()
 	m, ran := c.member, c.ran
 	c.mu.Unlock()
@@ -78,6 +84,7 @@ func (c *Consumer) Stats() Stats {
 	status := m.loop.Status()
 	s.Topics, s.Member, s.Generation = m.topics.Subscribed(), status.MemberID, status.Generation
 	s.State, s.Owned = m.loop.State(), m.table.Owned()
+	s.Deploy = status.Succession.String()
 	s.Load = m.load.stats()
 	for _, w := range m.table.Workers() {
 		s.Partitions = append(s.Partitions, c.statsOf(w))

@@ -42,6 +42,8 @@ type status struct {
 	Member      string             `json:"member"`
 	Generation  int32              `json:"generation"`
 	State       string             `json:"state"`
+	Revision    string             `json:"revision,omitempty"`
+	Deploy      string             `json:"deploy,omitempty"`
 	Ready       bool               `json:"ready"`
 	Problems    []string           `json:"problems"`
 	Owned       map[string][]int32 `json:"owned"`
@@ -70,6 +72,7 @@ func newStatus(source Source, h *History) *status {
 		Group: stats.Group, Member: stats.Member, Generation: stats.Generation, State: stats.State,
 		Ready: err == nil, Problems: []string{}, Owned: byTopic(stats.Owned), Partitions: []partition{},
 		Rebalances: append([]rebalance{}, finished...), Load: newLoad(stats.Load),
+		Revision: stats.Revision, Deploy: stats.Deploy,
 	}
 	if err != nil {
 		s.Problems = strings.Split(err.Error(), "\n")

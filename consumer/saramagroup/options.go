@@ -42,6 +42,10 @@ type Options struct {
 	// The handler must keep reading until its session ends. This option needs
 	// HandOver or Assignors.
 	HandOverOnCancel bool
+	// Revision is [consumer.Config.Revision], with which a rolling deploy moves
+	// each partition once. It needs HandOver with Sarama's sticky strategy, or
+	// sticky Assignors.
+	Revision string
 
 	// GroupProtocol may be [consumer.GroupProtocolConsumer], in which the
 	// broker assigns partitions. That protocol implies HandOver, and cannot be
@@ -123,7 +127,7 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	c := consumer.Config{
 		Group: groupID, GroupProtocol: o.GroupProtocol, Assignors: o.assignors(config),
 		HandOver:  consumer.HandOver{Off: !o.handsOver()},
-		Callbacks: o.Callbacks, Observer: o.Observer, Logger: o.Logger,
+		Callbacks: o.Callbacks, Observer: o.Observer, Logger: o.Logger, Revision: o.Revision,
 	}
 	ignored := translate(&c, config)
 	if o.brokerAssigns() {

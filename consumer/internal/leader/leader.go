@@ -20,6 +20,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/succession"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -185,7 +186,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 
 	plan := &Plan{
 		Group:    handover.Pin(join, join.Group(o.Group, req.Generation, req.Leader, found)),
-		assignor: assignor, started: join.Started,
+		assignor: assignor, started: join.Started, joined: join.Members, rollouts: succession.RolloutsOf(join),
 	}
 	p.collector.addSignals(ctx, plan)
 	ctx, cancel = context.WithTimeout(ctx, o.AssignTimeout)

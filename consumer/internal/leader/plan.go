@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/succession"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,6 +29,10 @@ type Plan struct {
 	uses     []string    // names of the signals that the assignor uses
 	missing  []signals.Missing
 	snapshot *signalSnapshot
+
+	joined   []strategy.Member // as they joined; in a deploy, Group shows them differently
+	rollouts map[string]protocol.Rollout
+	roles    map[string]protocol.Succession
 }
 
 func (p *Plan) assign(ctx context.Context, o *Options, join *protocol.Join, name string) error {
@@ -40,9 +45,13 @@ func (p *Plan) assign(ctx context.Context, o *Options, join *protocol.Join, name
 		}
 	}
 	began := time.Now()
-	round := func(g *strategy.Group) (_ *strategy.Assignment, err error) {
-		p.Group, p.Failures = g, nil
-		p.Assignment, err = own.Assign(ctx, g)
+	attempt := func(g *strategy.Group) (strategy.Assignment, error) {
+		p.Failures = nil
+		return own.Assign(ctx, g)
+	}
+	round := func(g *strategy.Group) (*strategy.Assignment, error) {
+		result, err := p.run(ctx, o, g, attempt)
+		p.Group, p.Assignment, p.roles = result.Group, result.Assignment, result.Roles
 		return &p.Assignment, err
 	}
 	// Use o.Call, because FallbackAssignor does not recover from panics in Name
@@ -91,6 +100,7 @@ func (p *Plan) next(now time.Time) *strategy.Group {
 	for i := range g.Members {
 		m := &g.Members[i]
 		m.Owned, m.Generation, m.Releasing, m.Expecting = p.Assignment.Members[m.ID], p.Group.Generation, nil, nil
+		m.Draining = p.joined[i].Draining
 	}
 	p.setUptimes(g, now)
 	return g
@@ -139,9 +149,7 @@ func (p *Planner) arrange(
 	if postponed > 0 {
 		p.opts.Log.Info("moves wait for OnPrepare", "generation", plan.Group.Generation, "count", postponed)
 	}
-	if hints == nil {
-		hints = map[string]protocol.UserData{}
-	}
+	hints = succession.AddRoles(join, sent, plan.roles, hints)
 	shared := maps.Clone(hints)
 	needed := p.opts.Starts.Share(sent, shared)
 	addPeers(join, sent, shared)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/internal/group/succession"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -63,9 +64,13 @@ func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Gr
 		failures++
 		hung = hung || f.Cause == strategy.CauseDeadline
 	}
-	var result strategy.Assignment
+	attempt := func(g *strategy.Group) (strategy.Assignment, error) {
+		failures = 0
+		return quiet.Assign(ctx, g)
+	}
+	var result succession.Result
 	err := c.opts.Call(func() (err error) {
-		result, err = quiet.Assign(ctx, g)
+		result, err = was.run(ctx, c.opts, g, attempt)
 		return err
 	})
 	c.mu.Lock()
@@ -73,7 +78,7 @@ func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Gr
 	if hung && c.stable == was {
 		c.stable = nil // stop trial runs, because a hanging assignor could leak a goroutine in each
 	}
-	return result, ctx.Err() == nil && err == nil && failures == len(was.Failures)
+	return result.Assignment, ctx.Err() == nil && err == nil && failures == len(was.Failures)
 }
 
 // activeChanged reports whether the signal SignalActive has changed. Such a

@@ -5,6 +5,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/leader"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -16,15 +17,17 @@ type Rebalance struct {
 	Cause, Reason string
 
 	// These fields are set when the assignment arrives.
-	Joined     time.Duration
-	Generation int32
-	MemberID   string
-	Assignor   string
-	LeaderID   string // "" if the broker computed the assignment
-	Assigned   []strategy.TopicPartition
-	Topics     []string     // the subscription that the assignment is for
-	Plan       *leader.Plan // nil unless this member was the leader
-	received   bool
+	Joined      time.Duration
+	Generation  int32
+	MemberID    string
+	Assignor    string
+	LeaderID    string // "" if the broker computed the assignment
+	Assigned    []strategy.TopicPartition
+	Topics      []string     // the subscription that the assignment is for
+	Plan        *leader.Plan // nil unless this member was the leader
+	Succession  protocol.Succession
+	HasUserData bool
+	received    bool
 
 	// These fields are set when the rebalance ends.
 	Added, Removed []strategy.TopicPartition
@@ -116,6 +119,8 @@ func (l *Loop) noteAssignment(a *membership.Assigned) {
 	r.received, r.Joined, r.MemberID = true, time.Since(r.Began), l.Status().MemberID
 	r.Generation, r.Assignor, r.LeaderID, r.Assigned = a.Generation, a.Protocol, a.Leader, a.Partitions
 	r.Topics = a.Topics
+	r.Succession = l.Status().Succession
+	r.HasUserData = len(a.UserData) > 0
 	if all.plan != nil && all.plan.Group.Generation == a.Generation {
 		r.Plan = all.plan
 	}

@@ -110,9 +110,9 @@ func (l *Loop) trackCoordinator(in membership.Input) {
 func (l *Loop) reportTrouble(out *membership.Output) {
 	if out.Unprepared {
 		l.opts.Trouble(errors.New("leaving before the next owners have finished OnPrepare; " +
-			"a shutdown waits for a third of CloseTimeout"))
+			"a shutdown waits for a third of CloseTimeout, or two thirds for a successor"))
 	} else if out.HandOverLate {
-		l.opts.Log.Warn("the hand-over is slow; leaving without it after a third of CloseTimeout")
+		l.opts.Log.Warn("the hand-over is slow; leaving without it after its share of CloseTimeout")
 	}
 	if out.Unexpected != wire.None {
 		l.unexpected.Warn(l.opts.Log, "the coordinator returned an unexpected error; retrying",

@@ -33,6 +33,9 @@ func (l *Loop) try(in membership.Input) membership.Output {
 	l.status.Store(&status)
 	if status.State == membership.Leaving {
 		l.beginShutdown("it failed") // does nothing if shutdown has already begun
+		l.opts.Shutdown.EndHandOver()
+	} else if status.Succession.Role.Outgoing() {
+		l.opts.Shutdown.ExtendHandOver()
 	}
 	for _, lane := range out.Close {
 		p.Client.Break(lane)

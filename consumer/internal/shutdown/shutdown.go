@@ -6,6 +6,8 @@
 // CloseTimeout. The last sixth of the timeout is reserved for leaving the
 // group. Commits, OnRevoke and OnLost share the time before that; see
 // [State.Step].
+//
+// A hand-over to a successor may take two thirds; see [State.ExtendHandOver].
 package shutdown
 
 import (
@@ -33,7 +35,8 @@ var (
 )
 
 // A State tracks the progress of a group member's shutdown. It is safe for
-// concurrent use, but only the event loop calls Begin.
+// concurrent use, but only the event loop calls Begin and the methods for the
+// hand-over.
 type State struct {
 	// The Handlers context ends with Run's context, or at the shutdown
 	// deadline.
@@ -41,14 +44,16 @@ type State struct {
 	// The Callbacks context ends only at the shutdown deadline, so that
 	// OnRevoke and the last commit outlive Run's context.
 	Callbacks context.Context
-	// Begun is closed when shutdown begins. Hurry is closed when half of the
-	// shutdown timeout has passed.
+	// Begun is closed when shutdown begins. Hurry is closed when the handlers'
+	// share of the timeout has passed.
 	Begun, Hurry chan struct{}
 	// Workers counts the goroutines that Run waits for before it returns.
 	Workers sync.WaitGroup
 
 	timeout, leaving                time.Duration
 	deadline                        time.Time
+	hurry                           *time.Timer
+	extended                        bool
 	cancelHandlers, cancelCallbacks context.CancelCauseFunc
 
 	mu       sync.Mutex
@@ -83,12 +88,29 @@ func (s *State) Begin() {
 	}
 	s.deadline = time.Now().Add(s.timeout)
 	close(s.Begun)
-	half := time.AfterFunc(s.timeout/2, func() { close(s.Hurry) })
+	s.hurry = time.AfterFunc(s.timeout/2, func() { close(s.Hurry) })
 	all := time.AfterFunc(s.timeout, func() { s.cancelCallbacks(ErrTimeout) })
 	context.AfterFunc(s.Callbacks, func() {
-		half.Stop()
+		s.hurry.Stop()
 		all.Stop()
 	})
+}
+
+// ExtendHandOver keeps Hurry open until EndHandOver, as the member is still
+// working. It does nothing before shutdown.
+func (s *State) ExtendHandOver() {
+	if s.HasBegun() && !s.extended {
+		s.extended = s.hurry.Stop()
+	}
+}
+
+// EndHandOver ends an extension. Handlers get at least a third of the time until
+// the member must leave, as they do after the longest ordinary hand-over.
+func (s *State) EndHandOver() {
+	if s.extended {
+		s.extended = false
+		s.hurry.Reset(max(time.Until(s.deadline)-s.timeout/2, time.Until(s.leaveBy())/3))
+	}
 }
 
 // HasBegun reports whether Begin was called.

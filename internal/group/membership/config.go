@@ -41,6 +41,9 @@ type Config struct {
 	// member has prepared for the partitions. It needs HandOver. See
 	// [Output.Prepare].
 	Prepares bool
+	// Revision lets the member wait for a partner in a rolling deploy, for at
+	// most Leave. It needs HandOver, and must be empty for a static member.
+	Revision string
 
 	// LikeSarama fails a commit at its first failed attempt, for callers that
 	// retry by themselves. A commit still waits for a rebalance round to end.

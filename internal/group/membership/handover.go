@@ -47,6 +47,7 @@ func (m *Machine) follow(given set, userData []byte) {
 		m.schedule(hint.FollowUp)
 	}
 	m.followPostponed(hint.Postponed)
+	m.followRole(hint.Succession)
 	if len(gives) == 0 {
 		return
 	}
@@ -86,7 +87,7 @@ func (m *Machine) schedule(f *protocol.FollowUp) {
 // that is shutting down leaves the group instead.
 func (m *Machine) followUp() {
 	switch {
-	case m.parting != nil && m.drainReported && !m.preparation.outgoing:
+	case m.parting != nil && m.drainReported && !m.keepsPartitions():
 		m.becomeLeaving(*m.parting)
 	case len(m.retained) > 0:
 		m.becomeRevoking(Reason{FollowUp, "partitions were given up"}, m.now+m.revokeWait())
@@ -174,7 +175,7 @@ func (m *Machine) advanceParting() {
 	if m.parting == nil {
 		return
 	}
-	lone := m.state == Stable && m.rejoinReason == (Reason{}) && m.next.at == 0 && !m.preparation.outgoing
+	lone := m.state == Stable && m.rejoinReason == (Reason{}) && m.next.at == 0 && !m.keepsPartitions()
 	lost := m.generation == strategy.NoGeneration || m.state == Rediscovering || m.state == Discovering
 	late := m.now >= m.partBy
 	if lone || lost || late || len(m.announced) == len(m.lost) {

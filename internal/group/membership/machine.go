@@ -26,6 +26,7 @@ type Machine struct {
 	leader          string   // the leader named in the last join response
 
 	next     announcedRound
+	rollout  rollout
 	joinedAt Time         // when the last join was answered
 	syncTook Time         // time from joinedAt to the assignment
 	claimed  set          // partitions listed as owned in the last JoinGroup
@@ -194,7 +195,11 @@ func (m *Machine) replied(in Replied) {
 }
 
 // Status returns the member's status.
-func (m *Machine) Status() Status { return m.status(m.Protocol()) }
+func (m *Machine) Status() Status {
+	s := m.status(m.Protocol())
+	s.Succession = m.rollout.Succession
+	return s
+}
 
 // Protocol returns the rebalance protocol: eager or cooperative.
 func (m *Machine) Protocol() strategy.Protocol { return m.cfg.protocol() }
@@ -231,7 +236,7 @@ func (m *Machine) expireSession() {
 
 // wake returns the time of the next timer.
 func (m *Machine) wake() Time {
-	var gather, next, join Time
+	var gather, next, join, partner Time
 	if m.state == Stable && m.rejoinReason != (Reason{}) {
 		gather = m.gatherBy
 	}
@@ -241,5 +246,8 @@ func (m *Machine) wake() Time {
 	if m.state == Revoking {
 		join = m.joinAt
 	}
-	return m.wakeAt(m.dataBy, m.metadataBy, m.overdue, gather, next, join)
+	if m.rollout.Role.Waits() {
+		partner = m.waitsUntil()
+	}
+	return m.wakeAt(m.dataBy, m.metadataBy, m.overdue, gather, next, join, partner)
 }

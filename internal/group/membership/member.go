@@ -3,6 +3,7 @@ package membership
 import (
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -87,9 +88,9 @@ type machine interface {
 	becomeLeaving(leaving)
 }
 
-func (m *member) init(cfg Config, protocol machine) {
+func (m *member) init(cfg Config, outer machine) {
 	*m = member{
-		cfg: cfg, machine: protocol, generation: strategy.NoGeneration,
+		cfg: cfg, machine: outer, generation: strategy.NoGeneration,
 		ids: map[string][16]byte{}, ended: map[string]bool{},
 		high: map[strategy.TopicPartition]wire.Offset{}, doubtful: map[strategy.TopicPartition]int64{},
 	}
@@ -121,6 +122,7 @@ type Status struct {
 	LossCode    wire.Code
 	Problem     error // why some topics or partitions are not being read, or nil
 	Deferring   bool  // the member waits for others to start partitions; see [Subscribe.Unstarted]
+	Succession  protocol.Succession
 }
 
 func (m *member) status(p strategy.Protocol) Status {

@@ -67,6 +67,7 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u := m.described()
 	u.Follows, u.Nudge, u.Assignor = m.cfg.handsOver(), m.cfg.Nudge, m.userData[o.Name]
 	u.Conversion = m.cfg.Conversion
+	u.Rollout = m.describeRollout()
 	if slices.Contains(m.uptime, o.Name) {
 		u.Started = m.cfg.Started
 	}

@@ -22,6 +22,9 @@ func (m *Machine) advanceStable() {
 		// that stopped without leaving.
 		m.requestRejoin(Reason{FollowUpMissing, "the follow-up did not come"})
 	}
+	if m.rollout.Role.Waits() && m.now >= m.waitsUntil() {
+		m.requestRejoin(Reason{MemberChanged, "no longer waiting for the deploy"})
+	}
 	switch {
 	case m.next.at > 0 && m.now >= m.next.at:
 		m.followUp()

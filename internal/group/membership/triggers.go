@@ -69,6 +69,7 @@ func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 	for _, o := range m.cfg.Offers {
 		u := protocol.UserData{Labels: labels, Capacity: capacity, Assignor: m.userData[o.Name]}
 		u.Conversion = m.cfg.Conversion
+		u.Rollout = m.describeRollout()
 		if _, err := u.AppendBinary(nil); err != nil {
 			m.out.Refused = fmt.Errorf("membership: encoding the subscription for assignor %q: %w", o.Name, err)
 			return false

@@ -34,3 +34,19 @@ func Arrange(
 	sent, hints := handover.Arrange(j, g, a, units, timing)
 	return sent, hints, nil
 }
+
+// ConstraintsOf is [strategy.ConstraintsOf] with a timeout.
+func ConstraintsOf(
+	ctx context.Context, assignor strategy.Assignor, timeout time.Duration, g *strategy.Group,
+) (strategy.Constraints, error) {
+	if strategy.ConstrainerOf(assignor) == nil {
+		return strategy.Constraints{}, nil
+	}
+	t, err := strategy.Tabulate(g.Clone()) // the call may outlast the timeout
+	if err != nil {
+		return strategy.Constraints{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return guard.Await(ctx, func() (strategy.Constraints, error) { return strategy.ConstraintsOf(ctx, assignor, t) })
+}

@@ -39,6 +39,8 @@ type Join struct {
 	Preparations []Preparation
 	// Conversions has each member's [Conversion], or zero if it sent none.
 	Conversions []Conversion
+	// Rollouts has the reports of the members with a revision, by member id.
+	Rollouts map[string]Rollout
 	// Released holds the last assignment of each member that lists no owned
 	// partitions, by member id.
 	Released map[string]*Previous
@@ -170,6 +172,12 @@ func (j *Join) userData(i int, p *pool) {
 	}
 	m.Releasing, m.Expecting, j.Follows[i], j.Started[i] = u.Releasing, u.Expecting, u.Follows, u.Started
 	j.Nudge[i], j.Preparations[i], j.Conversions[i] = u.Nudge, u.Preparation, u.Conversion
+	if u.Rollout.Revision != "" {
+		if j.Rollouts == nil {
+			j.Rollouts = map[string]Rollout{}
+		}
+		j.Rollouts[m.ID] = u.Rollout
+	}
 }
 
 func (j *Join) remark(m *strategy.Member, err error) {

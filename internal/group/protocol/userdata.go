@@ -57,6 +57,8 @@ const (
 //	16   postponed  uint8 1 if outgoing, else 0 | incoming, as coming
 //	17   conversion  uint8, see [Conversion]
 //	18   rack       int16 length | rack
+//	19   rollout    int16 length | revision | int32 patience in milliseconds, at least 0
+//	20   succession  uint8 role, see [Role] | int16 length | partner
 //
 // Decoders ignore unknown tags, extra bytes after a value, and bytes after the
 // assignor's part. Fields can therefore be added in all three places without a
@@ -80,6 +82,7 @@ type UserData struct {
 	Rack string
 
 	Preparation Preparation
+	Rollout     Rollout
 
 	// Conversion says whether the member allows conversion to the consumer
 	// protocol. The leader echoes it to static members and to members that
@@ -96,6 +99,7 @@ type UserData struct {
 	// partition need not exist yet.
 	FirstAdded []strategy.TopicPartitions
 	Postponed  *Postponed // nil if no move is postponed
+	Succession Succession
 
 	// Assignor is the assignor's own user data, or nil.
 	Assignor []byte
@@ -140,6 +144,8 @@ const (
 	tagPostponed   = 16
 	tagConversion  = 17
 	tagRack        = 18
+	tagRollout     = 19
+	tagSuccession  = 20
 )
 
 // AppendBinary appends u's deterministic encoding to b. On failure it returns b
@@ -160,6 +166,7 @@ type userDataSizes struct {
 	labels                                             int
 	coming, releasing, previous, expecting, firstAdded listSize
 	preparation                                        []byte // the encoded Preparation and Postponed fields
+	succession                                         []byte // the encoded Rollout and Succession fields
 	framework, assignor                                int
 }
 
@@ -234,7 +241,11 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 	if s.preparation, err = u.encodePreparation(); err != nil {
 		return s, err
 	}
-	s.framework += len(s.preparation)
+	s.succession, err = u.encodeSuccession()
+	if err != nil {
+		return s, err
+	}
+	s.framework += len(s.preparation) + len(s.succession)
 	s.assignor = len(u.Assignor)
 	if all := s.all(); all > MaxUserData {
 		return s, fmt.Errorf("%d bytes; the maximum is %d: %w", all, MaxUserData, ErrLimit)
@@ -364,6 +375,7 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 		item(tagRack, 2+len(u.Rack))
 		b = appendText(b, u.Rack)
 	}
+	b = append(b, s.succession...)
 	return appendBytes(b, u.Assignor)
 }
 
@@ -480,6 +492,10 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Postponed = r.postponed(p)
 	case tagConversion:
 		u.Conversion = Conversion(r.int8("conversion"))
+	case tagRollout:
+		u.Rollout = r.rollout()
+	case tagSuccession:
+		u.Succession = r.succession()
 	case tagRack:
 		at := r.at
 		u.Rack = string(r.text("rack"))

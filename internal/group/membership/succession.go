@@ -1,0 +1,52 @@
+package membership
+
+import (
+	"github.com/assignkit/assignkit/internal/group/protocol"
+)
+
+// rollout is a member's state in a rolling deploy. The leader decides who waits
+// (see package succession), and the member limits for how long.
+type rollout struct {
+	protocol.Succession // from the last assignment
+
+	since   Time // when the member got its first assignment, or 0
+	started bool // the member has had partitions, so it is no longer new
+}
+
+// waitsUntil returns when the member stops waiting for a partner. A stopping
+// member waits for a third of its shutdown, which leaves the next third for the
+// hand-over.
+func (m *Machine) waitsUntil() Time {
+	switch {
+	case m.parting != nil:
+		return m.parting.deadline - 2*m.cfg.Leave/3
+	case m.draining || m.state == Leaving || m.rollout.started:
+		return 0
+	case m.rollout.since == 0:
+		return m.now + m.cfg.Leave
+	}
+	return m.rollout.since + m.cfg.Leave
+}
+
+func (m *Machine) describeRollout() protocol.Rollout {
+	return protocol.Rollout{Revision: m.cfg.Revision, Patience: max(m.waitsUntil()-m.now, 0)}
+}
+
+// followRole applies the role that came with an assignment.
+func (m *Machine) followRole(s protocol.Succession) {
+	r := &m.rollout
+	r.Succession = s
+	r.started = r.started || len(m.assigned) > 0
+	if r.since == 0 {
+		r.since = max(m.now, 1)
+	}
+	if m.parting != nil && s.Role.Outgoing() {
+		m.partBy = m.parting.deadline - m.cfg.Leave/3
+	}
+}
+
+// keepsPartitions reports whether the leader has asked this draining member to
+// keep partitions for now.
+func (m *Machine) keepsPartitions() bool {
+	return m.preparation.outgoing || m.rollout.Role == protocol.RoleAwaitsSuccessor
+}

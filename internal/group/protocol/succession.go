@@ -1,0 +1,92 @@
+package protocol
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"time"
+)
+
+// A Rollout is what a member reports for rolling deploys; see package
+// succession. It is encoded only if it has a revision.
+type Rollout struct {
+	Revision string
+	// Patience is how much longer the member may wait: for a successor if it is
+	// draining, and otherwise for a predecessor.
+	Patience time.Duration
+}
+
+// A Role is a member's part in a rolling deploy.
+type Role uint8
+
+// The roles. A leader that ignores revisions sends none, which reads as 0.
+const (
+	RoleNone              Role = 1
+	RoleAwaitsPredecessor Role = 2 // owns nothing until an old member drains
+	RoleAwaitsSuccessor   Role = 3 // keeps its partitions, although it is draining
+	RoleSuccessor         Role = 4 // takes over its partner's partitions
+	RolePredecessor       Role = 5 // hands its partitions to its partner
+)
+
+// Waits reports whether the member has yet to get a partner.
+func (r Role) Waits() bool { return r == RoleAwaitsPredecessor || r == RoleAwaitsSuccessor }
+
+// Outgoing reports whether the member's partitions are meant for a successor.
+func (r Role) Outgoing() bool { return r == RoleAwaitsSuccessor || r == RolePredecessor }
+
+// A Succession is the leader's response to a [Rollout]. It is encoded only if it
+// has a role.
+type Succession struct {
+	Role    Role
+	Partner string // a member id, or ""
+}
+
+// String continues a sentence that begins with the member's name. It is empty
+// for a member that has no part in a deploy.
+func (s Succession) String() string {
+	switch s.Role {
+	case RoleAwaitsPredecessor:
+		return "waits for a member of another revision to stop"
+	case RoleAwaitsSuccessor:
+		return "waits for a successor"
+	case RoleSuccessor:
+		return "takes over from " + s.Partner
+	case RolePredecessor:
+		return "hands over to " + s.Partner
+	}
+	return ""
+}
+
+// encodeSuccession encodes u.Rollout and u.Succession as tagged items.
+func (u *UserData) encodeSuccession() (b []byte, err error) {
+	if r := u.Rollout; r.Revision != "" {
+		if checkLabel("revision", r.Revision) != nil {
+			return nil, fmt.Errorf("the revision is not UTF-8 of at most %d bytes: %w", MaxLabelValue, ErrLimit)
+		}
+		patience := min(max(r.Patience.Milliseconds(), 0), math.MaxInt32)
+		value := binary.BigEndian.AppendUint32(appendText(nil, r.Revision), uint32(patience))
+		b = appendBytes(append(b, tagRollout), value)
+	}
+	if s := u.Succession; s.Role != 0 {
+		if len(s.Partner) > math.MaxInt16 {
+			return nil, fmt.Errorf("a member id of %d bytes: %w", len(s.Partner), ErrLimit)
+		}
+		b = appendBytes(append(b, tagSuccession), appendText([]byte{byte(s.Role)}, s.Partner))
+	}
+	return b, nil
+}
+
+func (r *reader) rollout() Rollout {
+	at := r.at
+	revision := string(r.text("rollout"))
+	patience := r.int32("rollout")
+	if revision == "" || patience < 0 || checkLabel("revision", revision) != nil {
+		r.fail("rollout", at, ErrLimit)
+	}
+	return Rollout{Revision: revision, Patience: time.Duration(patience) * time.Millisecond}
+}
+
+func (r *reader) succession() Succession {
+	role := Role(r.int8("succession"))
+	return Succession{Role: max(role, RoleNone), Partner: string(r.text("succession"))}
+}

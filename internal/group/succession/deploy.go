@@ -1,0 +1,121 @@
+package succession
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A deploy is a group in which members start or stop. Members and partitions are
+// numbered as in its table.
+type deploy struct {
+	table    *strategy.Table
+	members  []strategy.Member
+	rollouts []protocol.Rollout
+	within   strategy.Constraints
+	order    []int // the members, those with the least patience first
+
+	holds    [][]int      // each member's partitions once the moves under way are complete
+	orphans  []int        // partitions that nobody holds
+	released map[int]bool // partitions that their owners are giving up
+
+	successor map[int]int // by predecessor; only the pairs of this round
+	waits     []protocol.Role
+}
+
+// deploy returns nil if revisions make no difference to the round.
+func (r Round) deploy() *deploy {
+	changes := func(m strategy.Member) bool { return m.Draining || r.Rollouts[m.ID].Patience > 0 }
+	if len(r.Rollouts) == 0 || !slices.ContainsFunc(r.Group.Members, changes) {
+		return nil
+	}
+	t, err := strategy.Tabulate(r.Group)
+	if err != nil {
+		return nil // the assignor reports the invalid group
+	}
+	within, err := r.Constraints(t)
+	if err != nil {
+		return nil
+	}
+	d := &deploy{table: t, members: t.Group.Members, within: within, successor: map[int]int{}}
+	d.waits = make([]protocol.Role, len(d.members))
+	for m := range d.members {
+		d.rollouts = append(d.rollouts, r.Rollouts[d.members[m].ID])
+		d.order = append(d.order, m)
+	}
+	byPatience := func(a, b int) int { return cmp.Compare(d.rollouts[a].Patience, d.rollouts[b].Patience) }
+	slices.SortStableFunc(d.order, byPatience)
+	d.findHolders()
+	return d
+}
+
+func (d *deploy) findHolders() {
+	d.released = map[int]bool{}
+	for m := range d.members {
+		for _, i := range d.numbers(d.members[m].Releasing) {
+			d.released[i] = true
+		}
+	}
+	holder := slices.Clone(d.table.Keepers())
+	for m := range d.members {
+		for _, i := range d.numbers(d.members[m].Expecting) {
+			if !d.members[m].Draining && (holder[i] < 0 || d.released[i]) {
+				holder[i] = int32(m)
+			}
+		}
+	}
+	d.holds = make([][]int, len(d.members))
+	for i, m := range holder {
+		if m < 0 {
+			d.orphans = append(d.orphans, i)
+			continue
+		}
+		d.holds[m] = append(d.holds[m], i)
+	}
+}
+
+// view returns the assignor's input. With keep, members that wait for a
+// successor are shown as staying.
+func (d *deploy) view(keep bool) *strategy.Group {
+	g := d.table.Group.Clone()
+	for from, to := range d.successor {
+		var inherited []strategy.TopicPartition
+		for _, i := range d.holds[to] {
+			inherited = append(inherited, d.table.Name(i))
+		}
+		g.Members[from].Releasing = g.Members[from].Owned
+		g.Members[to].Expecting = strategy.ByTopic(inherited)
+	}
+	for m, role := range d.waits {
+		switch {
+		case role == protocol.RoleAwaitsPredecessor:
+			g.Members[m].Draining = true
+		case role == protocol.RoleAwaitsSuccessor && keep:
+			g.Members[m].Draining = false
+			g.Members[m].Expecting = nil
+		}
+	}
+	return g
+}
+
+// number returns a partition's number in the table, or -1.
+func (d *deploy) number(name string, partition int32) int {
+	topic, ok := d.table.Topic(name)
+	if !ok || partition < 0 || partition >= d.table.Group.Topics[topic].Partitions {
+		return -1
+	}
+	return d.table.Base(topic) + int(partition)
+}
+
+func (d *deploy) numbers(list []strategy.TopicPartitions) (numbers []int) {
+	for _, tp := range list {
+		for _, p := range tp.Partitions {
+			if i := d.number(tp.Topic, p); i >= 0 {
+				numbers = append(numbers, i)
+			}
+		}
+	}
+	return numbers
+}

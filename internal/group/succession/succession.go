@@ -1,0 +1,181 @@
+// Package succession makes a rolling deploy move each partition once: from a
+// member that stops to the member that replaces it.
+//
+// It changes the assignor's input so that the group seems to keep its size:
+//
+//   - A new member that waits for a predecessor is shown as draining.
+//   - A stopping member that waits for a successor is shown as staying.
+//   - A successor is shown as expecting its predecessor's partitions.
+//
+// A sticky assignor then moves nothing else. It still decides, so its
+// constraints hold.
+//
+// The leader keeps no state and needs no clock. Members report how much longer
+// they may wait, and rejoin when that time is over.
+package succession
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Round is the input of one cooperative rebalance round.
+type Round struct {
+	Group    *strategy.Group
+	Rollouts map[string]protocol.Rollout // by member id; see [RolloutsOf]
+	// Constraints returns the assignor's constraints. It is called only during a
+	// deploy. If it fails, the round ignores revisions.
+	Constraints func(*strategy.Table) (strategy.Constraints, error)
+	// Assign runs the assignor. It is called once or twice, and the last result
+	// counts.
+	Assign func(*strategy.Group) (strategy.Assignment, error)
+}
+
+// A Result is the outcome of a [Round].
+type Result struct {
+	Group      *strategy.Group // what the assignor saw
+	Assignment strategy.Assignment
+	Roles      map[string]protocol.Succession // of the members that wait or have a partner
+}
+
+// RolloutsOf returns the members' reports. It returns nil if a member does not
+// support hand-over, as that member would stop without draining.
+func RolloutsOf(j *protocol.Join) map[string]protocol.Rollout {
+	if slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool { return !p.Known }) {
+		return nil
+	}
+	return j.Rollouts
+}
+
+// Run computes the round's assignment. It returns only errors of r.Assign.
+func (r Round) Run() (Result, error) {
+	d := r.deploy()
+	if d == nil {
+		a, err := r.Assign(r.Group)
+		return Result{Group: r.Group, Assignment: a}, err
+	}
+	d.pair()
+	d.chooseWaiting()
+	g := d.view(true)
+	a, err := r.Assign(g)
+	if err != nil {
+		return Result{Group: g}, err
+	}
+	kept, gains := d.keptByStopping(&a)
+	if gains {
+		// A stopping member must get nothing new. So assign its partitions too,
+		// and then call off those moves.
+		g = d.view(false)
+		a, err = r.Assign(g)
+		if err != nil {
+			return Result{Group: g}, err
+		}
+		a = d.callOff(a, kept)
+	}
+	return Result{Group: g, Assignment: a, Roles: d.roles(&a)}, nil
+}
+
+// keptByStopping returns the partitions that stay with members that wait for a
+// successor, and whether those members get any others.
+func (d *deploy) keptByStopping(a *strategy.Assignment) (kept map[int]bool, gains bool) {
+	kept = map[int]bool{}
+	for i, m := range d.destinations(a) {
+		switch {
+		case m < 0 || d.waits[m] != protocol.RoleAwaitsSuccessor:
+		case d.table.Keeper(i) == int(m) && !d.released[i]:
+			kept[i] = true
+		default:
+			gains = true
+		}
+	}
+	return kept, gains
+}
+
+// callOff leaves the kept partitions with their owners. It returns a unchanged
+// if that would be invalid, as when the rest of a unit moves.
+func (d *deploy) callOff(a strategy.Assignment, kept map[int]bool) strategy.Assignment {
+	t := d.table
+	owners := t.Owners(&a)
+	for i := range kept {
+		owners[i] = int32(t.Keeper(i))
+	}
+	changed := a
+	changed.Members = t.Assignment(owners).Members
+	changed.Unassigned = slices.DeleteFunc(slices.Clone(a.Unassigned), func(u strategy.Unassigned) bool {
+		return kept[d.number(u.Topic, u.Partition)]
+	})
+	if t.Validate(&changed, strategy.ProtocolCooperative) != nil || t.ValidateConstraints(&changed, d.within) != nil {
+		return a
+	}
+	return changed
+}
+
+// destinations returns each partition's owner after the follow-up round.
+func (d *deploy) destinations(a *strategy.Assignment) []int32 {
+	numbers := make(map[string]int32, len(d.members))
+	for m := range d.members {
+		numbers[d.members[m].ID] = int32(m)
+	}
+	owners := d.table.Owners(a)
+	for _, u := range a.Unassigned {
+		m, named := numbers[u.For]
+		if i := d.number(u.Topic, u.Partition); named && i >= 0 {
+			owners[i] = m
+		}
+	}
+	return owners
+}
+
+// roles describes an assignment, which may differ from what the view suggested.
+func (d *deploy) roles(a *strategy.Assignment) map[string]protocol.Succession {
+	gets := make([]bool, len(d.members))
+	heirs := make([][]int32, len(d.members))
+	for i, m := range d.destinations(a) {
+		if m < 0 {
+			continue
+		}
+		gets[m] = true
+		if from := d.table.Keeper(i); from >= 0 && !slices.Contains(heirs[from], m) {
+			heirs[from] = append(heirs[from], m)
+		}
+	}
+	roles := map[string]protocol.Succession{}
+	for m, role := range d.waits {
+		id := d.members[m].ID
+		switch {
+		case role == protocol.RoleAwaitsPredecessor && !gets[m], role == protocol.RoleAwaitsSuccessor && gets[m]:
+			roles[id] = protocol.Succession{Role: role}
+		case d.members[m].Draining && len(heirs[m]) == 1 && d.maySucceed(int(heirs[m][0]), m):
+			heir := d.members[heirs[m][0]].ID
+			roles[id] = protocol.Succession{Role: protocol.RolePredecessor, Partner: heir}
+			roles[heir] = protocol.Succession{Role: protocol.RoleSuccessor, Partner: id}
+		}
+	}
+	return roles
+}
+
+// AddRoles returns the hints with a role for each member that has a revision.
+// Members learn from it that the leader heeds revisions.
+func AddRoles(
+	j *protocol.Join, a *strategy.Assignment, roles map[string]protocol.Succession, hints map[string]protocol.UserData,
+) map[string]protocol.UserData {
+	rollouts := RolloutsOf(j)
+	all := map[string]protocol.UserData{}
+	maps.Copy(all, hints)
+	for i := range j.Members {
+		id := j.Members[i].ID
+		u, hinted := hints[id]
+		u.Succession = roles[id]
+		// Any user data keeps the broker from converting the group to KIP-848.
+		if hinted || a.UserData[id] != nil || j.Conversions[i] != protocol.ConversionAllowed {
+			u.Succession.Role = max(u.Succession.Role, protocol.RoleNone)
+		}
+		if rollouts[id].Revision != "" && u.Succession.Role != 0 && u.Fits(a.UserData[id]) {
+			all[id] = u
+		}
+	}
+	return all
+}
