@@ -3,6 +3,7 @@ package source
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// keyLike matches text that may be meant as a property's key. It allows spaces,
+// so that a missing comma, as in "c rack=a", is an error and not a name.
+var keyLike = regexp.MustCompile(`^\s*(label|signal)\.|^[\pL\w\s.-]*$`)
+
 // cutMember splits an item of the form MEMBER:KEY=VALUE. If the item is only a
 // property, the member is "". If it is only a name, the property is "".
 func cutMember(item string) (member, property string) {
@@ -20,7 +25,12 @@ func cutMember(item string) (member, property string) {
 		return item, ""
 	}
 	colon := strings.LastIndexByte(key, ':')
-	if colon < 0 || strings.HasPrefix(key, "label.") {
+	switch {
+	case strings.HasPrefix(key, "label."):
+		return "", item
+	case !keyLike.MatchString(key[colon+1:]):
+		return item, ""
+	case colon < 0:
 		return "", item
 	}
 	return strings.TrimSpace(item[:colon]), item[colon+1:]

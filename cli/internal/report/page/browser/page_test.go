@@ -37,13 +37,21 @@ strategy: [range, sticky]
 events: [{join: 1}, {leave: member-1}]
 `
 
+// An assignor that follows measured load has no known optimum.
+const measured = `
+topics: {orders: {partitions: 4, signals: {load_work: [0.35, 0.125, 0.7, 0.03]}}}
+members: 2
+strategy: [load, sticky]
+events: [{join: 1}, {leave: member-1}]
+`
+
 // number is a JavaScript function that returns a cell's exact value, or the
 // displayed text if the cell is not rounded.
 const number = `(td => { const d = td.querySelector('data'); return d ? d.value : td.textContent.replaceAll('\u202f', ''); })`
 
 // The numbers in the step tables and the strategy table match the JSON output.
 func TestNumbers(t *testing.T) {
-	for name, scenario := range map[string]string{"deploy": deploy, "weighted": weighted} {
+	for name, scenario := range map[string]string{"deploy": deploy, "weighted": weighted, "measured": measured} {
 		t.Run(name, func(t *testing.T) {
 			file, printed := simulate(t, scenario, "-o", "json")
 			var want struct {
@@ -66,21 +74,31 @@ func TestNumbers(t *testing.T) {
 			if len(got) != len(want.Results) || len(summary) != len(want.Results) {
 				t.Fatalf("%d tables of steps, %d rows of strategies", len(got), len(summary))
 			}
+			sawUnknown := false
 			for i, r := range want.Results {
 				if len(got[i]) != len(r.Steps) {
 					t.Fatalf("%d rows for %d steps", len(got[i]), len(r.Steps))
 				}
 				for k, s := range r.Steps {
 					row, m := got[i][k], s.Metrics
+					own, hasPolicy := m["policy"].(map[string]any)
+					if !hasPolicy {
+						own = m
+					}
+					sawUnknown = sawUnknown || own["bound"] == true
 					known := func(v any) any {
-						if m["bound"] == true {
+						if own["bound"] == true {
 							return "–"
 						}
 						return v
 					}
-					regret := m["regret"]
+					regret := own["regret"]
+					if own["known"] == false {
+						regret = "–"
+					}
 					check := []any{k, s.Event, m["members"], m["partitions"], m["max"], m["min"], m["skew"], nil, regret, m["voluntary"].(float64) + m["forced"].(float64),
-						m["voluntary"], known(m["voluntary_minimum"]), known(m["excess"]), m["forced"], m["placed"], s.Rounds, m["unassigned"]}
+						m["voluntary"], known(own["voluntary_minimum"]), known(own["excess"]), m["forced"],
+						m["placed"], s.Rounds, m["unassigned"]}
 					for c, v := range check {
 						if v != nil && strings.TrimPrefix(row[c], "≤") != text(v) {
 							t.Errorf("%s, step %d, column %d: %q, not %v", r.Strategy, k, c, row[c], v)
@@ -93,6 +111,9 @@ func TestNumbers(t *testing.T) {
 						t.Errorf("%s, column %d of the summary: %q, not %v", r.Strategy, c, row[c], v)
 					}
 				}
+			}
+			if sawUnknown != (scenario == measured) {
+				t.Errorf("a step has an unknown optimum: %v", sawUnknown)
 			}
 			b.quiet()
 		})
