@@ -112,6 +112,16 @@ func TestSeededConstraints(t *testing.T) {
 	}
 }
 
+// Members at their limits trade partitions. In the second round, a draining
+// member's partition must not take the room that the trade needs.
+func TestLoadCompletesTradeWithoutPromises(t *testing.T) {
+	start, c := drawConstrained(4447, 6, 10)
+	err := comeToRest(t.Context(), strategy.Cooperative(load.Assignor{Within: always(c)}), start, c, false)
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 // The control for load is sticky: no more partitions may go unread.
 func TestLoadPlacesAsManyAsSticky(t *testing.T) {
 	for seed := range uint64(10 * constrainedSeeds) {

@@ -181,6 +181,9 @@ func (p *plan) tooSlow(i, m int32, other float64) bool {
 func (p *plan) place(ctx context.Context, underused []int32) (bool, error) {
 	free := slices.DeleteFunc(slices.Clone(p.readable), func(i int32) bool { return p.owner[i] >= 0 })
 	slices.SortStableFunc(free, func(a, b int32) int { return cmp.Compare(p.demand[b], p.demand[a]) })
+	if p.problem.Limits != nil {
+		free = p.drainingLast(free)
+	}
 	typical := p.Typical().PartitionSpeed
 	for _, i := range free {
 		if ctx.Err() != nil {

@@ -50,6 +50,22 @@ func (p *plan) hasUnplaced() bool {
 	return slices.ContainsFunc(p.readable, func(i int32) bool { return p.owner[i] < 0 })
 }
 
+// drainingLast puts the partitions of draining members after the others. They
+// can stay where they are, so they must not take the room that a revoked
+// partition needs.
+func (p *plan) drainingLast(free []int32) []int32 {
+	var first, last []int32
+	for _, i := range free {
+		m := p.table.Keeper(int(i))
+		if m >= 0 && p.table.Group.Members[m].Draining {
+			last = append(last, i)
+		} else {
+			first = append(first, i)
+		}
+	}
+	return append(first, last...)
+}
+
 // placeRest places the partitions whose eligible members were all at their
 // limits. The solver makes room for them, or leaves them with draining members.
 func (p *plan) placeRest(ctx context.Context) error {
