@@ -26,7 +26,8 @@ import (
 //  3. A member that stays behind gives up partitions, if others have room.
 //
 // Under bursty traffic, a partition's measured work is partly chance. As long as
-// step 3 has left the partition counts even, sticky then does steps 1 and 2.
+// step 3 has left the partition counts even, sticky then does steps 1 and 2,
+// unless the next rebalance would change its assignment.
 //
 // A partition that moves goes to a replica's rack if a member there has room.
 // Racks never cause a move.

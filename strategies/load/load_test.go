@@ -2,6 +2,7 @@ package load_test
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -297,39 +298,62 @@ func drawGroup(t *rapid.T) *strategy.Group {
 // Assignments are valid and reproducible for any signals. If the signals stay
 // the same, repeated rebalances converge.
 func TestAnySignals(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		g, assignor := drawGroup(t), strategy.Cooperative(load.Assignor{})
-		for round := 0; ; round++ {
-			a, err := assignor.Assign(t.Context(), g)
-			if err == nil {
-				err = strategy.Validate(g, &a, strategy.ProtocolCooperative)
-			}
-			if err != nil || round == 30 {
-				t.Fatalf("round %d: %v; %+v becomes %+v", round, err, g, a)
-			}
-			reversed := g.Clone()
-			slices.Reverse(reversed.Members)
-			if b, _ := assignor.Assign(t.Context(), reversed); !reflect.DeepEqual(a, b) {
-				t.Fatalf("%+v; in reverse order %+v", a, b)
-			}
-			g = g.Clone()
-			changed := a.Withholds()
-			for i := range g.Members {
-				m := &g.Members[i]
-				changed = changed || !slices.EqualFunc(m.Owned, a.Members[m.ID], strategy.TopicPartitions.Equal)
-				m.Owned, m.Expecting = a.Members[m.ID], nil
-				for _, u := range a.Unassigned {
-					if u.For == m.ID {
-						m.Expecting = append(m.Expecting,
-							strategy.TopicPartitions{Topic: u.Topic, Partitions: []int32{u.Partition}})
-					}
+	rapid.Check(t, func(t *rapid.T) { comeToRest(t.Context(), t, drawGroup(t)) })
+}
+
+// Under bursty traffic, even counts must not bring back what relief has moved.
+func TestCountsDoNotUndoRelief(t *testing.T) {
+	g := groupOf(
+		member{burst: 1},
+		member{work: []float64{1, 0}},
+		member{work: []float64{1, 1}},
+		member{work: []float64{0, 1, 0, 0, 1, 1, 1}, speed: 100, perPart: 1, capacity: 4},
+	)
+	copy(g.Topics[0].Signals[strategy.SignalLoadBacklog][8:], times(3, 50))
+	comeToRest(t.Context(), t, g)
+}
+
+// Relief would take such a partition away again.
+func TestQuietPartitionsAvoidAMemberThatIsTooSlow(t *testing.T) {
+	g := groupOf(member{work: []float64{0.9, 0.01, 0.01, 0.01}}, member{perPart: 0.001})
+	owners := ownersWithin(t, g, strategy.Constraints{})
+	if slices.Contains(owners, 1) {
+		t.Errorf("the owners are %v", owners)
+	}
+}
+
+func comeToRest(ctx context.Context, t rapid.TB, g *strategy.Group) {
+	assignor := strategy.Cooperative(load.Assignor{})
+	for round := 0; ; round++ {
+		a, err := assignor.Assign(ctx, g)
+		if err == nil {
+			err = strategy.Validate(g, &a, strategy.ProtocolCooperative)
+		}
+		if err != nil || round == 30 {
+			t.Fatalf("round %d: %v; %+v becomes %+v", round, err, g, a)
+		}
+		reversed := g.Clone()
+		slices.Reverse(reversed.Members)
+		if b, _ := assignor.Assign(ctx, reversed); !reflect.DeepEqual(a, b) {
+			t.Fatalf("%+v; in reverse order %+v", a, b)
+		}
+		g = g.Clone()
+		changed := a.Withholds()
+		for i := range g.Members {
+			m := &g.Members[i]
+			changed = changed || !slices.EqualFunc(m.Owned, a.Members[m.ID], strategy.TopicPartitions.Equal)
+			m.Owned, m.Expecting = a.Members[m.ID], nil
+			for _, u := range a.Unassigned {
+				if u.For == m.ID {
+					m.Expecting = append(m.Expecting,
+						strategy.TopicPartitions{Topic: u.Topic, Partitions: []int32{u.Partition}})
 				}
 			}
-			if !changed {
-				return
-			}
 		}
-	})
+		if !changed {
+			return
+		}
+	}
 }
 
 // BenchmarkLarge compares the load and sticky assignors on 200 members and

@@ -78,7 +78,13 @@ func solve(ctx context.Context, counter Counter, t *strategy.Table) (*plan, erro
 		p.fill(ctx, underused, placed)
 	}
 	if uncertain && (placed || slices.Contains(p.causes, causeFill)) {
-		p.byCount = "the traffic is bursty, and no member has needed relief"
+		counted, err := counter.Assign(ctx, t.Group)
+		if err != nil {
+			return nil, err
+		}
+		if p.wouldKeep(ctx, &counted) {
+			p.byCount = "the traffic is bursty, and no member has needed relief"
+		}
 	}
 	if !followUp && !placed {
 		p.relieve(ctx)

@@ -63,7 +63,8 @@ func (p *plan) quietFor(to int32) int32 {
 		if p.crowding(from, 0) <= highest {
 			continue
 		}
-		movable := func(i int32) bool { return p.isQuiet(i) && p.allows(i, to) }
+		speed := p.Members[from].PartitionSpeed
+		movable := func(i int32) bool { return p.isQuiet(i) && p.allows(i, to) && !p.tooSlow(i, to, speed) }
 		k := slices.IndexFunc(p.owned[from], func(i int32) bool { return movable(i) && p.isLocal(i, to) })
 		if k < 0 {
 			k = slices.IndexFunc(p.owned[from], movable)

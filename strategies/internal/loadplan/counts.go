@@ -1,0 +1,26 @@
+package loadplan
+
+import (
+	"context"
+	"slices"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// wouldKeep reports whether the next rebalance would leave an assignment by
+// counts alone. If not, counts and load could undo each other's moves for ever.
+func (p *plan) wouldKeep(ctx context.Context, counted *strategy.Assignment) bool {
+	next := newPlan(p.table, p.Model, strategy.Constraints(p.problem.Constraints()))
+	owner := p.table.Owners(counted)
+	for _, i := range next.readable {
+		if owner[i] >= 0 {
+			next.move(i, owner[i], causeNone)
+		}
+	}
+	clear(next.intake)
+	if !next.hasEvenCounts() {
+		next.fill(ctx, next.underused(), false)
+	}
+	next.relieve(ctx)
+	return !slices.ContainsFunc(next.causes, func(c cause) bool { return c != causeNone })
+}
