@@ -65,7 +65,7 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 		return false, err
 	}
 	input := exchange.Input(table)
-	a, err := guard.Await(ctx, func() (strategy.Assignment, error) { return r.assignor.Assign(leading, input) })
+	a, err := guard.Await(ctx, func() (strategy.Assignment, error) { return r.assign(leading, input) })
 	if err != nil {
 		return false, err
 	}
@@ -78,7 +78,18 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 		return false, err
 	}
 	withheld := r.round(step, table, &a, hints)
-	return withheld > 0 || protocol == strategy.ProtocolCooperative && revokes(g, &a), nil
+	again = withheld > 0 || protocol == strategy.ProtocolCooperative && revokes(g, &a)
+	if r.rollout != nil {
+		return r.endRolloutRound(table, &a, again)
+	}
+	return again, nil
+}
+
+func (r *runner) assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	if r.rollout != nil {
+		return r.rollout.Assign(ctx, r.assignor, g)
+	}
+	return r.assignor.Assign(ctx, g)
 }
 
 // chosen returns the assignor that handles g, and whether it is a substitute.

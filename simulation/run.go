@@ -102,6 +102,9 @@ type runner struct {
 	result   *Result
 	table    *strategy.Table // the indexed assignor input of the current step's first round
 	moved    []Move          // a buffer that is reused between steps
+
+	rollout *preview.Rollout // nil unless a deploy runs with revisions
+	revoked int              // how often a partition has left its owner in the rollout
 }
 
 // step rebalances after a change has been applied, and records the step.

@@ -3,6 +3,7 @@ package simulation
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -75,6 +76,12 @@ func newState(s *Scenario) (*state, error) {
 		return nil, wrap(fail("", "generation %d exceeds the maximum, %d", t.generation, maxGeneration))
 	}
 	return t, nil
+}
+
+func (t *state) clone() *state {
+	c := *t
+	c.known, c.instances = maps.Clone(t.known), maps.Clone(t.instances)
+	return &c
 }
 
 // maxGeneration limits the initial generation, so that later ones cannot

@@ -2,6 +2,7 @@ package previewcheck
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,14 +22,18 @@ type liveGroup struct {
 	cluster *embedded.Cluster
 	members map[string]*consumer.Consumer
 	stops   map[string]func() // each ends a member's context, so that it leaves at once
+
+	configure func(*consumer.Config)
+	added     atomic.Int64 // how many partitions members have gained
 }
 
-func startGroup(t *testing.T, p policy, start *strategy.Group) *liveGroup {
+func startGroup(t *testing.T, p policy, start *strategy.Group, configure func(*consumer.Config)) *liveGroup {
 	var topics []embedded.Topic
 	for _, topic := range start.Topics {
 		topics = append(topics, embedded.Topic{Name: topic.Name, Partitions: topic.Partitions})
 	}
 	g := &liveGroup{t: t, name: start.Name, policy: p, members: map[string]*consumer.Consumer{}}
+	g.configure = configure
 	g.stops = map[string]func(){}
 	g.cluster = embeddedtest.Start(t, embedded.Options{}, topics...)
 	g.join(start.Members[0])
@@ -41,6 +46,8 @@ func (g *liveGroup) join(m strategy.Member) {
 	cfg.Labels, cfg.Capacity = m.Labels, m.Capacity
 	cfg.Assignors = []strategy.Assignor{g.policy.create()}
 	cfg.HeartbeatInterval, cfg.CommitInterval, cfg.TopicInterval = 500*time.Millisecond, time.Hour, 5*time.Second
+	cfg.Observer = g
+	g.configure(&cfg)
 	member := membertest.New(g.t, m.ID)
 	c := member.NewConsumer(cfg)
 	member.Start(func(ctx context.Context) error {
@@ -48,6 +55,24 @@ func (g *liveGroup) join(m strategy.Member) {
 	})
 	g.members[m.ID] = c
 	g.stops[m.ID] = func() { member.Finish(member.Cancel) }
+}
+
+func (g *liveGroup) Observe(event consumer.Event) {
+	if e, ok := event.(consumer.RebalanceEnded); ok {
+		g.added.Add(int64(strategy.Count(e.Added)))
+	}
+}
+
+// beginShutdown lets a member hand its partitions over and leave.
+func (g *liveGroup) beginShutdown(id string) {
+	c := g.members[id]
+	delete(g.members, id)
+	go func() {
+		err := c.Shutdown(context.Background())
+		if err != nil {
+			g.t.Error(err)
+		}
+	}()
 }
 
 func (g *liveGroup) apply(event simulation.Event) {

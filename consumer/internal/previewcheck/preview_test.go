@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -43,7 +44,7 @@ func compare(t *testing.T, p policy, s *simulation.Scenario) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	live := startGroup(t, p, &s.Group)
+	live := startGroup(t, p, &s.Group, func(*consumer.Config) {})
 	for i, step := range preview.Steps {
 		if i > 0 {
 			live.apply(s.Events[i-1])

@@ -1,0 +1,109 @@
+package preview
+
+import (
+	"context"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/succession"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A BrokerAssignor models an assignor of KIP-848, which never sees revisions.
+type BrokerAssignor interface{ RunsOnBroker() }
+
+// A Rollout plays the members' part in a deploy with revisions. They wait as long
+// as those of package membership do, and rebalances take no time. A Rollout is
+// not safe for concurrent use.
+type Rollout struct {
+	closeTimeout, now time.Duration
+
+	updated    map[string]bool // the members of the new revision
+	stopping   map[string]bool
+	waitsUntil map[string]time.Duration
+	roles      map[string]protocol.Succession // from the last round
+}
+
+// NewRollout returns a rollout in which all members have the old revision.
+func NewRollout(closeTimeout time.Duration) *Rollout {
+	return &Rollout{
+		closeTimeout: closeTimeout,
+		updated:      map[string]bool{}, stopping: map[string]bool{}, waitsUntil: map[string]time.Duration{},
+	}
+}
+
+// Start adds a member of the new revision.
+func (r *Rollout) Start(m *strategy.Member) {
+	r.updated[m.ID] = true
+	if !m.Draining {
+		r.waitsUntil[m.ID] = r.now + r.closeTimeout
+	}
+}
+
+// Stop begins a member's shutdown. The caller marks the member as draining.
+func (r *Rollout) Stop(id string) {
+	r.stopping[id] = true
+	r.waitsUntil[id] = r.now + r.closeTimeout/3
+}
+
+// Leave forgets a member.
+func (r *Rollout) Leave(id string) {
+	delete(r.stopping, id)
+	delete(r.waitsUntil, id)
+}
+
+// Advance sets the time. If a member's wait ends earlier, Advance stops there
+// and returns true: that member rejoins.
+func (r *Rollout) Advance(to time.Duration) (rejoins bool) {
+	for id, until := range r.waitsUntil {
+		if r.roles[id].Role.Waits() && until < to {
+			to, rejoins = until, true
+		}
+	}
+	r.now = to
+	return rejoins
+}
+
+// Assign runs one round of a cooperative assignor, as a live leader does.
+func (r *Rollout) Assign(ctx context.Context, a strategy.Assignor, g *strategy.Group) (strategy.Assignment, error) {
+	round := succession.Round{
+		Group:       g,
+		Rollouts:    r.reports(g),
+		Constraints: func(t *strategy.Table) (strategy.Constraints, error) { return strategy.ConstraintsOf(ctx, a, t) },
+		Assign:      func(g *strategy.Group) (strategy.Assignment, error) { return a.Assign(ctx, g) },
+	}
+	result, err := round.Run()
+	r.roles = result.Roles
+	for id := range r.waitsUntil {
+		if !r.stopping[id] && len(result.Assignment.Members[id]) > 0 {
+			delete(r.waitsUntil, id) // the member is no longer new
+		}
+	}
+	return result.Assignment, err
+}
+
+func (r *Rollout) reports(g *strategy.Group) map[string]protocol.Rollout {
+	reports := make(map[string]protocol.Rollout, len(g.Members))
+	for i := range g.Members {
+		m := &g.Members[i]
+		report := protocol.Rollout{Revision: "old", Patience: max(r.waitsUntil[m.ID]-r.now, 0)}
+		if r.updated[m.ID] {
+			report.Revision = "new"
+		}
+		if m.InstanceID == "" {
+			reports[m.ID] = report
+		}
+	}
+	return reports
+}
+
+// Drained returns the stopping members that the last round did not ask to wait,
+// in any order.
+func (r *Rollout) Drained() (ids []string) {
+	for id := range r.stopping {
+		if r.roles[id].Role != protocol.RoleAwaitsSuccessor {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}

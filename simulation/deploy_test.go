@@ -1,0 +1,113 @@
+package simulation_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategies/roundrobin"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var everyMember = []string{"*"}
+
+func fourMembers(events ...simulation.Event) *simulation.Scenario {
+	g := strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 60}}, Members: simulation.NewMembers(nil, 4)}
+	return &simulation.Scenario{Group: g, Events: events}
+}
+
+func deploysOf(
+	t *testing.T, s *simulation.Scenario, a strategy.Assignor, o simulation.DeployOptions,
+) []simulation.DeployMoves {
+	t.Helper()
+	r, err := simulation.Run(t.Context(), s, a.Name(), a)
+	if err != nil {
+		t.Fatal(err)
+	}
+	list, err := simulation.Deploys(t.Context(), s, r, a, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return list
+}
+
+func TestDeploysCountsEachDeploy(t *testing.T) {
+	s := fourMembers(
+		simulation.Deploy{Members: everyMember},
+		simulation.Join{Count: 1},
+		simulation.Deploy{Members: []string{"member-1*"}, Surge: 1},
+	)
+	var got []string
+	for _, d := range deploysOf(t, s, strategy.Cooperative(sticky.Assignor{}), simulation.DeployOptions{}) {
+		got = append(got, fmt.Sprint(d.FirstStep, d.LastStep, d.Partitions, d.Moves, *d.WithRevisions))
+	}
+	want := []string{"1 8 60 120 {60 1 false}", "10 11 12 20 {12 1 false}"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestRevisionsNeedAStickyAssignor(t *testing.T) {
+	s := fourMembers(simulation.Change{Leave: []string{"member-1"}, Join: []strategy.Member{{ID: "new"}}})
+	got := *deploysOf(t, s, roundrobin.Assignor{}, simulation.DeployOptions{Whole: true})[0].WithRevisions
+	if got.PerPartition != 4 || !got.CooperativeForm {
+		t.Errorf("got %+v, want all partitions to move, in the cooperative form", got)
+	}
+}
+
+func TestWaitingForAPartnerIsBounded(t *testing.T) {
+	leave := simulation.Leave{Members: []string{"member-1"}}
+	join := simulation.Join{Members: []strategy.Member{{ID: "new"}}}
+	for _, c := range []struct {
+		first, second simulation.Event
+		gap           time.Duration
+		moves         int
+	}{
+		{leave, join, 9 * time.Second, 15},
+		{leave, join, 11 * time.Second, 30},
+		{join, leave, 29 * time.Second, 15},
+		{join, leave, 31 * time.Second, 24},
+	} {
+		o := simulation.DeployOptions{Whole: true, At: []time.Duration{0, c.gap}}
+		got := deploysOf(t, fourMembers(c.first, c.second), sticky.Assignor{}, o)[0].WithRevisions.Moves
+		if got != c.moves {
+			t.Errorf("%s, and %v later %s: %d moves, want %d", c.first, c.gap, c.second, got, c.moves)
+		}
+	}
+}
+
+func TestStaticDeployHasNoFigure(t *testing.T) {
+	s := fourMembers(simulation.Deploy{Members: everyMember})
+	for i := range s.Group.Members {
+		s.Group.Members[i].InstanceID = s.Group.Members[i].ID
+	}
+	got := deploysOf(t, s, sticky.Assignor{}, simulation.DeployOptions{})
+	if got != nil {
+		t.Errorf("got %+v", got)
+	}
+}
+
+type refusesDraining struct{ sticky.Assignor }
+
+func (a refusesDraining) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	if slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return m.Draining }) {
+		return strategy.Assignment{}, errors.New("a member drains")
+	}
+	return a.Assignor.Assign(ctx, g)
+}
+
+func TestDeploySaysWhyRevisionsAreMissing(t *testing.T) {
+	s := fourMembers(simulation.Deploy{Members: everyMember})
+	for want, o := range map[string]simulation.DeployOptions{"a member drains": {}, "too large": {MaxSize: 100}} {
+		d := deploysOf(t, s, refusesDraining{}, o)[0]
+		if d.PerPartition != 2 || d.WithRevisions != nil || !strings.Contains(d.Problem, want) {
+			t.Errorf("got %+v, want the problem %q", d, want)
+		}
+	}
+}
