@@ -31,10 +31,14 @@ func startAssignkit(_ context.Context, m *member) (running, error) {
 		conf.Commits = consumer.CommitManual
 	}
 	if m.stateful {
-		conf.Callbacks = callbacks.Chain(assignkitState(m.warmUp), conf.Callbacks)
+		conf.Callbacks = callbacks.Chain(assignkitState(m), conf.Callbacks)
 	}
 	if m.work != nil {
 		conf.Workers = workerCount
+	}
+	if m.pod != nil {
+		conf.Revision = m.pod.Revision
+		conf.CloseTimeout = podCloseTimeout
 	}
 	if m.Sentinel {
 		conf.Sentinel = &sentinel.Sentinel{}
@@ -67,7 +71,7 @@ func startAssignkit(_ context.Context, m *member) (running, error) {
 		<-done
 		return err
 	}
-	return running{stop: stop, drain: c.Drain}, nil
+	return running{stop: stop, drain: c.Drain, ready: func() bool { return c.Ready() == nil }}, nil
 }
 
 func assignkitHandler(c *consumer.Consumer, m *member) consumer.Handler {
@@ -115,12 +119,13 @@ func assignkitCallbacks(m *member) callbacks.Callbacks {
 
 // assignkitState loads state in OnPrepare, and in OnAssign if a partition was
 // not prepared.
-func assignkitState(warmUp time.Duration) callbacks.Callbacks {
+func assignkitState(m *member) callbacks.Callbacks {
 	var prepared sync.Map
 	return callbacks.Funcs{
 		OnPrepare: func(ctx context.Context, p *callbacks.Preparation) error {
+			m.hears.loadState(1, false)
 			select {
-			case <-time.After(warmUp):
+			case <-time.After(m.warmUp):
 				prepared.Store(p.Partition, true)
 				return nil
 			case <-ctx.Done():
@@ -135,7 +140,8 @@ func assignkitState(warmUp time.Duration) callbacks.Callbacks {
 			var load time.Duration
 			for p := range callbacks.Each(a.Added) {
 				if _, ok := prepared.LoadAndDelete(p); !ok {
-					load = warmUp
+					m.hears.loadState(1, true)
+					load = m.warmUp
 				}
 			}
 			time.Sleep(load)
