@@ -167,3 +167,10 @@ func (p *pods) sequence(topics []strategy.Topic) *Sequence {
 	p.run()
 	return p.clock.sequence(start)
 }
+
+// deploy is like sequence, for events that replace each member once.
+func (p *pods) deploy(topics []strategy.Topic) *Sequence {
+	q := p.sequence(topics)
+	q.Deploy = p.members[0].InstanceID == ""
+	return q
+}

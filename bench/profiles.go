@@ -82,13 +82,13 @@ func rolling(seed uint64, static bool, atOnce int) *Sequence {
 		p.static()
 	}
 	p.roll(atOnce, nil)
-	return p.sequence(deployedTopics())
+	return p.deploy(deployedTopics())
 }
 
 func surge(seed uint64) *Sequence {
 	p := newPods(seed, 2, deployed)
 	p.surge(deployed / 4)
-	return p.sequence(deployedTopics())
+	return p.deploy(deployedTopics())
 }
 
 // crashes kills pods without a LeaveGroup. The dead member stays in the group
@@ -165,7 +165,7 @@ func growth(seed uint64) *Sequence {
 		})
 	}
 	p.roll(1, nil)
-	return p.sequence(list)
+	return p.deploy(list)
 }
 
 // mixed models pods with several members each, which stop together.
@@ -199,7 +199,7 @@ func mixed(seed uint64) *Sequence {
 		})
 	}
 	p.after(time.Second, next)
-	return p.sequence(list)
+	return p.deploy(list)
 }
 
 // active models a group that reads only a changing subset of its partitions.

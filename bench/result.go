@@ -19,6 +19,10 @@ type Result struct {
 	Total Total  `json:"total"`
 	Steps []Step `json:"steps,omitempty"` // the first step is the initial assignment
 
+	// Deploys sums up each whole deploy. It is set only with [Options.Deploys],
+	// and without [Sequence.Other].
+	Deploys []simulation.DeployMoves `json:"deploys,omitempty"`
+
 	// MissingInputs names what the assignor reads but no step has, such as
 	// "member.labels.tier" or "signal lag".
 	MissingInputs []string `json:"missing_inputs,omitempty"`

@@ -23,7 +23,14 @@ type Options struct {
 	// Assertions are checked after each step that the measured assignor
 	// handles, in addition to the scenario's own assertions.
 	Assertions []*simulation.Assertion
+	// Deploys fills in [Result.Deploys]. It runs each deploy again with revisions,
+	// which adds nothing to any [Cost].
+	Deploys bool
 }
+
+// CloseTimeout is that of the members in a deploy with revisions. With the
+// consumer's default, most pods would stop waiting before a successor starts.
+const CloseTimeout = time.Minute
 
 // Run runs a workload with one seed. spec names the assignor in the result and
 // in errors. Run does not close the assignor. It is safe for concurrent use,
@@ -75,6 +82,16 @@ func run(ctx context.Context, w Workload, seed uint64, spec string, a strategy.A
 		r.Simulation = s
 	}
 	r.Total = total(r.Steps)
+	if o.Deploys && q.Other == nil {
+		options := simulation.DeployOptions{Whole: q.Deploy, CloseTimeout: CloseTimeout}
+		if timed {
+			options.At = q.At
+		}
+		r.Deploys, err = simulation.Deploys(ctx, q.Scenario, s, a, options)
+		if err != nil {
+			return nil, err
+		}
+	}
 	r.MissingInputs = missingInputs(a, s.Steps)
 	return r, r.assert(ctx, s, append(q.Scenario.Assertions[:len(q.Scenario.Assertions):len(q.Scenario.Assertions)], o.Assertions...))
 }

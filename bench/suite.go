@@ -26,8 +26,11 @@ type Suite struct {
 	// results. The default is one per processor. With Options.Time, it is
 	// always 1.
 	Parallel int
-	Options  Options // applied to each run
+	Options  Options // applied to each run, but Deploys only to the first five seeds
 }
+
+// deploySeeds keeps [Options.Deploys] from doubling the time of a large suite.
+const deploySeeds = 5
 
 // Runs returns the number of runs in the suite.
 func (s *Suite) Runs() int { return len(s.Workloads) * len(s.Strategies) * s.seeds() }
@@ -107,5 +110,7 @@ func (s *Suite) run(ctx context.Context, number int) (*Result, error) {
 	seed := number % s.seeds()
 	number /= s.seeds()
 	c := &s.Strategies[number%len(s.Strategies)]
-	return Run(ctx, s.Workloads[number/len(s.Strategies)], s.First+uint64(seed), c.Spec, c.Assignor, s.Options)
+	o := s.Options
+	o.Deploys = o.Deploys && seed < deploySeeds
+	return Run(ctx, s.Workloads[number/len(s.Strategies)], s.First+uint64(seed), c.Spec, c.Assignor, o)
 }

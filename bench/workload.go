@@ -35,6 +35,9 @@ type Sequence struct {
 	// models a group in which some members do not support the measured assignor
 	// yet. The returned assignor must depend only on g.
 	Other func(g *strategy.Group) strategy.Assignor
+
+	// Deploy says that all events together are one deploy of dynamic members.
+	Deploy bool
 }
 
 // Of returns a workload that runs the scenario s for every seed.

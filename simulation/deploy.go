@@ -44,10 +44,16 @@ type DeployOptions struct {
 	// CloseTimeout limits the members' waits as in the consumer. The default is
 	// 30 s.
 	CloseTimeout time.Duration
-	// MaxSize, if positive, omits the run with revisions for a deploy whose steps
-	// times partitions and members exceed it.
-	MaxSize int64
+	// AnySize runs even a large deploy with revisions, which takes several times
+	// as long as [Run]; see [DeployTooLarge].
+	AnySize bool
 }
+
+// DeployTooLarge is the [DeployMoves.Problem] of a deploy for which steps ×
+// (partitions + 10 × members) exceeds a million.
+const DeployTooLarge = "too large to run again with revisions"
+
+const maxDeploySize = 1_000_000
 
 // Deploys sums up each [Deploy] event of s, and runs it again with revisions from
 // the same assignment. r must be the result of [Run] for s and a. Deploys omits

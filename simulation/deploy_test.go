@@ -104,7 +104,8 @@ func (a refusesDraining) Assign(ctx context.Context, g *strategy.Group) (strateg
 
 func TestDeploySaysWhyRevisionsAreMissing(t *testing.T) {
 	s := fourMembers(simulation.Deploy{Members: everyMember})
-	for want, o := range map[string]simulation.DeployOptions{"a member drains": {}, "too large": {MaxSize: 100}} {
+	s.Group.Topics[0].Partitions = 132_000
+	for want, o := range map[string]simulation.DeployOptions{"a member drains": {AnySize: true}, "too large": {}} {
 		d := deploysOf(t, s, refusesDraining{}, o)[0]
 		if d.PerPartition != 2 || d.WithRevisions != nil || !strings.Contains(d.Problem, want) {
 			t.Errorf("got %+v, want the problem %q", d, want)

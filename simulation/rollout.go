@@ -20,14 +20,14 @@ func (s *deploySpan) runWithRevisions(
 ) (*RevisionMoves, error) {
 	t := s.start
 	_, byBroker := strategy.As[preview.BrokerAssignor](a)
-	size := int64(len(s.changes)) * (t.partitions + int64(len(t.members)))
+	size := int64(len(s.changes)) * (t.partitions + 10*int64(len(t.members)))
 	switch {
 	case byBroker:
 		return nil, errors.New("revisions have no effect if the broker assigns (KIP-848)")
 	case protocol.IsRaw(a):
 		return nil, errors.New("revisions have no effect on a strategy with its own wire format")
-	case o.MaxSize > 0 && size > o.MaxSize:
-		return nil, errors.New("too large to run again with revisions")
+	case size > maxDeploySize && !o.AnySize:
+		return nil, errors.New(DeployTooLarge)
 	}
 	t.leader = before.Group.Leader
 	t.generation = before.Group.Generation + int32(max(before.Rounds-1, 0))

@@ -18,6 +18,9 @@ type Range struct{}
 // Name returns the value of group.remote.assignor that selects this assignor.
 func (Range) Name() string { return "range" }
 
+// RunsOnBroker implements preview.BrokerAssignor.
+func (Range) RunsOnBroker() {}
+
 // Balance says that the assignor balances partition counts.
 func (a Range) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
 	return strategy.Balance{Assignor: a.Name()}, nil

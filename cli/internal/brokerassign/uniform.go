@@ -19,6 +19,9 @@ type Uniform struct{}
 // Name returns the value of group.remote.assignor that selects this assignor.
 func (Uniform) Name() string { return "uniform" }
 
+// RunsOnBroker implements preview.BrokerAssignor.
+func (Uniform) RunsOnBroker() {}
+
 // Balance says that the assignor balances partition counts.
 func (a Uniform) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
 	return strategy.Balance{Assignor: a.Name()}, nil

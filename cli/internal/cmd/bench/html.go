@@ -112,6 +112,7 @@ func (b *book) write() error {
 	if len(b.suite.Workloads) > 1 {
 		b.data.Tables = []page.Table{b.ofAll()}
 	}
+	b.deployTable().AddTo(&b.data)
 	if err := output.WriteFile(b.html, func(w io.Writer) error { return page.Write(w, &b.data) }); err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -89,7 +90,8 @@ func (l *csvLines) result(r *bench.Result) error {
 	titles := []string{"workload", "strategy", "seed"}
 	if !l.steps {
 		names, values := l.record(r.Total, r.Total.LeaderRackMisses, r.Total.Policy)
-		return l.rows(append(titles, names...), [][]string{append(start, values...)})
+		deployNames, deploys := deployColumns(r.Deploys)
+		return l.rows(slices.Concat(titles, names, deployNames), [][]string{slices.Concat(start, values, deploys)})
 	}
 	var rows [][]string
 	for i := range r.Steps {

@@ -41,6 +41,7 @@ func run(ctx context.Context, o *options) (err error) {
 		// Keep the assignments for the HTML report, unless the runs are timed.
 		Options: bench.Options{Time: o.time, Assertions: o.assertions, Keep: o.html != "" && !o.time},
 	}
+	s.Options.Deploys = before == nil // a comparison does not show them
 	defer func() { err = errors.Join(err, closeAll(s.Strategies)) }()
 	if err := o.parse(s); err != nil {
 		return err

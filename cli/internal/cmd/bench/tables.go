@@ -6,6 +6,7 @@ import (
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/simulation"
 )
 
 // tables is a [writer] that collects the totals of each run. At the end, it
@@ -21,6 +22,7 @@ type tables struct {
 type row struct {
 	workload, strategy string
 	totals             []bench.Total
+	deploys            []simulation.DeployMoves
 }
 
 func (t *tables) result(r *bench.Result) error {
@@ -30,6 +32,7 @@ func (t *tables) result(r *bench.Result) error {
 		last++
 	}
 	t.rows[last].totals = append(t.rows[last].totals, r.Total)
+	t.rows[last].deploys = append(t.rows[last].deploys, r.Deploys...)
 	return nil
 }
 
@@ -58,6 +61,7 @@ func (t *tables) end() error {
 	for _, note := range t.notes() {
 		text = append(term.Wrap(text, output.Cell{Text: note, Style: output.Faint}), '\n')
 	}
+	text = t.deployTable().Append(text, term)
 	_, err := t.io.Out.Write(text)
 	return err
 }

@@ -88,6 +88,9 @@ members keep their identity, so no partitions move. Compare:
   --members 3 --deploy 'member-*'
   --members 3 --deploy 'member-*' --static
 
+The report shows a whole deploy's moves per partition, with and without the
+consumer's Config.Revision. The lower bound is 1.
+
 An assertion (--assert, or assert: in a scenario) is an expression that must be
 true after every step, including the start. For example:
 
@@ -173,7 +176,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	o.protocols.AddFlags(cmd)
 	flags.BoolVar(&o.failover, "failover", false,
 		"simulate a coordinator failure in the first rebalance that follows the initial assignment")
-	flags.BoolVar(&o.full, "full", false, "show large groups in full")
+	flags.BoolVar(&o.full, "full", false, "show large groups in full, and run large deploys with revisions too")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	o.AddClusterFlags(cmd)
 

@@ -9,12 +9,14 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/cli/internal/source"
 )
 
 // An htmlReport collects the cases for --html.
 type htmlReport struct {
-	wanted bool
-	data   page.Data
+	wanted  bool
+	data    page.Data
+	deploys report.Deploys
 }
 
 // add converts one case's results. It does not retain them.
@@ -31,6 +33,7 @@ func (b *htmlReport) add(out *outcomes) error {
 		}
 		b.data.Tables = append(b.data.Tables, protocols.Table(caption, costs))
 	}
+	b.deploys = append(b.deploys, out.deployTable(source.Prefix(out.name))...)
 	b.data.Add(c)
 	return nil
 }
@@ -43,6 +46,7 @@ func (o *options) writeHTML(r *runner) error {
 		d.Facts = []string{output.Count(n, "case") + "."}
 	}
 	d.Facts = append(d.Facts, r.notes...)
+	r.htmlReport.deploys.AddTo(d)
 	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}

@@ -35,8 +35,9 @@ func (o *options) printJSON(ctx context.Context, r *runner, inputs []source.Case
 			if cases.failed != nil {
 				failed = cases.failed[k]
 			}
-			if err := d.result(cases.name, result, r.own(result), failed, cases.explained[k],
-				cases.costs[k]); err != nil {
+			err = d.result(cases.name, result, r.own(result), failed, cases.explained[k], cases.costs[k],
+				cases.deploys[k])
+			if err != nil {
 				return err
 			}
 		}
@@ -58,7 +59,7 @@ func (o *options) printJSON(ctx context.Context, r *runner, inputs []source.Case
 
 // result encodes r. The other arguments are optional, and each adds a field.
 func (d *document) result(name string, r *simulation.Result, own *ownStrategy, failed []simulation.Failure,
-	asked *explanation.Account, costs []protocols.Costs,
+	asked *explanation.Account, costs []protocols.Costs, deploys []simulation.DeployMoves,
 ) error {
 	d.last = append(d.last, '{')
 	if name != "" {
@@ -94,6 +95,13 @@ func (d *document) result(name string, r *simulation.Result, own *ownStrategy, f
 			return err
 		}
 		d.last = append(append(d.last, `,"load":`...), text...)
+	}
+	if deploys != nil {
+		text, err := json.Marshal(deploys)
+		if err != nil {
+			return err
+		}
+		d.last = append(append(d.last, `,"deploys":`...), text...)
 	}
 	if failed != nil {
 		d.last = appendFailures(d.last, failed)

@@ -27,6 +27,7 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 		dst = report.AppendSummary(dst, r, term)
 	}
 	dst = o.appendUtilisation(dst, c.results, names)
+	dst = c.deployTable("").Append(dst, term)
 	dst = report.AppendCosts(dst, c.results, c.costs, names, o.format == output.Wide, term)
 	return o.appendExplained(dst, c, term)
 }

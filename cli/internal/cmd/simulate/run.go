@@ -26,6 +26,7 @@ type runner struct {
 	question   question
 	protocols  *protocols.Options
 	htmlReport htmlReport
+	full       bool // run even large deploys with revisions
 
 	// The next two fields apply only to a live or imported group.
 	counts bool     // tables show partition counts and ignore lag weights
@@ -121,8 +122,9 @@ type outcomes struct {
 	// explained holds each result's --explain output, or nil.
 	explained []*explanation.Account
 	// costs holds each result's --protocol output, if any.
-	costs [][]protocols.Costs
-	lag   bool // tables show the members' lags
+	costs   [][]protocols.Costs
+	deploys [][]simulation.DeployMoves // by result
+	lag     bool                       // tables show the members' lags
 }
 
 // run runs a case with every strategy.
@@ -139,6 +141,7 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		}
 		out.results, out.explained = append(out.results, s.Recorded), append(out.explained, account)
 		out.costs = append(out.costs, costs)
+		out.deploys = append(out.deploys, nil)
 	}
 	for _, c := range r.strategies {
 		result, err := simulation.Run(ctx, &s.Scenario, c.spec, c.assignor)
@@ -154,6 +157,11 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
+		deploys, err := r.measureDeploys(ctx, s, result, c.assignor)
+		if err != nil {
+			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
+		}
+		out.deploys = append(out.deploys, deploys)
 		out.results, out.explained = append(out.results, result), append(out.explained, account)
 		out.costs = append(out.costs, costs)
 	}
@@ -206,6 +214,7 @@ func run(ctx context.Context, o *options) (err error) {
 	defer func() { err = errors.Join(err, r.close()) }()
 	specs.Attend(o.IO, r.assignors()...)
 	r.question, r.protocols = o.question, &o.protocols
+	r.full = o.full
 	if o.structured() {
 		r.say = func(note string) { o.Say(o.IO.Name + ": " + note) }
 	}

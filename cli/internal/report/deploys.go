@@ -1,0 +1,99 @@
+package report
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// A Deploy is one strategy's moves in a whole deploy.
+type Deploy struct {
+	Name, Strategy string
+	simulation.DeployMoves
+}
+
+// Deploys is a table of deploys. Rows of the same name must be adjacent.
+type Deploys []Deploy
+
+// Append writes the table and its notes after an empty line, unless it is empty.
+func (list Deploys) Append(dst []byte, term output.Terminal) []byte {
+	if len(list) == 0 {
+		return dst
+	}
+	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}}
+	for _, title := range []string{"BOUND", "WITHOUT REVISIONS", "WITH REVISIONS"} {
+		g.Columns = append(g.Columns, output.Column{Title: title, Group: "MOVES PER PARTITION", Right: true})
+	}
+	for i, d := range list {
+		if i == 0 || d.Name != list[i-1].Name {
+			g.Heading(output.Clean(d.Name))
+		}
+		with := output.Cell{Text: "-", Style: output.Faint}
+		if w := d.WithRevisions; w != nil {
+			with = output.Cell{Text: output.Number(w.PerPartition)}
+		}
+		if d.eager() {
+			with.Text += " if cooperative"
+		}
+		name := output.Cell{Text: "  " + output.Clean(d.Strategy)}
+		g.Row(name, output.Cell{Text: "1"}, output.Cell{Text: output.Number(d.PerPartition)}, with)
+	}
+	dst = g.Append(append(dst, '\n'), term)
+	for _, note := range list.notes() {
+		dst = append(term.Wrap(dst, output.Cell{Text: output.Clean(note), Style: output.Faint}), '\n')
+	}
+	return dst
+}
+
+// AddTo adds the table and its notes to a page, unless it is empty.
+func (list Deploys) AddTo(data *page.Data) {
+	if len(list) == 0 {
+		return
+	}
+	t := page.Table{Caption: "Moves per partition in a whole deploy", Columns: []page.Column{
+		{Title: "Deploy"},
+		{Title: "Strategy"},
+		{Title: "Bound", Help: "Each partition of a replaced member must move once."},
+		{Title: "Without revisions", Help: "A deploy's moves, divided by the partitions of the replaced members."},
+		{Title: "With revisions", Help: "A deploy's moves per partition if members set Config.Revision."},
+	}}
+	for _, d := range list {
+		with := page.Unknown()
+		if w := d.WithRevisions; w != nil {
+			with = page.Number(w.PerPartition)
+		}
+		if d.eager() {
+			with.Text = "if cooperative: "
+		}
+		row := []page.Cell{page.Text(d.Name), page.Text(d.Strategy), page.Number(1), page.Number(d.PerPartition), with}
+		t.Rows = append(t.Rows, row)
+	}
+	data.Tables = append(data.Tables, t)
+	data.Facts = append(data.Facts, list.notes()...)
+}
+
+func (d Deploy) eager() bool { return d.WithRevisions != nil && d.WithRevisions.CooperativeForm }
+
+func (d Deploy) dependsOnIDs() bool {
+	name := strings.ToLower(d.Strategy)
+	return d.WithRevisions != nil && (strings.Contains(name, "range") || strings.Contains(name, "roundrobin"))
+}
+
+func (list Deploys) notes() (notes []string) {
+	if slices.ContainsFunc(list, Deploy.eager) {
+		notes = append(notes, "Config.Revision needs a strategy's cooperative form, such as sticky?cooperative.")
+	}
+	if slices.ContainsFunc(list, Deploy.dependsOnIDs) {
+		notes = append(notes, "With revisions, range and roundrobin move more if new member ids sort elsewhere.")
+	}
+	for _, d := range list {
+		note := d.Strategy + ": " + d.Problem
+		if d.Problem != "" && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	return notes
+}
