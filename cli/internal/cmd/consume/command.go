@@ -35,6 +35,7 @@ type options struct {
 	rack       string
 	labels     []string
 	capacity   int32
+	revision   string
 	commit     string
 	session    time.Duration
 	heartbeat  time.Duration
@@ -89,6 +90,10 @@ and --explain are refused. A move waits for --hand-over-after, and not for
 --on-prepare; on an interrupt it waits for at most 10s. The broker sets the
 heartbeat interval, which --heartbeat can only shorten. It also sets the session
 timeout: --session-timeout only says when this member gives up its partitions.
+
+With --revision, a new member waits up to 30s for a member of another revision
+to stop, and takes over its partitions. An interrupted member waits up to 10s
+for a successor. This needs dynamic, cooperative members of a classic group.
 
 After each rebalance, --explain prints why a partition went to its owner. Only
 the group leader knows the reason, so other members print the leader's ID
@@ -172,6 +177,8 @@ version stays in use.`,
 	f.Int32Var(&o.capacity, "capacity", 0,
 		"the member's capacity: it takes `N` times as much load as a member with capacity 1 (default "+
 			"$ASSIGNKIT_CAPACITY, or 1)")
+	f.StringVar(&o.revision, "revision", "",
+		"the member's `REVISION`, so that a rolling deploy moves each partition once (default $ASSIGNKIT_REVISION)")
 	f.BoolVar(&o.measure, "measure-load", false,
 		"measure and report the member's load for 'group describe' and 'simulate', whatever the strategy")
 	f.DurationVar(&o.session, "session-timeout", 0,

@@ -142,6 +142,7 @@ func (o *options) describe(cfg *consumer.Config) error {
 		return cmdutil.Usage("%w", err)
 	}
 	cfg.Rack, cfg.InstanceID, cfg.Capacity = cmp.Or(o.rack, cfg.Rack), cmp.Or(o.static, cfg.InstanceID), cmp.Or(o.capacity, cfg.Capacity)
+	cfg.Revision = cmp.Or(strings.TrimSpace(o.revision), cfg.Revision)
 	if len(o.labels) > 0 {
 		cfg.Labels = map[string]string{}
 	}
