@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/assignkit/assignkit/consumer/internal/leader"
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -27,11 +28,12 @@ type Decision struct {
 
 	by    strategy.Assignor // the assignor that computed the assignment; nil for the last-resort assignor
 	chain strategy.Assignor // has the constraints that the last resort kept
+	roles deploy.Roles
 }
 
 // Explain says why a partition was assigned as it was, like [strategy.Explain].
-// The explanation's Notes include the failures. For an unknown partition,
-// Explain returns a [*strategy.GroupError].
+// The explanation's Notes include the failures, and who waits for whom in a
+// deploy. For an unknown partition, Explain returns a [*strategy.GroupError].
 //
 // Explain runs the assignor a few more times, so call it on your own goroutine,
 // not in [Observer.Observe]. Call it before the assignor is closed.
@@ -52,6 +54,7 @@ func (d *Decision) Explain(ctx context.Context, of strategy.TopicPartition) (e s
 		notes = append(notes, fmt.Sprintf("%s returned no usable assignment (%s): %v", f.Assignor, f.Cause, f.Err))
 	}
 	e.Notes = append(notes, e.Notes...)
+	d.roles.Explain(&e)
 	return e, nil
 }
 
@@ -88,6 +91,6 @@ func decisionOf(p *leader.Plan) *Decision {
 	}
 	return &Decision{
 		Group: p.Group, Assignment: &p.Assignment, Assignor: p.Spec, Failures: p.Failures,
-		Deploy: p.Deploy(), by: p.DecidedBy, chain: p.Chain(),
+		Deploy: p.Deploy(), by: p.DecidedBy, chain: p.Chain(), roles: p.Roles(),
 	}
 }

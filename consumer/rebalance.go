@@ -136,6 +136,7 @@ func (r *rebalanceReporter) record(e *RebalanceEnded, plan *leader.Plan) {
 		if plan != nil {
 			line.SetPlan(plan.Group, &plan.Assignment, plan.Took)
 			line.Spec = plan.Spec
+			line.Deploy = plan.Roles()
 			for _, f := range plan.Failures {
 				line.Failures = append(line.Failures,
 					trace.Failure{Assignor: f.Assignor, Cause: string(f.Cause), Error: f.Err.Error()})

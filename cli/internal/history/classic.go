@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 	"github.com/assignkit/assignkit/strategy"
@@ -95,12 +96,14 @@ func (c *classic) decode(n *Member, m *grouplog.GroupMember, was *classicMember)
 	}
 	if was != nil && bytes.Equal(was.assignment, m.Assignment) {
 		n.Assigned = was.member.Assigned
+		n.Deploy = was.member.Deploy
 		return
 	}
 	given, err := protocol.DecodeAssignment(m.Assignment)
 	if err != nil {
 		n.Problem = err.Error()
 	}
+	n.Deploy = deploy.DecodeRole(given.UserData)
 	n.Assigned = normalise(given.Partitions)
 	for i := range n.Assigned {
 		n.Assigned[i].Topic = c.intern(n.Assigned[i].Topic)
@@ -123,7 +126,7 @@ func same(a, b *Member) bool {
 	return a.ID == b.ID && a.InstanceID == b.InstanceID && a.ClientID == b.ClientID && a.Host == b.Host && a.Rack == b.Rack && a.Pattern == b.Pattern &&
 		a.Session == b.Session && a.Rebalance == b.Rebalance && a.Problem == b.Problem && slices.Equal(a.Topics, b.Topics) &&
 		a.Capacity == b.Capacity && a.Draining == b.Draining && maps.Equal(a.Labels, b.Labels) &&
-		slices.EqualFunc(a.Assigned, b.Assigned, strategy.TopicPartitions.Equal)
+		a.Deploy == b.Deploy && slices.EqualFunc(a.Assigned, b.Assigned, strategy.TopicPartitions.Equal)
 }
 
 // maxPartition bounds partition numbers. Topic sizes are inferred from them, so

@@ -131,7 +131,7 @@ func idle(selected []*Generation) (flags []Flag) {
 		return nil
 	}
 	for _, m := range last.Members {
-		if len(m.Assigned) > 0 || m.Draining {
+		if len(m.Assigned) > 0 || m.Draining || m.Deploy.Name != "" {
 			continue
 		}
 		f := Flag{Kind: Idle, Member: m.ID, From: last, To: last, Times: 1}

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -45,6 +46,7 @@ type Member struct {
 	Pattern                              string   // regular expression subscription, under KIP-848
 	Capacity                             int32    // only assignkit members report capacity, draining and labels
 	Draining                             bool
+	Deploy                               deploy.Role
 	Labels                               map[string]string
 	Session, Rebalance                   time.Duration
 	Assigned                             []strategy.TopicPartitions // sorted

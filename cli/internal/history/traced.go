@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/source/replay"
 	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -79,7 +80,8 @@ func traced(r *trace.Rebalance) *Snapshot {
 	for i := range r.Asked.Members {
 		m := &r.Asked.Members[i]
 		n := &Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(m.Topics)))}
-		n.Capacity, n.Draining, n.Labels = m.Capacity, m.Draining, m.Labels
+		n.Deploy = r.Deploy[m.ID]
+		n.Capacity, n.Draining, n.Labels = m.Capacity, n.Deploy.IsDraining(m.Draining), m.Labels
 		n.Assigned = normalise(r.Answer.Members[m.ID])
 		s.Members = append(s.Members, n)
 	}
@@ -120,7 +122,10 @@ func (h *History) WriteTrace(out io.Writer) (lines int, err error) {
 		lines++
 		r := &trace.Rebalance{
 			Time: g.Time, Group: h.Group, Generation: g.Generation, Assignor: g.Assignor, Reason: g.Reason,
-			Member: g.Leader, Leader: g.Leader != "", Asked: asked, Answer: given,
+			Member: g.Leader, Leader: g.Leader != "", Asked: asked, Answer: given, Deploy: deploy.Roles{},
+		}
+		for _, m := range g.Members {
+			r.Deploy.Add(m.ID, m.Deploy)
 		}
 		if g.Offset >= 0 {
 			r.Source = trace.SourceRecords

@@ -205,7 +205,7 @@ func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 		to := &g.Members[i]
 		*to = strategy.Member{
 			ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: m.Topics, Generation: strategy.NoGeneration,
-			Capacity: m.Capacity, Draining: m.Draining, Labels: m.Labels,
+			Capacity: m.Capacity, Draining: m.Deploy.SeemsDraining(m.Draining), Labels: m.Labels,
 		}
 		if old := had[m.Key()]; old != nil && len(old.Assigned) > 0 {
 			to.Owned, to.Generation = old.Assigned, before.Generation

@@ -22,7 +22,7 @@ var eventFlags = []struct {
 	{"restart", "restart the members with these `NAMES`, all at once",
 		patterns(func(p []string) simulation.Event { return simulation.Restart{Members: p} })},
 	{"deploy", "replace members one by one: `NAMES`[,surge=N][,max-unavailable=N]; with --static they keep their " +
-		"identity", deploy},
+		"identity", deployEvent},
 	{"grow", "grow topics to N partitions, or by +N: `TOPIC=N`,...", grow},
 	{"create", "create topics with N partitions: `TOPIC=N`,...", create},
 	{"delete", "delete the `TOPICS`",
@@ -94,7 +94,7 @@ func grow(text string) (simulation.Event, error) {
 	return e, nil
 }
 
-func deploy(text string) (simulation.Event, error) {
+func deployEvent(text string) (simulation.Event, error) {
 	items, err := List(text)
 	if err != nil {
 		return nil, err

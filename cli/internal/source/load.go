@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source/replay"
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -33,6 +34,8 @@ type Case struct {
 	Past      *replay.Past
 	Anonymous []byte  // the anonymised trace, if Options.Anonymise is set
 	Origin    *Origin // nil unless the group is live or imported
+
+	roles deploy.Roles // see Roles
 }
 
 // Load returns the cases that the command line names, at least one, with the
@@ -55,6 +58,7 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 		for _, e := range o.Events {
 			s.Events = append(s.Events, inputs[i].resolve(e))
 		}
+		o.applyDeploy(&inputs[i])
 		if err := o.checkSubscriptions(s); err != nil {
 			return nil, err
 		}

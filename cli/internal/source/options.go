@@ -44,6 +44,7 @@ type Options struct {
 
 	Empty      string // the name of a flag that was given an empty value
 	AnyMembers bool   // accept a group without members
+	KeepRoles  bool   // members that wait in a deploy keep waiting, unless there are events
 	Counts     bool   // the output counts partitions unless --weights is given
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -30,6 +31,7 @@ type Origin struct {
 	LoadErr error
 
 	clientIDs map[string]string // client IDs, keyed by member ID
+	roles     deploy.Roles
 }
 
 func (origin *Origin) addClient(member, instance, client string) {

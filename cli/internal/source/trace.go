@@ -45,7 +45,7 @@ func (o *Options) importTrace(file string, text io.Reader) ([]Case, error) {
 	}
 	o.Say(fmt.Sprintf("%s: group %s as of generation %d, recorded at %s; use --trace to replay the earlier generations",
 		o.IO.Name, output.Clean(p.Group), p.Last, p.To.Format(time.RFC3339)))
-	origin := &Origin{}
+	origin := &Origin{roles: p.Deploy}
 	if n := len(p.Assignors); n > 0 {
 		origin.Protocol = p.Assignors[n-1]
 	}

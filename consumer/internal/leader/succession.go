@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/succession"
 	"github.com/assignkit/assignkit/strategy"
@@ -33,4 +34,13 @@ func (p *Plan) Deploy() map[string]string {
 		texts[id] = role.String()
 	}
 	return texts
+}
+
+// Roles is like Deploy, for traces and explanations.
+func (p *Plan) Roles() deploy.Roles {
+	roles := deploy.Roles{}
+	for id, role := range p.roles {
+		roles.Add(id, deploy.RoleOf(role))
+	}
+	return roles
 }

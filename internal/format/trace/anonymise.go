@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -49,6 +50,7 @@ var public = map[string][]string{
 	"source":   {SourceRecords, SourceLog},
 	"protocol": {ProtocolConsumer},
 	"mode":     {"eager", "cooperative"},
+	"role":     {deploy.AwaitsPredecessor, deploy.AwaitsSuccessor, deploy.Successor, deploy.Predecessor},
 	"callback": {"assign", "revoke", "lost"},
 	"cause":    {string(strategy.CausePanic), string(strategy.CauseError), string(strategy.CauseDeadline), string(strategy.CauseInvalid)},
 	"reason":   {string(strategy.ReasonWithheld), string(strategy.ReasonIneligible), string(strategy.ReasonLimit), string(strategy.ReasonDraining)},
@@ -107,6 +109,10 @@ func (p pseudonyms) line(r *Rebalance) *Rebalance {
 	}
 	for _, f := range r.Failures {
 		c.Failures = append(c.Failures, Failure{Assignor: p.assignor(f.Assignor), Cause: p.of("cause", f.Cause)})
+	}
+	c.Deploy = keys(p, "member", r.Deploy)
+	for id, role := range c.Deploy {
+		c.Deploy[id] = deploy.Role{Name: p.of("role", role.Name), Partner: p.of("member", role.Partner)}
 	}
 	if r.Asked != nil {
 		c.Asked = p.group(r.Asked)

@@ -14,7 +14,7 @@ import (
 
 // secret is a trace line in which every name and free-text field contains an X.
 const secret = `{"v":1,"kind":"rebalance","source":"records","time":"2026-01-02T03:00:01Z","group":"X","generation":2,"assignor":"cooperative-X","mode":"cooperative",` +
-	`"protocol":"consumer",` +
+	`"protocol":"consumer","deploy":{"Xa":{"role":"predecessor","partner":"Xb"}},` +
 	`"reason":"X","member":"Xb","instance":"X","leader":true,"leader_id":"Xb","joined_ms":1,"took_ms":2,"assign_ms":3,"strategy":"rules:X","X":"X",` +
 	`"assigned":{"Xt":[0]},"added":{"Xt":[0]},"removed":{"Xt":[1]},"kept":{"Xt":[0]},"lost":{"Xt":[1]},` +
 	`"callbacks":[{"callback":"lost","partitions":{"Xt":[1]},"ms":1,"error":"X"}],"failures":[{"assignor":"X","cause":"error","error":"X"}],` +

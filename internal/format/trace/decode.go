@@ -1,11 +1,12 @@
 package trace
 
 import (
-	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/internal/format/jsonscan"
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -90,6 +91,8 @@ func (d *decoder) field(r *Rebalance, key string) (read func() error, known bool
 		return set(&r.AssignMS, d.float), true
 	case "failures":
 		return func() (err error) { r.Failures, err = jsonscan.List(&d.Reader, d.failure); return err }, true
+	case "deploy":
+		return set(&r.Deploy, d.roles), true
 	case "asked":
 		return set(&r.Asked, d.asked), true
 	case "answer":
@@ -138,6 +141,32 @@ func (d *decoder) failure() (f Failure, err error) {
 	return f, err
 }
 
+func (d *decoder) roles() (deploy.Roles, error) {
+	if d.Null() {
+		return nil, nil
+	}
+	roles := deploy.Roles{}
+	err := d.Object(pathStep, func(member string) error {
+		r, err := d.role()
+		roles.Add(member, r)
+		return err
+	})
+	return roles, err
+}
+
+func (d *decoder) role() (r deploy.Role, err error) {
+	err = d.Object(pathStep, func(key string) error {
+		switch key {
+		case "role":
+			return set(&r.Name, d.ReadString)()
+		case "partner":
+			return set(&r.Partner, d.ReadString)()
+		}
+		return d.skip()
+	})
+	return r, err
+}
+
 // asked decodes the "asked" field, which holds the assignor's input. An error
 // has the position where the value starts, and a JSON path within it.
 func (d *decoder) asked() (*strategy.Group, error) {
@@ -172,7 +201,8 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 				list, err := d.partitions()
 				for _, tp := range list {
 					for _, p := range tp.Partitions {
-						a.Unassigned = append(a.Unassigned, strategy.Unassigned{Topic: tp.Topic, Partition: p, Reason: strategy.Reason(reason)})
+						u := strategy.Unassigned{Topic: tp.Topic, Partition: p, Reason: strategy.Reason(reason)}
+						a.Unassigned = append(a.Unassigned, u)
 					}
 				}
 				return err
@@ -197,7 +227,7 @@ func (d *decoder) partitions() (Partitions, error) {
 		}
 		return err
 	})
-	slices.SortFunc(out, func(a, b strategy.TopicPartitions) int { return bytes.Compare([]byte(a.Topic), []byte(b.Topic)) })
+	slices.SortFunc(out, func(a, b strategy.TopicPartitions) int { return cmp.Compare(a.Topic, b.Topic) })
 	return out, err
 }
 

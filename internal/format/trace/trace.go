@@ -15,6 +15,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -71,6 +72,9 @@ type Rebalance struct {
 	Spec     string    `json:"strategy,omitempty"` // the assignor's specification or name; "" if same as Assignor
 	AssignMS float64   `json:"assign_ms,omitempty"`
 	Failures []Failure `json:"failures,omitempty"`
+	// Deploy says who waits for whom. In Asked, a new member that waits is
+	// draining, and a stopping member that waits may not be.
+	Deploy deploy.Roles `json:"deploy,omitempty"`
 
 	// Asked is the assignor's input, without user data, or nil in a follower's
 	// line. Answer is the assignor's result, or nil if the assignor failed.

@@ -94,6 +94,7 @@ func (r *Report) addFindings(w *watched, o *Options) {
 	for _, remark := range g.Remarks {
 		r.Notes = append(r.Notes, fmt.Sprintf("group %s: %s", g.Name, remark))
 	}
+	r.noteDeploy(g)
 	if len(assignors) > 0 && len(g.Members) > 0 && g.Protocol != "" && !slices.Contains(assignors, g.Protocol) {
 		hint := ""
 		if g.Type == live.Consumer {
@@ -138,6 +139,16 @@ func (r *Report) addFindings(w *watched, o *Options) {
 	w.reportLag(lasted, found)
 	if !slices.Contains(o.Ignore, string(Unbalanced)) {
 		r.addBalance(g, found)
+	}
+}
+
+func (r *Report) noteDeploy(g *live.Group) {
+	facts := g.Deploy.Sentences(2)
+	if n := len(g.Revisions()); n > 1 {
+		facts = slices.Insert(facts, 0, fmt.Sprintf("members have %d revisions", n))
+	}
+	if len(facts) > 0 {
+		r.Notes = append(r.Notes, "group "+g.Name+": a deploy is under way: "+strings.Join(facts, "; "))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -19,6 +20,8 @@ type watched struct {
 	// poll so far found a rebalance in progress.
 	settled *live.Group
 	err     error // error of the last poll
+
+	firstRevisions, revisions deploy.Revisions // as first and last seen outside a rebalance
 
 	began, polled time.Time
 	movingSince   time.Time // when the latest rebalance was first seen
@@ -72,7 +75,10 @@ func (w *watched) update(r live.Result, now time.Time, all bool) {
 		if w.last.Moving() || g.Epoch != w.last.Epoch || !slices.EqualFunc(g.Members, w.last.Members, sameID) {
 			w.rebalances++
 		}
-		w.settled = g
+		w.settled, w.revisions = g, g.Revisions()
+		if len(w.firstRevisions) == 0 {
+			w.firstRevisions = w.revisions
+		}
 	case !w.last.Moving():
 		w.movingSince = now
 	}
@@ -134,8 +140,8 @@ func (w *watched) stalled(least time.Duration) map[string][]strategy.TopicPartit
 }
 
 // churn counts the observed rebalances, except those explained by a change in
-// the group's size.
+// the group's size or revisions.
 func (w *watched) churn() int {
 	growth := len(w.last.Members) - len(w.first.Members)
-	return w.rebalances - max(growth, -growth)
+	return w.rebalances - max(growth, -growth, w.revisions.RebalancesSince(w.firstRevisions))
 }

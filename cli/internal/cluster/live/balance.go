@@ -22,6 +22,7 @@ type Balance struct {
 // members' subscriptions allow.
 func (g *Group) Balance() (*Balance, error) {
 	group := g.Strategy()
+	g.discountDeploy(group.Members)
 	now := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
 	for i := range group.Members {
 		now.Members[group.Members[i].ID] = group.Members[i].Owned

@@ -10,6 +10,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -163,6 +164,7 @@ func (g *Group) classicMembers(d *sarama.GroupDescription) {
 		joined = append(joined, protocol.JoinMember{ID: id, InstanceID: text(m.GroupInstanceId), Metadata: m.MemberMetadata})
 	}
 	join := protocol.DecodeJoin(d.Protocol, joined)
+	g.Deploy = deploy.Roles{}
 	remarks := map[string]protocol.Remark{}
 	for _, r := range join.Remarks {
 		remarks[r.Member] = r
@@ -173,6 +175,7 @@ func (g *Group) classicMembers(d *sarama.GroupDescription) {
 		m := classicMember(d.Members[said.ID])
 		m.Rack, m.Topics = said.Rack, said.Topics
 		m.Labels, m.Capacity, m.Draining = said.Labels, said.Capacity, said.Draining
+		m.Revision = join.Rollouts[m.ID].Revision
 		if r, ok := remarks[m.ID]; ok {
 			m.Problem, m.SetAside = r.Err.Error(), r.SetAside || errors.Is(r.Err, protocol.ErrNoMetadata)
 		}
@@ -182,6 +185,7 @@ func (g *Group) classicMembers(d *sarama.GroupDescription) {
 			g.Remarks = append(g.Remarks, fmt.Sprintf("member %q: cannot decode its assignment: %v", m.ID, err))
 		}
 		m.Owned = tidy(given.Partitions)
+		g.Deploy.Add(m.ID, deploy.DecodeRole(given.UserData))
 		g.Members = append(g.Members, m)
 	}
 }

@@ -3,6 +3,7 @@ package live
 import (
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -32,7 +33,8 @@ type Group struct {
 	// for a classic group, whose generation brokers do not report.
 	Epoch       int32
 	Coordinator Broker
-	Members     []Member // sorted by [strategy.Member.Compare]
+	Members     []Member     // sorted by [strategy.Member.Compare]
+	Deploy      deploy.Roles // who waits for whom
 	// Topics lists the topics that are subscribed, are assigned or have
 	// committed offsets, sorted by name.
 	Topics []Topic
@@ -71,6 +73,7 @@ type Member struct {
 	Labels   map[string]string
 	Capacity int32 // the member's relative capacity; 0 counts as 1
 	Draining bool
+	Revision string
 
 	// SetAside means that the member's subscription could not be decoded.
 	// Problem describes any defect in its metadata.

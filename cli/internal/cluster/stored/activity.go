@@ -12,6 +12,8 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/group/deploy"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -32,6 +34,8 @@ type Activity struct {
 	seen        map[string]bool // ids of the KIP-848 members seen so far
 	commits     map[strategy.TopicPartition]*commits
 	interval    time.Duration // longest commit interval of any partition; 0 until computed, -1 if unknown
+
+	firstRevisions, revisions deploy.Revisions // of the first and the latest classic generation with members
 }
 
 // commits holds a partition's recent commit history.
@@ -134,6 +138,7 @@ func (a *Activity) Add(e *Entry) {
 		}
 		a.generation, a.members = r.State.Generation, len(r.State.Members)
 		a.cooperative = a.cooperative || strings.HasPrefix(r.State.Protocol, "cooperative-")
+		a.addRevisions(r.State)
 	case r.Kind == grouplog.ConsumerGroup && !r.Deleted:
 		a.Rebalances++
 	case r.Kind == grouplog.ConsumerMember && r.Deleted:
@@ -145,13 +150,29 @@ func (a *Activity) Add(e *Entry) {
 	}
 }
 
-// Churn counts the rebalances, except those explained by a change in the
-// group's size.
-func (a *Activity) Churn() int {
-	if a.cooperative && a.growth > 0 {
-		return a.Rebalances - 2*a.growth
+func (a *Activity) addRevisions(g *grouplog.GroupValue) {
+	if len(g.Members) == 0 {
+		return
 	}
-	return a.Rebalances - max(a.growth, -a.growth)
+	a.revisions = deploy.Revisions{}
+	for i := range g.Members {
+		s, _ := protocol.DecodeSubscription(g.Members[i].Subscription) // a malformed one has no revision
+		u, _, _ := protocol.DecodeUserData(s.UserData)
+		a.revisions[u.Rollout.Revision]++
+	}
+	if a.firstRevisions == nil {
+		a.firstRevisions = a.revisions
+	}
+}
+
+// Churn counts the rebalances, except those explained by a change in the
+// group's size or revisions.
+func (a *Activity) Churn() int {
+	scaling := max(a.growth, -a.growth)
+	if a.cooperative && a.growth > 0 {
+		scaling *= 2
+	}
+	return a.Rebalances - max(scaling, a.revisions.RebalancesSince(a.firstRevisions))
 }
 
 // Overdue returns the time at which a partition's next commit counts as late.

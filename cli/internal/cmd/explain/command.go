@@ -51,7 +51,8 @@ Step 0 is the start, before any event.
 
 For a running group, the command explains what the strategy would do if the
 group rebalanced now. By default, tables use the group's own strategy, while
-JSON and YAML use sticky.
+JSON and YAML use sticky. In a deploy with revisions, the output also says who
+waits for whom.
 
 If a strategy does not report its reasons, the command infers them from the
 group and the assignment. The output then says that the reasons are inferred.
@@ -67,7 +68,7 @@ const example = `  assignctl explain --topics orders=12 --members 3 --join 1 \
 
 // NewCommand returns the command.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
-	opts := &options{Options: source.Options{IO: io}}
+	opts := &options{Options: source.Options{IO: io, KeepRoles: true}}
 	cmd := &cobra.Command{
 		Use:     "explain --topic TOPIC --partition N [GROUP|SCENARIO.yaml|CASES.jsonl|-]",
 		Short:   "Explain why a partition is assigned to its owner",
@@ -171,6 +172,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
+	inputs[0].Roles(o.step).Explain(&account.Explanation)
 	id, ambiguous := membername.One(o.member, inputs[0].Names())
 	if id == "" || account.Ask(id) != nil { // a simulated restart may have changed the member's id
 		if err := account.Ask(o.member); err != nil {

@@ -46,7 +46,8 @@ the command that makes the broker assign them.
   behind      lag keeps growing although offsets advance
   missing     none of the group's topics exists
   assignor    the group uses an assignor that --expect-assignor does not list
-  unstable    5 or more rebalances in 10 minutes, not counting scaling
+  unstable    5 or more rebalances in 10 minutes, not counting scaling or
+              the progress of a deploy with revisions
   empty       the group has lag, but no members and no commits
   unbalanced  partition counts could be more even, under range, roundrobin,
               sticky or uniform; load and custom strategies are not judged

@@ -3,6 +3,7 @@ package group
 import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/judge"
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -53,6 +54,9 @@ type memberDoc struct {
 	Problem    string             `json:"problem,omitempty"`
 
 	Utilisation *float64 `json:"utilisation,omitempty"`
+
+	Revision string      `json:"revision,omitempty"`
+	Deploy   deploy.Role `json:"deploy,omitzero"`
 }
 
 type topicDoc struct {
@@ -89,6 +93,7 @@ func groupDocument(g *live.Group, c *live.Balance) description {
 			ID: m.ID, Instance: m.InstanceID, ClientID: m.ClientID, Host: m.Host, Rack: m.Rack, Epoch: epoch(m.Epoch),
 			Topics: append([]string{}, m.Topics...), Pattern: m.Pattern, Labels: m.Labels, Partitions: m.Count(), Lag: lags[i],
 			Assignment: byTopic(m.Owned), SetAside: m.SetAside, Problem: m.Problem, Utilisation: utilisation(g, i),
+			Revision: m.Revision, Deploy: g.Deploy[m.ID],
 		}
 		switch {
 		case m.Draining:

@@ -46,6 +46,11 @@ var memberColumns = []struct {
 		show: func(m *live.Member) bool { return m.Capacity > 1 || m.Draining },
 	},
 	{
+		Column: output.Column{Title: "REVISION"},
+		cell:   func(r *report, i int) output.Cell { return dash(r.group.Members[i].Revision) },
+		show:   func(m *live.Member) bool { return m.Revision != "" },
+	},
+	{
 		Column: output.Column{Title: "LABELS"}, cell: labelsCell,
 		show: func(m *live.Member) bool { return len(m.Labels) > 0 }, wide: true,
 	},

@@ -24,7 +24,8 @@ func memberRemarks(g *live.Group) (remarks []string) {
 		if m.SetAside {
 			continue
 		}
-		if understood++; m.Count() == 0 && !m.Draining {
+		understood++
+		if m.Count() == 0 && !m.Draining && g.Deploy[m.ID].Name == "" {
 			idle++
 		}
 		for _, topic := range m.Topics {

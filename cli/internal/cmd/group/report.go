@@ -58,6 +58,7 @@ func (r *report) append(dst []byte) []byte {
 	dst = r.stateGrid().Append(dst, r.term)
 	dst = r.appendLine(append(dst, '\n'), output.Plain, r.summary())
 	dst = r.appendWarnings(r.appendLoad(dst))
+	dst = r.appendDeploy(dst)
 	if len(r.group.Members) > 0 {
 		dst = r.memberGrid().Append(append(dst, '\n'), r.term)
 	}
@@ -68,6 +69,18 @@ func (r *report) append(dst []byte) []byte {
 		} else {
 			dst = r.partitionGrid().Append(dst, r.term)
 		}
+	}
+	return dst
+}
+
+// appendDeploy says who waits for whom.
+func (r *report) appendDeploy(dst []byte) []byte {
+	limit := truncatedRows
+	if r.full {
+		limit = len(r.group.Members)
+	}
+	for _, text := range r.group.Deploy.Sentences(limit) {
+		dst = r.appendLine(dst, output.Plain, "deploy: "+r.names.Within(text))
 	}
 	return dst
 }

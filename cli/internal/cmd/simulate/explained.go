@@ -5,6 +5,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
+	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -24,12 +25,18 @@ func (q *question) parse(text string) error {
 // explain explains the partition's final owner, or returns nil without
 // --explain. The assignor is nil if the result was recorded in a trace.
 func (q *question) explain(
-	ctx context.Context, r *simulation.Result, a strategy.Assignor,
+	ctx context.Context, s *source.Case, r *simulation.Result, a strategy.Assignor,
 ) (*explanation.Account, error) {
 	if q.of == nil {
 		return nil, nil
 	}
-	return explanation.Of(ctx, r, a, len(r.Steps)-1, *q.of)
+	last := len(r.Steps) - 1
+	account, err := explanation.Of(ctx, r, a, last, *q.of)
+	if err != nil {
+		return nil, err
+	}
+	s.Roles(last).Explain(&account.Explanation)
+	return account, nil
 }
 
 // appendExplained writes the --explain output for each strategy.

@@ -131,7 +131,7 @@ type outcomes struct {
 func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 	out := &outcomes{name: s.Name}
 	if s.Recorded != nil {
-		account, err := r.question.explain(ctx, s.Recorded, nil)
+		account, err := r.question.explain(ctx, s, s.Recorded, nil)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
@@ -149,7 +149,7 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
 		r.noteMissing(s, c, result.Steps)
-		account, err := r.question.explain(ctx, result, c.assignor)
+		account, err := r.question.explain(ctx, s, result, c.assignor)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -26,7 +27,7 @@ func (p *Past) build(lines []*trace.Rebalance) {
 			answer = renamedAnswer(r.Answer, group, names)
 		}
 		complete = complete && r.Answer != nil
-		moment := Moment{Generation: r.Generation, Time: r.Time}
+		moment := Moment{Generation: r.Generation, Time: r.Time, Deploy: deploy.Roles{}}
 		if i == 0 {
 			p.Scenario.Group = *group
 			p.Answers, p.Moments = append(p.Answers, nil), append(p.Moments, moment)
@@ -36,10 +37,16 @@ func (p *Past) build(lines []*trace.Rebalance) {
 			p.Answers, p.Moments = append(p.Answers, nil), append(p.Moments, moment)
 		}
 		p.Moments[len(p.Moments)-1].Assignor = r.Assignor
+		maps.Copy(p.Moments[len(p.Moments)-1].Deploy, r.Deploy) // only static members are renamed
 		rounds := &p.Answers[len(p.Answers)-1]
 		*rounds = append(*rounds, answer)
 		before, p.Now = group, after(group, r.Answer, &answer)
 		followUp = answer.Withholds()
+	}
+	p.Deploy = lines[len(lines)-1].Deploy
+	for i := range p.Now.Members {
+		m := &p.Now.Members[i]
+		m.Draining = p.Deploy[m.ID].IsDraining(m.Draining)
 	}
 	if !complete {
 		p.Answers = nil

@@ -60,6 +60,7 @@ func (g *Generations) Add(file string, r *trace.Rebalance) error {
 	}
 	kept := &trace.Rebalance{
 		Source: r.Source, Time: r.Time, Group: r.Group, Generation: r.Generation, Assignor: r.Assignor, Member: r.Member, Asked: r.Asked, Answer: r.Answer,
+		Deploy: r.Deploy,
 	}
 	if at > g.first {
 		share(kept.Asked, g.list[at-1])

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -43,13 +44,16 @@ type Past struct {
 	// The Now field holds the group after the last generation's assignment has
 	// been applied.
 	Now strategy.Group
+	// Deploy has the roles of the last generation.
+	Deploy deploy.Roles
 }
 
 // A Moment locates a step in the trace.
 type Moment struct {
 	Generation int32
 	Time       time.Time
-	Assignor   string // the protocol name in the step's last generation
+	Assignor   string       // the protocol name in the step's last generation
+	Deploy     deploy.Roles // each member's last role in the step's generations
 }
 
 // A SizeError says that a group's history exceeds a size limit.

@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+// awaitOutput repeats a command until it succeeds with output that matches all
+// patterns. It ignores line breaks and alignment.
+func awaitOutput(t *testing.T, command string, patterns ...string) (text string) {
+	t.Helper()
+	defer func() { t.Logf("%s: %s", command, text) }()
+	embeddedtest.Eventually(t, command, func() bool {
+		var out printed
+		code := Main(t.Context(), strings.Fields(command), Streams{In: strings.NewReader(""), Out: &out, Err: &out})
+		text = strings.Join(strings.Fields(out.String()), " ")
+		for _, pattern := range patterns {
+			if !regexp.MustCompile(pattern).MatchString(text) {
+				return false
+			}
+		}
+		return code == exitOK
+	})
+	return text
+}
+
+func TestToolsDuringADeploy(t *testing.T) {
+	t.Setenv("ASSIGNKIT_REVISION", "v1")
+	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 4})
+	live := " --group g --brokers " + strings.Join(cluster.Addrs(), ",")
+	trace := filepath.Join(t.TempDir(), "trace.jsonl")
+	old, stopOld := member(t, cluster, "--explain orders:3 --trace "+trace)
+	awaitOutput(t, "group describe"+live, "REVISION", " v1 ", "orders:0-3")
+	member(t, cluster, "--revision v2")
+
+	const waits = "waits for a member of another revision to stop"
+	described := awaitOutput(t, "group describe"+live, " v2 ", waits, "optimally balanced")
+	past := awaitOutput(t, "history --group g --trace "+trace, "2 generations")
+	if strings.Contains(described+past, "idle") {
+		t.Error("a member that waits is called idle")
+	}
+	awaitOutput(t, "group describe -o json"+live, `"revision":"v2","deploy":{"role":"awaits_predecessor"}`)
+	awaitOutput(t, "group check"+live, "a deploy is under way", waits)
+	awaitOutput(t, "simulate"+live, "a deploy is under way")
+	for _, from := range []string{live, " --trace " + trace, " --import " + trace} {
+		awaitOutput(t, "explain --topic orders:3"+from, "keeps orders-3", "no: waiting", "decided by: deploy", waits)
+	}
+
+	stopOld()
+	if !strings.Contains(old.String(), "to its successor") {
+		t.Errorf("the leader explains:\n%s", old)
+	}
+	awaitOutput(t, "explain --topic orders:3 --trace "+trace, "to its successor", "hands over to")
+}
