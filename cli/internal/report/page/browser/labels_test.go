@@ -38,7 +38,7 @@ func TestRealIDs(t *testing.T) {
 		t.Errorf("ends of labels: %q", ends)
 	}
 	summary := eval[[]string](b,
-		`[...document.querySelector('table').tBodies[0].rows[0].cells].map(c => c.textContent)`)
+		`[...document.querySelector('.case table').tBodies[0].rows[0].cells].map(c => c.textContent)`)
 	chart := eval[string](b, `document.querySelector('[data-kind=moves] svg').getAttribute('aria-label')`)
 	if want := summary[2] + " after the start and 1 at the start"; summary[1] != "1" || !strings.Contains(chart, want) {
 		t.Errorf("the table has %q, the chart %q", summary, chart)

@@ -70,7 +70,8 @@ func TestNumbers(t *testing.T) {
 			}
 			b := open(t, file)
 			got := eval[[][][]string](b, `[...document.querySelectorAll('.steps tbody')].map(t => [...t.rows].map(r => [...r.cells].map(`+number+`)))`)
-			summary := eval[[][]string](b, `[...document.querySelector('table').tBodies[0].rows].map(r => [...r.cells].map(`+number+`))`)
+			summary := eval[[][]string](b,
+				`[...document.querySelector('.case tbody').rows].map(r => [...r.cells].map(`+number+`))`)
 			if len(got) != len(want.Results) || len(summary) != len(want.Results) {
 				t.Fatalf("%d tables of steps, %d rows of strategies", len(got), len(summary))
 			}
