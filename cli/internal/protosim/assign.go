@@ -142,7 +142,8 @@ func (c *classic) encode(
 		if err != nil && handover.CanPostpone(join) {
 			return nil, err
 		}
-		a, hints = handover.Arrange(join, group, a, units, handover.Timing{Heartbeat: c.cfg.Heartbeat})
+		timing := handover.Timing{Heartbeat: c.cfg.Heartbeat}
+		a, hints = handover.Arrange(join, group, a, handover.Policy{Units: units}, timing)
 	}
 	out, err := join.EncodeAssignments(group.Generation, a, hints)
 	if err != nil {

@@ -8,9 +8,10 @@ import (
 // A postponer chooses the moves that must wait until the new owner has
 // prepared.
 type postponer struct {
-	join  *protocol.Join
-	table *strategy.Table
-	units strategy.UnitProvider // may be nil
+	join   *protocol.Join
+	table  *strategy.Table
+	units  strategy.UnitProvider // may be nil
+	within strategy.Constraints
 
 	prepares  map[string]bool
 	done      map[move]bool
@@ -24,9 +25,9 @@ type move struct {
 	partition strategy.TopicPartition
 }
 
-func newPostponer(j *protocol.Join, t *strategy.Table, units strategy.UnitProvider) *postponer {
+func newPostponer(j *protocol.Join, t *strategy.Table, policy Policy) *postponer {
 	p := &postponer{
-		join: j, table: t, units: units,
+		join: j, table: t, units: policy.Units, within: policy.Within,
 		prepares: map[string]bool{}, done: map[move]bool{}, releasing: map[strategy.TopicPartition]bool{},
 	}
 	for i, prep := range j.Preparations {
@@ -77,47 +78,6 @@ func (p *postponer) postpone(a *strategy.Assignment) map[strategy.TopicPartition
 		postponed[at] = t.Group.Members[ownerOf(t, at)].ID
 	}
 	return postponed
-}
-
-// detours chooses temporary owners for partitions whose new owner has not
-// prepared yet. The temporary owner is another member that has already prepared
-// the partition. Partitions that move as a unit never get a temporary owner.
-func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]string {
-	t, prepared := p.table, map[strategy.TopicPartition]string{}
-	for i, prep := range p.join.Preparations {
-		for _, at := range flatten(prep.Done) {
-			topic, known := t.Topic(at.Topic)
-			if known && (ownerOf(t, at) == strategy.NoOwner || p.releasing[at]) &&
-				t.Subscribed(i, topic) && !p.join.Members[i].Draining {
-				prepared[at] = p.join.Members[i].ID
-			}
-		}
-	}
-	if len(prepared) == 0 {
-		return nil
-	}
-	waiting := map[string][]strategy.TopicPartition{}
-	consider := func(to string, at strategy.TopicPartition) {
-		topic, _ := t.Topic(at.Topic)
-		if prepared[at] != "" && p.prepares[to] && !p.done[move{to: to, partition: at}] && p.unit(topic, at) == "" {
-			waiting[to] = append(waiting[to], at)
-		}
-	}
-	for to, list := range a.Members {
-		for _, at := range flatten(list) {
-			if ownerOf(t, at) == strategy.NoOwner { // skip a partition that stays with its current owner
-				consider(to, at)
-			}
-		}
-	}
-	for _, u := range a.Unassigned {
-		consider(u.For, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
-	}
-	detours := map[strategy.TopicPartition]string{}
-	for _, at := range reportable(a, waiting) {
-		detours[at] = prepared[at]
-	}
-	return detours
 }
 
 func (p *postponer) unit(topic int, at strategy.TopicPartition) string {

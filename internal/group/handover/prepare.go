@@ -1,7 +1,6 @@
 package handover
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -14,8 +13,7 @@ import (
 // released by its owner. A sticky assignor then confirms that move instead of
 // choosing another. If no member is preparing, Pin returns g.
 func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
-	preparing := func(p protocol.Preparation) bool { return len(p.Running)+len(p.Done) > 0 }
-	if !slices.ContainsFunc(j.Preparations, preparing) {
+	if !IsPreparing(j) {
 		return g
 	}
 	t, err := strategy.Tabulate(g)
@@ -41,14 +39,20 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 	return pinned
 }
 
+// A Policy is what [Arrange] must respect of an assignor. The zero value sets no
+// condition.
+type Policy struct {
+	Units  strategy.UnitProvider // the partitions of each unit are postponed together
+	Within strategy.Constraints  // these hold for temporary owners too
+}
+
 // Arrange returns the assignment to send, and each member's hints. It postpones
 // a move until the new owner has finished OnPrepare, so the old owner keeps the
 // partition. Other moves are announced.
 //
-// The arguments g and a are the assignor's input and result. If units is not
-// nil, the partitions of each unit are postponed together.
+// The arguments g and a are the assignor's input and result.
 func Arrange(
-	j *protocol.Join, g *strategy.Group, a *strategy.Assignment, units strategy.UnitProvider, timing Timing,
+	j *protocol.Join, g *strategy.Group, a *strategy.Assignment, policy Policy, timing Timing,
 ) (*strategy.Assignment, map[string]protocol.UserData) {
 	if !CanPostpone(j) {
 		return a, Announce(j, g, a, timing)
@@ -57,8 +61,10 @@ func Arrange(
 	if err != nil {
 		return a, nil // unreachable, as the assignor has already accepted the group
 	}
-	p := newPostponer(j, t, units)
-	postponed, detours := p.postpone(a), p.detours(a)
+	p := newPostponer(j, t, policy)
+	detours := p.detours(a)
+	a = redirected(a, detours)
+	postponed := p.postpone(a)
 	kept, prepare := map[string][]strategy.TopicPartition{}, map[string][]strategy.TopicPartition{}
 	sent := *a
 	sent.Members, sent.Unassigned = map[string][]strategy.TopicPartitions{}, nil
@@ -69,7 +75,6 @@ func Arrange(
 			kept[owner], prepare[u.For] = append(kept[owner], at), append(prepare[u.For], at)
 			continue
 		}
-		u.For = cmp.Or(detours[at], u.For)
 		sent.Unassigned = append(sent.Unassigned, u)
 	}
 	for id, list := range a.Members {
@@ -110,6 +115,13 @@ func Arrange(
 func CanPostpone(j *protocol.Join) bool {
 	return slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool { return p.Enabled }) &&
 		!slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool { return !p.Known })
+}
+
+// IsPreparing reports whether a member is preparing a partition, or has prepared one.
+func IsPreparing(j *protocol.Join) bool {
+	return slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool {
+		return len(p.Running)+len(p.Done) > 0
+	})
 }
 
 // ownerOf returns the index of a partition's owner, or a negative number.

@@ -110,7 +110,7 @@ func arrange(
 	if err != nil {
 		t.Fatal(err)
 	}
-	sent, hints := handover.Arrange(j, g, &a, units, handover.Timing{})
+	sent, hints := handover.Arrange(j, g, &a, handover.Policy{Units: units}, handover.Timing{})
 	if _, err := j.EncodeAssignments(5, sent, hints); err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,8 @@ const (
 	// after one has finished. One rebalance can then cover them all.
 	preparedGather = time.Second
 	// preparedPulse is the shortest time between heartbeats while a move waits.
-	preparedPulse = 100 * time.Millisecond
+	// No partition is idle then, so a shorter time would only add requests.
+	preparedPulse = time.Second
 )
 
 // followPostponed applies the leader's list of postponed moves. The caller must

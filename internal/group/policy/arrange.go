@@ -31,8 +31,16 @@ func Arrange(
 		err = fmt.Errorf("no move waits for OnPrepare, as the assignor's units are unknown: %w", err)
 		return a, handover.Announce(j, g, a, timing), err
 	}
-	sent, hints := handover.Arrange(j, g, a, units, timing)
-	return sent, hints, nil
+	policy := handover.Policy{Units: units}
+	if handover.IsPreparing(j) {
+		policy.Within, err = ConstraintsOf(ctx, assignor, timeout, g)
+	}
+	if err != nil {
+		policy.Within.Eligible = func(_, _ int) bool { return false }
+		err = fmt.Errorf("no partition gets a temporary owner, as the constraints are unknown: %w", err)
+	}
+	sent, hints := handover.Arrange(j, g, a, policy, timing)
+	return sent, hints, err
 }
 
 // ConstraintsOf is [strategy.ConstraintsOf] with a timeout.

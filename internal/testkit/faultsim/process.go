@@ -260,7 +260,7 @@ func (p *Process) plan(c *membership.Compute) membership.Computed {
 		sent, hints := &answer, map[string]protocol.UserData(nil)
 		if p.spec.HandOver {
 			timing := handover.Timing{Heartbeat: p.spec.config().Heartbeat + 100*time.Millisecond}
-			sent, hints = handover.Arrange(join, group, &answer, nil, timing)
+			sent, hints = handover.Arrange(join, group, &answer, handover.Policy{}, timing)
 		}
 		if p.w.lying && p.w.rng.IntN(2) == 0 {
 			hints = p.w.lieOfRounds(join, hints)
