@@ -289,6 +289,9 @@ func (m *member) run(ctx context.Context) error {
 	watchers.Go(func() { m.topics.Run(watching) })
 	watchers.Go(func() { m.watchdog.Run(watching) })
 	watchers.Go(func() { m.watchCluster(watching, m.loop.Abandon) })
+	if m.cfg.Revision != "" {
+		watchers.Go(func() { m.watchWork(watching) })
+	}
 	if m.load.reporter != nil {
 		watchers.Go(func() { m.load.reporter.Run(watching) })
 	}

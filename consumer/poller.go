@@ -67,6 +67,14 @@ func (p *poller) late(e HandlerCancelled) Event {
 	return PollerSlow{Partition: e.Partition, Offset: e.Offset, After: e.After, Held: time.Since(p.returned)}
 }
 
+// isInUse reports whether the application polls, holds records, or has just
+// polled.
+func (p *poller) isInUse() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.polls%2 == 1 || len(p.held) > 0 || time.Since(p.returned) < time.Second
+}
+
 var errStillHeld = errors.New("consumer: CloseTimeout passed while the application held records from Poll; " +
 	"poll until ErrNotRunning, or call Processed or GiveBack before Close")
 

@@ -1,11 +1,14 @@
 package consumer
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/loop"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
@@ -32,6 +35,39 @@ func (c *Config) revisionObstacle() string {
 		return "it needs hand-over and cooperative assignors"
 	}
 	return ""
+}
+
+// workCheck is how often a stopping member checks that it still works.
+const workCheck = 250 * time.Millisecond
+
+// watchWork ends the wait for a successor once the member stops working, as its
+// partitions would be idle for that long.
+func (m *member) watchWork(ctx context.Context) {
+	select {
+	case <-m.shutdown.Begun:
+	case <-ctx.Done():
+	}
+	for ctx.Err() == nil {
+		if !m.isWorking() {
+			m.loop.StopWaiting()
+			return
+		}
+		wait.Sleep(ctx, workCheck)
+	}
+}
+
+func (m *member) isWorking() bool {
+	stuck, stalled := m.watchdog.Problems()
+	if len(stuck)+len(stalled)+len(m.problems.Errors()) > 0 {
+		return false
+	}
+	switch d := m.delivery.(type) {
+	case *poller:
+		return d.isInUse()
+	case sessionDelivery:
+		return d.InSession() // no session begins during shutdown
+	}
+	return true
 }
 
 // A deployLog logs a member's part in rolling deploys. Only the event loop uses

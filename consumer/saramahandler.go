@@ -170,6 +170,7 @@ func hasOnAssign(cb callbacks.Callbacks) bool {
 type sessionDelivery interface {
 	// bind is called once the member is built.
 	bind(*member)
+	InSession() bool
 }
 
 // sessionParts returns the parts of the member that sessions use.

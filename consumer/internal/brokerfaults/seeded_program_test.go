@@ -100,6 +100,7 @@ func newProgramRun(seed int) *run {
 		r.API, r.Manual = viaRun, false
 		r.Workers, r.MaxPending, r.Deferred = pick(r, 1, 4, 8, 64), pick(r, 0, 0, 10), r.oneIn(2)
 	}
+	r.Revisions = seed%2 == 0
 	p.Policy = pick(r, stopping, retrying, retrying, skipping, deadLettering, sorting)
 	r.Manual = r.Manual && r.API != viaTransact
 	if r.API == viaPoll || (r.API == viaSarama || r.API == viaTransact) && p.Policy != stopping {

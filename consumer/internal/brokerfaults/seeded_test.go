@@ -88,6 +88,7 @@ type settings struct {
 	Manual      bool
 	Eager       bool
 	NoHandOver  bool
+	Revisions   bool // every second member that starts has the next revision
 	LateCommits bool // members commit old messages when they get a partition back
 	API         api
 	Rack        string
@@ -132,6 +133,7 @@ func newRun(seed int) *run {
 		r.Protocol, r.Kafka24, r.Eager = consumer.GroupProtocolConsumer, false, false
 	}
 	r.ByName, r.Load = seed%5 < 2, seed%7 < 2
+	r.Revisions = seed%2 == 0
 	r.LateCommits = r.oneIn(2) && r.API != viaSarama
 	// Each seed omits about half of the actions. The same fault then often
 	// occurs several times in a row, and other faults are less likely to hide
@@ -221,6 +223,9 @@ func (r *run) join() {
 		TopicInterval: topicInterval, Topics: r.topics, Rack: r.Rack, HandOver: consumer.HandOver{Off: r.NoHandOver},
 		GroupProtocol: r.Protocol, Start: r.begin,
 	}}
+	if r.Revisions {
+		s.config.Revision = strconv.Itoa(len(r.apps) / 2 % 3)
+	}
 	if r.Manual {
 		s.config.Commits = consumer.CommitManual
 	}

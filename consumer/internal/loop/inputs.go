@@ -96,6 +96,9 @@ func (l *Loop) TopicsRefreshed() { l.postStep(membership.PatternRefreshed{}) }
 // Rejoin asks for a rebalance.
 func (l *Loop) Rejoin(reason string) { l.postStep(membership.Rejoin{Reason: reason}) }
 
+// StopWaiting makes a stopping member hand over without waiting for a successor.
+func (l *Loop) StopWaiting() { l.postStep(membership.StopWaiting{}) }
+
 // SignalsChanged asks for a rebalance if the group is still stable in the given
 // generation.
 func (l *Loop) SignalsChanged(generation int32, reason string) {
@@ -110,7 +113,9 @@ func (l *Loop) AssignorRecovered(generation int32) {
 
 func (l *Loop) rejoinIfStable(generation int32, cause membership.Cause, reason string) {
 	l.Post(func() {
-		if s := l.Status(); s.Generation == generation && s.State == membership.Stable && !l.opts.Shutdown.HasBegun() {
+		s := l.Status()
+		stays := !l.opts.Shutdown.HasBegun() || s.Succession.Role.Waits()
+		if s.Generation == generation && s.State == membership.Stable && stays {
 			l.step(membership.Rejoin{Reason: reason, Cause: cause})
 		}
 	})

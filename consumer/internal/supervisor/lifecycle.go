@@ -86,6 +86,13 @@ func (r *Supervisor) begin() *groupSession {
 	return nil
 }
 
+// InSession reports whether a session is past Setup, and has not ended.
+func (r *Supervisor) InSession() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.session != nil && r.session.open && !r.session.Ended()
+}
+
 func (r *Supervisor) tryBegin() *groupSession {
 	r.mu.Lock()
 	defer r.mu.Unlock()

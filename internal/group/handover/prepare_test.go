@@ -57,7 +57,7 @@ func TestArrange(t *testing.T) {
 			c.a.id = "a"
 			j := join(t, []member{c.a, {id: "b"}})
 			j.Preparations = c.says[:]
-			sent, hints := arrange(t, j, 4, c.units)
+			sent, hints := arrange(t, j, 4, handover.Policy{Units: c.units})
 			var incoming []strategy.TopicPartitions
 			if p := hints["b"].Postponed; p != nil {
 				if incoming = p.Incoming; p.Outgoing || !hints["a"].Postponed.Outgoing {
@@ -91,7 +91,7 @@ func TestArrangeUsesFinishedPreparations(t *testing.T) {
 			j.Preparations = []protocol.Preparation{
 				{Known: true}, {Known: true, Enabled: true, Done: lists([]int32{2, 3})}, {Known: true, Enabled: true},
 			}
-			sent, hints := arrange(t, j, 4, nil)
+			sent, hints := arrange(t, j, 4, handover.Policy{})
 			got := fmt.Sprintf("b has %v and expects %v; c has %v and is told %v",
 				sent.Members["b"], hints["b"].Coming, sent.Members["c"], hints["c"].Postponed)
 			if got != c.want {
@@ -101,8 +101,28 @@ func TestArrangeUsesFinishedPreparations(t *testing.T) {
 	}
 }
 
+// Member a is draining, and b is preparing all its partitions when c joins.
+func TestArrangeKeepsRunningPreparations(t *testing.T) {
+	all := []int32{0, 1, 2, 3}
+	for want, within := range map[int]strategy.Constraints{
+		4: {},
+		3: {Limit: func(int) int { return 3 }},
+		2: {Eligible: func(m, i int) bool { return m != 1 || i < 2 }},
+	} {
+		j := join(t, []member{{id: "a", owned: all}, {id: "b"}, {id: "c"}})
+		j.Members[0].Draining = true
+		j.Preparations = []protocol.Preparation{
+			{Known: true}, {Known: true, Enabled: true, Running: lists(all)}, {Known: true, Enabled: true},
+		}
+		sent, hints := arrange(t, j, 4, handover.Policy{Within: within})
+		if got := strategy.Count(hints["b"].Postponed.Incoming); got != want || sent.Count("a") != 4 {
+			t.Errorf("b prepares %d, want %d; a keeps %d", got, want, sent.Count("a"))
+		}
+	}
+}
+
 func arrange(
-	t *testing.T, j *protocol.Join, partitions int32, units strategy.UnitProvider,
+	t *testing.T, j *protocol.Join, partitions int32, policy handover.Policy,
 ) (*strategy.Assignment, map[string]protocol.UserData) {
 	t.Helper()
 	g := handover.Pin(j, j.Group("g", 5, "a", []strategy.Topic{{Name: "t", Partitions: partitions}}))
@@ -110,7 +130,7 @@ func arrange(
 	if err != nil {
 		t.Fatal(err)
 	}
-	sent, hints := handover.Arrange(j, g, &a, handover.Policy{Units: units}, handover.Timing{})
+	sent, hints := handover.Arrange(j, g, &a, policy, handover.Timing{})
 	if _, err := j.EncodeAssignments(5, sent, hints); err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +144,7 @@ func TestArrangeMoreThanThereIsRoomFor(t *testing.T) {
 	}
 	j := join(t, []member{{id: "a", owned: all}, {id: "b"}})
 	j.Preparations = []protocol.Preparation{{Known: true}, {Known: true, Enabled: true}}
-	sent, hints := arrange(t, j, 40_000, nil)
+	sent, hints := arrange(t, j, 40_000, handover.Policy{})
 	if n := strategy.Count(hints["b"].Postponed.Incoming); n < 4000 || sent.Count("a") != 20_000+n {
 		t.Errorf("%d partitions are postponed, and a keeps %d", n, sent.Count("a"))
 	}

@@ -170,7 +170,7 @@ func (m *ConsumerMachine) handleInput(in Input) {
 		m.reserve(sorted(slices.Clone(in.Partitions)))
 	case EndLinger:
 		m.endLinger()
-	case Tick, UserData, PatternRefreshed, Nudged, Prepared: // these inputs need no action under the consumer protocol
+	case Tick, UserData, PatternRefreshed, Nudged, Prepared, StopWaiting: // only the classic protocol uses these
 	default:
 		panic(fmt.Sprintf("membership: input %T", in))
 	}

@@ -153,6 +153,9 @@ type Reserve struct{ Partitions []strategy.TopicPartition }
 // leaves.
 type EndLinger struct{}
 
+// StopWaiting makes the member wait for no partner in a rolling deploy.
+type StopWaiting struct{}
+
 // Nudged reports another member's hint that a rebalance has begun. The hint may
 // be false, so the member checks with a rate-limited heartbeat.
 type Nudged struct{}
@@ -185,6 +188,7 @@ func (Drain) input()            {}
 func (Leave) input()            {}
 func (Reserve) input()          {}
 func (EndLinger) input()        {}
+func (StopWaiting) input()      {}
 func (Nudged) input()           {}
 func (Prepared) input()         {}
 func (Abandon) input()          {}

@@ -125,6 +125,8 @@ func (m *Machine) handleInput(in Input) {
 		m.reserve(sorted(slices.Clone(in.Partitions)))
 	case EndLinger:
 		m.endLinger()
+	case StopWaiting:
+		m.rollout.impatient = true
 	case Nudged:
 		m.nudged()
 	case Prepared:
@@ -246,7 +248,7 @@ func (m *Machine) wake() Time {
 	if m.state == Revoking {
 		join = m.joinAt
 	}
-	if m.rollout.Role.Waits() {
+	if m.rollout.waits() {
 		partner = m.waitsUntil()
 	}
 	return m.wakeAt(m.dataBy, m.metadataBy, m.overdue, gather, next, join, partner)

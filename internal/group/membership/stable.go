@@ -22,7 +22,7 @@ func (m *Machine) advanceStable() {
 		// that stopped without leaving.
 		m.requestRejoin(Reason{FollowUpMissing, "the follow-up did not come"})
 	}
-	if m.rollout.Role.Waits() && m.now >= m.waitsUntil() {
+	if m.rollout.waits() && m.now >= m.waitsUntil() {
 		m.requestRejoin(Reason{MemberChanged, "no longer waiting for the deploy"})
 	}
 	switch {

@@ -9,15 +9,23 @@ import (
 type rollout struct {
 	protocol.Succession // from the last assignment
 
-	since   Time // when the member got its first assignment, or 0
-	started bool // the member has had partitions, so it is no longer new
+	since     Time // when the member got its first assignment, or 0
+	started   bool // the member has had partitions, so it is no longer new
+	impatient bool // see [StopWaiting]
+	offered   bool // the last join offered to wait
 }
+
+// waits reports whether the member must rejoin when its patience ends. A new
+// member does not rely on its role, for which the assignment may have no room.
+func (r *rollout) waits() bool { return r.offered && (r.Role.Waits() || !r.started) }
 
 // waitsUntil returns when the member stops waiting for a partner. A stopping
 // member waits for a third of its shutdown, which leaves the next third for the
-// hand-over.
+// hand-over. Package preview models these limits.
 func (m *Machine) waitsUntil() Time {
 	switch {
+	case m.cfg.Revision == "" || m.rollout.impatient:
+		return 0
 	case m.parting != nil:
 		return m.parting.deadline - 2*m.cfg.Leave/3
 	case m.draining || m.state == Leaving || m.rollout.started:

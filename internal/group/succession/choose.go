@@ -43,11 +43,15 @@ func (d *deploy) maySucceed(to, from int) bool {
 	return !d.members[to].Draining && r.Revision != "" && (r.Patience > 0 || r.Revision != d.rollouts[from].Revision)
 }
 
+func (d *deploy) mayOwn(m, i int) bool {
+	topic, _ := d.table.Locate(i)
+	return d.table.Subscribed(m, topic) && (d.within.Eligible == nil || d.within.Eligible(m, i))
+}
+
 // takes returns those of the partitions that member m may own.
 func (d *deploy) takes(m int, partitions []int) (allowed []int) {
 	for _, i := range partitions {
-		topic, _ := d.table.Locate(i)
-		if d.table.Subscribed(m, topic) && (d.within.Eligible == nil || d.within.Eligible(m, i)) {
+		if d.mayOwn(m, i) {
 			allowed = append(allowed, i)
 		}
 	}

@@ -29,8 +29,8 @@ type Round struct {
 	// Constraints returns the assignor's constraints. It is called only during a
 	// deploy. If it fails, the round ignores revisions.
 	Constraints func(*strategy.Table) (strategy.Constraints, error)
-	// Assign runs the assignor. It is called once or twice, and the last result
-	// counts.
+	// Assign runs the assignor. It is called up to three times, and the last
+	// result counts.
 	Assign func(*strategy.Group) (strategy.Assignment, error)
 }
 
@@ -54,8 +54,7 @@ func RolloutsOf(j *protocol.Join) map[string]protocol.Rollout {
 func (r Round) Run() (Result, error) {
 	d := r.deploy()
 	if d == nil {
-		a, err := r.Assign(r.Group)
-		return Result{Group: r.Group, Assignment: a}, err
+		return r.withoutRevisions()
 	}
 	d.pair()
 	d.chooseWaiting()
@@ -75,7 +74,23 @@ func (r Round) Run() (Result, error) {
 		}
 		a = d.callOff(a, kept)
 	}
+	if slices.ContainsFunc(a.Unassigned, d.lacksRoom) {
+		return r.withoutRevisions()
+	}
 	return Result{Group: g, Assignment: a, Roles: d.roles(&a)}, nil
+}
+
+func (r Round) withoutRevisions() (Result, error) {
+	a, err := r.Assign(r.Group)
+	return Result{Group: r.Group, Assignment: a}, err
+}
+
+// lacksRoom reports whether a partition stays unread although a member may own
+// it. The group then needs all its members.
+func (d *deploy) lacksRoom(u strategy.Unassigned) bool {
+	i := d.number(u.Topic, u.Partition)
+	mayOwn := func(m int) bool { return d.mayOwn(m, i) }
+	return u.Reason != strategy.ReasonWithheld && i >= 0 && slices.ContainsFunc(d.order, mayOwn)
 }
 
 // keptByStopping returns the partitions that stay with members that wait for a

@@ -47,6 +47,7 @@ func (w *World) lieOfRounds(j *protocol.Join, hints map[string]protocol.UserData
 			if w.rng.IntN(3) == 0 {
 				u.Postponed = &protocol.Postponed{Outgoing: w.rng.IntN(2) == 0, Incoming: w.lie()}
 			}
+			u.Succession.Role = protocol.Role(strategy.Count(u.Coming) % 7)
 			out[m.ID] = u
 		}
 	}

@@ -79,8 +79,9 @@ func (d *generator) spec() Spec {
 		s.Rack = d.one("", "a", "b")
 	}
 	s.HandOver = !d.plain && d.below(6) > 0
-	// Derive Prepare from the process's seed. Drawing a random number here
+	// Derive these from the process's seed. Drawing a random number here
 	// would change all later random choices.
+	s.Revision = []string{"", "", "a", "a", "b", "b", "c"}[s.Seed%7]
 	if s.Seed%2 == 0 {
 		s.Prepare = time.Duration(1+s.Seed/2%6000) * time.Millisecond
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/succession"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -251,7 +252,12 @@ func (p *Process) plan(c *membership.Compute) membership.Computed {
 	join := protocol.DecodeJoin(c.Protocol, c.Members)
 	in.Topics = append(slices.Clone(counts), unknown(join.Topics, counts)...)
 	group := handover.Pin(join, join.Group(groupName, c.Generation, c.Leader, topics))
-	answer, err := a.Assign(context.Background(), group)
+	result, err := succession.Round{
+		Group: group, Rollouts: succession.RolloutsOf(join),
+		Constraints: func(*strategy.Table) (strategy.Constraints, error) { return strategy.Constraints{}, nil },
+		Assign:      func(g *strategy.Group) (strategy.Assignment, error) { return a.Assign(context.Background(), g) },
+	}.Run()
+	group, answer := result.Group, result.Assignment
 	in.Withheld = answer.Withholds()
 	if err == nil {
 		if err := p.w.announcements.planned(p.w, group, &answer); err != nil && !p.w.opts.Lies {
@@ -261,6 +267,7 @@ func (p *Process) plan(c *membership.Compute) membership.Computed {
 		if p.spec.HandOver {
 			timing := handover.Timing{Heartbeat: p.spec.config().Heartbeat + 100*time.Millisecond}
 			sent, hints = handover.Arrange(join, group, &answer, handover.Policy{}, timing)
+			hints = succession.AddRoles(join, sent, result.Roles, hints)
 		}
 		if p.w.lying && p.w.rng.IntN(2) == 0 {
 			hints = p.w.lieOfRounds(join, hints)

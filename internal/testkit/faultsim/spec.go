@@ -30,6 +30,7 @@ type Spec struct {
 	HandOver       bool          // the process uses announcements of upcoming partition moves
 	Prepare        time.Duration // the longest duration of OnPrepare; 0 disables the callback
 	Rack           string
+	Revision       string
 	Capacity       int32
 	Gather         time.Duration // how long the process collects metadata changes before rejoining
 	First          time.Duration // how long a join waits for a metadata refresh
@@ -56,6 +57,9 @@ func (s *Spec) config() membership.Config {
 		Request:   2 * time.Second, Leave: leaveTimeout,
 		Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, RefreshWait: s.First}
 	cfg.Prepares = s.Prepare > 0
+	if s.Instance == "" {
+		cfg.Revision = s.Revision
+	}
 	// Only members without a rack allow conversion to the consumer protocol.
 	// Allowing it removes the metadata checksum from assignments, and a
 	// restarted member needs that checksum to detect a changed rack.
@@ -81,6 +85,9 @@ func (s Spec) String() string {
 	}
 	if s.Rack != "" {
 		add("rack", s.Rack)
+	}
+	if s.Revision != "" {
+		add("revision", s.Revision)
 	}
 	if len(s.Offers) > 0 {
 		add("offers", strings.Join(s.Offers, ","))
@@ -131,6 +138,8 @@ func parseSpec(f []string) (Spec, error) {
 			s.Instance, err = value, nil
 		case "rack":
 			s.Rack, err = value, nil
+		case "revision":
+			s.Revision, err = value, nil
 		case "offers":
 			s.Offers, err = strings.Split(value, ","), nil
 		case "topics":

@@ -98,6 +98,8 @@ func (u unfair) Assign(_ context.Context, g *strategy.Group) (strategy.Assignmen
 // assigns it to all members.
 type careless struct{ dealer }
 
+var _ strategy.Constrainer = careless{}
+
 func (careless) Constraints(_ context.Context, t *strategy.Table) (strategy.Constraints, error) {
 	return strategy.Constraints{Eligible: func(member, partition int) bool {
 		return t.Name(partition).Topic != "premium" || t.Group.Members[member].Labels["tier"] == "gold"

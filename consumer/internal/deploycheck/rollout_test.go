@@ -1,0 +1,185 @@
+package deploycheck
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+var all = flag.Bool("all", false, "roll out with every combination of settings")
+
+// A deployment has the settings of a Kubernetes Deployment.
+type deployment struct {
+	replicas, surge, unavailable int
+	minReady                     time.Duration
+}
+
+var (
+	defaults = deployment{replicas: 12, surge: 3, unavailable: 3}
+	manifest = deployment{replicas: 12, surge: 1, minReady: 10 * time.Second} // as in docs/kubernetes.md
+)
+
+// settled starts a group, and waits until it is at rest.
+func (w *world) settled(replicas int, revision string) (pods []*pod) {
+	for range replicas {
+		pods = append(pods, w.start(revision))
+	}
+	time.Sleep(20*time.Second + 3*w.warmUp)
+	w.reset()
+	return pods
+}
+
+// roll replaces the old pods in random order. A pod takes 5 to 15 s to boot, and
+// a stopping one counts for nothing, as in Kubernetes.
+func (w *world) roll(d deployment, old []*pod, revision string) (pods []*pod) {
+	const probe = time.Second
+	r := rand.New(rand.NewPCG(1, 1))
+	r.Shuffle(len(old), func(i, j int) { old[i], old[j] = old[j], old[i] })
+	var booting, ready []time.Time
+	var joining []*pod
+	began := time.Now()
+	for available := 0; available < d.replicas || len(old) > 0; time.Sleep(200 * time.Millisecond) {
+		for ; len(booting) > 0 && time.Since(booting[0]) >= 0; booting = booting[1:] {
+			p := w.start(revision)
+			pods, joining = append(pods, p), append(joining, p)
+		}
+		for ; len(joining) > 0 && joining[0].isReady(); joining = joining[1:] {
+			ready = append(ready, time.Now())
+		}
+		for available < len(ready) && time.Since(ready[available]) >= probe+d.minReady {
+			available++
+		}
+		for ; len(old) > 0 && len(old)+available > d.replicas-d.unavailable; old = old[1:] {
+			old[0].stop()
+		}
+		for len(pods)+len(booting) < min(d.replicas, d.replicas+d.surge-len(old)) {
+			booting = append(booting, time.Now().Add(time.Duration(5000+r.IntN(10000))*time.Millisecond))
+		}
+		slices.SortFunc(booting, time.Time.Compare)
+		if time.Since(began) > time.Hour {
+			w.t.Fatal("the rollout does not end")
+		}
+	}
+	time.Sleep(20*time.Second + 3*w.warmUp)
+	return pods
+}
+
+func (p *pod) isReady() bool {
+	if p.consumer == nil {
+		return p.logged("rebalance ended") > 0
+	}
+	return p.consumer.Ready() == nil
+}
+
+// measure rolls out a service with five partitions for each member.
+func measure(t *testing.T, s service, d deployment, from, to string) (got tally) {
+	t.Helper()
+	s.partitions = 5 * d.replicas
+	simulate(t, s, func(w *world) {
+		pods := w.roll(d, w.settled(d.replicas, from), to)
+		got = w.reset()
+		if s.spec != "load" {
+			w.expectOwned(5, pods...)
+		}
+	})
+	t.Logf("revision %q: %.2f loads per partition; %+v", to, float64(got.loads)/float64(s.partitions), got)
+	return got
+}
+
+func (w *world) expectOwned(n int, pods ...*pod) {
+	w.t.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range pods {
+		if p.owned != n {
+			w.t.Errorf("pod %d owns %d partitions, want %d", slices.Index(w.pods, p), p.owned, n)
+		}
+	}
+}
+
+func expectSmooth(t *testing.T, got tally) {
+	t.Helper()
+	if got.cold > 0 || got.repeats > 0 || got.delay > 2*time.Second {
+		t.Errorf("%d cold moves, %d repeats and a delay of %v", got.cold, got.repeats, got.delay)
+	}
+}
+
+func expectOnce(t *testing.T, s service, d deployment) {
+	t.Helper()
+	got := measure(t, s, d, "f7c9", "5b1d")
+	expectSmooth(t, got)
+	if got.loads > 5*d.replicas*11/10 {
+		t.Errorf("%d state loads for %d partitions", got.loads, 5*d.replicas)
+	}
+}
+
+var (
+	quick = service{warmUp: 5 * time.Second, close: time.Minute}
+	slow  = service{warmUp: 30 * time.Second, close: 2 * time.Minute}
+)
+
+func TestRolloutMovesEachPartitionOnce(t *testing.T) {
+	var deployments []deployment
+	for _, n := range []int{12, 100} {
+		for _, surge := range []int{1, n / 4} {
+			deployments = append(deployments, deployment{n, surge, 0, 0}, deployment{n, surge, n / 4, 0})
+		}
+	}
+	for i, d := range deployments {
+		for j, spec := range []string{"sticky", "load", "rules:testdata/limit.yaml"} {
+			for k, s := range []service{quick, slow} {
+				if !*all && (d.replicas > 12 || (i+j+2*k)%4 > 0) {
+					continue
+				}
+				s.spec = spec
+				t.Run(fmt.Sprintf("%+v %s %v", d, spec, s.warmUp), func(t *testing.T) { expectOnce(t, s, d) })
+			}
+		}
+	}
+}
+
+func TestRolloutBeatsTheControl(t *testing.T) {
+	control := measure(t, quick, defaults, "", "")
+	got := measure(t, quick, defaults, "f7c9", "5b1d")
+	if got.loads >= control.loads || got.most > control.most || got.cold > control.cold {
+		t.Errorf("with revisions %+v; without %+v", got, control)
+	}
+}
+
+// A pod that joins while another drains must not restart that one's warm-ups.
+func TestRolloutWithoutRevisionsIsWarm(t *testing.T) {
+	expectSmooth(t, measure(t, service{warmUp: 5 * time.Second}, manifest, "", ""))
+}
+
+func TestEveryDelivery(t *testing.T) {
+	for _, delivery := range deliveries {
+		for _, s := range []service{quick, {close: time.Minute}} {
+			s.delivery, s.spec = delivery, "sticky"
+			t.Run(fmt.Sprint(delivery, " ", s.warmUp), func(t *testing.T) {
+				expectOnce(t, s, deployment{replicas: 4, surge: 1, unavailable: 1})
+			})
+		}
+	}
+}
+
+func TestFirstDeployWithARevision(t *testing.T) {
+	if got := measure(t, quick, deployment{replicas: 4, surge: 1}, "", "5b1d"); got.loads != 20 {
+		t.Errorf("%d state loads for 20 partitions", got.loads)
+	}
+}
+
+func TestFewRequestsDuringAWarmUp(t *testing.T) {
+	simulate(t, service{partitions: 12, warmUp: 30 * time.Second}, func(w *world) {
+		w.settled(3, "")
+		time.Sleep(20 * time.Second)
+		calm := w.reset().requests
+		w.start("")
+		time.Sleep(20 * time.Second)
+		if got := w.reset().requests; got > 2*calm {
+			w.t.Errorf("%d requests, against %d at rest", got, calm)
+		}
+	})
+}

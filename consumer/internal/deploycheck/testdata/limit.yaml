@@ -1,0 +1,3 @@
+name: limited
+limit: 8
+eligible: member.labels.tier != "trial"

@@ -1,0 +1,261 @@
+package deploycheck
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	_ "github.com/assignkit/assignkit/strategies/standard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const topic = "orders"
+
+func TestMain(m *testing.M) {
+	// Sarama's first meter starts a real ticker, which would stop virtual time.
+	cluster := fakecluster.New(nil, fakecluster.Options{})
+	b := sarama.NewBroker(fakecluster.Bootstrap)
+	err := b.Open(saramaConfig(cluster.NewClient("meters")))
+	if err != nil {
+		panic(err)
+	}
+	b.Close()
+	cluster.Close()
+	tune.LessGC()
+	m.Run()
+}
+
+func saramaConfig(network *fakecluster.Client) *sarama.Config {
+	conf := sarama.NewConfig()
+	conf.Version = sarama.MaxVersion
+	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, network
+	conf.Consumer.MaxWaitTime = 5 * time.Second
+	return conf
+}
+
+// A service is the application that a world deploys.
+type service struct {
+	partitions    int
+	warmUp, close time.Duration
+	spec          string // "" for sticky
+	delivery      string // one of deliveries; "" for Run
+	configure     func(*consumer.Config)
+}
+
+// A tally counts what happened since the last reset.
+type tally struct {
+	loads, cold, repeats, most int
+	requests                   int // other than fetches
+	delay                      time.Duration
+}
+
+// A world has a topic that gets a record for each partition every second.
+type world struct {
+	service
+	t       *testing.T
+	cluster *fakecluster.Cluster
+	pods    []*pod
+
+	mu sync.Mutex
+	tally
+	waiting map[fakecluster.RecordID]time.Time
+	work    func(*pod) time.Duration // how long a record takes; may be nil
+}
+
+func simulate(t *testing.T, s service, test func(*world)) {
+	tune.Bubble(t, func(t *testing.T) {
+		w := &world{service: s, t: t, waiting: map[fakecluster.RecordID]time.Time{}}
+		w.cluster = fakecluster.New(t, fakecluster.Options{Brokers: 1, OnRequest: w.countRequest})
+		w.cluster.CreateTopic(topic, s.partitions)
+		go w.produce()
+		t.Cleanup(func() {
+			for _, p := range w.pods {
+				<-p.ended
+			}
+			w.cluster.Close()
+			time.Sleep(time.Minute) // lets backoffs end
+		})
+		test(w)
+	})
+}
+
+func (w *world) locked(f func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f()
+}
+
+func (w *world) countRequest(_ string, key kmsg.Key) {
+	if key != kmsg.Fetch {
+		w.locked(func() { w.requests++ })
+	}
+}
+
+func (w *world) produce() {
+	for ; w.t.Context().Err() == nil; time.Sleep(time.Second) {
+		for n := range int32(w.partitions) {
+			id := w.cluster.Produce(strategy.TopicPartition{Topic: topic, Partition: n}, 1)[0]
+			w.locked(func() { w.waiting[id] = time.Now() })
+		}
+	}
+}
+
+// reset returns the tally, in which unhandled records count as delayed.
+func (w *world) reset() (t tally) {
+	w.locked(func() {
+		t, w.tally = w.tally, tally{}
+		for _, since := range w.waiting {
+			t.delay = max(t.delay, time.Since(since))
+		}
+	})
+	return t
+}
+
+// A pod is one process. Its state and log are guarded by the world's lock.
+type pod struct {
+	w        *world
+	network  *fakecluster.Client
+	consumer *consumer.Consumer // nil for saramagroup
+	stop     func()
+	ended    chan struct{}
+	err      error // valid once ended
+
+	loaded map[strategy.TopicPartition]time.Time // when each partition's state is complete
+	owned  int
+	log    strings.Builder
+}
+
+func (w *world) start(revision string) *pod {
+	p := &pod{
+		w: w, network: w.cluster.NewClient(fmt.Sprint("pod-", len(w.pods))), ended: make(chan struct{}),
+		loaded: map[strategy.TopicPartition]time.Time{},
+	}
+	funcs := callbacks.Funcs{OnAssign: p.assign, OnRevoke: p.revoke}
+	if w.warmUp > 0 {
+		funcs.OnPrepare, funcs.OnDiscard = p.prepare, p.discard
+	}
+	cfg := consumer.Config{
+		Brokers: []string{fakecluster.Bootstrap}, Group: "billing", Topics: []string{topic}, Revision: revision,
+		CloseTimeout: w.close, Callbacks: funcs, Sarama: saramaConfig(p.network),
+		Logger: slog.New(slog.NewTextHandler(p, nil)),
+	}
+	if w.spec != "" {
+		assignor, err := strategy.Parse(w.spec)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		cfg.Assignors = []strategy.Assignor{strategy.Cooperative(assignor)}
+	}
+	if w.configure != nil {
+		w.configure(&cfg)
+	}
+	run := p.open(cfg)
+	w.pods = append(w.pods, p)
+	go func() {
+		defer close(p.ended)
+		p.err = run(w.t.Context())
+	}()
+	return p
+}
+
+func (p *pod) Write(b []byte) (int, error) {
+	p.w.locked(func() { p.log.Write(b) })
+	return len(b), nil
+}
+
+func (p *pod) logged(text string) (n int) {
+	p.w.locked(func() { n = strings.Count(p.log.String(), text) })
+	return n
+}
+
+// load begins to load a partition's state if need be, and returns the time left.
+func (p *pod) load(at strategy.TopicPartition) (left time.Duration) {
+	p.w.locked(func() {
+		if p.loaded[at].IsZero() {
+			p.loaded[at] = time.Now().Add(p.w.warmUp)
+			p.w.loads++
+		}
+		left = time.Until(p.loaded[at])
+	})
+	return left
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (p *pod) prepare(ctx context.Context, e *callbacks.Preparation) error {
+	_ = sleep(ctx, p.load(e.Partition)) // the load goes on, and OnAssign waits for it
+	return nil
+}
+
+func (p *pod) discard(_ context.Context, e *callbacks.Preparation) error {
+	p.w.locked(func() { delete(p.loaded, e.Partition) })
+	return nil
+}
+
+func (p *pod) assign(ctx context.Context, a *callbacks.Assignment) error {
+	var longest time.Duration
+	for at := range callbacks.Each(a.Added) {
+		left := p.load(at)
+		longest = max(longest, left)
+		p.w.locked(func() {
+			p.owned++
+			p.w.most = max(p.w.most, p.owned)
+			if left > 0 {
+				p.w.cold++
+			}
+		})
+	}
+	return sleep(ctx, longest)
+}
+
+func (p *pod) revoke(_ context.Context, r *callbacks.Revocation) error {
+	p.w.locked(func() {
+		for at := range callbacks.Each(r.Removed) {
+			delete(p.loaded, at)
+			p.owned--
+		}
+	})
+	return nil
+}
+
+func (p *pod) handle(ctx context.Context, value []byte) error {
+	w := p.w
+	work := time.Millisecond // also lets the producer note the record first
+	w.locked(func() {
+		if w.work != nil {
+			work += w.work(p)
+		}
+	})
+	err := sleep(ctx, work)
+	if err != nil {
+		return err
+	}
+	w.locked(func() {
+		since, waits := w.waiting[fakecluster.ID(value)]
+		if !waits {
+			w.repeats++
+			return
+		}
+		delete(w.waiting, fakecluster.ID(value))
+		w.delay = max(w.delay, time.Since(since))
+	})
+	return nil
+}
