@@ -20,6 +20,8 @@
 //
 //   - "group", "member", "generation", "state": The member, as in
 //     [consumer.Stats].
+//   - "revision", "deploy": The member's revision, and for whom it waits in a
+//     rolling deploy. Both are omitted if empty.
 //   - "ready", "problems": Whether [Ready] succeeds, and the reasons if not.
 //   - "owned": The owned partitions, as {topic: [n]}.
 //   - "partitions": The partitions being read: "topic", "partition", "position",

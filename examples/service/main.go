@@ -63,11 +63,17 @@ func serve(ctx context.Context, brokers []string, listener net.Listener, delay t
 
 	collector := metrics.New(metrics.Config{Group: "billing"})
 	history := health.NewHistory(collector) // passes events on to the collector
-	c, err := consumer.New(consumer.Config{
+	cfg := consumer.Config{
 		Brokers: brokers, Group: "billing", Topics: []string{ordersTopic, retryTopic},
 		Failure:  consumer.FailurePolicy{Retries: 2, DeadLetter: s.forward},
 		Observer: history, Callbacks: callbacks.Funcs{OnAssign: readAllRetries},
-	})
+		CloseTimeout: time.Minute,
+	}
+	err = consumer.FromEnvironment(&cfg) // such as ASSIGNKIT_REVISION
+	if err != nil {
+		return err
+	}
+	c, err := consumer.New(cfg)
 	if err != nil {
 		return err
 	}

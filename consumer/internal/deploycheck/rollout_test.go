@@ -149,9 +149,51 @@ func TestRolloutBeatsTheControl(t *testing.T) {
 	}
 }
 
+// The advice of docs/warm-up.md, without revisions.
+func TestRolloutWithTimeForTwoWarmUps(t *testing.T) {
+	s := slow
+	control := measure(t, s, defaults, "", "")
+	s.close = 4 * time.Minute
+	if got := measure(t, s, defaults, "", ""); got.cold >= control.cold {
+		t.Errorf("%d cold moves, against %d with half the time", got.cold, control.cold)
+	}
+}
+
 // A pod that joins while another drains must not restart that one's warm-ups.
 func TestRolloutWithoutRevisionsIsWarm(t *testing.T) {
 	expectSmooth(t, measure(t, service{warmUp: 5 * time.Second}, manifest, "", ""))
+}
+
+func TestLoadKeepsItsBalance(t *testing.T) {
+	s := quick
+	s.partitions, s.spec, s.delivery = 20, "load", "Workers"
+	simulate(t, s, func(w *world) {
+		old := w.settled(4, "a")
+		hot := old[0].consumer.Owned()[0].Partitions[:3]
+		w.locked(func() {
+			w.work = func(partition int32) time.Duration {
+				if slices.Contains(hot, partition) {
+					return 400 * time.Millisecond
+				}
+				return 50 * time.Millisecond
+			}
+		})
+		even := shares(old)
+		time.Sleep(3 * time.Minute)
+		before := shares(old)
+		after := shares(w.roll(deployment{replicas: 4, surge: 1, unavailable: 1}, old, "b"))
+		if slices.Equal(before, even) || !slices.Equal(before, after) {
+			w.t.Errorf("by counts %v, by load %v, and after the deploy %v", even, before, after)
+		}
+	})
+}
+
+func shares(pods []*pod) (list []string) {
+	for _, p := range pods {
+		list = append(list, fmt.Sprint(p.consumer.Owned()))
+	}
+	slices.Sort(list)
+	return list
 }
 
 func TestEveryDelivery(t *testing.T) {

@@ -134,12 +134,12 @@ func TestCrashWaitsForNobody(t *testing.T) {
 func TestFallingBehindEndsTheWait(t *testing.T) {
 	s := service{partitions: 12, close: 10 * time.Minute, spec: "load", delivery: "Workers"}
 	simulate(t, s, func(w *world) {
-		w.locked(func() { w.work = func(*pod) time.Duration { return 100 * time.Millisecond } })
+		w.locked(func() { w.work = func(int32) time.Duration { return 100 * time.Millisecond } })
 		w.settled(3, "a")
 		next := w.start("b")
 		time.Sleep(time.Minute)
 		w.expectOwned(0, next)
-		w.locked(func() { w.work = func(*pod) time.Duration { return 320 * time.Millisecond } })
+		w.locked(func() { w.work = func(int32) time.Duration { return 320 * time.Millisecond } })
 		time.Sleep(time.Minute)
 		if len(next.consumer.Owned()) == 0 {
 			w.t.Error("the new member still waits")
@@ -161,7 +161,7 @@ func TestStuckMemberWaitsForNoSuccessor(t *testing.T) {
 	s.configure = func(c *consumer.Config) { c.StuckAfter = 5 * time.Second }
 	simulate(t, s, func(w *world) {
 		old := w.settled(3, "a")[0]
-		w.locked(func() { w.work = func(*pod) time.Duration { return time.Hour } })
+		w.locked(func() { w.work = func(int32) time.Duration { return time.Hour } })
 		time.Sleep(10 * time.Second)
 		old.stop()
 		time.Sleep(7 * time.Second) // two heartbeats
@@ -178,7 +178,7 @@ func TestHandlersAfterALongHandOver(t *testing.T) {
 		s.partitions = 4
 		simulate(t, s, func(w *world) {
 			old := w.settled(2, "a")[0]
-			w.locked(func() { w.work = func(*pod) time.Duration { return work } })
+			w.locked(func() { w.work = func(int32) time.Duration { return work } })
 			began := time.Now()
 			old.stop()
 			<-old.ended

@@ -60,6 +60,11 @@ type tally struct {
 	delay                      time.Duration
 }
 
+type record struct {
+	partition int32
+	produced  time.Time
+}
+
 // A world has a topic that gets a record for each partition every second.
 type world struct {
 	service
@@ -69,13 +74,13 @@ type world struct {
 
 	mu sync.Mutex
 	tally
-	waiting map[fakecluster.RecordID]time.Time
-	work    func(*pod) time.Duration // how long a record takes; may be nil
+	waiting map[fakecluster.RecordID]record
+	work    func(partition int32) time.Duration // how long a record takes; may be nil
 }
 
 func simulate(t *testing.T, s service, test func(*world)) {
 	tune.Bubble(t, func(t *testing.T) {
-		w := &world{service: s, t: t, waiting: map[fakecluster.RecordID]time.Time{}}
+		w := &world{service: s, t: t, waiting: map[fakecluster.RecordID]record{}}
 		w.cluster = fakecluster.New(t, fakecluster.Options{Brokers: 1, OnRequest: w.countRequest})
 		w.cluster.CreateTopic(topic, s.partitions)
 		go w.produce()
@@ -106,7 +111,7 @@ func (w *world) produce() {
 	for ; w.t.Context().Err() == nil; time.Sleep(time.Second) {
 		for n := range int32(w.partitions) {
 			id := w.cluster.Produce(strategy.TopicPartition{Topic: topic, Partition: n}, 1)[0]
-			w.locked(func() { w.waiting[id] = time.Now() })
+			w.locked(func() { w.waiting[id] = record{n, time.Now()} })
 		}
 	}
 }
@@ -115,8 +120,8 @@ func (w *world) produce() {
 func (w *world) reset() (t tally) {
 	w.locked(func() {
 		t, w.tally = w.tally, tally{}
-		for _, since := range w.waiting {
-			t.delay = max(t.delay, time.Since(since))
+		for _, r := range w.waiting {
+			t.delay = max(t.delay, time.Since(r.produced))
 		}
 	})
 	return t
@@ -238,10 +243,11 @@ func (p *pod) revoke(_ context.Context, r *callbacks.Revocation) error {
 
 func (p *pod) handle(ctx context.Context, value []byte) error {
 	w := p.w
-	work := time.Millisecond // also lets the producer note the record first
+	time.Sleep(time.Millisecond) // lets the producer note the record first
+	var work time.Duration
 	w.locked(func() {
 		if w.work != nil {
-			work += w.work(p)
+			work = w.work(w.waiting[fakecluster.ID(value)].partition)
 		}
 	})
 	err := sleep(ctx, work)
@@ -249,13 +255,13 @@ func (p *pod) handle(ctx context.Context, value []byte) error {
 		return err
 	}
 	w.locked(func() {
-		since, waits := w.waiting[fakecluster.ID(value)]
+		r, waits := w.waiting[fakecluster.ID(value)]
 		if !waits {
 			w.repeats++
 			return
 		}
 		delete(w.waiting, fakecluster.ID(value))
-		w.delay = max(w.delay, time.Since(since))
+		w.delay = max(w.delay, time.Since(r.produced))
 	})
 	return nil
 }

@@ -90,6 +90,8 @@ func (d *generator) spec() Spec {
 	}
 	if !d.strict {
 		d.odd(&s)
+	} else if s.Slow[membership.Revoke] > leaveTimeout/membership.LeaveShare {
+		s.Revision = "" // the wait for a successor could leave too little time to revoke
 	}
 	return s
 }
