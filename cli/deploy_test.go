@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -36,7 +37,7 @@ func TestToolsDuringADeploy(t *testing.T) {
 	trace := filepath.Join(t.TempDir(), "trace.jsonl")
 	old, stopOld := member(t, cluster, "--explain orders:3 --trace "+trace)
 	awaitOutput(t, "group describe"+live, "REVISION", " v1 ", "orders:0-3")
-	member(t, cluster, "--revision v2")
+	member(t, cluster, "--revision v2 --close-timeout 5m")
 
 	const waits = "waits for a member of another revision to stop"
 	described := awaitOutput(t, "group describe"+live, " v2 ", waits, "optimally balanced")
@@ -56,4 +57,24 @@ func TestToolsDuringADeploy(t *testing.T) {
 		t.Errorf("the leader explains:\n%s", old)
 	}
 	awaitOutput(t, "explain --topic orders:3 --trace "+trace, "to its successor", "hands over to")
+}
+
+func TestConsumeSaysWhatItsRevisionDoes(t *testing.T) {
+	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 4})
+	live := " --group g --brokers " + strings.Join(cluster.Addrs(), ",")
+	member(t, cluster, "--revision v1")
+	awaitOutput(t, "group describe"+live, "orders:0-3")
+	for _, c := range []struct{ flags, want string }{
+		{"--close-timeout 5m", "this member waits for a member of another revision"},
+		{"--group other --strategy sticky", "the revision has no effect"},
+	} {
+		var out printed
+		ctx, interrupt := context.WithCancel(t.Context())
+		args := strings.Fields("consume --topics orders --revision v2" + live + " " + c.flags)
+		ended := make(chan int, 1)
+		go func() { ended <- Main(ctx, args, Streams{In: strings.NewReader(""), Out: &out, Err: &out}) }()
+		embeddedtest.Eventually(t, c.want, func() bool { return strings.Contains(out.String(), c.want) })
+		interrupt()
+		<-ended
+	}
 }

@@ -110,9 +110,9 @@ type Config struct {
 	// Revision names the deployed version, such as a pod's pod-template-hash. In
 	// a rolling deploy, each stopping member then hands all its partitions to one
 	// new member, so that they move once. A new member waits for that for up to
-	// CloseTimeout, and a stopping one for a third of it. Revision needs dynamic
-	// members with hand-over, and the classic protocol; otherwise the member logs
-	// a warning. See docs/deploys.md.
+	// CloseTimeout, and a stopping one for a third of it, so raise CloseTimeout.
+	// Revision needs dynamic members with hand-over, and the classic protocol;
+	// otherwise the member reports [GroupTrouble]. See docs/deploys.md.
 	Revision string
 
 	// SessionTimeout is how long the group waits for a heartbeat before it

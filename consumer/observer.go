@@ -71,6 +71,8 @@ type RebalanceEnded struct {
 	// ByBroker is true if the broker computed the assignment without using
 	// Assignor. See [AssignorReplaced].
 	ByBroker bool
+	// Deploy is [Stats.Deploy] after the rebalance.
+	Deploy string
 }
 
 // CallbackReturned says how long a callback took.

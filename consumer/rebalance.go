@@ -69,7 +69,7 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 		Leader: b.Plan != nil, LeaderID: b.LeaderID,
 		Cause: b.Cause, Reason: b.Reason, Began: b.Began, Joined: b.Joined, Took: time.Since(b.Began),
 		Assigned: strategy.ByTopic(b.Assigned), Added: strategy.ByTopic(b.Added), Removed: strategy.ByTopic(b.Removed),
-		Decision: decisionOf(b.Plan),
+		Decision: decisionOf(b.Plan), Deploy: b.Succession.String(),
 		ByBroker: b.LeaderID == "", // a group on the consumer protocol has no leader
 	}
 	if e.ByBroker != r.byBroker && !m.cfg.brokerAssigns() {

@@ -2,10 +2,10 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -13,10 +13,11 @@ import (
 )
 
 func checkRevision(revision string) error {
-	u := protocol.UserData{Rollout: protocol.Rollout{Revision: revision}}
-	_, err := u.AppendBinary(nil)
-	if err != nil {
-		return fmt.Errorf("consumer: %w", errors.Unwrap(err))
+	switch {
+	case len(revision) > protocol.MaxLabelValue:
+		return fmt.Errorf("consumer: Revision has %d bytes; the maximum is %d", len(revision), protocol.MaxLabelValue)
+	case !utf8.ValidString(revision):
+		return fmt.Errorf("consumer: Revision %q is not UTF-8", revision)
 	}
 	return nil
 }
@@ -73,7 +74,7 @@ func (m *member) isWorking() bool {
 // A deployLog logs a member's part in rolling deploys. Only the event loop uses
 // it.
 type deployLog struct {
-	last   protocol.Succession
+	last   string
 	warned bool
 }
 
@@ -81,10 +82,11 @@ func (d *deployLog) note(m *member, b *loop.Rebalance) {
 	if m.cfg.Revision == "" {
 		return
 	}
-	if text := b.Succession.String(); text != "" && b.Succession != d.last {
+	text := b.Succession.String()
+	if text != "" && text != d.last {
 		m.log.Info("taking part in a deploy", "member", b.MemberID, "revision", m.cfg.Revision, "role", text)
 	}
-	d.last = b.Succession
+	d.last = text
 	obstacle := m.cfg.revisionObstacle()
 	switch {
 	case obstacle != "":
@@ -95,6 +97,6 @@ func (d *deployLog) note(m *member, b *loop.Rebalance) {
 	}
 	if obstacle != "" && !d.warned {
 		d.warned = true
-		m.log.Warn("Revision has no effect", "reason", obstacle)
+		m.observe(GroupTrouble{Err: fmt.Errorf("the revision has no effect: %s", obstacle)})
 	}
 }

@@ -14,7 +14,7 @@ func TestRevisionSetting(t *testing.T) {
 	if err != nil || cfg.Revision != "5b1d" {
 		t.Errorf("revision %q, error %v", cfg.Revision, err)
 	}
-	for _, bad := range []string{"\xff", strings.Repeat("x", 513)} {
+	for bad, want := range map[string]string{"\xff": "not UTF-8", strings.Repeat("x", 513): "has 513 bytes"} {
 		t.Setenv("ASSIGNKIT_REVISION", bad)
 		err = consumer.FromEnvironment(&cfg)
 		if err == nil || !strings.Contains(err.Error(), "ASSIGNKIT_REVISION") {
@@ -22,7 +22,7 @@ func TestRevisionSetting(t *testing.T) {
 		}
 		cfg.Revision = bad
 		_, err = consumer.New(cfg)
-		if err == nil || !strings.Contains(err.Error(), "revision is not UTF-8 of at most 512 bytes") {
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("in the configuration: %v", err)
 		}
 	}

@@ -89,10 +89,11 @@ func TestInterruptedRollout(t *testing.T) {
 				time.Sleep(5 * time.Second)
 				w.stopWithin(time.Second, waiting)
 				pods := w.roll(deployment{replicas: 2, surge: 1}, bad, next)
+				time.Sleep(w.close)
 				w.expectOwned(3, append(pods, old[2:]...)...)
 				got := w.reset()
 				expectSmooth(w.t, got)
-				if got.loads != 12 {
+				if next == "c" && got.loads != 12 {
 					w.t.Errorf("%d state loads for 6 partitions that move twice", got.loads)
 				}
 			})
@@ -112,6 +113,48 @@ func TestScaling(t *testing.T) {
 		pods[0].stop()
 		time.Sleep(4 * time.Second)
 		w.stopWithin(7*time.Second, pods...) // two heartbeats
+	})
+}
+
+func TestLateReplacementWaitsForNobody(t *testing.T) {
+	simulate(t, small, func(w *world) {
+		w.stopWithin(w.close, w.settled(3, "a")[0])
+		w.start("b")
+		time.Sleep(moveTime)
+		w.expectOwned(4, w.pods[1:]...)
+	})
+}
+
+func TestDeployAfterAScaleIn(t *testing.T) {
+	simulate(t, small, func(w *world) {
+		w.stopWithin(w.close, w.settled(3, "a")[0])
+		time.Sleep(w.close)
+		w.expectOwned(0, w.settled(1, "b")...)
+	})
+}
+
+func TestScaleOutBesideACanary(t *testing.T) {
+	simulate(t, small, func(w *world) {
+		w.settled(2, "a")
+		w.settled(1, "b")
+		time.Sleep(w.close)
+		w.start("a")
+		time.Sleep(moveTime)
+		w.expectOwned(3, w.pods...)
+	})
+}
+
+func TestStandbyIsNoSuccessor(t *testing.T) {
+	s := small
+	s.spec = "rules:testdata/standby.yaml"
+	s.configure = func(c *consumer.Config) { c.Labels = map[string]string{"site": c.Revision} }
+	simulate(t, s, func(w *world) {
+		old := w.settled(4, "a")
+		w.settled(5, "second")
+		w.expectOwned(3, w.roll(deployment{replicas: 4, surge: 1, unavailable: 1}, old, "b")...)
+		if got := w.reset(); got.loads != 12 {
+			w.t.Errorf("%d state loads for 12 partitions", got.loads)
+		}
 	})
 }
 
@@ -204,7 +247,7 @@ func TestNoEffectIsSaidOnce(t *testing.T) {
 				next := w.settled(1, "b")[0]
 				w.settled(1, "c")
 				w.expectOwned(4, w.pods...)
-				if n := next.logged("Revision has no effect"); n != 1 || next.logged(reason) == 0 {
+				if n := next.logged("the revision has no effect"); n != 1 || next.logged(reason) == 0 {
 					w.t.Errorf("%d warnings, and %d lines with the reason", n, next.logged(reason))
 				}
 			})

@@ -149,7 +149,7 @@ func (p *Planner) arrange(
 	if postponed > 0 {
 		p.opts.Log.Info("moves wait for OnPrepare", "generation", plan.Group.Generation, "count", postponed)
 	}
-	hints = succession.AddRoles(join, sent, plan.roles, hints)
+	hints = succession.AddRoles(join, &plan.Assignment, plan.roles, hints)
 	shared := maps.Clone(hints)
 	needed := p.opts.Starts.Share(sent, shared)
 	addPeers(join, sent, shared)

@@ -1,7 +1,10 @@
 package membership
 
 import (
+	"cmp"
+
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/succession"
 )
 
 // rollout is a member's state in a rolling deploy. The leader decides who waits
@@ -9,6 +12,7 @@ import (
 type rollout struct {
 	protocol.Succession // from the last assignment
 
+	size      succession.RecentSize
 	since     Time // when the member got its first assignment, or 0
 	started   bool // the member has had partitions, so it is no longer new
 	impatient bool // see [StopWaiting]
@@ -37,13 +41,17 @@ func (m *Machine) waitsUntil() Time {
 }
 
 func (m *Machine) describeRollout() protocol.Rollout {
-	return protocol.Rollout{Revision: m.cfg.Revision, Patience: max(m.waitsUntil()-m.now, 0)}
+	return protocol.Rollout{
+		Revision: m.cfg.Revision, Patience: max(m.waitsUntil()-m.now, 0),
+		Age: m.now - cmp.Or(m.rollout.since, m.now), Size: m.rollout.size.At(m.now),
+	}
 }
 
 // followRole applies the role that came with an assignment.
 func (m *Machine) followRole(s protocol.Succession) {
 	r := &m.rollout
 	r.Succession = s
+	r.size.Note(m.now, m.cfg.Leave, s.Size)
 	r.started = r.started || len(m.assigned) > 0
 	if r.since == 0 {
 		r.since = max(m.now, 1)

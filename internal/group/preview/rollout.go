@@ -19,6 +19,7 @@ type Rollout struct {
 	closeTimeout, now time.Duration
 
 	updated    map[string]bool // the members of the new revision
+	size       succession.RecentSize
 	stopping   map[string]bool
 	waitsUntil map[string]time.Duration
 	roles      map[string]protocol.Succession // from the last round
@@ -74,6 +75,7 @@ func (r *Rollout) Assign(ctx context.Context, a strategy.Assignor, g *strategy.G
 	}
 	result, err := round.Run()
 	r.roles = result.Roles
+	r.size.Note(r.now, r.closeTimeout, succession.SizeOf(&result.Assignment))
 	for id := range r.waitsUntil {
 		if !r.stopping[id] && len(result.Assignment.Members[id]) > 0 {
 			delete(r.waitsUntil, id) // the member is no longer new
@@ -86,7 +88,7 @@ func (r *Rollout) reports(g *strategy.Group) map[string]protocol.Rollout {
 	reports := make(map[string]protocol.Rollout, len(g.Members))
 	for i := range g.Members {
 		m := &g.Members[i]
-		report := protocol.Rollout{Revision: "old", Patience: max(r.waitsUntil[m.ID]-r.now, 0)}
+		report := protocol.Rollout{Revision: "old", Patience: max(r.waitsUntil[m.ID]-r.now, 0), Size: r.size.At(r.now)}
 		if r.updated[m.ID] {
 			report.Revision = "new"
 		}

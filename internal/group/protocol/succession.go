@@ -14,6 +14,8 @@ type Rollout struct {
 	// Patience is how much longer the member may wait: for a successor if it is
 	// draining, and otherwise for a predecessor.
 	Patience time.Duration
+	Age      time.Duration // time since the member's first assignment
+	Size     int32         // the largest [Succession.Size] of late
 }
 
 // A Role is a member's part in a rolling deploy.
@@ -39,6 +41,7 @@ func (r Role) Outgoing() bool { return r == RoleAwaitsSuccessor || r == RolePred
 type Succession struct {
 	Role    Role
 	Partner string // a member id, or ""
+	Size    int32  // how many members have partitions
 }
 
 // String continues a sentence that begins with the member's name. It is empty
@@ -60,18 +63,22 @@ func (s Succession) String() string {
 // encodeSuccession encodes u.Rollout and u.Succession as tagged items.
 func (u *UserData) encodeSuccession() (b []byte, err error) {
 	if r := u.Rollout; r.Revision != "" {
-		if checkLabel("revision", r.Revision) != nil {
-			return nil, fmt.Errorf("the revision is not UTF-8 of at most %d bytes: %w", MaxLabelValue, ErrLimit)
+		if err := checkLabel("revision", r.Revision); err != nil {
+			return nil, fmt.Errorf("revision: %w", err)
 		}
-		patience := min(max(r.Patience.Milliseconds(), 0), math.MaxInt32)
-		value := binary.BigEndian.AppendUint32(appendText(nil, r.Revision), uint32(patience))
+		value := appendText(nil, r.Revision)
+		for _, n := range []int64{r.Patience.Milliseconds(), int64(r.Age / time.Second), int64(r.Size)} {
+			value = binary.BigEndian.AppendUint32(value, uint32(min(max(n, 0), math.MaxInt32)))
+		}
 		b = appendBytes(append(b, tagRollout), value)
 	}
 	if s := u.Succession; s.Role != 0 {
 		if len(s.Partner) > math.MaxInt16 {
 			return nil, fmt.Errorf("a member id of %d bytes: %w", len(s.Partner), ErrLimit)
 		}
-		b = appendBytes(append(b, tagSuccession), appendText([]byte{byte(s.Role)}, s.Partner))
+		value := appendText([]byte{byte(s.Role)}, s.Partner)
+		value = binary.BigEndian.AppendUint32(value, uint32(s.Size))
+		b = appendBytes(append(b, tagSuccession), value)
 	}
 	return b, nil
 }
@@ -80,13 +87,19 @@ func (r *reader) rollout() Rollout {
 	at := r.at
 	revision := string(r.text("rollout"))
 	patience := r.int32("rollout")
-	if revision == "" || patience < 0 || checkLabel("revision", revision) != nil {
+	age := r.int32("rollout")
+	size := r.int32("rollout")
+	if revision == "" || min(patience, age, size) < 0 || checkLabel("revision", revision) != nil {
 		r.fail("rollout", at, ErrLimit)
 	}
-	return Rollout{Revision: revision, Patience: time.Duration(patience) * time.Millisecond}
+	return Rollout{
+		Revision: revision, Size: size,
+		Patience: time.Duration(patience) * time.Millisecond, Age: time.Duration(age) * time.Second,
+	}
 }
 
 func (r *reader) succession() Succession {
 	role := Role(r.int8("succession"))
-	return Succession{Role: max(role, RoleNone), Partner: string(r.text("succession"))}
+	partner := string(r.text("succession"))
+	return Succession{Role: max(role, RoleNone), Partner: partner, Size: r.int32("succession")}
 }

@@ -9,12 +9,12 @@ import (
 
 func TestSuccessionLayout(t *testing.T) {
 	u := UserData{
-		Rollout:    Rollout{Revision: "b", Patience: time.Second},
-		Succession: Succession{Role: RoleSuccessor, Partner: "m"},
+		Rollout:    Rollout{Revision: "b", Patience: time.Second, Age: time.Minute, Size: 3},
+		Succession: Succession{Role: RoleSuccessor, Partner: "m", Size: 2},
 	}
-	const want = "ffffffff616b697401" + "00000015" +
-		"13" + "00000007" + "000162" + "000003e8" +
-		"14" + "00000004" + "04" + "00016d" + "ffffffff"
+	const want = "ffffffff616b697401" + "00000021" +
+		"13" + "0000000f" + "000162" + "000003e8" + "0000003c" + "00000003" +
+		"14" + "00000008" + "04" + "00016d" + "00000002" + "ffffffff"
 	data, err := u.AppendBinary(nil)
 	if got := hex.EncodeToString(data); err != nil || got != want {
 		t.Fatalf("got  %s, %v\nwant %s", got, err, want)

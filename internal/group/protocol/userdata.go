@@ -57,8 +57,8 @@ const (
 //	16   postponed  uint8 1 if outgoing, else 0 | incoming, as coming
 //	17   conversion  uint8, see [Conversion]
 //	18   rack       int16 length | rack
-//	19   rollout    int16 length | revision | int32 patience in milliseconds, at least 0
-//	20   succession  uint8 role, see [Role] | int16 length | partner
+//	19   rollout    int16 length | revision | int32 patience in ms | int32 age in s | int32 size; none negative
+//	20   succession  uint8 role, see [Role] | int16 length | partner | int32 size
 //
 // Decoders ignore unknown tags, extra bytes after a value, and bytes after the
 // assignor's part. Fields can therefore be added in all three places without a

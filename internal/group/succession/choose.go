@@ -1,39 +1,70 @@
 package succession
 
 import (
+	"maps"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// pair gives draining members successors. Members of the same rack and capacity
-// are paired first, as the assignor would treat them alike.
-func (d *deploy) pair() {
-	d.pairIf(func(a, b *strategy.Member) bool { return a.Rack == b.Rack && max(a.Capacity, 1) == max(b.Capacity, 1) })
-	d.pairIf(func(_, _ *strategy.Member) bool { return true })
+// choose decides who replaces whom, and who waits.
+func (d *deploy) choose() {
+	d.successor = map[int]int{}
+	d.replacements = nil
+	d.waits = make([]protocol.Role, len(d.members))
+	d.findHolders()
+	d.pairIf(d.isUpdateOf)
+	d.pairIf(d.maySucceed)
+	stays := func(m strategy.Member) bool { return !m.Draining }
+	if slices.ContainsFunc(d.members, stays) && !slices.ContainsFunc(d.members, isBehind) {
+		d.chooseWaiting()
+	}
 }
 
-func (d *deploy) pairIf(alike func(a, b *strategy.Member) bool) {
+// pairIf gives each draining member the suitable successor that may own most of
+// its partitions. Of those, it prefers the one with the most labels in common.
+func (d *deploy) pairIf(suits func(to, from int) bool) {
 	for _, from := range d.order {
 		if !d.members[from].Draining || len(d.holds[from]) == 0 {
 			continue
 		}
-		best, most := -1, 0
+		best, bestScore := -1, []int{1, -1}
 		for _, to := range d.order {
-			if len(d.holds[to]) > 0 || !d.maySucceed(to, from) || !alike(&d.members[from], &d.members[to]) {
+			if len(d.holds[to]) > 0 || !suits(to, from) {
 				continue
 			}
-			if n := len(d.takes(to, d.holds[from])); n > most {
-				best, most = to, n
+			score := []int{len(d.takes(to, d.holds[from])), d.commonLabels(to, from)}
+			if slices.Compare(score, bestScore) > 0 {
+				best, bestScore = to, score
 			}
 		}
 		if best >= 0 {
 			d.successor[from] = best
+			d.replacements = append(d.replacements, best)
 			d.holds[best] = d.takes(best, d.holds[from])
 			d.holds[from] = nil
 		}
 	}
+}
+
+// isUpdateOf reports whether a member has another's rack and capacity, and a
+// different revision.
+func (d *deploy) isUpdateOf(to, from int) bool {
+	a, b := &d.members[to], &d.members[from]
+	alike := a.Rack == b.Rack && max(a.Capacity, 1) == max(b.Capacity, 1)
+	return alike && d.maySucceed(to, from) && d.rollouts[to].Revision != d.rollouts[from].Revision
+}
+
+func (d *deploy) commonLabels(a, b int) (n int) {
+	for key, value := range d.members[a].Labels {
+		if d.members[b].Labels[key] == value {
+			n++
+		}
+	}
+	return n
 }
 
 // maySucceed reports whether a member may replace another. A new member of the
@@ -60,52 +91,76 @@ func (d *deploy) takes(m int, partitions []int) (allowed []int) {
 
 // chooseWaiting decides which members without a partner wait for one.
 func (d *deploy) chooseWaiting() {
-	stays := func(m strategy.Member) bool { return !m.Draining }
-	if !slices.ContainsFunc(d.members, stays) || slices.ContainsFunc(d.members, isBehind) {
-		return
-	}
-	awaited := make([]bool, len(d.members))
+	var fresh []int
 	for _, m := range d.order {
 		switch {
 		case d.rollouts[m].Patience <= 0:
 		case d.members[m].Draining && len(d.holds[m]) > 0:
 			d.waits[m] = protocol.RoleAwaitsSuccessor
 		case !d.members[m].Draining && len(d.holds[m]) == 0:
-			d.chooseForNew(m, awaited)
+			fresh = append(fresh, m)
 		}
 	}
+	late := min(d.vacancies(), len(fresh))
+	d.replacements = append(d.replacements, fresh[:late]...)
+	d.awaitPredecessors(fresh[late:])
 }
 
-// chooseForNew lets a new member wait, unless partitions lack an owner or every
-// old member is awaited by another.
-func (d *deploy) chooseForNew(m int, awaited []bool) {
-	if adopted := d.takes(m, d.orphans); len(adopted) > 0 {
-		adopted = adopted[:min(len(adopted), d.usualCount())]
-		d.orphans = slices.DeleteFunc(d.orphans, func(i int) bool {
-			_, found := slices.BinarySearch(adopted, i)
-			return found
+// vacancies returns how many members the group has lately lost and not replaced.
+func (d *deploy) vacancies() int {
+	before, now := 0, 0
+	for m := range d.members {
+		before = max(before, int(d.rollouts[m].Size))
+		if len(d.holds[m]) > 0 && (!d.members[m].Draining || d.waits[m] != 0) {
+			now++
+		}
+	}
+	return max(before-now, 0)
+}
+
+// awaitPredecessors lets one new member wait for each member of an older
+// revision. A revision is as old as its oldest member.
+func (d *deploy) awaitPredecessors(fresh []int) {
+	ages := map[string]time.Duration{"": math.MaxInt64}
+	var olds []int
+	for m, r := range d.rollouts {
+		ages[r.Revision] = max(ages[r.Revision], r.Age)
+		if !d.members[m].Draining && d.members[m].InstanceID == "" { // a static member restarts in place
+			olds = append(olds, m)
+		}
+	}
+	for _, m := range fresh {
+		k := slices.IndexFunc(olds, func(old int) bool {
+			from, to := d.rollouts[old].Revision, d.rollouts[m].Revision
+			return from != to && ages[from] >= ages[to] && len(d.takes(m, d.holds[old])) > 0
 		})
-		return
-	}
-	for old := range d.members {
-		differs := d.rollouts[old].Revision != d.rollouts[m].Revision
-		if differs && !awaited[old] && !d.members[old].Draining && len(d.takes(m, d.holds[old])) > 0 {
-			awaited[old] = true
+		if k >= 0 {
 			d.waits[m] = protocol.RoleAwaitsPredecessor
-			return
+			olds = slices.Delete(olds, k, k+1)
 		}
 	}
 }
 
-// usualCount returns how many partitions a member with partitions has, on
-// average and rounded up.
-func (d *deploy) usualCount() int {
-	partitions, holders := 0, 0
-	for _, held := range d.holds {
-		partitions += len(held)
-		holders += min(len(held), 1)
-	}
-	return max(partitions-1, 0)/max(holders, 1) + 1
+// passOver excludes from further choices the members on which the assignor
+// disagrees: it needs one that was to wait, or leaves a replacement idle, as it
+// does a standby. It reports whether there are any.
+func (d *deploy) passOver(a *strategy.Assignment) (again bool) {
+	destinations := d.destinations(a)
+	isIdle := func(m int) bool { return !slices.Contains(destinations, int32(m)) }
+	k := slices.IndexFunc(d.replacements, isIdle)
+	before := len(d.order)
+	d.order = slices.DeleteFunc(d.order, func(m int) bool {
+		waits := d.waits[m] == protocol.RoleAwaitsPredecessor
+		switch {
+		case !isIdle(m):
+			return waits
+		case k < 0 || d.members[m].Draining:
+			return false
+		}
+		// The assignor had no say on a member that waits, so go by its labels.
+		return !waits || maps.Equal(d.members[m].Labels, d.members[d.replacements[k]].Labels)
+	})
+	return len(d.order) < before
 }
 
 // isBehind reports whether a member's backlog is more than one of its bursts.

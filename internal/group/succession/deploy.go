@@ -15,14 +15,14 @@ type deploy struct {
 	members  []strategy.Member
 	rollouts []protocol.Rollout
 	within   strategy.Constraints
-	order    []int // the members, those with the least patience first
+	order    []int // the members to choose from, those with the least patience first
 
 	holds    [][]int      // each member's partitions once the moves under way are complete
-	orphans  []int        // partitions that nobody holds
 	released map[int]bool // partitions that their owners are giving up
 
-	successor map[int]int // by predecessor; only the pairs of this round
-	waits     []protocol.Role
+	successor    map[int]int // by predecessor; only the pairs of this round
+	replacements []int       // successors, and those that replace a member that has gone
+	waits        []protocol.Role
 }
 
 // deploy returns nil if revisions make no difference to the round.
@@ -39,15 +39,13 @@ func (r Round) deploy() *deploy {
 	if err != nil {
 		return nil
 	}
-	d := &deploy{table: t, members: t.Group.Members, within: within, successor: map[int]int{}}
-	d.waits = make([]protocol.Role, len(d.members))
+	d := &deploy{table: t, members: t.Group.Members, within: within}
 	for m := range d.members {
 		d.rollouts = append(d.rollouts, r.Rollouts[d.members[m].ID])
 		d.order = append(d.order, m)
 	}
 	byPatience := func(a, b int) int { return cmp.Compare(d.rollouts[a].Patience, d.rollouts[b].Patience) }
 	slices.SortStableFunc(d.order, byPatience)
-	d.findHolders()
 	return d
 }
 
@@ -68,11 +66,9 @@ func (d *deploy) findHolders() {
 	}
 	d.holds = make([][]int, len(d.members))
 	for i, m := range holder {
-		if m < 0 {
-			d.orphans = append(d.orphans, i)
-			continue
+		if m >= 0 {
+			d.holds[m] = append(d.holds[m], i)
 		}
-		d.holds[m] = append(d.holds[m], i)
 	}
 }
 

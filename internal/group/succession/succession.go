@@ -15,7 +15,6 @@
 package succession
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
@@ -29,7 +28,7 @@ type Round struct {
 	// Constraints returns the assignor's constraints. It is called only during a
 	// deploy. If it fails, the round ignores revisions.
 	Constraints func(*strategy.Table) (strategy.Constraints, error)
-	// Assign runs the assignor. It is called up to three times, and the last
+	// Assign runs the assignor. It may be called several times, and the last
 	// result counts.
 	Assign func(*strategy.Group) (strategy.Assignment, error)
 }
@@ -50,34 +49,50 @@ func RolloutsOf(j *protocol.Join) map[string]protocol.Rollout {
 	return j.Rollouts
 }
 
+// attempts limits how often a round chooses partners.
+const attempts = 3
+
 // Run computes the round's assignment. It returns only errors of r.Assign.
 func (r Round) Run() (Result, error) {
 	d := r.deploy()
 	if d == nil {
 		return r.withoutRevisions()
 	}
-	d.pair()
-	d.chooseWaiting()
-	g := d.view(true)
-	a, err := r.Assign(g)
-	if err != nil {
-		return Result{Group: g}, err
-	}
-	kept, gains := d.keptByStopping(&a)
-	if gains {
-		// A stopping member must get nothing new. So assign its partitions too,
-		// and then call off those moves.
-		g = d.view(false)
-		a, err = r.Assign(g)
+	for range attempts {
+		d.choose()
+		result, err := d.assign(r.Assign)
 		if err != nil {
-			return Result{Group: g}, err
+			return result, err
 		}
-		a = d.callOff(a, kept)
+		a := &result.Assignment
+		// Constraints may depend on who is draining, so check the real group's.
+		if slices.ContainsFunc(a.Unassigned, d.lacksRoom) || d.table.ValidateConstraints(a, d.within) != nil {
+			break
+		}
+		again := d.passOver(a)
+		if !again {
+			result.Roles = d.roles(a)
+			return result, nil
+		}
 	}
-	if slices.ContainsFunc(a.Unassigned, d.lacksRoom) {
-		return r.withoutRevisions()
+	return r.withoutRevisions()
+}
+
+func (d *deploy) assign(assign func(*strategy.Group) (strategy.Assignment, error)) (r Result, err error) {
+	r.Group = d.view(true)
+	r.Assignment, err = assign(r.Group)
+	kept, gains := d.keptByStopping(&r.Assignment)
+	if err != nil || !gains {
+		return r, err
 	}
-	return Result{Group: g, Assignment: a, Roles: d.roles(&a)}, nil
+	// A stopping member must get nothing new. So assign its partitions too, and
+	// then call off those moves.
+	r.Group = d.view(false)
+	r.Assignment, err = assign(r.Group)
+	if err == nil {
+		r.Assignment = d.callOff(r.Assignment, kept)
+	}
+	return r, err
 }
 
 func (r Round) withoutRevisions() (Result, error) {
@@ -89,8 +104,15 @@ func (r Round) withoutRevisions() (Result, error) {
 // it. The group then needs all its members.
 func (d *deploy) lacksRoom(u strategy.Unassigned) bool {
 	i := d.number(u.Topic, u.Partition)
-	mayOwn := func(m int) bool { return d.mayOwn(m, i) }
-	return u.Reason != strategy.ReasonWithheld && i >= 0 && slices.ContainsFunc(d.order, mayOwn)
+	if u.Reason == strategy.ReasonWithheld || i < 0 {
+		return false
+	}
+	for m := range d.members {
+		if d.mayOwn(m, i) {
+			return true
+		}
+	}
+	return false
 }
 
 // keptByStopping returns the partitions that stay with members that wait for a
@@ -142,55 +164,4 @@ func (d *deploy) destinations(a *strategy.Assignment) []int32 {
 		}
 	}
 	return owners
-}
-
-// roles describes an assignment, which may differ from what the view suggested.
-func (d *deploy) roles(a *strategy.Assignment) map[string]protocol.Succession {
-	gets := make([]bool, len(d.members))
-	heirs := make([][]int32, len(d.members))
-	for i, m := range d.destinations(a) {
-		if m < 0 {
-			continue
-		}
-		gets[m] = true
-		if from := d.table.Keeper(i); from >= 0 && !slices.Contains(heirs[from], m) {
-			heirs[from] = append(heirs[from], m)
-		}
-	}
-	roles := map[string]protocol.Succession{}
-	for m, role := range d.waits {
-		id := d.members[m].ID
-		switch {
-		case role == protocol.RoleAwaitsPredecessor && !gets[m], role == protocol.RoleAwaitsSuccessor && gets[m]:
-			roles[id] = protocol.Succession{Role: role}
-		case d.members[m].Draining && len(heirs[m]) == 1 && d.maySucceed(int(heirs[m][0]), m):
-			heir := d.members[heirs[m][0]].ID
-			roles[id] = protocol.Succession{Role: protocol.RolePredecessor, Partner: heir}
-			roles[heir] = protocol.Succession{Role: protocol.RoleSuccessor, Partner: id}
-		}
-	}
-	return roles
-}
-
-// AddRoles returns the hints with a role for each member that has a revision.
-// Members learn from it that the leader heeds revisions.
-func AddRoles(
-	j *protocol.Join, a *strategy.Assignment, roles map[string]protocol.Succession, hints map[string]protocol.UserData,
-) map[string]protocol.UserData {
-	rollouts := RolloutsOf(j)
-	all := map[string]protocol.UserData{}
-	maps.Copy(all, hints)
-	for i := range j.Members {
-		id := j.Members[i].ID
-		u, hinted := hints[id]
-		u.Succession = roles[id]
-		// Any user data keeps the broker from converting the group to KIP-848.
-		if hinted || a.UserData[id] != nil || j.Conversions[i] != protocol.ConversionAllowed {
-			u.Succession.Role = max(u.Succession.Role, protocol.RoleNone)
-		}
-		if rollouts[id].Revision != "" && u.Succession.Role != 0 && u.Fits(a.UserData[id]) {
-			all[id] = u
-		}
-	}
-	return all
 }

@@ -23,16 +23,17 @@ type round struct {
 
 func newRound(t *testing.T, partitions int32) *round {
 	r := &round{}
-	within := strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constraints { return r.within })
-	r.Round = succession.Round{
-		Group:       &strategy.Group{Generation: 2, Topics: []strategy.Topic{{Name: "t", Partitions: partitions}}},
-		Rollouts:    map[string]protocol.Rollout{},
-		Constraints: func(*strategy.Table) (strategy.Constraints, error) { return r.within, nil },
-		Assign: func(g *strategy.Group) (strategy.Assignment, error) {
-			return strategy.Cooperative(sticky.Assignor{Within: within}).Assign(t.Context(), g)
-		},
-	}
+	r.Group = &strategy.Group{Generation: 2, Topics: []strategy.Topic{{Name: "t", Partitions: partitions}}}
+	r.Rollouts = map[string]protocol.Rollout{}
+	r.assignWithin(t, func(*strategy.Table) strategy.Constraints { return r.within })
 	return r
+}
+
+func (r *round) assignWithin(t *testing.T, within strategy.ConstraintsFunc) {
+	r.Constraints = func(table *strategy.Table) (strategy.Constraints, error) { return within(table), nil }
+	r.Assign = func(g *strategy.Group) (strategy.Assignment, error) {
+		return strategy.Cooperative(sticky.Assignor{Within: within}).Assign(t.Context(), g)
+	}
 }
 
 // add adds a member, which is named by its number.
@@ -75,6 +76,24 @@ func TestChoices(t *testing.T) {
 		"an eviction":             {func(r *round) { stop(r, 0, 1); r.add("a", 1) }, "2211"},
 		"the most urgent first":   {func(r *round) { stop(r, 0, 2); stop(r, 1, 1); r.add("b", 1) }, "0022"},
 		"the same rack first":     {func(r *round) { stop(r, 0, 1); r.add("b", 1).Rack = "x"; r.add("b", 2) }, "3311"},
+		"another revision first":  {func(r *round) { stop(r, 0, 1); r.add("a", 1); r.add("b", 2) }, "3311"},
+		"static members are not awaited": {func(r *round) {
+			r.Group.Members[0].InstanceID, r.Group.Members[1].InstanceID = "x", "y"
+			r.add("b", 1)
+		}, "0012"},
+		"constraints that depend on who drains": {func(r *round) {
+			r.add("b", 1)
+			within := strategy.ConstraintsFunc(func(t *strategy.Table) strategy.Constraints {
+				away := t.Group.Members[2].Draining
+				return strategy.Constraints{Eligible: func(m, i int) bool { return i > 0 || m == 2 || away }}
+			})
+			r.assignWithin(t, within)
+		}, "2011"},
+		"a member that is needed gets its full share": {func(r *round) {
+			r.Group.Topics[0].Partitions = 6
+			r.add("b", 1)
+			r.within.Eligible = func(m, i int) bool { return m == 2 || i < 5 }
+		}, "001122"},
 		"only an eligible successor": {func(r *round) {
 			stop(r, 0, 1)
 			r.add("b", 1)

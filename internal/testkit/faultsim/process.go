@@ -267,7 +267,7 @@ func (p *Process) plan(c *membership.Compute) membership.Computed {
 		if p.spec.HandOver {
 			timing := handover.Timing{Heartbeat: p.spec.config().Heartbeat + 100*time.Millisecond}
 			sent, hints = handover.Arrange(join, group, &answer, handover.Policy{}, timing)
-			hints = succession.AddRoles(join, sent, result.Roles, hints)
+			hints = succession.AddRoles(join, &answer, result.Roles, hints)
 		}
 		if p.w.lying && p.w.rng.IntN(2) == 0 {
 			hints = p.w.lieOfRounds(join, hints)

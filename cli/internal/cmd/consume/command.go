@@ -48,6 +48,7 @@ type options struct {
 	measure    bool
 
 	onPrepare, onDiscard string
+	closeTimeout         time.Duration
 	prepareTimeout       time.Duration
 
 	protocol, serverAssignor string
@@ -87,13 +88,15 @@ and --on-discard runs. A partition without an owner is assigned unprepared.
 --group-protocol consumer joins with the protocol of KIP-848, which needs Kafka
 4.0. The broker then assigns the partitions, so --strategy, --label, --capacity
 and --explain are refused. A move waits for --hand-over-after, and not for
---on-prepare; on an interrupt it waits for at most 10s. The broker sets the
-heartbeat interval, which --heartbeat can only shorten. It also sets the session
-timeout: --session-timeout only says when this member gives up its partitions.
+--on-prepare; on an interrupt it waits for a third of --close-timeout.
+The broker sets the heartbeat interval, which --heartbeat can only shorten. It
+also sets the session timeout: --session-timeout only says when this member
+gives up its partitions.
 
-With --revision, a new member waits up to 30s for a member of another revision
-to stop, and takes over its partitions. An interrupted member waits up to 10s
-for a successor. This needs dynamic, cooperative members of a classic group.
+With --revision, a new member waits for a member of another revision to stop,
+and takes over its partitions. It waits for at most --close-timeout, and an
+interrupted member waits a third of that for a successor. This needs dynamic,
+cooperative members of a classic group.
 
 After each rebalance, --explain prints why a partition went to its owner. Only
 the group leader knows the reason, so other members print the leader's ID
@@ -177,6 +180,8 @@ version stays in use.`,
 	f.Int32Var(&o.capacity, "capacity", 0,
 		"the member's capacity: it takes `N` times as much load as a member with capacity 1 (default "+
 			"$ASSIGNKIT_CAPACITY, or 1)")
+	f.DurationVar(&o.closeTimeout, "close-timeout", leaving,
+		"the longest `DURATION` for handing over and leaving the group after an interrupt")
 	f.StringVar(&o.revision, "revision", "",
 		"the member's `REVISION`, so that a rolling deploy moves each partition once (default $ASSIGNKIT_REVISION)")
 	f.BoolVar(&o.measure, "measure-load", false,
@@ -201,6 +206,8 @@ func (o *options) check() error {
 		return cmdutil.Usage("--topics is missing; give the topics to consume, or use --pattern")
 	case o.capacity < 0:
 		return cmdutil.Usage("--capacity %d: the minimum is 1", o.capacity)
+	case o.closeTimeout < time.Millisecond:
+		return cmdutil.Usage("--close-timeout %v: the minimum is 1ms", o.closeTimeout)
 	case o.count < 0:
 		return cmdutil.Usage("--count %d: must not be negative", o.count)
 	}

@@ -21,7 +21,7 @@ import (
 var ofMembers = []string{
 	"group", "topics", "pattern", "exclude", "strategy", "commit", "on-assign", "on-revoke", "on-lost", "static", "label", "capacity", "session-timeout", "heartbeat", "trace", "explain",
 	"on-prepare", "on-discard", "prepare-timeout", "group-protocol", "server-assignor", "hand-over-after",
-	"conversion", "measure-load", "revision",
+	"conversion", "measure-load", "revision", "close-timeout",
 }
 
 // checkReplay rejects flags that conflict with --partition.

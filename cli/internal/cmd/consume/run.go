@@ -25,7 +25,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// leaving is how long the command may take to leave the group.
+// leaving is the default of --close-timeout.
 const leaving = 30 * time.Second
 
 func run(ctx context.Context, o *options) error {
@@ -47,7 +47,7 @@ func run(ctx context.Context, o *options) error {
 	if s.consumer, err = consumer.New(*cfg); err != nil {
 		return cmdutil.Usage("%s", flagNames.Replace(err.Error())) // New fails only for an invalid configuration
 	}
-	o.io.Linger.Store(int64(leaving + time.Second))
+	o.io.Linger.Store(int64(o.closeTimeout + time.Second))
 	defer s.reloads(cfg.Assignors)()
 	explained := s.explains(ctx)
 	err = s.consumer.Run(s.consumer.CloseOn(ctx, nil), s.handle) // cli.Main handles a second interrupt
@@ -77,6 +77,7 @@ type session struct {
 	assignors  []strategy.Assignor
 	inputs     policy.Inputs
 	unassigned string // the last rebalance's warning; only the observer uses it
+	deploy     string // the last rebalance's role; only the observer uses it
 }
 
 func (s *session) close() {
@@ -98,7 +99,7 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 		GroupProtocol: consumer.GroupProtocol(o.protocol), ServerAssignor: o.serverAssignor,
 		Conversion:     consumer.Conversion(o.conversion),
 		HandOver:       consumer.HandOver{After: o.handOverAfter},
-		SessionTimeout: o.session, HeartbeatInterval: o.heartbeat, Start: from, CloseTimeout: leaving,
+		SessionTimeout: o.session, HeartbeatInterval: o.heartbeat, Start: from, CloseTimeout: o.closeTimeout,
 		// The handler fails only while the command is stopping. Retry forever,
 		// so that the record never counts as processed.
 		Failure:  consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Second},
@@ -250,6 +251,7 @@ func (s *session) observe(e consumer.Event) {
 	if ended, ok := e.(consumer.RebalanceEnded); ok {
 		s.ask(&ended)
 		s.warnOfPolicy(&ended)
+		s.noteDeploy(ended.Deploy)
 	}
 	if text := warning(e); text != "" {
 		s.problem(text)

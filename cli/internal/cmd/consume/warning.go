@@ -88,3 +88,11 @@ func (s *session) warn(text string) {
 		fmt.Fprintf(s.hookOutput, "%s: %s\n", s.options.io.Name, output.CleanText(text))
 	}
 }
+
+// noteDeploy says for whom the member waits, if that has changed.
+func (s *session) noteDeploy(role string) {
+	if role != "" && role != s.deploy {
+		s.warn("this member " + role)
+	}
+	s.deploy = role
+}

@@ -1,0 +1,2 @@
+name: standby
+capacity: 'member.labels.site == "second" ? 0 : 1'

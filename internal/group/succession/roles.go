@@ -1,0 +1,66 @@
+package succession
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// roles describes an assignment, which may differ from what the view suggested.
+func (d *deploy) roles(a *strategy.Assignment) map[string]protocol.Succession {
+	gets := make([]bool, len(d.members))
+	heirs := make([][]int32, len(d.members))
+	for i, m := range d.destinations(a) {
+		if m < 0 {
+			continue
+		}
+		gets[m] = true
+		if from := d.table.Keeper(i); from >= 0 && !slices.Contains(heirs[from], m) {
+			heirs[from] = append(heirs[from], m)
+		}
+	}
+	roles := map[string]protocol.Succession{}
+	for m, role := range d.waits {
+		id := d.members[m].ID
+		switch {
+		case role == protocol.RoleAwaitsPredecessor, role == protocol.RoleAwaitsSuccessor && gets[m]:
+			roles[id] = protocol.Succession{Role: role}
+		case d.members[m].Draining && len(heirs[m]) == 1 && d.maySucceed(int(heirs[m][0]), m):
+			heir := d.members[heirs[m][0]].ID
+			roles[id] = protocol.Succession{Role: protocol.RolePredecessor, Partner: heir}
+			roles[heir] = protocol.Succession{Role: protocol.RoleSuccessor, Partner: id}
+		}
+	}
+	return roles
+}
+
+// AddRoles returns the hints with a role for each member that has a revision.
+// Members learn from it that the leader heeds revisions. The assignment and the
+// roles are those of the [Result].
+func AddRoles(
+	j *protocol.Join, a *strategy.Assignment, roles map[string]protocol.Succession, hints map[string]protocol.UserData,
+) map[string]protocol.UserData {
+	rollouts := RolloutsOf(j)
+	all := map[string]protocol.UserData{}
+	maps.Copy(all, hints)
+	if len(rollouts) == 0 {
+		return all
+	}
+	size := SizeOf(a)
+	for i := range j.Members {
+		id := j.Members[i].ID
+		u, hinted := hints[id]
+		u.Succession = roles[id]
+		u.Succession.Size = size
+		// Any user data keeps the broker from converting the group to KIP-848.
+		if hinted || a.UserData[id] != nil || j.Conversions[i] != protocol.ConversionAllowed {
+			u.Succession.Role = max(u.Succession.Role, protocol.RoleNone)
+		}
+		if rollouts[id].Revision != "" && u.Succession.Role != 0 && u.Fits(a.UserData[id]) {
+			all[id] = u
+		}
+	}
+	return all
+}
