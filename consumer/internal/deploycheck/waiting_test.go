@@ -2,6 +2,7 @@ package deploycheck
 
 import (
 	"errors"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -37,7 +38,7 @@ func (w *world) stopWithin(limit time.Duration, pods ...*pod) {
 func (w *world) expectRole(p *pod, role string) {
 	w.t.Helper()
 	for _, format := range []string{"text/html", "application/json"} {
-		page, request := httptest.NewRecorder(), httptest.NewRequest("GET", "/status", nil)
+		page, request := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/status", nil)
 		request.Header.Set("Accept", format)
 		health.Status(p.consumer, nil).ServeHTTP(page, request)
 		if !strings.Contains(page.Body.String(), role) || p.logged(role) != 1 {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -39,7 +40,7 @@ func (r *round) assignWithin(t *testing.T, within strategy.ConstraintsFunc) {
 // add adds a member, which is named by its number.
 func (r *round) add(revision string, patience time.Duration, owned ...int32) *strategy.Member {
 	n := len(r.Group.Members)
-	m := strategy.Member{ID: fmt.Sprint(n), Topics: []string{"t"}, Generation: 1}
+	m := strategy.Member{ID: strconv.Itoa(n), Topics: []string{"t"}, Generation: 1}
 	if len(owned) > 0 {
 		m.Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: owned}}
 	}
@@ -64,7 +65,7 @@ func (r *round) destinations(a *strategy.Assignment) string {
 func TestChoices(t *testing.T) {
 	stop := func(r *round, m int, patience time.Duration) {
 		r.Group.Members[m].Draining = true
-		r.Rollouts[fmt.Sprint(m)] = protocol.Rollout{Revision: "a", Patience: patience}
+		r.Rollouts[strconv.Itoa(m)] = protocol.Rollout{Revision: "a", Patience: patience}
 	}
 	for name, c := range map[string]struct {
 		change func(*round)
@@ -131,7 +132,7 @@ func drawRound(t *testing.T, seed uint64) *round {
 		}
 	}
 	for _, list := range owned {
-		r.add(fmt.Sprint(random.IntN(3)), time.Duration(random.IntN(4)), list...).Draining = random.IntN(3) == 0
+		r.add(strconv.Itoa(random.IntN(3)), time.Duration(random.IntN(4)), list...).Draining = random.IntN(3) == 0
 	}
 	dice := random.Perm(100)
 	if random.IntN(2) == 0 {
@@ -139,7 +140,7 @@ func drawRound(t *testing.T, seed uint64) *round {
 	}
 	switch random.IntN(3) {
 	case 0:
-		r.within.Together = func(i int) string { return fmt.Sprint(i / 2) }
+		r.within.Together = func(i int) string { return strconv.Itoa(i / 2) }
 	case 1:
 		r.within.Limit = func(m int) int { return dice[m] % 7 }
 	}
