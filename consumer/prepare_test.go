@@ -127,7 +127,8 @@ func TestPrepareWhileOldOwnerProcesses(t *testing.T) {
 			}
 			a.WaitRecords(4)
 			b.WaitOwned(2)
-			if late := time.Since(ready); late > 700*time.Millisecond+warm/10 {
+			heartbeat := max(time.Second, warm/10) // the old owner keeps processing until its next one
+			if late := time.Since(ready); late > 600*time.Millisecond+heartbeat {
 				t.Errorf("the partitions moved %v after they were prepared", late)
 			}
 			w.await(t, 2, "prepare", "done", "assign")
