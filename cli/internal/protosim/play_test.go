@@ -1,6 +1,7 @@
 package protosim
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"testing"
@@ -16,6 +17,20 @@ func sameOwners(a, b map[string][]strategy.TopicPartitions) bool {
 	return maps.EqualFunc(a, b, func(a, b []strategy.TopicPartitions) bool {
 		return slices.EqualFunc(a, b, strategy.TopicPartitions.Equal)
 	})
+}
+
+// withoutPromises hides the announced moves, which a simulation keeps and members
+// without hand-over do not report.
+type withoutPromises struct{ strategy.Assignor }
+
+func (w withoutPromises) Unwrap() strategy.Assignor { return w.Assignor }
+
+func (w withoutPromises) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	g = g.Clone()
+	for i := range g.Members {
+		g.Members[i].Expecting = nil
+	}
+	return w.Assignor.Assign(ctx, g)
 }
 
 // After each step, members own the partitions that [simulation.Run] assigned to
@@ -47,10 +62,8 @@ func TestPlayEndsAsSimulated(t *testing.T) {
 			a = strategy.Cooperative(a)
 		}
 		simulated := a
-		// HandOver keeps the owners chosen in the first round, so it may break
-		// ties differently from two cooperative rounds.
-		if protocol == HandOver {
-			simulated = sticky.Assignor{}
+		if protocol == Cooperative {
+			simulated = withoutPromises{a}
 		}
 		r, err := simulation.Run(t.Context(), s, "sticky", simulated)
 		if err != nil {
@@ -75,9 +88,6 @@ func TestPlayEndsAsSimulated(t *testing.T) {
 				got[m.ID] = m.Owned
 			}
 			want := r.Steps[i].Assignment.Members
-			if protocol == HandOver && !slices.ContainsFunc(r.Steps[i].Group.Members, func(m strategy.Member) bool { return !m.Draining }) {
-				return // All members are draining, and HandOver does not keep a first-round choice of a draining owner.
-			}
 			if !sameOwners(got, want) {
 				t.Fatalf("step %d, %s: members own %v, and the simulation says %v", i, r.Steps[i].Event, got, want)
 			}
