@@ -6,6 +6,7 @@ package loadplan
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
@@ -50,8 +51,11 @@ func Assign(ctx context.Context, counter Counter, g *strategy.Group) (strategy.A
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	if p == nil || p.byCount != "" {
+	switch {
+	case p == nil:
 		return counter.Assign(ctx, t.Group)
+	case p.byCount != "":
+		return p.counted()
 	}
 	return p.assignment(), nil
 }
@@ -67,6 +71,7 @@ func solve(ctx context.Context, counter Counter, t *strategy.Table) (*plan, erro
 		return nil, err
 	}
 	p := newPlan(t, model, c)
+	p.counted = sync.OnceValues(func() (strategy.Assignment, error) { return counter.Assign(ctx, t.Group) })
 	uncertain := p.burst > 0 && p.hasEvenCounts()
 	underused := p.underused()
 	placed, err := p.place(ctx, underused)
@@ -78,7 +83,7 @@ func solve(ctx context.Context, counter Counter, t *strategy.Table) (*plan, erro
 		p.fill(ctx, underused, placed)
 	}
 	if uncertain && (placed || slices.Contains(p.causes, causeFill)) {
-		counted, err := counter.Assign(ctx, t.Group)
+		counted, err := p.counted()
 		if err != nil {
 			return nil, err
 		}
@@ -90,7 +95,7 @@ func solve(ctx context.Context, counter Counter, t *strategy.Table) (*plan, erro
 		p.relieve(ctx)
 	}
 	if p.hasUnplaced() { // units of unequal size may fit the limits in another arrangement
-		counted, err := counter.Assign(ctx, t.Group)
+		counted, err := p.counted()
 		if err != nil {
 			return nil, err
 		}

@@ -47,6 +47,8 @@ type plan struct {
 	causes   []cause
 	byCount  string // why sticky is to assign instead, or ""
 
+	counted func() (strategy.Assignment, error) // sticky's assignment, computed once
+
 	owned  [][]int32 // each member's units
 	count  []int32   // each member's number of partitions
 	load   []float64
