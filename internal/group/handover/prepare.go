@@ -114,7 +114,7 @@ func Arrange(
 // CanPostpone reports whether a member prepares, and all support postponed moves.
 func CanPostpone(j *protocol.Join) bool {
 	return slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool { return p.Enabled }) &&
-		!slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool { return !p.Known })
+		j.AllHandOver()
 }
 
 // IsPreparing reports whether a member is preparing a partition, or has prepared one.

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -14,6 +15,12 @@ type Preparation struct {
 	// Running and Done are the partitions that the member is preparing and has
 	// prepared.
 	Running, Done []strategy.TopicPartitions
+}
+
+// AllHandOver reports whether every member takes part in hand-overs, and supports
+// [Postponed].
+func (j *Join) AllHandOver() bool {
+	return !slices.ContainsFunc(j.Preparations, func(p Preparation) bool { return !p.Known })
 }
 
 // Postponed notifies a member that the leader is delaying some partition moves

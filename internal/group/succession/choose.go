@@ -144,15 +144,14 @@ func (d *deploy) awaitPredecessors(fresh []int) {
 // passOver excludes from further choices the members on which the assignor
 // disagrees: it needs one that was to wait, or leaves a replacement idle, as it
 // does a standby. It reports whether there are any.
-func (d *deploy) passOver(a *strategy.Assignment) (again bool) {
-	destinations := d.destinations(a)
-	isIdle := func(m int) bool { return !slices.Contains(destinations, int32(m)) }
+func (d *deploy) passOver(gets []bool) (again bool) {
+	isIdle := func(m int) bool { return !gets[m] }
 	k := slices.IndexFunc(d.replacements, isIdle)
 	before := len(d.order)
 	d.order = slices.DeleteFunc(d.order, func(m int) bool {
 		waits := d.waits[m] == protocol.RoleAwaitsPredecessor
 		switch {
-		case !isIdle(m):
+		case gets[m]:
 			return waits
 		case k < 0 || d.members[m].Draining:
 			return false

@@ -8,10 +8,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// roles describes an assignment, which may differ from what the view suggested.
-func (d *deploy) roles(a *strategy.Assignment) map[string]protocol.Succession {
-	gets := make([]bool, len(d.members))
-	heirs := make([][]int32, len(d.members))
+// outcome returns, by member, whether it ends up with partitions, and who gets
+// those that it has now.
+func (d *deploy) outcome(a *strategy.Assignment) (gets []bool, heirs [][]int32) {
+	gets = make([]bool, len(d.members))
+	heirs = make([][]int32, len(d.members))
 	for i, m := range d.destinations(a) {
 		if m < 0 {
 			continue
@@ -21,6 +22,11 @@ func (d *deploy) roles(a *strategy.Assignment) map[string]protocol.Succession {
 			heirs[from] = append(heirs[from], m)
 		}
 	}
+	return gets, heirs
+}
+
+// roles describes an outcome, which may differ from what the view suggested.
+func (d *deploy) roles(gets []bool, heirs [][]int32) map[string]protocol.Succession {
 	roles := map[string]protocol.Succession{}
 	for m, role := range d.waits {
 		id := d.members[m].ID

@@ -43,7 +43,7 @@ type Result struct {
 // RolloutsOf returns the members' reports. It returns nil if a member does not
 // support hand-over, as that member would stop without draining.
 func RolloutsOf(j *protocol.Join) map[string]protocol.Rollout {
-	if slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool { return !p.Known }) {
+	if !j.AllHandOver() {
 		return nil
 	}
 	return j.Rollouts
@@ -69,9 +69,10 @@ func (r Round) Run() (Result, error) {
 		if slices.ContainsFunc(a.Unassigned, d.lacksRoom) || d.table.ValidateConstraints(a, d.within) != nil {
 			break
 		}
-		again := d.passOver(a)
+		gets, heirs := d.outcome(a)
+		again := d.passOver(gets)
 		if !again {
-			result.Roles = d.roles(a)
+			result.Roles = d.roles(gets, heirs)
 			return result, nil
 		}
 	}
