@@ -49,8 +49,11 @@ type batchDelivery struct {
 }
 
 func batchesTo(h BatchHandler) batchDelivery {
-	return batchDelivery{func(s *sink) partition.Dispatcher { return batchDispatcher{s, h, s.Fill} }, h}
+	newDispatcher := func(s *sink) partition.Dispatcher { return batchDispatcher{s, h, s.Fill} }
+	return batchDelivery{handlerDelivery{newDispatcher: newDispatcher}, h}
 }
+
+func (batchDelivery) properties() deliveryProperties { return deliveryProperties{batches: true} }
 
 func (d batchDelivery) dispatcher(s *sink, w *partition.Worker) partition.Dispatcher {
 	return batchDispatcher{s, d.handle, w.Fill}

@@ -38,7 +38,7 @@ func (l *BatchLimits) check() error {
 // checkDelivery returns an error if batch limits are set, but the application
 // does not use RunBatches.
 func (l *BatchLimits) checkDelivery(d delivery) error {
-	if _, batches := d.(batchDelivery); l.set() && !batches {
+	if l.set() && !d.properties().batches {
 		return fmt.Errorf("consumer: Batch is %+v, but applies only to RunBatches; call that, or leave Batch unset", *l)
 	}
 	return nil

@@ -64,7 +64,7 @@ func (c *Consumer) RunBatches(ctx context.Context, h BatchHandler) error {
 }
 
 func (c *Consumer) run(ctx context.Context, cfg *Config, d delivery) error {
-	if _, parallel := d.(workerDelivery); cfg.Workers > 0 && !parallel {
+	if cfg.Workers > 0 && !d.properties().parallel {
 		return errWorkersNeedRun
 	}
 	c.mu.Lock()

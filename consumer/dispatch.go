@@ -18,28 +18,6 @@ import (
 // one retained message keeps its whole allocation from being garbage collected.
 const chunk = 400
 
-// A delivery passes a member's records to the application. There are
-// implementations for handlers, for Poll and for Sarama handlers.
-type delivery interface {
-	// dispatcher returns the dispatcher of one partition.
-	dispatcher(s *sink, w *partition.Worker) partition.Dispatcher
-	// The late method returns the event to report when the application takes
-	// too long to finish a revoked partition's records.
-	late(e HandlerCancelled) Event
-	// end is called once the member has left its group.
-	end(m *member) error
-}
-
-// handlerDelivery calls a handler on each partition's goroutine. Both
-// [Consumer] and [Reader] use it.
-type handlerDelivery func(*sink) partition.Dispatcher
-
-func (d handlerDelivery) dispatcher(s *sink, _ *partition.Worker) partition.Dispatcher { return d(s) }
-
-func (handlerDelivery) late(e HandlerCancelled) Event { return e }
-
-func (handlerDelivery) end(*member) error { return nil }
-
 // A sink turns one partition's records into messages, and applies the failure
 // policy. Every dispatcher embeds a sink, which provides defaults for the
 // methods other than Dispatch.
@@ -181,7 +159,7 @@ type recordDispatcher struct {
 }
 
 func recordsTo(h Handler) handlerDelivery {
-	return func(s *sink) partition.Dispatcher { return recordDispatcher{s, h} }
+	return handlerDelivery{newDispatcher: func(s *sink) partition.Dispatcher { return recordDispatcher{s, h} }}
 }
 
 func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {

@@ -85,19 +85,15 @@ func (m *member) wireMeter() {
 		return
 	}
 	opts := meter.Options{MaxSlots: m.cfg.Workers}
-	switch m.delivery.(type) {
-	case batchDelivery:
+	properties := m.delivery.properties()
+	switch {
+	case properties.batches:
 		opts.MaxBatch = m.cfg.Batch.records()
-	case *poller:
+	case properties.polled:
 		opts.MaxSlots, opts.MaxBatch = 1, chunk
 	}
 	m.load.meter = meter.New(opts)
 	m.load.store = loadreport.NewStore(m.clientConfig())
-	if p, polls := m.delivery.(*poller); polls {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.meter = m.load.meter
-	}
 }
 
 func (m *member) wireReporter() {

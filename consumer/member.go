@@ -78,9 +78,7 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery, from o
 	m.wireReporter()
 	m.committer = commit.New(m.loop, m.table, m.commitReporter(), m.shutdown, cfg.Commits == CommitManual)
 	m.wireAssignments()
-	if d, ok := d.(sessionDelivery); ok {
-		d.bind(m)
-	}
+	d.bind(m)
 	return m, nil
 }
 
@@ -104,9 +102,7 @@ func (m *member) wireLoop() {
 func (m *member) wireClient() {
 	cfg := m.clientConfig()
 	cfg.Rebalance = m.cfg.RebalanceTimeout
-	if d, ok := m.delivery.(dropInDelivery); ok {
-		cfg.Outcome = d.Outcome
-	}
+	cfg.Outcome = m.delivery.properties().outcome
 	m.client = groupclient.New(cfg, m.loop.Deliver)
 }
 
@@ -366,12 +362,8 @@ func (m *member) transactional() bool {
 }
 
 // usesMarks reports whether a Sarama session decides what is committed.
-func (m *member) usesMarks() bool {
-	_, ok := m.delivery.(sessionDelivery)
-	return ok
-}
+func (m *member) usesMarks() bool { return m.delivery.properties().marks }
 
 func (m *member) stuckError(p strategy.TopicPartition, offset int64, since time.Duration) *StuckError {
-	_, polled := m.delivery.(*poller)
-	return &StuckError{Partition: p, Offset: offset, For: since, polled: polled}
+	return &StuckError{Partition: p, Offset: offset, For: since, polled: m.delivery.properties().polled}
 }

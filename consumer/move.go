@@ -102,9 +102,8 @@ func (m *member) awaitWorkers(ctx context.Context) {
 // replace makes a new member the running one. It returns nil during shutdown.
 func (c *Consumer) replace(ctx context.Context, old *member, from origin) (*member, error) {
 	cfg, d := *old.cfg, old.delivery
-	if sessions, ok := d.(saramaDelivery); ok {
-		sessions.Supervisor = sessions.Renew()
-		d, cfg.Callbacks = sessions, sessions.Callbacks(c.cfg.Callbacks)
+	if renew := d.properties().renew; renew != nil {
+		d, cfg.Callbacks = renew(c.cfg.Callbacks)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

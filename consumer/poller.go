@@ -18,6 +18,7 @@ import (
 // the application has polled and processed it. Draining, seeking and losing a
 // partition therefore work as they do with handlers.
 type poller struct {
+	deliveryDefaults
 	consumer *Consumer
 	wake     wait.Signal   // signals a waiting Poll that records may be available
 	ended    chan struct{} // closed when workers are to stop waiting for held records
@@ -55,6 +56,17 @@ type offer struct {
 
 func newPoller(c *Consumer) *poller {
 	return &poller{consumer: c, wake: wait.NewSignal(), ended: make(chan struct{})}
+}
+
+func (*poller) properties() deliveryProperties { return deliveryProperties{polled: true} }
+
+func (p *poller) bind(m *member) {
+	if m.load.meter == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.meter = m.load.meter
 }
 
 func (p *poller) dispatcher(s *sink, w *partition.Worker) partition.Dispatcher {

@@ -78,8 +78,10 @@ func (r *readerRun) wireRanges(reader *Reader, deliver handlerDelivery) {
 		OutOfRange: fetch.OutOfRange(r.cfg.OutOfRange), StalledAfter: r.cfg.StalledAfter,
 		Handlers: r.handlers, Reading: r.reading,
 		Sarama: r.conf, Fetcher: r.fetcher, Client: r.client, Topics: r.metadata, Positions: &r.positions, Log: r.log,
-		NewDispatcher: func(p *partition.Partition) partition.Dispatcher { return deliver(r.newSink(reader, p)) },
-		CaughtUp:      r.callback(reader.cfg.OnCaughtUp), Deleted: r.callback(reader.cfg.OnDeleted),
+		NewDispatcher: func(p *partition.Partition) partition.Dispatcher {
+			return deliver.newDispatcher(r.newSink(reader, p))
+		},
+		CaughtUp: r.callback(reader.cfg.OnCaughtUp), Deleted: r.callback(reader.cfg.OnDeleted),
 		Fail: r.fail, ReadError: readError,
 		RangeError: func(topic string, p int32, err error) error {
 			return &RangeError{Topic: topic, Partition: p, Err: err}

@@ -29,13 +29,6 @@ type rebalanceReporter struct {
 	callbacks []trace.Callback // callbacks that returned since the last rebalance ended
 }
 
-// A rebalanceFollower is a [delivery] that is notified of the member's
-// rebalances. Its methods run on the event loop, and must not block.
-type rebalanceFollower interface {
-	rebalanceBegan()
-	rebalanceEnded(*loop.Rebalance)
-}
-
 func (r *rebalanceReporter) init(m *member) {
 	if r.member = m; m.cfg.Trace != nil {
 		r.trace = trace.NewWriter(m.cfg.Trace)
@@ -46,9 +39,7 @@ func (r *rebalanceReporter) began(b *loop.Rebalance) {
 	m := r.member
 	m.observe(RebalanceBegan{Generation: b.Previous, Cause: b.Cause, Reason: b.Reason},
 		"member", cmp.Or(m.loop.Status().MemberID, "none"))
-	if f, ok := m.delivery.(rebalanceFollower); ok {
-		f.rebalanceBegan()
-	}
+	m.delivery.rebalanceBegan()
 }
 
 func (r *rebalanceReporter) callbackReturned(e CallbackReturned) {
@@ -87,9 +78,7 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 			m.observe(e)
 		}
 	}
-	if f, ok := m.delivery.(rebalanceFollower); ok {
-		f.rebalanceEnded(b)
-	}
+	m.delivery.rebalanceEnded(b)
 	r.record(&e, b.Plan)
 }
 

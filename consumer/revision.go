@@ -62,13 +62,7 @@ func (m *member) isWorking() bool {
 	if len(stuck)+len(stalled)+len(m.problems.Errors()) > 0 {
 		return false
 	}
-	switch d := m.delivery.(type) {
-	case *poller:
-		return d.isInUse()
-	case sessionDelivery:
-		return d.InSession() // no session begins during shutdown
-	}
-	return true
+	return m.delivery.isInUse()
 }
 
 // A deployLog logs a member's part in rolling deploys. Only the event loop uses

@@ -27,6 +27,12 @@ type dropInDelivery struct {
 	autoCommit bool // marked offsets are committed automatically
 }
 
+func (d dropInDelivery) properties() deliveryProperties {
+	return deliveryProperties{marks: true, outcome: d.Outcome}
+}
+
+func (d dropInDelivery) isInUse() bool { return d.InSession() }
+
 func (d dropInDelivery) bind(m *member) {
 	d.Bind(dropin.Member{
 		Member: m.sessionParts(d.autoCommit), Quit: m.loop.Quit, GiveUp: m.loop.GiveUp, Began: m.starts.Began,

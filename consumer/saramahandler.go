@@ -166,13 +166,6 @@ func hasOnAssign(cb callbacks.Callbacks) bool {
 	return true
 }
 
-// A sessionDelivery is a [delivery] whose sessions decide what is committed.
-type sessionDelivery interface {
-	// bind is called once the member is built.
-	bind(*member)
-	InSession() bool
-}
-
 // sessionParts returns the parts of the member that sessions use.
 func (m *member) sessionParts(autoCommit bool) session.Member {
 	cfg := m.cfg
@@ -197,6 +190,18 @@ type saramaDelivery struct {
 	*supervisor.Supervisor
 	autoCommit bool // marked offsets are committed automatically
 }
+
+func (d saramaDelivery) properties() deliveryProperties {
+	return deliveryProperties{marks: true, renew: d.renew}
+}
+
+func (d saramaDelivery) renew(cb callbacks.Callbacks) (delivery, callbacks.Callbacks) {
+	next := saramaDelivery{d.Renew(), d.autoCommit}
+	return next, next.Callbacks(cb)
+}
+
+// isInUse requires a running session, because none begins during shutdown.
+func (d saramaDelivery) isInUse() bool { return d.InSession() }
 
 func (d saramaDelivery) bind(m *member) {
 	d.Bind(supervisor.Member{

@@ -21,7 +21,7 @@ type workerDelivery struct{ handlerDelivery }
 
 func workersTo(h Handler, cfg *Config) workerDelivery {
 	shared := pool.New(cfg.Workers, cfg.halfBuffer())
-	return workerDelivery{func(s *sink) partition.Dispatcher {
+	newDispatcher := func(s *sink) partition.Dispatcher {
 		d := &workerDispatcher{
 			sink: s, handle: h, ledger: finished.NewLedger(s.Progress.Advance), failing: map[*job]bool{},
 		}
@@ -32,8 +32,11 @@ func workersTo(h Handler, cfg *Config) workerDelivery {
 			Open: func() bool { return s.reading() && !s.Interrupted() },
 		})
 		return d
-	}}
+	}
+	return workerDelivery{handlerDelivery{newDispatcher: newDispatcher}}
 }
+
+func (workerDelivery) properties() deliveryProperties { return deliveryProperties{parallel: true} }
 
 func (r *runner) logProbing(probing bool) {
 	if probing {
