@@ -3,13 +3,26 @@ package membership
 import (
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// callbackState tracks the running callback, and what the next one needs.
+type callbackState struct {
+	lastID     uint64
+	unsettled  bool // true if a callback may be due; see [member.reconcile]
+	running    *Callback
+	since      Time      // when the running callback began
+	cancelled  bool      // the running callback was cancelled
+	revokeTook Time      // how long the last Revoke took
+	lostIn     int32     // the last generation in which the member owned the lost partitions
+	lossCode   wire.Code // the error that caused the last loss; [wire.None] for a timeout
+}
 
 // assign records the group's assignment. The reconcile method runs the
 // callbacks later.
 func (m *member) assign(s set) {
-	m.assigned, m.unsettled, m.prefetchStale = s, true, true
+	m.assigned, m.callbacks.unsettled, m.prefetchStale = s, true, true
 }
 
 // loseSome marks the partitions in s as lost. Their Assign callback must have
@@ -19,23 +32,23 @@ func (m *member) loseSome(s set, in int32) {
 	if len(s) == 0 {
 		return
 	}
-	m.unsettled = true
+	m.callbacks.unsettled = true
 	if in != strategy.NoGeneration {
-		m.lostIn = in
+		m.callbacks.lostIn = in
 	}
 	if f := m.inFlight[slotCommit]; f != nil {
 		f.lost = f.lost.plus(s)
 	}
-	if m.running != nil {
-		touched := s.and(m.running.Partitions)
-		whole := len(touched) == len(m.running.Partitions) && m.running.Kind != Lost
+	if m.callbacks.running != nil {
+		touched := s.and(m.callbacks.running.Partitions)
+		whole := len(touched) == len(m.callbacks.running.Partitions) && m.callbacks.running.Kind != Lost
 		// Other members may already own partitions that the running Revoke
 		// callback is handling.
-		others := m.running.Kind == Revoke && len(touched.minus(m.replaced)) > 0
+		others := m.callbacks.running.Kind == Revoke && len(touched.minus(m.replaced)) > 0
 		if whole || others {
 			m.cancel()
 		}
-		if m.running.Kind == Revoke {
+		if m.callbacks.running.Kind == Revoke {
 			m.refused = m.refused.plus(touched)
 			s = s.minus(touched)
 		}
@@ -49,7 +62,7 @@ func (m *member) loseSome(s set, in int32) {
 
 // cancel cancels the running callback. Its result will be ignored.
 func (m *member) cancel() {
-	m.out.Cancel, m.cancelled = m.running.ID, true
+	m.out.Cancel, m.callbacks.cancelled = m.callbacks.running.ID, true
 }
 
 // stop ends the delivery of records from the partitions in s. It also removes
@@ -70,11 +83,11 @@ func (m *member) stop(s set) {
 // Revoke, then Assign. It also starts delivering records from partitions whose
 // Assign callback has returned.
 func (m *member) reconcile() {
-	if !m.unsettled {
+	if !m.callbacks.unsettled {
 		return
 	}
-	m.unsettled = false
-	if m.running == nil {
+	m.callbacks.unsettled = false
+	if m.callbacks.running == nil {
 		live := m.announced.minus(m.lost)
 		if len(m.lost) > 0 {
 			m.run(Lost, m.lost, Never)
@@ -88,8 +101,8 @@ func (m *member) reconcile() {
 		}
 	}
 	fresh := m.announced.and(m.keeps()).minus(m.started).minus(m.lost)
-	if m.running != nil {
-		fresh = fresh.minus(m.running.Partitions)
+	if m.callbacks.running != nil {
+		fresh = fresh.minus(m.callbacks.running.Partitions)
 	}
 	if len(fresh) > 0 {
 		m.out.Start = append(m.out.Start, fresh...)
@@ -117,30 +130,32 @@ func (m *member) rebalanceStart() Time {
 }
 
 func (m *member) run(kind Kind, s set, deadline Time) {
-	m.callbacks++
-	m.cancelled = false
-	m.runSince = m.now
-	m.running = &Callback{ID: m.callbacks, Kind: kind, Partitions: s, Deadline: deadline, Generation: m.generation}
+	m.callbacks.lastID++
+	m.callbacks.cancelled = false
+	m.callbacks.since = m.now
+	m.callbacks.running = &Callback{
+		ID: m.callbacks.lastID, Kind: kind, Partitions: s, Deadline: deadline, Generation: m.generation,
+	}
 	if kind == Lost {
-		m.running.Generation = m.lostIn
+		m.callbacks.running.Generation = m.callbacks.lostIn
 	}
 	if kind != Assign {
-		m.running.Gone = s.filter(m.gone).plus(s.and(m.replaced))
+		m.callbacks.running.Gone = s.filter(m.gone).plus(s.and(m.replaced))
 	}
-	m.out.Callback = m.running
+	m.out.Callback = m.callbacks.running
 }
 
 // callbackDone applies the result of the running callback.
 func (m *member) callbackDone(in CallbackDone) {
-	c := m.running
+	c := m.callbacks.running
 	if c == nil || c.ID != in.ID {
 		return
 	}
-	m.running, m.refused, m.unsettled = nil, nil, true
+	m.callbacks.running, m.refused, m.callbacks.unsettled = nil, nil, true
 	switch c.Kind {
 	case Assign:
 		switch {
-		case in.Err == nil || m.cancelled || m.state == Leaving:
+		case in.Err == nil || m.callbacks.cancelled || m.state == Leaving:
 		case m.parting != nil:
 			m.machine.becomeLeaving(*m.parting)
 		default:
@@ -152,13 +167,13 @@ func (m *member) callbackDone(in CallbackDone) {
 		m.announced, m.prefetchStale = m.announced.minus(c.Partitions), true
 		m.replaced = m.replaced.minus(c.Partitions)
 		if c.Kind == Revoke {
-			m.revokeTook = m.now - m.runSince
+			m.callbacks.revokeTook = m.now - m.callbacks.since
 		}
 		if c.Kind == Lost {
 			m.lost = m.lost.minus(c.Partitions)
 		}
 		for _, p := range c.Partitions {
-			delete(m.high, p)
+			delete(m.commits.high, p)
 		}
 		m.forgetVanished()
 	}
@@ -169,15 +184,15 @@ func (m *member) callbackDone(in CallbackDone) {
 // m.assign.
 func (m *member) retainable(s set) set {
 	s = s.and(m.announced).minus(m.lost).and(m.keeps())
-	if m.running != nil && m.running.Kind == Revoke {
-		s = s.minus(m.running.Partitions)
+	if m.callbacks.running != nil && m.callbacks.running.Kind == Revoke {
+		s = s.minus(m.callbacks.running.Partitions)
 	}
 	return s
 }
 
 // release allows the revocation of partitions that were kept for a hand-over.
 func (m *member) release() {
-	m.retained, m.unsettled = nil, true
+	m.retained, m.callbacks.unsettled = nil, true
 }
 
 // keeps returns the partitions that must not be revoked yet.
@@ -213,7 +228,7 @@ func (m *member) released() bool {
 	if len(m.announced.minus(m.lost).minus(m.assigned)) > 0 {
 		return false
 	}
-	for _, c := range m.commits {
+	for _, c := range m.commits.pending {
 		for i, o := range c.offsets {
 			if c.open[i] && !m.assigned.has(o.TopicPartition) {
 				return false

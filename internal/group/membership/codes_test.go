@@ -19,8 +19,8 @@ func (r *rig) follows(beats bool) string {
 			return "ends: " + r.out.Ended.Err.Error()
 		case r.out.Ended != nil:
 			return "ends"
-		case r.m.running != nil:
-			r.step(CallbackDone{ID: r.m.running.ID})
+		case r.m.callbacks.running != nil:
+			r.step(CallbackDone{ID: r.m.callbacks.running.ID})
 		case len(r.out.Answers) > 0:
 			return "answers " + r.out.Answers[0].Codes[0].String()
 		case len(r.out.Requests) > 0:
@@ -70,7 +70,7 @@ func TestKindsOfCodes(t *testing.T) {
 			r.stable()
 			r.step(Commit{ID: 1, Offsets: []wire.Offset{{TopicPartition: strategy.TopicPartition{Topic: "t"}, Offset: 1}}})
 		}, func(c wire.Code) wire.Reply { return wire.CommitReply{Codes: []wire.Code{c}} }, "OffsetCommit", find, "ends: ", "answers "},
-		{"leave", func(r *rig) { r.stable(); r.step(Leave{}); r.step(CallbackDone{ID: r.m.running.ID}) },
+		{"leave", func(r *rig) { r.stable(); r.step(Leave{}); r.step(CallbackDone{ID: r.m.callbacks.running.ID}) },
 			func(c wire.Code) wire.Reply { return wire.LeaveReply{Code: c} }, "LeaveGroup", find, "ends", "ends"},
 	} {
 		for code := wire.Code(-2); code < 200; code++ {

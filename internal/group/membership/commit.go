@@ -8,6 +8,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// commitState tracks a member's pending commits and the offsets it has sent.
+type commitState struct {
+	pending  []*commit
+	asked    uint64 // sequence number of the last Commit input
+	sendAt   Time
+	tries    int
+	limit    wire.CommitLimit
+	took     Time                                    // how long commits took lately
+	high     map[strategy.TopicPartition]wire.Offset // highest offset stored since Assign or the last rewind
+	doubtful map[strategy.TopicPartition]int64       // offsets sent without a response; see commit_unknown.go
+	repairAt Time
+}
+
 // A commit tracks one [Commit] input. The application gets an [Answer] once
 // every offset in the commit has succeeded or failed.
 type commit struct {
@@ -29,8 +42,8 @@ func (c *commit) settle(i int, code wire.Code) {
 // handleCommitInput queues a commit. It rejects partitions that the member does
 // not own.
 func (m *member) handleCommitInput(in Commit) {
-	m.asked++
-	c := &commit{id: in.ID, number: m.asked, rewind: in.Rewind, starts: in.Starts, offsets: in.Offsets,
+	m.commits.asked++
+	c := &commit{id: in.ID, number: m.commits.asked, rewind: in.Rewind, starts: in.Starts, offsets: in.Offsets,
 		codes: make([]wire.Code, len(in.Offsets)), open: make([]bool, len(in.Offsets)), left: len(in.Offsets)}
 	for i, o := range in.Offsets {
 		if c.open[i] = m.owns(o.TopicPartition) || m.linger.reserved.has(o.TopicPartition); !c.open[i] {
@@ -41,9 +54,9 @@ func (m *member) handleCommitInput(in Commit) {
 		m.out.Answers = append(m.out.Answers, Answer{ID: c.id, Codes: c.codes})
 		return
 	}
-	m.commits = append(m.commits, c)
+	m.commits.pending = append(m.commits.pending, c)
 	if m.cfg.LikeSarama { // the caller has its own backoff
-		m.commitAt = m.now
+		m.commits.sendAt = m.now
 		if m.node < 0 {
 			m.retryAt = m.now
 		}
@@ -56,7 +69,7 @@ func (m *member) failAttempt(upTo uint64, code wire.Code) {
 	if !m.cfg.LikeSarama {
 		return
 	}
-	for _, c := range m.commits {
+	for _, c := range m.commits.pending {
 		for i := range c.offsets {
 			if c.open[i] && c.number <= upTo {
 				c.settle(i, code)
@@ -88,7 +101,7 @@ func (m *member) owns(p strategy.TopicPartition) bool {
 
 // settleWhere completes the selected pending offsets with the given code.
 func (m *member) settleWhere(code wire.Code, which func(o *wire.Offset) bool) {
-	for _, c := range m.commits {
+	for _, c := range m.commits.pending {
 		for i := range c.offsets {
 			if c.open[i] && which(&c.offsets[i]) {
 				c.settle(i, code)
@@ -108,7 +121,7 @@ func (m *member) settleCommits(s set) {
 }
 
 func (m *member) answerCommits() {
-	m.commits = slices.DeleteFunc(m.commits, func(c *commit) bool {
+	m.commits.pending = slices.DeleteFunc(m.commits.pending, func(c *commit) bool {
 		if c.left > 0 {
 			return false
 		}
@@ -125,7 +138,8 @@ func (m *member) pumpCommits() {
 	if len(m.linger.reserved) > 0 && m.linger.generation != m.generation {
 		m.endReservation()
 	}
-	if len(m.commits) == 0 && !m.repairDue() || m.inFlight[slotCommit] != nil || m.now < m.commitAt || m.node < 0 {
+	idle := len(m.commits.pending) == 0 && !m.repairDue()
+	if idle || m.inFlight[slotCommit] != nil || m.now < m.commits.sendAt || m.node < 0 {
 		return
 	}
 	if _, _, may := m.Identity(); !may {
@@ -143,18 +157,18 @@ func (m *member) pumpCommits() {
 		list = append(list, d.Offset)
 	}
 	byPartition := func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) }
-	if m.commitLimit.Fit(m.cfg.Group, list) < len(list) {
+	if m.commits.limit.Fit(m.cfg.Group, list) < len(list) {
 		slices.SortFunc(list, func(a, b wire.Offset) int {
 			return cmp.Or(cmp.Compare(due[a.TopicPartition].since, due[b.TopicPartition].since), byPartition(a, b))
 		})
-		list = list[:m.commitLimit.Fit(m.cfg.Group, list)]
+		list = list[:m.commits.limit.Fit(m.cfg.Group, list)]
 	}
 	slices.SortFunc(list, byPartition)
 	m.send(slotCommit, Offsets, m.generation, m.cfg.Request+m.cfg.Dial,
 		wire.Commit{Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID,
 			Generation: m.generation, Offsets: list})
 	f := m.inFlight[slotCommit]
-	f.upTo, f.due = m.asked, due
+	f.upTo, f.due = m.commits.asked, due
 }
 
 // A dueOffset is the next offset to commit for a partition.
@@ -170,17 +184,17 @@ type dueOffset struct {
 // succeeds at once, without a request.
 func (m *member) due() map[strategy.TopicPartition]dueOffset {
 	most := 0
-	for _, c := range m.commits {
+	for _, c := range m.commits.pending {
 		most = max(most, c.left)
 	}
 	due := make(map[strategy.TopicPartition]dueOffset, most)
-	for _, c := range m.commits {
+	for _, c := range m.commits.pending {
 		for i, o := range c.offsets {
 			if !c.open[i] {
 				continue
 			}
 			d, asked := due[o.TopicPartition]
-			high, stored := m.high[o.TopicPartition]
+			high, stored := m.commits.high[o.TopicPartition]
 			since := cmp.Or(d.since, c.number)
 			switch {
 			case c.starts && stored:
@@ -211,11 +225,11 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 	if f.void {
 		return wire.None
 	}
-	m.commitTook = max(m.now-f.sent, m.commitTook*3/4)
+	m.commits.took = max(m.now-f.sent, m.commits.took*3/4)
 	sent := f.body.(wire.Commit).Offsets
 	final := make(map[strategy.TopicPartition]wire.Code, len(sent))
 	var retriable wire.Code
-	split := m.commitLimit.Observe(m.cfg.Group, sent, codes)
+	split := m.commits.limit.Observe(m.cfg.Group, sent, codes)
 	for i, o := range sent {
 		code := wire.NetworkException
 		if i < len(codes) {
@@ -231,7 +245,7 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 		final[o.TopicPartition] = code
 		m.recordResult(f, o, code)
 	}
-	for _, c := range m.commits {
+	for _, c := range m.commits.pending {
 		if c.number > f.upTo {
 			break
 		}
@@ -243,10 +257,10 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 	}
 	m.answerCommits()
 	if retriable == wire.None {
-		m.commitTries = 0
+		m.commits.tries = 0
 	} else {
-		m.commitTries++
-		m.commitAt = m.now + m.cfg.backoff(m.commitTries, m.requests)
+		m.commits.tries++
+		m.commits.sendAt = m.now + m.cfg.backoff(m.commits.tries, m.requests)
 		if !m.overtaken(f, retriable) {
 			m.failAttempt(f.upTo, retriable)
 		}
@@ -254,24 +268,24 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 	return retriable
 }
 
-// recordResult updates m.high and m.doubtful with an offset's final result.
+// recordResult updates m.commits with an offset's final result.
 func (m *member) recordResult(f *inFlightRequest, o wire.Offset, code wire.Code) {
 	p := o.TopicPartition
 	if f.lost.has(p) || f.due[p].start {
 		return
 	}
-	if high, ok := m.high[p]; code == wire.None && (!ok || o.Offset > high.Offset || f.due[p].rewind) {
-		m.high[p] = o
+	if high, ok := m.commits.high[p]; code == wire.None && (!ok || o.Offset > high.Offset || f.due[p].rewind) {
+		m.commits.high[p] = o
 	}
-	if f.sent >= m.repairAt {
-		delete(m.doubtful, p)
+	if f.sent >= m.commits.repairAt {
+		delete(m.commits.doubtful, p)
 	}
 }
 
 // committing returns the partitions with pending commits. Their Revoke callback
 // may have returned already.
 func (m *member) committing() (s set) {
-	for _, c := range m.commits {
+	for _, c := range m.commits.pending {
 		var open set
 		for i, o := range c.offsets {
 			if c.open[i] && !m.lost.has(o.TopicPartition) && !m.refused.has(o.TopicPartition) {

@@ -246,7 +246,7 @@ func TestJoinBesideOpenCommit(t *testing.T) {
 		r.reply(wire.CommitReply{Codes: codes})
 		r.step(Rejoin{Reason: "test"})
 		r.again(2, 0)
-		r.step(CallbackDone{ID: r.m.running.ID})
+		r.step(CallbackDone{ID: r.m.callbacks.running.ID})
 		if got := r.m.State() == Revoking; got != waits {
 			t.Fatalf("a commit of %d is open: %s", open, r.m.Describe())
 		}
@@ -268,7 +268,7 @@ func TestNoDoubtOfAPreviousInstance(t *testing.T) {
 	r.step(Tick{}) // clears the commit request from r.out
 	r.beat()
 	r.reply(wire.HeartbeatReply{Code: wire.UnknownMemberID})
-	if r.step(Disconnected{Lane: Offsets}); len(r.m.doubtful) > 0 {
-		t.Errorf("in doubt: %v", r.m.doubtful)
+	if r.step(Disconnected{Lane: Offsets}); len(r.m.commits.doubtful) > 0 {
+		t.Errorf("in doubt: %v", r.m.commits.doubtful)
 	}
 }

@@ -18,7 +18,7 @@ import (
 // Revocation does not wait for the repair. At worst, the next owner processes
 // some records again.
 
-// several is a marker value in member.doubtful that forces the member to commit
+// several is a marker in commitState.doubtful that forces the member to commit
 // again. It is used if commits of different offsets got no response, or if such
 // a commit had metadata.
 const several = -1
@@ -29,26 +29,26 @@ func (m *member) markInDoubt(f *inFlightRequest) {
 		return
 	}
 	for _, o := range f.body.(wire.Commit).Offsets {
-		if before, some := m.doubtful[o.TopicPartition]; some && before != o.Offset || o.Metadata != "" {
-			m.doubtful[o.TopicPartition] = several
+		if before, some := m.commits.doubtful[o.TopicPartition]; some && before != o.Offset || o.Metadata != "" {
+			m.commits.doubtful[o.TopicPartition] = several
 			continue
 		}
-		m.doubtful[o.TopicPartition] = o.Offset
+		m.commits.doubtful[o.TopicPartition] = o.Offset
 	}
-	m.repairAt = m.now + m.cfg.Request
+	m.commits.repairAt = m.now + m.cfg.Request
 }
 
 // repairDue reports whether it is time to commit again after a commit got no
 // response.
-func (m *member) repairDue() bool { return len(m.doubtful) > 0 && m.now >= m.repairAt }
+func (m *member) repairDue() bool { return len(m.commits.doubtful) > 0 && m.now >= m.commits.repairAt }
 
 // addRepairs adds an entry to the given map for each offset that a late commit
 // from a broken connection may have overwritten.
 func (m *member) addRepairs(due map[strategy.TopicPartition]dueOffset) {
-	for p, abandoned := range m.doubtful {
-		high, stored := m.high[p]
+	for p, abandoned := range m.commits.doubtful {
+		high, stored := m.commits.high[p]
 		if !stored || high.Offset == abandoned && high.Metadata == "" || !m.owns(p) {
-			delete(m.doubtful, p) // the stored offset is safe, or the member no longer owns the partition
+			delete(m.commits.doubtful, p) // the stored offset is safe, or the member no longer owns the partition
 			continue
 		}
 		if _, ok := due[p]; !ok {

@@ -201,7 +201,7 @@ func (m *ConsumerMachine) replied(in Replied) {
 
 // settle emits all callbacks and requests that are due.
 func (m *ConsumerMachine) settle() {
-	for again := true; again; again = m.unsettled {
+	for again := true; again; again = m.callbacks.unsettled {
 		m.hold()
 		m.advanceParting()
 		m.reconcile()
@@ -324,7 +324,7 @@ func (m *ConsumerMachine) handleCommit(f *inFlightRequest, codes []wire.Code) {
 	case code.Kind() == wire.Final:
 		m.fail(code)
 	case f.generation != m.generation: // a heartbeat response changed the epoch after the commit was sent
-		m.commitAt = m.now
+		m.commits.sendAt = m.now
 	default: // the next heartbeat response has the new epoch
 		m.urgent = true
 	}

@@ -160,7 +160,7 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 		// found a new topic.
 		m.out.RefreshPattern = m.generation != strategy.NoGeneration && m.cfg.RefreshWait > 0 &&
 			!m.draining && m.state != Leaving
-		m.generation, m.commitAt, m.commitTries = r.Epoch, m.now, 0
+		m.generation, m.commits.sendAt, m.commits.tries = r.Epoch, m.now, 0
 		m.move.wanted, m.move.outdatedAt = true, 0
 	}
 	owned := byID(m.acked.Owned)
@@ -284,7 +284,7 @@ func (m *ConsumerMachine) expireMembership() {
 
 // rejoin marks all partitions as lost, and joins again with the same member id.
 func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
-	m.lossCode, m.reason = code, why
+	m.callbacks.lossCode, m.reason = code, why
 	if code == wire.UnknownMemberID {
 		m.inGroup, m.unacked = false, false
 	} else if m.generation != strategy.NoGeneration {

@@ -51,7 +51,7 @@ func (m *ConsumerMachine) advanceLeaving() {
 	if tell && late {
 		tell, m.leave.code = false, wire.RequestTimedOut
 	}
-	clean := len(m.announced) == len(m.lost) && len(m.commits) == 0
+	clean := len(m.announced) == len(m.lost) && len(m.commits.pending) == 0
 	switch {
 	case m.node < 0 && (tell || !clean) && !late:
 		m.locate()

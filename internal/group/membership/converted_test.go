@@ -65,7 +65,7 @@ func TestEagerMemberSearchesGeneration(t *testing.T) {
 	r.beat()
 	for want := int32(2); want <= 1+maxEpochLag; want++ {
 		r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration})
-		if r.m.generation != want || r.m.running.Kind != Revoke {
+		if r.m.generation != want || r.m.callbacks.running.Kind != Revoke {
 			t.Fatalf("want generation %d: %s", want, r.m.Describe())
 		}
 	}

@@ -26,10 +26,10 @@ func (m *member) describe(until Time) string {
 	if len(m.retained) > 0 {
 		fmt.Fprintf(&b, "; until %d ms on %s", until.Milliseconds(), DescribePartitions(m.retained))
 	}
-	if m.running != nil {
-		fmt.Fprintf(&b, "; %v %s runs", m.running.Kind, DescribePartitions(m.running.Partitions))
+	if m.callbacks.running != nil {
+		fmt.Fprintf(&b, "; %v %s runs", m.callbacks.running.Kind, DescribePartitions(m.callbacks.running.Partitions))
 	}
-	if n := len(m.commits); n > 0 {
+	if n := len(m.commits.pending); n > 0 {
 		fmt.Fprintf(&b, "; %d commits wait", n)
 	}
 	return b.String()

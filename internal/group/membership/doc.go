@@ -63,7 +63,7 @@
 // m.retained. It leaves m.started before its Revoke or Lost callback begins,
 // and leaves m.announced when that callback returns. So m.started and m.lost
 // are disjoint subsets of m.announced. Only the reconcile method starts
-// callbacks. Set m.unsettled after changing any set that the method reads.
+// callbacks. Set m.callbacks.unsettled after changing any set that the method reads.
 //
 // # Classic protocol
 //

@@ -117,12 +117,12 @@ const (
 // members wait. The result is based on the durations of the last Revoke
 // callback and of recent commits.
 func (m *Machine) revokeWait() time.Duration {
-	long, wait := longRevoke, min(max(m.revokeTook, m.commitTook), longRevoke)+shortRevoke
+	long, wait := longRevoke, min(max(m.callbacks.revokeTook, m.commits.took), longRevoke)+shortRevoke
 	if m.foreign() {
 		long = min(foreignRevoke, m.cfg.Rebalance/8)
 		wait = long
 	}
-	if !m.cfg.handsOver() || m.revokeTook > max(long, m.roundCost()) {
+	if !m.cfg.handsOver() || m.callbacks.revokeTook > max(long, m.roundCost()) {
 		return 0
 	}
 	return max(wait, m.roundCost())

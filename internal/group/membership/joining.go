@@ -108,12 +108,12 @@ func (m *Machine) handleError(code wire.Code, what string) {
 	case code.Kind() == wire.Transient, m.outlasts(code):
 		m.retry()
 	case code == wire.UnknownMemberID:
-		m.lossCode = code
+		m.callbacks.lossCode = code
 		m.retry()
 		m.forget(Reason{UnknownMember, what + ": the group does not know the member"})
 	case code == wire.IllegalGeneration && m.followDowngrade():
 	case code == wire.IllegalGeneration:
-		m.lossCode = code
+		m.callbacks.lossCode = code
 		m.lose()
 		m.startOver(Reason{OtherGeneration, what + ": the group is in another generation"})
 	case code.Kind() == wire.Final:

@@ -27,7 +27,7 @@ func (m *Machine) advanceLeaving() {
 		m.lose()
 	}
 	m.hurry()
-	clean := len(m.announced) == len(m.lost) && len(m.commits) == 0
+	clean := len(m.announced) == len(m.lost) && len(m.commits.pending) == 0
 	if clean && !m.awaitsMemberID() || late {
 		m.quitRound()
 	}
@@ -36,7 +36,7 @@ func (m *Machine) advanceLeaving() {
 		leaveGroup, m.leave.code = false, wire.RequestTimedOut
 	}
 	switch {
-	case m.node < 0 && (leaveGroup || len(m.commits) > 0) && !late:
+	case m.node < 0 && (leaveGroup || len(m.commits.pending) > 0) && !late:
 		m.locate()
 	case !clean || m.awaitsMemberID() && !late:
 		m.maybeHeartbeat()

@@ -37,7 +37,7 @@ func (m *member) mayReserve() bool {
 		m.out.ReserveAgain = true
 		return false
 	}
-	clean := len(m.announced) == 0 && len(m.commits) == 0
+	clean := len(m.announced) == 0 && len(m.commits.pending) == 0
 	m.out.ReserveAgain = m.lingering() && !clean
 	return m.lingering() && clean
 }

@@ -23,7 +23,7 @@ func (m *member) found(r wire.FindCoordinatorReply) bool {
 	case r.Code.Kind() == wire.Final && !m.outlasts(r.Code):
 		m.fail(r.Code)
 	default:
-		m.failAttempt(m.asked, r.Code)
+		m.failAttempt(m.commits.asked, r.Code)
 		m.retry()
 	}
 	return r.Code == wire.None

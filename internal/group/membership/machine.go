@@ -147,7 +147,7 @@ func (m *Machine) settle() {
 		m.reconcile()
 		m.advance()
 		m.pumpCommits()
-		if m.state == before && !m.unsettled {
+		if m.state == before && !m.callbacks.unsettled {
 			return
 		}
 	}
@@ -229,7 +229,7 @@ func (m *Machine) resetRetries() { m.attempt, m.bounces, m.retryAt = 0, 0, 0 }
 // expireSession marks all partitions as lost once the session may have expired.
 func (m *Machine) expireSession() {
 	if m.sessionOver() {
-		m.lossCode = wire.None
+		m.callbacks.lossCode = wire.None
 		m.lose()
 		m.reason = Reason{SessionExpired, "session expired"}
 		m.loseCoordinator()

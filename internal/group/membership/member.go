@@ -25,8 +25,35 @@ type member struct {
 	reason     Reason // why the member is joining
 	draining   bool
 
-	// Callbacks run one at a time, so these partition sets differ until the
-	// callbacks have caught up with the assignment.
+	partitionSets
+	callbacks   callbackState
+	commits     commitState
+	preparation preparation
+
+	topics   []string
+	known    []TopicCount        // sorted
+	ids      map[string][16]byte // last known id of each subscribed topic
+	ended    map[string]bool     // deleted, unsubscribed topics in which the member still has partitions
+	vanished set                 // owned or assigned partitions that were deleted
+
+	requests       uint64 // the last request ID
+	inFlight       [slots]*inFlightRequest
+	contact        Time // when the last answered request was sent; the session timeout counts from then
+	rebalanceFrom  Time // earliest time at which the rebalance timeout may have started
+	heartbeatAt    Time
+	heartbeatTries int  // consecutive heartbeats with a transient error
+	retryAt        Time // end of the backoff for the current state's request
+	attempt        int
+
+	linger  linger
+	leave   leaving
+	parting *leaving // the shutdown that waits for a hand-over
+	partBy  Time     // deadline of the hand-over before shutdown
+}
+
+// partitionSets tracks a member's partitions. Callbacks run one at a time, so
+// these sets differ until the callbacks have caught up with the assignment.
+type partitionSets struct {
 	assigned      set // the group's current assignment for this member
 	announced     set // partitions passed to an Assign callback, until their Revoke or Lost callback returns
 	started       set // partitions whose records are being delivered; a subset of m.announced
@@ -37,45 +64,6 @@ type member struct {
 	coming        set // partitions that are being handed over to this member
 	prefetching   set // partitions that the event loop was last asked to prefetch
 	prefetchStale bool
-	unsettled     bool // true if a callback may be due; see [member.reconcile]
-	running       *Callback
-	runSince      Time
-	cancelled     bool      // the running callback was cancelled
-	revokeTook    Time      // how long the last Revoke took
-	lostIn        int32     // the last generation in which the member owned the lost partitions
-	lossCode      wire.Code // the error that caused the last loss; [wire.None] for a timeout
-	preparation   preparation
-
-	topics   []string
-	known    []TopicCount        // sorted
-	ids      map[string][16]byte // last known id of each subscribed topic
-	ended    map[string]bool     // deleted, unsubscribed topics in which the member still has partitions
-	vanished set                 // owned or assigned partitions that were deleted
-
-	requests       uint64 // the last request ID
-	callbacks      uint64
-	inFlight       [slots]*inFlightRequest
-	contact        Time // when the last answered request was sent; the session timeout counts from then
-	rebalanceFrom  Time // earliest time at which the rebalance timeout may have started
-	heartbeatAt    Time
-	heartbeatTries int  // consecutive heartbeats with a transient error
-	retryAt        Time // end of the backoff for the current state's request
-	attempt        int
-
-	commits     []*commit
-	asked       uint64 // sequence number of the last Commit input
-	commitAt    Time
-	commitTries int
-	commitLimit wire.CommitLimit
-	commitTook  Time                                    // how long commits took lately
-	high        map[strategy.TopicPartition]wire.Offset // highest offset stored since Assign or the last rewind
-	doubtful    map[strategy.TopicPartition]int64       // offsets sent without a response; see commit_unknown.go
-	repairAt    Time
-
-	linger  linger
-	leave   leaving
-	parting *leaving // the shutdown that waits for a hand-over
-	partBy  Time     // deadline of the hand-over before shutdown
 }
 
 // machine has the transitions that differ between the protocols.
@@ -92,7 +80,9 @@ func (m *member) init(cfg Config, outer machine) {
 	*m = member{
 		cfg: cfg, machine: outer, generation: strategy.NoGeneration,
 		ids: map[string][16]byte{}, ended: map[string]bool{},
-		high: map[strategy.TopicPartition]wire.Offset{}, doubtful: map[strategy.TopicPartition]int64{},
+		commits: commitState{
+			high: map[strategy.TopicPartition]wire.Offset{}, doubtful: map[strategy.TopicPartition]int64{},
+		},
 	}
 }
 
@@ -145,8 +135,8 @@ func (m *member) Identity() (memberID string, generation int32, commits bool) {
 // includes partitions in a running Revoke callback, unless they were lost.
 func (m *member) Processing() []strategy.TopicPartition {
 	out := slices.Clone(m.started)
-	if m.running != nil && m.running.Kind == Revoke {
-		out = out.plus(set(m.running.Partitions).minus(m.refused))
+	if m.callbacks.running != nil && m.callbacks.running.Kind == Revoke {
+		out = out.plus(set(m.callbacks.running.Partitions).minus(m.refused))
 	}
 	return out
 }
@@ -155,10 +145,11 @@ func (m *member) Processing() []strategy.TopicPartition {
 // [wire.None] for a timeout. It returns [wire.UnknownTopicOrPartition] if all
 // partitions of the running callback belong to recreated topics.
 func (m *member) LossCode() wire.Code {
-	if m.running != nil && len(m.replaced) > 0 && len(set(m.running.Partitions).minus(m.replaced)) == 0 {
+	running := m.callbacks.running
+	if running != nil && len(m.replaced) > 0 && len(set(running.Partitions).minus(m.replaced)) == 0 {
 		return wire.UnknownTopicOrPartition
 	}
-	return m.lossCode
+	return m.callbacks.lossCode
 }
 
 // Owned returns the partitions whose records are being delivered.

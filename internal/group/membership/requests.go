@@ -87,7 +87,7 @@ func (m *member) disconnected(lane Lane) {
 	switch lane {
 	case Any:
 		if m.drop(lane) {
-			m.failAttempt(m.asked, wire.NetworkException)
+			m.failAttempt(m.commits.asked, wire.NetworkException)
 			m.retry()
 		}
 	case Group:
@@ -96,9 +96,9 @@ func (m *member) disconnected(lane Lane) {
 		}
 	case Offsets:
 		if m.drop(lane) {
-			m.failAttempt(m.asked, wire.NetworkException)
-			m.commitTries++
-			m.commitAt = m.now + m.cfg.backoff(m.commitTries, m.requests)
+			m.failAttempt(m.commits.asked, wire.NetworkException)
+			m.commits.tries++
+			m.commits.sendAt = m.now + m.cfg.backoff(m.commits.tries, m.requests)
 			if m.state == Leaving {
 				m.loseCoordinator()
 			}
@@ -165,8 +165,8 @@ func (m *member) wakeAt(times ...Time) Time {
 	consider(true, m.partBy)
 	consider(m.generation != strategy.NoGeneration && !m.awaitsRound(), m.contact+m.cfg.Session)
 	consider(m.node >= 0 && m.inFlight[slotGroup] == nil, m.heartbeatAt)
-	consider(len(m.commits) > 0 || len(m.doubtful) > 0, m.commitAt)
-	consider(len(m.doubtful) > 0, m.repairAt)
+	consider(len(m.commits.pending) > 0 || len(m.commits.doubtful) > 0, m.commits.sendAt)
+	consider(len(m.commits.doubtful) > 0, m.commits.repairAt)
 	consider(m.state == Leaving, m.leaveBy())
 	consider(m.state == Leaving, m.leave.deadline)
 	return at

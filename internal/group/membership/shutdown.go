@@ -91,7 +91,7 @@ func (m *member) recordLeaveCode(code wire.Code) {
 // fail ends the membership after a fatal error.
 func (m *member) fail(err error) {
 	if code := wire.None; errors.As(err, &code) {
-		m.lossCode = code
+		m.callbacks.lossCode = code
 	}
 	m.machine.lose()
 	if m.state == Leaving {

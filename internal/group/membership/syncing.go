@@ -76,8 +76,8 @@ func mayBeIgnored(sent wire.Sync, r wire.SyncReply) bool {
 // enter sets the generation that the member uses in subscriptions and commits.
 func (m *Machine) enter(generation int32) {
 	if m.generation != generation {
-		m.repairAt = m.now                   // the broker now rejects unanswered older commits
-		m.commitAt, m.commitTries = m.now, 0 // retry rejected commits at once
+		m.commits.repairAt = m.now                   // the broker now rejects unanswered older commits
+		m.commits.sendAt, m.commits.tries = m.now, 0 // retry rejected commits at once
 	}
 	m.generation = generation
 }
@@ -95,7 +95,7 @@ func (m *Machine) apply(given set, userData []byte) {
 		m.awaitUserData()
 	}
 	if m.missed {
-		m.lossCode = wire.IllegalGeneration
+		m.callbacks.lossCode = wire.IllegalGeneration
 		m.loseSome(m.announced.minus(given), last)
 	}
 	m.missed = false

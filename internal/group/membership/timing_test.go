@@ -298,7 +298,7 @@ func TestRevokeWait(t *testing.T) {
 	}
 	r = newRig(t, Config{HandOver: true})
 	for took, want := range map[time.Duration]time.Duration{0: time.Second, time.Second: time.Second, time.Second + 1: 0} {
-		if r.m.revokeTook = took; r.m.revokeWait() != want {
+		if r.m.callbacks.revokeTook = took; r.m.revokeWait() != want {
 			t.Errorf("with members that do not follow, after a Revoke that took %v: %v, want %v",
 				took, r.m.revokeWait(), want)
 		}

@@ -25,7 +25,7 @@ func (m *Machine) becomeRevoking(reason Reason, joinAt Time) {
 	m.release()
 	if !m.cfg.cooperative() {
 		m.assign(nil)
-		if m.running != nil && m.running.Kind == Assign {
+		if m.callbacks.running != nil && m.callbacks.running.Kind == Assign {
 			m.cancel() // the running Assign callback's partitions are about to be revoked
 		}
 	}
@@ -63,7 +63,7 @@ func (m *Machine) lose() {
 		m.lostGeneration = m.generation
 	}
 	m.round, m.seen, m.missed, m.previous = strategy.NoGeneration, strategy.NoGeneration, false, nil
-	clear(m.doubtful) // the broker rejects commits of the lost generation
+	clear(m.commits.doubtful) // the broker rejects commits of the lost generation
 	m.loseAll()
 }
 
