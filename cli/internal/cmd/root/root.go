@@ -120,6 +120,7 @@ without a cluster.`,
 			c.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 		}
 	}
+	groupCommands(cmd)
 	rename(cmd, io.Name)
 	shortenSwitches(cmd)
 	return cmd
