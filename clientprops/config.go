@@ -41,6 +41,9 @@ func Load(path string) (brokers []string, config *sarama.Config, err error) {
 // fetched later, during SASL authentication.
 func (p Properties) Config() (*sarama.Config, error) {
 	p = p.withJavaNames()
+	if err := p.checkTypography(); err != nil {
+		return nil, err
+	}
 	protocol := strings.ToUpper(p["security.protocol"])
 	if !slices.Contains([]string{"", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol) {
 		return nil, fmt.Errorf("security.protocol=%s is not PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, without quotes",

@@ -2,6 +2,7 @@ package clientprops
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -10,9 +11,11 @@ import (
 
 // The syntax of sasl.jaas.config, as Java's StreamTokenizer reads it.
 const (
-	jaasSpace = `(?:\s|//.*|/\*(?s:.*?)\*/)*`
-	jaasWord  = `[\w.$\x{a0}-\x{10ffff}-]+`
-	jaasValue = `"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|` + jaasWord
+	jaasComment = `//.*|/\*(?s:.*?)\*/`
+	jaasSpace   = `(?:\s|` + jaasComment + `)*`
+	jaasWord    = `[\w.$\x{a0}-\x{10ffff}-]+`
+	jaasQuoted  = `"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`
+	jaasValue   = jaasQuoted + `|` + jaasWord
 )
 
 var (
@@ -22,16 +25,53 @@ var (
 	jaasEnd    = lazy.Regexp(`^` + jaasSpace + `;?` + jaasSpace + `$`)
 	jaasEscape = lazy.Regexp(`\\([0-3][0-7]{2}|[0-7]{1,2}|.)`)
 
+	// jaasLiteral matches a quoted value, a comment, or = and an unquoted value.
+	jaasLiteral = lazy.Regexp(jaasQuoted + `|` + jaasComment + `|=[` + blanks + `]*[^"'/;=` + spaces + `]*`)
+	jaasEquals  = lazy.Regexp(`^=[` + blanks + `]*`)
+
 	jaasVariable = lazy.Regexp(`^([\w.]+\s*=\s*)?(\$[\w{(]|[{<])`)
 	jaasSection  = lazy.Regexp(`^\w+\s*\{`)
 )
 
+const quotesHint = "it also has typographic quotes, which cannot enclose a value"
+
+var errJAASQuotes = errors.New("sasl.jaas.config has typographic quotes; use straight ones")
+
 // parseJAAS returns the class and the options of the one login module in text.
+// Unlike Java, it accepts Unicode spaces and invisible characters between them.
 func parseJAAS(text string) (module string, options Properties, err error) {
+	cleaned := cleanJAAS(text)
+	module, options, err = parseLoginModule(cleaned)
+	switch {
+	case err == nil, errors.Is(err, errJAASQuotes):
+	case typographicQuote().MatchString(text):
+		err = fmt.Errorf("%w (%s)", err, quotesHint)
+	case cleaned != text:
+		err = fmt.Errorf("%w (it also has a no-break space or another invisible character outside quotes)", err)
+	}
+	return module, options, err
+}
+
+// cleanJAAS applies [asDisplayed] to all of text but its values and comments.
+func cleanJAAS(text string) string {
+	var cleaned strings.Builder
+	end := 0
+	for _, at := range jaasLiteral().FindAllStringIndex(text, -1) {
+		cleaned.WriteString(asDisplayed(text[end:at[0]]))
+		cleaned.WriteString(jaasEquals().ReplaceAllStringFunc(text[at[0]:at[1]], asDisplayed))
+		end = at[1]
+	}
+	return cleaned.String() + asDisplayed(text[end:])
+}
+
+func parseLoginModule(text string) (module string, options Properties, err error) {
 	whole := text
 	if m := jaasModule().FindStringSubmatch(text); m != nil {
 		module, options, text = m[1], Properties{}, text[len(m[0]):]
 		for m = jaasOption().FindStringSubmatch(text); m != nil; m = jaasOption().FindStringSubmatch(text) {
+			if openingQuote().MatchString(m[2]) {
+				return "", nil, errJAASQuotes
+			}
 			options[unquote(m[1])], text = unquote(m[2]), text[len(m[0]):]
 		}
 	}
@@ -65,8 +105,8 @@ func explainJAAS(module, rest string) error {
 		problem = `must begin with a class and a flag, as in CLASS required; end continued lines with \`
 	case strings.HasPrefix(rest, ";"):
 		problem = "has text after the semicolon; it must hold one login module, and no # comment"
-	case strings.ContainsAny(rest, "“”‘’"):
-		problem = "has typographic quotes; use straight ones"
+	case typographicQuote().MatchString(rest):
+		return errJAASQuotes
 	case strings.Count(rest, `"`)%2 == 1:
 		problem = `has an unclosed quote; write a quote inside a value as \\"`
 	}

@@ -33,12 +33,18 @@ var (
 // keepBackslashes escapes the backslashes in the credentials and paths of a
 // librdkafka file, because kcat reads them literally.
 func keepBackslashes(text []byte) []byte {
-	if !librdkafkaLine().Match(text) || javaLine().Match(text) {
+	displayed := asDisplayed(string(text))
+	if !librdkafkaLine().MatchString(displayed) || javaLine().MatchString(displayed) {
 		return text
 	}
-	return literalLine().ReplaceAllFunc(text, func(line []byte) []byte {
-		return bytes.ReplaceAll(line, []byte(`\`), []byte(`\\`))
-	})
+	var escaped []byte
+	for line := range bytes.Lines(text) {
+		if literalLine().MatchString(asDisplayed(string(line))) {
+			line = bytes.ReplaceAll(line, []byte(`\`), []byte(`\\`))
+		}
+		escaped = append(escaped, line...)
+	}
+	return escaped
 }
 
 // withJavaNames returns a copy of p in which each missing Java setting takes

@@ -36,6 +36,9 @@ var (
 
 // Read parses a properties file in UTF-8, ISO 8859-1 or, with a byte order
 // mark, UTF-16. Like Kafka, it trims the space around values.
+//
+// In keys, keywords and addresses, it reads Unicode spaces as spaces and skips
+// invisible characters. Credentials keep them; see [Properties.Warnings].
 func Read(path string) (Properties, error) {
 	text, err := readFile(path)
 	if err != nil {
@@ -47,6 +50,7 @@ func Read(path string) (Properties, error) {
 	}
 	// A space after a backslash would break a continued line.
 	text = keepBackslashes(lineEnd().ReplaceAll(text, []byte("\n")))
+	text = cleanSyntax(text)
 	// Decode escaped UTF-16 surrogate pairs here, because the properties parser
 	// would decode each half separately.
 	text = surrogates().ReplaceAllFunc(text, func(pair []byte) []byte {
@@ -64,7 +68,7 @@ func Read(path string) (Properties, error) {
 	}
 	p := Properties{}
 	for key, value := range parsed.Map() {
-		p[key] = strings.TrimSpace(value)
+		p[key] = cleanValue(key, value)
 	}
 	return p, nil
 }

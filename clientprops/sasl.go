@@ -45,6 +45,9 @@ func (p Properties) configureSASL(c *sarama.Config) error {
 		err = unsupported("tokenauth (a delegation token)", "use the password of a SCRAM user")
 	case options["username"] == "" || options["password"] == "":
 		err = errors.New("sasl.jaas.config needs the options username and password")
+		if typographicQuote().MatchString(p["sasl.jaas.config"]) {
+			err = fmt.Errorf("%w (%s)", err, quotesHint)
+		}
 	default:
 		sasl.User, sasl.Password = options["username"], options["password"]
 	}

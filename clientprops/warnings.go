@@ -39,7 +39,7 @@ func (p Properties) Warnings() []string {
 			}
 		}
 	}
-	return warnings
+	return append(warnings, p.pastedWarnings()...)
 }
 
 var ignored = strings.Fields(`sasl.kerberos.kinit.cmd sasl.oauthbearer.config ssl.curves.list ssl.sigalgs.list
