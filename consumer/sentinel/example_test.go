@@ -13,8 +13,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/sentinel"
 )
 
-// This example runs a member with a sentinel process. examples/takeover kills
-// such a member, and measures how soon another member takes over its
+// This example runs a member with a sentinel process. bench/rebalance/takeover
+// kills such a member, and measures how soon another member takes over its
 // partitions.
 func Example() {
 	sentinel.Main() // call this first in main; it never returns in the sentinel process

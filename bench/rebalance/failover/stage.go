@@ -10,7 +10,7 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// A cluster is a Kafka cluster whose brokers the example can kill.
+// A cluster is a Kafka cluster whose brokers the program can kill.
 type cluster struct {
 	addrs    []string
 	config   *sarama.Config // how clients connect; nil for the defaults

@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// embeddedCluster starts three in-process brokers, so that the example needs no
+// embeddedCluster starts three in-process brokers, so that the program needs no
 // Kafka. After a simulated broker kill, coordinator requests lose their
 // connection and FindCoordinator fails. Once the takeOver delay has passed, a
 // coordinator is available again with the groups' state.

@@ -10,8 +10,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 )
 
-// embeddedCluster starts an in-process cluster and a producer. Your own program
-// does not need this file.
+// embeddedCluster starts an in-process cluster and a producer.
 func embeddedCluster(minSession time.Duration) (addrs []string, stop func()) {
 	const topic, partitions = "orders", 4
 	ctx, cancel := context.WithCancel(context.Background())

@@ -21,7 +21,7 @@ func virtualCluster(t *testing.T, takeOver time.Duration) cluster {
 	return at
 }
 
-// TestShow checks the example's output, except for the times. The member with
+// TestShow checks the program's output, except for the times. The member with
 // the longest session timeout must keep its partitions, and the one with the
 // shortest must lose them. For the other two, that depends on timing. A member
 // that keeps its partitions must also keep its generation and repeat no record.
@@ -45,7 +45,7 @@ func testShow(t *testing.T) {
 	}
 }
 
-// The example reports failures instead of hanging.
+// The program reports failures instead of hanging.
 func TestShowFails(t *testing.T) {
 	t.Parallel()
 	embeddedtest.RunVirtual(t, "the broker cannot be killed", func(t *testing.T) {

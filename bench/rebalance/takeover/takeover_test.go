@@ -20,7 +20,7 @@ func quick(session time.Duration) timing {
 	return timing{session: session, heartbeat: 50 * time.Millisecond, handOver: 50 * time.Millisecond}
 }
 
-// The test binary also runs as the example's member and sentinel processes.
+// The test binary also runs as the program's member and sentinel processes.
 func TestMain(m *testing.M) {
 	sentinel.Main()
 	if len(os.Args) > 1 && os.Args[1] == "member" {
@@ -30,10 +30,10 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// TestShow checks the example's output, except for the times. The example
+// TestShow checks the program's output, except for the times. The program
 // itself fails if a takeover has to wait for the 45 s session timeout.
 func TestShow(t *testing.T) {
-	const session = time.Second // kept short, because the example waits for one session timeout
+	const session = time.Second // kept short, because the program waits for one session timeout
 	addrs, stop := embeddedCluster(session)
 	defer stop()
 	var out bytes.Buffer
