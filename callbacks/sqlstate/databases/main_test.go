@@ -97,7 +97,7 @@ func openPostgreSQL(t *testing.T) *database {
 }
 
 // again connects to the database once more, as another process does.
-func (db *database) again(t *testing.T) *sql.DB {
+func (db *database) again(t testing.TB) *sql.DB {
 	t.Helper()
 	pool, err := sql.Open(db.driver, db.dsn)
 	if err != nil {
@@ -108,7 +108,7 @@ func (db *database) again(t *testing.T) *sql.DB {
 }
 
 // store returns a store whose tables exist.
-func (db *database) store(t *testing.T, cfg sqlstate.Config) *sqlstate.Store {
+func (db *database) store(t testing.TB, cfg sqlstate.Config) *sqlstate.Store {
 	t.Helper()
 	s := storeOf(t, db.DB, db.dialect, cfg)
 	if err := s.Create(t.Context()); err != nil {
@@ -117,7 +117,7 @@ func (db *database) store(t *testing.T, cfg sqlstate.Config) *sqlstate.Store {
 	return s
 }
 
-func storeOf(t *testing.T, pool *sql.DB, d sqlstate.Dialect, cfg sqlstate.Config) *sqlstate.Store {
+func storeOf(t testing.TB, pool *sql.DB, d sqlstate.Dialect, cfg sqlstate.Config) *sqlstate.Store {
 	t.Helper()
 	cfg.Dialect = d
 	s, err := sqlstate.New(pool, cfg)
