@@ -24,6 +24,24 @@ import (
 // required. Every other field has a default, which its zero value selects. [New]
 // copies the struct; do not change its slices, maps or interfaces afterwards.
 //
+// The fields come in these groups:
+//
+//   - Group and topics: Brokers, Group, Topics, Pattern
+//   - Protocol and assignment: GroupProtocol, ServerAssignor, Conversion,
+//     Assignors, AssignTimeout
+//   - Callbacks: Callbacks, RetryAssign, PrepareTimeout
+//   - Membership: InstanceID, LeaveOnClose, Rack, Labels, Capacity, Revision,
+//     SessionTimeout, RebalanceTimeout, HeartbeatInterval
+//   - Load and hand-over: Signals, MeasureLoad, HandOver
+//   - Offsets: Commits, CommitInterval, Start, OutOfRange
+//   - Handling records: Batch, Workers, Parallel, Failure
+//   - Slow handlers, stalled fetches and shutdown: RevokeTimeout, StuckAfter,
+//     StalledAfter, LeaveWhenStuck, CloseTimeout
+//   - Faster rebalances: Sentinel, Nudge
+//   - Metadata and prefetching: TopicInterval, PartitionBuffer, Buffer
+//   - Monitoring: Observer, Logger, Trace
+//   - Connections: Sarama
+//
 // This table summarises the timeouts. Each field's comment has the details.
 //
 //	Field             Default  Limits                      When it expires

@@ -25,6 +25,9 @@ import (
 //     differ, so does a member that has much less than its share.
 //  3. A member that stays behind gives up partitions, if others have room.
 //
+// Step 3 is left out if step 1 placed a partition. Steps 2 and 3 are left out
+// in a follow-up round, which only completes the moves of the previous one.
+//
 // Under bursty traffic, a partition's measured work is partly chance. As long as
 // step 3 has left the partition counts even, sticky then does steps 1 and 2,
 // unless the next rebalance would change its assignment.

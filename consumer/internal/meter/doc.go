@@ -1,5 +1,6 @@
-// Package meter measures a member's load. It does no I/O: dispatchers time the
-// handler, and [Meter.Update] turns the times into reports once a second.
+// Package meter measures a member's load. Dispatchers time the handler, and
+// [Meter.Update] turns the times into reports once a second. The only I/O is in
+// [New], which reads the container's CPU limit.
 //
 // # The model
 //

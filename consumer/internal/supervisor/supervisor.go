@@ -9,7 +9,8 @@
 // These invariants hold:
 //
 //   - There is at most one session. Its Cleanup runs after its claims have ended.
-//   - Only the session that claims a partition can change its marked offset.
+//   - Only the session that claims a partition can change its marked offset,
+//     except that a log truncation lowers it.
 //   - Each call of ConsumeClaim starts at the marked offset, so a record that
 //     was received but not marked is delivered again.
 //
