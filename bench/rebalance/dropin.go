@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 	"runtime/pprof"
 	"strconv"
 	"time"
@@ -28,10 +27,6 @@ var dropInReaders = []reader{
 	{dropInReader, readAsService(saramagroup.NewConsumerGroup)},
 }
 
-// liveHeapSize stands for a service's own data. Without it, the collector would
-// run far more often for the client that keeps less memory.
-const liveHeapSize = 128 << 20
-
 func dropInShape(partitions int32) shape {
 	return shape{
 		name: fmt.Sprint(dropInName, "-", partitions), dropIn: true,
@@ -43,8 +38,6 @@ type groupConstructor func(addrs []string, group string, config *sarama.Config) 
 
 func readAsService(newGroup groupConstructor) func(context.Context, load, *tally) error {
 	return func(ctx context.Context, l load, t *tally) error {
-		liveHeap := make([]byte, liveHeapSize)
-		defer runtime.KeepAlive(liveHeap)
 		conf := sarama.NewConfig()
 		conf.Consumer.Offsets.Initial = sarama.OffsetOldest
 		group, err := newGroup(l.Brokers, l.Group, conf)

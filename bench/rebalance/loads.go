@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -34,6 +35,7 @@ type load struct {
 	Zstd       bool     `json:"zstd"`
 	Run        int64    `json:"run"` // records that are produced to one partition in a row
 
+	LiveHeap  int    `json:"live_heap"`  // bytes that the process keeps alive beside the client
 	FromFirst bool   `json:"from_first"` // throughput is timed from the first record, not from the start
 	Profile   string `json:"profile"`    // file for a CPU profile, if any
 
@@ -257,6 +259,8 @@ func child(text string, out, complaints io.Writer) int {
 		}
 		defer func() { _ = stop() }() // pprof rejects an incomplete file
 	}
+	liveHeap := make([]byte, l.LiveHeap)
+	defer runtime.KeepAlive(liveHeap)
 	started := time.Now()
 	t := newTally(l)
 	failed := make(chan error, 1)

@@ -62,6 +62,7 @@ const (
 
 // options holds the parsed flags.
 type options struct {
+	liveHeap         uint // in MiB
 	scenario, client *regexp.Regexp
 	times            int // runs per scenario and client; 0 selects the scenario's default
 	// brokers is the cluster size: "1", "3" or "both". If it is empty,
@@ -119,11 +120,12 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	f.StringVar(&o.brokers, "brokers", "", "`1, 3 or both`: on how many; default: assignkit on both, others on 1")
 	f.BoolVar(&o.quick, "quick", false, "one run, few records, fast heartbeats, and unless told otherwise assignkit only, on one broker, without "+strings.Join(tooLong, " and ")+": a minute, to see that everything works")
 	f.IntVar(&o.settings.Overload, "overload", 8, "`number` of busy threads per core in scenario crowd")
+	f.UintVar(&o.liveHeap, "live-heap", serviceHeap, "`MiB` of other data that each reader of a CPU measurement keeps")
 	f.BoolVar(&o.json, "json", false, "print JSON instead of tables")
 	f.BoolVar(&o.summary, "summary", false, "print only the headline ratios, as Markdown")
 	f.StringVar(&o.markdown, "markdown", "", "also write a page of Markdown to this `file`")
 	f.StringVar(&o.chart, "chart", "", "also draw how long partitions are silent in joins, as SVG, to this `file`")
-	f.StringVar(&o.profiles, "profiles", "", "write CPU profiles of saramagroup to this existing `directory`")
+	f.StringVar(&o.profiles, "profiles", "", "write CPU profiles of Run and saramagroup to this existing `directory`")
 	f.BoolVar(&o.check, "check", false, "exit with 1 if assignkit fails a check, such as by losing a record")
 	f.BoolVar(&o.requireJava, "require-java", false, "fail if Java's client cannot be run, instead of leaving it out")
 	if err := f.Parse(args); err != nil {

@@ -58,6 +58,10 @@ const (
 	loadReader   = "assignkit measuring load"
 )
 
+// serviceHeap stands for a service's own data, in MiB. Without it, the collector
+// would run far more often for the client that keeps less memory.
+const serviceHeap = 128
+
 // quickPartitions limits a throughput workload's partition count when -quick is
 // set.
 const quickPartitions = 50
@@ -93,6 +97,7 @@ func (s *shape) readers() []string {
 // Group fields unset.
 func (s *shape) load(o *options, brokers []string) load {
 	l := load{Brokers: brokers, Partitions: s.partitions, Size: s.size, Zstd: s.zstd, Run: s.run, Rate: s.rate}
+	l.LiveHeap = int(o.liveHeap) << 20
 	if o.quick {
 		l.Partitions = min(l.Partitions, quickPartitions)
 	}
@@ -154,7 +159,7 @@ func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([
 			}
 			l.Reader, l.Group = name, fmt.Sprintf("%s-%d-%d", s.name, round, i)
 			l.Profile = ""
-			if m.options.profiles != "" && name == dropInReader {
+			if m.options.profiles != "" && (name == dropInReader || name == recordReader) {
 				l.Profile = filepath.Join(m.options.profiles, s.name+".pprof")
 			}
 			c, err := isolate(ctx, l)

@@ -8,7 +8,7 @@ import "errors"
 // data and one share for decompression.
 
 func (f *Fetcher) free() int64 {
-	return f.cfg.Buffer - f.cfg.Buffer/4 - f.buffered - int64(len(f.ballast.block))
+	return f.cfg.Buffer - f.cfg.Buffer/4 - f.buffered
 }
 
 func (f *Fetcher) share() int64 { return max(1, f.cfg.Buffer/8/int64(max(1, len(f.parts)))) }
@@ -74,7 +74,6 @@ func (p *Partition) drop() {
 func (p *Partition) release(bytes int64) {
 	p.held -= bytes
 	p.fetcher.charge(p, -bytes)
-	p.fetcher.handled(bytes)
 }
 
 // take returns the next batch, or nil if there is none.

@@ -27,7 +27,6 @@ type Fetcher struct {
 	loops    int                 // running request loops, across all brokers
 	buffered int64               // total bytes buffered for all partitions
 	starved  []*Partition        // partitions that wait for other partitions to free buffer space
-	ballast  ballast
 	reports  []Report
 	reported wait.Signal // signals new reports
 }
