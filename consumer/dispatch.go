@@ -96,12 +96,14 @@ func (s *sink) read(b *fetch.Batch, n int) []Message {
 			messages = messages[:i]
 			break
 		}
-		messages[i] = Message{
-			Place: place, Offset: r.Offset, Key: r.Key, Value: r.Value, offset: r.Offset, timestamp: r.Timestamp,
-		}
+		m := &messages[i] // a struct literal would be built first and then copied
+		m.Place = place
+		m.Offset, m.offset = r.Offset, r.Offset
+		m.Key, m.Value = r.Key, r.Value
+		m.timestamp = r.Timestamp
 		if len(r.Headers) > 0 {
 			headers := r.Headers
-			messages[i].headers = &headers
+			m.headers = &headers
 		}
 	}
 	if len(messages) > 0 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"runtime"
+	"runtime/debug"
 	"strings"
 
 	"github.com/IBM/sarama"
@@ -70,8 +71,17 @@ func checkNil(err error) error {
 
 func enterRecord(s *sink, h Handler, m *Message) (err error) {
 	err = errExited
-	defer s.failIfExited(m.offset, &err)
-	defer strategy.Recover(&err)
+	offset := m.offset
+	defer func() { // one deferred call, which does nothing after a success
+		if err == nil {
+			return
+		}
+		v := recover()
+		if v != nil {
+			err = &strategy.PanicError{Value: v, Stack: debug.Stack()}
+		}
+		s.failIfExited(offset, &err)
+	}()
 	return h(s.Handlers, m)
 }
 
