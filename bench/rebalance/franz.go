@@ -105,7 +105,6 @@ func (f *franzMember) poll() {
 func (f *franzMember) assigned(_ context.Context, _ *kgo.Client, added map[string][]int32) {
 	if f.stateful && len(added[f.topic]) > 0 {
 		f.hears.loadState(len(added[f.topic]), true)
-		time.Sleep(f.warmUp)
 	}
 	f.assign(added[f.topic]...)
 	f.mu.Lock()
@@ -125,6 +124,12 @@ func (f *franzMember) assigned(_ context.Context, _ *kgo.Client, added map[strin
 
 func (f *franzMember) consume(w *franzWorker) {
 	defer close(w.done)
+	// Loading state in the assign callback would hold up later rebalances.
+	select {
+	case <-w.quit:
+		return
+	case <-time.After(f.warmUp):
+	}
 	for {
 		select {
 		case <-w.quit:

@@ -120,6 +120,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	f.StringVar(&o.brokers, "brokers", "", "`1, 3 or both`: on how many; default: assignkit on both, others on 1")
 	f.BoolVar(&o.quick, "quick", false, "one run, few records, fast heartbeats, and unless told otherwise assignkit only, on one broker, without "+strings.Join(tooLong, " and ")+": a minute, to see that everything works")
 	f.IntVar(&o.settings.Overload, "overload", 8, "`number` of busy threads per core in scenario crowd")
+	heartbeat := f.Duration("heartbeat", 0, "heartbeat `interval` of all clients in classic groups; 0: their defaults")
 	f.UintVar(&o.liveHeap, "live-heap", serviceHeap, "`MiB` of other data that each reader of a CPU measurement keeps")
 	f.BoolVar(&o.json, "json", false, "print JSON instead of tables")
 	f.BoolVar(&o.summary, "summary", false, "print only the headline ratios, as Markdown")
@@ -141,6 +142,12 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		if *chosen == "" {
 			*chosen = "^" + ours + "$"
 		}
+	}
+	if *heartbeat < 0 {
+		return o, errors.New("-heartbeat must not be negative")
+	}
+	if *heartbeat > 0 {
+		o.settings.Heartbeat, o.deploys.Heartbeat = *heartbeat, *heartbeat
 	}
 	if o.json && o.summary {
 		return o, errors.New("-json and -summary exclude each other")

@@ -230,9 +230,7 @@ func (r *Report) verdictTable() table {
 func (r *Report) about() string {
 	if len(r.Rows)+len(r.Patterns)+len(r.Requests) == 0 {
 		return fmt.Sprintf(`Made by bench/rebalance on %d cores, %s %s/%s, with one real broker on the same machine.
-Readers take turns, each in a process of its own.
-They use Go's default GOGC and have small heaps. Part of assignkit's lead comes from collecting garbage less often,
-which matters less in a program with a large heap.`,
+Readers take turns, each in a process of its own, with the same live heap.`,
 			runtime.NumCPU(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 	}
 	s := r.Settings
