@@ -1,4 +1,4 @@
-# Run by release/build; see docs/releases.md. Nothing here may depend on the time, the user or the folder of a build.
+# Run by release/build; see CONTRIBUTING.md. Nothing here may depend on the time, the user or the folder of a build.
 version: 2
 project_name: assignctl
 
