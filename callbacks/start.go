@@ -27,7 +27,7 @@ const (
 	FromCommitted From = iota
 	FromEarliest       // the oldest available record
 	FromLatest         // the end of the log
-	FromTimestamp
+	FromTimestamp      // the first record at or after Start.Time
 	// FromOffset starts at Start.Offset. If that offset is out of range, the
 	// consumer's configuration decides where to start.
 	FromOffset

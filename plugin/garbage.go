@@ -10,7 +10,8 @@ import (
 
 // With a small heap, Go runs the garbage collector after every 4 MiB of
 // allocation. A plugin has a small heap, so it would spend a third of its time
-// collecting garbage.
+// collecting garbage. A fixed GOGC of 400 is as fast as collectLate, but doubles
+// the peak memory for a million partitions. Lower values are slower.
 const (
 	garbage      = 32 << 20 // bytes of garbage allowed before a collection
 	smallestHeap = 4 << 20  // Go's minimum heap size, which GOGC scales

@@ -24,6 +24,7 @@ func TestUsage(t *testing.T) {
 		{[]string{"-client", "("}, exitUsage, "-client: error parsing regexp"},
 		{[]string{"-scenario", "("}, exitUsage, "-scenario: error parsing regexp"},
 		{[]string{"-n", "-1"}, exitUsage, "-n must not be negative"},
+		{[]string{"-heartbeat", "-1s"}, exitUsage, "-heartbeat must not be negative"},
 		{[]string{"-brokers", "2"}, exitUsage, "-brokers 2: there are 1, 3 and both"},
 		{[]string{"-chart", "c.svg", "-scenario", "leave"}, exitUsage, "-chart draws scenario join"},
 		{[]string{"join"}, exitUsage, "only flags are taken"},
@@ -152,5 +153,22 @@ func TestWriteWithoutAFile(t *testing.T) {
 	err := write(&options{markdown: t.TempDir() + "/missing/page.md"}, sample(), &out)
 	if err == nil || !strings.Contains(out.String(), "A third member joins") {
 		t.Errorf("%v, printed %s", err, &out)
+	}
+}
+
+func TestConditionsApplyToAllClients(t *testing.T) {
+	for want, flags := range map[int][]string{128 << 20: nil, 0: {"-live-heap", "0"}} {
+		o, err := parse(append(flags, "-quick", "-heartbeat", "1s"), t.Output())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if o.settings.Heartbeat.Seconds() != 1 || o.deploys.Heartbeat.Seconds() != 1 {
+			t.Errorf("heartbeats every %v and %v, want 1s", o.settings.Heartbeat, o.deploys.Heartbeat)
+		}
+		for _, s := range shapes {
+			if got := s.load(&o, nil).LiveHeap; got != want {
+				t.Errorf("%s with %v: a live heap of %d bytes, want %d", s.name, flags, got, want)
+			}
+		}
 	}
 }
