@@ -42,6 +42,12 @@ var errJAASQuotes = errors.New("sasl.jaas.config has typographic quotes; use str
 func parseJAAS(text string) (module string, options Properties, err error) {
 	cleaned := cleanJAAS(text)
 	module, options, err = parseLoginModule(cleaned)
+	if err != nil {
+		// Java allows a Unicode space inside an unquoted value.
+		if module, options, err := parseLoginModule(text); err == nil {
+			return module, options, nil
+		}
+	}
 	switch {
 	case err == nil, errors.Is(err, errJAASQuotes):
 	case typographicQuote().MatchString(text):

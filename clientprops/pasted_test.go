@@ -56,6 +56,7 @@ func TestPastedCredentialsAreKept(t *testing.T) {
 	const jaas, librdkafka = plain + "username=u password=", saslSSL + "sasl.mechanisms=PLAIN\nsasl.username=u\n"
 	for _, c := range []struct{ format, password, warning string }{
 		{jaas + `"%s";`, "\u00a0my-secret\u00a0", "Unicode space"},
+		{jaas + `%s;`, "my-secret\u00a0word", "Unicode space"},
 		{jaas + `'%s';`, "my-secret\u200b", "invisible"},
 		{jaas + `%s;`, "my\u200d-secret", "invisible"},
 		{jaas + `"%s";`, "a=“my-secret”", ""},
@@ -90,7 +91,7 @@ func TestPastedMistakesAreNamed(t *testing.T) {
 	} {
 		refused(t, text, "typographic quotes")
 	}
-	refused(t, plain+"username=u password=my-secret\u00a0word;", "no-break space")
+	refused(t, plain+"username=u password=my-secret\u00a0word!;", "no-break space")
 	refused(t, saslSSL+"sasl.jaas.config=PlainLoginModule\u200brequired;", "invisible")
 	refused(t, saslSSL+"sasl.mechanism=SCRAM\u2011SHA\u2011256", "typographic dash")
 	refused(t, saslSSL+"sasl.mechanism=ＰＬＡＩＮ", "not ASCII")
