@@ -164,14 +164,23 @@ func (r *Report) addBalance(g *live.Group, found func(Finding, string, ...any)) 
 		r.Notes = append(r.Notes, "balance was not checked: "+err.Error())
 	case b.Even || b.Moves == 0:
 	case !judge.ByCounts(g.Protocol):
-		r.Notes = append(r.Notes, fmt.Sprintf("group %s: members have %s to %s partitions; %s",
-			g.Name, output.Number(b.Min), output.Number(b.Max), judge.NotByCounts(g.Protocol)))
+		r.Notes = append(r.Notes, fmt.Sprintf("group %s: members have %s; %s",
+			g.Name, formatLoads(b), judge.NotByCounts(g.Protocol)))
 	default:
 		found(Finding{Kind: Unbalanced, Moves: b.Moves},
-			"members have %s to %s partitions under %s; %s would make it %s each",
-			output.Number(b.Min), output.Number(b.Max), g.Protocol, output.Count(b.Moves, "move"),
+			"members have %s under %s; %s would make it %s each",
+			formatLoads(b), g.Protocol, output.Count(b.Moves, "move"),
 			strings.Join(slices.Compact([]string{output.Number(b.BestMin), output.Number(b.BestMax)}), " to "))
 	}
+}
+
+// formatLoads returns the range of the members' loads, with its unit.
+func formatLoads(b *live.Balance) string {
+	text := output.Number(b.Min) + " to " + output.Number(b.Max) + " partitions"
+	if b.HasCapacities {
+		text += " per unit of capacity"
+	}
+	return text
 }
 
 // seconds rounds a duration for a message.

@@ -14,6 +14,7 @@ type Balance struct {
 	Max, Min         float64
 	BestMax, BestMin float64
 	Moves            int  // fewest partition moves that reach the best balance
+	HasCapacities    bool // some loads are not plain partition counts
 	Even             bool // the balance is already optimal
 	Estimated        bool // the search reached its work limit, so a better balance may exist
 }
@@ -54,6 +55,7 @@ func (g *Group) Balance() (*Balance, error) {
 		if share == 0 {
 			continue
 		}
+		c.HasCapacities = c.HasCapacities || share != 1
 		load := float64(best.Loads[i]) / float64(share)
 		if c.Members == 0 {
 			c.BestMax, c.BestMin = load, load
