@@ -148,6 +148,11 @@ func TestKafkaGroupsOfClients(t *testing.T) {
 	if after.Partitions() != 6 {
 		t.Errorf("%s", show(after))
 	}
+	// The other groups may move to a broker that learns of it later. Until then,
+	// that broker lists its groups without them, and reports no error.
+	for _, name := range []string{"classic", "next", "pattern"} {
+		settled(t, client, name, 1, nil)
+	}
 	groups, err = live.List(t.Context(), client)
 	for end := time.Now().Add(embeddedtest.Patience); errors.Is(err, sarama.ErrOffsetsLoadInProgress) && time.Now().Before(end); {
 		time.Sleep(100 * time.Millisecond) // the new coordinator is still loading its groups
