@@ -361,3 +361,14 @@ type lying struct{ assignorFunc }
 func (lying) Explain(_ context.Context, g *strategy.Group, _ *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
 	return strategy.Derive(g, &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}, of, strategy.Terms{Assignor: "lying"})
 }
+
+func TestPanicIsNotBlamedOnTheContext(t *testing.T) {
+	t.Parallel()
+	panics := assignorFunc(func(context.Context, *strategy.Group) (strategy.Assignment, error) { panic("always") })
+	only := rules[slices.IndexFunc(rules, func(r rule) bool { return r.name == "context" })]
+	var faults []*Fault
+	virtual(t, func(*testing.T) { faults = newChecker(Options{}, always(panics)).apply(only) })
+	if len(faults) > 0 {
+		t.Errorf("%.500v", faults[0])
+	}
+}

@@ -15,6 +15,10 @@ func checkContext(c *checker) {
 		if i%8 != 0 && !g.large() {
 			continue
 		}
+		_, ok := c.answer(g)
+		if !ok {
+			continue // Assign fails with any context, which checkAnswers reports
+		}
 		c.checkCancel(g, "cancelled before the call", func() (context.Context, context.CancelFunc) {
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
