@@ -19,8 +19,7 @@ type Result struct {
 	Err   error
 }
 
-// AnyGroup is the Name of a Result that reports a broker's failure to list its
-// groups.
+// AnyGroup is the Name of a Result that reports an incomplete list of groups.
 const AnyGroup = "*"
 
 // A Survey reads many groups in a few requests per broker, and remembers their
@@ -98,7 +97,7 @@ func (v *Survey) Read(ctx context.Context, names []string, progress func(done, t
 }
 
 // list lists the groups of all brokers and caches their coordinators. It
-// returns a result for each broker that fails.
+// returns a result for each reason why groups may be missing.
 func (v *Survey) list(s *session) (failed []Result, err error) {
 	brokers, err := s.listEach()
 	if err != nil {
@@ -118,6 +117,10 @@ func (v *Survey) list(s *session) (failed []Result, err error) {
 				v.coordinators[name] = b.broker
 			}
 		}
+	}
+	err = s.checkOffsetsTopic()
+	if err != nil {
+		failed = append(failed, Result{Name: AnyGroup, Err: err})
 	}
 	return failed, nil
 }

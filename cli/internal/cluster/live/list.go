@@ -3,12 +3,15 @@ package live
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/IBM/sarama"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
+	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
 // A Summary is one entry in a list of groups.
@@ -28,6 +31,9 @@ const atOnce = 100
 
 // List returns the groups that the user may see, sorted by name. Cancelling ctx
 // makes the client unusable, as in [Read].
+//
+// If part of __consumer_offsets is offline, List returns the groups of the
+// other partitions together with an error.
 func List(ctx context.Context, client *connect.Client) ([]Summary, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
@@ -49,7 +55,31 @@ func List(ctx context.Context, client *connect.Client) ([]Summary, error) {
 	out := slices.Concat(lists...)
 	slices.SortFunc(out, func(a, b Summary) int { return cmp.Compare(a.Name, b.Name) })
 	// A group whose coordinator changes during the listing may appear twice.
-	return slices.CompactFunc(out, func(a, b Summary) bool { return a.Name == b.Name }), nil
+	out = slices.CompactFunc(out, func(a, b Summary) bool { return a.Name == b.Name })
+	return out, s.checkOffsetsTopic()
+}
+
+// checkOffsetsTopic returns an error if the client's metadata shows an offline
+// partition of __consumer_offsets. No broker lists the groups of such a
+// partition, and none reports that they are missing.
+func (s *session) checkOffsetsTopic() error {
+	topics, err := s.client.Topics()
+	if err != nil || !slices.Contains(topics, grouplog.Topic) {
+		return s.explain(err)
+	}
+	all, err := s.client.Partitions(grouplog.Topic)
+	if err != nil {
+		return s.explain(err)
+	}
+	online, err := s.client.WritablePartitions(grouplog.Topic)
+	if err != nil && !errors.Is(err, sarama.ErrLeaderNotAvailable) {
+		return s.explain(err)
+	}
+	if len(online) < len(all) {
+		return fmt.Errorf("groups may be missing: %s has no leader for %d of its %d partitions",
+			grouplog.Topic, len(all)-len(online), len(all))
+	}
+	return nil
 }
 
 // listing is the groups that one broker coordinates.
@@ -84,7 +114,8 @@ func (s *session) listed() ([]listing, error) {
 // listing and does not fail the call.
 func (s *session) listEach() ([]listing, error) {
 	needs := connect.Access{Operation: "Describe", Resource: connect.Cluster}
-	if err := s.client.RefreshMetadata(); err != nil { // the set of brokers may have changed
+	err := s.refreshBrokers()
+	if err != nil {
 		return nil, s.explain(err, needs)
 	}
 	brokers := s.client.Brokers()

@@ -87,13 +87,25 @@ func (s *session) broker(id int32) func() (*sarama.Broker, error) {
 	return func() (*sarama.Broker, error) {
 		b, err := s.client.Broker(id)
 		if errors.Is(err, sarama.ErrBrokerNotFound) {
-			if err := s.client.RefreshMetadata(); err != nil {
+			err = s.refreshBrokers()
+			if err != nil {
 				return nil, err
 			}
 			b, err = s.client.Broker(id)
 		}
 		return b, err
 	}
+}
+
+// refreshBrokers updates the client's metadata. Sarama stores the response even
+// if it reports an offline partition, which must not keep an operator from
+// inspecting groups.
+func (s *session) refreshBrokers() error {
+	err := s.client.RefreshMetadata()
+	if errors.Is(err, sarama.ErrLeaderNotAvailable) {
+		return nil
+	}
+	return err
 }
 
 // findCoordinator finds a group's coordinator. It avoids Sarama's lookup, which

@@ -169,11 +169,12 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	if err := o.print(&doc); err != nil {
 		return err
 	}
+	unlisted := slices.ContainsFunc(report.Failed, func(r live.Result) bool { return r.Name == live.AnyGroup })
 	switch {
 	case len(affected) > 0:
 		return cmdutil.Assertion("findings in %d of %s", len(affected),
 			output.Count(report.Checked+len(report.Failed), "group"))
-	case len(report.Failed) > 0 && (len(o.groups) > 0 || report.Checked == 0 || report.Failed[0].Name == live.AnyGroup):
+	case len(report.Failed) > 0 && (len(o.groups) > 0 || report.Checked == 0 || unlisted):
 		return errors.New("not all groups could be checked")
 	case report.Checked == 0 && (!listsAll || len(o.groups) > 0):
 		return errors.New("nothing was checked: the cluster has no consumer groups that you are authorized to describe")

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -47,26 +48,33 @@ authorized to describe.`,
 
 func runList(ctx context.Context, o *listOptions) error {
 	return withClient(ctx, o.io, &o.connect, func(client *connect.Client) error {
-		groups, err := live.List(ctx, client)
+		groups, listErr := live.List(ctx, client)
+		if listErr != nil && len(groups) == 0 {
+			return listErr
+		}
+		err := o.print(ctx, client, groups)
+		return cmp.Or(err, listErr)
+	})
+}
+
+// print writes the list, after reading the lags if --lag is set.
+func (o *listOptions) print(ctx context.Context, client *connect.Client, groups []live.Summary) (err error) {
+	var lags map[string]*int64
+	if o.lag {
+		lags, err = readLags(ctx, client)
 		if err != nil {
 			return err
 		}
-		var lags map[string]*int64
-		if o.lag {
-			if lags, err = readLags(ctx, client); err != nil {
-				return err
-			}
+	}
+	if o.format == output.JSON || o.format == output.YAML {
+		doc, err := output.EncodeJSON(listDocument(groups, lags))
+		if err != nil {
+			return err
 		}
-		if o.format == output.JSON || o.format == output.YAML {
-			doc, err := output.EncodeJSON(listDocument(groups, lags))
-			if err != nil {
-				return err
-			}
-			return output.Print(o.io.Out, o.format, doc)
-		}
-		_, err = o.io.Out.Write(appendList(nil, groups, lags, term(o.io, o.format)))
-		return err
-	})
+		return output.Print(o.io.Out, o.format, doc)
+	}
+	_, err = o.io.Out.Write(appendList(nil, groups, lags, term(o.io, o.format)))
+	return err
 }
 
 // readLags returns the lag of each group that has a partition with known lag.
