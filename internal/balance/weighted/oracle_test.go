@@ -56,7 +56,9 @@ func (p *Problem) may() [][]bool {
 	return may
 }
 
-func (p *Problem) drained(m int) bool { return p.Capacity != nil && p.Capacity[m] == 0 }
+func (p *Problem) drained(m int) bool {
+	return p.Capacity != nil && p.Capacity[m] == 0 || p.Limits != nil && p.Limits[m] == 0
+}
 
 // live removes draining members from each partition's eligible members, unless
 // no member would remain.
