@@ -23,10 +23,14 @@
 //   - Partitions with the same Together key go to one member. If no member is
 //     eligible for all of them, [Result.Split] reports the key.
 //   - A draining member (capacity 0) gets only items that fit nowhere else.
-//   - [Result.Unassigned] explains every partition without an owner. Without
-//     Together keys and draining members, as many partitions are assigned as
-//     the limits allow. None is left unassigned to make room for another.
-//   - MaxMoves and MaxWeight bound all moves that are not forced.
+//   - [Result.Unassigned] explains every partition without an owner. No such
+//     item fits along with the assigned ones, however they are arranged, unless
+//     [Result.Stopped] is set. So if all items fit, all are assigned. Without
+//     Together keys, as many partitions are assigned as the limits allow.
+//   - No item that its home can keep is left unassigned to make room for
+//     another.
+//   - MaxMoves and MaxWeight bound all moves that are not forced. Moves that
+//     make room are forced.
 //   - The result depends only on the problem and the options.
 //
 // To keep results deterministic, floating-point products are wrapped in
@@ -65,6 +69,12 @@
 //     items from others (pull.go).
 //  5. Undo the moves that proved unnecessary (revert.go). Steps 4 and 5 repeat
 //     a few times, or until nothing changes.
+//  6. Repack if items are still unassigned (repack.go). For each one that may
+//     fit (space.go), search the arrangements of the others (packing.go). If
+//     that adds any, minimize the moves, and repeat steps 3 to 5.
+//
+// If a draining member's item ends up unassigned while others took room on such
+// members, Solve starts over and gives those members their own items first.
 //
 // A journal records every step, so that a series of steps can be undone if it
 // gains too little. Each [Move] names the step that decided it.
@@ -76,4 +86,8 @@
 // [Result.Stopped]. A cancelled context is an error instead, because a result
 // that depended on timing could not be reproduced. Package balance ignores the
 // context and observes only its own budget.
+//
+// Repacking has a fixed budget of its own, which is enough for small groups. If
+// it gives up on an item, Result.Stopped is [StageRepacking], unless an earlier
+// stage has stopped.
 package weighted

@@ -66,10 +66,34 @@ func (s *solver) place() {
 		if s.checkCancelled() {
 			return
 		}
-		if !room.makeRoom(i) {
+		placed := room.makeRoom(i)
+		if !placed && (!s.ownersFirst || s.ownerDrains(i)) { // placeLate gets the others
 			s.lastResort(i)
 		}
 	}
+}
+
+// ownerDrains reports whether item i's previous owner is draining, and is still
+// eligible for it.
+func (s *solver) ownerDrains(i int32) bool {
+	x := &s.item[i]
+	m := s.p.owner(s.parts[x.first])
+	return m != None && s.drains[m] && s.classes.allows(x.class, m)
+}
+
+// displacesDrained reports whether an item of a draining member is unassigned,
+// while an item from elsewhere takes up room on such a member.
+func (s *solver) displacesDrained() bool {
+	dropped, intruded := false, false
+	for i := range int32(len(s.item)) {
+		m := s.item[i].owner
+		if s.ownerDrains(i) {
+			dropped = dropped || m == None
+		} else {
+			intruded = intruded || m != None && s.drains[m]
+		}
+	}
+	return dropped && intruded
 }
 
 // placeLate retries the unassigned items, since later moves may have made room.

@@ -108,6 +108,8 @@ type Options struct {
 	// Exact also delegates to package balance if eligibility is the only
 	// constraint.
 	Exact bool
+	// NoRepack skips repacking, for a caller that calls [Repack] itself.
+	NoRepack bool
 }
 
 // These are the defaults for Options. DefaultBudget is in steps, and the other
@@ -176,8 +178,8 @@ type Move struct {
 	Partition int32
 	From, To  int32 // From is None if no current member owned the partition
 	// Forced means that the partition could not stay. Its owner was missing,
-	// ineligible, draining or over the limit, or its Together key went to
-	// another member.
+	// ineligible, draining or over the limit, its Together key went to another
+	// member, or it made room for a partition that fitted nowhere else.
 	Forced bool
 	Reason Reason
 	// Step is the sequence number of the decision. The moves of one swap or

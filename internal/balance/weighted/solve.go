@@ -26,6 +26,11 @@ func Solve(ctx context.Context, p *Problem, o Options) (Result, error) {
 	}
 	s := newSolver(ctx, p, o)
 	s.run()
+	if s.displacesDrained() {
+		s = newSolver(ctx, p, o)
+		s.ownersFirst = true
+		s.run()
+	}
 	if s.cancelled {
 		return Result{}, ctx.Err()
 	}
@@ -37,7 +42,20 @@ func (s *solver) run() {
 	s.findHomes()
 	s.setTargets()
 	s.keep()
+	origin := s.homes()
 	s.place()
+	s.balance()
+	if !s.o.repack {
+		return
+	}
+	added := s.repack(origin)
+	if added {
+		s.balance()
+	}
+}
+
+// balance evens out the loads, and places the items that this makes room for.
+func (s *solver) balance() {
 	s.rebalancePlaced()
 	for range rounds {
 		mark := len(s.journal)

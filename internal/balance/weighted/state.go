@@ -9,7 +9,7 @@ import (
 // settings are Options with defaults applied and thousandths turned into
 // fractions.
 type settings struct {
-	strict                 bool
+	strict, repack         bool
 	tolerance, gain, noise float64
 	maxMoves, maxWeight    int64
 }
@@ -40,6 +40,7 @@ type solver struct {
 	limit    []int32   // most partitions per member; math.MaxInt32 if unlimited
 	limited  bool      // some member has a limit
 
+	ownersFirst bool // if true, draining members get their own items before any others
 	free        bool // if true, items that are still with their previous owner must not move
 	moved       int64
 	movedWeight int64
@@ -160,7 +161,7 @@ func (o Options) settings(p *Problem) settings {
 	}
 	t := settings{
 		tolerance: share(o.Tolerance, DefaultTolerance), gain: share(o.Gain, DefaultGain), noise: share(o.Noise, noise),
-		maxMoves: math.MaxInt64, maxWeight: math.MaxInt64,
+		maxMoves: math.MaxInt64, maxWeight: math.MaxInt64, repack: !o.NoRepack,
 	}
 	t.strict = t.tolerance == 0 && t.gain == 0 && t.noise == 0
 	if o.MaxMoves != 0 {
