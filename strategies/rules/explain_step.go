@@ -116,7 +116,7 @@ func (x *explainer) stays() {
 		x.e.Decided = decided
 		x.e.Why += " " + fmt.Sprintf(format, args...)
 	}
-	if x.got.Stopped != "" {
+	if x.got.Stopped != "" && x.got.Stopped != weighted.StageRepacking {
 		add(strategy.ObjectiveBudget, "The solver's work budget ran out before it found that move.")
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -52,7 +53,7 @@ func (a Assignor) Explain(
 		holder.Says = e.Why
 	}
 	switch {
-	case answer.Stopped != "":
+	case answer.Stopped != "" && answer.Stopped != weighted.StageRepacking:
 		say(strategy.ObjectiveBudget, "The solver's work budget ran out before it found that move.")
 	case a.Host != "":
 		say(strategy.ObjectiveHosts,

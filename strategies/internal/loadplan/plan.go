@@ -46,6 +46,7 @@ type plan struct {
 	owner    []int32
 	causes   []cause
 	byCount  string // why sticky is to assign instead, or ""
+	stopped  string // see [strategy.Assignment.Stopped]
 
 	counted func() (strategy.Assignment, error) // sticky's assignment, computed once
 
@@ -105,7 +106,9 @@ func newPlan(t *strategy.Table, model *workload.Model, c strategy.Constraints) *
 }
 
 func (p *plan) assignment() strategy.Assignment {
-	return p.table.AssignmentWithin(p.owner, strategy.Constraints(p.problem.Constraints()))
+	a := p.table.AssignmentWithin(p.owner, strategy.Constraints(p.problem.Constraints()))
+	a.Stopped = p.stopped
+	return a
 }
 
 // demandOf returns the demand of partition j alone, without the rest of its unit.

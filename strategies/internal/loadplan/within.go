@@ -46,8 +46,12 @@ func (p *plan) belowLimit(i, m int32) bool { return p.mayAdd(m, p.size(i)) }
 // allows reports whether the constraints let member m take partition i.
 func (p *plan) allows(i, m int32) bool { return p.belowLimit(i, m) && p.unit[i].Admits(m) }
 
-func (p *plan) hasUnplaced() bool {
-	return slices.ContainsFunc(p.readable, func(i int32) bool { return p.owner[i] < 0 })
+func (p *plan) hasUnplaced() bool { return !p.isComplete(p.owner) }
+
+// isComplete reports whether every unit that has an eligible member has an
+// owner.
+func (p *plan) isComplete(owner []int32) bool {
+	return !slices.ContainsFunc(p.readable, func(i int32) bool { return owner[i] < 0 })
 }
 
 // drainingLast puts the partitions of draining members after the others. They
@@ -80,16 +84,43 @@ func (p *plan) placeRest(ctx context.Context) error {
 			rest.Owner[i] = m
 		}
 	}
-	solved, err := weighted.Solve(ctx, &rest, weighted.Options{MaxMoves: -1})
+	solved, err := weighted.Solve(ctx, &rest, weighted.Options{MaxMoves: -1, NoRepack: true})
 	if err != nil {
 		return err
 	}
-	for _, i := range p.readable {
-		if solved.Owner[i] != p.owner[i] {
-			p.move(i, solved.Owner[i], causeLimit)
+	p.adopt(solved.Owner)
+	return p.repack(ctx)
+}
+
+// repack rearranges the units to make room for those that are still unplaced.
+// It is apart from placeRest, whose solver cannot tell the units that were just
+// placed, which move at no cost, from those that have an owner.
+func (p *plan) repack(ctx context.Context) error {
+	if !p.hasUnplaced() {
+		return nil
+	}
+	repacked, err := weighted.Repack(ctx, p.problem, p.owner)
+	if err != nil {
+		return err
+	}
+	if p.isComplete(repacked.Owner) {
+		counted, err := weighted.Solve(ctx, p.problem, weighted.Options{NoRepack: true})
+		if err != nil || p.isComplete(counted.Owner) {
+			return err // sticky needs no repacking, so solve uses its assignment
 		}
 	}
+	p.adopt(repacked.Owner)
+	p.stopped = repacked.Stopped
 	return nil
+}
+
+// adopt gives the units the owners that the solver chose.
+func (p *plan) adopt(owner []int32) {
+	for _, i := range p.readable {
+		if owner[i] != p.owner[i] {
+			p.move(i, owner[i], causeLimit)
+		}
+	}
 }
 
 // swap relieves a member by trading a partition for a smaller one of a member
