@@ -31,7 +31,7 @@ import (
 //   - [Protocoler], to rebalance cooperatively. The default is eager.
 //   - [Constrainer], to have its constraints kept when it fails.
 //   - [Balancer], to be judged by what it balances.
-//   - [UnitProvider], to move some partitions only together.
+//   - [UnitProvider], to choose which partitions move together.
 //   - [UserDataProvider], to send its own data with each join.
 //   - [Notifier], to be notified of each assignment.
 //   - [SignalUser], to use runtime measurements such as lag.

@@ -77,8 +77,11 @@ func ConstraintsOf(ctx context.Context, a Assignor, t *Table) (_ Constraints, er
 	if err != nil || c.IsZero() {
 		return Constraints{}, err
 	}
-	return Constraints(t.problem(c).Constraints()), nil
+	return t.evaluate(c), nil
 }
+
+// evaluate returns equal constraints whose functions only read tables.
+func (t *Table) evaluate(c Constraints) Constraints { return Constraints(t.problem(c).Constraints()) }
 
 // problem returns the solvers' input for the group, without racks.
 func (t *Table) problem(c Constraints) *weighted.Problem {

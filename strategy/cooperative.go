@@ -22,7 +22,8 @@ import (
 // partition goes to the chosen member, and does not move back while it is being
 // released.
 //
-// Partitions that must move together are withheld together; see [UnitsOf]. An
+// Partitions that must move together are withheld together. By default, those
+// are the partitions of one number that go to one member; see [UnitsOf]. An
 // assignor that is already cooperative is returned unchanged.
 func Cooperative(a Assignor) Assignor {
 	if ProtocolOf(a) == ProtocolCooperative {
@@ -64,11 +65,11 @@ func withhold(t *Table, a *Assignment, provider UnitProvider) {
 		return
 	}
 	w := withholder{table: t, provider: provider}
-	if provider != nil {
+	if provider != nil && slices.Contains(t.owner, NoOwner) { // only an unowned partition can wait for its unit
 		w.findWithheldUnits(a)
-		if len(w.units) == 0 {
-			w.provider = nil
-		}
+	}
+	if len(w.units) == 0 {
+		w.provider = nil
 	}
 	var members map[string][]TopicPartitions // copied on write, since the assignor may retain its map
 	for m := range t.Group.Members {

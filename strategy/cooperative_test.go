@@ -98,8 +98,8 @@ func TestCooperativeWithholdsUnits(t *testing.T) {
 	if err := Validate(g, &got, ProtocolCooperative); err != nil {
 		t.Error(err)
 	}
-	if one, _ := Cooperative(answers{Assignment{Members: plan}}).Assign(t.Context(), g); len(one.Members["b"]) != 2 {
-		t.Errorf("without units, b gets u-1 at once: %v", one.Members)
+	if got, _ := Cooperative(answers{Assignment{Members: plan}}).Assign(t.Context(), g); !reflect.DeepEqual(got, want) {
+		t.Errorf("without stated units, got %+v, want %+v", got, want)
 	}
 }
 
@@ -162,10 +162,13 @@ func TestCooperativeLeavesTheRest(t *testing.T) {
 		Unassigned: []Unassigned{{Topic: "u", Reason: ReasonLimit}, {Topic: "t", Partition: 3, Reason: ReasonLimit}},
 	}
 	want := Assignment{
-		Members: map[string][]TopicPartitions{"a": nil, "b": {list("s", 0), list("t", -1, 4, 9), list("u"), list("v", 1)}, "c": {list("u", 1, 2)}},
+		Members: map[string][]TopicPartitions{
+			"a": nil, "b": {list("s", 0), list("t", -1, 4, 9), list("u"), list("v", 1)}, "c": {list("u", 2)},
+		},
 		Unassigned: []Unassigned{
 			{Topic: "t", Reason: ReasonWithheld, For: "b"}, {Topic: "t", Partition: 1, Reason: ReasonWithheld, For: "c"}, {Topic: "t", Partition: 2, Reason: ReasonWithheld, For: "b"},
 			{Topic: "t", Partition: 3, Reason: ReasonLimit}, {Topic: "u", Reason: ReasonLimit},
+			{Topic: "u", Partition: 1, Reason: ReasonWithheld, For: "c", With: &TopicPartition{"t", 1}},
 		},
 	}
 	got, err := Cooperative(answers{plan}).Assign(t.Context(), g)

@@ -71,8 +71,9 @@ type FallbackAssignor struct {
 //
 // A failure keeps the first assignor's [Constraints]. A fallback that breaks
 // them counts as failed, and the last resort then also evens out the partition
-// counts in its place. Asking for the constraints may take up to a second
-// beyond the deadline.
+// counts in its place. If the first assignor cannot state its constraints,
+// those of a fallback apply; see [FallbackAssignor.ConstrainedBy]. Asking an
+// assignor for its constraints may take up to a second beyond the deadline.
 //
 // The name, protocol and optional interfaces come from the first assignor. The
 // other assignors are adapted to the first one's rebalance protocol by adding
@@ -182,7 +183,7 @@ func (f *FallbackAssignor) try(ctx context.Context, g *Group, t *Table, afterLas
 			Cause: cause, Err: err, Took: time.Since(started),
 		})
 		if i == 0 && next != noAssignor {
-			r.within = f.constraints(ctx, t)
+			r.within = f.constraintsAfter(ctx, t, cause)
 		}
 	}
 	return r
@@ -228,7 +229,7 @@ func (f *FallbackAssignor) runAssignor(
 	switch {
 	case errors.As(err, &panicked):
 		return Assignment{}, CausePanic, err
-	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
+	case ctx.Err() != nil && errors.Is(err, ctx.Err()), errors.Is(err, ErrUnanswered):
 		return Assignment{}, CauseDeadline, err
 	case err != nil:
 		return Assignment{}, CauseError, err

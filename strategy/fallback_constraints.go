@@ -10,9 +10,10 @@ import (
 const leastConstraintsTime = time.Second
 
 // ConstrainedBy returns a source of First's constraints that never fails, or nil
-// if First has none. If First cannot state them, that is logged. Only a
-// partition's present owner is then eligible, because any other member might
-// break the policy.
+// if First has none. If First cannot state them, that is logged, and those of
+// the first fallback that has its own apply. Without such a fallback only a
+// partition's present owner is eligible, because any other member might break
+// the policy.
 func (f *FallbackAssignor) ConstrainedBy() Constrainer {
 	if ConstrainerOf(f.First) == nil {
 		return nil
@@ -28,26 +29,72 @@ func (c fallbackConstrainer) Constraints(ctx context.Context, t *Table) (Constra
 	return c.fallback.constraints(ctx, t), nil
 }
 
-func (f *FallbackAssignor) constraints(ctx context.Context, t *Table) Constraints {
-	if ConstrainerOf(f.First) == nil {
-		return Constraints{}
+// constraintsAfter returns the constraints once First has failed. Without a
+// deadline, First's timeout stands for one, so that it does not get a second.
+func (f *FallbackAssignor) constraintsAfter(ctx context.Context, t *Table, cause Cause) Constraints {
+	if _, ok := ctx.Deadline(); !ok && cause == CauseDeadline {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, 0)
+		defer cancel()
 	}
-	own := t.Group.Clone()
-	timeout := max(leastConstraintsTime, f.timeout(ctx, 1+len(f.Then)))
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-	defer cancel()
-	c, err := await(ctx, func() (Constraints, error) {
-		table, err := Tabulate(own)
-		if err != nil {
-			return Constraints{}, err
-		}
-		return ConstraintsOf(ctx, f.First, table)
-	})
+	return f.constraints(ctx, t)
+}
+
+func (f *FallbackAssignor) constraints(ctx context.Context, t *Table) Constraints {
+	c, _, err := f.askConstraints(ctx, f.First, t)
 	if err == nil {
 		return c
 	}
-	f.logger().Warn("reading the assignor's constraints failed; no partition gets a new owner",
-		"group", t.Group.Name, "assignor", f.Name(), "error", err)
+	log := f.logger().With("group", t.Group.Name, "assignor", f.Name(), "error", err)
+	for _, a := range f.Then {
+		c, stated, err := f.askConstraints(ctx, a, t)
+		if err == nil && stated {
+			log.Warn("reading the assignor's constraints failed; those of its fallback apply", "fallback", a.Name())
+			return c
+		}
+	}
+	log.Warn("reading the assignor's constraints failed; no partition gets a new owner")
+	return onlyPresentOwners(t)
+}
+
+// askConstraints is [ConstraintsOf] with a timeout that leaves time for the
+// fallbacks. It also reports whether the assignor states any constraint, even
+// one that excludes nothing in this group.
+func (f *FallbackAssignor) askConstraints(
+	ctx context.Context, a Assignor, t *Table,
+) (_ Constraints, stated bool, _ error) {
+	constrainer := ConstrainerOf(a)
+	if constrainer == nil {
+		return Constraints{}, false, nil
+	}
+	shares := 1 + len(f.Then)
+	timeout := f.timeout(ctx, shares)
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(deadline)/time.Duration(shares))
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(timeout, leastConstraintsTime))
+	defer cancel()
+	own := t.Group.Clone()
+	c, err := await(ctx, func() (*Constraints, error) {
+		table, err := Tabulate(own)
+		if err != nil {
+			return nil, err
+		}
+		c, err := constrainer.Constraints(ctx, table)
+		if err != nil || c.IsZero() {
+			return nil, err
+		}
+		return new(table.evaluate(c)), nil
+	})
+	if c == nil {
+		return Constraints{}, false, err
+	}
+	return *c, true, nil
+}
+
+// onlyPresentOwners allows a partition only its owner, or the member that an
+// earlier round chose for it.
+func onlyPresentOwners(t *Table) Constraints {
 	promised := t.expectations()
 	return Constraints{Eligible: func(member, partition int) bool {
 		if to, ok := promised[int32(partition)]; ok {

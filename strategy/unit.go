@@ -1,13 +1,18 @@
 package strategy
 
-import "context"
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+)
 
 // UnitProvider is an optional interface for an [Assignor] that keeps some
 // partitions together. For example, a stream join needs the same partition of
 // several topics on one member. Such a set of partitions is a unit.
 // [Cooperative] withholds a whole unit while another member still owns part of
-// it, because a partial unit is useless to its new owner. By default, each
-// partition moves independently.
+// it, because a partial unit is useless to its new owner. [UnitsOf] describes
+// the default.
 type UnitProvider interface {
 	// Unit returns the name of a partition's unit. Partitions with the same
 	// unit name move together; "" means that the partition moves alone. The
@@ -16,18 +21,64 @@ type UnitProvider interface {
 	Unit(g *Group, t *Topic, partition int32) string
 }
 
-// UnitsOf returns an assignor's units in g. They come from its [UnitProvider],
-// or else from [Constraints.Together]. The result is nil if there are none.
+// UnitsOf returns an assignor's units in g, or nil if there are none. They come
+// from its [UnitProvider], or else from [Constraints.Together].
+//
+// An assignor that states no units may still rely on a join. So the partitions
+// of one number that it gives to one member are a unit. That also applies to a
+// [Wrapper] with its own name, where the assignor inside names no unit. It does
+// not apply to sticky and load, which place each partition separately.
 func UnitsOf(ctx context.Context, a Assignor, g *Group) (UnitProvider, error) {
 	if provider, ok := As[UnitProvider](a); ok {
-		return provider, nil
+		if providesOwnUnits(a) {
+			return provider, nil
+		}
+		return numberUnits{stated: provider}, nil
 	}
 	t, err := Tabulate(g)
 	if err != nil {
 		return nil, err
 	}
 	c, err := ConstraintsOf(ctx, a, t)
-	return unitsOf(t, c), err
+	if err != nil || c.Together != nil || len(g.Topics) < 2 || placesSeparately(a) {
+		return unitsOf(t, c), err
+	}
+	return numberUnits{}, nil
+}
+
+// providesOwnUnits reports whether a [UnitProvider] in a's chain has a's name.
+func providesOwnUnits(a Assignor) bool {
+	return slices.ContainsFunc(chain(a), func(x Assignor) bool {
+		_, provides := x.(UnitProvider)
+		return provides && sameName(x.Name(), a.Name())
+	})
+}
+
+// placesSeparately reports whether a is a built-in assignor that never relies on
+// a join. It goes by the name, which a plugin keeps and a wrapper does not.
+func placesSeparately(a Assignor) bool {
+	switch strings.TrimPrefix(a.Name(), cooperativePrefix) {
+	case "sticky", "constrained-sticky", lastResortName:
+		return true
+	case "load": // users may have chosen this name too
+		return slices.Contains(SignalsOf(a), SignalLoadWork)
+	}
+	return false
+}
+
+// numberUnits makes a unit of the partitions that have the same number and no
+// stated unit.
+type numberUnits struct {
+	stated UnitProvider // may be nil
+}
+
+func (u numberUnits) Unit(g *Group, t *Topic, partition int32) string {
+	if u.stated != nil {
+		if name := u.stated.Unit(g, t, partition); name != "" {
+			return "stated " + name
+		}
+	}
+	return strconv.Itoa(int(partition))
 }
 
 func unitsOf(t *Table, c Constraints) UnitProvider {

@@ -29,7 +29,8 @@ func (a *Assignor) Constraints(ctx context.Context, t *strategy.Table) (strategy
 		return strategy.Constraints{}, err
 	}
 	c := strategy.Constraints(p.Constraints())
-	if len(r.pinned) > 0 {
+	// A rule that excludes nobody in this group still counts as stated.
+	if a.eligible != nil || len(r.pinned) > 0 {
 		c.Eligible = func(m, i int) bool { return p.Allows(m, i) && (!r.pinned[int32(i)] || t.Keeper(i) == m) }
 	}
 	return c, nil
