@@ -65,6 +65,7 @@ func BalanceStrategy(a strategy.Assignor) sarama.BalanceStrategy {
 	if err != nil {
 		return nil // a is nil
 	}
+	host.StartPlugins()
 	return &saramaStrategy{host: host}
 }
 
@@ -126,6 +127,7 @@ func BalanceStrategyFor(a strategy.Assignor, o BalanceOptions) (sarama.BalanceSt
 	case err != nil:
 		return nil, fmt.Errorf("consumer: %w", err)
 	}
+	host.StartPlugins()
 	return &saramaStrategy{host: host, client: o.Client, group: o.Group, timeout: o.Timeout}, nil
 }
 

@@ -154,3 +154,32 @@ func TestBalanceStrategyPanicsInGroup(t *testing.T) {
 		})
 	}
 }
+
+// Plain Sarama members report no announced moves, so only the leader can
+// complete an assignment that the assignor would not repeat.
+func TestBalanceStrategyCompletesItsFirstPlan(t *testing.T) {
+	log := balanceLog(t)
+	draining := 0
+	inTurn := func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+		g = g.Clone()
+		g.Members[draining%2].Draining = true
+		draining++
+		return rangeassign.Assignor{}.Assign(ctx, g)
+	}
+	s := consumer.BalanceStrategy(strategy.Cooperative(balanceAssignor{Assignor: balanceNamed("mine"), assign: inTurn}))
+	plan := sarama.BalanceStrategyPlan{"a": {"t": {0}}, "b": {"t": {1}}}
+	for range 2 {
+		members := balanceGroup{}
+		for id, topics := range plan {
+			owned := []*sarama.OwnedPartition{{Topic: "t", Partitions: topics["t"]}}
+			members[id] = balanceMeta{Version: 1, Topics: []string{"t"}, OwnedPartitions: owned}
+		}
+		plan = balancePlan(t, s, members, map[string][]int32{"t": {0, 1}})
+	}
+	if want := (sarama.BalanceStrategyPlan{"a": {}, "b": {"t": {0, 1}}}); !reflect.DeepEqual(plan, want) {
+		t.Errorf("the second plan is %v, want %v", plan, want)
+	}
+	if !strings.Contains(log(), "chose other moves") {
+		t.Errorf("want a warning about the assignor in:\n%s", log())
+	}
+}

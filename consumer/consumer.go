@@ -190,7 +190,8 @@ func (c *Consumer) endedBy() error {
 }
 
 // Rejoin triggers a rebalance, for example after an input of the assignor has
-// changed. The broker logs the reason. With [GroupProtocolConsumer] it fails with
+// changed. The assignor's result then replaces any moves that are under way. The
+// broker logs the reason. With [GroupProtocolConsumer] it fails with
 // [ErrBrokerAssigns].
 func (c *Consumer) Rejoin(reason string) error {
 	m, err := c.running()

@@ -285,6 +285,7 @@ func (m *member) run(ctx context.Context) error {
 	watchers.Go(func() { m.topics.Run(watching) })
 	watchers.Go(func() { m.watchdog.Run(watching) })
 	watchers.Go(func() { m.watchCluster(watching, m.loop.Abandon) })
+	m.planner.StartPlugins(watching, &watchers, &m.problems)
 	if m.cfg.Revision != "" {
 		watchers.Go(func() { m.watchWork(watching) })
 	}

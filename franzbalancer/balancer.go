@@ -84,6 +84,7 @@ func New(a strategy.Assignor, o Options) (kgo.GroupBalancer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("franzbalancer: %w", err)
 	}
+	host.StartPlugins()
 	return &balancer{host: host, onReport: o.OnReport}, nil
 }
 

@@ -17,11 +17,12 @@
 //		...
 //	})
 //
-// The host protects itself from faulty plugins. A plugin starts on first use,
-// and inherits only the environment variables that the lock file lists. Its
-// memory is limited where the platform allows it. Every call has a deadline,
-// and every response is checked. A plugin that crashes, hangs or sends a
-// malformed response is killed, and restarted with exponential backoff.
+// The host protects itself from faulty plugins. A plugin starts with a group
+// member or on first use, and inherits only the environment variables that the
+// lock file lists. Its memory is limited where the platform allows it. Every
+// call has a deadline, and every response is checked. A plugin that crashes,
+// hangs or sends a malformed response is killed, and restarted with exponential
+// backoff.
 //
 // A plugin is not sandboxed: it has all the permissions of the user that runs
 // it. See docs/plugins.md for details, and package plugin/proto for the wire

@@ -28,8 +28,8 @@ import (
 // Assignors that use the same lock file and folder share a catalog, and so
 // share one process per plugin. The process stops when [strategy.Close] closes
 // the last assignor that uses it. [strategy.Parse] fails if the plugin is
-// missing or not locked. Plugins start on first use, and [ReloadAll] upgrades
-// them.
+// missing or not locked. Plugins start with a group member or on first use, and
+// [ReloadAll] upgrades them.
 func Definition(cfg Config) strategy.Definition {
 	opened := &sharing{cfg: cfg}
 	return strategy.Definition{

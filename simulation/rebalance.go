@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/preview"
-	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -64,32 +64,30 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 	if err != nil {
 		return false, err
 	}
-	input := exchange.Input(table)
-	a, err := guard.Await(ctx, func() (strategy.Assignment, error) { return r.assign(leading, input) })
+	round := policy.Round{Assignor: chosen, Assign: r.assignor.Assign, Memory: &r.memory}
+	if r.rollout != nil {
+		round.Rollouts = r.rollout.Reports(g)
+	}
+	d, err := exchange.Decide(leading, table, round)
 	if err != nil {
 		return false, err
 	}
+	a := d.Assignment
 	err = table.Validate(&a, protocol)
 	if err != nil {
 		return false, err
 	}
-	hints, err := exchange.Sync(ctx, table, &a)
+	hints, err := exchange.Sync(ctx, d)
 	if err != nil {
 		return false, err
 	}
 	withheld := r.round(step, table, &a, hints)
 	again = withheld > 0 || protocol == strategy.ProtocolCooperative && revokes(g, &a)
 	if r.rollout != nil {
+		r.rollout.Note(d)
 		return r.endRolloutRound(table, &a, again)
 	}
 	return again, nil
-}
-
-func (r *runner) assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	if r.rollout != nil {
-		return r.rollout.Assign(ctx, r.assignor, g)
-	}
-	return r.assignor.Assign(ctx, g)
 }
 
 // chosen returns the assignor that handles g, and whether it is a substitute.

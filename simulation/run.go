@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
@@ -96,7 +97,8 @@ func (r *runner) run(ctx context.Context, s *Scenario, spec string) (*Result, er
 type runner struct {
 	state    *state
 	assignor strategy.Assignor
-	hooks    *preview.Hooks          // nil before the assignor's first round
+	hooks    *preview.Hooks // nil before the assignor's first round
+	memory   policy.Memory
 	played   bool                    // replay recorded assignments instead of calling the assignor
 	recorded [][]strategy.Assignment // indexed by step and round
 	result   *Result

@@ -29,7 +29,7 @@ func New(catalog *plugin.Catalog) *Collector {
 	return &Collector{
 		catalog: catalog,
 		info:    desc("info", "Always 1, labelled with the version of the latest plugin process.", "version"),
-		running: desc("running", "1 if the plugin process is running, otherwise 0. Plugins start on first use."),
+		running: desc("running", "1 if the plugin process is running, otherwise 0."),
 		starts:  desc("starts_total", "Plugin processes that became ready."),
 		answers: desc("answers_total", "Calls that got a response from the plugin, including error responses."),
 		failures: desc("failures_total", "Plugin crashes, timeouts, invalid responses and failed starts, by cause.",

@@ -1,10 +1,14 @@
 package protosim
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
@@ -21,69 +25,87 @@ func (c *classic) processesByID() map[string]*process {
 	return byID
 }
 
-// decide runs the assignor. In the assignor's input, member names and metadata
-// come from the scenario, and owned partitions come from the JoinGroup
-// requests. In the result, decide translates the names back to the
-// coordinator's member IDs.
-func (c *classic) decide(group *strategy.Group) (*strategy.Assignment, error) {
+// plan computes and encodes the leader's assignment.
+func (c *classic) plan(compute *membership.Compute, memory *policy.Memory) membership.Computed {
+	in := membership.Computed{Generation: compute.Generation, Reissue: compute.Reissue, Topics: c.counts}
+	join, leader, wireIDs := c.decodeJoin(compute)
+	round := policy.Round{
+		Assignor: c.assignor, Assign: c.runAssignor, Join: join, Memory: memory, NoTimeouts: true,
+		Group: join.Group(groupName, compute.Generation, leader, c.topics),
+	}
+	if c.cfg.Protocol == HandOver {
+		round.HandOver = &handover.Timing{Heartbeat: c.cfg.Heartbeat}
+	}
+	in.Assignments, in.Withheld, in.Err = c.runRound(&round)
+	for i := range in.Assignments {
+		in.Assignments[i].ID = wireIDs[in.Assignments[i].ID]
+	}
+	c.err = cmp.Or(c.err, in.Err)
+	c.withheld = in.Withheld
+	return in
+}
+
+func (c *classic) runRound(round *policy.Round) (_ []protocol.MemberAssignment, withheld bool, _ error) {
+	d, err := round.Decide(c.ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	c.markWanted(&d.Assignment)
+	round.Warn = func(_ string, err error) { c.err = cmp.Or(c.err, err) }
+	sent, hints := round.Arrange(c.ctx, d)
+	encoded, err := round.Join.EncodeAssignments(d.Group.Generation, sent, hints)
+	if err != nil {
+		return nil, false, fmt.Errorf("protosim: %w", err)
+	}
+	return encoded, d.Assignment.Withholds(), nil
+}
+
+// decodeJoin returns the members under the scenario's names, and with its
+// metadata. Owned partitions come from the JoinGroup requests. It also returns
+// the leader's name, and the coordinator's member id for each name.
+func (c *classic) decodeJoin(
+	compute *membership.Compute,
+) (join *protocol.Join, leader string, wireIDs map[string]string) {
 	byID := c.processesByID()
-	asked := *group
-	asked.Members = slices.Clone(group.Members)
-	wireID := make(map[string]string, len(group.Members))
-	for i := range asked.Members {
-		m := &asked.Members[i]
-		p := byID[m.ID]
+	members := slices.Clone(compute.Members)
+	slices.SortFunc(members, func(a, b protocol.JoinMember) int { return cmp.Compare(a.ID, b.ID) })
+	wireIDs = make(map[string]string, len(members))
+	for i := range members {
+		id := members[i].ID
+		// A member keeps its id if its process has exited, or if a leaving and a
+		// joining member share a name.
+		if p := byID[id]; p != nil && wireIDs[p.spec.ID] == "" {
+			members[i].ID = p.spec.ID
+		}
+		wireIDs[members[i].ID] = id
+		if id == compute.Leader {
+			leader = members[i].ID
+		}
+	}
+	join = c.format.DecodeJoin(members)
+	for i := range join.Members {
+		m := &join.Members[i]
+		p := byID[wireIDs[m.ID]]
 		if p == nil {
-			wireID[m.ID] = m.ID // the process exited but is still a member
 			continue
 		}
-		name := p.spec.ID
-		if _, taken := wireID[name]; taken {
-			name = m.ID // a leaving and a joining member share this name, so use the member ID
-		}
-		wireID[name] = m.ID
-		if m.ID == asked.Leader {
-			asked.Leader = name
-		}
-		m.ID, m.Capacity, m.Draining, m.Labels = name, p.spec.Capacity, m.Draining || p.spec.Draining, p.spec.Labels
+		m.Capacity, m.Draining, m.Labels = p.spec.Capacity, m.Draining || p.spec.Draining, p.spec.Labels
 		m.Rack, m.Uptime, m.Signals = p.spec.Rack, p.spec.Uptime, p.spec.Signals
 		if !c.hooks.Exist() {
 			m.UserData = p.spec.UserData
 		}
 	}
-	slices.SortFunc(asked.Members, func(a, b strategy.Member) int { return a.Compare(&b) })
-	c.asked = &asked
-	answer, err := c.runAssignor(&asked)
-	if err != nil {
-		return nil, err
-	}
-	c.markWanted(&answer)
-	named := answer
-	named.Members = make(map[string][]strategy.TopicPartitions, len(answer.Members))
-	for name, list := range answer.Members {
-		named.Members[wireID[name]] = list
-	}
-	named.UserData = make(map[string][]byte, len(answer.UserData))
-	for name, data := range answer.UserData {
-		named.UserData[wireID[name]] = data
-	}
-	named.Unassigned = slices.Clone(answer.Unassigned)
-	for i := range named.Unassigned {
-		if u := &named.Unassigned[i]; u.For != "" {
-			u.For = wireID[u.For]
-		}
-	}
-	return &named, nil
+	return join, leader, wireIDs
 }
 
 // runAssignor returns a validated assignment. While [classic.bootstrap] sets up
 // the initial group, it returns the partitions that the members own in the
 // scenario instead.
-func (c *classic) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
+func (c *classic) runAssignor(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if c.owners != nil {
 		return claimed(c.owners, g), nil
 	}
-	ctx, err := c.hooks.Lead(c.ctx, g)
+	ctx, err := c.hooks.Lead(ctx, g)
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
@@ -130,26 +152,6 @@ func (c *classic) markWanted(a *strategy.Assignment) {
 			c.ledger.want(strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}, false, c.now)
 		}
 	}
-}
-
-// encode builds the assignments for the leader's SyncGroup request.
-func (c *classic) encode(
-	join *protocol.Join, group *strategy.Group, a *strategy.Assignment,
-) ([]protocol.MemberAssignment, error) {
-	var hints map[string]protocol.UserData
-	if c.cfg.Protocol == HandOver {
-		units, err := strategy.UnitsOf(c.ctx, c.assignor, c.asked)
-		if err != nil && handover.CanPostpone(join) {
-			return nil, err
-		}
-		timing := handover.Timing{Heartbeat: c.cfg.Heartbeat}
-		a, hints = handover.Arrange(join, group, a, handover.Policy{Units: units}, timing)
-	}
-	out, err := join.EncodeAssignments(group.Generation, a, hints)
-	if err != nil {
-		return nil, fmt.Errorf("protosim: %w", err)
-	}
-	return out, nil
 }
 
 // adaptAssignor returns an eager or cooperative version of the assignor, as the

@@ -40,7 +40,6 @@ type classic struct {
 	requests  int
 	refreshes int             // metadata updates in flight
 	owners    *strategy.Table // initial partition owners; nil except during bootstrap
-	asked     *strategy.Group // the assignor's last input, with the scenario's names and labels
 	withheld  bool            // the last assignment needs a follow-up cooperative rebalance
 	err       error           // if not nil, the error that stops the simulation
 

@@ -40,6 +40,40 @@ func (restless) Assign(_ context.Context, g *strategy.Group) (strategy.Assignmen
 	return a, nil
 }
 
+// vague withholds partitions without saying for whom, so that the leader cannot
+// complete its moves.
+type vague struct{ restless }
+
+func (vague) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
+
+func (v vague) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	a, err := strategy.Cooperative(v.restless).Assign(ctx, g)
+	for i := range a.Unassigned {
+		a.Unassigned[i].For = ""
+	}
+	return a, err
+}
+
+func TestRestlessAssignorSettles(t *testing.T) {
+	for _, p := range []Protocol{Cooperative, HandOver} {
+		rounds := func(a strategy.Assignor) int {
+			g, err := New(Config{Protocol: p}, []strategy.Topic{{Name: "t", Partitions: 4}}, a)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, first := g.Apply(t.Context(), Change{Join: members(0, 2)})
+			cost, second := g.Apply(t.Context(), Change{Join: members(2, 3)})
+			if err := errors.Join(first, second); err != nil {
+				t.Fatalf("%s: %v, want the group to settle", p, err)
+			}
+			return cost.Rounds
+		}
+		if got, want := rounds(restless{}), rounds(sticky.Assignor{}); got != want {
+			t.Errorf("%s: a join took %d rounds, want %d as with sticky", p, got, want)
+		}
+	}
+}
+
 func TestErrors(t *testing.T) {
 	topics := func(n int32) []strategy.Topic { return []strategy.Topic{{Name: "t", Partitions: n}} }
 	for name, cfg := range map[string]Config{
@@ -74,7 +108,7 @@ func TestErrors(t *testing.T) {
 			t.Errorf("%s: %v", p, err)
 		}
 	}
-	g, err := New(Config{Protocol: Cooperative}, topics(1), restless{})
+	g, err := New(Config{Protocol: Cooperative}, topics(1), vague{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -26,6 +26,8 @@ type process struct {
 	gone       bool
 	older      bool // the member joined before the current change
 	seen       []Observation
+
+	memory policy.Memory // used while the member leads
 
 	warmAt map[strategy.TopicPartition]time.Duration // when each partition's state finishes loading
 }
@@ -121,7 +123,7 @@ func (p *process) step(in membership.Input) {
 	}
 	if out.Compute != nil {
 		compute := *out.Compute
-		p.c.after(p.c.cfg.Plan, func() { p.step(p.c.plan(&compute)) })
+		p.c.after(p.c.cfg.Plan, func() { p.step(p.c.plan(&compute, &p.memory)) })
 	}
 	for _, r := range out.Requests {
 		p.send(r)
@@ -231,21 +233,4 @@ func (p *process) lose(o origin) {
 // settled says whether the process has nothing more to do.
 func (p *process) settled() bool {
 	return p.gone || p.machine.State() == membership.Stable && !p.inCallback && p.starting == 0 && !p.leaving
-}
-
-// plan computes and encodes the leader's assignment.
-func (c *classic) plan(compute *membership.Compute) membership.Computed {
-	in := membership.Computed{Generation: compute.Generation, Topics: c.counts}
-	join := c.format.DecodeJoin(compute.Members)
-	group := handover.Pin(join, join.Group(groupName, compute.Generation, compute.Leader, c.topics))
-	answer, err := c.decide(group)
-	if err == nil {
-		in.Withheld = answer.Withholds()
-		in.Assignments, err = c.encode(join, group, answer)
-	}
-	if in.Err = err; err != nil && c.err == nil {
-		c.err = err
-	}
-	c.withheld = in.Withheld
-	return in
 }

@@ -146,7 +146,7 @@ func (m *member) compute(c *membership.Compute) {
 	join := protocol.DecodeJoin(c.Protocol, c.Members)
 	group := join.Group("billing", c.Generation, c.Leader, []strategy.Topic{{Name: "orders", Partitions: 6}})
 	answer, err := m.assignor.Assign(m.t.Context(), group)
-	done := membership.Computed{Generation: c.Generation, Topics: topicCounts(), Err: err}
+	done := membership.Computed{Generation: c.Generation, Reissue: c.Reissue, Topics: topicCounts(), Err: err}
 	if err == nil {
 		done.Withheld = len(answer.Unassigned) > 0
 		done.Assignments, done.Err = join.EncodeAssignments(c.Generation, &answer, nil)

@@ -4,7 +4,6 @@
 package leader
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -80,6 +79,7 @@ type Planner struct {
 	names     []string                              // the protocol names of opts.Assignors
 	formats   map[string]policy.Format              // by protocol name
 	hooks     *policy.HookQueue
+	memory    policy.Memory
 	recovery  policy.Recovery
 	collector *collector
 	inputs    policy.Inputs
@@ -131,8 +131,7 @@ func (p *Planner) Assigned(plan *Plan) {
 		p.recovery.Reset()
 	default:
 		p.recovery.Start(p.collector.ctx, policy.Retry{
-			Assignor: plan.assignor.First, Group: plan.Group, Used: &plan.Assignment,
-			Timeout:   cmp.Or(plan.assignor.Timeout, p.opts.AssignTimeout),
+			Chain: plan.assignor, Decision: &plan.Decision, Timeout: p.opts.AssignTimeout,
 			Rebalance: func() { p.opts.Recovered(plan.Group.Generation) },
 		})
 	}
@@ -184,14 +183,15 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	o.Starts.Check(checking, join.Topics) // if this fails, each member checks the committed offsets itself
 	stop()
 
-	plan := &Plan{
-		Group:    handover.Pin(join, join.Group(o.Group, req.Generation, req.Leader, found)),
-		assignor: assignor, started: join.Started, joined: join.Members, rollouts: succession.RolloutsOf(join),
-	}
+	plan := &Plan{assignor: assignor, started: join.Started, joined: join.Members}
+	plan.Group = join.Group(o.Group, req.Generation, req.Leader, found)
+	plan.rollouts = succession.RolloutsOf(join)
 	p.collector.addSignals(ctx, plan)
 	ctx, cancel = context.WithTimeout(ctx, o.AssignTimeout)
 	defer cancel()
-	if err := plan.assign(ctx, o, join, req.Protocol); err != nil {
+	round := plan.round(o, plan.Group)
+	round.Join, round.Memory = join, &p.memory
+	if err := plan.assign(ctx, o, round, req.Protocol); err != nil {
 		result.Err = fmt.Errorf("consumer: the group cannot be assigned: %w", err)
 		return result
 	}
@@ -203,7 +203,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		}
 		return nil
 	})
-	sent, hints := p.arrange(context.WithoutCancel(ctx), join, plan) // the assignor may have used up the time
+	sent, hints := p.arrange(ctx, round, plan)
 	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, sent, hints)
 	return result
 }

@@ -10,19 +10,16 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/group/succession"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A Plan is an assignment together with its inputs. It does not change once
 // [Planner.Plan] has returned it.
 type Plan struct {
-	Group      *strategy.Group
-	Assignment strategy.Assignment
-	Took       time.Duration
-	Failures   []strategy.Failure // failures of the assignors that were tried first
-	DecidedBy  strategy.Assignor  // the assignor that succeeded; nil if all assignors failed
-	Spec       string             // the specification or name of DecidedBy
+	policy.Decision
+	Took      time.Duration
+	DecidedBy strategy.Assignor // By, with the group's rebalance protocol
+	Spec      string            // the specification or name of By
 
 	assignor *strategy.FallbackAssignor
 	started  []time.Time // when each member started; zero if not reported
@@ -32,59 +29,63 @@ type Plan struct {
 
 	joined   []strategy.Member // as they joined; in a deploy, Group shows them differently
 	rollouts map[string]protocol.Rollout
-	roles    map[string]protocol.Succession
 }
 
-func (p *Plan) assign(ctx context.Context, o *Options, join *protocol.Join, name string) error {
-	own := *p.assignor
-	own.OnFailure = func(f strategy.Failure) {
-		p.Failures = append(p.Failures, f)
+// round returns a round of the plan's assignor on g.
+func (p *Plan) round(o *Options, g *strategy.Group) *policy.Round {
+	return &policy.Round{
+		Assignor: p.assignor, Group: g, Rollouts: p.rollouts, HandOver: o.HandOver,
+		Warn: func(message string, err error) {
+			if omitted, ok := o.failures.Allow(); ok {
+				o.Log.With(omitted...).Warn(message, "assignor", p.assignor.Name(), "error", err)
+			}
+		},
+	}
+}
+
+func (p *Plan) assign(ctx context.Context, o *Options, round *policy.Round, name string) error {
+	round.OnFailure = func(f strategy.Failure) {
 		o.AssignorFailed(f)
 		if p.assignor.OnFailure != nil {
 			o.guard("calling OnFailure", f.Assignor, func() error { p.assignor.OnFailure(f); return nil })
 		}
 	}
 	began := time.Now()
-	attempt := func(g *strategy.Group) (strategy.Assignment, error) {
-		p.Failures = nil
-		return own.Assign(ctx, g)
+	err := o.Call(func() error {
+		d, err := round.Decide(ctx)
+		if err == nil {
+			p.Decision = *d
+		}
+		return err
+	})
+	if err != nil {
+		return err
 	}
-	round := func(g *strategy.Group) (*strategy.Assignment, error) {
-		result, err := p.run(ctx, o, g, attempt)
-		p.Group, p.Assignment, p.roles = result.Group, result.Assignment, result.Roles
-		return &p.Assignment, err
-	}
-	// Use o.Call, because FallbackAssignor does not recover from panics in Name
-	// and Protocol.
-	err := o.Call(func() error { return policy.WithEager(own.Protocol(), join, p.Group, round) })
 	p.Took = time.Since(began)
 	p.Spec = name
 	o.guard("describing an assignor", name, func() error { p.noteDecider(o.SpecOf); return nil })
 	// A strategy written for another client returns an error to reject a group,
 	// for example if the topics are not co-partitioned. Do not use the
 	// last-resort assignment then, because it would ignore that requirement.
-	if _, foreign := strategy.As[protocol.Foreign](own.First); foreign && len(own.Then) == 0 &&
+	if _, foreign := strategy.As[protocol.Foreign](p.assignor.First); foreign && len(p.assignor.Then) == 0 &&
 		len(p.Failures) > 0 && p.Failures[0].Cause == strategy.CauseError {
 		return p.Failures[0].Err
 	}
-	return err
+	return nil
 }
 
 // noteDecider records which assignor computed the assignment. It calls the
 // application's code, so it must not run on the event loop.
 func (p *Plan) noteDecider(specOf func(strategy.Assignor) string) {
-	switch n := len(p.Failures); {
-	case n == 0:
-		p.DecidedBy = p.assignor.First
-		p.Spec = specOf(p.assignor.First)
-	case n <= len(p.assignor.Then):
-		if p.DecidedBy = p.assignor.Then[n-1]; p.assignor.Protocol() == strategy.ProtocolCooperative {
-			p.DecidedBy = strategy.Cooperative(p.DecidedBy)
-		}
-		p.Spec = specOf(p.assignor.Then[n-1])
-	default:
-		p.Spec = p.Failures[n-1].Next
+	if p.By == nil {
+		p.Spec = p.Failures[len(p.Failures)-1].Next
+		return
 	}
+	p.DecidedBy = p.By
+	if p.assignor.Protocol() == strategy.ProtocolCooperative {
+		p.DecidedBy = strategy.Cooperative(p.By)
+	}
+	p.Spec = specOf(p.By)
 }
 
 // Chain returns the group's assignor with its fallbacks.
@@ -130,16 +131,10 @@ func (p *Plan) withoutUptime() (ids []string) {
 // data lists upcoming and postponed moves, newly added partitions, and the
 // addresses of peers to notify of rebalances.
 func (p *Planner) arrange(
-	ctx context.Context, join *protocol.Join, plan *Plan,
+	ctx context.Context, round *policy.Round, plan *Plan,
 ) (*strategy.Assignment, map[string]protocol.UserData) {
-	sent, hints := &plan.Assignment, map[string]protocol.UserData(nil)
-	if timing := p.opts.HandOver; timing != nil {
-		p.opts.guard("arranging hand-overs", plan.Spec, func() (err error) { // Arrange calls the assignor's code
-			// A fallback keeps the first assignor's constraints, and so its units.
-			sent, hints, err = policy.Arrange(ctx, plan.assignor.First, HookTimeout, join, plan.Group, sent, *timing)
-			return err
-		})
-	}
+	join := round.Join
+	sent, hints := round.Arrange(ctx, &plan.Decision)
 	postponed := 0
 	for _, u := range hints {
 		if u.Postponed != nil {
@@ -149,7 +144,6 @@ func (p *Planner) arrange(
 	if postponed > 0 {
 		p.opts.Log.Info("moves wait for OnPrepare", "generation", plan.Group.Generation, "count", postponed)
 	}
-	hints = succession.AddRoles(join, &plan.Assignment, plan.roles, hints)
 	shared := maps.Clone(hints)
 	needed := p.opts.Starts.Share(sent, shared)
 	addPeers(join, sent, shared)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
-	"github.com/assignkit/assignkit/internal/group/succession"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -57,28 +57,39 @@ func (c *collector) trial(ctx context.Context) {
 // It returns true only if the trial's result and the last plan come from the
 // same assignor in the fallback chain.
 func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Group) (strategy.Assignment, bool) {
-	failures, hung := 0, false
 	quiet := *was.assignor
 	quiet.Logger = slog.New(slog.DiscardHandler)
-	quiet.OnFailure = func(f strategy.Failure) {
-		failures++
-		hung = hung || f.Cause == strategy.CauseDeadline
-	}
-	attempt := func(g *strategy.Group) (strategy.Assignment, error) {
-		failures = 0
-		return quiet.Assign(ctx, g)
-	}
-	var result succession.Result
+	round := was.round(c.opts, g)
+	round.Assignor = &quiet
+	hung := false
+	round.OnFailure = func(f strategy.Failure) { hung = hung || f.Cause == strategy.CauseDeadline }
+	var d *policy.Decision
 	err := c.opts.Call(func() (err error) {
-		result, err = was.run(ctx, c.opts, g, attempt)
+		d, err = round.Decide(ctx)
 		return err
 	})
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if hung && c.stable == was {
-		c.stable = nil // stop trial runs, because a hanging assignor could leak a goroutine in each
+	if hung {
+		c.stopTrials(was)
 	}
-	return result.Assignment, ctx.Err() == nil && err == nil && failures == len(was.Failures)
+	if err != nil || ctx.Err() != nil || len(d.Failures) != len(was.Failures) {
+		return strategy.Assignment{}, false
+	}
+	return d.Assignment, true
+}
+
+// stopTrials ends the trial runs after a plan, because a hanging assignor could
+// leak a goroutine in each.
+func (c *collector) stopTrials(was *Plan) {
+	c.mu.Lock()
+	current := c.stable == was
+	if current {
+		c.stable = nil
+	}
+	c.mu.Unlock()
+	if current {
+		c.opts.Log.Warn("a trial run of the assignor timed out; signals are ignored until the next rebalance",
+			"assignor", was.Spec)
+	}
 }
 
 // activeChanged reports whether the signal SignalActive has changed. Such a

@@ -40,15 +40,27 @@ type rebalances struct {
 	// The later field holds the rebalances that began during a callback of the
 	// current rebalance. Only the last entry may still lack its assignment.
 	later     []*Rebalance
-	plan      *leader.Plan
+	round     roundID                // the latest that this member leads
+	plan      *leader.Plan           // of that round
 	callbacks []*membership.Callback // callbacks started since the last rebalance ended
 	expecting bool
 }
 
-// The planned method stores a plan that this member computed, unless a newer
-// plan is already stored.
-func (r *rebalances) planned(p *leader.Plan) {
-	if p != nil && (r.plan == nil || r.plan.Group.Generation < p.Group.Generation) {
+type roundID struct {
+	generation int32
+	reissue    int
+}
+
+func (r *rebalances) planning(c *membership.Compute) {
+	if round := (roundID{c.Generation, c.Reissue}); round != r.round {
+		r.round, r.plan = round, nil
+	}
+}
+
+// planned keeps the plan that the state machine sends: the first for the latest
+// round.
+func (r *rebalances) planned(c *membership.Compute, p *leader.Plan) {
+	if r.plan == nil && r.round == (roundID{c.Generation, c.Reissue}) {
 		r.plan = p
 	}
 }

@@ -196,17 +196,20 @@ func (l *Loop) prefetch(coming []strategy.TopicPartition, cb *membership.Callbac
 func (l *Loop) compute(c *membership.Compute) {
 	planner := l.parts.Planner
 	planner.Lead()
+	l.rebalances.planning(c)
 	go func() {
-		r := planner.Plan(l.opts.Shutdown.Callbacks, leader.Request(*c))
+		r := planner.Plan(l.opts.Shutdown.Callbacks, leader.Request{
+			Generation: c.Generation, Protocol: c.Protocol, Leader: c.Leader, Members: c.Members,
+		})
 		computed := membership.Computed{
-			Generation: c.Generation, Assignments: r.Assignments, Err: r.Err,
+			Generation: c.Generation, Reissue: c.Reissue, Assignments: r.Assignments, Err: r.Err,
 			Withheld: r.Plan != nil && r.Plan.Assignment.Withholds(),
 		}
 		for _, t := range r.Topics {
 			computed.Topics = append(computed.Topics, membership.TopicCount{Topic: t.Name, Partitions: t.Partitions})
 		}
 		l.Post(func() {
-			l.rebalances.planned(r.Plan)
+			l.rebalances.planned(c, r.Plan)
 			l.step(computed)
 		})
 	}()

@@ -41,6 +41,7 @@ func policies(t *testing.T) []policy {
 		ofRules("name: limited\nlimit: \"member.labels.tier == 'gold' ? 8 : 3\"\noptions: {max_moves: 3}"),
 		stateless(gradual{}, nil),
 		stateless(modulo{}, nil),
+		stateless(restless{}, nil),
 		{name: "echo", create: func() strategy.Assignor { return &echo{} }},
 		{name: "veterans", create: func() strategy.Assignor { return &veterans{} }, perMember: true},
 		{name: "fallback", create: func() strategy.Assignor { return strategy.Fallback(&echo{}, sticky.Assignor{}) }},
@@ -89,6 +90,27 @@ func (modulo) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment,
 		topic, _ := t.Locate(i)
 		if members := t.Subscribers(topic); len(members) > 0 {
 			owners[i] = members[i%len(members)]
+		}
+	}
+	return t.Assignment(owners), nil
+}
+
+// restless passes every partition on to the subscriber after its owner, so it
+// never confirms its own assignment.
+type restless struct{}
+
+func (restless) Name() string { return "restless" }
+
+func (restless) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	owners := t.Unowned()
+	for i := range owners {
+		topic, _ := t.Locate(i)
+		if members := t.Readers(topic); len(members) > 0 {
+			owners[i] = members[(slices.Index(members, int32(t.Keeper(i)))+1)%len(members)]
 		}
 	}
 	return t.Assignment(owners), nil

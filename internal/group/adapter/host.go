@@ -12,6 +12,7 @@ package adapter
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -25,7 +26,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// DefaultTimeout limits assignor hooks, retries and metadata lookups if no
+// DefaultTimeout limits assignor hooks and metadata lookups if no
 // timeout is configured.
 const DefaultTimeout = 5 * time.Second
 
@@ -76,6 +77,7 @@ type Host struct {
 	opts     Options
 	inputs   policy.Inputs
 	hooks    policy.HookQueue
+	memory   policy.Memory
 	recovery policy.Recovery
 	client   atomic.Pointer[Client]
 	restart  sync.Once
@@ -112,6 +114,21 @@ func New(a strategy.Assignor, o Options) (*Host, error) {
 		return nil, errors.Unwrap(err)
 	}
 	return h, nil
+}
+
+// StartPlugins starts the assignor's plugins in the background, so that a broken
+// one is logged before the member leads.
+func (h *Host) StartPlugins() {
+	if len(policy.Plugins(h.assignor)) == 0 {
+		return
+	}
+	go func() {
+		ctx := context.Background() // closing a plugin ends its start
+		err := policy.StartPlugins(ctx, h.assignor)
+		if err != nil {
+			policy.ReportStartFailure(ctx, h.Logger(), h.assignor, err)
+		}
+	}()
 }
 
 // Name returns the protocol name.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
@@ -71,10 +70,11 @@ type Result struct {
 	Failures   []strategy.Failure // failures of the assignors that were tried first
 	Took       time.Duration
 
-	missing []string // inputs that the assignor needs but lacks, except those already warned about
-	hints   []string // inputs that may explain unassigned partitions
-	host    *Host
-	join    *protocol.Join
+	missing  []string // inputs that the assignor needs but lacks, except those already warned about
+	hints    []string // inputs that may explain unassigned partitions
+	problems []string // what the round worked around
+	host     *Host
+	join     *protocol.Join
 }
 
 // Assign computes the group's assignment and logs the outcome. It uses a
@@ -87,33 +87,38 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 		defer cancel()
 	}
 	h.led.Store(true)
-	// Pin preserves the moves that members began to prepare for under an
-	// earlier leader.
-	g := handover.Pin(join, join.Group(round.Group, round.Generation, round.Leader, round.Topics))
-	r := &Result{Group: g, host: h, join: join}
+	g := join.Group(round.Group, round.Generation, round.Leader, round.Topics)
+	r := &Result{host: h, join: join}
 	f := *h.assignor
 	f.Logger = h.Logger()
-	f.OnFailure = func(failure strategy.Failure) {
-		r.Failures = append(r.Failures, failure)
-		if h.assignor.OnFailure != nil {
-			h.call("OnFailure", func() { h.assignor.OnFailure(failure) })
-		}
+	shared := policy.Round{
+		Assignor: &f, Group: g, Join: join, Memory: &h.memory,
+		OnFailure: func(failure strategy.Failure) {
+			r.Failures = append(r.Failures, failure)
+			if h.assignor.OnFailure != nil {
+				h.call("OnFailure", func() { h.assignor.OnFailure(failure) })
+			}
+		},
+		Warn: func(message string, err error) {
+			h.Logger().Warn(message, "assignor", h.name, "error", err)
+			r.problems = append(r.problems, err.Error())
+		},
 	}
 	began := time.Now()
-	if err := guard.Call(func() error { // the fallback does not guard Name and Protocol
-		return policy.WithEager(h.protocol, join, g, func(g *strategy.Group) (_ *strategy.Assignment, err error) {
-			r.Group = g
-			r.Assignment, err = f.Assign(ctx, g)
-			return &r.Assignment, err
-		})
-	}); err != nil {
+	var d *policy.Decision
+	err := guard.Call(func() (err error) {
+		d, err = shared.Decide(ctx)
+		return err
+	})
+	if err != nil {
 		return nil, fmt.Errorf("the group cannot be assigned: %w", err)
 	}
+	r.Group, r.Assignment = d.Group, d.Assignment
 	r.Took = time.Since(began)
 	h.call("Signals", func() { r.missing = h.inputs.Missing(policy.Reads(h.assignor), g) })
 	h.call("Inputs", func() { r.hints = policy.HintInputs(h.assignor) })
 	r.log()
-	h.retry(r)
+	h.retry(d)
 	return r, nil
 }
 

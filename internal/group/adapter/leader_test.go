@@ -6,10 +6,13 @@ import (
 	"errors"
 	"log/slog"
 	"reflect"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -75,4 +78,33 @@ func TestStickyHasNoRoom(t *testing.T) {
 	if _, err := adapter.New(sticky.Assignor{}, adapter.Options{Capacity: 2}); !errors.Is(err, adapter.ErrSticky) {
 		t.Errorf("got %v", err)
 	}
+}
+
+// brokenPlugin has constraints, and cannot start.
+type brokenPlugin struct{ sticky.Assignor }
+
+var errStart = errors.New("exit status 1")
+
+func (brokenPlugin) Hooks() (userData, onAssignment bool) { return false, false }
+func (brokenPlugin) Start(context.Context) error          { return errStart }
+
+func (brokenPlugin) Constraints(context.Context, *strategy.Table) (strategy.Constraints, error) {
+	return strategy.Constraints{}, errStart
+}
+
+func TestBrokenPluginIsLoggedBeforeItLeads(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		var log strings.Builder
+		h, err := adapter.New(brokenPlugin{}, adapter.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.StartPlugins()
+		synctest.Wait()
+		for _, want := range []string{errStart.Error(), "no partition gets a new owner"} {
+			if !strings.Contains(log.String(), want) {
+				t.Errorf("the log is %q, want %q in it", &log, want)
+			}
+		}
+	})
 }

@@ -42,14 +42,13 @@ func (h *Host) checkRestart(topics []string, userData []byte) {
 
 // retry retries a failed assignor in the background, and starts a rebalance
 // once the assignor works again.
-func (h *Host) retry(r *Result) {
+func (h *Host) retry(d *policy.Decision) {
 	switch c := h.client.Load(); {
-	case len(r.Failures) == 0:
+	case len(d.Failures) == 0:
 		h.recovery.Reset()
 	case c != nil:
 		h.recovery.Start(c.Context, policy.Retry{
-			Assignor: h.assignor.First, Group: r.Group, Used: &r.Assignment, Rebalance: c.Rebalance,
-			Timeout: cmp.Or(h.assignor.Timeout, h.opts.Timeout, DefaultTimeout),
+			Chain: h.assignor, Decision: d, Timeout: h.opts.Timeout, Rebalance: c.Rebalance,
 		})
 	case h.opts.Fix != "":
 		h.Logger().Warn("the fallback's assignment stays until the next rebalance",

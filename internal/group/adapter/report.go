@@ -26,7 +26,7 @@ func (r *Result) log() {
 // Warning joins the warnings that [Host.Assign] logged into one line. It
 // returns "" if there were none.
 func (r *Result) Warning() string {
-	var list []string
+	list := slices.Clone(r.problems)
 	for _, f := range r.Failures {
 		list = append(list,
 			fmt.Sprintf("assignor %s failed (%s: %v), so %s was tried", f.Assignor, f.Cause, f.Err, f.Next))

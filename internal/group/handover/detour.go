@@ -18,10 +18,9 @@ func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]
 	}
 	waiting := map[string][]strategy.TopicPartition{}
 	consider := func(to string, at strategy.TopicPartition) {
-		topic, _ := t.Topic(at.Topic)
 		via, ok := ahead[at]
 		unprepared := p.prepares[to] && !p.done[move{to: to, partition: at}]
-		if ok && p.join.Members[via].ID != to && unprepared && p.unit(topic, at) == "" {
+		if ok && p.join.Members[via].ID != to && unprepared && p.units[at] == "" {
 			waiting[to] = append(waiting[to], at)
 		}
 	}

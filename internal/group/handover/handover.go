@@ -64,22 +64,22 @@ func (t *Timing) fill() {
 	}
 }
 
-// Announce returns the hints for each member that supports them. It returns nil
+// announce returns the hints for each member that supports them. It returns nil
 // if no partition waits for a second rebalance. The arguments must describe the
 // same rebalance.
 //
-// Announce does not schedule the second rebalance in two cases. In the first, a
-// member that ignores hints loses a partition, and so revokes it immediately.
-// In the second, all moving partitions are already being revoked, and their
-// owners rejoin afterwards. In both cases, the other members learn of the
-// rebalance from heartbeats.
-func Announce(j *protocol.Join, g *strategy.Group, a *strategy.Assignment, timing Timing) map[string]protocol.UserData {
+// It does not schedule the second rebalance in these cases, in which the members
+// learn of it from heartbeats:
+//
+//   - A member that ignores hints loses a partition, and revokes it immediately.
+//   - A member would exceed its limit if it kept its outgoing partitions.
+//   - All moving partitions are already being revoked, and their owners rejoin
+//     afterwards.
+func announce(
+	j *protocol.Join, t *strategy.Table, a *strategy.Assignment, within strategy.Constraints, timing Timing,
+) map[string]protocol.UserData {
 	if !a.Withholds() {
 		return nil
-	}
-	t, err := strategy.Tabulate(g)
-	if err != nil {
-		return nil // unreachable, as the assignor has already accepted the group
 	}
 	timing.fill()
 	s := withheldPartitions{join: j, table: t, timing: timing, coming: map[string][]strategy.TopicPartition{}}
@@ -89,7 +89,39 @@ func Announce(j *protocol.Join, g *strategy.Group, a *strategy.Assignment, timin
 			s.look(u)
 		}
 	}
+	if within.Limit != nil {
+		for m, count := range overlaps(t, a) {
+			s.atOnce = s.atOnce || count > within.Limit(m)
+		}
+	}
 	return s.hints(a)
+}
+
+// overlaps returns the members that may both gain and lose partitions in a round
+// that withholds some, each with how many it has until it revokes.
+func overlaps(t *strategy.Table, a *strategy.Assignment) map[int]int {
+	if !a.Withholds() {
+		return nil
+	}
+	gains, losses := make([]int, len(t.Group.Members)), make([]int, len(t.Group.Members))
+	for i, to := range t.Owners(a) {
+		from := t.Owner(i)
+		if to >= 0 && from != int(to) {
+			gains[to]++
+		}
+		if from >= 0 && from != int(to) {
+			losses[from]++
+		}
+	}
+	counts := map[int]int{}
+	for m := range gains {
+		member := &t.Group.Members[m]
+		mayGain := gains[m] > 0 || len(member.Releasing) > 0 // it may get those back
+		if mayGain && losses[m] > 0 {
+			counts[m] = a.Count(member.ID) + losses[m]
+		}
+	}
+	return counts
 }
 
 // withheldPartitions collects what the leader needs to announce about the
@@ -105,8 +137,7 @@ type withheldPartitions struct {
 	coming    map[string][]strategy.TopicPartition // incoming partitions, by member
 
 	fresh bool // this assignment starts at least one new revocation
-	// atOnce is true if a member that ignores hints is about to lose a
-	// partition. Such a member revokes the partition immediately.
+	// atOnce is true if a member is about to revoke a partition immediately.
 	atOnce bool
 }
 

@@ -46,6 +46,23 @@ func join(t *testing.T, members []member) *protocol.Join {
 	return protocol.DecodeJoin("cooperative-sticky", list)
 }
 
+// announce returns the hints for a group in which no member prepares.
+func announce(
+	t *testing.T, j *protocol.Join, g *strategy.Group, a *strategy.Assignment, timing handover.Timing,
+) map[string]protocol.UserData {
+	_, hints := handover.Arrange(j, tabulate(t, g), a, handover.Policy{}, timing)
+	return hints
+}
+
+func tabulate(t *testing.T, g *strategy.Group) *strategy.Table {
+	t.Helper()
+	table, err := strategy.Tabulate(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return table
+}
+
 func TestAnnounce(t *testing.T) {
 	const scheduled, late = 400 * time.Millisecond, 3200 * time.Millisecond
 	type hints = map[string][]int32 // incoming partitions of each member that gets hints
@@ -74,7 +91,7 @@ func TestAnnounce(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := hints(nil)
-			for id, u := range handover.Announce(j, g, &a, handover.Timing{}) {
+			for id, u := range announce(t, j, g, &a, handover.Timing{}) {
 				if got == nil {
 					got = hints{}
 				}
@@ -113,7 +130,7 @@ func TestAnnounceMoreThanThereIsRoomFor(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.UserData = map[string][]byte{"b": make([]byte, 1000)}
-	hints := handover.Announce(j, g, &a, handover.Timing{})
+	hints := announce(t, j, g, &a, handover.Timing{})
 	if _, err := j.EncodeAssignments(5, &a, hints); err != nil {
 		t.Error(err)
 	}

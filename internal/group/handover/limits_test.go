@@ -23,7 +23,7 @@ func TestAnnouncementCanBeWritten(t *testing.T) {
 				t.Fatal(err)
 			}
 			a.UserData = map[string][]byte{"a": make([]byte, protocol.MaxUserData-17-less), "b": make([]byte, protocol.MaxUserData-17-less)}
-			hints := handover.Announce(j, g, &a, handover.Timing{After: after, Grace: after})
+			hints := announce(t, j, g, &a, handover.Timing{After: after, Grace: after})
 			if _, err := j.EncodeAssignments(5, &a, hints); err != nil {
 				t.Errorf("%d bytes less than there is room for, after %v: %v", less, after, err)
 			}

@@ -43,28 +43,32 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 // condition.
 type Policy struct {
 	Units  strategy.UnitProvider // the partitions of each unit are postponed together
-	Within strategy.Constraints  // these hold for temporary owners too
+	Within strategy.Constraints  // these hold for present and temporary owners too
+}
+
+// NeedsPolicy reports whether the result of [Arrange] may depend on its policy.
+func NeedsPolicy(j *protocol.Join, t *strategy.Table, a *strategy.Assignment) bool {
+	if CanPostpone(j) {
+		return a.Withholds() || IsPreparing(j)
+	}
+	return len(overlaps(t, a)) > 0
 }
 
 // Arrange returns the assignment to send, and each member's hints. It postpones
 // a move until the new owner has finished OnPrepare, so the old owner keeps the
 // partition. Other moves are announced.
 //
-// The arguments g and a are the assignor's input and result.
+// The arguments t and a are the assignor's input and result.
 func Arrange(
-	j *protocol.Join, g *strategy.Group, a *strategy.Assignment, policy Policy, timing Timing,
+	j *protocol.Join, t *strategy.Table, a *strategy.Assignment, policy Policy, timing Timing,
 ) (*strategy.Assignment, map[string]protocol.UserData) {
-	if !CanPostpone(j) {
-		return a, Announce(j, g, a, timing)
+	if !CanPostpone(j) || !NeedsPolicy(j, t, a) {
+		return a, announce(j, t, a, policy.Within, timing)
 	}
-	t, err := strategy.Tabulate(g)
-	if err != nil {
-		return a, nil // unreachable, as the assignor has already accepted the group
-	}
-	p := newPostponer(j, t, policy)
+	p := newPostponer(j, t, a, policy)
 	detours := p.detours(a)
 	a = redirected(a, detours)
-	postponed := p.postpone(a)
+	postponed := p.postpone(a, detours)
 	kept, prepare := map[string][]strategy.TopicPartition{}, map[string][]strategy.TopicPartition{}
 	sent := *a
 	sent.Members, sent.Unassigned = map[string][]strategy.TopicPartitions{}, nil
@@ -90,13 +94,13 @@ func Arrange(
 		}))
 	}
 	if len(kept) == 0 {
-		return &sent, Announce(j, g, &sent, timing)
+		return &sent, announce(j, t, &sent, policy.Within, timing)
 	}
 	for id, list := range kept {
 		sent.Members[id] = plus(sent.Members[id], list)
 	}
 	hints := map[string]protocol.UserData{}
-	maps.Copy(hints, Announce(j, g, &sent, timing))
+	maps.Copy(hints, announce(j, t, &sent, policy.Within, timing))
 	for i := range j.Members {
 		id := j.Members[i].ID
 		u := hints[id]
@@ -126,11 +130,11 @@ func IsPreparing(j *protocol.Join) bool {
 
 // ownerOf returns the index of a partition's owner, or a negative number.
 func ownerOf(t *strategy.Table, p strategy.TopicPartition) int {
-	topic, ok := t.Topic(p.Topic)
-	if !ok || p.Partition < 0 || p.Partition >= t.Group.Topics[topic].Partitions {
+	i := Number(t, p)
+	if i < 0 {
 		return strategy.NoOwner
 	}
-	return t.Owner(t.Base(topic) + int(p.Partition))
+	return t.Owner(i)
 }
 
 func flatten(lists ...[]strategy.TopicPartitions) (flat []strategy.TopicPartition) {

@@ -106,7 +106,7 @@ func TestArrangeKeepsRunningPreparations(t *testing.T) {
 	all := []int32{0, 1, 2, 3}
 	for want, within := range map[int]strategy.Constraints{
 		4: {},
-		3: {Limit: func(int) int { return 3 }},
+		3: {Limit: func(m int) int { return []int{4, 3, 3}[m] }},
 		2: {Eligible: func(m, i int) bool { return m != 1 || i < 2 }},
 	} {
 		j := join(t, []member{{id: "a", owned: all}, {id: "b"}, {id: "c"}})
@@ -130,7 +130,7 @@ func arrange(
 	if err != nil {
 		t.Fatal(err)
 	}
-	sent, hints := handover.Arrange(j, g, &a, policy, handover.Timing{})
+	sent, hints := handover.Arrange(j, tabulate(t, g), &a, policy, handover.Timing{})
 	if _, err := j.EncodeAssignments(5, sent, hints); err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"reflect"
+
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
@@ -14,7 +16,13 @@ type assignedTopic struct {
 // compute asks the assignor for the new generation's assignment.
 func (m *Machine) compute(r *wire.JoinReply) {
 	m.plan = nil
-	m.out.Compute = &Compute{Generation: r.Generation, Protocol: r.Protocol, Leader: r.MemberID, Members: r.Members}
+	c := Compute{Generation: r.Generation, Protocol: r.Protocol, Leader: r.MemberID, Members: r.Members}
+	c.Reissue = m.led.Reissue
+	if c.Generation <= m.led.Generation && !reflect.DeepEqual(c, m.led) {
+		c.Reissue++
+	}
+	m.led = c
+	m.out.Compute = &c
 	if m.state != Leaving {
 		m.becomeAssigning()
 	}
@@ -22,7 +30,7 @@ func (m *Machine) compute(r *wire.JoinReply) {
 
 // computed sends the leader's assignment in a SyncGroup.
 func (m *Machine) computed(in Computed) {
-	if !m.completing || m.awaitsRound() || in.Generation != m.round {
+	if !m.completing || m.awaitsRound() || in.Generation != m.round || in.Reissue != m.led.Reissue {
 		return // the result belongs to an earlier rebalance
 	}
 	if in.Err != nil {

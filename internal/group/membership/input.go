@@ -102,6 +102,7 @@ type CallbackDone struct {
 // the group.
 type Computed struct {
 	Generation  int32
+	Reissue     int
 	Assignments []protocol.MemberAssignment
 	Topics      []TopicCount
 	Withheld    bool // some partitions must be revoked before they move, so another rebalance must follow

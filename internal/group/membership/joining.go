@@ -27,6 +27,7 @@ func (m *Machine) advanceJoining() {
 	}
 	m.rejoinReason, m.gatherBy, m.metadataBy, m.plan, m.overdue, m.next = Reason{}, 0, 0, nil, 0, announcedRound{}
 	m.drainReported, m.preparation.reported = m.draining, m.preparation.done
+	m.rejoins.sent = m.rejoins.asked
 	m.rollout.offered = m.now < m.waitsUntil()
 	m.joinedWithoutID = m.memberID == "" && m.cfg.InstanceID != ""
 	m.baseline = m.subscribed()

@@ -1,7 +1,6 @@
 package membership
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -25,6 +24,7 @@ type Machine struct {
 	protocol        string   // the assignor named in the last join response
 	leader          string   // the leader named in the last join response
 
+	led      Compute // the last round that this member led
 	next     announcedRound
 	rollout  rollout
 	joinedAt Time         // when the last join was answered
@@ -45,6 +45,10 @@ type Machine struct {
 	baseline      []TopicCount    // the subscribed topics at the last join
 	overdue       Time            // when the leader starts the follow-up rebalance, if no other member has
 	plan          []assignedTopic // the topics that this member assigned as leader
+
+	// These count the Rejoin inputs: all, those before the last join, and those
+	// before the join that led to the last assignment.
+	rejoins struct{ asked, sent, heard int }
 
 	nudge   bool // another member has signalled a rebalance since the last heartbeat
 	nudgeAt Time // earliest time at which another member's rebalance signal may trigger a heartbeat
@@ -114,7 +118,7 @@ func (m *Machine) handleInput(in Input) {
 	case Commit:
 		m.handleCommitInput(in)
 	case Rejoin:
-		m.requestRejoin(Reason{cmp.Or(in.Cause, Asked), in.Reason})
+		m.rejoin(in)
 	case Drain:
 		m.drain()
 	case Abandon:

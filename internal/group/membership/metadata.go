@@ -68,6 +68,7 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u.Follows, u.Nudge, u.Assignor = m.cfg.handsOver(), m.cfg.Nudge, m.userData[o.Name]
 	u.Conversion = m.cfg.Conversion
 	u.Rollout = m.describeRollout()
+	u.Reassign = m.rejoins.asked > m.rejoins.heard && o.Protocol == strategy.ProtocolCooperative
 	if slices.Contains(m.uptime, o.Name) {
 		u.Started = m.cfg.Started
 	}

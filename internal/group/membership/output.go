@@ -179,9 +179,12 @@ type Callback struct {
 // Compute is the input for the assignor named by Protocol.
 type Compute struct {
 	Generation int32
-	Protocol   string
-	Leader     string
-	Members    []protocol.JoinMember
+	// Reissue tells apart different inputs for one generation. A coordinator that
+	// takes over during a round uses that round's generation again.
+	Reissue  int
+	Protocol string
+	Leader   string
+	Members  []protocol.JoinMember
 }
 
 // Assigned is the member's assignment in one generation.

@@ -147,3 +147,30 @@ func TestSubscribe(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// A coordinator that takes over during a round uses its generation again. The
+// assignment for the first round may then still arrive, and is not sent.
+func TestAssignmentOfAnAbandonedRound(t *testing.T) {
+	r := newRig(t, Config{})
+	lead := func(other string) Computed {
+		r.reply(wire.FindCoordinatorReply{Node: 1})
+		members := []protocol.JoinMember{{ID: "me"}, {ID: other}}
+		r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "me", Members: members})
+		return Computed{Generation: r.out.Compute.Generation, Reissue: r.out.Compute.Reissue}
+	}
+	first := lead("old")
+	r.step(Disconnected{Lane: Group})
+	for len(r.out.Requests) == 0 {
+		r.now = r.out.Wake
+		r.step(Tick{})
+	}
+	second := lead("new")
+	r.step(first)
+	if len(r.out.Requests) > 0 {
+		t.Errorf("after the first round's assignment: %q, want no request", DescribeOutput(&r.out))
+	}
+	r.step(second)
+	if len(r.out.Requests) != 1 {
+		t.Errorf("after the second round's assignment: %q, want SyncGroup", DescribeOutput(&r.out))
+	}
+}

@@ -103,6 +103,7 @@ func (m *Machine) apply(given set, userData []byte) {
 		return // a leaving member needs only the generation, to commit
 	}
 	m.previous, m.applied = given, appliedRound{m.round, m.plan}
+	m.rejoins.heard = m.rejoins.sent
 	m.follow(given, userData)
 }
 

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,13 @@ import (
 
 // requestRejoin starts a rebalance as soon as possible.
 func (m *Machine) requestRejoin(r Reason) { m.rejoinReason, m.gatherBy = r, 0 }
+
+// rejoin starts a rebalance for a reason that the leader cannot see in the
+// members' metadata. Joins report that until one leads to an assignment.
+func (m *Machine) rejoin(in Rejoin) {
+	m.rejoins.asked++
+	m.requestRejoin(Reason{cmp.Or(in.Cause, Asked), in.Reason})
+}
 
 // gather requests a rebalance that starts once [Config.Gather] has passed since
 // the first pending change. The rebalance gets the reason of that first change.

@@ -9,13 +9,13 @@ import (
 
 type partitionSet = map[strategy.TopicPartition]bool
 
-// WithEager lets a cooperative assignor serve eager members too. A member is
+// withEager lets a cooperative assignor serve eager members too. A member is
 // eager if any of its assignors is eager. Such a member owns nothing when it
-// joins, so WithEager presents the member's last assignment as owned. The
+// joins, so withEager presents the member's last assignment as owned. The
 // assignor may hold some of those partitions back for a second rebalance, which
-// an eager member would never start. WithEager therefore marks them as unowned
+// an eager member would never start. withEager therefore marks them as unowned
 // and reruns the assignor, until no such partition is held back.
-func WithEager(
+func withEager(
 	p strategy.Protocol, join *protocol.Join, g *strategy.Group,
 	assign func(*strategy.Group) (*strategy.Assignment, error),
 ) error {

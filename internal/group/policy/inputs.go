@@ -1,6 +1,6 @@
 // Package policy holds code that is shared by everything that runs an assignor.
-// It calls the assignor's hooks, and reports missing inputs and unassigned
-// partitions.
+// It runs the leader's [Round], calls the assignor's hooks, retries a failed
+// assignor, and reports missing inputs and unassigned partitions.
 package policy
 
 import (

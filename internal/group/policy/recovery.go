@@ -1,8 +1,9 @@
 package policy
 
 import (
+	"cmp"
 	"context"
-	"reflect"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -10,24 +11,6 @@ import (
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// FallbackOf converts an assignor to a FallbackAssignor, and reports whether it
-// already had fallbacks. It moves an outer [strategy.Cooperative] wrapper
-// inside the FallbackAssignor, because the wrapper would hide failures.
-func FallbackOf(a strategy.Assignor) (*strategy.FallbackAssignor, bool) {
-	if f, ok := a.(*strategy.FallbackAssignor); ok {
-		return f, true
-	}
-	if w, ok := a.(strategy.Wrapper); ok {
-		f, ok := w.Unwrap().(*strategy.FallbackAssignor)
-		if ok && reflect.TypeOf(a) == reflect.TypeOf(strategy.Cooperative(f)) {
-			own := *f
-			own.First = strategy.Cooperative(f.First)
-			return &own, true
-		}
-	}
-	return strategy.Fallback(a), false
-}
 
 const minRetry, maxRetry = 2 * time.Second, time.Minute
 
@@ -44,15 +27,14 @@ type Recovery struct {
 
 // A Retry is a rebalance in which an assignor failed.
 type Retry struct {
-	Assignor  strategy.Assignor
-	Group     *strategy.Group
-	Used      *strategy.Assignment // the fallback's assignment
-	Timeout   time.Duration
-	Rebalance func() // called once the assignor succeeds, if its result differs from Used
+	Chain     *strategy.FallbackAssignor // its first assignor is retried
+	Decision  *Decision
+	Timeout   time.Duration // of the whole chain in a round; 0 for none
+	Rebalance func()        // called once the assignor succeeds, if its result differs from the decision
 }
 
 // Start retries the assignor in the background until it succeeds, Stop is
-// called or ctx is done. Attempts do not overlap, so an assignor that hangs
+// called or ctx is done. Attempts do not overlap, so an Assign that hangs
 // blocks only one goroutine.
 func (r *Recovery) Start(ctx context.Context, retry Retry) {
 	r.mu.Lock()
@@ -88,29 +70,52 @@ func (r Retry) run(ctx context.Context, delay time.Duration) {
 			return
 		case <-time.After(delay):
 		}
-		if guard.Call(func() error { return r.attempt(ctx) }) == nil {
+		if guard.Call(func() error { return r.Attempt(ctx) }) == nil {
 			return
 		}
 	}
 }
 
-func (r Retry) attempt(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
-	defer cancel()
-	a, err := r.Assignor.Assign(ctx, r.Group.Clone())
+// Attempt runs the assignor once, and judges it as a round does. It returns only
+// when the assignor has, even after the timeout.
+func (r Retry) Attempt(ctx context.Context) error {
+	g := r.Decision.Group
+	t, err := strategy.Tabulate(g)
 	if err != nil {
 		return err
 	}
-	if err := ctx.Err(); err != nil {
-		return err
+	alone := strategy.Fallback(r.Chain.First)
+	alone.Logger = slog.New(slog.DiscardHandler)
+	if r.Timeout > 0 { // with more time than in a round, it could succeed here and fail there
+		alone.Timeout = min(r.Timeout, cmp.Or(r.Chain.Timeout, r.Timeout/time.Duration(1+len(r.Chain.Then))))
+	} else {
+		alone.Timeout = r.Chain.Timeout
 	}
-	if err := strategy.Validate(r.Group, &a, strategy.ProtocolOf(r.Assignor)); err != nil {
-		return err
+	returned := make(chan struct{})
+	alone.First = watched{r.Chain.First, returned}
+	a, err := alone.Try(ctx, t.Group)
+	<-returned
+	if err != nil || ctx.Err() != nil {
+		return cmp.Or(err, ctx.Err())
 	}
-	if len(a.UserData) > 0 || slices.ContainsFunc(r.Group.Members, func(m strategy.Member) bool {
-		return !slices.EqualFunc(a.Members[m.ID], r.Used.Members[m.ID], strategy.TopicPartitions.Equal)
+	used := &r.Decision.Assignment
+	if len(a.UserData) > 0 || slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
+		return !slices.EqualFunc(a.Members[m.ID], used.Members[m.ID], strategy.TopicPartitions.Equal)
 	}) {
 		r.Rebalance()
 	}
 	return nil
+}
+
+// watched closes a channel when its one call of Assign ends.
+type watched struct {
+	strategy.Assignor
+	returned chan struct{}
+}
+
+func (w watched) Unwrap() strategy.Assignor { return w.Assignor }
+
+func (w watched) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	defer close(w.returned)
+	return w.Assignor.Assign(ctx, g)
 }

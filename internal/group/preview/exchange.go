@@ -8,6 +8,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -22,6 +23,7 @@ type Exchange struct {
 	protocol strategy.Protocol
 	members  []strategy.Member // as the scenario states them
 	join     *protocol.Join    // nil until it is needed
+	round    *policy.Round     // nil before Decide
 }
 
 // Join begins a round with the members of g, which must be in canonical order.
@@ -83,9 +85,17 @@ func (e *Exchange) subscription(f policy.Format, m *strategy.Member, data []byte
 	return s.AppendBinary(nil)
 }
 
-// Input returns the assignor's input, given the table of e.Group. Eager members
-// report their last assignment only if their format has room for it.
-func (e *Exchange) Input(t *strategy.Table) *strategy.Group {
+// Decide runs the leader's round, given the table of e.Group. The caller sets the
+// round's assignor, memory and revisions.
+func (e *Exchange) Decide(ctx context.Context, t *strategy.Table, round policy.Round) (*policy.Decision, error) {
+	round.Group, round.NoTimeouts = e.input(t), true
+	e.round = &round
+	return guard.Await(ctx, func() (*policy.Decision, error) { return round.Decide(ctx) })
+}
+
+// input returns the assignor's input. Eager members report their last assignment
+// only if their format has room for it.
+func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 	g := Subscribed(t.Group)
 	if f := e.hooks.format; !f.Raw || e.protocol != strategy.ProtocolEager || f.Name == protocol.StickyName {
 		return g
@@ -97,11 +107,10 @@ func (e *Exchange) Input(t *strategy.Table) *strategy.Group {
 	return g
 }
 
-// Sync sends a valid assignment to the members, and returns the hand-over hints
-// by member id. The table is that of e.Group.
-func (e *Exchange) Sync(
-	ctx context.Context, t *strategy.Table, a *strategy.Assignment,
-) (map[string]protocol.UserData, error) {
+// Sync sends a valid decision to the members, and returns the hand-over hints by
+// member id.
+func (e *Exchange) Sync(ctx context.Context, d *policy.Decision) (map[string]protocol.UserData, error) {
+	a, generation := &d.Assignment, d.Group.Generation
 	sendsData := e.hooks.listens || len(a.UserData) > 0
 	if !sendsData && !a.Withholds() {
 		return nil, nil
@@ -110,11 +119,12 @@ func (e *Exchange) Sync(
 	if err != nil {
 		return nil, err
 	}
-	hints := handover.Announce(e.join, t.Group, a, handover.Timing{})
+	e.round.Join, e.round.HandOver = e.join, &handover.Timing{}
+	_, hints := e.round.Arrange(ctx, d) // no member prepares, so no move is postponed
 	if !sendsData {
 		return hints, nil
 	}
-	encoded, err := e.join.EncodeAssignments(t.Group.Generation, a, hints)
+	encoded, err := e.join.EncodeAssignments(generation, a, hints)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +133,7 @@ func (e *Exchange) Sync(
 		if err != nil {
 			return nil, err
 		}
-		err = e.hooks.Receive(ctx, &e.members[i], t.Group.Generation, received.Partitions, received.UserData)
+		err = e.hooks.Receive(ctx, &e.members[i], generation, received.Partitions, received.UserData)
 		if err != nil {
 			return nil, err
 		}

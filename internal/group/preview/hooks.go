@@ -211,11 +211,7 @@ func (h *Hooks) startPlugin(ctx context.Context) {
 		return
 	}
 	h.started = true
-	type process interface {
-		policy.RemoteHooks
-		Start(ctx context.Context) error
-	}
-	if p, ok := strategy.As[process](h.assignor); ok {
+	if p, ok := strategy.As[policy.Plugin](h.assignor); ok {
 		err := p.Start(ctx)
 		h.warn("starting a plugin", err)
 	}

@@ -1,9 +1,9 @@
 package preview
 
 import (
-	"context"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
 	"github.com/assignkit/assignkit/strategy"
@@ -65,26 +65,19 @@ func (r *Rollout) Advance(to time.Duration) (rejoins bool) {
 	return rejoins
 }
 
-// Assign runs one round of a cooperative assignor, as a live leader does.
-func (r *Rollout) Assign(ctx context.Context, a strategy.Assignor, g *strategy.Group) (strategy.Assignment, error) {
-	round := succession.Round{
-		Group:       g,
-		Rollouts:    r.reports(g),
-		Constraints: func(t *strategy.Table) (strategy.Constraints, error) { return strategy.ConstraintsOf(ctx, a, t) },
-		Assign:      func(g *strategy.Group) (strategy.Assignment, error) { return a.Assign(ctx, g) },
-	}
-	result, err := round.Run()
-	r.roles = result.Roles
-	r.size.Note(r.now, r.closeTimeout, succession.SizeOf(&result.Assignment))
+// Note records the outcome of a round.
+func (r *Rollout) Note(d *policy.Decision) {
+	r.roles = d.Roles
+	r.size.Note(r.now, r.closeTimeout, succession.SizeOf(&d.Assignment))
 	for id := range r.waitsUntil {
-		if !r.stopping[id] && len(result.Assignment.Members[id]) > 0 {
+		if !r.stopping[id] && len(d.Assignment.Members[id]) > 0 {
 			delete(r.waitsUntil, id) // the member is no longer new
 		}
 	}
-	return result.Assignment, err
 }
 
-func (r *Rollout) reports(g *strategy.Group) map[string]protocol.Rollout {
+// Reports returns what the members of g report in their next join.
+func (r *Rollout) Reports(g *strategy.Group) map[string]protocol.Rollout {
 	reports := make(map[string]protocol.Rollout, len(g.Members))
 	for i := range g.Members {
 		m := &g.Members[i]

@@ -44,6 +44,8 @@ type Join struct {
 	// Released holds the last assignment of each member that lists no owned
 	// partitions, by member id.
 	Released map[string]*Previous
+	// Reassign is true if any member sent [UserData.Reassign].
+	Reassign bool
 	// Remarks lists problems with the metadata, in member order.
 	Remarks []Remark
 
@@ -172,6 +174,7 @@ func (j *Join) userData(i int, p *pool) {
 	}
 	m.Releasing, m.Expecting, j.Follows[i], j.Started[i] = u.Releasing, u.Expecting, u.Follows, u.Started
 	j.Nudge[i], j.Preparations[i], j.Conversions[i] = u.Nudge, u.Preparation, u.Conversion
+	j.Reassign = j.Reassign || u.Reassign
 	if u.Rollout.Revision != "" {
 		if j.Rollouts == nil {
 			j.Rollouts = map[string]Rollout{}

@@ -59,6 +59,7 @@ const (
 //	18   rack       int16 length | rack
 //	19   rollout    int16 length | revision | int32 patience in ms | int32 age in s | int32 size; none negative
 //	20   succession  uint8 role, see [Role] | int16 length | partner | int32 size
+//	21   reassign   nothing
 //
 // Decoders ignore unknown tags, extra bytes after a value, and bytes after the
 // assignor's part. Fields can therefore be added in all three places without a
@@ -83,6 +84,10 @@ type UserData struct {
 
 	Preparation Preparation
 	Rollout     Rollout
+
+	// Reassign means that the application asked for this rebalance. The leader
+	// then takes the assignor's result, even while earlier moves are under way.
+	Reassign bool
 
 	// Conversion says whether the member allows conversion to the consumer
 	// protocol. The leader echoes it to static members and to members that
@@ -146,6 +151,7 @@ const (
 	tagRack        = 18
 	tagRollout     = 19
 	tagSuccession  = 20
+	tagReassign    = 21
 )
 
 // AppendBinary appends u's deterministic encoding to b. On failure it returns b
@@ -206,6 +212,9 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 		s.framework += itemHead + 8
 	}
 	if u.Follows {
+		s.framework += itemHead
+	}
+	if u.Reassign {
 		s.framework += itemHead
 	}
 	if !u.Started.IsZero() {
@@ -376,6 +385,9 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 		b = appendText(b, u.Rack)
 	}
 	b = append(b, s.succession...)
+	if u.Reassign {
+		item(tagReassign, 0)
+	}
 	return appendBytes(b, u.Assignor)
 }
 
@@ -496,6 +508,8 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Rollout = r.rollout()
 	case tagSuccession:
 		u.Succession = r.succession()
+	case tagReassign:
+		u.Reassign = true
 	case tagRack:
 		at := r.at
 		u.Rack = string(r.text("rack"))

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -98,11 +99,7 @@ func (d *deploy) view(keep bool) *strategy.Group {
 
 // number returns a partition's number in the table, or -1.
 func (d *deploy) number(name string, partition int32) int {
-	topic, ok := d.table.Topic(name)
-	if !ok || partition < 0 || partition >= d.table.Group.Topics[topic].Partitions {
-		return -1
-	}
-	return d.table.Base(topic) + int(partition)
+	return handover.Number(d.table, strategy.TopicPartition{Topic: name, Partition: partition})
 }
 
 func (d *deploy) numbers(list []strategy.TopicPartitions) (numbers []int) {

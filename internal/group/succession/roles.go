@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -13,7 +14,7 @@ import (
 func (d *deploy) outcome(a *strategy.Assignment) (gets []bool, heirs [][]int32) {
 	gets = make([]bool, len(d.members))
 	heirs = make([][]int32, len(d.members))
-	for i, m := range d.destinations(a) {
+	for i, m := range handover.Destinations(d.table, a) {
 		if m < 0 {
 			continue
 		}

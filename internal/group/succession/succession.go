@@ -17,6 +17,7 @@ package succession
 import (
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -120,7 +121,7 @@ func (d *deploy) lacksRoom(u strategy.Unassigned) bool {
 // successor, and whether those members get any others.
 func (d *deploy) keptByStopping(a *strategy.Assignment) (kept map[int]bool, gains bool) {
 	kept = map[int]bool{}
-	for i, m := range d.destinations(a) {
+	for i, m := range handover.Destinations(d.table, a) {
 		switch {
 		case m < 0 || d.waits[m] != protocol.RoleAwaitsSuccessor:
 		case d.table.Keeper(i) == int(m) && !d.released[i]:
@@ -149,20 +150,4 @@ func (d *deploy) callOff(a strategy.Assignment, kept map[int]bool) strategy.Assi
 		return a
 	}
 	return changed
-}
-
-// destinations returns each partition's owner after the follow-up round.
-func (d *deploy) destinations(a *strategy.Assignment) []int32 {
-	numbers := make(map[string]int32, len(d.members))
-	for m := range d.members {
-		numbers[d.members[m].ID] = int32(m)
-	}
-	owners := d.table.Owners(a)
-	for _, u := range a.Unassigned {
-		m, named := numbers[u.For]
-		if i := d.number(u.Topic, u.Partition); named && i >= 0 {
-			owners[i] = m
-		}
-	}
-	return owners
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -39,7 +40,8 @@ func (p *Process) received(a *membership.Assigned) {
 
 // planned checks a new assignment against the next owners that the leader
 // announced in the previous rebalance.
-func (c *announcementChecker) planned(w *World, g *strategy.Group, answer *strategy.Assignment) error {
+func (c *announcementChecker) planned(w *World, join *protocol.Join, d *policy.Decision) error {
+	g, answer := d.Group, &d.Assignment
 	now := announcements{generation: g.Generation, group: describeGroup(g),
 		coming: map[strategy.TopicPartition]string{}}
 	for _, u := range answer.Unassigned {
@@ -47,9 +49,17 @@ func (c *announcementChecker) planned(w *World, g *strategy.Group, answer *strat
 			now.coming[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = u.For
 		}
 	}
+	// An assignor that ignores ownership also starts afresh when a member begins
+	// to stop or stops waiting, which a deploy may hide from g.
+	if w.user != nil {
+		for _, m := range join.Members {
+			now.group += fmt.Sprint(m.Draining, d.Roles[m.ID].Role.Waits())
+		}
+	}
 	last := c.last
 	c.last = now
-	if last.group != now.group || now.generation != last.generation+1 ||
+	mayChange := join.Reassign && w.user != nil
+	if mayChange || last.group != now.group || now.generation != last.generation+1 ||
 		slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return m.Generation != last.generation }) {
 		return nil
 	}
@@ -64,7 +74,8 @@ func (c *announcementChecker) planned(w *World, g *strategy.Group, answer *strat
 			for _, n := range tp.Partitions {
 				at := strategy.TopicPartition{Topic: tp.Topic, Partition: n}
 				if last.coming[at] == id && now.coming[at] != id && !has(answer.Members[id], at) {
-					return fmt.Errorf("%s was told that %s-%d is coming, and is not given it", p.Name, at.Topic, at.Partition)
+					return fmt.Errorf("%s was told that %s-%d is coming, and is not given it",
+						p.Name, at.Topic, at.Partition)
 				}
 			}
 		}

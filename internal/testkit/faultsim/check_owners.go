@@ -21,14 +21,8 @@ func (c *ownerChecker) after(w *World) error {
 	}
 	clear(c.owner)
 	for _, p := range w.procs {
-		if !p.alive || w.now < p.paused {
+		if !w.isActive(p) {
 			continue
-		}
-		id, generation, may := p.Machine.Identity()
-		if !w.opts.Strict && w.group == nil {
-			if m := w.coordinator(); !may || m == nil || !m.MayCommit(groupName, id, p.Instance, generation) {
-				continue
-			}
 		}
 		for _, tp := range p.Machine.Processing() {
 			if w.group != nil && w.excused(p, tp) {
@@ -42,6 +36,20 @@ func (c *ownerChecker) after(w *World) error {
 		}
 	}
 	return nil
+}
+
+// isActive reports whether a process is running. With the classic protocol and
+// outside strict mode, it must also be able to commit.
+func (w *World) isActive(p *Process) bool {
+	if !p.alive || w.now < p.paused {
+		return false
+	}
+	if w.opts.Strict || w.group != nil {
+		return true
+	}
+	id, generation, may := p.Machine.Identity()
+	m := w.coordinator()
+	return may && m != nil && m.MayCommit(groupName, id, p.Instance, generation)
 }
 
 // excused reports whether a member of the consumer protocol had no way to

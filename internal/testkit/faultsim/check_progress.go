@@ -58,12 +58,15 @@ func (w *World) Unsettled() string {
 	}
 	for _, tp := range w.partitions() {
 		read := slices.ContainsFunc(alive, func(p *Process) bool { return slices.Contains(p.reads(), tp.Topic) })
-		if owner[tp] == nil && read {
+		if owner[tp] == nil && read && !w.leavesOut(tp) {
 			return fmt.Sprintf("nobody works on %s-%d", tp.Topic, tp.Partition)
 		}
 	}
 	if w.group != nil {
 		return w.group.disagrees(alive)
+	}
+	if w.user != nil && !w.user.repeats {
+		return w.differsFromDecision(alive)
 	}
 	return w.disagrees(m, alive)
 }
@@ -122,5 +125,8 @@ func (w *World) Settle(within time.Duration) {
 	}
 	if w.group != nil {
 		w.checkQuiet()
+	}
+	if w.user != nil {
+		w.checkAtRest()
 	}
 }

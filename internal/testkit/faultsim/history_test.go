@@ -4,6 +4,9 @@ import (
 	"flag"
 	"strings"
 	"testing"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 var (
@@ -32,6 +35,25 @@ func TestConsumerHistories(t *testing.T) {
 	}
 	if bad := FirstBadConsumer(*count/4, Faulty{}); bad != nil {
 		report(t, bad.Shrink(Faulty{}), Faulty{})
+	}
+}
+
+// A cooperative group settles with any assignor with which an eager one does, and
+// keeps the same units and limits at every instant.
+func TestAssignorHistories(t *testing.T) {
+	for _, protocol := range []strategy.Protocol{strategy.ProtocolEager, strategy.ProtocolCooperative} {
+		newPlan := func(seed uint64) *Plan { return NewAssignorPlan(seed, protocol) }
+		t.Run(protocol.String(), func(t *testing.T) {
+			tune.Bubble(t, func(t *testing.T) {
+				if *seed != 0 {
+					report(t, newPlan(*seed), Faulty{})
+					return
+				}
+				if bad := firstBad(newPlan, *count/2, Faulty{}, nil); bad != nil {
+					report(t, bad.Shrink(Faulty{}), Faulty{})
+				}
+			})
+		})
 	}
 }
 

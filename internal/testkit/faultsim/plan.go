@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // A Plan lists the [Script] commands of one simulation. It stays runnable if
@@ -21,8 +23,10 @@ type Plan struct {
 
 // NewPlan generates a simulation from a seed. One in five simulations has no
 // faults, and is checked with [Options.Strict].
-func NewPlan(seed uint64) *Plan {
-	p := &Plan{Seed: seed, Strict: seed%5 == 0, Lies: seed%10 == 7}
+func NewPlan(seed uint64) *Plan { return newPlan(seed, seed%5 == 0) }
+
+func newPlan(seed uint64, strict bool) *Plan {
+	p := &Plan{Seed: seed, Strict: strict, Lies: seed%10 == 7 && !strict}
 	d := newGenerator(seed, p.Strict)
 	p.Setup = append(p.Setup, fmt.Sprintf("topic t %d", 1+d.below(7)))
 	if d.two = d.below(3) == 0; d.two {
@@ -75,6 +79,52 @@ func NewConsumerPlan(seed uint64) *Plan {
 		p.Troubles = append(p.Troubles, d.lateHeartbeat()...)
 	}
 	return p
+}
+
+// NewAssignorPlan is like [NewPlan], but all members offer one of the assignors
+// that users write. Half of the simulations have no faults. Both protocols get
+// the same commands, so that the eager group is a control for the cooperative
+// one. Run the plan in a synctest bubble, because assignors hang.
+func NewAssignorPlan(seed uint64, protocol strategy.Protocol) *Plan {
+	p, d := newPlan(seed, seed%2 == 0), newGenerator(^seed, seed%2 == 0)
+	p.Lies = false
+	d.offers, d.two, d.names = [][]string{nil}, true, 100
+	user := userAssignors[d.below(len(userAssignors))]
+	name := user.name
+	if protocol == strategy.ProtocolCooperative {
+		name = "cooperative-" + name
+	}
+	if d.below(2) == 0 { // a deploy that adds a topic
+		p.Troubles = append(p.Troubles, "run 3s", fmt.Sprintf("topic w %d", 1+d.below(7)), "member "+d.spec().String())
+	}
+	for _, lines := range [][]string{p.Setup, p.Troubles} {
+		for i, line := range lines {
+			switch f := strings.Fields(line); f[0] {
+			case "member":
+				s := offering(f[1:], name)
+				if p.Strict && user.within != nil && user.fail != nil {
+					s.Revision = "" // after the wait for a successor, a round that hangs leaves no time to commit
+				}
+				lines[i] = "member " + s.String()
+			case "deploy":
+				lines[i] = "deploy " + f[1]
+			}
+		}
+	}
+	return p
+}
+
+// offering adapts a generated process to an assignor that may be eager.
+func offering(fields []string, assignor string) Spec {
+	s, err := parseSpec(fields)
+	if err != nil {
+		panic(err)
+	}
+	s.Offers = []string{assignor}
+	for kind := range s.Slow {
+		s.Slow[kind] %= 1500 * time.Millisecond
+	}
+	return s
 }
 
 func (p *Plan) newWorld(faulty Faulty, verbose bool) *World {

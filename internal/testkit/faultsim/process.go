@@ -1,18 +1,9 @@
 package faultsim
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/group/succession"
-	rangeassign "github.com/assignkit/assignkit/strategies/range"
-	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -43,6 +34,7 @@ type Process struct {
 	wakeAt         time.Duration
 	app            application
 	traffic        traffic
+	leads          leadership
 }
 
 // A Machine is a member's state machine, for the classic or consumer protocol.
@@ -65,23 +57,6 @@ func (w *World) newMachine(cfg membership.Config) (Machine, error) {
 	return membership.NewConsumer(cfg)
 }
 
-// A customAssignor is an eager assignor whose name matches none of the Java
-// client's assignors. It reads members' previous partitions from assignkit's
-// own user data format.
-type customAssignor struct{ strategy.Assignor }
-
-func (o customAssignor) Name() string { return "own-" + o.Assignor.Name() }
-
-// assignors holds the assignors that processes may offer, by name.
-var assignors = func() map[string]strategy.Assignor {
-	all := map[string]strategy.Assignor{}
-	for _, a := range []strategy.Assignor{strategy.Cooperative(sticky.Assignor{}), sticky.Assignor{}, rangeassign.Assignor{Even: true},
-		strategy.Cooperative(rangeassign.Assignor{Even: true}), customAssignor{sticky.Assignor{}}} {
-		all[a.Name()] = a
-	}
-	return all
-}()
-
 // Launch starts a process.
 func (w *World) Launch(s Spec) *Process {
 	cfg := s.config()
@@ -95,7 +70,10 @@ func (w *World) Launch(s Spec) *Process {
 	if wrap := w.opts.Faulty.Wrap; wrap != nil {
 		m = wrap(m)
 	}
-	p := &Process{Name: s.Name, Instance: s.Instance, Machine: m, w: w, spec: s, alive: true, wakeAt: membership.Never, capacity: cfg.Capacity}
+	p := &Process{
+		Name: s.Name, Instance: s.Instance, Machine: m, w: w, spec: s, alive: true, wakeAt: membership.Never,
+		capacity: cfg.Capacity,
+	}
 	p.app.init(p)
 	w.procs = append(w.procs, p)
 	w.note("%s starts", p.Name)
@@ -183,6 +161,7 @@ func (p *Process) step(in membership.Input) {
 	}
 	if out.Assigned != nil && w.group == nil {
 		p.received(out.Assigned)
+		p.retryAssignor(out.Assigned.Generation)
 	}
 	p.app.take(&out)
 	if out.Compute != nil {
@@ -191,7 +170,7 @@ func (p *Process) step(in membership.Input) {
 		if p.plans++; p.plans == 1 {
 			takes += p.spec.Plan
 		}
-		w.at(w.now+takes, func() { p.whenAwake(func() { p.step(p.plan(&compute)) }) })
+		w.at(w.now+takes, func() { p.whenAwake(func() { p.lead(&compute) }) })
 	}
 	if out.RefreshPattern {
 		w.at(w.now+w.delay(), func() { p.whenAwake(p.lookFirst) })
@@ -228,63 +207,4 @@ func (p *Process) sleep(until time.Duration) {
 			}
 		})
 	})
-}
-
-var (
-	errNoAssignor = errors.New("no such assignor")
-	errPlan       = errors.New("no plan")
-)
-
-// plan runs the leader's assignor on the process's topic metadata.
-func (p *Process) plan(c *membership.Compute) membership.Computed {
-	counts := p.knows
-	in := membership.Computed{Generation: c.Generation, Topics: counts}
-	if p.spec.FailPlan {
-		in.Err = errPlan
-		return in
-	}
-	a, ok := assignors[c.Protocol]
-	if !ok {
-		in.Err = fmt.Errorf("%w: %q", errNoAssignor, c.Protocol)
-		return in
-	}
-	topics := describeTopics(counts)
-	join := protocol.DecodeJoin(c.Protocol, c.Members)
-	in.Topics = append(slices.Clone(counts), unknown(join.Topics, counts)...)
-	group := handover.Pin(join, join.Group(groupName, c.Generation, c.Leader, topics))
-	result, err := succession.Round{
-		Group: group, Rollouts: succession.RolloutsOf(join),
-		Constraints: func(*strategy.Table) (strategy.Constraints, error) { return strategy.Constraints{}, nil },
-		Assign:      func(g *strategy.Group) (strategy.Assignment, error) { return a.Assign(context.Background(), g) },
-	}.Run()
-	group, answer := result.Group, result.Assignment
-	in.Withheld = answer.Withholds()
-	if err == nil {
-		if err := p.w.announcements.planned(p.w, group, &answer); err != nil && !p.w.opts.Lies {
-			p.w.fault("%v", err)
-		}
-		sent, hints := &answer, map[string]protocol.UserData(nil)
-		if p.spec.HandOver {
-			timing := handover.Timing{Heartbeat: p.spec.config().Heartbeat + 100*time.Millisecond}
-			sent, hints = handover.Arrange(join, group, &answer, handover.Policy{}, timing)
-			hints = succession.AddRoles(join, &answer, result.Roles, hints)
-		}
-		if p.w.lying && p.w.rng.IntN(2) == 0 {
-			hints = p.w.lieOfRounds(join, hints)
-		}
-		in.Assignments, err = join.EncodeAssignments(c.Generation, sent, hints)
-	}
-	in.Err = err
-	return in
-}
-
-// unknown returns the requested topics that are missing from the leader's
-// metadata.
-func unknown(names []string, counts []membership.TopicCount) (list []membership.TopicCount) {
-	for _, n := range names {
-		if !slices.ContainsFunc(counts, func(t membership.TopicCount) bool { return t.Topic == n }) {
-			list = append(list, membership.TopicCount{Topic: n})
-		}
-	}
-	return list
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/eventqueue"
 	"github.com/assignkit/assignkit/internal/group/coordinator"
+	"github.com/assignkit/assignkit/internal/group/policy"
 )
 
 // Options configures a [World].
@@ -65,6 +66,10 @@ type World struct {
 	callbacks     callbackChecker
 	faults        []error
 
+	assignorRNG *rand.Rand
+	decided     *policy.Decision // by the latest round
+	user        *userAssignor    // the assignor of that round, or nil if it is built in
+
 	group *ConsumerGroup // nil under the classic protocol
 	// misled means that a member may not know that its partitions have moved.
 	// It is set once a coordinator is deposed, or handles a heartbeat from a
@@ -90,7 +95,10 @@ func NewWorld(opts Options) *World {
 		})
 	}
 	w.offsets = newOffsetChecker()
-	w.checks = []checker{&ownerChecker{}, &w.callbacks, w.offsets, &zombieChecker{}, &shutdownChecker{}}
+	w.assignorRNG = rand.New(rand.NewPCG(opts.Seed, 3))
+	w.checks = []checker{
+		&ownerChecker{}, policyChecker{}, &w.callbacks, w.offsets, &zombieChecker{}, &shutdownChecker{},
+	}
 	for i := range opts.Brokers {
 		w.brokers = append(w.brokers, newBroker(w, i))
 	}

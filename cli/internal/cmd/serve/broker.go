@@ -30,11 +30,12 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 	s.names.addRacks(g, q.Topics)
 	s.table.ApplyAll(g.Members)
 	defer s.warnMissing(g) // deferred, because Assign may reload the rules file
-	assignors := chain(s.assignor)
+	assignors := hostpolicy.Chain(s.assignor)
 	// A plugin may leave a moving partition unassigned until the next round, as
 	// a cooperative assignor does. Run all rounds here, because the broker does
 	// not request a second assignment.
 	log := s.log
+	var memory hostpolicy.Memory
 	for range simulation.MaxRounds {
 		f := strategy.Fallback(assignors[0], assignors[1:]...)
 		if slices.ContainsFunc(f.Then, isCooperative) {
@@ -42,11 +43,11 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 		}
 		f.Logger = log
 		f.OnFailure = func(x strategy.Failure) {
-			if _, again := assignors[x.Position].(failed); again {
+			if _, again := assignors[x.Position].(hostpolicy.Failed); again {
 				return
 			}
 			s.degraded.Store(true)
-			assignors[x.Position] = failed{assignors[x.Position], x.Err}
+			assignors[x.Position] = hostpolicy.Failed{Assignor: assignors[x.Position], Err: x.Err}
 			log = slog.New(slog.DiscardHandler) // later rounds would repeat the failure
 			if x.Next != "none" {
 				s.warn("assignor %s failed (%s), so its fallback %s applies", x.Assignor, x.Cause, x.Next)
@@ -54,10 +55,12 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 		}
 		// If every assignor fails, the Java assignor in the broker applies its
 		// own fallback, as configured by assignkit.unowned.
-		a, err := f.Try(ctx, g)
+		round := hostpolicy.Round{Assignor: f, Assign: f.Try, Group: g, Memory: &memory, NoTimeouts: true}
+		d, err := round.Decide(ctx)
 		if err != nil {
 			return nil, err
 		}
+		a := d.Assignment
 		if !a.Withholds() {
 			unassigned := hostpolicy.UnassignedOf(g, &a, hostpolicy.HintInputs(s.assignor)...)
 			if warning := unassigned.Warning(); warning != "" {
@@ -73,43 +76,14 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 	return nil, fmt.Errorf("%s still withholds partitions after %d rounds", s.assignor.Name(), simulation.MaxRounds)
 }
 
-// failed stands in for an assignor that failed in an earlier round. It takes no
-// time, and still has that assignor's constraints.
-type failed struct {
-	strategy.Assignor
-	err error
-}
-
-func (f failed) Unwrap() strategy.Assignor { return f.Assignor }
-
-func (f failed) Assign(context.Context, *strategy.Group) (strategy.Assignment, error) {
-	return strategy.Assignment{}, f.err
-}
-
 func isCooperative(a strategy.Assignor) bool {
 	return strategy.ProtocolOf(a) == strategy.ProtocolCooperative
-}
-
-// chain lists a and its fallbacks in order, without the wrappers of
-// [strategy.Fallback] and [strategy.Cooperative].
-func chain(a strategy.Assignor) []strategy.Assignor {
-	if f, ok := a.(*strategy.FallbackAssignor); ok {
-		list := chain(f.First)
-		for _, next := range f.Then {
-			list = append(list, chain(next)...)
-		}
-		return list
-	}
-	if w, ok := a.(strategy.Wrapper); ok && a.Name() == "cooperative-"+w.Unwrap().Name() {
-		return chain(w.Unwrap())
-	}
-	return []strategy.Assignor{a}
 }
 
 // startChain starts the plugins among the assignor and its fallbacks. It fails
 // only if no assignor is usable.
 func (s *server) startChain(ctx context.Context) error {
-	assignors := chain(s.assignor)
+	assignors := hostpolicy.Chain(s.assignor)
 	var errs []error
 	for _, a := range assignors {
 		if plugin, ok := strategy.As[starter](a); ok {
@@ -121,8 +95,8 @@ func (s *server) startChain(ctx context.Context) error {
 	if len(errs) == len(assignors) {
 		return errors.Join(errs...)
 	}
-	for _, err := range errs {
-		s.log.Warn("starting a plugin failed; retrying", "error", err)
+	if len(errs) > 0 {
+		hostpolicy.ReportStartFailure(ctx, s.log, s.assignor, errors.Join(errs...))
 	}
 	return nil
 }

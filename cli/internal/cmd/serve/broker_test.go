@@ -48,6 +48,15 @@ func testBrokerHonoursFallback(t *testing.T) {
 	serve("rules:"+rules+",odd:error,sticky").expect(q, "[0 4] [0 4]", "last resort")
 }
 
+func TestBrokerCompletesTheFirstRound(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := cluster(t)
+		q := request(c)
+		q.Members[0].Owned = allOrders
+		start(t, "-s", "odd:restless", "--brokers", c.Addrs()[0]).expect(q, "[0 0] [4 8]", "")
+	})
+}
+
 func TestBrokerWarnsOnceOfMissingInputs(t *testing.T) {
 	embeddedtest.Virtual(t, testBrokerWarnsOnceOfMissingInputs)
 }

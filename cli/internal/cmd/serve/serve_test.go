@@ -63,6 +63,14 @@ func (o odd) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment
 		return strategy.Assignment{}, errors.New("oops")
 	case "invalid":
 		return strategy.Assignment{}, nil
+	case "restless": // whoever has most gives up all
+		g = g.Clone()
+		most := slices.MaxFunc(g.Members, func(a, b strategy.Member) int {
+			return strategy.Count(a.Owned) - strategy.Count(b.Owned)
+		})
+		for i := range g.Members {
+			g.Members[i].Draining = g.Members[i].ID == most.ID
+		}
 	}
 	return strategy.Cooperative(sticky.Assignor{}).Assign(ctx, g)
 }

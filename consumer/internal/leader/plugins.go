@@ -1,0 +1,53 @@
+package leader
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// pluginCheckInterval is how often a member looks whether a failed plugin has
+// started. The plugin's own backoff decides when it tries.
+const pluginCheckInterval = time.Second
+
+// A pluginProblem is the readiness key of the assignor with this name.
+type pluginProblem string
+
+// StartPlugins starts the assignors' plugins on goroutines of the wait group, so
+// that a broken one shows before the member leads. The member is not ready during
+// the first attempt, nor while it would leave partitions unread as leader.
+func (p *Planner) StartPlugins(ctx context.Context, group *sync.WaitGroup, problems *readiness.Problems) {
+	for i, a := range p.opts.Assignors {
+		if len(policy.Plugins(a)) == 0 {
+			continue
+		}
+		key := pluginProblem(p.names[i])
+		problems.Set(key, 0, fmt.Errorf("consumer: the plugin of assignor %s is starting", key))
+		group.Go(func() { p.startPlugins(ctx, a, key, problems) })
+	}
+}
+
+func (p *Planner) startPlugins(
+	ctx context.Context, a strategy.Assignor, key pluginProblem, problems *readiness.Problems,
+) {
+	defer problems.Clear(key)
+	err := policy.StartPlugins(ctx, a)
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+	failure := fmt.Errorf("consumer: as leader, this member would leave partitions unread: %w", err)
+	for stalls := policy.ReportStartFailure(ctx, p.opts.Log, a, err); stalls; {
+		problems.Set(key, 0, failure)
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pluginCheckInterval):
+		}
+		stalls = policy.StartPlugins(ctx, policy.Chain(a)[0]) != nil
+	}
+}

@@ -1,0 +1,132 @@
+package faultsim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/succession"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	assignTimeout = rebalanceTimeout / 2 // as in package saramagroup
+	retryInterval = 2 * time.Second
+)
+
+var (
+	errNoAssignor = errors.New("no such assignor")
+	errPlan       = errors.New("no plan")
+)
+
+// A leadership is what a process keeps between the rounds that it leads.
+type leadership struct {
+	memory policy.Memory
+	last   policy.Retry // the chain and the decision of the last round
+}
+
+// lead computes an assignment, and passes it on once the assignors' time is over.
+func (p *Process) lead(c *membership.Compute) {
+	began := time.Now()
+	in := p.plan(c)
+	took := time.Since(began)
+	if userAssignorOf(c.Protocol) == nil || took == 0 { // only those run on a virtual clock
+		p.step(in)
+		return
+	}
+	p.w.at(p.w.now+took, func() { p.whenAwake(func() { p.step(in) }) })
+}
+
+// plan runs the leader's round on the process's topic metadata.
+func (p *Process) plan(c *membership.Compute) membership.Computed {
+	w, counts := p.w, p.knows
+	in := membership.Computed{Generation: c.Generation, Reissue: c.Reissue, Topics: counts}
+	if p.spec.FailPlan {
+		in.Err = errPlan
+		return in
+	}
+	a, ok := assignors[c.Protocol]
+	if !ok {
+		in.Err = fmt.Errorf("%w: %q", errNoAssignor, c.Protocol)
+		return in
+	}
+	join := protocol.DecodeJoin(c.Protocol, c.Members)
+	in.Topics = append(slices.Clone(counts), unknown(join.Topics, counts)...)
+	chain, user := strategy.Fallback(a), userAssignorOf(c.Protocol)
+	chain.Logger = slog.New(slog.DiscardHandler)
+	chain.Timeout = time.Hour
+	timeout := chain.Timeout // on the real clock, no timeout may expire
+	if user != nil {
+		timeout, chain.Then, chain.Timeout = assignTimeout, user.then, 0
+		if len(user.then) == 0 {
+			chain.Timeout = assignTimeout // as the consumer sets it
+		}
+	}
+	round := policy.Round{
+		Assignor: chain, Join: join, Memory: &p.leads.memory, NoTimeouts: user == nil,
+		Group:    join.Group(groupName, c.Generation, c.Leader, describeTopics(counts)),
+		Rollouts: succession.RolloutsOf(join),
+	}
+	if p.spec.HandOver {
+		round.HandOver = &handover.Timing{Heartbeat: p.spec.config().Heartbeat + 100*time.Millisecond}
+	}
+	ctx, cancel := context.WithTimeout(w.assignorContext(), timeout)
+	defer cancel()
+	d, err := round.Decide(ctx)
+	if err != nil {
+		in.Err = err
+		return in
+	}
+	p.leads.last = policy.Retry{Chain: chain, Decision: d, Timeout: timeout}
+	in.Withheld = d.Assignment.Withholds()
+	sent, hints := round.Arrange(ctx, d)
+	w.checkRound(join, user, d, sent)
+	if w.lying && w.rng.IntN(2) == 0 {
+		hints = w.lieOfRounds(join, hints)
+	}
+	in.Assignments, in.Err = join.EncodeAssignments(c.Generation, sent, hints)
+	return in
+}
+
+func (w *World) assignorContext() context.Context {
+	return context.WithValue(context.Background(), rngKey{}, w.assignorRNG)
+}
+
+// retryAssignor retries an assignor that failed in the given generation, for as
+// long as the group stays in it.
+func (p *Process) retryAssignor(generation int32) {
+	retry := p.leads.last
+	if d := retry.Decision; d == nil || d.Group.Generation != generation || len(d.Failures) == 0 {
+		return
+	}
+	retry.Rebalance = func() { p.step(membership.Rejoin{Reason: "the assignor works again"}) }
+	p.w.at(p.w.now+retryInterval, func() {
+		p.whenAwake(func() {
+			if p.Machine.State() != membership.Stable || p.Machine.Generation() != generation {
+				return
+			}
+			err := retry.Attempt(p.w.assignorContext())
+			if err != nil {
+				p.retryAssignor(generation)
+			}
+		})
+	})
+}
+
+// unknown returns the requested topics that are missing from the leader's
+// metadata.
+func unknown(names []string, counts []membership.TopicCount) (list []membership.TopicCount) {
+	for _, n := range names {
+		if !slices.ContainsFunc(counts, func(t membership.TopicCount) bool { return t.Topic == n }) {
+			list = append(list, membership.TopicCount{Topic: n})
+		}
+	}
+	return list
+}
