@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// modulo gives partition n of every topic to the same member.
+// modulo gives partition n to the topic's nth reader, wrapping around.
 type modulo struct{}
 
 func (modulo) Name() string { return "modulo" }
