@@ -62,7 +62,7 @@ func NeedsPolicy(j *protocol.Join, t *strategy.Table, a *strategy.Assignment) bo
 func Arrange(
 	j *protocol.Join, t *strategy.Table, a *strategy.Assignment, policy Policy, timing Timing,
 ) (*strategy.Assignment, map[string]protocol.UserData) {
-	if !CanPostpone(j) || !NeedsPolicy(j, t, a) {
+	if !CanPostpone(j) {
 		return a, announce(j, t, a, policy.Within, timing)
 	}
 	p := newPostponer(j, t, a, policy)

@@ -30,7 +30,7 @@ func (r *Round) deployConstraints(ctx context.Context, t *strategy.Table) (strat
 	if r.NoTimeouts {
 		timeout = noTimeout
 	}
-	within, err := ask(ctx, timeout, t, constraintsOf(r.first()))
+	within, err := askConstraints(ctx, timeout, t, r.first())
 	r.warn("choosing successors failed", err)
 	return within, err
 }
@@ -58,7 +58,7 @@ func (r *Round) policyOf(
 		p.Within.Limit = func(int) int { return 0 }
 		return p, fmt.Errorf("no move waits for OnPrepare: %w", err)
 	}
-	p.Within, err = ask(ctx, r.timeAfter(ctx, d), t, constraintsOf(a))
+	p.Within, err = askConstraints(ctx, r.timeAfter(ctx, d), t, a)
 	if err != nil {
 		p.Within.Eligible = func(member, partition int) bool { return member == t.Keeper(partition) }
 		return p, fmt.Errorf("no partition gets a temporary owner, as the constraints are unknown: %w", err)
@@ -134,10 +134,16 @@ func (r *Round) timeAfter(ctx context.Context, d *Decision) time.Duration {
 // A question runs an assignor's code on a group.
 type question[T any] func(context.Context, *strategy.Table) (T, error)
 
-func constraintsOf(a strategy.Assignor) question[strategy.Constraints] {
-	return func(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
-		return strategy.ConstraintsOf(ctx, a, t)
+// askConstraints spares an assignor without constraints the copy of the group.
+func askConstraints(
+	ctx context.Context, timeout time.Duration, t *strategy.Table, a strategy.Assignor,
+) (strategy.Constraints, error) {
+	if strategy.ConstrainerOf(a) == nil {
+		return strategy.Constraints{}, nil
 	}
+	return ask(ctx, timeout, t, func(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
+		return strategy.ConstraintsOf(ctx, a, t)
+	})
 }
 
 // unitNamesOf asks for each partition's unit. The answer is nil without units.

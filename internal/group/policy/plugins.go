@@ -66,7 +66,7 @@ func lacksConstraints(ctx context.Context, chain []strategy.Assignor) bool {
 	if err != nil {
 		return false // unreachable, as the group is valid
 	}
-	_, err = ask(ctx, askTime, t, constraintsOf(chain[0]))
+	_, err = askConstraints(ctx, askTime, t, chain[0])
 	return err != nil && !slices.ContainsFunc(chain[1:], func(a strategy.Assignor) bool {
 		stated, _ := ask(ctx, askTime, t, statesConstraints(a))
 		return stated
