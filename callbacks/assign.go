@@ -60,6 +60,9 @@ type Assignment struct {
 	// TopicIDs has Kafka's ids of the added topics. A recreated topic has a new
 	// id. An unknown id is zero, as with brokers before Kafka 2.8.
 	TopicIDs map[string][16]byte
+	// ClusterID is the id of the Kafka cluster, or "" if it is unknown. A topic's
+	// copy in another cluster has a new topic id too, but was not recreated.
+	ClusterID string
 	// SeekFunc is the consumer's Seek method, or nil if the consumer cannot
 	// seek. You may keep the function and call it for as long as the member
 	// owns the partition.
@@ -191,7 +194,8 @@ func (a *Assignment) End() map[strategy.TopicPartition]Start {
 func (a *Assignment) child() *Assignment {
 	return &Assignment{
 		Event: a.clone(), Added: cloneList(a.Added), Committed: maps.Clone(a.Committed),
-		Refused: maps.Clone(a.Refused), TopicIDs: maps.Clone(a.TopicIDs), SeekFunc: a.SeekFunc, Unordered: a.Unordered,
+		Refused: maps.Clone(a.Refused), TopicIDs: maps.Clone(a.TopicIDs), ClusterID: a.ClusterID,
+		SeekFunc: a.SeekFunc, Unordered: a.Unordered,
 	}
 }
 

@@ -56,9 +56,11 @@ const (
 	// LossUndrained means that a handler did not return within the drain
 	// timeout.
 	LossUndrained LossReason = "undrained"
-	// LossDeleted means that the partition no longer exists, or that the
-	// consumer has moved to another cluster.
+	// LossDeleted means that the partition no longer exists.
 	LossDeleted LossReason = "deleted"
+	// LossClusterChanged means that the consumer has moved to another cluster.
+	// That may be a mirror with the same records, so keep stored offsets.
+	LossClusterChanged LossReason = "cluster_changed"
 	// LossFailed means that an error kept the consumer from revoking the
 	// partitions normally.
 	LossFailed LossReason = "failed"

@@ -189,7 +189,7 @@ func (m *member) wireAssignments() {
 		Table: m.table, Committer: m.committer, Topics: m.topics, Starts: m.starts, Problems: &m.problems,
 		Shutdown: m.shutdown, Log: m.log,
 		MemberID: func() string { return m.loop.Status().MemberID }, LossReason: m.loop.LossReason,
-		Seek: m.consumer.Seek, Eager: isEager(m.cfg.Assignors),
+		ClusterID: m.pin.ClusterID, Seek: m.consumer.Seek, Eager: isEager(m.cfg.Assignors),
 		CommitsByID: func() bool { return !transactional && m.client.CommitsByID() },
 		Call:        m.loop.Call, Owns: m.loop.Owns, Fail: m.fail, Trouble: m.observeTrouble,
 		Events: assignment.Events{

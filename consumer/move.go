@@ -61,7 +61,7 @@ func (r *runner) successor() (next origin, ok bool) {
 	if m := r.move.Load(); m != nil {
 		return origin{replaces: true, cluster: m.to}, true
 	}
-	return origin{replaces: true}, r.origin.replaces && r.unreachable
+	return origin{replaces: true}, r.origin.replaces && r.unreachable.Load()
 }
 
 // runMembers runs m, and then a new member after each move.
@@ -69,11 +69,14 @@ func (c *Consumer) runMembers(ctx context.Context, m *member) error {
 	for {
 		ended := m.run(ctx)
 		from, ok := m.successor()
-		if !ok || !m.replaceable() {
+		if !ok || m.failed || m.transactional() { // a transaction's producer belongs to the old cluster
 			return ended
 		}
 		m.log.Info("starting over once the handlers have returned", "reason", ended)
-		m.awaitWorkers(ctx)
+		m.awaitApplication(ctx)
+		if m.cfg.dropIn { // it starts its next member itself
+			return ended
+		}
 		next, err := c.replace(ctx, m, from)
 		if next == nil {
 			return errors.Join(ended, err)
@@ -82,21 +85,17 @@ func (c *Consumer) runMembers(ctx context.Context, m *member) error {
 	}
 }
 
-// replaceable reports whether a new member can continue m's call of Run.
-func (m *member) replaceable() bool {
-	transactional := m.transactional()                  // its producer belongs to the old cluster
-	return !m.failed && !transactional && !m.cfg.dropIn // the drop-in starts its next member itself
-}
-
-// awaitWorkers waits until the application holds no record of m, or shuts down.
-// It could otherwise commit that record's offset through the next member.
-func (m *member) awaitWorkers(ctx context.Context) {
+// awaitApplication waits until the application holds no record of m and its
+// callbacks have returned, or until it shuts down. It could otherwise commit an
+// old record's offset through the next member, or get OnAssign during OnLost.
+func (m *member) awaitApplication(ctx context.Context) {
 	ctx, cancel := m.loop.UntilStopped(ctx)
 	defer cancel()
 	select {
 	case <-wait.Done(&m.shutdown.Workers):
 	case <-ctx.Done():
 	}
+	m.assignments.AwaitCallbacks(ctx)
 }
 
 // replace makes a new member the running one. It returns nil during shutdown.
@@ -114,10 +113,7 @@ func (c *Consumer) replace(ctx context.Context, old *member, from origin) (*memb
 	if err != nil {
 		return nil, err
 	}
-	if c.changes.subscription != nil {
-		m.topics.Subscribe(c.changes.subscription)
-	}
-	m.loop.Restore(c.changes.labels, c.changes.capacity)
+	m.restore(c.changes)
 	c.member = m
 	return m, nil
 }
@@ -130,29 +126,40 @@ type changes struct {
 	capacity     *int32
 }
 
-// change applies a setting to the running member, and records it for later ones.
-func (c *Consumer) change(apply func(*member) error, record func(*changes)) error {
-	for {
-		m, err := c.running()
-		if err != nil {
-			return err
-		}
-		err = apply(m)
-		if err != nil && !m.betweenClusters(err) {
-			return err
-		}
-		c.mu.Lock()
-		record(&c.changes)
-		replaced := c.member != m && c.member != nil
-		c.mu.Unlock()
-		if !replaced {
-			return nil
-		}
+// restore applies changed settings, without waiting for a connection.
+func (m *member) restore(to changes) {
+	if to.subscription != nil {
+		m.topics.Subscribe(to.subscription)
+		m.topics.RefreshSoon()
 	}
+	m.loop.Restore(to.labels, to.capacity)
 }
 
-// betweenClusters reports whether a call failed only because a move has ended m.
-func (m *member) betweenClusters(err error) bool { return m.moved() && errors.Is(err, ErrNotRunning) }
+// change applies a setting to the running member, and records it for later ones.
+func (c *Consumer) change(apply func(*member) error, record func(*changes)) error {
+	m, err := c.running()
+	if err != nil {
+		return err
+	}
+	err = apply(m)
+	if err != nil && !m.betweenClusters(err) {
+		return err
+	}
+	c.mu.Lock()
+	record(&c.changes)
+	next, recorded := c.member, c.changes
+	c.mu.Unlock()
+	if next != nil && next != m {
+		next.restore(recorded)
+	}
+	return nil
+}
+
+// betweenClusters reports whether a call failed only because m is being replaced.
+func (m *member) betweenClusters(err error) bool {
+	_, replaced := m.successor()
+	return replaced && errors.Is(err, ErrNotRunning)
+}
 
 // commitResult keeps a commit during a move from looking like the end of Run.
 func (m *member) commitResult(offsets commit.Offsets, err error) error {

@@ -53,7 +53,7 @@ type runner struct {
 
 	origin      origin
 	move        atomic.Pointer[move] // set once the cluster has been replaced
-	unreachable bool                 // no broker responded in time to the first request
+	unreachable atomic.Bool          // no broker responded in time to the first request
 
 	problems  readiness.Problems
 	positions partition.Positions
@@ -153,7 +153,7 @@ func (r *runner) connect(ctx context.Context, fetchMetadata func(context.Context
 		r.log.Warn("no broker has responded yet", "brokers", strings.Join(r.cfg.Brokers, ","), "after", slowConnect)
 	}).Stop()
 	if err := fetchMetadata(ctx); err != nil {
-		r.unreachable = errors.Is(err, context.DeadlineExceeded)
+		r.unreachable.Store(errors.Is(err, context.DeadlineExceeded))
 		return fmt.Errorf("consumer: none of the brokers %s can be used: %w",
 			strings.Join(r.cfg.Brokers, ", "), conn.ExplainOpen(err, r.conf))
 	}

@@ -115,7 +115,7 @@ func newStatements(x syntax, schema, table string) *statements {
 		x.lockRow
 	s.reclaim = "INSERT INTO " + s.offsets + claimColumns +
 		s.with("(#1, #2, #3, #4, nullif(CAST(#5 AS BIGINT), -1), #6, #7, CURRENT_TIMESTAMP)") +
-		onClaimed + "epoch = excluded.epoch WHERE o.epoch < excluded.epoch"
+		onClaimed + "member = excluded.member, epoch = excluded.epoch WHERE o.epoch < excluded.epoch"
 	return s
 }
 
@@ -125,7 +125,7 @@ const (
 	claimColumns = " AS o (consumer_group, topic, kafka_partition, epoch, next_offset, member, generation, " +
 		"claimed_at) VALUES "
 	onClaimed = " ON CONFLICT (consumer_group, topic, kafka_partition) DO UPDATE SET" +
-		" generation = excluded.generation, claimed_at = excluded.claimed_at, member = " + nextMember + ", "
+		" generation = excluded.generation, claimed_at = excluded.claimed_at, "
 )
 
 // with converts the placeholders #1, #2, ... to the dialect's form.
@@ -156,10 +156,23 @@ func (s *statements) storedAll(n int) string {
 	return b.String()
 }
 
-// claim returns the statement that claims n partitions. Its parameters are the
-// group and generation, then each partition's topic, number, offset and member.
-// The offset is used only for new rows. Rows are locked in parameter order.
+// claim returns the statement that claims n partitions, and returns their rows.
+// It uses the offset and member of its parameters only for new rows.
 func (s *statements) claim(n int) string {
+	return s.upsert(n) + "epoch = o.epoch + 1" +
+		" RETURNING topic, kafka_partition, epoch, coalesce(next_offset, -1), state, member, CAST(claimed_at AS TEXT)"
+}
+
+// adopt returns the statement that writes the offset and member of n claimed
+// rows.
+func (s *statements) adopt(n int) string {
+	return s.upsert(n) + "member = excluded.member, next_offset = excluded.next_offset"
+}
+
+// upsert returns the common beginning of claim and adopt. Its parameters are the
+// group and generation, then each partition's topic, number, offset and member.
+// Rows are locked in parameter order.
+func (s *statements) upsert(n int) string {
 	var b strings.Builder
 	b.WriteString("INSERT INTO " + s.offsets + claimColumns)
 	for i := range n {
@@ -169,8 +182,5 @@ func (s *statements) claim(n int) string {
 		at := func(j int) string { return s.mark + strconv.Itoa(3+4*i+j) }
 		fmt.Fprintf(&b, "(%s1, %s, %s, 1, %s, %s, %s2, CURRENT_TIMESTAMP)", s.mark, at(0), at(1), at(2), at(3), s.mark)
 	}
-	b.WriteString(onClaimed + "epoch = o.epoch + 1" +
-		", next_offset = CASE WHEN " + recreated + " THEN 0 ELSE o.next_offset END" +
-		" RETURNING topic, kafka_partition, epoch, next_offset, state, CAST(claimed_at AS TEXT)")
-	return b.String()
+	return b.String() + onClaimed
 }

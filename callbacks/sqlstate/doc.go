@@ -42,8 +42,10 @@
 //   - If the database loses commits, as in a failover, the next write for the
 //     partition detects it. The consumer reads the lost records again; see
 //     [BehindError].
-//   - A claim stores the topic's id. If the id has changed, the topic was
-//     recreated, and the partition starts at offset 0. Its state is kept.
+//   - A claim stores the ids of the topic and its cluster. A topic that was
+//     recreated in the same cluster starts at offset 0, and keeps its state. In
+//     another cluster, a partition resumes if the group's offset there equals
+//     the stored one. Otherwise Run ends with an error that says how to go on.
 //
 // # Kafka's offsets
 //
@@ -86,9 +88,10 @@
 //     records again.
 //   - If the log is truncated at a known offset, the stored offset moves back
 //     to it. Results and state are kept.
-//   - Noticing a recreated topic needs Kafka 2.8 and a stored topic id. The id
-//     is in the column "member". To keep offsets when you switch to a copy of a
-//     topic, stop the group and set that column to the empty string.
+//   - Noticing a recreated topic needs Kafka 2.8 and a stored topic id. The ids
+//     are in the column "member". To keep offsets when you switch to a copy of
+//     a topic, stop the group and set that column to the empty string. If a row
+//     has a topic id but no cluster id, a new topic id ends Run too.
 //   - After sqlstate seeks, its error wraps callbacks.ErrRepositioned. Run and
 //     RunBatches log it and continue, regardless of the failure policy. A Poll
 //     loop should call GiveBack and poll again.

@@ -122,14 +122,48 @@ func (m *Member) fresh(a *callbacks.Assignment) (added []strategy.TopicPartition
 	return added, nil
 }
 
-func (s *Store) claim(ctx context.Context, tx *sql.Tx, a *callbacks.Assignment, list []strategy.TopicPartition, claims map[strategy.TopicPartition]*claim) error {
+// claim claims the rows of some partitions, and adds them to claims.
+func (s *Store) claim(
+	ctx context.Context, tx *sql.Tx, a *callbacks.Assignment, list []strategy.TopicPartition,
+	claims map[strategy.TopicPartition]*claim,
+) error {
+	err := s.fence(ctx, tx, a, list, claims)
+	if err != nil {
+		return err
+	}
+	args := []any{a.Group, a.Generation}
+	for _, p := range list {
+		c := claims[p]
+		err = s.checkClaim(a, p, c)
+		if err != nil {
+			return err
+		}
+		was := parseSource(c.member)
+		c.Next, err = s.resumeAt(a, p, was, c.Next)
+		if err != nil {
+			return err
+		}
+		c.member = assignedSource(a, p.Topic).completedBy(was).memberColumn(a.Member)
+		c.floor, c.origin = c.Next, c.Next
+		args = append(args, p.Topic, p.Partition, sql.NullInt64{Int64: c.Next, Valid: c.Next >= 0}, c.member)
+	}
+	_, err = tx.ExecContext(ctx, s.sql.adopt(len(list)), args...)
+	return err
+}
+
+// fence increments the rows' epochs, and reads the rows as the previous owner
+// left them. It adds missing rows.
+func (s *Store) fence(
+	ctx context.Context, tx *sql.Tx, a *callbacks.Assignment, list []strategy.TopicPartition,
+	claims map[strategy.TopicPartition]*claim,
+) error {
 	args := []any{a.Group, a.Generation}
 	for _, p := range list {
 		var next sql.NullInt64
 		if o, ok := a.Committed[p]; ok && s.cfg.Start.From == callbacks.FromCommitted {
 			next = sql.NullInt64{Int64: o.Offset, Valid: true}
 		}
-		args = append(args, p.Topic, p.Partition, next, memberColumn(a, p.Topic))
+		args = append(args, p.Topic, p.Partition, next, "")
 	}
 	rows, err := tx.QueryContext(ctx, s.sql.claim(len(list)), args...)
 	if err != nil {
@@ -138,32 +172,27 @@ func (s *Store) claim(ctx context.Context, tx *sql.Tx, a *callbacks.Assignment, 
 	defer func() { _ = rows.Close() }() // rows.Err reports errors
 	for rows.Next() {
 		var p strategy.TopicPartition
-		var next sql.NullInt64
-		c := &claim{}
-		if err := rows.Scan(&p.Topic, &p.Partition, &c.Epoch, &next, &c.State, &c.claimedAt); err != nil {
+		c := &claim{generation: a.Generation, seek: a.SeekFunc}
+		err := rows.Scan(&p.Topic, &p.Partition, &c.Epoch, &c.Next, &c.State, &c.member, &c.claimedAt)
+		if err != nil {
 			return err
 		}
-		if c.Next = -1; next.Valid {
-			c.Next = next.Int64
-		}
-		c.member, c.generation, c.seek = memberColumn(a, p.Topic), a.Generation, a.SeekFunc
-		c.floor, c.origin = c.Next, c.Next
 		claims[p] = c
 	}
-	if err := rows.Err(); err != nil {
-		return err
-	}
-	for _, p := range list {
-		switch {
-		case claims[p] == nil:
-			return fmt.Errorf("the database returned no row for %s", name(p))
-		case claims[p].Epoch == 1 && a.Committed == nil && s.cfg.Start.From == callbacks.FromCommitted:
-			return fmt.Errorf("%s is new to the store, and its committed offset in Kafka is unknown: set Config.Start",
-				name(p))
-		case claims[p].Epoch == 1 && a.Refused[p] != nil && s.cfg.Start.From == callbacks.FromCommitted:
-			return fmt.Errorf("%s is new to the store, and Kafka refuses to return its committed offset: %w",
-				name(p), a.Refused[p])
-		}
+	return rows.Err()
+}
+
+func (s *Store) checkClaim(a *callbacks.Assignment, p strategy.TopicPartition, c *claim) error {
+	switch {
+	case c == nil:
+		return fmt.Errorf("the database returned no row for %s", name(p))
+	case c.Epoch > 1 || s.cfg.Start.From != callbacks.FromCommitted:
+	case a.Committed == nil:
+		return fmt.Errorf("%s is new to the store, and its committed offset in Kafka is unknown: set Config.Start",
+			name(p))
+	case a.Refused[p] != nil:
+		return fmt.Errorf("%s is new to the store, and Kafka refuses to return its committed offset: %w",
+			name(p), a.Refused[p])
 	}
 	return nil
 }

@@ -134,7 +134,7 @@ func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Of
 	a := &callbacks.Assignment{
 		Event: m.event(c.Generation), Added: strategy.ByTopic(c.Partitions), SeekFunc: m.opts.Seek,
 		Committed: make(commit.Offsets, len(offsets.Committed)), TopicIDs: map[string][16]byte{},
-		Refused: map[strategy.TopicPartition]error{},
+		Refused: map[strategy.TopicPartition]error{}, ClusterID: m.opts.ClusterID(),
 	}
 	for _, p := range c.Partitions {
 		if o, ok := offsets.Committed[p]; ok {

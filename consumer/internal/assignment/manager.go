@@ -46,6 +46,7 @@ type Options struct {
 
 	Post        func(func()) bool // runs a function on the event loop
 	MemberID    func() string
+	ClusterID   func() string
 	CommitsByID func() bool                 // whether commits identify topics by id
 	LossReason  func() callbacks.LossReason // why partitions were last lost
 	Seek        func(strategy.TopicPartition, callbacks.Start) error
@@ -143,6 +144,12 @@ func watched(opts *Options) callbacks.Callbacks {
 			return watch("OnLost", l.Removed, func() error { return inner.Lost(ctx, l) })
 		},
 	}
+}
+
+// AwaitCallbacks waits until callbacks that have exceeded their time limit have
+// returned, or until ctx ends.
+func (m *Manager) AwaitCallbacks(ctx context.Context) {
+	_ = m.opts.Callbacks.Lost(ctx, &callbacks.Loss{}) // the call only takes its turn; see [watched]
 }
 
 func (m *Manager) event(generation int32) callbacks.Event {

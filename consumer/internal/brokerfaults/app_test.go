@@ -46,6 +46,7 @@ type setup struct {
 	handle  func(*consumer.Message)
 	handler consumer.Handler                  // used instead of the handle field; must count records itself
 	serve   func(context.Context, *app) error // runs the consumer, in place of the handlers above
+	wired   func(*sim.Client)                 // called before the first request
 	built   func(*consumer.Consumer)          // called before the consumer runs
 	context context.Context                   // Run's context; the default is cancelled by app.crash
 
@@ -88,6 +89,9 @@ func (w *world) start(s setup) *app {
 		a.Name = "reader"
 	}
 	a.network = w.NewClient(a.Name)
+	if s.wired != nil {
+		s.wired(a.network)
+	}
 	run, err := a.build()
 	if err != nil {
 		w.t.Fatal(err)

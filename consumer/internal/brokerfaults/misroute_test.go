@@ -13,6 +13,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/saramagroup"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -88,6 +89,7 @@ func TestAnotherClusterIsRefused(t *testing.T) {
 		"the only bootstrap address":   {[]int{1}, []int{1}, false, time.Minute},
 		"all brokers":                  {[]int{3}, []int{0, 1, 2}, false, time.Minute},
 		"all addresses, briefly":       {[]int{3}, []int{0, 1, 2, 3}, false, 8 * time.Second},
+		"one of two, during outages":   {[]int{0, 1}, []int{1}, true, time.Minute},
 		"one of three, during outages": {[]int{0, 1, 2}, []int{1}, true, time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -155,8 +157,12 @@ func TestMoveKeepsNothing(t *testing.T) {
 					if got := w.other.Committed(group, at(0)).Offset; got != 50 {
 						w.t.Errorf("the committed offset is %d, want 50", got)
 					}
-					if !slices.Contains(a.losses, callbacks.LossDeleted) {
-						w.t.Errorf("losses: %v, want a deletion", a.losses)
+					want := callbacks.LossClusterChanged
+					if s.api == viaReader {
+						want = callbacks.LossDeleted // stands for OnDeleted
+					}
+					if got := slices.Compact(a.losses); !slices.Equal(got, []callbacks.LossReason{want}) {
+						w.t.Errorf("losses: %v, want %s", got, want)
 					}
 				})
 			})
@@ -336,4 +342,63 @@ func TestSaramaGroupMoves(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSettingsSurviveAnOutageAfterAMove(t *testing.T) {
+	forEachMember(t, func(w *world, s setup) {
+		s.config.Callbacks = callbacks.Funcs{
+			OnLost: func(context.Context, *callbacks.Loss) error { w.other.Isolate(0, true); return nil },
+		}
+		a := readThree(w, s)
+		w.neighbour(sim.Options{})
+		w.Misroute(true, w.addrs()...)
+		time.Sleep(time.Minute)
+		w.must(a.consumer.SetCapacity(1))
+		w.must(a.consumer.Subscribe([]string{"refunds"}, consumer.Pattern{}))
+		err := a.consumer.Commit(context.Background(), offsetsAt(at(0), 11, ""))
+		if !errors.Is(err, consumer.ErrNotOwned) {
+			w.t.Errorf("Commit: %v, want ErrNotOwned", err)
+		}
+		w.other.Isolate(0, false)
+		w.expectHandled(moveLimit, w.foreign("refunds"))
+	})
+}
+
+// slowLoss returns callbacks whose first OnLost takes two minutes.
+func slowLoss(w *world) callbacks.Funcs {
+	var losing, lost atomic.Bool
+	return callbacks.Funcs{
+		OnLost: func(context.Context, *callbacks.Loss) error {
+			if !lost.Swap(true) {
+				losing.Store(true)
+				time.Sleep(2 * time.Minute)
+				losing.Store(false)
+			}
+			return nil
+		},
+		OnAssign: func(context.Context, *callbacks.Assignment) error {
+			if losing.Load() {
+				w.t.Error("OnAssign runs while OnLost is still running")
+			}
+			return nil
+		},
+	}
+}
+
+func TestCallbacksDoNotOverlapAcrossAMove(t *testing.T) {
+	move := func(w *world) {
+		w.neighbour(sim.Options{})
+		w.Misroute(true, w.addrs()...)
+		w.expectHandled(3*time.Minute, w.foreign(orders))
+	}
+	forEachMember(t, func(w *world, s setup) {
+		s.config.Callbacks = slowLoss(w)
+		readThree(w, s)
+		move(w)
+	})
+	withOrders(t, 3, 10, func(w *world) {
+		new(saramaProgram).open(w, saramagroup.Options{Callbacks: slowLoss(w)}, nil).loop()
+		w.expectCommitted(at(0), 10)
+		move(w)
+	})
 }

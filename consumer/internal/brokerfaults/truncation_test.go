@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
@@ -318,5 +320,29 @@ func TestOnResetMaySeekPastATruncation(t *testing.T) {
 		if skipped := len(w.handled.missing(ids)); skipped != 30 || resets.Load() != 1 {
 			t.Errorf("%d records were skipped, with %d resets", skipped, resets.Load())
 		}
+	})
+}
+
+func TestMarkSkipsAheadAfterATruncation(t *testing.T) {
+	withOrders(t, 1, 20, func(w *world) {
+		var skip atomic.Bool
+		handler := claimFunc(func(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
+			for m := range c.Messages() {
+				s.MarkMessage(m, "")
+				if skip.Load() {
+					s.MarkOffset(orders, 0, m.Offset+5, "")
+				}
+			}
+			return nil
+		})
+		w.start(setup{serve: func(ctx context.Context, a *app) error {
+			return consumer.SaramaHandler(handler).Run(ctx, a.consumer)
+		}})
+		w.expectCommitted(at(0), 20)
+		w.ElectUnclean(at(0), 1, 10, 20)
+		w.expectCommitted(at(0), 30)
+		skip.Store(true)
+		w.Produce(at(0), 1)
+		w.expectCommitted(at(0), 35)
 	})
 }

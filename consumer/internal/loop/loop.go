@@ -102,6 +102,8 @@ type Loop struct {
 	status atomic.Pointer[membership.Status]
 	health atomic.Pointer[health]
 
+	abandoned atomic.Bool // the cluster was replaced
+
 	stopping context.Context
 	stop     context.CancelFunc
 

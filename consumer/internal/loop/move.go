@@ -6,13 +6,14 @@ import "github.com/assignkit/assignkit/internal/group/membership"
 // and [Result.Refusal] is err.
 func (l *Loop) Abandon(err error) {
 	l.Post(func() {
+		l.abandoned.Store(true)
 		l.beginShutdown("its cluster was replaced")
 		l.step(membership.Abandon{Err: err})
 	})
 }
 
-// Restore sets the labels and the capacity for the first join, unless they are
-// nil. Call it before Run.
+// Restore sets the labels and the capacity, unless they are nil. It does not
+// wait, so it may be called before Run.
 func (l *Loop) Restore(labels *map[string]string, capacity *int32) {
 	if labels != nil {
 		l.restore(membership.Labels{To: *labels})

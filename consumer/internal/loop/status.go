@@ -25,6 +25,9 @@ func (l *Loop) State() string { return l.health.Load().state.String() }
 
 // LossReason returns the reason for the most recent loss of partitions.
 func (l *Loop) LossReason() callbacks.LossReason {
+	if l.abandoned.Load() {
+		return callbacks.LossClusterChanged
+	}
 	switch l.Status().LossCode {
 	case wire.IllegalGeneration:
 		return callbacks.LossOutrun

@@ -16,10 +16,10 @@ type feed struct {
 	*session.Feed
 
 	// Supervisor.mu guards these fields.
-	session   *groupSession // the latest session that claimed the partition, or nil
-	claim     *claim        // the latest claim, or nil
-	leaving   bool          // the partition is being released, and gets no new claim
-	truncated bool          // the log was truncated
+	session       *groupSession // the latest session that claimed the partition, or nil
+	claim         *claim        // the latest claim, or nil
+	leaving       bool          // the partition is being released, and gets no new claim
+	truncatedFrom int64         // the offset after the records that were offered before the last truncation
 
 	attempt   atomic.Pointer[attempt] // the latest ConsumeClaim call, or nil
 	attempted wait.Signal

@@ -25,10 +25,9 @@ func (r *Supervisor) mark(s *groupSession, p strategy.TopicPartition, offset int
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	f := r.claimedLocked(s, p)
-	// After a log truncation, ignore an offset beyond the records delivered
-	// since the truncation. Such an offset refers to a record that no longer
-	// exists.
-	if f == nil || f.truncated && offset > f.offered.Load()+1 {
+	// After a log truncation, ignore the offset of a removed record, until that
+	// offset has been delivered again.
+	if f == nil || offset > f.offered.Load()+1 && offset <= f.truncatedFrom {
 		return
 	}
 	f.Lock()
@@ -86,8 +85,8 @@ func (r *Supervisor) truncated(_ context.Context, reset callbacks.Reset) error {
 	if f.first == none || f.first > next {
 		f.first = next
 	}
+	f.truncatedFrom = max(f.truncatedFrom, f.offered.Load()+1)
 	f.offered.Store(next - 1)
-	f.truncated = true
 	f.Lock()
 	defer f.Unlock()
 	f.Mark.Truncate(next)

@@ -166,7 +166,7 @@ type Nudged struct{}
 type Prepared struct{ Partition strategy.TopicPartition }
 
 // Abandon ends the membership with an error, because the cluster is gone. The
-// member sends no further request, and its partitions count as deleted.
+// member sends no further request, and its partitions are lost.
 type Abandon struct{ Err error }
 
 // Tick is the input to use when only the time has changed.

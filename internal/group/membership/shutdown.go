@@ -103,7 +103,6 @@ func (m *member) fail(err error) {
 
 // abandon applies an [Abandon] input.
 func (m *member) abandon(err error) {
-	m.replaced = m.announced
 	m.fail(err)
 	m.leave.deadline = m.now // wait only for callbacks
 }

@@ -136,7 +136,7 @@ func (p *Pin) check(addr string, r *kmsg.MetadataResponse) error {
 const moveAfter = 10 * time.Second
 
 // AwaitMove waits until the client has been moved to another cluster: its own
-// no longer responds, and at least half of the bootstrap addresses lead to the
+// no longer responds, and more than half of the bootstrap addresses lead to the
 // other. It returns the two ids, or nil if ctx ends first. p must be the dialer
 // of conf.
 func (p *Pin) AwaitMove(ctx context.Context, conf *sarama.Config, brokers *conn.Directory) *ForeignError {
@@ -173,8 +173,8 @@ func (p *Pin) staysSilent(ctx context.Context, count uint64) bool {
 }
 
 // survey connects to every known address, so that each broker of the pinned
-// cluster can respond. It returns the other cluster, if any, that at least half
-// of the bootstrap addresses lead to.
+// cluster can respond. It returns the other cluster, if any, that more than
+// half of the bootstrap addresses lead to.
 func survey(ctx context.Context, conf *sarama.Config, brokers *conn.Directory) *ForeignError {
 	ctx, cancel := context.WithTimeout(ctx, moveAfter)
 	defer cancel()
@@ -198,7 +198,7 @@ func survey(ctx context.Context, conf *sarama.Config, brokers *conn.Directory) *
 			continue
 		}
 		votes[other.Got]++
-		if 2*votes[other.Got] >= len(seeds) {
+		if 2*votes[other.Got] > len(seeds) {
 			return other
 		}
 	}

@@ -113,6 +113,7 @@ type partition struct {
 	replicas []int32
 	lagging  map[int32]int64 // log ends of the followers that are out of sync
 
+	start         int64 // the first offset that retention has left
 	localStart    int64 // first offset in local storage; earlier offsets are in remote storage
 	remoteLatency time.Duration
 }
@@ -283,6 +284,12 @@ func (c *Cluster) DeleteTopic(name string) {
 func (c *Cluster) Produce(at strategy.TopicPartition, n int) []RecordID {
 	defer c.change()()
 	return c.produce(c.partition(at), n)
+}
+
+// DeleteRecords removes the records before an offset, as retention does.
+func (c *Cluster) DeleteRecords(at strategy.TopicPartition, before int64) {
+	defer c.change()()
+	c.partition(at).start = before
 }
 
 // ProduceMarker appends a transaction marker, which takes up one offset.

@@ -3,6 +3,7 @@ package fakecluster
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -40,8 +41,27 @@ func (c *Cluster) Committed(group string, at strategy.TopicPartition) Offset {
 // SetCommitted stores an offset, as an earlier member would have.
 func (c *Cluster) SetCommitted(group string, at strategy.TopicPartition, offset int64, metadata string) {
 	defer c.lock()()
+	c.groups.committedAt[at] = time.Now()
 	c.groups.machine.CompleteTransactional(group,
 		wire.Offset{TopicPartition: at, Offset: offset, LeaderEpoch: -1, Metadata: metadata})
+}
+
+// ExpireOffsets runs the coordinator's check for expired offsets once. In a
+// group of the consumer protocol that has no members, it deletes the offsets
+// whose last commit is older than the retention. Kafka also does so for topics
+// that no member subscribes to.
+func (c *Cluster) ExpireOffsets(group string, retention time.Duration) {
+	defer c.lock()()
+	c.groups.consumer.Expire()
+	described := c.groups.consumer.Describe()
+	if described.Code != wire.None || len(described.Members) > 0 {
+		return
+	}
+	for at := range c.committed(group) {
+		if time.Since(c.groups.committedAt[at]) >= retention {
+			c.groups.machine.CompleteTransactional(group, wire.Offset{TopicPartition: at, Offset: -1, LeaderEpoch: -1})
+		}
+	}
 }
 
 // Metadata returns the metadata of a group's offset for a partition.
@@ -111,6 +131,10 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 					Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), Generation: r.Generation,
 					Offsets: []wire.Offset{offset},
 				})
+			}
+			if code == wire.None && !holdsReports(r.Group) {
+				c.groups.committedAt[at] = time.Now()
+				c.overtakeTransactions(r.Group, at)
 			}
 			if code == wire.None && c.options.OnCommit != nil && !holdsReports(r.Group) &&
 				!c.isOutdated(t.Topic, t.TopicID) {
@@ -182,6 +206,14 @@ func (c *Cluster) offsetFetch(view *state, r *kmsg.OffsetFetchRequest) kmsg.Resp
 			group.Topics = append(group.Topics, results)
 		}
 		response.Groups = append(response.Groups, group)
+	}
+	return response
+}
+
+func refuseOffsetFetch(r *kmsg.OffsetFetchRequest, code int16) kmsg.Response {
+	response := &kmsg.OffsetFetchResponse{ErrorCode: code}
+	for _, g := range r.Groups {
+		response.Groups = append(response.Groups, kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: code})
 	}
 	return response
 }

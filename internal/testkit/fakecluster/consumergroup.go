@@ -90,6 +90,9 @@ func (c *Cluster) consumerDescribe(r *kmsg.ConsumerGroupDescribeRequest) kmsg.Re
 			MemberID: m.ID, MemberEpoch: m.Epoch, SubscribedTopics: m.Topics,
 			Assignment: assignmentOf(m.Owned), TargetAssignment: assignmentOf(m.Target),
 		}
+		if m.InstanceID != "" {
+			member.InstanceID = &m.InstanceID
+		}
 		if m.Rack != "" {
 			member.RackID = &m.Rack
 		}

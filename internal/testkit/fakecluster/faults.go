@@ -30,7 +30,7 @@ func (c *Cluster) elect(at strategy.TopicPartition, leader int32, end int64) *pa
 		old.leader, old.replicas = leader, c.replicas(leader)
 		return old
 	}
-	p := &partition{Log: old.prefix(end), leader: leader, replicas: c.replicas(leader)}
+	p := &partition{Log: old.prefix(end), leader: leader, replicas: c.replicas(leader), start: old.start}
 	p.beginEpoch(old.epoch() + 1)
 	c.state.topics[at.Topic].partitions[at.Partition] = p
 	return p

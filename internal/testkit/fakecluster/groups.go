@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/testkit/faultsim"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // coordinatorID is the broker that coordinates all groups.
@@ -30,6 +31,8 @@ type groups struct {
 
 	consumer  *faultsim.ConsumerGroup
 	producers map[string]*producer // by transactional id
+
+	committedAt map[strategy.TopicPartition]time.Time // for the one group that has offsets
 }
 
 func (c *Cluster) startCoordinator() {
@@ -38,10 +41,11 @@ func (c *Cluster) startCoordinator() {
 		machine: coordinator.New(coordinator.Config{
 			InitialDelay: InitialRebalanceDelay, AskRestartedLeader: c.options.Service == Redpanda,
 		}),
-		began:     time.Now(),
-		waiting:   map[uint64]chan wire.Reply{},
-		producers: map[string]*producer{},
-		consumer:  c.newConsumerGroup(),
+		began:       time.Now(),
+		waiting:     map[uint64]chan wire.Reply{},
+		producers:   map[string]*producer{},
+		committedAt: map[strategy.TopicPartition]time.Time{},
+		consumer:    c.newConsumerGroup(),
 		timer: time.AfterFunc(time.Hour, func() {
 			defer c.lock()()
 			c.step(coordinator.Tick{})

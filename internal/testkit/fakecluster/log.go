@@ -33,8 +33,9 @@ func ID(value []byte) RecordID {
 	return RecordID(id)
 }
 
-// A Log is a partition's records and leader epochs. It starts at offset 0. A
-// copy is a snapshot: elements of its slices are never overwritten.
+// A Log is a partition's records and leader epochs, including those that
+// retention has deleted. A copy is a snapshot: elements of its slices are never
+// overwritten.
 type Log struct {
 	Records []RecordID // record ids, indexed by offset
 

@@ -31,6 +31,8 @@ type Client struct {
 	// Guarded by the cluster's mutex.
 	cut      bool
 	stale    *state // what metadata responses show, if not nil
+	loading  bool   // OffsetFetch gets COORDINATOR_LOAD_IN_PROGRESS
+	delays   map[kmsg.Key]time.Duration
 	traffic  Traffic
 	instant  time.Time // the time of the last request
 	requests int       // the number of requests received at the same virtual time as the last request
@@ -46,7 +48,23 @@ type Traffic struct {
 
 // NewClient returns a Client for a new simulated process. Quotas apply to each
 // client separately.
-func (c *Cluster) NewClient(name string) *Client { return &Client{cluster: c, name: name} }
+func (c *Cluster) NewClient(name string) *Client {
+	return &Client{cluster: c, name: name, delays: map[kmsg.Key]time.Duration{}}
+}
+
+// Delay holds the client's further requests of one kind on their way. They
+// reach the broker even if the client has closed the connection meanwhile.
+func (cl *Client) Delay(key kmsg.Key, d time.Duration) {
+	defer cl.cluster.lock()()
+	cl.delays[key] = d
+}
+
+// FailOffsetFetch sets whether the coordinator responds to the client's
+// OffsetFetch requests with COORDINATOR_LOAD_IN_PROGRESS.
+func (cl *Client) FailOffsetFetch(fail bool) {
+	defer cl.cluster.lock()()
+	cl.loading = fail
+}
 
 // DialContext connects to a broker. After Cut, it blocks until ctx ends, unless
 // [Options.RefuseSilent] is set. Failing at once makes the supposedly crashed

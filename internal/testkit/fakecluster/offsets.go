@@ -44,6 +44,9 @@ func (b *broker) listOffsets(r *kmsg.ListOffsetsRequest) kmsg.Response {
 			if code == 0 {
 				result.Offset, result.LeaderEpoch, result.Timestamp = p.offsetAt(asked.Timestamp)
 			}
+			if code == 0 && result.Offset >= 0 {
+				result.Offset = max(result.Offset, p.start)
+			}
 			results.Partitions = append(results.Partitions, result)
 		}
 		response.Topics = append(response.Topics, results)

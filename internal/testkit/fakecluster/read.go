@@ -51,8 +51,8 @@ func (b *broker) read(request *kmsg.FetchRequest, e *entry, room int, atLeastOne
 		end = p.End()
 	}
 	r := newResult(e, 0)
-	r.HighWatermark, r.LastStableOffset, r.LogStartOffset = end, end, 0
-	inRange := asked.FetchOffset >= 0 && asked.FetchOffset <= end
+	r.HighWatermark, r.LastStableOffset, r.LogStartOffset = end, end, p.start
+	inRange := asked.FetchOffset >= p.start && asked.FetchOffset <= end
 	if p.leader == b.id && request.Rack != "" && inRange {
 		for _, follower := range p.inSync()[1:] {
 			if Rack(follower) == request.Rack {

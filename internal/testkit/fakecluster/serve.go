@@ -138,6 +138,9 @@ func (c *Cluster) respond(conn *connection, key kmsg.Key, version int16, r *kbin
 		return nil
 	}
 	defer c.lock()()
+	if delay := conn.client.delays[key]; delay > 0 {
+		c.unlocked(func() { time.Sleep(delay) })
+	}
 	if c.options.OnRequest != nil {
 		c.options.OnRequest(conn.client.name, key)
 	}
@@ -188,6 +191,9 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 	case *kmsg.OffsetCommitRequest:
 		return c.offsetCommit(conn, r)
 	case *kmsg.OffsetFetchRequest:
+		if conn.client.loading {
+			return refuseOffsetFetch(r, kerr.CoordinatorLoadInProgress.Code)
+		}
 		return c.offsetFetch(conn.broker.view(), r)
 	}
 	return c.handleTransactional(conn, request)

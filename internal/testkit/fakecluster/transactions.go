@@ -125,6 +125,7 @@ func (c *Cluster) endTxn(conn *connection, r *kmsg.EndTxnRequest) kmsg.Response 
 		if !r.Commit || c.state.partition(at.Topic, at.Partition) == nil {
 			continue
 		}
+		c.groups.committedAt[at] = time.Now()
 		c.groups.machine.CompleteTransactional(p.group, o)
 		if c.options.OnCommit != nil {
 			c.options.OnCommit(Commit{
@@ -135,6 +136,17 @@ func (c *Cluster) endTxn(conn *connection, r *kmsg.EndTxnRequest) kmsg.Response 
 	}
 	p.end()
 	return &kmsg.EndTxnResponse{}
+}
+
+// overtakeTransactions drops the open transactions' offsets of a partition,
+// after an ordinary commit. Kafka keeps the offset that was written last, even
+// if a transaction with an earlier one ends afterwards.
+func (c *Cluster) overtakeTransactions(group string, at strategy.TopicPartition) {
+	for _, p := range c.groups.producers {
+		if p.group == group {
+			delete(p.pending, at)
+		}
+	}
 }
 
 // isPending reports whether an open transaction has an offset of the partition.

@@ -347,8 +347,9 @@ func (g *ConsumerGroup) Describe() wire.ConsumerDescribeReply {
 		owned := where(g.holders, func(h holder) bool { return h.member == id && (!h.revoking || !g.cfg.Kafka40) })
 		r.Members = append(r.Members, wire.DescribedMember{
 			ID: id, Epoch: g.members[id].epoch, Topics: g.members[id].topics, Rack: g.members[id].rack,
-			Owned:  byTopic(slices.DeleteFunc(owned, deleted)),
-			Target: byTopic(slices.DeleteFunc(g.target(id), deleted)),
+			InstanceID: g.members[id].instance,
+			Owned:      byTopic(slices.DeleteFunc(owned, deleted)),
+			Target:     byTopic(slices.DeleteFunc(g.target(id), deleted)),
 		})
 	}
 	return r
