@@ -19,9 +19,10 @@ import (
 //
 //   - During a rebalance or a coordinator outage, a commit waits until it can
 //     be sent.
-//   - A commit succeeds but changes nothing if the member has committed the
-//     same or a higher offset since it was assigned the partition. The first
-//     commit after [Consumer.Seek] is an exception.
+//   - A commit succeeds but changes nothing if the member has committed a higher
+//     offset since it was assigned the partition. The member logs a warning.
+//     The first commit after [Consumer.Seek] is an exception.
+//   - A commit of the same offset stores its metadata.
 //   - A commit fails with [ErrSought] if a seek happens before the commit is
 //     sent. A reset to a lower offset counts as a seek.
 //   - A commit fails with [ErrNotOwned] if its offset is lower than the offset

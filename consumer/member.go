@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/assignment"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/leader"
@@ -50,6 +51,7 @@ type member struct {
 	planner     *leader.Planner
 	table       *partition.Table
 	committer   *commit.Committer
+	commitGuard commitguard.Guard
 	assignments *assignment.Manager
 	rebalances  rebalanceReporter
 	guardian    guardian
@@ -69,6 +71,9 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery, from o
 	m.shutdown = shutdown.New(ctx, cfg.CloseTimeout, cfg.CloseTimeout/membership.LeaveShare)
 	m.runContext, m.closing = ctx, c.isClosing
 	m.rebalances.init(m)
+	if cfg.Commits != CommitManual || m.transactional() {
+		m.commitGuard.Trust()
+	}
 	m.wireLoop()
 	m.wireClient()
 	m.wireTopics()
@@ -117,6 +122,8 @@ func (m *member) wireTopics() {
 	m.starts = starts.New(starts.Options{
 		Start: m.cfg.Start, Manual: m.cfg.Commits == CommitManual && !m.transactional(), LikeSarama: m.cfg.dropIn,
 		Sarama: m.conf, Topics: m.topics, Group: m.client, Log: m.log, Commit: m.loop.CommitStarts,
+		Names: partition.Ranges, Guard: &m.commitGuard, Transactional: m.transactional(),
+		Failed:  func(failed map[strategy.TopicPartition]error) { m.committer.ReportFailures(failed) },
 		Waiting: func() bool { return m.loop.Status().Deferring },
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
 	})
@@ -144,10 +151,6 @@ func (m *member) wirePlanner() {
 }
 
 func (m *member) wirePartitions() {
-	var commitStart starts.CommitFunc
-	if m.transactional() {
-		commitStart = m.loop.CommitStarts
-	}
 	m.positions.LikeSarama = m.cfg.dropIn
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
@@ -156,7 +159,7 @@ func (m *member) wirePartitions() {
 		// never committed.
 		NoFloor: m.usesMarks(), LikeSarama: m.cfg.dropIn,
 		Fetcher: m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
-		Starts: m.starts, CommitStart: commitStart,
+		Starts: m.starts, Guard: &m.commitGuard,
 		Meter: m.load.meter, Shutdown: m.shutdown, Log: m.log,
 		NewDispatcher: func(w *partition.Worker) partition.Dispatcher { return m.delivery.dispatcher(m.newSink(w), w) },
 		CallReset: func(w *partition.Worker, f callbacks.ResetFunc, r callbacks.Reset) bool {
@@ -285,6 +288,10 @@ func (m *member) run(ctx context.Context) error {
 	watchers.Go(func() { m.topics.Run(watching) })
 	watchers.Go(func() { m.watchdog.Run(watching) })
 	watchers.Go(func() { m.watchCluster(watching, m.loop.Abandon) })
+	if !m.cfg.dropIn || m.cfg.brokerAssigns() { // Sarama's classic group renews nothing, and seldom needs to
+		renewer := &commit.Renewer{Loop: m.loop, Table: m.table, Guard: &m.commitGuard, Client: m.client, Log: m.log}
+		watchers.Go(func() { renewer.Run(watching) })
+	}
 	m.planner.StartPlugins(watching, &watchers, &m.problems)
 	if m.cfg.Revision != "" {
 		watchers.Go(func() { m.watchWork(watching) })

@@ -115,8 +115,8 @@ func (m *member) seek(p strategy.TopicPartition, to callbacks.Start, by *partiti
 // [PartitionStats]. Position returns -1 before reading has begun, and while the
 // consumer looks up the offset for a start position or a seek.
 //
-// If the partition is not owned, the error is a [*callbacks.PartitionError] with
-// [ErrNotOwned].
+// In OnRevoke, it also works for the revoked partitions. If the partition is not
+// owned, the error is a [*callbacks.PartitionError] with [ErrNotOwned].
 func (c *Consumer) Position(partition strategy.TopicPartition) (int64, error) {
 	m, err := c.running()
 	if err != nil {

@@ -32,8 +32,9 @@ const generationPoll = 10 * time.Millisecond
 // Version is below 2.5. For Azure Event Hubs, its constructors lower Version to
 // 1.0. Check it after you have created the producer.
 //
-// During a rebalance, TransactionOffsets waits until the assignment arrives or
-// ctx is done. If a partition is not owned, it returns no offsets and a
+// TransactionOffsets waits for the assignment during a rebalance, and while the
+// member stores a start or renews an offset, so that those cannot undo the
+// transaction. It gives up when ctx is done. If a partition is not owned, it returns no offsets and a
 // [*callbacks.CommitError] with [ErrNotOwned]. Outside Run the error is
 // [ErrNotRunning]. Handlers and callbacks may call it.
 func (c *Consumer) TransactionOffsets(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) (map[string][]*sarama.PartitionOffsetMetadata, *sarama.ConsumerGroupMetadata, error) {
@@ -57,7 +58,7 @@ func (c *Consumer) TransactionOffsets(ctx context.Context, offsets map[strategy.
 
 // txnOffsets are the arguments for committing offsets in a transaction.
 type txnOffsets struct {
-	group   *sarama.ConsumerGroupMetadata // nil while the member is between two generations
+	group   *sarama.ConsumerGroupMetadata // nil while the transaction must wait
 	offsets map[string][]*sarama.PartitionOffsetMetadata
 }
 
@@ -65,6 +66,7 @@ type txnOffsets struct {
 // consistent member id, generation and ownership.
 func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 	failed := commit.Failures{}
+	admitted := map[strategy.TopicPartition]int64{}
 	t.offsets = map[string][]*sarama.PartitionOffsetMetadata{}
 	for p, asked := range offsets {
 		o, err := m.table.Check(p, asked)
@@ -75,17 +77,24 @@ func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 			failed[p] = err
 			continue
 		}
+		admitted[p] = o.Offset
 		t.offsets[p.Topic] = append(t.offsets[p.Topic], &sarama.PartitionOffsetMetadata{
 			Partition: p.Partition, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: &o.Metadata,
 		})
 	}
-	if s := m.loop.Status(); s.CanCommit {
-		t.group = &sarama.ConsumerGroupMetadata{GroupID: m.cfg.Group, MemberID: s.MemberID, GenerationID: s.Generation}
-		if m.cfg.InstanceID != "" {
-			t.group.GroupInstanceID = &m.cfg.InstanceID
-		}
+	s := m.loop.Status()
+	if len(failed) > 0 || !s.CanCommit {
+		return failed.Err()
 	}
-	return failed.Err()
+	begun := m.commitGuard.BeginTransaction(admitted)
+	if !begun {
+		return nil
+	}
+	t.group = &sarama.ConsumerGroupMetadata{GroupID: m.cfg.Group, MemberID: s.MemberID, GenerationID: s.Generation}
+	if m.cfg.InstanceID != "" {
+		t.group.GroupInstanceID = &m.cfg.InstanceID
+	}
+	return nil
 }
 
 // Committed returns the group's committed offsets of any partitions, owned or
@@ -106,7 +115,7 @@ func (c *Consumer) Committed(ctx context.Context, partitions []strategy.TopicPar
 	}
 	found := make(map[strategy.TopicPartition]callbacks.Offset, len(stored))
 	for p, o := range stored {
-		if _, isStart := starts.Stored(p, o); !isStart {
+		if _, isStart := starts.Stored(o); !isStart {
 			found[p] = callbacks.Offset{Offset: o.Offset, Metadata: finished.Application(o.Metadata)}
 		}
 	}

@@ -57,7 +57,10 @@ func (m *Manager) Assign(ctx context.Context, c Change) error {
 	return m.assign(ctx, m.postponeUnknown(t, offsets), offsets)
 }
 
-var errNoOffsets = errors.New("consumer: the group's committed offsets cannot be fetched")
+var (
+	errNoOffsets   = errors.New("consumer: the group's committed offsets cannot be fetched")
+	errNoPartition = errors.New("the partition is assigned, but the brokers' metadata lacks it")
+)
 
 // startTimeout is how long other assignment changes may wait while Assign
 // fetches offsets.
@@ -67,11 +70,20 @@ func (m *Manager) startTimeout() time.Duration { return min(m.opts.RebalanceTime
 // retries until ctx ends, because an unavailable broker must not end Run.
 func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, error) {
 	// OnAssign and commits need the ids of topics that only others have seen.
-	if unknown := slices.DeleteFunc(slices.Clone(t.Partitions), m.opts.Topics.Exists); len(unknown) > 0 {
+	unknown := slices.DeleteFunc(slices.Clone(t.Partitions), m.opts.Topics.Exists)
+	if len(unknown) > 0 {
 		m.opts.Topics.Confirm(ctx, unknown, false)
+		unknown = slices.DeleteFunc(unknown, m.opts.Topics.Exists)
 	}
 	offsets, err := m.opts.Table.FetchOffsets(ctx, t.Partitions, t.patience)
 	if err == nil {
+		// A leader with stale metadata may assign a deleted topic. Its offsets, in
+		// Kafka or in the application, would then apply to a recreated one.
+		for _, p := range unknown {
+			if offsets.Refused[p] == nil { // without its ACLs, a topic is unknown too
+				offsets.Postpone(p, errNoPartition)
+			}
+		}
 		err = offsets.ResolveStarts(ctx, m.opts.Starts, t.Partitions, min(startPatience, m.startTimeout()/3))
 	}
 	if err != nil {
@@ -189,7 +201,7 @@ func (m *Manager) dropOutdated(ctx context.Context, t task, offsets partition.Of
 	for _, p := range t.Partitions {
 		id, was := t.deleted[p]
 		_, committed := offsets.Committed[p]
-		if was && (committed || offsets.Starts[p].From == callbacks.FromOffset) {
+		if was && (committed || offsets.Starts[p].Offset > 0) {
 			deleted[p] = id
 		}
 	}

@@ -1,6 +1,7 @@
 package assignment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
@@ -45,12 +47,28 @@ func (m *Manager) Revoke(ctx context.Context, c Change) {
 
 // flushStarts stores the starts of revoked partitions that still have no
 // offset. It follows OnRevoke, which may make the application's first commit.
+// A start that is known to be due gets as much time as a commit.
 func (m *Manager) flushStarts(ctx context.Context, parts []strategy.TopicPartition) {
 	ctx, endStep := m.opts.Shutdown.Step(ctx, false)
 	defer endStep()
-	ctx, cancel := context.WithTimeout(ctx, startPatience)
+	patience := startPatience
+	if len(m.opts.Starts.Due(parts)) > 0 {
+		patience = max(patience, DrainTimeout(ctx, m.opts.RebalanceTimeout))
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	m.opts.Starts.Flush(ctx, parts)
+	err := m.opts.Starts.Flush(ctx, parts)
+	m.reportStarts(parts, cmp.Or(err, errors.New("the application may still commit the partition")))
+}
+
+// reportStarts reports the unstored starts of partitions that the member gives
+// up. Their next owner may skip records.
+func (m *Manager) reportStarts(parts []strategy.TopicPartition, cause error) {
+	failed := commit.Failures{}
+	for _, p := range m.opts.Starts.Due(parts) {
+		failed[p] = fmt.Errorf("storing the start: %w", cause)
+	}
+	m.opts.Committer.StartsLost(failed)
 }
 
 // commit commits the offsets of partitions whose handlers have finished, and
@@ -193,6 +211,7 @@ func (m *Manager) abandon(parts []strategy.TopicPartition) {
 func (m *Manager) callRevoke(
 	ctx context.Context, generation int32, parts []strategy.TopicPartition, workers []*partition.Worker,
 ) {
+	defer m.opts.Table.KeepPositions(parts)()
 	if parts = m.remove(parts); len(parts) == 0 {
 		return
 	}
@@ -261,6 +280,8 @@ func (m *Manager) callLost(
 	}
 	if reason == callbacks.LossDeleted {
 		m.noteDeleted(generation, parts, workers)
+	} else {
+		m.reportStarts(parts, LossError(reason))
 	}
 	l := &callbacks.Loss{Event: m.event(generation), Removed: strategy.ByTopic(parts), Reason: reason, Err: cause}
 	m.logChange(slog.LevelWarn, "partitions lost", &l.Event, l.Removed, "reason", reason)

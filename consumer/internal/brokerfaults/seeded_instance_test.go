@@ -421,7 +421,15 @@ func (i *instance) assigned(_ context.Context, a *callbacks.Assignment) error {
 		i.owned[p] = true
 		delete(i.marked, p)
 	}
-	return nil
+	if i.API != viaSarama {
+		return nil
+	}
+	return a.OnReset(func(_ context.Context, r callbacks.Reset) error { // a truncation lowers the mark
+		i.lock.Lock()
+		defer i.lock.Unlock()
+		delete(i.marked, r.Partition)
+		return nil
+	})
 }
 
 func (i *instance) revoked(ctx context.Context, r *callbacks.Revocation) error {

@@ -101,6 +101,7 @@ func newProgramRun(seed int) *run {
 		r.Workers, r.MaxPending, r.Deferred = pick(r, 1, 4, 8, 64), pick(r, 0, 0, 10), r.oneIn(2)
 	}
 	r.Revisions = seed%2 == 0
+	r.SlowStart = pick(r, 0, 0, 8*time.Second, 40*time.Second)
 	p.Policy = pick(r, stopping, retrying, retrying, skipping, deadLettering, sorting)
 	r.Manual = r.Manual && r.API != viaTransact
 	if r.API == viaPoll || (r.API == viaSarama || r.API == viaTransact) && p.Policy != stopping {
@@ -159,6 +160,9 @@ func (p *program) drawActions() {
 		}
 	}
 	all = append(all, action{(*run).pause, 0}, action{(*run).restartGroup, 1}, action{(*run).learnLate, 1})
+	if p.Protocol == consumer.GroupProtocolConsumer {
+		all = append(all, action{(*run).outliveRetention, 2})
+	}
 	if p.API != viaPoll {
 		all = append(all, action{(*run).hangPartitions, 1})
 	}

@@ -53,6 +53,11 @@ func (r *run) commitsItself() bool { return r.Manual || r.API == viaSarama }
 
 // awaitStarts waits until the group must have stored its starts.
 func (r *run) awaitStarts() {
+	if r.SlowStart > 0 {
+		r.program.excused = true
+		r.pass(r.SlowStart + 15*time.Second)
+		r.program.excused = false
+	}
 	if r.From == callbacks.FromEarliest {
 		return
 	}
@@ -79,6 +84,31 @@ func (r *run) restartGroup() {
 	for range 1 + r.random.IntN(2) {
 		r.join()
 	}
+}
+
+// outliveRetention lets the partitions stay quiet for longer than offsets last.
+// The group then stops, and the coordinator checks for expired offsets.
+func (r *run) outliveRetention() {
+	const retention = 2 * time.Minute // leaves time for a slow shutdown
+	r.settle()
+	r.note("the partitions are quiet")
+	r.pass(retention)
+	before := map[strategy.TopicPartition]sim.Offset{}
+	for _, p := range r.partitions() {
+		before[p] = r.Committed(group, p)
+	}
+	for len(r.members) > 0 {
+		r.leave()
+	}
+	r.leaving.Wait()
+	r.pass(sessionTimeout)
+	r.ExpireOffsets(group, retention)
+	for p, was := range before {
+		if is := r.Committed(group, p); was.Offset >= 0 && is.Offset < 0 {
+			r.fail("offset expired", "%s had %+v", name(p), was)
+		}
+	}
+	r.join()
 }
 
 // learnLate creates a topic that one member is assigned before its metadata has

@@ -84,7 +84,8 @@ type settings struct {
 	Load        bool // members measure load, and use the load assignor in classic groups
 	Service     sim.Service
 	From        callbacks.From
-	Quiet       bool // one partition has a history, but gets no records for a long time
+	Quiet       bool          // one partition has a history, but gets no records for a long time
+	SlowStart   time.Duration // how long the first member's OffsetFetch fails
 	Manual      bool
 	Eager       bool
 	NoHandOver  bool
@@ -223,6 +224,9 @@ func (r *run) join() {
 		TopicInterval: topicInterval, Topics: r.topics, Rack: r.Rack, HandOver: consumer.HandOver{Off: r.NoHandOver},
 		GroupProtocol: r.Protocol, Start: r.begin,
 	}}
+	if r.SlowStart > 0 && len(r.apps) == 1 { // only the Reader runs yet
+		s.wired = failOffsetFetch(0, r.SlowStart)
+	}
 	if r.Revisions {
 		s.config.Revision = strconv.Itoa(len(r.apps) / 2 % 3)
 	}

@@ -165,7 +165,7 @@ func TestGuessIsLoggedWithItsCount(t *testing.T) {
 		ids := growAndWrite(w)
 		w.start(s)
 		w.expectHandled(10*time.Second, ids)
-		if n := log.count(`partitions="[2 3 4 5]" records=40`); n != 1 || log.count("level=WARN") != 1 {
+		if n := log.count(`partitions=orders:2-5 records=40`); n != 1 || log.count("level=WARN") != 1 {
 			w.t.Errorf("want one warning, with the count:\n%s", &log.text)
 		}
 	})
@@ -254,7 +254,7 @@ func TestRefusedStartIsStoredLater(t *testing.T) {
 		w.startAndWait(s)
 		w.RefuseCommits(0)
 		w.expectCommitted(at(1), 100)
-		if log.count("storing start offsets failed") == 0 {
+		if log.count("storing the start") == 0 {
 			w.t.Error("the refusal was not logged")
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -29,7 +30,7 @@ type Loop interface {
 	// SendCommit commits offsets in the member's generation, and calls done
 	// with an error code for each offset. SendCommit and done both run on the
 	// event loop.
-	SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.Code))
+	SendCommit(in membership.Commit, done func([]wire.Code))
 	// Owns reports whether the member may commit a partition. It runs on the loop.
 	Owns(strategy.TopicPartition) bool
 }
@@ -62,6 +63,7 @@ func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs 
 		return context.Cause(ctx)
 	}
 	result := make(chan error, 1)
+	c.table.TrustCommits()
 	c.request(offsets, epochs, c.timed(ctx, offsets), func(err error) { result <- err })
 	select {
 	case err := <-result:
@@ -74,6 +76,7 @@ func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs 
 // CommitAsync is like Commit, but does not wait. It calls done exactly once;
 // done must not block.
 func (c *Committer) CommitAsync(offsets Offsets, done func(error)) {
+	c.table.TrustCommits()
 	c.request(offsets, c.table.Epochs(offsets), c.timed(context.Background(), offsets), done)
 }
 
@@ -131,6 +134,15 @@ func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
 func (c *Committer) SeekLost(p strategy.TopicPartition, err error) {
 	c.ReportFailures(Failures{p: err})
 	c.last.failed(partition.Commit{Offset: wire.Offset{TopicPartition: p, Offset: math.MaxInt64}, Rewind: true}, err)
+}
+
+// StartsLost reports starts that the member could not store before it gave their
+// partitions up.
+func (c *Committer) StartsLost(failed Failures) {
+	c.ReportFailures(failed)
+	for p, err := range failed {
+		c.last.unsent(wire.Offset{TopicPartition: p, Offset: partition.NoOffset}, err)
+	}
 }
 
 // ReportFailures reports commit errors that are not returned to any caller. It
@@ -194,7 +206,9 @@ func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 		for i, o := range request {
 			owned[i] = c.loop.Owns(o.TopicPartition)
 		}
-		c.loop.SendCommit(offsetsOf(request), i == 1, func(codes []wire.Code) {
+		in := membership.Commit{Offsets: offsetsOf(request), Rewind: i == 1, Explicit: request[0].Worker == nil}
+		c.table.Sending(request)
+		c.loop.SendCommit(in, func(codes []wire.Code) {
 			responded()
 			for i, o := range request {
 				err := memberError(codes[i])

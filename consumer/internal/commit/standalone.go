@@ -179,9 +179,9 @@ func outsiderError(code wire.Code) error {
 
 // KeepAlive commits the group's offsets again at intervals, until ctx ends. In
 // a group without members, an offset expires if it is not committed for
-// offsets.retention.minutes. The shortest retention is one minute.
+// offsets.retention.minutes.
 func (s *Standalone) KeepAlive(ctx context.Context) {
-	interval := min(max(10*s.Interval, time.Second/2), 20*time.Second)
+	interval := min(max(10*s.Interval, time.Second/2), renewInterval)
 	for wait.Sleep(ctx, interval) {
 		bounded, cancel := context.WithTimeout(ctx, interval+s.DialTimeout)
 		err := s.exclusively(bounded, s.recommit)

@@ -92,6 +92,7 @@ func (d *Dispatcher) decode(b *fetch.Batch) []sarama.ConsumerMessage {
 			m.Timestamp = time.UnixMilli(r.Timestamp)
 		}
 	}
+	w.Delivering(b, r.Offset)
 	w.Account.Read(len(messages), r.Offset, w.SeekEpoch.Load())
 	return messages
 }

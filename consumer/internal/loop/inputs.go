@@ -3,7 +3,6 @@ package loop
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/membership"
@@ -26,11 +25,7 @@ func (l *Loop) Deliver(d groupclient.Delivery) {
 
 // SendCommit commits offsets, and calls done with an error code for each
 // offset. SendCommit and done both run on the event loop.
-func (l *Loop) SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.Code)) {
-	l.sendCommit(membership.Commit{Offsets: offsets, Rewind: rewind}, done)
-}
-
-func (l *Loop) sendCommit(in membership.Commit, done func([]wire.Code)) {
+func (l *Loop) SendCommit(in membership.Commit, done func([]wire.Code)) {
 	l.lastCommitID++
 	in.ID = l.lastCommitID
 	l.commits[in.ID] = done
@@ -42,7 +37,7 @@ func (l *Loop) CommitStarts(ctx context.Context, offsets []wire.Offset) ([]wire.
 	var codes []wire.Code
 	done := make(chan error, 1)
 	l.Post(func() {
-		l.sendCommit(membership.Commit{Offsets: offsets, Starts: true}, func(c []wire.Code) {
+		l.SendCommit(membership.Commit{Offsets: offsets, Starts: true}, func(c []wire.Code) {
 			codes = c
 			done <- nil
 		})
@@ -55,39 +50,6 @@ func (l *Loop) CommitStarts(ctx context.Context, offsets []wire.Offset) ([]wire.
 
 // Owns reports whether the member may commit a partition. It runs on the loop.
 func (l *Loop) Owns(p strategy.TopicPartition) bool { return l.parts.Machine.Owns(p) }
-
-// TopicsChanged passes the current topic metadata to the state machine. If wait
-// is true, it blocks until the metadata has been applied or the loop has ended.
-func (l *Loop) TopicsChanged(wait bool) {
-	if wait {
-		_ = l.Call(context.Background(), func() error { l.updateTopics(); return nil })
-	} else {
-		l.Post(l.updateTopics)
-	}
-}
-
-func (l *Loop) updateTopics() {
-	view := l.parts.Topics.View()
-	known := make([]membership.TopicCount, len(view.Known))
-	for i, t := range view.Known {
-		known[i] = membership.TopicCount{Topic: t.Name, Partitions: t.Partitions, ID: t.ID}
-	}
-	var unstarted []membership.Unstarted
-	if !l.viewed || l.Status().Deferring {
-		for _, u := range l.parts.Starts.Unstarted() {
-			unstarted = append(unstarted, membership.Unstarted(u))
-		}
-	}
-	changed := l.viewed && !slices.Equal(view.Subscribed, l.subscribed)
-	l.subscribed, l.viewed = view.Subscribed, true
-	l.step(membership.Subscribe{
-		Topics: view.Subscribed, Gone: view.Deleted, Denied: view.Denied, Matched: view.Matched,
-		Created: view.Created, Regex: view.Regex, Unstarted: unstarted, Known: known,
-	})
-	if changed {
-		l.requestUserData()
-	}
-}
 
 // TopicsRefreshed reports that metadata has been refreshed. A JoinGroup request
 // that was waiting for the refresh can now be sent.

@@ -115,7 +115,7 @@ type Loop struct {
 	running    context.Context // Run's context
 	failure    error           // the first failure
 	subscribed []string
-	viewed     bool // l.subscribed has been initialised
+	started    bool // the machine has had its Start input
 	wasOut     bool // the member has been out of the group since its last assignment
 
 	commits      map[uint64]func([]wire.Code)
@@ -130,6 +130,7 @@ type Loop struct {
 	rebalances     rebalances
 	outage         outage
 	unexpected     wait.LogLimit
+	ignored        wait.LogLimit
 }
 
 // New returns a loop that is not running yet. Functions passed to Post do not
@@ -156,14 +157,12 @@ type Result struct {
 // Run runs the machine until it has ended. Cancelling ctx begins shutdown.
 func (l *Loop) Run(ctx context.Context, parts Parts) Result {
 	l.parts, l.running = parts, ctx
-	l.updateTopics()
 	wake := time.NewTimer(0)
 	defer wake.Stop()
 	autoCommit := time.NewTicker(l.opts.CommitInterval)
 	defer autoCommit.Stop()
 	cancelled := ctx.Done()
-	l.step(membership.Start{})
-	l.requestUserData()
+	l.updateTopics()
 	if l.Stopped() {
 		l.leave("closed", true)
 	}

@@ -7,6 +7,7 @@ import "github.com/assignkit/assignkit/internal/group/membership"
 func (l *Loop) Abandon(err error) {
 	l.Post(func() {
 		l.abandoned.Store(true)
+		l.start()
 		l.beginShutdown("its cluster was replaced")
 		l.step(membership.Abandon{Err: err})
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -120,6 +121,10 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 	if out.Unexpected != wire.None {
 		l.unexpected.Warn(l.opts.Log, "the coordinator returned an unexpected error; retrying",
 			"error", sarama.KError(out.Unexpected))
+	}
+	for _, o := range out.Ignored {
+		l.ignored.Warn(l.opts.Log, "commit ignored: a higher offset is committed; call Seek to go back",
+			"partition", partition.Name(o.Partition), "offset", o.Offset, "committed", o.Committed)
 	}
 	if out.Retrying != nil {
 		l.opts.Trouble(fmt.Errorf("the coordinator refused a heartbeat; retrying: %w", out.Retrying))

@@ -87,6 +87,9 @@ func (t *Table) Admit(
 			continue
 		}
 		c := Commit{Offset: o, Rewind: t.takeRewind(p)}
+		if w := t.unordered[p]; w != nil {
+			c.Metadata = t.withFinished(w, o)
+		}
 		if e := t.entries[p]; e != nil && e.owned {
 			if e.commits.request(c); c.Rewind && e.worker != nil {
 				e.worker.AutoCommitted = NoOffset // resend the automatic commit, which this commit may overwrite
@@ -96,6 +99,18 @@ func (t *Table) Admit(
 	}
 	slices.SortFunc(list, func(a, b Commit) int { return a.Compare(b.TopicPartition) })
 	return list, refused
+}
+
+// withFinished returns the metadata for the application's commit of a partition
+// with parallel handlers. The commit replaces the automatic one of the same
+// offset, so it must list the finished records too. The caller must hold t.mu.
+func (t *Table) withFinished(w *Worker, o wire.Offset) string {
+	automatic, set, ok := w.due()
+	if !ok || automatic.Offset != o.Offset {
+		return o.Metadata
+	}
+	metadata, _ := set.Encode(o.Metadata, t.metadataLimit)
+	return metadata
 }
 
 // Due returns the workers' automatic commits. It omits commits that were
@@ -137,9 +152,23 @@ func (t *Table) takeRewind(p strategy.TopicPartition) (rewind bool) {
 	return rewind
 }
 
+// TrustCommits records that the application commits through the member.
+func (t *Table) TrustCommits() { t.opts.Guard.Trust() }
+
+// Sending records that commits are being sent. Call Settle for each afterwards.
+func (t *Table) Sending(list []Commit) {
+	for _, c := range list {
+		t.opts.Guard.BeginCommit(c.TopicPartition)
+	}
+}
+
 // Settle records the coordinator's response to a commit. If the partition is
 // still owned, it calls whileOwned with the lock held.
 func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
+	defer t.opts.Guard.EndCommit(c.TopicPartition)
+	if ok && c.Offset.Offset >= 0 {
+		t.opts.Starts.Committed(c.Offset)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.entries[c.TopicPartition]
@@ -158,6 +187,9 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 			c.Worker.AutoCommitted = NoOffset
 		}
 	} else if w := e.worker; w != nil && (c.Rewind || c.Offset.Offset >= w.Committed.Load()) {
+		if c.Offset.Offset != w.Committed.Load() { // the member does not send an unchanged offset
+			t.opts.Guard.Stored(c.TopicPartition)
+		}
 		w.Committed.Store(max(NoOffset, c.Offset.Offset))
 		t.opts.Positions.Store(c.Offset)
 	}

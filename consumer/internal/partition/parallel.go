@@ -137,7 +137,7 @@ func (h *commitHistory) request(c Commit) {
 func (h *commitHistory) store(c Commit) {
 	if c.Rewind || c.Offset.Offset >= h.stored {
 		if h.stored = c.Offset.Offset + 1; c.Worker == nil {
-			h.metadata, h.inheritedAt = c.Metadata, 0
+			h.metadata, h.inheritedAt = finished.Application(c.Metadata), 0
 		}
 	}
 }

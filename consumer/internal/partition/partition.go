@@ -50,6 +50,14 @@ type BufferedDispatcher interface {
 	ReadFailed(error) (handled bool)
 }
 
+// A MarkedDispatcher does not advance [Progress], because the application marks
+// the processed offsets itself.
+type MarkedDispatcher interface {
+	// Delivered returns the offset after the last record that the application
+	// has received, or NoOffset. It must not block.
+	Delivered() int64
+}
+
 // A Call identifies a call of the application's code.
 type Call struct {
 	Offset  int64  // NoOffset if no call is in flight

@@ -148,6 +148,13 @@ func (s *Positions) deliver(p strategy.TopicPartition, next, through int64) {
 	s.with(p, func(at *position) { at.delivered, at.through = next, through })
 }
 
+// delivered returns the offset after the last delivered record, or NoOffset.
+func (s *Positions) delivered(p strategy.TopicPartition) int64 {
+	next := int64(NoOffset)
+	s.with(p, func(at *position) { next = at.delivered })
+	return next
+}
+
 // EpochBefore returns the epoch of the record before an offset, or -1.
 func (s *Positions) EpochBefore(p strategy.TopicPartition, offset int64) int32 {
 	epoch := int32(NoOffset)

@@ -18,7 +18,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -32,7 +31,7 @@ const PendingInterval = 500 * time.Millisecond
 type Offsets struct {
 	Committed     map[strategy.TopicPartition]groupclient.Offset
 	Refused       map[strategy.TopicPartition]error
-	Pending       map[strategy.TopicPartition]error // partitions whose offsets are in an open transaction
+	Pending       map[strategy.TopicPartition]error // partitions whose offsets must be fetched again
 	starts.Result                                   // the default starts of the others, if known
 }
 
@@ -68,7 +67,7 @@ func (o *Options) fetchOffsets(
 	offsets := Offsets{Committed: committed, Refused: refused, Pending: pending}
 	offsets.Starts = map[strategy.TopicPartition]starts.Start{}
 	for p, offset := range committed {
-		if start, ok := starts.Stored(p, offset); ok {
+		if start, ok := starts.Stored(offset); ok {
 			offsets.Starts[p] = start
 			delete(committed, p)
 		} else if o.LikeSarama {
@@ -77,6 +76,13 @@ func (o *Options) fetchOffsets(
 		}
 	}
 	return offsets, err
+}
+
+// Postpone discards what is known of a partition, so that it is fetched again.
+func (o *Offsets) Postpone(p strategy.TopicPartition, why error) {
+	delete(o.Committed, p)
+	delete(o.Starts, p)
+	o.Pending[p] = why
 }
 
 // ResolveStarts adds the default starts of the owned partitions that have no
@@ -247,11 +253,10 @@ type resolvedStart struct {
 }
 
 // commitStart stores the start that the application has set for a partition
-// without an offset. It waits for the response, so that the commit cannot
-// replace the offset of a transaction.
+// without an offset, before the first record is delivered.
 func (w *Worker) commitStart() {
-	opts := &w.table.opts
-	if !w.start.first || opts.CommitStart == nil && !opts.Starts.Active() {
+	tracker := w.table.opts.Starts
+	if !w.start.first || !tracker.StoresOverrides() {
 		return
 	}
 	f := w.Fetch.Load()
@@ -269,12 +274,5 @@ func (w *Worker) commitStart() {
 	if o.Offset == first.Offset {
 		o.LeaderEpoch = first.Epoch
 	}
-	opts.Starts.Override(w.Reading, o)
-	if opts.CommitStart == nil {
-		return
-	}
-	codes, err := opts.CommitStart(w.Reading, []wire.Offset{o})
-	if err == nil && codes[0] != wire.None && codes[0] != wire.UnknownMemberID {
-		opts.Log.Warn("storing the start that OnAssign set failed", "partition", Name(w.At), "error", codes[0])
-	}
+	tracker.Override(w.Reading, o)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
@@ -36,14 +37,12 @@ type Options struct {
 	Client    *groupclient.Client
 	Topics    *topics.Watcher
 	Starts    *starts.Tracker
+	Guard     *commitguard.Guard
 	Positions *Positions
 	Meter     *meter.Meter // nil if load is not measured
 	Shutdown  *shutdown.State
 	Log       *slog.Logger
 
-	// CommitStart stores a start that the application sets. It is nil unless
-	// transactions take the place of automatic commits.
-	CommitStart   starts.CommitFunc
 	NewDispatcher func(*Worker) Dispatcher
 	// CallReset calls the application's OnReset on the worker's goroutine. It
 	// returns false if the worker must stop.
@@ -70,7 +69,8 @@ type Table struct {
 	// unordered holds the workers that have a ParallelDispatcher. A worker
 	// stays in the map until OnRevoke returns.
 	unordered     map[strategy.TopicPartition]*Worker
-	metadataLimit int // maximum size of an automatic commit's metadata, in bytes
+	revoked       map[strategy.TopicPartition]int64 // the positions of the running OnRevoke
+	metadataLimit int                               // maximum size of an automatic commit's metadata, in bytes
 }
 
 type entry struct {
@@ -156,6 +156,7 @@ func (t *Table) Forget(parts []strategy.TopicPartition) {
 	defer t.mu.Unlock()
 	for _, p := range parts {
 		delete(t.unordered, p)
+		t.opts.Guard.Forget(p)
 	}
 }
 
@@ -290,22 +291,52 @@ func (t *Table) Pause(parts []strategy.TopicPartition, paused bool) error {
 	return nil
 }
 
+// KeepPositions lets Position return the last positions of stopped partitions
+// even after Remove, until the returned function is called.
+func (t *Table) KeepPositions(parts []strategy.TopicPartition) (drop func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.revoked = map[strategy.TopicPartition]int64{}
+	for _, p := range parts {
+		if e := t.entries[p]; e != nil && e.owned {
+			t.revoked[p] = e.position()
+		}
+	}
+	return func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.revoked = nil
+	}
+}
+
 // Position returns the offset of the next record to deliver, or NoOffset.
 func (t *Table) Position(p strategy.TopicPartition) (int64, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch e := t.entries[p]; {
-	case e == nil || !e.owned:
-		return NoOffset, notOwned("position", p)
-	case e.worker != nil:
-		if next := e.worker.Progress.Delivered(); next != NoOffset && !e.worker.Repositioned() {
-			return next, nil
-		}
-		return e.worker.Stats().Position, nil
-	case e.seek != nil && e.seek.From == callbacks.FromOffset:
-		return e.seek.Offset, nil
+	if e := t.entries[p]; e != nil && e.owned {
+		return e.position(), nil
 	}
-	return NoOffset, nil
+	if next, ok := t.revoked[p]; ok {
+		return next, nil
+	}
+	return NoOffset, notOwned("position", p)
+}
+
+func (e *entry) position() int64 {
+	switch {
+	case e.worker != nil:
+		next := e.worker.Progress.Delivered()
+		if marked, ok := e.worker.Dispatcher.(MarkedDispatcher); ok && e.worker.Stopped() {
+			next = marked.Delivered()
+		}
+		if next != NoOffset && !e.worker.Repositioned() {
+			return next
+		}
+		return e.worker.Stats().Position
+	case e.seek != nil && e.seek.From == callbacks.FromOffset:
+		return e.seek.Offset
+	}
+	return NoOffset
 }
 
 func notOwned(op string, p strategy.TopicPartition) error {

@@ -43,9 +43,8 @@ type Worker struct {
 	start Start // the start position; the worker's goroutine writes it with control.mu held
 
 	// Only the worker's goroutine uses these fields.
-	position   int64 // the offset after the last batch, or NoOffset
-	delivering bool
-	skip       int64 // prefetched records before this offset are not delivered
+	position int64 // the offset after the last batch, or NoOffset
+	skip     int64 // prefetched records before this offset are not delivered
 }
 
 // A Start is the position at which a worker begins to read.
@@ -90,7 +89,7 @@ func (w *Worker) Done() <-chan struct{} { return w.done }
 // Release records that OnRevoke or OnLost has returned for the partition.
 func (w *Worker) Release() {
 	w.released.Store(true)
-	w.table.opts.Starts.EndDelivery(w.At)
+	w.table.opts.Guard.Release(w.At)
 }
 
 // Owned reports whether the worker's messages may still be committed. Once
@@ -141,25 +140,29 @@ func (w *Worker) run(previous *Worker) {
 			continue // the previous owner has processed this prefetched batch
 		}
 		b.Skip(w.skip)
-		if b.Len() > 0 && !w.beginDelivery() {
+		if b.Len() > 0 && !w.deliver(b) {
 			return
-		}
-		for b.Len() > 0 && !w.Repositioned() {
-			if !w.Dispatcher.Dispatch(b) {
-				return
-			}
 		}
 		w.advance(b.Next)
 	}
 }
 
-// beginDelivery holds back the first record while the partition's start is being
-// stored. It returns false if the worker must stop.
-func (w *Worker) beginDelivery() bool {
-	if !w.delivering {
-		w.delivering = w.table.opts.Starts.BeginDelivery(w.Reading, w.At)
+// deliver dispatches a batch's records until the partition is repositioned. It
+// returns false if the worker must stop.
+func (w *Worker) deliver(b *fetch.Batch) bool {
+	guard := w.table.opts.Guard
+	if !guard.BeginDelivery(w.Reading, w.At) {
+		return false
 	}
-	return w.delivering
+	for b.Len() > 0 && !w.Repositioned() {
+		if !w.Dispatcher.Dispatch(b) {
+			return false
+		}
+	}
+	if !guard.Trusts() {
+		guard.EndDelivery(w.At, w.Positions.delivered(w.At))
+	}
+	return true
 }
 
 // Fail makes the consumer's Run return a read error, unless the worker is

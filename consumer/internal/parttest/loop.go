@@ -6,6 +6,7 @@ import (
 	"sync"
 	"testing/synctest"
 
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -39,18 +40,18 @@ func (l *Loop) Call(_ context.Context, f func() error) (err error) {
 func (l *Loop) Owns(p strategy.TopicPartition) bool { return !slices.Contains(l.Lost, p) }
 
 // SendCommit notes each offset as "commit PARTITION@OFFSET", or with "rewind".
-func (l *Loop) SendCommit(offsets []wire.Offset, rewind bool, done func([]wire.Code)) {
+func (l *Loop) SendCommit(in membership.Commit, done func([]wire.Code)) {
 	verb := "commit"
-	if rewind {
+	if in.Rewind {
 		verb = "rewind"
 	}
-	for _, o := range offsets {
+	for _, o := range in.Offsets {
 		l.Journal.Notef("%s %d@%d", verb, o.Partition, o.Offset)
 	}
 	if l.Holds {
 		l.waiting = append(l.waiting, done)
 	} else {
-		done(make([]wire.Code, len(offsets)))
+		done(make([]wire.Code, len(in.Offsets)))
 	}
 }
 

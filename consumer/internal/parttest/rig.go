@@ -11,6 +11,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
@@ -116,6 +117,7 @@ func (r *Rig) TableOptions() partition.Options {
 	return partition.Options{
 		Group: Group, RetryInterval: time.Second, Fetcher: r.Fetcher, Client: r.Client, Topics: watcher,
 		Starts:    starts.New(starts.Options{Start: callbacks.Start{From: callbacks.FromEarliest}}),
+		Guard:     &commitguard.Guard{},
 		Positions: &r.Positions, Shutdown: r.Shutdown, Log: r.Log, Fail: r.Fail,
 		NewDispatcher: func(w *partition.Worker) partition.Dispatcher { return r.Dispatcher(&w.Partition) },
 		Trouble:       func(strategy.TopicPartition, error) {},

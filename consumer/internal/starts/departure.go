@@ -5,16 +5,17 @@ import (
 	"errors"
 	"time"
 
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member that shuts down may be the only one that saw partitions being added,
-// so it stores their starts. A start must not replace an offset. The member
-// therefore first ensures that no other member can commit the partition, and
-// then checks that the partition has no offset.
+// A member that shuts down may be the only one that knows some starts, so it
+// stores them. It first ensures that no other member can commit the partition,
+// and then checks that the partition has no offset.
 
 // departureTimeout limits each request that shutdown makes to store starts.
 const departureTimeout = 2 * time.Second
@@ -34,12 +35,12 @@ func (t *Tracker) StoreBeforeLeaving(ctx context.Context, reserve Reserve) {
 		t.opts.Log.Warn("the last metadata refresh failed; the next member may skip records of new topics",
 			"error", err)
 	}
-	_, err = t.fetchUnstored(ctx)
+	_, err = t.fetchInTime(ctx, t.unstoredAdded())
 	t.lookUp(ctx, t.unstoredAdded(), departureTimeout)
 	for n := 1; err == nil && len(t.unstoredAdded()) > 0; n++ {
 		reserved, again := reserve(ctx, t.unstoredAdded())
-		err = t.storeVacant(ctx, t.opts.Commit, reserved)
-		if errors.Is(err, wire.UnknownMemberID) { // the generation has changed
+		err = t.storeVacant(ctx, writer{t.opts.Commit, t.opts.Guard}, t.unstoredAdded(), reserved)
+		if errors.Is(err, sarama.ErrUnknownMemberId) { // the generation has changed
 			err = nil
 		}
 		if !again || !wait.Sleep(ctx, wait.Backoff(20*time.Millisecond, time.Second/4, n)) {
@@ -48,63 +49,64 @@ func (t *Tracker) StoreBeforeLeaving(ctx context.Context, reserve Reserve) {
 	}
 }
 
-// StoreAfterLeaving stores the starts that StoreBeforeLeaving could not. The
-// coordinator accepts this commit only if the group is empty. A failure is
-// logged, unless the topic's other offsets will lead to the same start.
+// StoreAfterLeaving stores the starts that the member has resolved, whoever was
+// to store them. The coordinator accepts this commit only if the group is empty.
+// A failure is logged if the next member may skip records.
 func (t *Tracker) StoreAfterLeaving(ctx context.Context) {
 	if !t.Active() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()
-	t.abandonCommits()
 	t.lookUp(ctx, t.unstoredAdded(), departureTimeout/2)
-	err := t.storeVacant(ctx, t.opts.Group.CommitOutside, t.unstoredAdded())
+	parts := t.filter(t.Due(t.unstored()), func(s *topic, p strategy.TopicPartition) bool {
+		return s.isAdded(p.Partition) || s.recorded() // otherwise another member may know that the topic is new
+	})
+	// The application has ended, and the member's earlier commits are void.
+	err := t.storeVacant(ctx, writer{t.opts.Group.CommitOutside, &commitguard.Guard{}}, parts, parts)
 	atRisk := t.filter(t.unstoredAdded(), func(s *topic, _ strategy.TopicPartition) bool {
 		return !s.recorded()
 	})
 	if len(atRisk) > 0 {
-		t.warnUnstored(atRisk, err)
+		t.opts.Log.Warn("storing start offsets failed; the next owner may skip records",
+			"topics", topics.NamesOf(atRisk), "error", err)
 	}
 }
 
-// abandonCommits forgets the commits that the member can no longer send.
-func (t *Tracker) abandonCommits() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, s := range t.topics {
-		clear(s.storing)
-	}
-}
-
-// storeVacant stores the starts of those partitions that still have no offset.
-func (t *Tracker) storeVacant(ctx context.Context, commit CommitFunc, parts []strategy.TopicPartition) error {
-	f, err := t.fetchUnstored(ctx)
+// storeVacant finds out which of the wanted partitions have got an offset by now.
+// It stores the starts of the reserved ones that have none.
+func (t *Tracker) storeVacant(ctx context.Context, w writer, wanted, reserved []strategy.TopicPartition) error {
+	f, err := t.fetchInTime(ctx, wanted)
 	if err != nil {
 		return err
 	}
-	return t.store(ctx, commit, f.vacantOf(parts))
+	_, err = t.store(ctx, w, f, reserved)
+	return err
 }
 
-// fetchUnstored finds out which added partitions have got an offset by now.
-func (t *Tracker) fetchUnstored(ctx context.Context) (fetched, error) {
+func (t *Tracker) fetchInTime(ctx context.Context, parts []strategy.TopicPartition) (fetched, error) {
 	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()
-	return t.fetch(ctx, topics.NamesOf(t.unstoredAdded()))
+	return t.fetch(ctx, topics.NamesOf(parts))
 }
 
-// unstoredAdded returns the added partitions that have no offset. It leaves
-// guesses to the next owner, which warns of them.
-func (t *Tracker) unstoredAdded() (parts []strategy.TopicPartition) {
+// unstored returns the partitions that have no offset. It leaves guesses to the
+// next owner, which warns of them.
+func (t *Tracker) unstored() (parts []strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, name := range t.opts.Topics.Subscribed() {
 		s := t.topicLocked(name)
-		for _, p := range s.unstored(s.firstKnown) {
+		for _, p := range s.unstored() {
 			if !s.isGuess(p.Partition) {
 				parts = append(parts, p)
 			}
 		}
 	}
 	return parts
+}
+
+// unstoredAdded is like unstored, for added partitions only.
+func (t *Tracker) unstoredAdded() []strategy.TopicPartition {
+	return t.filter(t.unstored(), func(s *topic, p strategy.TopicPartition) bool { return s.isAdded(p.Partition) })
 }

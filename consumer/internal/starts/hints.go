@@ -9,8 +9,8 @@ import (
 )
 
 // Share adds the first added partition of each assigned topic to the user data
-// that the leader sends to each member. It returns the members that could skip
-// records without it.
+// that the leader sends to each member. It returns the members that could choose
+// a wrong start without it.
 func (t *Tracker) Share(a *strategy.Assignment, hints map[string]protocol.UserData) (needed map[string]bool) {
 	if !t.Active() {
 		return nil
@@ -22,7 +22,7 @@ func (t *Tracker) Share(a *strategy.Assignment, hints map[string]protocol.UserDa
 		u := hints[id]
 		for _, tp := range assigned {
 			s := t.topicLocked(tp.Topic)
-			needed[id] = needed[id] || s.grewUnrecorded() && slices.ContainsFunc(tp.Partitions, s.isAdded)
+			needed[id] = needed[id] || slices.ContainsFunc(tp.Partitions, s.needsHint)
 			if s.baseline != nil && (s.checked || s.firstKnown == 0) {
 				u.FirstAdded = append(u.FirstAdded,
 					strategy.TopicPartitions{Topic: tp.Topic, Partitions: []int32{s.firstAdded()}})
@@ -33,6 +33,15 @@ func (t *Tracker) Share(a *strategy.Assignment, hints map[string]protocol.UserDa
 		}
 	}
 	return needed
+}
+
+// needsHint reports whether the group's offsets would mislead a new member about
+// a partition without one.
+func (s *topic) needsHint(partition int32) bool {
+	if s.isAdded(partition) {
+		return s.grewUnrecorded()
+	}
+	return s.committed && !s.stored[partition]
 }
 
 // grewUnrecorded reports whether the topic has grown, and the group's offsets do

@@ -20,28 +20,24 @@ type Start struct {
 	LeaderEpoch int32 // -1 if unknown
 }
 
-var earliest = Start{callbacks.Start{From: callbacks.FromEarliest}, -1}
-
 // A position is a start as an offset.
 type position struct {
 	offset  int64
 	epoch   int32
 	added   bool  // the partition counted as added
-	backlog int64 // offsets up to the log's end at the time of the lookup
+	chosen  bool  // the application has set it, and it is not stored yet
+	backlog int64 // offsets up to the log's end at the time of the lookup; 0 once logged
 }
 
-func (at position) start() Start {
-	if at.added && at.offset == 0 {
-		return earliest // retention may have moved the first offset
-	}
-	return Start{callbacks.Start{From: callbacks.FromOffset, Offset: at.offset}, at.epoch}
+func startAt(offset int64, leaderEpoch int32) Start {
+	return Start{callbacks.Start{From: callbacks.FromOffset, Offset: offset}, leaderEpoch}
 }
 
 // start returns a partition's resolved start. It ignores one from before the
 // member learned whether the partition was added.
 func (s *topic) start(partition int32) (position, bool) {
 	at, ok := s.resolved[partition]
-	return at, ok && at.added == s.isAdded(partition)
+	return at, ok && (at.chosen || at.added == s.isAdded(partition))
 }
 
 // A lookup is one partition's query, and its result.

@@ -31,6 +31,7 @@ func (t *Tracker) Resolve(
 	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
 ) (Result, error) {
 	t.opts.Topics.Confirm(ctx, parts, false)
+	t.forgetChosen(parts)
 	f, err := t.fetch(ctx, topics.NamesOf(parts))
 	if err != nil {
 		return Result{}, err
@@ -44,7 +45,7 @@ func (t *Tracker) Resolve(
 	t.warnOfGuesses(vacant)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	t.storeOwned(ctx, vacant)
+	_ = t.storeOwned(ctx, f, vacant) // Flush tries again
 	r := Result{map[strategy.TopicPartition]Start{}, map[strategy.TopicPartition]error{}}
 	for _, p := range parts {
 		start, err := t.startOf(p, f)
@@ -57,13 +58,15 @@ func (t *Tracker) Resolve(
 	return r, nil
 }
 
-func (f fetched) vacantOf(parts []strategy.TopicPartition) (vacant []strategy.TopicPartition) {
+// forgetChosen drops the starts that the application set in earlier assignments.
+func (t *Tracker) forgetChosen(parts []strategy.TopicPartition) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for _, p := range parts {
-		if f.vacant[p] {
-			vacant = append(vacant, p)
+		if s := t.topicLocked(p.Topic); s.resolved[p.Partition].chosen {
+			delete(s.resolved, p.Partition)
 		}
 	}
-	return vacant
 }
 
 // forgetUnstorable drops the starts that hold for one assignment only.
@@ -81,11 +84,11 @@ func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.topicLocked(p.Topic)
-	if s.storing[p.Partition] {
+	if t.opts.Guard.Writing(p) {
 		return Start{}, errStoring
 	}
 	if o, ok := f.offsets[p]; ok {
-		if start, ok := Stored(p, o); ok {
+		if start, ok := Stored(o); ok {
 			return start, nil
 		}
 		return Start{}, errCommitted
@@ -94,45 +97,53 @@ func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 		return Start{t.opts.Start, -1}, nil
 	}
 	if at, ok := s.start(p.Partition); ok && f.vacant[p] {
-		return at.start(), nil
+		return startAt(at.offset, at.epoch), nil
 	}
 	return Start{}, cmp.Or(f.refused[p], errUnknown)
 }
 
 // warnOfGuesses logs how many records are read only because their partitions
-// seem to be added.
+// seem to be added. It names each partition once.
 func (t *Tracker) warnOfGuesses(parts []strategy.TopicPartition) {
-	records := map[string]int64{}
-	var guessed []strategy.TopicPartition
-	t.mu.Lock()
-	for _, p := range parts {
-		s := t.topicLocked(p.Topic)
-		at, _ := s.start(p.Partition)
-		if s.isGuess(p.Partition) && at.added && at.backlog > 0 && !s.storing[p.Partition] {
-			records[p.Topic] += at.backlog
-			guessed = append(guessed, p)
+	var records int64
+	guessed := t.filter(parts, func(s *topic, p strategy.TopicPartition) bool {
+		at, ok := s.start(p.Partition)
+		if !ok || !s.isGuess(p.Partition) || at.backlog == 0 {
+			return false
 		}
-	}
-	t.mu.Unlock()
-	for _, tp := range strategy.ByTopic(guessed) {
+		records += at.backlog
+		at.backlog = 0
+		s.resolved[p.Partition] = at
+		return true
+	})
+	if len(guessed) > 0 {
 		t.opts.Log.Warn("partitions have no offset, unlike others of their topic; reading them from the beginning",
-			"topic", tp.Topic, "partitions", tp.Partitions, "records", records[tp.Topic])
+			"partitions", t.opts.Names(strategy.ByTopic(guessed)), "records", records)
 	}
 }
 
-// Override replaces the start of an owned partition that has no committed offset
+// StoresOverrides reports whether [Tracker.Override] does anything.
+func (t *Tracker) StoresOverrides() bool { return t.Active() || t.opts.Transactional }
+
+// Override replaces the start of an owned partition that had no committed offset
 // by the one that the application has set. Other clients would otherwise resume
-// at a start that was never used.
+// at a start that was never used. An offset that the application has committed
+// meanwhile stays.
 func (t *Tracker) Override(ctx context.Context, o wire.Offset) {
-	if !t.Active() || !t.awaitStored(ctx, o.TopicPartition) {
-		return
-	}
+	parts := []strategy.TopicPartition{o.TopicPartition}
+	t.opts.Guard.AwaitIdle(ctx, o.TopicPartition)
 	t.mu.Lock()
 	s := t.topicLocked(o.Topic)
-	s.resolved[o.Partition] = position{offset: o.Offset, epoch: o.LeaderEpoch, added: s.isAdded(o.Partition)}
+	s.resolved[o.Partition] = position{offset: o.Offset, epoch: o.LeaderEpoch, chosen: true}
 	s.stored[o.Partition] = false
 	t.mu.Unlock()
-	t.storeOwned(ctx, []strategy.TopicPartition{o.TopicPartition})
+	if len(t.Due(parts)) == 0 {
+		return
+	}
+	f, err := t.fetchPartitions(ctx, parts)
+	if err == nil { // otherwise Flush tries again
+		_ = t.storeOwned(ctx, f, parts)
+	}
 }
 
 // Began records the start that the reader of an owned partition has resolved.
@@ -148,22 +159,4 @@ func (t *Tracker) Began(p strategy.TopicPartition, offset int64, leaderEpoch int
 	if t.storesLocked(s, p.Partition) {
 		t.opts.Topics.RefreshSoon() // a refresh ends with Flush
 	}
-}
-
-// Flush stores the starts of owned partitions that Resolve could not store, or
-// did not because the application had not committed yet.
-func (t *Tracker) Flush(ctx context.Context, parts []strategy.TopicPartition) {
-	if !t.Active() {
-		return
-	}
-	parts = t.filter(parts, func(s *topic, p strategy.TopicPartition) bool {
-		_, resolved := s.resolved[p.Partition]
-		return resolved && !s.stored[p.Partition] && !t.delivering[p]
-	})
-	f, err := t.fetch(ctx, topics.NamesOf(parts))
-	if err != nil {
-		t.opts.Log.Debug("checking for unstored starts failed", "error", err)
-		return
-	}
-	t.storeOwned(ctx, f.vacantOf(parts))
 }

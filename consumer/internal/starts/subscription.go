@@ -2,11 +2,13 @@ package starts
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -19,7 +21,7 @@ const RefreshTimeout = 5 * time.Second
 // that writes to such a topic then writes after its start, whichever member
 // gets it. [Tracker.Resolve] repeats whatever fails here.
 func (t *Tracker) Refresh(ctx context.Context) {
-	if !t.Active() {
+	if !t.StoresOverrides() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, RefreshTimeout)
@@ -29,6 +31,9 @@ func (t *Tracker) Refresh(ctx context.Context) {
 	vacant := t.filter(t.Check(ctx, names), func(s *topic, p strategy.TopicPartition) bool {
 		return !s.isAdded(p.Partition) && t.storesLocked(s, p.Partition)
 	})
+	if len(t.Unchecked(names)) > 0 {
+		t.opts.Topics.RefreshSoon()
+	}
 	t.lookUp(ctx, vacant, RefreshTimeout)
 	if t.opts.Waiting() {
 		var unstarted []string
@@ -37,35 +42,68 @@ func (t *Tracker) Refresh(ctx context.Context) {
 		}
 		_, _ = t.fetch(ctx, unstarted) // the member reports a wait that does not end
 	}
-	t.Flush(ctx, slices.Collect(callbacks.Each(t.opts.Owned())))
+	_ = t.Flush(ctx, slices.Collect(callbacks.Each(t.opts.Owned()))) // a revocation reports what stays unstored
 }
 
 // forgetOthers drops the state of all topics but the given, sorted ones.
 func (t *Tracker) forgetOthers(names []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	maps.DeleteFunc(t.topics, func(name string, s *topic) bool {
+	maps.DeleteFunc(t.topics, func(name string, _ *topic) bool {
 		_, subscribed := slices.BinarySearch(names, name)
-		return !subscribed && len(s.storing) == 0
+		return !subscribed
 	})
 }
 
-// Check fetches the group's offsets of topics that are new to the member or
-// whose growth is unrecorded, and returns the partitions without an offset. It
-// must come before other members that are starting can commit. After a failure,
-// the next call tries again.
+// Check fetches the group's offsets of the topics that may have partitions without
+// one, and returns those partitions. After a failure, the next call tries again.
 func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPartition {
 	if !t.Active() {
 		return nil
 	}
+	var open []string
+	var unasked []*topic
 	t.mu.Lock()
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+	for _, name := range names {
 		s := t.topicLocked(name)
-		return s.checked && !s.grewUnrecorded() || s.baseline == nil
-	})
+		if !s.asked {
+			unasked = append(unasked, s)
+		}
+		incomplete := t.mayGuess() && len(s.unstored()) > 0
+		if s.baseline != nil && (!s.checked || incomplete || s.grewUnrecorded()) {
+			open = append(open, name)
+		}
+	}
 	t.mu.Unlock()
-	f, _ := t.fetch(ctx, names)
+	f, err := t.fetch(ctx, open)
+	if errors.Is(err, groupclient.ErrUnanswered) {
+		if len(t.Unchecked(open)) > 0 && !errors.Is(err, context.Canceled) {
+			t.failures.Warn(t.opts.Log, "fetching committed offsets failed; subscribing once that succeeds",
+				"topics", len(open), "error", err)
+		}
+		return nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, s := range unasked {
+		s.asked = true // an assignment reports a refusal, and other topics need not wait for its end
+	}
 	return slices.SortedFunc(maps.Keys(f.vacant), strategy.TopicPartition.Compare)
+}
+
+// Unchecked returns the topics to which the member must not subscribe yet,
+// because [Tracker.Check] has had no response for them. A topic that the member
+// saw appear needs no check.
+func (t *Tracker) Unchecked(names []string) []string {
+	if !t.mayGuess() {
+		return nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		s := t.topicLocked(name)
+		return s.asked || s.checked || s.firstSeen == 0
+	})
 }
 
 // Unstarted has the fields of membership.Unstarted.
@@ -73,6 +111,7 @@ type Unstarted struct {
 	Topic        string
 	Partitions   []strategy.TopicPartition
 	NeedsOffsets bool
+	Guessed      bool
 }
 
 // Unstarted returns the partitions whose start a running member may know better
@@ -85,12 +124,13 @@ func (t *Tracker) Unstarted() (list []Unstarted) {
 	defer t.mu.Unlock()
 	for _, name := range t.opts.Topics.Subscribed() {
 		s := t.topicLocked(name)
-		parts := slices.DeleteFunc(s.unstored(0), func(p strategy.TopicPartition) bool {
+		parts := slices.DeleteFunc(s.unstored(), func(p strategy.TopicPartition) bool {
 			return p.Partition >= s.firstKnown
 		})
 		if len(parts) > 0 {
 			list = append(list, Unstarted{
-				Topic: name, Partitions: parts, NeedsOffsets: !t.opts.Manual && !s.recorded(),
+				Topic: name, Partitions: parts, Guessed: s.guessing,
+				NeedsOffsets: s.guessing || !t.opts.Manual && !s.recorded(),
 			})
 		}
 	}

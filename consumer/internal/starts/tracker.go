@@ -1,16 +1,3 @@
-// Package starts decides where a partition without a committed offset starts.
-//
-// The rule is that a group resolves each start once, and stores it as an
-// ordinary offset before it delivers a record. The configured start applies to
-// the partitions that a topic had when the group subscribed. An added partition
-// starts at its first offset.
-//
-// An application that commits by itself may never commit, and then expects the
-// configured start after each restart. That start is therefore stored only once
-// the application has committed an offset of the topic.
-//
-// A member that stands in for Sarama's consumer group differs in two ways; see
-// [Options.LikeSarama].
 package starts
 
 import (
@@ -22,6 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -36,6 +24,9 @@ type CommitFunc func(context.Context, []wire.Offset) ([]wire.Code, error)
 type Options struct {
 	Start  callbacks.Start
 	Manual bool // the application decides whether offsets are committed
+	// Transactional means that transactions take the place of automatic commits.
+	// A start that the application sets is then stored as a commit.
+	Transactional bool
 	// LikeSarama counts a partition as added only if a member saw it appear. It
 	// also leaves the lookup of a log's end to the reader, which then calls
 	// [Tracker.Began].
@@ -44,14 +35,19 @@ type Options struct {
 	Sarama *sarama.Config
 	Topics *topics.Watcher
 	Group  *groupclient.Client
+	Guard  *commitguard.Guard
 	Log    *slog.Logger
 
 	// Commit commits the starts of partitions that the member owns, or that a
 	// [Reserve] function has returned. It returns when the member ends, at the
 	// latest.
 	Commit CommitFunc
+	// Failed reports the starts that the coordinator has refused.
+	Failed func(map[strategy.TopicPartition]error)
 	// Waiting reports whether the member waits for other members to store starts.
 	Waiting func() bool
+	// Names formats partitions for the log.
+	Names func([]strategy.TopicPartitions) string
 	// Owned returns the member's partitions.
 	Owned func() []strategy.TopicPartitions
 }
@@ -60,31 +56,36 @@ type Options struct {
 // for concurrent use. It takes the topic watcher's lock while it holds its own.
 type Tracker struct {
 	opts     Options
-	refusals wait.LogLimit
+	failures wait.LogLimit
 
-	mu         sync.Mutex
-	topics     map[string]*topic
-	delivering map[strategy.TopicPartition]bool
+	mu     sync.Mutex
+	topics map[string]*topic
 }
 
 // New returns a tracker, without sending a request.
 func New(opts Options) *Tracker {
-	return &Tracker{opts: opts, topics: map[string]*topic{}, delivering: map[strategy.TopicPartition]bool{}}
+	return &Tracker{opts: opts, topics: map[string]*topic{}}
 }
 
 // Active reports whether starts must be stored. The earliest record is the same
 // start for every member, and for added partitions too.
 func (t *Tracker) Active() bool { return t.opts.Start.From != callbacks.FromEarliest }
 
+// mayGuess reports whether commits can make other partitions count as added. A
+// timestamp selects the right records of an added partition too.
+func (t *Tracker) mayGuess() bool {
+	return t.Active() && t.opts.Start.From != callbacks.FromTimestamp && !t.opts.LikeSarama
+}
+
 // Default returns the unresolved start of a partition.
 func (t *Tracker) Default(p strategy.TopicPartition) callbacks.Start {
 	if !t.Active() {
-		return earliest.Start
+		return t.opts.Start
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.topicLocked(p.Topic).isAdded(p.Partition) {
-		return earliest.Start
+		return callbacks.Start{From: callbacks.FromEarliest}
 	}
 	return t.opts.Start
 }
@@ -97,6 +98,7 @@ type topic struct {
 
 	firstSeen  int32 // the first partition that this member saw appear
 	firstKnown int32 // the first partition that any member has named as added
+	asked      bool  // the coordinator has responded to a fetch of the offsets, if only with a refusal
 	checked    bool  // the group's offsets were fetched at least once
 	tagged     bool  // the topic has a stored start or a marker
 	committed  bool  // the topic has offsets other than stored starts
@@ -106,7 +108,6 @@ type topic struct {
 	guessing bool
 
 	stored   map[int32]bool     // partitions that have an offset
-	storing  map[int32]bool     // partitions whose start is being committed
 	resolved map[int32]position // starts that this member has looked up
 }
 
@@ -122,7 +123,7 @@ func (t *Tracker) topicLocked(name string) *topic {
 		}
 		s = &topic{
 			baseline: baseline, firstSeen: first, firstKnown: first,
-			stored: map[int32]bool{}, storing: map[int32]bool{}, resolved: map[int32]position{},
+			stored: map[int32]bool{}, resolved: map[int32]position{},
 		}
 		t.topics[name] = s
 	}
@@ -148,9 +149,9 @@ func (s *topic) isGuess(partition int32) bool { return s.guessing && partition <
 // partitions were added.
 func (s *topic) recorded() bool { return s.committed || s.tagged }
 
-// unstored returns the partitions from a number on that have no offset.
-func (s *topic) unstored(from int32) (parts []strategy.TopicPartition) {
-	for n := from; n < s.Partitions; n++ {
+// unstored returns the partitions that have no offset.
+func (s *topic) unstored() (parts []strategy.TopicPartition) {
+	for n := range s.Partitions {
 		if !s.stored[n] {
 			parts = append(parts, strategy.TopicPartition{Topic: s.Name, Partition: n})
 		}

@@ -1,6 +1,8 @@
 package supervisor
 
 import (
+	"sync/atomic"
+
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
@@ -26,6 +28,7 @@ type Dispatcher struct {
 	// partition table is locked while a worker is created.
 	feed       *feed
 	dispatched bool
+	delivered  atomic.Int64 // the offset after the last record that ConsumeClaim received, or 0
 }
 
 // Dispatcher returns a worker's dispatcher. The read callback must remove some
@@ -78,6 +81,14 @@ func (d *Dispatcher) Dispatch(b *fetch.Batch) bool {
 	return !d.stopped()
 }
 
+// Delivered implements [partition.MarkedDispatcher].
+func (d *Dispatcher) Delivered() int64 {
+	if next := d.delivered.Load(); next > 0 {
+		return next
+	}
+	return none
+}
+
 func (d *Dispatcher) stopped() bool { return d.worker.Stopped() || d.worker.Reading.Err() != nil }
 
 // offer sends the record to the current ConsumeClaim call, and reports whether
@@ -105,6 +116,7 @@ func (d *Dispatcher) offer(record Record) bool {
 	}
 	f.position = partition.AtOffset(record.Offset + 1)
 	f.taken.Store(record.Offset)
+	d.delivered.Store(record.Offset + 1)
 	f.timer.took(record.Offset)
 	c := a.claim
 	if failed := c.failedAt.Load(); failed != nil && record.Offset > *failed {

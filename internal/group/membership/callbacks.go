@@ -229,7 +229,7 @@ func (m *member) released() bool {
 		return false
 	}
 	for _, c := range m.commits.pending {
-		for i, o := range c.offsets {
+		for i, o := range c.Offsets {
 			if c.open[i] && !m.assigned.has(o.TopicPartition) {
 				return false
 			}

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -24,14 +25,12 @@ type commitState struct {
 // A commit tracks one [Commit] input. The application gets an [Answer] once
 // every offset in the commit has succeeded or failed.
 type commit struct {
-	id      uint64
+	Commit
 	number  uint64 // sequence number
-	rewind  bool
-	starts  bool
-	offsets []wire.Offset
 	codes   []wire.Code
 	open    []bool
-	left    int // number of offsets that have no result yet
+	left    int             // number of offsets that have no result yet
+	ignored map[int]Ignored // by index; the offsets that an earlier, higher one replaces
 }
 
 func (c *commit) settle(i int, code wire.Code) {
@@ -39,19 +38,40 @@ func (c *commit) settle(i int, code wire.Code) {
 	c.left--
 }
 
+// ignore notes that an earlier commit of a higher offset replaces offset i.
+func (c *commit) ignore(i int, committed int64) {
+	o := c.Offsets[i]
+	if !c.Explicit || o.Offset == committed {
+		return
+	}
+	if c.ignored == nil {
+		c.ignored = map[int]Ignored{}
+	}
+	c.ignored[i] = Ignored{Partition: o.TopicPartition, Offset: o.Offset, Committed: committed}
+}
+
+// adds reports whether offset i stores anything beyond an earlier offset.
+func (c *commit) adds(i int, earlier wire.Offset) bool {
+	o := c.Offsets[i]
+	return o.Offset > earlier.Offset || o.Offset == earlier.Offset && c.Explicit && o.Metadata != earlier.Metadata
+}
+
 // handleCommitInput queues a commit. It rejects partitions that the member does
 // not own.
 func (m *member) handleCommitInput(in Commit) {
 	m.commits.asked++
-	c := &commit{id: in.ID, number: m.commits.asked, rewind: in.Rewind, starts: in.Starts, offsets: in.Offsets,
+	c := &commit{Commit: in, number: m.commits.asked,
 		codes: make([]wire.Code, len(in.Offsets)), open: make([]bool, len(in.Offsets)), left: len(in.Offsets)}
 	for i, o := range in.Offsets {
 		if c.open[i] = m.owns(o.TopicPartition) || m.linger.reserved.has(o.TopicPartition); !c.open[i] {
 			c.settle(i, wire.UnknownMemberID)
 		}
+		if in.Renewal && m.commits.high[o.TopicPartition].Offset != o.Offset {
+			delete(m.commits.high, o.TopicPartition) // a transaction has replaced it, so it must not be repaired
+		}
 	}
 	if c.left == 0 {
-		m.out.Answers = append(m.out.Answers, Answer{ID: c.id, Codes: c.codes})
+		m.out.Answers = append(m.out.Answers, Answer{ID: c.ID, Codes: c.codes})
 		return
 	}
 	m.commits.pending = append(m.commits.pending, c)
@@ -70,7 +90,7 @@ func (m *member) failAttempt(upTo uint64, code wire.Code) {
 		return
 	}
 	for _, c := range m.commits.pending {
-		for i := range c.offsets {
+		for i := range c.Offsets {
 			if c.open[i] && c.number <= upTo {
 				c.settle(i, code)
 			}
@@ -102,8 +122,8 @@ func (m *member) owns(p strategy.TopicPartition) bool {
 // settleWhere completes the selected pending offsets with the given code.
 func (m *member) settleWhere(code wire.Code, which func(o *wire.Offset) bool) {
 	for _, c := range m.commits.pending {
-		for i := range c.offsets {
-			if c.open[i] && which(&c.offsets[i]) {
+		for i := range c.Offsets {
+			if c.open[i] && which(&c.Offsets[i]) {
 				c.settle(i, code)
 			}
 		}
@@ -125,7 +145,12 @@ func (m *member) answerCommits() {
 		if c.left > 0 {
 			return false
 		}
-		m.out.Answers = append(m.out.Answers, Answer{ID: c.id, Codes: c.codes})
+		m.out.Answers = append(m.out.Answers, Answer{ID: c.ID, Codes: c.codes})
+		for _, i := range slices.Sorted(maps.Keys(c.ignored)) {
+			if c.codes[i] == wire.None {
+				m.out.Ignored = append(m.out.Ignored, c.ignored[i])
+			}
+		}
 		return true
 	})
 }
@@ -139,10 +164,11 @@ func (m *member) pumpCommits() {
 		m.endReservation()
 	}
 	idle := len(m.commits.pending) == 0 && !m.repairDue()
-	if idle || m.inFlight[slotCommit] != nil || m.now < m.commits.sendAt || m.node < 0 {
+	if idle || m.inFlight[slotCommit] != nil {
 		return
 	}
-	if _, _, may := m.Identity(); !may {
+	if _, _, may := m.Identity(); !may || m.now < m.commits.sendAt || m.node < 0 {
+		m.failRenewals()
 		return
 	}
 	due := m.due()
@@ -171,16 +197,30 @@ func (m *member) pumpCommits() {
 	f.upTo, f.due = m.commits.asked, due
 }
 
+// failRenewals fails the pending renewals, because the application's
+// transactions wait for them.
+func (m *member) failRenewals() {
+	for _, c := range m.commits.pending {
+		for i := 0; c.Renewal && i < len(c.open); i++ {
+			if c.open[i] {
+				c.settle(i, wire.NetworkException)
+			}
+		}
+	}
+	m.answerCommits()
+}
+
 // A dueOffset is the next offset to commit for a partition.
 type dueOffset struct {
 	wire.Offset
-	rewind bool   // the offset may be lower than the stored one
-	start  bool   // see [Commit.Starts]
-	since  uint64 // sequence number of the partition's oldest pending commit
+	rewind  bool   // the offset may be lower than the stored one
+	start   bool   // see [Commit.Starts]
+	renewal bool   // see [Commit.Renewal]
+	since   uint64 // sequence number of the partition's oldest pending commit
 }
 
 // due returns each partition's highest pending offset since the last commit
-// with [Commit.Rewind] set. An offset that does not exceed the committed offset
+// with [Commit.Rewind] set. An offset that adds nothing to the committed one
 // succeeds at once, without a request.
 func (m *member) due() map[strategy.TopicPartition]dueOffset {
 	most := 0
@@ -189,28 +229,29 @@ func (m *member) due() map[strategy.TopicPartition]dueOffset {
 	}
 	due := make(map[strategy.TopicPartition]dueOffset, most)
 	for _, c := range m.commits.pending {
-		for i, o := range c.offsets {
+		for i, o := range c.Offsets {
 			if !c.open[i] {
 				continue
 			}
 			d, asked := due[o.TopicPartition]
 			high, stored := m.commits.high[o.TopicPartition]
-			since := cmp.Or(d.since, c.number)
+			next := dueOffset{Offset: o, start: c.Starts, renewal: c.Renewal, since: cmp.Or(d.since, c.number)}
+			queued := asked && !d.start && !d.renewal
 			switch {
-			case c.starts && stored:
+			case c.Starts && stored:
 				c.settle(i, wire.None)
-			case c.starts && asked: // this offset gets the result of d
-			case c.rewind:
-				due[o.TopicPartition] = dueOffset{Offset: o, rewind: true, since: since}
-			case c.starts || d.start:
-				due[o.TopicPartition] = dueOffset{Offset: o, start: c.starts, since: since}
-			case asked && o.Offset < d.Offset.Offset: // this offset gets the result of the higher offset d
-			case asked:
-				due[o.TopicPartition] = dueOffset{Offset: o, rewind: d.rewind, since: since}
-			case stored && o.Offset <= high.Offset:
+			case (c.Starts || c.Renewal) && asked: // this offset gets the result of d
+			case c.Starts || c.Renewal || c.Rewind:
+				next.rewind = c.Rewind
+				due[o.TopicPartition] = next
+			case queued && !c.adds(i, d.Offset): // this offset gets the result of d
+				c.ignore(i, d.Offset.Offset)
+			case !queued && stored && !c.adds(i, high):
+				c.ignore(i, high.Offset)
 				c.settle(i, wire.None)
 			default:
-				due[o.TopicPartition] = dueOffset{Offset: o, since: since}
+				next.rewind = d.rewind
+				due[o.TopicPartition] = next
 			}
 		}
 	}
@@ -249,8 +290,8 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 		if c.number > f.upTo {
 			break
 		}
-		for i := range c.offsets {
-			if code, ok := final[c.offsets[i].TopicPartition]; ok && c.open[i] {
+		for i := range c.Offsets {
+			if code, ok := final[c.Offsets[i].TopicPartition]; ok && c.open[i] {
 				c.settle(i, code)
 			}
 		}
@@ -271,10 +312,10 @@ func (m *member) committed(f *inFlightRequest, codes []wire.Code) wire.Code {
 // recordResult updates m.commits with an offset's final result.
 func (m *member) recordResult(f *inFlightRequest, o wire.Offset, code wire.Code) {
 	p := o.TopicPartition
-	if f.lost.has(p) || f.due[p].start {
+	if f.lost.has(p) || f.due[p].start || f.due[p].renewal {
 		return
 	}
-	if high, ok := m.commits.high[p]; code == wire.None && (!ok || o.Offset > high.Offset || f.due[p].rewind) {
+	if high, ok := m.commits.high[p]; code == wire.None && (!ok || o.Offset >= high.Offset || f.due[p].rewind) {
 		m.commits.high[p] = o
 	}
 	if f.sent >= m.commits.repairAt {
@@ -287,7 +328,7 @@ func (m *member) recordResult(f *inFlightRequest, o wire.Offset, code wire.Code)
 func (m *member) committing() (s set) {
 	for _, c := range m.commits.pending {
 		var open set
-		for i, o := range c.offsets {
+		for i, o := range c.Offsets {
 			if c.open[i] && !m.lost.has(o.TopicPartition) && !m.refused.has(o.TopicPartition) {
 				open = append(open, o.TopicPartition)
 			}

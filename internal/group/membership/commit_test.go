@@ -272,3 +272,73 @@ func TestNoDoubtOfAPreviousInstance(t *testing.T) {
 		t.Errorf("in doubt: %v", r.m.commits.doubtful)
 	}
 }
+
+// sentOffsets returns the offsets of the commit request in the last output.
+func (r *rig) sentOffsets() []wire.Offset {
+	for _, request := range r.out.Requests {
+		if c, ok := request.Body.(wire.Commit); ok {
+			return c.Offsets
+		}
+	}
+	return nil
+}
+
+func offsetOf(n int64, metadata string) []wire.Offset {
+	return []wire.Offset{{TopicPartition: at(0), Offset: n, Metadata: metadata}}
+}
+
+// While offset 5 is being stored, two more commits are queued.
+func TestQueuedCommitsOfOnePartition(t *testing.T) {
+	explicit := func(n int64, metadata string) Commit { return Commit{Offsets: offsetOf(n, metadata), Explicit: true} }
+	automatic := func(n int64) Commit { return Commit{Offsets: offsetOf(n, "")} }
+	renewal := Commit{Offsets: offsetOf(5, ""), Renewal: true}
+	for name, c := range map[string]struct {
+		first, second Commit
+		want          []wire.Offset
+		ignored       int
+	}{
+		"new metadata":                {explicit(5, "a"), automatic(5), offsetOf(5, "a"), 0},
+		"the last metadata":           {explicit(6, "a"), explicit(6, "b"), offsetOf(6, "b"), 0},
+		"nothing new":                 {explicit(5, ""), automatic(4), nil, 0},
+		"below the stored offset":     {explicit(4, "a"), automatic(5), nil, 1},
+		"below a queued offset":       {automatic(7), explicit(6, "a"), offsetOf(7, ""), 1},
+		"a renewal, then a commit":    {renewal, automatic(6), offsetOf(6, ""), 0},
+		"a commit, then a renewal":    {automatic(6), renewal, offsetOf(6, ""), 0},
+		"a renewal, then a lower one": {renewal, explicit(4, ""), offsetOf(5, ""), 1},
+	} {
+		r := newRig(t, Config{})
+		r.stable()
+		r.commit(1, 0, 5)
+		request := r.out.Requests[0].ID
+		c.first.ID, c.second.ID = 2, 3
+		r.step(c.first)
+		r.step(c.second)
+		r.step(Replied{ID: request, Body: wire.CommitReply{Codes: []wire.Code{wire.None}}})
+		got, ignored := r.sentOffsets(), len(r.out.Ignored)
+		if got != nil {
+			r.reply(wire.CommitReply{Codes: []wire.Code{wire.None}})
+			ignored += len(r.out.Ignored)
+		}
+		if !slices.Equal(got, c.want) || ignored != c.ignored || len(r.m.commits.pending) > 0 {
+			t.Errorf("%s: sends %v and ignores %d, want %v and %d", name, got, ignored, c.want, c.ignored)
+		}
+	}
+}
+
+// A renewal is not retried. Its repair must not undo a transaction either, which
+// has replaced the member's own last commit.
+func TestRenewalWithoutResponse(t *testing.T) {
+	r := newRig(t, Config{Heartbeat: 90 * time.Second, Session: 100 * time.Second})
+	r.stable()
+	r.commit(1, 0, 5)
+	r.reply(wire.CommitReply{Codes: []wire.Code{wire.None}})
+	r.step(Commit{ID: 2, Offsets: offsetOf(9, ""), Renewal: true})
+	r.step(Disconnected{Lane: Offsets})
+	if len(r.out.Answers) != 1 || r.out.Answers[0].Codes[0] != wire.NetworkException {
+		t.Fatalf("got %q, want the renewal to fail", DescribeOutput(&r.out))
+	}
+	r.beat()
+	if got := r.sentOffsets(); got != nil {
+		t.Errorf("sends %v, want no commit", got)
+	}
+}

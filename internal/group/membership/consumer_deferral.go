@@ -19,6 +19,9 @@ type Unstarted struct {
 	// NeedsOffsets is true if only their offsets end the wait. Otherwise it is
 	// enough that other members own the partitions.
 	NeedsOffsets bool
+	// Guessed is true if the member would otherwise start the partitions at their
+	// beginning. A wait in vain then skips no record.
+	Guessed bool
 }
 
 // A deferral delays a new member's subscription to the topics in
@@ -87,6 +90,8 @@ func (m *ConsumerMachine) describedForDeferral(r *wire.ConsumerDescribeReply) {
 		return
 	case r.Code == wire.None || r.Code == wire.GroupIDNotFound:
 		m.narrowDeferral(r)
+	case m.cfg.InstanceID != "": // the member may own partitions, which a wait would cost it
+		m.deferred.topics = nil
 	}
 	m.continueDeferral()
 }
@@ -94,14 +99,21 @@ func (m *ConsumerMachine) describedForDeferral(r *wire.ConsumerDescribeReply) {
 // narrowDeferral keeps a topic deferred only if a running member may have yet to
 // start it. The response does not show members' patterns, so they are assumed
 // to equal this member's pattern. A member that is shutting down shows no
-// subscription, so it counts as subscribed to every topic.
+// subscription, so it counts as subscribed to every topic. A restarted static
+// member does not defer the topics of its own partitions, or it would lose them.
 func (m *ConsumerMachine) narrowDeferral(r *wire.ConsumerDescribeReply) {
 	d := &m.deferred
 	subscribed, parting := map[string]bool{}, false
 	var owned []wire.TopicPartitions
+	kept := map[string]bool{}
 	for _, other := range r.Members {
 		if other.ID == m.memberID {
 			continue
+		}
+		if m.cfg.InstanceID != "" && other.InstanceID == m.cfg.InstanceID {
+			for _, p := range m.byName(byID(other.Owned)) {
+				kept[p.Topic] = true
+			}
 		}
 		owned = append(owned, other.Owned...)
 		if other.Epoch != wire.StaticLeaveEpoch {
@@ -117,8 +129,11 @@ func (m *ConsumerMachine) narrowDeferral(r *wire.ConsumerDescribeReply) {
 	d.topics = slices.DeleteFunc(d.topics, func(t string) bool {
 		u := d.unstarted[t]
 		alone := !subscribed[t] && !parting
-		if u.NeedsOffsets { // if the others vanish during the wait, its end reports that
-			return alone && d.until == 0
+		switch {
+		case kept[t]:
+			return true
+		case u.NeedsOffsets: // if the others vanish during the wait, its end reports that
+			return alone && (d.until == 0 || u.Guessed)
 		}
 		return alone || len(set(u.Partitions).minus(named)) == 0
 	})
@@ -141,6 +156,7 @@ func (m *ConsumerMachine) followDeferral() {
 	switch d := &m.deferred; {
 	case d.until == 0:
 	case len(d.topics) == 0 || m.now >= d.until:
+		d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return d.unstarted[t].Guessed })
 		if len(d.topics) > 0 {
 			m.out.Trouble = append(m.out.Trouble, fmt.Errorf("no member has started all partitions of topics %v "+
 				"within %v; records may be skipped if the topics are new to the group", d.topics, maxDeferral))

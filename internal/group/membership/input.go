@@ -116,9 +116,15 @@ type Commit struct {
 	ID      uint64
 	Offsets []wire.Offset
 	Rewind  bool // store the offsets even if they are lower than the stored ones
+	// Explicit marks the application's own commit. It is also stored if only its
+	// metadata is new, and [Output.Ignored] reports an offset that is too low.
+	Explicit bool
 	// Starts marks start offsets. Any other commit of the member takes their
 	// place, even one of a lower offset, and they are never sent again.
 	Starts bool
+	// Renewal marks offsets that the coordinator has just returned. Any other
+	// commit takes their place. They fail rather than wait for a retry.
+	Renewal bool
 }
 
 // Rejoin asks for a rebalance.

@@ -28,6 +28,7 @@ type Output struct {
 	// Answers holds commit results. Each [Commit] input gets exactly one
 	// result.
 	Answers []Answer
+	Ignored []Ignored // offsets in Answers that succeeded without being stored
 
 	// Assigned reports a new assignment to observers. Only callbacks change the
 	// application's partitions.
@@ -203,6 +204,13 @@ type Assigned struct {
 type Answer struct {
 	ID    uint64
 	Codes []wire.Code
+}
+
+// Ignored describes an offset of a [Commit] with Explicit set, which was lower
+// than one that the member had committed before.
+type Ignored struct {
+	Partition         strategy.TopicPartition
+	Offset, Committed int64
 }
 
 // An End describes how the membership ended.

@@ -2,6 +2,7 @@ package faultsim
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/membership"
@@ -13,6 +14,7 @@ type application struct {
 	p         *Process
 	positions map[strategy.TopicPartition]int64
 	of        map[strategy.TopicPartition][16]byte // each partition's topic id when it was assigned
+	postponed map[strategy.TopicPartition]bool     // assigned, but the topic does not exist
 	delivered map[strategy.TopicPartition]bool
 	running   *membership.Callback
 	commits   uint64
@@ -37,6 +39,7 @@ var errAssign = errors.New("cannot take the partitions over")
 func (a *application) init(p *Process) {
 	a.p = p
 	a.positions, a.delivered, a.waiting = map[strategy.TopicPartition]int64{}, map[strategy.TopicPartition]bool{}, map[uint64]func(){}
+	a.postponed = map[strategy.TopicPartition]bool{}
 	a.of = map[strategy.TopicPartition][16]byte{}
 	a.asked, a.confirmed, a.rewinds = map[uint64]membership.Commit{}, map[strategy.TopicPartition]int64{}, map[strategy.TopicPartition]rewind{}
 }
@@ -81,9 +84,7 @@ func (a *application) call(c membership.Callback) {
 	a.running = &c
 	if c.Kind == membership.Assign {
 		for _, tp := range c.Partitions {
-			a.positions[tp] = w.offsets.at(w, tp)
-			a.of[tp] = a.p.topicID(tp.Topic)
-			delete(a.confirmed, tp)
+			a.begin(tp)
 		}
 	}
 	takes := max(a.p.spec.Callback, time.Millisecond)
@@ -100,6 +101,26 @@ func (a *application) call(c membership.Callback) {
 			done()
 		})
 	})
+}
+
+// begin takes a partition over. Like the consumer, it postpones one that neither
+// the process's metadata nor a refresh has.
+func (a *application) begin(tp strategy.TopicPartition) {
+	w := a.p.w
+	has := func(t membership.TopicCount) bool { return t.Topic == tp.Topic && tp.Partition < t.Partitions }
+	a.postponed[tp] = !slices.ContainsFunc(a.p.knows, has) && !slices.ContainsFunc(w.counts(), has)
+	a.positions[tp] = w.offsets.at(w, tp)
+	a.of[tp] = a.p.topicID(tp.Topic)
+	delete(a.confirmed, tp)
+}
+
+// resume tries the postponed partitions again, after a metadata refresh.
+func (a *application) resume() {
+	for tp, postponed := range a.postponed {
+		if postponed {
+			a.begin(tp)
+		}
+	}
 }
 
 func (a *application) done(c membership.Callback) {
@@ -126,7 +147,7 @@ func (a *application) work() {
 	w := a.p.w
 	var list []strategy.TopicPartition
 	for _, tp := range a.p.Machine.Owned() {
-		if a.delivered[tp] {
+		if a.delivered[tp] && !a.postponed[tp] {
 			a.positions[tp]++
 			list = append(list, tp)
 		}

@@ -368,6 +368,8 @@ func (g *ConsumerGroup) mayCommit(id string, epoch int32, p partitionID) wire.Co
 	switch h := g.holders[p]; {
 	case g.epoch == 0:
 		return wire.GroupIDNotFound
+	case epoch < 0 && len(g.members) == 0: // an empty group accepts commits from outside
+		return wire.None
 	case !known:
 		return wire.UnknownMemberID
 	case epoch == m.epoch, !g.cfg.Kafka40 && epoch < m.epoch && h.member == id && epoch >= h.since:

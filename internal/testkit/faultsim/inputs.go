@@ -40,6 +40,7 @@ func (p *Process) match() {
 		}
 	}
 	p.topics, p.knows = topics, p.w.counts()
+	p.app.resume()
 	p.step(membership.Subscribe{Topics: topics, Gone: gone, Known: append([]membership.TopicCount{}, p.knows...)})
 }
 
@@ -50,6 +51,7 @@ func (p *Process) look() {
 		return
 	}
 	p.knows = p.w.counts()
+	p.app.resume()
 	p.step(membership.Metadata{Topics: p.knows})
 }
 

@@ -1,0 +1,249 @@
+package brokerfaults_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+)
+
+// failOffsetFetch makes a client's OffsetFetch fail for a while, after a delay.
+func failOffsetFetch(after, lasts time.Duration) func(*sim.Client) {
+	return func(n *sim.Client) {
+		if after == 0 {
+			n.FailOffsetFetch(true)
+		}
+		time.AfterFunc(after, func() { n.FailOffsetFetch(true) })
+		time.AfterFunc(after+lasts, func() { n.FailOffsetFetch(false) })
+	}
+}
+
+// withLongHistory runs a test in each kind of group. Its members start at the
+// latest offset of six partitions, and must not handle their history.
+func withLongHistory(t *testing.T, test func(w *world, s setup)) {
+	for kind, cfg := range map[string]consumer.Config{
+		"classic": {}, "allow": {Conversion: consumer.ConversionAllow}, "consumer": brokerAssigned,
+	} {
+		t.Run(kind, func(t *testing.T) {
+			simulate(t, sim.Options{}, func(w *world) {
+				w.CreateTopic(orders, 6)
+				old := w.produceAll(6, 10)
+				cfg.Start = latest
+				test(w, setup{config: cfg})
+				w.expectHandled(time.Minute, w.produceAll(6, 1))
+				w.expectSkipped(old)
+			})
+		})
+	}
+}
+
+func TestSlowFirstStartReadsNoHistory(t *testing.T) {
+	for _, lasts := range []time.Duration{8 * time.Second, 45 * time.Second} {
+		for slow := range 2 {
+			t.Run(fmt.Sprint(lasts, "/", slow), func(t *testing.T) {
+				withLongHistory(t, func(w *world, s setup) {
+					for n := range 3 {
+						s.wired = nil
+						if n == slow {
+							s.wired = failOffsetFetch(0, lasts)
+						}
+						w.start(s)
+					}
+					time.Sleep(lasts + 10*time.Second)
+				})
+			})
+		}
+	}
+}
+
+// startHalf starts two members. The first has joined when its OffsetFetch begins
+// to fail, so only the second's partitions get offsets.
+func startHalf(w *world, s setup, lasts time.Duration) (slow, healthy *app) {
+	s.wired = func(n *sim.Client) { n.Delay(kmsg.ConsumerGroupHeartbeat, time.Second/10) }
+	slow = w.start(s)
+	failOffsetFetch(0, lasts)(slow.network)
+	healthy = w.start(s)
+	time.Sleep(45 * time.Second)
+	return slow, healthy
+}
+
+func TestNewcomerFindsHalfOfTheStarts(t *testing.T) {
+	withLongHistory(t, func(w *world, s setup) {
+		startHalf(w, s, 65*time.Second)
+		w.start(s)
+		time.Sleep(time.Minute)
+	})
+}
+
+func TestGroupStopsWithHalfOfTheStarts(t *testing.T) {
+	withLongHistory(t, func(w *world, s setup) {
+		s.config.HandOver.Off = true
+		slow, healthy := startHalf(w, s, time.Hour)
+		slow.close() // it reports the starts that it could not store
+		healthy.stop()
+		time.Sleep(time.Minute)
+		w.startAndWait(s)
+	})
+}
+
+func TestSlowSubscribeReadsNoHistory(t *testing.T) {
+	withLongHistory(t, func(w *world, s setup) {
+		w.CreateTopic("refunds", 2)
+		s.config.Topics = []string{"refunds"}
+		members := []*app{w.start(s), w.start(s)}
+		time.Sleep(10 * time.Second)
+		failOffsetFetch(0, 20*time.Second)(members[0].network)
+		for _, a := range members {
+			w.must(a.consumer.Subscribe([]string{"refunds"}, consumer.Pattern{Match: []string{"ord.*"}}))
+		}
+		time.Sleep(time.Minute)
+	})
+}
+
+func TestStaticMemberKeepsPartitionsOfGrownTopic(t *testing.T) {
+	withHistory(t, []api{viaRun, viaTransact}, func(w *world, s setup) {
+		w.start(s)
+		s.config.InstanceID = "pod"
+		static := w.start(s)
+		time.Sleep(20 * time.Second)
+		static.stop()
+		ids := growAndWrite(w)
+		var log logText
+		s.config.Logger = log.logger()
+		static = w.start(s)
+		time.Sleep(time.Second / 2)
+		if s.config.GroupProtocol == consumer.GroupProtocolConsumer {
+			if len(static.consumer.Owned()) == 0 || log.count("waiting for running members") > 0 {
+				w.t.Errorf("the restarted member waits, want it to keep its partitions:\n%s", &log.text)
+			}
+		}
+		w.expectHandled(30*time.Second, ids)
+	})
+}
+
+// commitOne starts a member with manual commits. It commits one partition, while
+// the other's start is not stored yet.
+func commitOne(w *world, s *setup) *app {
+	s.config.Commits, s.config.TopicInterval = consumer.CommitManual, time.Hour
+	a := w.startAndWait(*s)
+	w.Produce(at(0), 1)
+	w.expectCommitted(at(0), 101)
+	return a
+}
+
+func TestStartIsStoredAfterAShortFailure(t *testing.T) {
+	withHistory(t, memberAPIs, func(w *world, s setup) {
+		s.config.HandOver.Off = true
+		a := commitOne(w, &s)
+		failOffsetFetch(0, 3*time.Second)(a.network)
+		a.stop()
+		w.expectCommitted(at(1), 100)
+	})
+}
+
+func TestUnstoredStartIsAFailedCommit(t *testing.T) {
+	withHistory(t, memberAPIs, func(w *world, s setup) {
+		s.config.HandOver.Off = true
+		a := commitOne(w, &s)
+		a.network.FailOffsetFetch(true)
+		a.close()
+		<-a.Done
+		failed, ok := errors.AsType[*callbacks.CommitError](a.consumer.Close())
+		if !ok || len(failed.Failed) != 1 || failed.Failed[at(1)] == nil {
+			w.t.Errorf("Close: %v, want a failed commit of orders-1", a.consumer.Close())
+		}
+		if len(eventsOf[consumer.CommitFailed](a)) == 0 {
+			w.t.Error("no CommitFailed event")
+		}
+	})
+}
+
+// The application has records of the partition, and crashes before it commits.
+func TestStartIsStoredWhileRecordsAreHeld(t *testing.T) {
+	withHistory(t, []api{viaRun}, func(w *world, s setup) {
+		s.config.Commits, s.noCommits = consumer.CommitManual, true
+		a := w.startAndWait(s)
+		w.expectHandled(time.Second, w.produceAll(2, 1))
+		w.must(a.consumer.Commit(w.t.Context(), offsetsAt(at(0), 101, "")))
+		time.Sleep(15 * time.Second)
+		w.expectCommitted(at(1), 100)
+	})
+}
+
+func TestNoOnAssignForADeletedTopic(t *testing.T) {
+	forEach(t, memberAPIs, func(t *testing.T, via api) {
+		simulate(t, sim.Options{OffsetsByName: true}, func(w *world) {
+			w.CreateTopic(orders, 2)
+			leader := w.startAndWait(setup{api: via})
+			catchUp := leader.network.FreezeMetadata()
+			w.DeleteTopic(orders)
+			w.start(setup{api: via, config: consumer.Config{Callbacks: callbacks.Funcs{
+				OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+					if len(w.Logs()) == 0 {
+						w.t.Errorf("OnAssign of %v, which does not exist", a.Added)
+					}
+					return nil
+				},
+			}}})
+			time.Sleep(20 * time.Second)
+			w.CreateTopic(orders, 2)
+			ids := w.produceAll(2, 30)
+			catchUp()
+			w.expectHandled(time.Minute, ids)
+		})
+	})
+}
+
+func TestSetStartReplacesNoTransaction(t *testing.T) {
+	withHistory(t, []api{viaRun, viaTransact}, func(w *world, s setup) {
+		s.config.Commits, s.noCommits = consumer.CommitManual, true
+		w.SetCommitted(group, at(1), 100, "")
+		s.config.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+			w.SetCommitted(group, at(0), 42, "transaction")
+			return a.SetStart(at(0), offset(100))
+		}}
+		w.startAndWait(s).stop()
+		w.expectCommitted(at(0), 42)
+	})
+}
+
+func TestRetentionPassesAStoredStart(t *testing.T) {
+	withHistory(t, memberAPIs, func(w *world, s setup) {
+		growAndWrite(w)
+		for p := 2; p < 6; p++ {
+			w.SetCommitted(group, at(p), 0, "assignkit:first-added=2")
+		}
+		w.DeleteRecords(at(2), 5)
+		s.config.OutOfRange = consumer.OutOfRangeFail
+		a := w.startAndWait(s)
+		_, failed := errors.AsType[*consumer.ReadError](a.consumer.Close())
+		if !failed || len(eventsOf[consumer.OffsetOutOfRange](a)) != 1 {
+			w.t.Errorf("Close: %v, want a ReadError and one OffsetOutOfRange event", a.consumer.Close())
+		}
+	})
+}
+
+func TestGuessesOfSeveralTopicsShareAWarning(t *testing.T) {
+	withHistory(t, []api{viaRun}, func(w *world, s setup) {
+		var log logText
+		w.CreateTopic("refunds", 1)
+		s.config.Topics, s.config.Logger = topics, log.logger()
+		w.startAndWait(s).stop()
+		w.AddPartitions("refunds", 1)
+		added := at(1)
+		added.Topic = "refunds"
+		ids := append(growAndWrite(w), w.Produce(added, 2)...)
+		w.start(s)
+		w.expectHandled(10*time.Second, ids)
+		if log.count("records=42") != 1 || log.count("level=WARN") != 1 {
+			w.t.Errorf("want one warning, with the count:\n%s", &log.text)
+		}
+	})
+}

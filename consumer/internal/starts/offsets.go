@@ -1,0 +1,143 @@
+package starts
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/commitguard"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// tagPrefix begins the commit metadata of a stored start. The number of the
+// topic's first added partition follows. Earlier releases wrote the same text
+// with offset -1, as a marker. The format must stay compatible.
+const tagPrefix = "assignkit:first-added="
+
+func parseTag(metadata string) (firstAdded int32, ok bool) {
+	number, ok := strings.CutPrefix(metadata, tagPrefix)
+	if !ok {
+		return 0, false
+	}
+	n, err := strconv.ParseUint(number, 10, 31)
+	return int32(n), err == nil
+}
+
+// Stored returns the start that an offset of the group stands for. It returns
+// false if the offset records the application's progress.
+func Stored(o groupclient.Offset) (Start, bool) {
+	_, tagged := parseTag(o.Metadata)
+	return startAt(o.Offset, o.LeaderEpoch), tagged
+}
+
+// A fetched holds some of the group's offsets.
+type fetched struct {
+	after   commitguard.Moment
+	offsets map[strategy.TopicPartition]groupclient.Offset // without those of vacant partitions
+	refused map[strategy.TopicPartition]error
+	vacant  map[strategy.TopicPartition]bool // partitions that certainly have no offset to keep
+}
+
+func (f fetched) vacantOf(parts []strategy.TopicPartition) (vacant []strategy.TopicPartition) {
+	for _, p := range parts {
+		if f.vacant[p] {
+			vacant = append(vacant, p)
+		}
+	}
+	return vacant
+}
+
+// fetch fetches the group's offsets of whole topics, and notes what they show.
+func (t *Tracker) fetch(ctx context.Context, names []string) (fetched, error) {
+	var parts []strategy.TopicPartition
+	t.mu.Lock()
+	for _, name := range names {
+		for n := range t.topicLocked(name).Partitions {
+			parts = append(parts, strategy.TopicPartition{Topic: name, Partition: n})
+		}
+	}
+	t.mu.Unlock()
+	return t.fetchPartitions(ctx, parts)
+}
+
+// fetchPartitions is like fetch, for partitions that are grouped by topic.
+func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPartition) (fetched, error) {
+	asked := map[string]*topic{}
+	t.mu.Lock()
+	for _, tp := range strategy.ByTopic(parts) {
+		asked[tp.Topic] = t.topicLocked(tp.Topic)
+	}
+	t.mu.Unlock()
+	after := t.opts.Guard.Now()
+	offsets, err := t.opts.Group.Stored(ctx, parts)
+	refused, err := groupclient.SplitRefusal(err)
+	if err != nil {
+		return fetched{}, err
+	}
+	f := fetched{after, offsets, refused, map[strategy.TopicPartition]bool{}}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, tp := range strategy.ByTopic(parts) {
+		s := asked[tp.Topic]
+		answered := s.note(tp, f)
+		if answered && !s.checked {
+			s.checked = true
+			s.guessing = s.committed && t.mayGuess()
+		}
+	}
+	return f, nil
+}
+
+// note updates a topic's state from the group's offsets, and completes f. It
+// returns false if the coordinator has refused all partitions.
+func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
+	for _, n := range tp.Partitions {
+		p := strategy.TopicPartition{Topic: tp.Topic, Partition: n}
+		if why := f.refused[p]; why != nil {
+			if errors.Is(why, sarama.ErrUnstableOffsetCommit) {
+				s.committed = true
+			}
+			continue
+		}
+		answered = true
+		o, found := f.offsets[p]
+		firstAdded, tagged := parseTag(o.Metadata)
+		if tagged {
+			s.tagged = true
+			s.firstKnown = min(s.firstKnown, firstAdded)
+		}
+		outdated := tagged && s.resolved[n].chosen
+		s.stored[n] = found && o.Offset >= 0 && !outdated
+		if !s.stored[n] {
+			f.vacant[p] = true
+			delete(f.offsets, p)
+		} else if !tagged {
+			s.noteCommit(n)
+		}
+	}
+	return answered
+}
+
+func (s *topic) noteCommit(partition int32) {
+	s.committed = true
+	s.stored[partition] = true
+	delete(s.resolved, partition)
+}
+
+// Committed records an ordinary commit of the member.
+func (t *Tracker) Committed(o wire.Offset) {
+	if !t.Active() {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s := t.topicLocked(o.Topic)
+	if s.ID == o.TopicID { // otherwise the topic was recreated meanwhile
+		s.noteCommit(o.Partition)
+	}
+}

@@ -1,0 +1,207 @@
+package starts_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commitguard"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/parttest"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Each test checks one invariant of the package comment.
+
+func TestMain(m *testing.M) { embeddedtest.Main(m) }
+
+var (
+	first  = []strategy.TopicPartition{parttest.At(0)}
+	second = []strategy.TopicPartition{parttest.At(1)}
+	names  = []string{parttest.Topic}
+)
+
+// A member is a tracker that starts at the latest record. Its commits go to the
+// journal and the cluster.
+type member struct {
+	*starts.Tracker
+	*parttest.Rig
+	guard   commitguard.Guard
+	log     strings.Builder
+	refusal wire.Code
+}
+
+func withMember(t *testing.T, manual bool, test func(*member)) {
+	t.Helper()
+	parttest.Run(t, func(r *parttest.Rig) {
+		m := &member{Rig: r}
+		m.Tracker = starts.New(starts.Options{
+			Start: callbacks.Start{From: callbacks.FromLatest}, Manual: manual, Sarama: r.Sarama,
+			Topics: r.TableOptions().Topics, Group: r.Client, Guard: &m.guard, Commit: m.commit,
+			Log: slog.New(slog.NewTextHandler(&m.log, nil)), Names: partition.Ranges,
+			Waiting: func() bool { return false }, Owned: func() []strategy.TopicPartitions { return nil },
+			Failed: func(failed map[strategy.TopicPartition]error) {
+				for p := range failed {
+					r.Notef("failed %d", p.Partition)
+				}
+			},
+		})
+		test(m)
+	})
+}
+
+func (m *member) commit(_ context.Context, offsets []wire.Offset) (codes []wire.Code, _ error) {
+	for _, o := range offsets {
+		codes = append(codes, m.refusal)
+		if m.refusal == wire.None {
+			m.Notef("store %d@%d", o.Partition, o.Offset)
+			m.Cluster.SetCommitted(parttest.Group, o.TopicPartition, o.Offset, o.Metadata)
+		}
+	}
+	return codes, nil
+}
+
+// progress commits a partition as another member or a transaction would.
+func (m *member) progress(p int32) {
+	m.Cluster.SetCommitted(parttest.Group, parttest.At(p), 7, "")
+}
+
+func (m *member) expectStart(parts []strategy.TopicPartition, want int64) {
+	m.T.Helper()
+	result, err := m.Resolve(m.T.Context(), parts, time.Second)
+	m.Is(err, nil)
+	m.Equal(result.Starts[parts[0]].Start, partition.AtOffset(want))
+}
+
+func TestCheckComesBeforeTheSubscription(t *testing.T) {
+	withMember(t, false, func(m *member) {
+		m.Cluster.Ignore(kmsg.OffsetFetch)
+		m.Refresh(m.T.Context())
+		m.Equal(m.Unchecked(names), names)
+		m.Cluster.Ignore()
+		m.Refresh(m.T.Context())
+		m.Equal(m.Unchecked(names), "[]")
+		m.progress(0) // a later commit causes no guess
+		m.Refresh(m.T.Context())
+		m.expectStart(second, 10)
+	})
+}
+
+func TestGuessIsLoggedOnce(t *testing.T) {
+	withMember(t, false, func(m *member) {
+		m.progress(0)
+		m.Refresh(m.T.Context())
+		m.Equal(m.Unstarted(), []starts.Unstarted{
+			{Topic: parttest.Topic, Partitions: second, NeedsOffsets: true, Guessed: true},
+		})
+		m.refusal = wire.TopicAuthorizationFailed
+		m.expectStart(second, 0)
+		m.expectStart(second, 0)
+		m.Equal(strings.Count(m.log.String(), "partitions=orders:1 records=10"), 1)
+	})
+}
+
+func TestLeadersKnowledgeEndsAGuess(t *testing.T) {
+	var hint []byte
+	withMember(t, false, func(leader *member) {
+		leader.Refresh(leader.T.Context())
+		leader.progress(0)
+		leader.Check(leader.T.Context(), names)
+		hints := map[string]protocol.UserData{}
+		a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{
+			"old": strategy.ByTopic(first), "new": strategy.ByTopic(second),
+		}}
+		leader.Equal(leader.Share(a, hints), "map[new:true old:false]")
+		u := hints["new"]
+		var err error
+		hint, err = u.AppendBinary(nil)
+		leader.Is(err, nil)
+	})
+	withMember(t, false, func(m *member) {
+		m.progress(0)
+		m.Refresh(m.T.Context())
+		m.Adopt(hint)
+		m.expectStart(second, 10)
+	})
+}
+
+func TestLastMemberStoresWhatItKnows(t *testing.T) {
+	withMember(t, false, func(m *member) {
+		m.Refresh(m.T.Context())
+		m.expectStart(first, 10)
+		m.Cluster.Produce(parttest.At(1), 5)
+		m.StoreAfterLeaving(m.T.Context())
+		m.Equal(m.Cluster.Committed(parttest.Group, parttest.At(1)).Offset, 10)
+	})
+}
+
+func TestStartReplacesNoCommit(t *testing.T) {
+	for name, c := range map[string]struct {
+		act  func(*member)
+		want []string
+	}{
+		"nothing happens": {func(*member) {}, []string{"store 1@10", "store 1@3"}},
+		"it is committed": {func(m *member) { m.progress(1) }, nil},
+		"a record is held": {func(m *member) {
+			m.guard.BeginDelivery(m.T.Context(), parttest.At(1))
+		}, nil},
+		"a transaction is open": {func(m *member) {
+			m.guard.BeginTransaction(map[strategy.TopicPartition]int64{parttest.At(1): 12})
+		}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withMember(t, true, func(m *member) {
+				m.expectStart(second, 10)
+				m.progress(0)
+				c.act(m)
+				m.Is(m.Flush(m.T.Context(), second), nil)
+				m.Override(m.T.Context(), wire.Offset{TopicPartition: parttest.At(1), Offset: 3})
+				m.Expect(c.want...)
+			})
+		})
+	}
+}
+
+func TestRefusedStartStaysDue(t *testing.T) {
+	withMember(t, false, func(m *member) {
+		m.refusal = wire.TopicAuthorizationFailed
+		m.expectStart(second, 10)
+		m.Expect("failed 1")
+		m.Equal(m.Due(second), second)
+		m.refusal = wire.None
+		m.Cluster.Produce(parttest.At(1), 5)
+		m.Is(m.Flush(m.T.Context(), second), nil)
+		m.Expect("store 1@10")
+		m.Equal(m.Due(second), "[]")
+	})
+}
+
+func TestManualStartIsDueAfterTheFirstCommit(t *testing.T) {
+	withMember(t, true, func(m *member) {
+		m.expectStart(second, 10)
+		m.Equal(m.Due(second), "[]")
+		m.Committed(wire.Offset{TopicPartition: parttest.At(0), TopicID: m.Metadata.ID(parttest.Topic)})
+		m.Equal(m.Due(second), second)
+		m.Expect()
+	})
+}
+
+func TestStoredStartIsAnOffset(t *testing.T) {
+	for firstAdded := range 3 {
+		withMember(t, false, func(m *member) {
+			m.Cluster.SetCommitted(parttest.Group, parttest.At(1), 0, fmt.Sprint("assignkit:first-added=", firstAdded))
+			m.Cluster.DeleteRecords(parttest.At(1), 5)
+			m.expectStart(second, 0)
+		})
+	}
+}

@@ -1,0 +1,155 @@
+package starts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/commitguard"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Due returns the partitions whose start should be stored, but is not.
+func (t *Tracker) Due(parts []strategy.TopicPartition) []strategy.TopicPartition {
+	if !t.StoresOverrides() {
+		return nil
+	}
+	return t.filter(parts, func(s *topic, p strategy.TopicPartition) bool {
+		return s.pending(p.Partition) && t.storesLocked(s, p.Partition)
+	})
+}
+
+// pending reports whether a partition has a resolved start, but no offset.
+func (s *topic) pending(partition int32) bool {
+	_, resolved := s.start(partition)
+	return resolved && !s.stored[partition]
+}
+
+// Flush stores the starts of owned partitions that Resolve could not store, or
+// did not because the application had not committed yet.
+func (t *Tracker) Flush(ctx context.Context, parts []strategy.TopicPartition) error {
+	if !t.StoresOverrides() {
+		return nil
+	}
+	parts = t.filter(parts, func(s *topic, p strategy.TopicPartition) bool { return s.pending(p.Partition) })
+	for _, p := range parts {
+		t.opts.Guard.AwaitIdle(ctx, p)
+	}
+	f, err := t.fetch(ctx, topics.NamesOf(parts))
+	if err != nil {
+		return err
+	}
+	return t.storeOwned(ctx, f, parts)
+}
+
+// A writer commits starts.
+type writer struct {
+	commit CommitFunc
+	guard  *commitguard.Guard
+}
+
+// A write is the commit of one start.
+type write struct {
+	wire.Offset
+	topic *topic
+}
+
+// store commits the due starts of those partitions that f shows as vacant. It
+// returns the refused ones, and an error for one of them. If ctx ends first, the
+// commit goes on.
+func (t *Tracker) store(
+	ctx context.Context, w writer, f fetched, parts []strategy.TopicPartition,
+) (refused map[strategy.TopicPartition]error, err error) {
+	writes := t.beginWrites(w.guard, f, parts)
+	if len(writes) == 0 {
+		return nil, nil
+	}
+	var offsets []wire.Offset
+	for _, o := range writes {
+		offsets = append(offsets, o.Offset)
+	}
+	var codes []wire.Code
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		codes, err = w.commit(context.WithoutCancel(ctx), offsets)
+		t.endWrites(w.guard, writes, codes)
+		done <- err
+	}()
+	select {
+	case err = <-done:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	refused = map[strategy.TopicPartition]error{}
+	for i, code := range codes {
+		if code != wire.None {
+			err = sarama.KError(code)
+			refused[offsets[i].TopicPartition] = err
+		}
+	}
+	return refused, err
+}
+
+func (t *Tracker) beginWrites(guard *commitguard.Guard, f fetched, parts []strategy.TopicPartition) (writes []write) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range f.vacantOf(parts) {
+		s := t.topicLocked(p.Topic)
+		if !s.pending(p.Partition) || !t.storesLocked(s, p.Partition) {
+			continue
+		}
+		begun := guard.BeginWrite(p, f.after, commitguard.None)
+		if !begun {
+			continue
+		}
+		at := s.resolved[p.Partition]
+		o := wire.Offset{TopicPartition: p, TopicID: s.ID, Offset: at.offset, LeaderEpoch: at.epoch}
+		if !at.chosen || !t.opts.Transactional {
+			o.Metadata = tagPrefix + strconv.Itoa(int(s.firstAdded()))
+		}
+		writes = append(writes, write{o, s})
+	}
+	return writes
+}
+
+// endWrites records the results. codes is empty if the commit has failed.
+func (t *Tracker) endWrites(guard *commitguard.Guard, writes []write, codes []wire.Code) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, o := range writes {
+		guard.EndWrite(o.TopicPartition)
+		if i >= len(codes) || codes[i] != wire.None {
+			continue
+		}
+		s := o.topic
+		s.tagged = true
+		s.stored[o.Partition] = true
+		if s.resolved[o.Partition].chosen {
+			delete(s.resolved, o.Partition)
+		}
+	}
+}
+
+// storeOwned is like store, for owned partitions. It reports refusals, unless the
+// member has lost the partitions. It also waits for the commits of concurrent
+// calls, which would fail once the caller has given the partitions up.
+func (t *Tracker) storeOwned(ctx context.Context, f fetched, parts []strategy.TopicPartition) error {
+	refused, err := t.store(ctx, writer{t.opts.Commit, t.opts.Guard}, f, parts)
+	for _, p := range f.vacantOf(parts) {
+		t.opts.Guard.AwaitIdle(ctx, p)
+	}
+	failed := map[strategy.TopicPartition]error{}
+	for p, why := range refused {
+		if !errors.Is(why, sarama.ErrUnknownMemberId) {
+			failed[p] = fmt.Errorf("storing the start: %w", why)
+		}
+	}
+	t.opts.Failed(failed)
+	return err
+}
