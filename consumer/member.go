@@ -135,6 +135,7 @@ func (m *member) wirePlanner() {
 		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals.options(),
 		Sarama: m.conf, Topics: m.topics, Starts: m.starts, Client: m.client, Log: m.log,
 		Call: enterCode, SpecOf: specOf, Rebalance: m.loop.SignalsChanged, Recovered: m.loop.AssignorRecovered,
+		PolicyChanged: m.loop.PolicyChanged,
 		Events: leader.Events{
 			AssignorFailed: func(f strategy.Failure) { m.notify(AssignorFailed{Failure: f}) },
 			SignalMissing:  func(e leader.MissingSignal) { m.observe(SignalMissing(e)) },
@@ -293,6 +294,7 @@ func (m *member) run(ctx context.Context) error {
 		watchers.Go(func() { renewer.Run(watching) })
 	}
 	m.planner.StartPlugins(watching, &watchers, &m.problems)
+	m.planner.WatchPolicies(watching)
 	if m.cfg.Revision != "" {
 		watchers.Go(func() { m.watchWork(watching) })
 	}

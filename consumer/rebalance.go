@@ -67,7 +67,7 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 		r.byBroker = e.ByBroker
 		m.observe(AssignorReplaced{Generation: e.Generation, Assignor: e.Assignor, Replaced: e.ByBroker})
 	}
-	m.observe(e, r.ownership(b)...)
+	m.observe(e, append(r.ownership(b), r.policy(b)...)...)
 	r.deploy.note(m, b)
 	if d := e.Decision; d != nil {
 		if u := policy.UnassignedOf(d.Group, d.Assignment); len(u.Partitions) > 0 {
@@ -98,6 +98,19 @@ func (r *rebalanceReporter) ownership(b *loop.Rebalance) []any {
 		args = append(args, "handing_over", partition.Ranges(strategy.ByTopic(leaving)))
 	}
 	return args
+}
+
+// policy returns log attributes for the version of the member's policy. The
+// leader's names the one that decided.
+func (r *rebalanceReporter) policy(b *loop.Rebalance) []any {
+	status := r.member.planner.Policy()
+	switch {
+	case status == nil:
+		return nil
+	case b.Plan != nil:
+		return []any{"policy", b.Plan.Version}
+	}
+	return []any{"policy", status.Version}
 }
 
 // record writes a trace line on the observer's goroutine, as the writer may be

@@ -57,9 +57,9 @@ type Signals struct {
 	// assignment, up to 64 times HoldDown. The doubling does not apply once the
 	// highest lag of any member has grown by 50%. With load signals, trials must
 	// propose moves for all that time, and it halves only after two minutes
-	// without such a trial. If HoldDown is negative, signals never trigger a
-	// rebalance, but other rebalances still use them. The default is 5 min, or
-	// 3 s if an assignor uses load signals.
+	// without such a trial. If HoldDown is negative, neither signals nor a change
+	// of rules or a plugin trigger a rebalance, but other rebalances still use
+	// them. The default is 5 min, or 3 s if an assignor uses load signals.
 	HoldDown time.Duration
 }
 

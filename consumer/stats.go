@@ -28,6 +28,21 @@ type Stats struct {
 	Owned      []strategy.TopicPartitions // the owned partitions, as returned by [Consumer.Owned]
 	Partitions []PartitionStats           // the owned partitions that are being read, sorted
 	Load       *LoadStats                 // nil unless the member measures its load
+	Policy     *PolicyStats               // nil unless the group's assignor is a rules file or a plugin
+}
+
+// PolicyStats says which version of a rules file or plugin a member has. The
+// versions of an assignor and its fallbacks are separated by commas.
+type PolicyStats struct {
+	// Version is the first 12 digits of the file's SHA-256. For a plugin, its own
+	// version and "@" come first.
+	Version string
+	// Decided is the version that computed or confirmed the group's assignment. It
+	// is "" unless the member leads.
+	Decided string
+	// Err says why the latest change is not in effect: the member has refused the
+	// file, or the policy has failed its trial on the leader.
+	Err error
 }
 
 // PartitionStats is a snapshot of one partition's progress.
@@ -86,6 +101,7 @@ func (c *Consumer) Stats() Stats {
 	s.State, s.Owned = m.loop.State(), m.table.Owned()
 	s.Deploy = status.Succession.String()
 	s.Load = m.load.stats()
+	s.Policy = (*PolicyStats)(m.planner.Policy())
 	for _, w := range m.table.Workers() {
 		s.Partitions = append(s.Partitions, c.statsOf(w))
 	}

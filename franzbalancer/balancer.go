@@ -15,7 +15,8 @@
 // rebalances. It does so when a static member restarts with different settings,
 // and when a failed assignor works again. Without the hook, the balancer only
 // logs a warning in these cases, and a [strategy.Notifier] gets no group,
-// member id or generation.
+// member id or generation. With the hook, the leader also applies an edited rules
+// file or a reloaded plugin; without it, they wait for the next rebalance.
 package franzbalancer
 
 import (

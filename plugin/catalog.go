@@ -2,11 +2,13 @@ package plugin
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -38,6 +40,10 @@ type hosted struct {
 	entry *Locked // the lock file entry of the current or most recent version
 	path  string  // the path of the plugin's executable
 	gone  error   // why the plugin may no longer run
+
+	// verified is the executable as a reload last found it to match entry. Only
+	// the holder of the catalog's semaphore uses it.
+	verified fs.FileInfo
 }
 
 // Open reads the lock file and returns a catalog. It does not read or start any
@@ -145,8 +151,10 @@ func (h *hosted) leave() error {
 // Reload reads the lock file again and upgrades each plugin in use whose entry
 // has changed. The new executable is started, and must match its entry and pass
 // a self-test. It then replaces the old process, which finishes its calls and
-// exits. If the new executable fails, or ctx is done first, the old one stays
-// in use.
+// exits. A consumer that leads its group then applies the new version.
+//
+// The old version stays in use if the new executable fails or is not locked, or
+// if ctx is done first.
 //
 // A plugin's protocol name and rebalance protocol cannot change while it is in
 // use. A plugin that was removed from the lock file is stopped, and fails with
@@ -214,7 +222,7 @@ func (h *hosted) relock(ctx context.Context) error {
 	if !locked {
 		return nil
 	}
-	return h.reload(ctx)
+	return h.upgrade(ctx)
 }
 
 // inUse returns the loaded plugins, sorted by name. The caller holds c.mu.
@@ -226,8 +234,41 @@ func (c *Catalog) inUse() []*hosted {
 	return out
 }
 
-// reload updates one plugin to its current lock file entry.
+// reload updates one plugin to its current lock file entry, and records the
+// outcome.
 func (h *hosted) reload(ctx context.Context) error {
+	err := h.upgrade(ctx)
+	if ctx.Err() == nil {
+		h.supervisor.reloaded(err)
+	}
+	return err
+}
+
+// verify returns an error if the executable was replaced without being locked. It
+// would otherwise show only when a host next starts the plugin.
+func (h *hosted) verify(entry *Locked, path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if was := h.verified; was != nil && os.SameFile(was, info) && was.ModTime().Equal(info.ModTime()) {
+		return nil
+	}
+	_, digits, err := Sum(path)
+	if err != nil {
+		return err
+	}
+	sum, err := hex.DecodeString(digits)
+	if err == nil {
+		err = entry.compare(path, sum)
+	}
+	if err == nil {
+		h.verified = info
+	}
+	return err
+}
+
+func (h *hosted) upgrade(ctx context.Context) error {
 	c := h.catalog
 	c.mu.Lock()
 	entry, path, err := c.resolve(h.name)
@@ -247,10 +288,14 @@ func (h *hosted) reload(ctx context.Context) error {
 			"plugin another name",
 			ErrChanged, entry.Rebalance, entry.Assignor, old.Rebalance, old.Assignor)
 	}
+	unchanged := err == nil && gone == nil && path == oldPath && sameFile(entry, old)
+	if unchanged {
+		err = h.verify(entry, path)
+	}
 	if err != nil {
 		return &Error{Plugin: h.name, Op: "upgrade", Err: err}
 	}
-	if gone == nil && path == oldPath && sameFile(entry, old) {
+	if unchanged {
 		return nil
 	}
 	if err := h.supervisor.replace(ctx, lockedImage(c.cfg, c.private, path, entry), c.cfg.CallTimeout); err != nil {
@@ -259,6 +304,8 @@ func (h *hosted) reload(ctx context.Context) error {
 		}
 		return err
 	}
+	h.supervisor.log.Info("plugin upgraded", "from", old.policyVersion(), "to", entry.policyVersion())
+	h.verified = nil
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	h.entry, h.path, h.gone = entry, path, nil

@@ -39,6 +39,7 @@ type supervisor struct {
 	mu       sync.Mutex
 	image    *image // the executable to start; nil if the plugin may no longer run
 	gone     error  // why the plugin may no longer run
+	refused  error  // why the last reload or restart could not upgrade the plugin
 	backoff  backoff
 	cause    error             // the most recent failure
 	current  *process          // the process that gets new calls, or nil

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+
+	"github.com/assignkit/assignkit/consumer"
 )
 
 //go:embed status.html
@@ -51,6 +53,24 @@ type status struct {
 	Rebalancing *trigger           `json:"rebalancing,omitempty"`
 	Rebalances  []rebalance        `json:"rebalances"`
 	Load        *load              `json:"load,omitempty"`
+	Policy      *policy            `json:"policy,omitempty"`
+}
+
+type policy struct {
+	Version string `json:"version"`
+	Decided string `json:"decided,omitempty"`
+	Error   string `json:"error,omitempty"`
+}
+
+func newPolicy(stats *consumer.PolicyStats) *policy {
+	if stats == nil {
+		return nil
+	}
+	p := &policy{Version: stats.Version, Decided: stats.Decided}
+	if stats.Err != nil {
+		p.Error = stats.Err.Error()
+	}
+	return p
 }
 
 // A partition's offsets and lag are nil while they are unknown.
@@ -72,7 +92,7 @@ func newStatus(source Source, h *History) *status {
 		Group: stats.Group, Member: stats.Member, Generation: stats.Generation, State: stats.State,
 		Ready: err == nil, Problems: []string{}, Owned: byTopic(stats.Owned), Partitions: []partition{},
 		Rebalances: append([]rebalance{}, finished...), Load: newLoad(stats.Load),
-		Revision: stats.Revision, Deploy: stats.Deploy,
+		Revision: stats.Revision, Deploy: stats.Deploy, Policy: newPolicy(stats.Policy),
 	}
 	if err != nil {
 		s.Problems = strings.Split(err.Error(), "\n")

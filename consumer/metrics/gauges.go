@@ -18,6 +18,7 @@ import (
 type gauges struct {
 	assigned, state                                                 *prometheus.Desc
 	lag, position, uncommitted, lastProgress, lastFetched, buffered *prometheus.Desc
+	policy, policyRejected                                          *prometheus.Desc
 }
 
 func newGauges(labels prometheus.Labels) gauges {
@@ -40,6 +41,10 @@ func newGauges(labels prometheus.Labels) gauges {
 			"Time of the last successful fetch response for the partition.", "topic", "partition"),
 		buffered: desc("buffered_bytes", "Size of the partition's prefetched and in-flight records.", "topic",
 			"partition"),
+		policy: desc("policy_info", "1, with the version of the member's rules or plugin. "+
+			"The leader also names the version that decided.", "version", "decided"),
+		policyRejected: desc("policy_rejected",
+			"1 while the latest change of the rules or plugin is refused, or has failed its trial."),
 	}
 }
 
@@ -47,6 +52,8 @@ func (g *gauges) describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{g.assigned, g.state, g.lag, g.position, g.uncommitted, g.lastProgress, g.lastFetched, g.buffered} {
 		out <- d
 	}
+	out <- g.policy
+	out <- g.policyRejected
 }
 
 func (g *gauges) collect(out chan<- prometheus.Metric, s *consumer.Stats, states []string, moved map[strategy.TopicPartition]progress) {
@@ -63,6 +70,14 @@ func (g *gauges) collect(out chan<- prometheus.Metric, s *consumer.Stats, states
 			value = 1
 		}
 		gauge(g.state, value, state)
+	}
+	if p := s.Policy; p != nil {
+		rejected := 0.0
+		if p.Err != nil {
+			rejected = 1
+		}
+		gauge(g.policy, 1, label(p.Version), label(p.Decided))
+		gauge(g.policyRejected, rejected)
 	}
 	for i := range s.Partitions {
 		p := &s.Partitions[i]

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -59,6 +60,9 @@ type Options struct {
 	// Recovered is like Rebalance, but is called when a failed assignor has
 	// recovered.
 	Recovered func(generation int32)
+	// PolicyChanged is like Rebalance, but is called for a new version of the
+	// policy.
+	PolicyChanged func(generation int32, reason string)
 
 	Events
 
@@ -78,6 +82,8 @@ type Planner struct {
 	assignors map[string]*strategy.FallbackAssignor // by protocol name
 	names     []string                              // the protocol names of opts.Assignors
 	formats   map[string]policy.Format              // by protocol name
+	watches   map[string]*policy.Watch              // by protocol name; nil for a policy that cannot change
+	current   atomic.Pointer[policy.Watch]          // that of the group's assignor
 	hooks     *policy.HookQueue
 	memory    policy.Memory
 	recovery  policy.Recovery
@@ -108,6 +114,7 @@ func New(ctx context.Context, opts Options) *Planner {
 		p.assignors[a.Name()], p.names = &own, append(p.names, a.Name())
 		p.formats[a.Name()] = policy.FormatOf(a)
 	}
+	p.watchPolicies()
 	return p
 }
 
@@ -117,13 +124,15 @@ func (p *Planner) Lead() { p.collector.lead() }
 
 // Joining notifies the planner that a rebalance has begun.
 func (p *Planner) Joining() {
+	p.current.Load().Joining()
 	p.recovery.Stop()
 	p.collector.joining()
 }
 
-// Assigned records the [Plan] whose assignment is now in effect. Pass nil if
-// another member computed the assignment.
-func (p *Planner) Assigned(plan *Plan) {
+// Assigned records the group's assignor, and the [Plan] whose assignment is now
+// in effect. Pass nil if another member computed the assignment.
+func (p *Planner) Assigned(assignorName string, plan *Plan) {
+	p.followPolicy(assignorName, plan)
 	switch p.collector.assigned(plan); {
 	case plan == nil:
 		p.collector.follow()
@@ -131,7 +140,7 @@ func (p *Planner) Assigned(plan *Plan) {
 		p.recovery.Reset()
 	default:
 		p.recovery.Start(p.collector.ctx, policy.Retry{
-			Chain: plan.assignor, Decision: &plan.Decision, Timeout: p.opts.AssignTimeout,
+			Chain: plan.assignor, Decision: &plan.Decision, Timeout: p.opts.AssignTimeout, Watch: plan.watch,
 			Rebalance: func() { p.opts.Recovered(plan.Group.Generation) },
 		})
 	}
@@ -166,6 +175,8 @@ type Result struct {
 // Plan computes and encodes an assignment.
 func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	o := p.opts
+	watch := p.watches[req.Protocol]
+	watch.AwaitComplete(ctx, o.AssignTimeout)
 	ctx, cancel := context.WithTimeout(ctx, o.AssignTimeout+o.Signals.Timeout+topics.RequestTimeout)
 	defer cancel()
 	assignor := p.assignors[req.Protocol]
@@ -183,10 +194,12 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	o.Starts.Check(checking, join.Topics) // if this fails, each member checks the committed offsets itself
 	stop()
 
-	plan := &Plan{assignor: assignor, started: join.Started, joined: join.Members}
+	plan := &Plan{assignor: assignor, watch: watch, started: join.Started, joined: join.Members}
 	plan.Group = join.Group(o.Group, req.Generation, req.Leader, found)
 	plan.rollouts = succession.RolloutsOf(join)
-	p.collector.addSignals(ctx, plan)
+	for _, missing := range p.collector.addSignals(ctx, plan) {
+		o.SignalMissing(missing)
+	}
 	ctx, cancel = context.WithTimeout(ctx, o.AssignTimeout)
 	defer cancel()
 	round := plan.round(o, plan.Group)
@@ -196,7 +209,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		return result
 	}
 	result.Plan = plan
-	// The addSignals method reports missing signals separately.
+	// Missing signals were reported above.
 	o.guard("listing an assignor's inputs", req.Protocol, func() error {
 		if names := p.inputs.Missing(strategy.InputsOf(assignor), plan.Group); len(names) > 0 {
 			o.Log.Warn(policy.MissingMessage, "assignor", req.Protocol, "inputs", names)

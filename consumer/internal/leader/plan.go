@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
@@ -22,8 +21,9 @@ type Plan struct {
 	Spec      string            // the specification or name of By
 
 	assignor *strategy.FallbackAssignor
-	started  []time.Time // when each member started; zero if not reported
-	uses     []string    // names of the signals that the assignor uses
+	watch    *policy.Watch // nil if the policy cannot change
+	started  []time.Time   // when each member started; zero if not reported
+	uses     []string      // names of the signals that the assignor uses
 	missing  []signals.Missing
 	snapshot *signalSnapshot
 
@@ -94,15 +94,7 @@ func (p *Plan) Chain() *strategy.FallbackAssignor { return p.assignor }
 // next returns the state that the group will have once the plan is applied. The
 // result has no signal values.
 func (p *Plan) next(now time.Time) *strategy.Group {
-	g := &strategy.Group{
-		Name: p.Group.Name, Generation: p.Group.Generation + 1, Leader: p.Group.Leader,
-		Topics: slices.Clone(p.Group.Topics), Members: slices.Clone(p.Group.Members),
-	}
-	for i := range g.Members {
-		m := &g.Members[i]
-		m.Owned, m.Generation, m.Releasing, m.Expecting = p.Assignment.Members[m.ID], p.Group.Generation, nil, nil
-		m.Draining = p.joined[i].Draining
-	}
+	g := p.Next(p.joined)
 	p.setUptimes(g, now)
 	return g
 }

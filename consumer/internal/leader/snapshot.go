@@ -40,12 +40,13 @@ type signalSnapshot struct {
 }
 
 // addSignals adds signal values to a plan's group, measuring them first if
-// necessary. It reports the signals that are missing.
-func (c *collector) addSignals(ctx context.Context, p *Plan) {
+// necessary. It returns the signals that are missing.
+func (c *collector) addSignals(ctx context.Context, p *Plan) []MissingSignal {
 	p.uses = c.opts.signalsOf(p.assignor)
 	scope := signals.Scope{Topics: slices.Clone(p.Group.Topics), Members: slices.Clone(p.Group.Members)}
 	unmeasured := c.setSignals(&scope, p.uses)
-	if number, needed := c.request(scope, p); needed {
+	number, needed := c.request(ctx, scope, p)
+	if needed {
 		c.await(ctx, number)
 	}
 	c.mu.Lock()
@@ -69,18 +70,21 @@ func (c *collector) addSignals(ctx context.Context, p *Plan) {
 	if ids := p.withoutUptime(); len(ids) > 0 && slices.Contains(p.uses, strategy.SignalUptime) {
 		missing = append(missing, MissingSignal{Signal: strategy.SignalUptime, Members: ids, Err: errNoUptime})
 	}
-	for _, m := range missing {
-		m.Generation = p.Group.Generation
-		c.opts.SignalMissing(m)
+	for i := range missing {
+		missing[i].Generation = p.Group.Generation
 	}
+	return missing
 }
 
 // The request method sets the signals, topics and members that future
 // measurements cover. If values are missing, it returns the sequence number of
 // the measurement to wait for.
-func (c *collector) request(scope signals.Scope, p *Plan) (number int, needed bool) {
+func (c *collector) request(ctx context.Context, scope signals.Scope, p *Plan) (number int, needed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if errors.Is(ctx.Err(), context.Canceled) { // a rebalance has overtaken a trial
+		return 0, false
+	}
 	c.setScopeLocked(scope)
 	c.assignor = p.assignor
 	if len(p.uses) == 0 || !c.leads { // the plan is obsolete if another member has become the leader

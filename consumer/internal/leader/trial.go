@@ -32,7 +32,7 @@ func (c *collector) trial(ctx context.Context) {
 	missing := c.store.Apply(c.now(), g)
 	c.cancelTrial = cancel
 	c.mu.Unlock()
-	if signals.Worse(missing, was.missing) {
+	if signals.Worse(missing, was.missing) || was.watch.Changed() {
 		return
 	}
 	result, ok := c.assignQuietly(ctx, was, g)

@@ -67,6 +67,11 @@ func (l *Loop) SignalsChanged(generation int32, reason string) {
 	l.rejoinIfStable(generation, membership.SignalsChanged, reason)
 }
 
+// PolicyChanged is like SignalsChanged, for a new version of the policy.
+func (l *Loop) PolicyChanged(generation int32, reason string) {
+	l.rejoinIfStable(generation, membership.PolicyChanged, reason)
+}
+
 // AssignorRecovered is like SignalsChanged, but is called when a failed
 // assignor has recovered.
 func (l *Loop) AssignorRecovered(generation int32) {

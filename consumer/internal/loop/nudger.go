@@ -132,7 +132,7 @@ func (n *Nudger) joining(cause membership.Cause) {
 	}
 	switch cause {
 	case membership.Draining, membership.ShuttingDown, membership.TopicsChanged, membership.Subscribed,
-		membership.SignalsChanged, membership.Asked:
+		membership.SignalsChanged, membership.PolicyChanged, membership.Asked:
 		n.stopTimers()
 		for _, delay := range nudgeDelays {
 			n.timers = append(n.timers, time.AfterFunc(delay, n.send))

@@ -137,7 +137,7 @@ func (l *Loop) noteAssignment(a *membership.Assigned) {
 		r.Plan = all.plan
 	}
 	all.plan = nil
-	l.parts.Planner.Assigned(r.Plan)
+	l.parts.Planner.Assigned(a.Protocol, r.Plan)
 }
 
 // endOvertaken ends the rebalances that a newer assignment superseded while a

@@ -23,7 +23,8 @@
 //	  string  protocol name
 //	  int8    1 if cooperative, else 0
 //	  bytes   user data for the subscription of a classic member
-//	  int8    optional: features, 1 for member requests plus 2 for hooks
+//	  int8    optional: features, the sum of 1 for member requests, 2 for hooks
+//	          and 4 for polls
 //
 //	request
 //	  int8    kind: 1 from a classic leader, 2 from a broker
@@ -54,14 +55,14 @@
 //	  int8    optional: 1 if a fallback or the last resort assigned
 //
 //	member request, if the greeting has the feature
-//	  int8      kind: 3 describe, 4 join, 5 assigned
+//	  int8      kind: 3 describe, 4 join, 5 assigned, 6 poll
 //	  int32     timeout in milliseconds
 //	  [string]  labels, as KEY=VALUE
 //	  int32     capacity
 //	  string    conversion
 //	  string    rack
-//	  [string]  subscribed topics; nothing follows unless the kind is 5
-//	  string    group
+//	  [string]  subscribed topics; nothing follows unless the kind is 5 or 6
+//	  string    group; nothing follows unless the kind is 5
 //	  string    member id
 //	  int32     generation
 //	  [string topic, [int32 partition]]  assigned partitions, sorted
@@ -70,7 +71,8 @@
 //	member response
 //	  string  error; nothing follows unless it is null
 //	  bytes   user data for the subscription
-//	  int8    optional: 1 if a static member may have changed
+//	  int8    optional: 1 if a static member may have changed; after a poll,
+//	          1 if a new policy would move partitions
 //
 // The directory testdata has samples, for other implementations.
 package pipe

@@ -12,6 +12,7 @@ const (
 	Describe Kind = 3 // asks for the member's user data, without the data that the strategy adds
 	Join     Kind = 4 // asks for all of the user data
 	Assigned Kind = 5 // reports an assignment
+	Poll     Kind = 6 // asks whether a group that this member leads should rebalance
 )
 
 // A MemberRequest comes from any member of a classic group. Each request
@@ -28,7 +29,7 @@ type MemberRequest struct {
 	Rack   string
 	Topics []string
 
-	// The remaining fields are set only if Kind is Assigned.
+	// The remaining fields are set only if Kind is Assigned. Poll has Group too.
 	Group, Member string
 	Generation    int32
 	Partitions    []strategy.TopicPartitions
@@ -40,13 +41,14 @@ type MemberResponse struct {
 	Error    string
 	UserData []byte
 	// Changed reports that a static member's assignment may be based on
-	// outdated labels, capacity, rack or topics.
+	// outdated labels, capacity, rack or topics. After Poll, it reports that a new
+	// policy would move partitions.
 	Changed bool
 }
 
 // IsMemberRequest reports whether body holds a [MemberRequest].
 func IsMemberRequest(body []byte) bool {
-	return len(body) > 0 && Kind(body[0]) >= Describe && Kind(body[0]) <= Assigned
+	return len(body) > 0 && Kind(body[0]) >= Describe && Kind(body[0]) <= Poll
 }
 
 // Encode returns the encoded message, prefixed with its size.
@@ -59,8 +61,10 @@ func (q *MemberRequest) Encode() []byte {
 	w.string(q.Conversion)
 	w.string(q.Rack)
 	writeList(w, q.Topics, w.string)
-	if q.Kind == Assigned {
+	if q.Kind >= Assigned {
 		w.string(q.Group)
+	}
+	if q.Kind == Assigned {
 		w.string(q.Member)
 		w.int32(q.Generation)
 		writeList(w, q.Partitions, func(tp strategy.TopicPartitions) {
@@ -80,8 +84,11 @@ func DecodeMemberRequest(body []byte) (*MemberRequest, error) {
 		Labels: readList(r, 4, r.string), Capacity: r.int32(), Conversion: r.string(), Rack: r.string(),
 		Topics: readList(r, 4, r.string),
 	}
+	if q.Kind >= Assigned {
+		q.Group = r.string()
+	}
 	if q.Kind == Assigned {
-		q.Group, q.Member, q.Generation = r.string(), r.string(), r.int32()
+		q.Member, q.Generation = r.string(), r.int32()
 		q.Partitions = readList(r, 8, func() strategy.TopicPartitions {
 			return strategy.TopicPartitions{Topic: r.string(), Partitions: readList(r, 4, r.int32)}
 		})

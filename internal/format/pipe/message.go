@@ -27,6 +27,7 @@ type Features int8
 const (
 	MemberRequests Features = 1 << iota // the process responds to a [MemberRequest]
 	Hooks                               // the strategy needs every Join and Assigned request
+	Polls                               // the policy can change, so a leader should send Poll requests
 )
 
 // A Kind is the type of a request.

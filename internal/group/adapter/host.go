@@ -80,6 +80,7 @@ type Host struct {
 	memory   policy.Memory
 	recovery policy.Recovery
 	client   atomic.Pointer[Client]
+	watch    atomic.Pointer[policy.Watch] // nil without a client
 	restart  sync.Once
 	// led is true once this member has computed an assignment as leader, which
 	// means that its current settings have been applied.

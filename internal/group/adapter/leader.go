@@ -1,6 +1,7 @@
 package adapter
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -75,12 +76,15 @@ type Result struct {
 	problems []string // what the round worked around
 	host     *Host
 	join     *protocol.Join
+	decision *policy.Decision
 }
 
 // Assign computes the group's assignment and logs the outcome. It uses a
 // fallback assignment if ctx ends. It fails only if the group is invalid, or if
 // the assignor's Name or Protocol method panics.
 func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*Result, error) {
+	watch := h.watch.Load()
+	watch.AwaitComplete(ctx, cmp.Or(h.opts.Timeout, DefaultTimeout))
 	if h.opts.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, h.opts.Timeout)
@@ -114,10 +118,14 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 		return nil, fmt.Errorf("the group cannot be assigned: %w", err)
 	}
 	r.Group, r.Assignment = d.Group, d.Assignment
+	r.decision = d
 	r.Took = time.Since(began)
 	h.call("Signals", func() { r.missing = h.inputs.Missing(policy.Reads(h.assignor), g) })
 	h.call("Inputs", func() { r.hints = policy.HintInputs(h.assignor) })
 	r.log()
+	if watch != nil {
+		watch.Assigned(r.Lead(h.client.Load().Rebalance))
+	}
 	h.retry(d)
 	return r, nil
 }

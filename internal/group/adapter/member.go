@@ -21,6 +21,7 @@ func (h *Host) description() *protocol.UserData {
 // and omits any part that cannot be encoded.
 func (h *Host) UserData(topics []string) []byte {
 	h.recovery.Stop()
+	h.watch.Load().Assigned(nil)
 	topics = slices.Sorted(slices.Values(topics))
 	h.mu.Lock()
 	last := h.previous

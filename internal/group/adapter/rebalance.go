@@ -3,6 +3,8 @@ package adapter
 import (
 	"cmp"
 	"context"
+	"log/slog"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
@@ -19,9 +21,36 @@ type Client struct {
 	Rebalance func()
 }
 
-// Attach lets the host start rebalances through c. A host without a client logs
-// a warning when it needs a rebalance.
-func (h *Host) Attach(c *Client) { h.client.Store(c) }
+// Attach lets the host start rebalances through c, also for a changed policy. A
+// host without a client logs a warning when it needs a rebalance.
+func (h *Host) Attach(c *Client) {
+	h.client.Store(c)
+	watch := h.NewWatch(c.Group, h.opts.Timeout)
+	if watch != nil {
+		h.watch.Store(watch)
+		go watch.Run(c.Context)
+	}
+}
+
+// NewWatch returns a watch on the host's policy for one group, or nil if the policy
+// cannot change. The timeout is that of an assignment.
+func (h *Host) NewWatch(group string, timeout time.Duration) *policy.Watch {
+	return policy.NewWatch(h.assignor, timeout, func() *slog.Logger {
+		return h.Logger().With("group", group, "assignor", h.name)
+	})
+}
+
+// Lead describes the result to a watch, which then calls rebalance when a new
+// policy would move partitions.
+func (r *Result) Lead(rebalance func()) *policy.Lead {
+	return &policy.Lead{
+		Version: r.decision.Version,
+		Next: func(context.Context) *policy.Round {
+			return &policy.Round{Group: r.decision.Next(r.join.Members)}
+		},
+		Rebalance: func(string) { rebalance() },
+	}
+}
 
 // checkRestart starts a rebalance, or warns, if the member's first assignment
 // may be based on outdated settings. The broker gives a restarted static member
@@ -48,7 +77,7 @@ func (h *Host) retry(d *policy.Decision) {
 		h.recovery.Reset()
 	case c != nil:
 		h.recovery.Start(c.Context, policy.Retry{
-			Chain: h.assignor, Decision: d, Timeout: h.opts.Timeout, Rebalance: c.Rebalance,
+			Chain: h.assignor, Decision: d, Timeout: h.opts.Timeout, Watch: h.watch.Load(), Rebalance: c.Rebalance,
 		})
 	case h.opts.Fix != "":
 		h.Logger().Warn("the fallback's assignment stays until the next rebalance",

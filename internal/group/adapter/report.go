@@ -12,6 +12,9 @@ import (
 // FallbackAssignor has already logged.
 func (r *Result) log() {
 	log := r.host.Logger().With("group", r.Group.Name, "generation", r.Group.Generation, "assignor", r.host.name)
+	if r.decision.Version != "" {
+		log = log.With("policy", r.decision.Version)
+	}
 	if len(r.missing) > 0 {
 		log.Warn(policy.MissingMessage, "inputs", r.missing)
 	}

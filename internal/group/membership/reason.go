@@ -29,11 +29,13 @@ const (
 	SignalsChanged  Cause = "signals"
 	Asked           Cause = "other"
 
-	Preparing Cause = "preparation"
+	Preparing     Cause = "preparation"
+	PolicyChanged Cause = "policy"
 )
 
 // Causes lists all causes.
 var Causes = []Cause{
 	FirstJoin, GroupRebalances, FollowUp, Announced, FollowUpMissing, Interrupted, TopicsChanged, Subscribed, LeaderRestarted, Draining,
-	MemberChanged, ShuttingDown, SessionExpired, UnknownMember, OtherGeneration, SignalsChanged, Preparing, Asked,
+	MemberChanged, ShuttingDown, SessionExpired, UnknownMember, OtherGeneration, SignalsChanged, Preparing,
+	PolicyChanged, Asked,
 }

@@ -17,8 +17,8 @@ import (
 // move partitions for ever. The zero value is ready, and it is safe for
 // concurrent use.
 //
-// The assignor runs in every round. While moves are under way and its inputs are
-// unchanged, a different result counts only if:
+// The assignor runs in every round. While moves are under way and its inputs and
+// policy are unchanged, a different result counts only if:
 //
 //   - an application asked for the rebalance;
 //   - a failed assignor has recovered;
@@ -45,12 +45,15 @@ type plan struct {
 }
 
 // unfinished returns the plan that r should complete, or nil.
-func (m *Memory) unfinished(r *Round) *plan {
+func (m *Memory) unfinished(r *Round, version string) *plan {
 	if m == nil {
 		return nil
 	}
 	last := m.last.Load()
-	if last == nil || !sameInputs(last.group, r.Group) || hasStoppedWaiting(last.decision, r.Rollouts) {
+	if last == nil || last.decision.Version != version {
+		return nil
+	}
+	if !sameInputs(last.group, r.Group) || hasStoppedWaiting(last.decision, r.Rollouts) {
 		return nil
 	}
 	return planOf(last.decision)

@@ -3,7 +3,6 @@ package policy
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -30,6 +29,7 @@ type Retry struct {
 	Chain     *strategy.FallbackAssignor // its first assignor is retried
 	Decision  *Decision
 	Timeout   time.Duration // of the whole chain in a round; 0 for none
+	Watch     *Watch        // judges a changed policy in place of the retries; may be nil
 	Rebalance func()        // called once the assignor succeeds, if its result differs from the decision
 }
 
@@ -70,6 +70,9 @@ func (r Retry) run(ctx context.Context, delay time.Duration) {
 			return
 		case <-time.After(delay):
 		}
+		if r.Watch.Changed() {
+			continue
+		}
 		if guard.Call(func() error { return r.Attempt(ctx) }) == nil {
 			return
 		}
@@ -84,16 +87,10 @@ func (r Retry) Attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	alone := strategy.Fallback(r.Chain.First)
-	alone.Logger = slog.New(slog.DiscardHandler)
-	if r.Timeout > 0 { // with more time than in a round, it could succeed here and fail there
-		alone.Timeout = min(r.Timeout, cmp.Or(r.Chain.Timeout, r.Timeout/time.Duration(1+len(r.Chain.Then))))
-	} else {
-		alone.Timeout = r.Chain.Timeout
-	}
+	first := alone(r.Chain, r.Timeout)
 	returned := make(chan struct{})
-	alone.First = watched{r.Chain.First, returned}
-	a, err := alone.Try(ctx, t.Group)
+	first.First = watched{r.Chain.First, returned}
+	a, err := first.Try(ctx, t.Group)
 	<-returned
 	if err != nil || ctx.Err() != nil {
 		return cmp.Or(err, ctx.Err())

@@ -51,6 +51,9 @@ type Decision struct {
 	Failures   []strategy.Failure             // of the assignors that were tried before By
 	By         strategy.Assignor              // nil for the last resort
 
+	// Version names the policy, unless that cannot change; see [Versioned].
+	Version string
+
 	// moved marks the partitions that earlier rounds of the rebalance revoked or
 	// withheld. It is nil in a first round.
 	moved []bool
@@ -61,9 +64,10 @@ type Decision struct {
 func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 	join := cmp.Or(r.Join, &protocol.Join{})
 	p := strategy.ProtocolOf(r.Assignor)
+	version := versionOf(r.Assignor).name
 	var earlier *plan
 	if p == strategy.ProtocolCooperative && !join.Reassign {
-		earlier = r.Memory.unfinished(r)
+		earlier = r.Memory.unfinished(r, version)
 	}
 	// Revoked partitions are idle in a later round, so it does not wait again.
 	r.timedOut = earlier != nil && len(earlier.Failures) > 0 && earlier.Failures[0].Cause == strategy.CauseDeadline
@@ -83,6 +87,7 @@ func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.Version = version
 	r.Memory.remember(r.Group, d)
 	return d, nil
 }

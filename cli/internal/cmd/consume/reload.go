@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"slices"
 	"sync"
 
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -15,7 +15,8 @@ import (
 // reloads starts reloading plugins on each SIGHUP, until the returned function
 // is called. If no assignor is a plugin, SIGHUP keeps its default effect.
 func (s *session) reloads(assignors []strategy.Assignor) (end func()) {
-	if len(reloadSignals) == 0 || !slices.ContainsFunc(assignors, isPlugin) {
+	plugins := pluginsOf(assignors)
+	if len(reloadSignals) == 0 || len(plugins) == 0 {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -28,7 +29,7 @@ func (s *session) reloads(assignors []strategy.Assignor) (end func()) {
 			case <-ctx.Done():
 				return
 			case <-signals:
-				s.reload(ctx)
+				s.reload(ctx, plugins)
 			}
 		}
 	})
@@ -39,16 +40,40 @@ func (s *session) reloads(assignors []strategy.Assignor) (end func()) {
 	}
 }
 
-func isPlugin(a strategy.Assignor) bool {
-	_, ok := strategy.As[*plugin.Assignor](a)
-	return ok
+// pluginsOf returns the plugins among the assignors and their fallbacks.
+func pluginsOf(assignors []strategy.Assignor) (list []*plugin.Assignor) {
+	for _, a := range assignors {
+		for _, p := range policy.Plugins(a) {
+			if own, ok := p.(*plugin.Assignor); ok {
+				list = append(list, own)
+			}
+		}
+	}
+	return list
+}
+
+func versionsOf(plugins []*plugin.Assignor) (versions []string) {
+	for _, p := range plugins {
+		version, _, _ := p.PolicyVersion() // ReloadAll returns the error
+		versions = append(versions, version)
+	}
+	return versions
 }
 
 // reload rereads the lock files, upgrades plugins and prints the outcome.
-func (s *session) reload(ctx context.Context) {
-	if err := plugin.ReloadAll(ctx); err != nil {
+func (s *session) reload(ctx context.Context, plugins []*plugin.Assignor) {
+	before := versionsOf(plugins)
+	err := plugin.ReloadAll(ctx)
+	if err != nil {
 		s.problem(fmt.Sprintf("reloading plugins: %v", err))
-		return
 	}
-	fmt.Fprintf(s.options.io.Err, "%s: reloaded the plugins from their lock files\n", s.options.io.Name)
+	for i, version := range versionsOf(plugins) {
+		name := plugins[i].Stats().Plugin
+		if version != before[i] {
+			fmt.Fprintf(s.options.io.Err, "%s: reloaded plugin %s: %s replaces %s\n",
+				s.options.io.Name, name, version, before[i])
+		} else if err == nil {
+			fmt.Fprintf(s.options.io.Err, "%s: reloaded plugin %s: %s is unchanged\n", s.options.io.Name, name, version)
+		}
+	}
 }

@@ -57,7 +57,8 @@ first, or in the same command. --version checks that the entry has the version
 you expect.
 
 A plugin sees only the environment variables named with --env. A Python script
-needs --env PATH to find its interpreter and packages.`,
+needs --env PATH to find its interpreter and packages. Locking a plugin again
+keeps its variables. To drop them, add --remove NAME.`,
 		Example: `  assignctl plugin lock plugins/assignor-pinned
   assignctl plugin lock --lock plugins/assignors.lock --version 1.2.0 \
     plugins/assignor-pinned build/darwin-arm64/assignor-pinned
@@ -191,12 +192,13 @@ func (o *lockOptions) change(ctx context.Context, l *host.Lock) error {
 			continue
 		}
 		cfg := host.Config{Logger: logger(), StartTimeout: o.startTimeout, CallTimeout: o.timeout}
-		p, err := host.Describe(ctx, cfg, path, o.env...)
+		env := o.environment(l, path)
+		p, err := host.Describe(ctx, cfg, path, env...)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil:
-			return fmt.Errorf("cannot lock %s: %w", path, hint(err, path, o.env))
+			return fmt.Errorf("cannot lock %s: %w", path, hint(err, path, env))
 		case o.version != "" && p.Version != o.version:
 			return fmt.Errorf("cannot lock %s: its version is %s, not %s", path, p.Version, o.version)
 		}
@@ -208,6 +210,19 @@ func (o *lockOptions) change(ctx context.Context, l *host.Lock) error {
 		}
 	}
 	return nil
+}
+
+// environment returns the variables that a plugin is locked with already, and those
+// of --env.
+func (o *lockOptions) environment(l *host.Lock, path string) []string {
+	locked, _ := l.Find(nameOf(path))
+	env := slices.Clone(locked.Environment)
+	for _, name := range o.env {
+		if !slices.Contains(locked.Environment, name) {
+			env = append(env, name)
+		}
+	}
+	return env
 }
 
 // foreign describes an executable that was built for another platform.

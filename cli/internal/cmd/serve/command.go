@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"os"
 	"runtime/debug"
-	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -44,10 +43,12 @@ The strategy never sees signals such as lag, nor on a broker the group's name.
 
 ` + membertable.Help + `
 
-Edits to the member table and the rules need no restart. They apply at the next
-rebalance, but do not trigger one. If an edited file is invalid, the previous
-version stays in effect and a warning is logged. The same holds for a plugin that
-was replaced and locked again; the lock file is read every second.`
+Edits to the member table and the rules need no restart. If an edited file is
+invalid, the previous version stays in effect and a warning is logged. The same
+holds for a plugin that was replaced and locked again; the lock file is read
+every second. A Java consumer that leads its group starts a rebalance when new
+rules or a new plugin would move partitions. On a broker, and for the member
+table, a change waits for the next rebalance.`
 
 type options struct {
 	io       *iostreams.Streams
@@ -107,7 +108,7 @@ func (o *options) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s := &server{log: slog.New(slog.NewTextHandler(o.io.Err, nil))}
+	s := &server{log: slog.New(slog.NewTextHandler(o.io.Err, nil)), led: map[string]*ledGroup{}}
 	if s.table, err = membertable.Open(o.table); err != nil {
 		return err
 	}
@@ -121,8 +122,7 @@ func (o *options) run(ctx context.Context) (err error) {
 	if os.Getenv("GOGC") == "" {
 		defer debug.SetGCPercent(debug.SetGCPercent(400))
 	}
-	var background sync.WaitGroup
-	defer background.Wait()
+	defer s.background.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if o.connect.Given() {
@@ -131,13 +131,13 @@ func (o *options) run(ctx context.Context) (err error) {
 			return err
 		}
 		s.names = newTopicNames(addrs, conf, s.log)
-		background.Go(func() { s.names.run(ctx) })
+		s.background.Go(func() { s.names.run(ctx) })
 	}
 	greeting, err := s.start(ctx, self.Labels, self.Capacity)
 	if err != nil {
 		return err
 	}
-	background.Go(func() { keepReloading(ctx, s.log, plugin.ReloadAll) })
+	s.background.Go(func() { keepReloading(ctx, s.log, plugin.ReloadAll) })
 	return o.exchange(ctx, s, greeting.Encode())
 }
 

@@ -48,10 +48,13 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 			round.Generation = max(round.Generation, m.Generation+1, 1)
 		}
 	}
+	led := s.leading(q)
+	led.watch.AwaitComplete(ctx, q.Timeout/4)
 	result, err := s.host.Assign(ctx, join, round)
 	if err != nil {
 		return nil, err
 	}
+	led.watch.Assigned(result.Lead(func() { led.due.Store(true) }))
 	if len(result.Failures) > 0 {
 		s.degraded.Store(true)
 	}

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -41,17 +42,25 @@ func describe(labels []string, capacity int32, labelName, capacityName string) (
 }
 
 func features(a strategy.Assignor) pipe.Features {
+	all := pipe.MemberRequests
 	_, provides := strategy.As[strategy.UserDataProvider](a)
 	if _, listens := strategy.As[strategy.Notifier](a); provides || listens {
-		return pipe.MemberRequests | pipe.Hooks
+		all |= pipe.Hooks
 	}
-	return pipe.MemberRequests
+	if hostpolicy.CanChange(a) {
+		all |= pipe.Polls
+	}
+	return all
 }
 
-func (s *server) respondToMember(body []byte) (response pipe.MemberResponse, err error) {
+func (s *server) respondToMember(ctx context.Context, body []byte) (response pipe.MemberResponse, err error) {
 	q, err := pipe.DecodeMemberRequest(body)
 	if err != nil {
 		return response, err
+	}
+	if q.Kind == pipe.Poll {
+		response.Changed = s.poll(ctx, q.Group)
+		return response, nil
 	}
 	self, err := describe(q.Labels, q.Capacity, "assignkit.labels", "assignkit.capacity")
 	if err != nil {

@@ -28,6 +28,9 @@ type server struct {
 	log      *slog.Logger
 	oldJar   sync.Once // warns once that the calling Java assignor is outdated
 
+	led        map[string]*ledGroup // by name
+	background sync.WaitGroup
+
 	unmatched string // the last warning about unused member table entries
 
 	warnings []string    // warnings for the current response
@@ -63,7 +66,7 @@ func (s *server) start(ctx context.Context, labels map[string]string, capacity i
 
 func (s *server) respond(ctx context.Context, body []byte) interface{ Encode() []byte } {
 	if pipe.IsMemberRequest(body) {
-		response, err := s.respondToMember(body)
+		response, err := s.respondToMember(ctx, body)
 		if err != nil {
 			response.Error = err.Error()
 		}

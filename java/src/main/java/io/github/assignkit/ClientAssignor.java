@@ -47,7 +47,8 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
     private boolean led;
     /** The input for which the strategy failed in this rebalance, or null. */
     private Group failed;
-    private Thread recovery;
+    /** Looks for a reason to rebalance while this member leads. The next join stops it. */
+    private Thread background;
 
     /** Creates an assignor. Kafka then calls {@link #configure}. */
     public ClientAssignor() { }
@@ -120,8 +121,8 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
 
     @Override
     public ByteBuffer subscriptionUserData(Set<String> topics) {
-        if (recovery != null) {
-            recovery.interrupt();
+        if (background != null) {
+            background.interrupt();
         }
         subscribed = Set.copyOf(topics);
         led = false;
@@ -149,6 +150,10 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
         if (failed != null) { // retry only now, as Kafka clears rejoin requests when a rebalance ends
             recoverLater(lease.supervisor(), failed);
             failed = null;
+        } else if (led && greeting.takesPolls()) {
+            background = Child.daemon("policy",
+                    new PolicyPoller(lease, lease.supervisor(), self.poll(groupId), groupId));
+            background.start();
         }
         previous = mayBeEager ? new Previous(metadata.generationId(), List.copyOf(assignment.partitions())) : null;
         // A restarted static member may have received its previous instance's
@@ -212,7 +217,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
      * next join stops the retries.
      */
     private void recoverLater(Supervisor supervisor, Group group) {
-        recovery = Child.daemon("recovery", () -> {
+        background = Child.daemon("recovery", () -> {
             try {
                 for (long seconds = 1; ; seconds = Math.min(2 * seconds, MAX_PAUSE_SECONDS)) {
                     TimeUnit.SECONDS.sleep(seconds);
@@ -228,7 +233,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
                 LOG.debug("Stopped retrying the assignment of group {}: it is rebalancing", groupId);
             }
         });
-        recovery.start();
+        background.start();
     }
 
     private static boolean assigns(Supervisor supervisor, Group group) {

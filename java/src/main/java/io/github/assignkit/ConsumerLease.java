@@ -42,6 +42,14 @@ final class ConsumerLease implements NotificationListener {
         return lease.supervisor();
     }
 
+    /** Makes the consumer rejoin its group, unless it has been garbage collected. */
+    void rejoin(String groupId, String reason) {
+        Object owner = assignor.get();
+        if (owner != null) {
+            Rejoin.request(owner, groupId, reason);
+        }
+    }
+
     synchronized boolean released() {
         return lease == null;
     }

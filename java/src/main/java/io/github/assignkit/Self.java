@@ -14,6 +14,7 @@ record Self(List<String> labels, int capacity, String conversion, String rack) {
     private static final int DESCRIBE = 3;
     private static final int JOIN = 4;
     private static final int ASSIGNED = 5;
+    private static final int POLL = 6;
 
     Request<MemberResponse> describe() {
         return Wire.memberRequest(DESCRIBE, write(rack, List.of()));
@@ -29,6 +30,10 @@ record Self(List<String> labels, int capacity, String conversion, String rack) {
                 .string(group.groupId()).string(group.memberId()).int32(group.generationId()).int32(partitions.size());
         partitions.forEach((topic, numbers) -> out.string(topic).int32s(numbers.stream().sorted().toList()));
         return Wire.memberRequest(ASSIGNED, out.bytes(Utils.toNullableArray(assignment.userData())));
+    }
+
+    Request<MemberResponse> poll(String groupId) {
+        return Wire.memberRequest(POLL, write(rack, List.of()).string(groupId));
     }
 
     private Output write(String sentRack, Collection<String> topics) {

@@ -30,6 +30,10 @@ final class Wire {
         boolean hasHooks() {
             return (features & 2) != 0;
         }
+
+        boolean takesPolls() {
+            return (features & 4) != 0;
+        }
     }
 
     /** Either an error, or an assignment for each member with an optional warning. */
@@ -37,7 +41,8 @@ final class Wire {
 
     /**
      * Holds either an error or a member's user data. If {@code changed} is
-     * true, a static member's assignment may be outdated.
+     * true, a static member's assignment may be outdated, or the policy that a
+     * poll asked about would move partitions.
      */
     record MemberResponse(String error, byte[] userData, boolean changed) { }
 
