@@ -31,7 +31,7 @@ func TestConsumeReloadsPlugins(t *testing.T) {
 	}
 	lockPlugin(t, folder, "even")
 	hangUp(t)
-	until(t, "the upgrade", func() bool { return strings.Contains(errs.String(), "reloaded the plugins") })
+	until(t, "the upgrade", func() bool { return strings.Contains(errs.String(), " replaces ") })
 	if after := copies(t, temp); slices.Equal(after, before) {
 		t.Errorf("it runs from %v as before", after)
 	}

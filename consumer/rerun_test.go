@@ -107,6 +107,9 @@ func init() {
 			TestSticky, TestTimeOfAnAssignor, TestToldBeforeCallbacks, TestTraceOfFailures, TestTriesOfAChainThatHangs,
 			TestTriesThatHang, TestUnmeasuredSignal, TestUptime, TestUserDataIsOfTheLastAssignment,
 			TestWild07and08MixedLists,
+			TestBadEditStartsNoRebalance, TestEditAndRollBack, TestEditThatAddsASignal, TestEditThatMovesNothing,
+			TestEditWarmsUp, TestHalfWrittenFileMovesNothing, TestNegativeHoldDownWaitsForARebalance,
+			TestOnlyTheLeadersFileCounts,
 		},
 		"It chooses the consumer protocol itself.": {
 			TestGroupProtocolEndsRun, TestGroupProtocolRefusesCalls, TestHandOverAfterCoversPrepare,

@@ -22,6 +22,8 @@
 //     [consumer.Stats].
 //   - "revision", "deploy": The member's revision, and for whom it waits in a
 //     rolling deploy. Both are omitted if empty.
+//   - "policy": Only with rules or a plugin: "version", and any "decided" and
+//     "error", as in [consumer.PolicyStats].
 //   - "ready", "problems": Whether [Ready] succeeds, and the reasons if not.
 //   - "owned": The owned partitions, as {topic: [n]}.
 //   - "partitions": The partitions being read: "topic", "partition", "position",

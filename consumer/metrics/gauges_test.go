@@ -51,6 +51,19 @@ func TestLag(t *testing.T) {
 	}
 }
 
+func TestPolicy(t *testing.T) {
+	for rejected, err := range []error{nil, errors.New("a typo")} {
+		_, reg := shown(consumer.Stats{Policy: &consumer.PolicyStats{Version: "new", Decided: "old", Err: err}})
+		for name, want := range map[string]map[string]float64{
+			"policy_info": {"decided=old version=new": 1}, "policy_rejected": {"": float64(rejected)},
+		} {
+			if got := series(t, reg, name); !maps.Equal(got, want) {
+				t.Errorf("%s is %v, want %v", name, got, want)
+			}
+		}
+	}
+}
+
 // TestGaugesText checks all gauges for a running and a newly assigned
 // partition.
 func TestGaugesText(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
@@ -87,4 +89,29 @@ func TestUnitsOfTheAnswer(t *testing.T) {
 			t.Errorf("the unit is %q, want %q", got, want)
 		}
 	}
+}
+
+// A file that is written in place is valid at first, and then has an error.
+func TestBeginningOfAnInvalidFileIsNotKept(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "r.yaml")
+		write := writer(t, path)
+		write("name: r\nlimit: 1\n")
+		f, err := rules.Open(path, quiet)
+		if err != nil {
+			t.Fatal(err)
+		}
+		const first = "639725611811" // the start of what sha256sum prints
+		write("name: r\n")
+		version, complete, _ := f.PolicyVersion()
+		if version == first || !complete.After(time.Now()) {
+			t.Errorf("got %s, complete at %v; want another version that is not complete yet", version, complete)
+		}
+		time.Sleep(time.Second)
+		write("name: r\nlimit: 1 +\n")
+		version, _, err = f.PolicyVersion()
+		if version != first || err == nil {
+			t.Errorf("got %s and %v, want %s and an error", version, err, first)
+		}
+	})
 }

@@ -164,6 +164,16 @@ var features = []feature{
 	// This test cannot run in parallel, because every running serve command
 	// reloads all plugins in the process.
 	{name: "Reloading plugins", except: liveOnly, serial: true, test: reloadPlugin},
+	{
+		name:     "A rebalance when the policy changes",
+		except:   map[string]string{"Sarama": "no", "Broker": "[manual](#making-the-broker-assign-again)", "simulate": "-"},
+		external: map[string]externalTest{"Java": {"yes", fleetTests + "java_test.go", "testEdit"}},
+		test: func(c *cell) string {
+			c.start(c.rules("partition.number == 0"))
+			c.rules("true")
+			return c.outcome("", c.owns(byPolicy))
+		},
+	},
 	{name: "`Constrainer`: a fallback keeps the constraints", test: func(c *cell) string {
 		c.start(c.probe() + "?broken&constrained")
 		return c.outcome("", c.owns(byPolicy))

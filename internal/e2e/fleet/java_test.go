@@ -51,7 +51,8 @@ func TestKafkaJavaClients(t *testing.T) {
 		name string
 		run  func(javaGroup)
 	}{
-		{"restart", javaGroup.testRestart}, {"plugin", javaGroup.testPlugin}, {"idle", javaGroup.testIdleRestart},
+		{"restart", javaGroup.testRestart}, {"plugin", javaGroup.testPlugin}, {"edit", javaGroup.testEdit},
+		{"idle", javaGroup.testIdleRestart},
 		{"conversion", javaGroup.testConversion}, {"beside range", javaGroup.testBesideRange},
 	}
 	for version, clients := range map[string]string{
@@ -113,6 +114,24 @@ func (g javaGroup) testRestart() {
 		}
 		return false
 	}, nil)
+}
+
+// testEdit changes the rules of a running member, and takes that back.
+func (g javaGroup) testEdit() {
+	path := g.process.path("edited.yaml")
+	edit := func(text string) { check(g.t, os.WriteFile(path, []byte("name: edited\n"+text), 0o600)) }
+	edit("")
+	spec := "assignkit.strategy=rules:" + path + "?cooperative"
+	g.startJava("a", spec)
+	g.startJava("b", spec, "assignkit.labels=tier=silver")
+	g.await("equal shares", g.balanced, nil)
+	edit(`eligible: member.labels.tier == "gold"`)
+	g.await("all partitions on the gold member", func() bool {
+		owned := g.snapshot().of("a")
+		return len(owned["orders"]) == orders && len(owned["payments"]) == payments
+	}, nil)
+	edit("")
+	g.await("equal shares again", g.balanced, nil)
 }
 
 // testIdleRestart restarts an idle static follower with a label that makes it

@@ -208,7 +208,7 @@ func TestLeader(t *testing.T) {
 	p := start(t, "-s", spec, "--label", "tier = gold", "--capacity", "3")
 	data, _ := (&protocol.UserData{Labels: map[string]string{"tier": "gold"}, Capacity: 3}).AppendBinary(nil)
 	want := pipe.Greeting{
-		Protocol: "cooperative-gold", Cooperative: true, UserData: data, Features: pipe.MemberRequests,
+		Protocol: "cooperative-gold", Cooperative: true, UserData: data, Features: pipe.MemberRequests | pipe.Polls,
 	}
 	if !bytes.Equal(p.greeting, want.Encode()[4:]) {
 		t.Errorf("greeting %q", p.greeting)

@@ -1,0 +1,285 @@
+package consumer_test
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
+	"github.com/assignkit/assignkit/strategies/rules"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	evenRules = "name: p\n"
+	goldRules = "name: p\ncapacity: 'member.labels.tier == \"gold\" ? 3 : 1'\n"
+	applyTime = 15 * time.Second
+)
+
+// A ruledGroup has a gold leader and a plain follower, each with its own rules
+// file. They share 12 partitions.
+type ruledGroup struct {
+	t       *testing.T
+	cluster *embedded.Cluster
+	files   [2]string
+	members [2]*member
+
+	mu  sync.Mutex
+	log strings.Builder // the leader's
+}
+
+func startRuled(t *testing.T, cooperative bool, configure func(*consumer.Config)) *ruledGroup {
+	g := &ruledGroup{t: t, cluster: startCluster(t, embedded.Topic{Name: "orders", Partitions: 12})}
+	for i, tier := range []string{"gold", "plain"} {
+		g.files[i] = filepath.Join(t.TempDir(), "p.yaml")
+		g.edit(evenRules, i)
+		file, err := rules.Open(g.files[i], slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		cfg := membertest.Config(g.cluster.Addrs(), "g", "orders")
+		cfg.HeartbeatInterval, cfg.CommitInterval, cfg.TopicInterval = 3*time.Second, time.Hour, time.Hour
+		cfg.SessionTimeout = 45 * time.Second
+		cfg.Labels = map[string]string{"tier": tier}
+		cfg.Assignors = []strategy.Assignor{file}
+		if cooperative {
+			cfg.Assignors[0] = strategy.Cooperative(file)
+		}
+		if i == 0 {
+			cfg.Logger = slog.New(slog.NewTextHandler(g, nil))
+		}
+		if configure != nil {
+			configure(&cfg)
+		}
+		g.members[i] = start(t, tier, cfg, nil)
+		g.members[i].WaitOwned(12 / (i + 1))
+	}
+	time.Sleep(applyTime)
+	return g
+}
+
+func (g *ruledGroup) Write(p []byte) (int, error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.log.Write(p)
+}
+
+func (g *ruledGroup) logged(text string) int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return strings.Count(g.log.String(), text)
+}
+
+// edit replaces the files of some members.
+func (g *ruledGroup) edit(text string, members ...int) {
+	for _, i := range members {
+		err := os.WriteFile(g.files[i]+".new", []byte(text), 0o600)
+		if err == nil {
+			err = os.Rename(g.files[i]+".new", g.files[i])
+		}
+		if err != nil {
+			g.t.Fatal(err)
+		}
+	}
+}
+
+func (g *ruledGroup) generation() int32 { return g.cluster.Fake().GroupInfo("g").Epoch }
+
+// wantAfter waits, and checks the leader's share and the number of rounds since.
+func (g *ruledGroup) wantAfter(wait time.Duration, share int, rounds int32) {
+	g.t.Helper()
+	before := g.generation()
+	time.Sleep(wait)
+	gold, plain := strategy.Count(g.members[0].Owned()), strategy.Count(g.members[1].Owned())
+	if got := g.generation() - before; gold != share || plain != 12-share || got != rounds {
+		g.t.Fatalf("after %v the members own %d and %d, in %d rounds; want %d and %d, in %d",
+			wait, gold, plain, got, share, 12-share, rounds)
+	}
+}
+
+func (g *ruledGroup) wantPolicy(member int, version, decided, failure string) {
+	g.t.Helper()
+	want := consumer.PolicyStats{Version: digitsOf(version), Decided: digitsOf(decided)}
+	got := *g.members[member].Stats().Policy
+	if got.Version != want.Version || got.Decided != want.Decided {
+		g.t.Errorf("member %d has the policy %+v, want %+v", member, got, want)
+	}
+	if (got.Err == nil) != (failure == "") || !strings.Contains(fmt.Sprint(got.Err), failure) {
+		g.t.Errorf("member %d has the error %v, want %q", member, got.Err, failure)
+	}
+}
+
+func digitsOf(text string) string {
+	if text == "" {
+		return ""
+	}
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(text)))[:12]
+}
+
+func TestEditAndRollBack(t *testing.T) {
+	for name, rounds := range map[string]int32{"eager": 1, "cooperative": 2} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			g := startRuled(t, rounds == 2, nil)
+			g.edit(goldRules, 0, 1)
+			g.wantAfter(applyTime, 9, rounds)
+			g.wantPolicy(0, goldRules, goldRules, "")
+			g.wantPolicy(1, goldRules, "", "")
+			g.wantAfter(5*time.Minute, 9, 0)
+			g.edit(evenRules, 0, 1)
+			g.wantAfter(applyTime, 6, rounds)
+			if n := g.logged("by policy " + digitsOf(goldRules) + ", 3 partitions are to move"); n == 0 {
+				t.Errorf("the log does not say why the group rebalanced:\n%s", &g.log)
+			}
+		})
+	}
+}
+
+func TestEditThatMovesNothing(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startRuled(t, true, nil)
+		const commented = "# for the record\n" + evenRules
+		g.edit(commented, 0)
+		g.wantAfter(time.Minute, 6, 0)
+		g.wantPolicy(0, commented, commented, "")
+	})
+}
+
+func TestBadEditStartsNoRebalance(t *testing.T) {
+	for _, c := range []struct {
+		name, text, failure string
+		loads               bool
+	}{
+		{"syntax", "name: p\neligible: membr.rack == 'a'\n", "unknown name", false},
+		{"renamed", "name: q\n", "wire name", false},
+		{"fails", "name: p\nweight: 1 / (partition.number - 3)\n", "it fails", true},
+		{"typo", "name: p\neligible: member.labels.tier == 'glod'\n", "without an owner (12 ineligible)", true},
+		{"limit", "name: p\nlimit: 5\n", "without an owner (2 limit)", true},
+	} {
+		embeddedtest.RunVirtual(t, c.name, func(t *testing.T) {
+			g := startRuled(t, true, nil)
+			g.edit(c.text, 0, 1)
+			g.wantAfter(5*time.Minute, 6, 0)
+			inUse := evenRules
+			if c.loads {
+				inUse = c.text
+			}
+			g.wantPolicy(0, inUse, evenRules, c.failure)
+			if n := g.logged("level=WARN"); n != 1 {
+				t.Errorf("%d warnings, want 1:\n%s", n, &g.log)
+			}
+			g.edit(evenRules, 0, 1)
+			g.wantAfter(applyTime, 6, 0)
+			g.wantPolicy(0, evenRules, evenRules, "")
+			g.edit(goldRules, 0, 1)
+			g.wantAfter(applyTime, 9, 2)
+		})
+	}
+}
+
+func TestOnlyTheLeadersFileCounts(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startRuled(t, true, nil)
+		g.edit(goldRules, 1)
+		g.wantAfter(time.Minute, 6, 0)
+		g.edit(goldRules, 0)
+		g.wantAfter(applyTime, 9, 2)
+		g.edit(evenRules, 0)
+		g.wantAfter(5*time.Minute, 6, 2)
+		g.wantPolicy(1, goldRules, "", "")
+	})
+}
+
+// The beginning of the file is a valid policy that would even the group out.
+func TestHalfWrittenFileMovesNothing(t *testing.T) {
+	for name, rounds := range map[string]int32{"alone": 0, "during a rebalance": 1} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			g := startRuled(t, true, nil)
+			g.edit(goldRules, 0, 1)
+			g.wantAfter(applyTime, 9, 2)
+			before := g.generation()
+			g.edit(evenRules, 0)
+			if rounds > 0 {
+				_ = g.members[0].Rejoin("to meet the file")
+			}
+			time.Sleep(4 * time.Second)
+			g.edit(goldRules+"# the end\n", 0)
+			g.wantAfter(time.Minute, 9, before+rounds-g.generation())
+		})
+	}
+}
+
+func TestNegativeHoldDownWaitsForARebalance(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startRuled(t, true, func(cfg *consumer.Config) { cfg.Signals.HoldDown = -1 })
+		g.edit(goldRules, 0, 1)
+		g.wantAfter(5*time.Minute, 6, 0)
+		g.wantPolicy(0, goldRules, evenRules, "")
+		_ = g.members[0].Rejoin("to apply it")
+		g.wantAfter(applyTime, 9, 2)
+	})
+}
+
+// The trial measures the signals that only the new rules name.
+func TestEditThatAddsASignal(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startRuled(t, true, func(cfg *consumer.Config) {
+			cfg.Signals.Measure = []consumer.Signal{{Name: "cpu", Members: cpuByTier}}
+		})
+		g.edit("name: p\ncapacity: member.signals.cpu ?? 1\n", 0, 1)
+		g.wantAfter(applyTime, 9, 2)
+		g.wantAfter(10*time.Minute, 9, 0)
+	})
+}
+
+func cpuByTier(_ context.Context, members []strategy.Member) (map[string]float64, error) {
+	cpus := map[string]float64{}
+	for _, m := range members {
+		cpus[m.ID] = map[string]float64{"gold": 3, "plain": 1}[m.Labels["tier"]]
+	}
+	return cpus, nil
+}
+
+// Partitions move only after their warm-up, and an edit during that calls it off.
+func TestEditWarmsUp(t *testing.T) {
+	for name, share := range map[string]int{"kept": 9, "taken back": 6} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			var slow atomic.Bool
+			g := startRuled(t, true, func(cfg *consumer.Config) {
+				cfg.Callbacks = callbacks.Funcs{OnPrepare: func(ctx context.Context, _ *callbacks.Preparation) error {
+					if slow.Load() {
+						select {
+						case <-ctx.Done():
+						case <-time.After(40 * time.Second):
+						}
+					}
+					return nil
+				}}
+			})
+			slow.Store(true)
+			g.edit(goldRules, 0, 1)
+			g.wantAfter(applyTime, 6, 1)
+			if share == 6 {
+				g.edit(evenRules, 0, 1)
+			}
+			time.Sleep(2 * time.Minute)
+			g.wantAfter(time.Minute, share, 0)
+			for _, e := range membertest.EventsOf[consumer.RebalanceEnded](g.members[1].Member) {
+				if share == 6 && len(e.Removed) > 0 {
+					t.Errorf("the follower gave up %v, want nothing", e.Removed)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,43 @@
+//go:build unix
+
+package plugin
+
+import (
+	"errors"
+	"testing"
+)
+
+func TestReloadRefusesAnUnlockedReplacement(t *testing.T) {
+	cfg, c, a := upgrading(t, script{})
+	if err := errors.Join(ask(a), c.Reload(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	first, _, _ := a.PolicyVersion()
+	next := script{version: "2"}.put(t, cfg.Folders[0], "p")
+	if err := c.Reload(t.Context()); !errors.Is(err, ErrChanged) {
+		t.Errorf("Reload returned %v, want ErrChanged", err)
+	}
+	if got, _, err := a.PolicyVersion(); got != first || !errors.Is(err, ErrChanged) {
+		t.Errorf("the version is %s with %v, want %s with ErrChanged", got, err, first)
+	}
+	if err := ask(a); err != nil {
+		t.Errorf("the old version should go on, but: %v", err)
+	}
+
+	newcomer := load(t, open(t, cfg), "p")
+	if err := newcomer.Start(t.Context()); !errors.Is(err, ErrChanged) {
+		t.Errorf("a new member's Start returned %v, want ErrChanged", err)
+	}
+	if _, _, err := newcomer.PolicyVersion(); !errors.Is(err, ErrChanged) {
+		t.Errorf("a new member reports %v, want ErrChanged", err)
+	}
+
+	relock(t, cfg, &Lock{Plugins: []Locked{next}})
+	if err := c.Reload(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	want := "2@" + next.SHA256[AnyPlatform][:12]
+	if got, _, err := a.PolicyVersion(); got != want || err != nil {
+		t.Errorf("the version is %s with %v, want %s", got, err, want)
+	}
+}
