@@ -207,8 +207,8 @@ func (m *member) wireAssignments() {
 			HandlerLate: func(p strategy.TopicPartition, offset int64, after time.Duration) {
 				m.observe(m.delivery.late(HandlerCancelled{Partition: p, Offset: offset, After: after}))
 			},
-			HandlerAbandoned: func(p strategy.TopicPartition, offset int64) {
-				m.observe(HandlerStuck{Err: m.stuckError(p, offset, m.cfg.RevokeTimeout), Lost: true})
+			HandlerAbandoned: func(p strategy.TopicPartition, offset int64, after time.Duration) {
+				m.observe(HandlerStuck{Err: m.stuckError(p, offset, min(after, m.cfg.RevokeTimeout)), Lost: true})
 			},
 			HandlerReturned: m.watchdog.Returned,
 		},

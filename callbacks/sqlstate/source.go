@@ -92,8 +92,12 @@ func (s *Store) resumeAt(a *callbacks.Assignment, p strategy.TopicPartition, was
 // unknownSource returns an error that tells an operator how to go on.
 func (s *Store) unknownSource(group, topic, problem string) error {
 	literal := func(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
-	return fmt.Errorf("%w: %s; nothing was changed. If the records have kept their offsets, stop the group and run: "+
-		"UPDATE %s SET member = '' WHERE consumer_group = %s AND topic = %s; "+
-		"if not, also set each row's next_offset, which is 0 to start over",
-		callbacks.ErrMisconfigured, problem, s.sql.offsets, literal(group), literal(topic))
+	update := func(columns string) string {
+		return fmt.Sprintf("UPDATE %s SET %s WHERE consumer_group = %s AND topic = %s;",
+			s.sql.offsets, columns, literal(group), literal(topic))
+	}
+	return fmt.Errorf("%w: %s; nothing was changed. Stop the group. For a recreated topic, start over with: %s "+
+		"For a mirror, first set each row's next_offset to the mirror's offset of that record, if it differs, "+
+		"and then go on with: %s",
+		callbacks.ErrMisconfigured, problem, update("member = '', next_offset = 0"), update("member = ''"))
 }

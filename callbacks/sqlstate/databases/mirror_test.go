@@ -23,8 +23,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// remedy matches the statement that an error suggests.
-var remedy = regexp.MustCompile(`UPDATE .*';`)
+// These match the statements that an error suggests, for a mirror and for a
+// recreated topic.
+var (
+	remedy    = regexp.MustCompile(`UPDATE \S+ SET member = '' WHERE [^;]*;`)
+	startOver = regexp.MustCompile(`UPDATE \S+ SET member = '', [^;]*;`)
+)
 
 func TestSourceOfAStoredOffset(t *testing.T) {
 	const (
@@ -71,8 +75,12 @@ func TestSourceOfAStoredOffset(t *testing.T) {
 				if !errors.Is(err, callbacks.ErrMisconfigured) || epoch != 3 {
 					t.Fatalf("%s: %v at epoch %d, want ErrMisconfigured at epoch 3", name, err, epoch)
 				}
-				db.exec(t, remedy.FindString(err.Error()))
+				statement := remedy
 				c.want = 50
+				if c.cluster == "east" {
+					statement, c.want = startOver, 0
+				}
+				db.exec(t, statement.FindString(err.Error()))
 				got, err = claim()
 			}
 			if err != nil || got != fromOffset(c.want) {

@@ -47,7 +47,7 @@ func withManager(t *testing.T, test func(*rig)) {
 				HandlerLate: func(_ strategy.TopicPartition, offset int64, after time.Duration) {
 					r.Notef("cancelled at %d after %v", offset, after)
 				},
-				HandlerAbandoned: func(strategy.TopicPartition, int64) { r.Notef("abandoned") },
+				HandlerAbandoned: func(strategy.TopicPartition, int64, time.Duration) { r.Notef("abandoned") },
 				HandlerReturned:  func(strategy.TopicPartition) { r.Notef("returned") },
 				CallbackReturned: func(Returned) {}, PreparerReturned: func(Returned) {},
 			},

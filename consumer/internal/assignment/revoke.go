@@ -25,10 +25,11 @@ func (m *Manager) Revoke(ctx context.Context, c Change) {
 	defer release(m.opts.Table.WorkersOf(c.Partitions))
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
+	began := time.Now()
 	confirmed := m.confirmDeletions(ctx, c.Partitions)
 	undrained, drained := split(c.Partitions, m.drain(ctx, c.Partitions))
 	deleted := slices.Concat(c.Deleted, <-confirmed)
-	m.abandon(undrained)
+	m.abandon(undrained, time.Since(began))
 	m.callLost(ctx, c.Generation, undrained, callbacks.LossUndrained, partition.ErrUndrained)
 	var workers []*partition.Worker
 	if ctx.Err() == nil {
@@ -200,10 +201,10 @@ func running(workers []*partition.Worker) (list []strategy.TopicPartition) {
 	return list
 }
 
-func (m *Manager) abandon(parts []strategy.TopicPartition) {
+func (m *Manager) abandon(parts []strategy.TopicPartition, waited time.Duration) {
 	for _, w := range m.opts.Table.WorkersOf(parts) {
 		m.opts.Table.Abandon(w,
-			func() { m.opts.HandlerAbandoned(w.At, w.Progress.InFlight()) },
+			func() { m.opts.HandlerAbandoned(w.At, w.Progress.InFlight(), waited) },
 			func() { m.opts.HandlerReturned(w.At) })
 	}
 }
@@ -267,8 +268,9 @@ func (m *Manager) callLost(
 	for _, w := range workers {
 		w.Cancel(partition.ErrLost)
 	}
+	began := time.Now()
 	if reason != callbacks.LossUndrained && !m.awaitCancelled(ctx, workers) {
-		m.abandon(running(workers))
+		m.abandon(running(workers), time.Since(began))
 	}
 	if reason != callbacks.LossDeleted {
 		m.opts.Committer.Lost(workers, LossError(reason))

@@ -103,7 +103,7 @@ func TestLowerCommitIsLogged(t *testing.T) {
 // The manual's recipe: a loop that stalls leaves the group, and joins again with
 // a new consumer.
 func TestRecipeOfStalledPollLoop(t *testing.T) {
-	for _, stall := range []string{"holding records", "holding none", "static"} {
+	for _, stall := range []string{"holding records", "holding none", "static", "failing"} {
 		t.Run(stall, func(t *testing.T) {
 			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 				simulate(t, sim.Options{}, func(w *world) { testStalledLoop(w, stall, protocol) })
@@ -125,11 +125,7 @@ func testStalledLoop(w *world, stall string, protocol consumer.GroupProtocol) {
 		cfg.InstanceID = "pod"
 	}
 	var once sync.Once
-	pollLoop := func(ctx context.Context, cfg consumer.Config) error {
-		c, err := consumer.New(cfg)
-		if err != nil {
-			return err
-		}
+	pollLoop := func(ctx context.Context, c *consumer.Consumer) (failure error) {
 		defer c.Close()
 		defer c.GiveBack()
 		for {
@@ -141,7 +137,15 @@ func testStalledLoop(w *world, stall string, protocol consumer.GroupProtocol) {
 			if stall == "holding none" {
 				c.Processed()
 			}
-			once.Do(func() { time.Sleep(5 * time.Minute) })
+			once.Do(func() {
+				time.Sleep(5 * time.Minute)
+				if stall == "failing" {
+					failure = consumer.ErrNotOwned // as from a commit
+				}
+			})
+			if failure != nil {
+				return failure
+			}
 		}
 	}
 	ctx, cancel := context.WithCancel(w.t.Context())
@@ -150,8 +154,13 @@ func testStalledLoop(w *world, stall string, protocol consumer.GroupProtocol) {
 	defer cancel()
 	running.Go(func() {
 		for {
-			err := pollLoop(ctx, cfg)
-			if _, stuck := errors.AsType[*consumer.StuckError](err); !stuck {
+			c, err := consumer.New(cfg)
+			if err != nil {
+				w.t.Error(err)
+				return
+			}
+			_ = pollLoop(c.CloseOn(ctx, nil), c)
+			if _, stuck := errors.AsType[*consumer.StuckError](c.Close()); !stuck || ctx.Err() != nil {
 				return
 			}
 		}

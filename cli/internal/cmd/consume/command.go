@@ -109,7 +109,8 @@ then, the exit code is 130.
 
 If a strategy is a plugin, SIGHUP reloads the lock files. Each plugin whose lock
 entry has changed is then upgraded. If the new version fails to start, the old
-version stays in use.`,
+version stays in use. An edited rules file needs no signal. If this member leads,
+it starts a rebalance when the new rules or plugin would move partitions.`,
 		Example: `  assignctl consume --brokers embedded --group mine --topics orders --count 3
   assignctl consume --brokers localhost:9092 --group billing --topics orders \
     --strategy 'sticky?cooperative' --on-revoke 'jq .partitions' -o json

@@ -49,6 +49,7 @@ func run(ctx context.Context, o *options) error {
 	}
 	o.io.Linger.Store(int64(o.closeTimeout + time.Second))
 	defer s.reloads(cfg.Assignors)()
+	defer s.followsPolicy()()
 	explained := s.explains(ctx)
 	err = s.consumer.Run(s.consumer.CloseOn(ctx, nil), s.handle) // cli.Main handles a second interrupt
 	explained()
