@@ -64,7 +64,8 @@ type StoredError struct {
 
 func (e *StoredError) Error() string {
 	return fmt.Sprintf("sqlstate: records %d to %d of %s were already processed: the next offset is %d; call "+
-		"Member.Rewind to process them again, or restart once the log has reached that offset", e.First, e.Next-1, name(e.Partition), e.Stored)
+		"Member.Rewind to process them again, or restart once the log has reached that offset",
+		e.First, e.Next-1, name(e.Partition), e.Stored)
 }
 
 // A BehindError rejects records because earlier records are missing from the

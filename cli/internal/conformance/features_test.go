@@ -165,8 +165,10 @@ var features = []feature{
 	// reloads all plugins in the process.
 	{name: "Reloading plugins", except: liveOnly, serial: true, test: reloadPlugin},
 	{
-		name:     "A rebalance when the policy changes",
-		except:   map[string]string{"Sarama": "no", "Broker": "[manual](#making-the-broker-assign-again)", "simulate": "-"},
+		name: "A rebalance when the policy changes",
+		except: map[string]string{
+			"Sarama": "no", "Broker": "[manual](#making-the-broker-assign-again)", "simulate": "-",
+		},
 		external: map[string]externalTest{"Java": {"yes", fleetTests + "java_test.go", "testEdit"}},
 		test: func(c *cell) string {
 			c.start(c.rules("partition.number == 0"))

@@ -218,7 +218,8 @@ func (w *Watch) conclude(l *Lead, name string, moves int, err error) {
 	log := w.log().With("policy", name, "decided", decided)
 	switch {
 	case err != nil && !warned:
-		log.Warn("the new policy starts no rebalance; correct it, because any other rebalance will use it", "error", err)
+		log.Warn("the new policy starts no rebalance; correct it, because any other rebalance will use it",
+			"error", err)
 	case err != nil, name == decided:
 	case moves == 0:
 		log.Info("the new policy keeps the assignment")
