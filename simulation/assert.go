@@ -37,6 +37,7 @@ func ParseAssertion(source string) (*Assertion, error) {
 func compileAssertion(source string, at expression.Position) (*Assertion, error) {
 	p, err := expression.Compile(source, expression.Options{
 		Env: &variables{}, Want: expression.Bool, At: at, Functions: []expression.Function{ownerFunction},
+		Checks: unknownChecks(),
 	})
 	var known *expression.Error
 	if errors.As(err, &known) {
@@ -90,7 +91,7 @@ type Failure struct {
 	// reason why it could not be evaluated. If there are many failures, Problem
 	// is empty in the later failures.
 	Problem string
-	Broken  bool // evaluation failed, for example on an index out of range
+	Broken  bool // evaluation failed, for example on an index out of range or an unknown figure
 }
 
 // String describes the failure and its step in one line. It truncates a long

@@ -146,6 +146,7 @@ func TestAssertionMeasures(t *testing.T) {
 	m := strategy.Metrics{}
 	all := reflect.ValueOf(&m).Elem()
 	for i := range all.NumField() {
+		all.SetZero() // with unassigned partitions or a bound, other metrics would be unknown
 		switch f := all.Field(i); f.Kind() {
 		case reflect.Int:
 			f.SetInt(int64(100 + i))
@@ -154,9 +155,7 @@ func TestAssertionMeasures(t *testing.T) {
 		case reflect.Bool:
 			f.SetBool(true)
 		}
-	}
-	r := &Result{Steps: []Step{{Metrics: m, Group: &strategy.Group{}}}}
-	for i := range all.NumField() {
+		r := &Result{Steps: []Step{{Metrics: m, Group: &strategy.Group{}}}}
 		name, _, _ := strings.Cut(all.Type().Field(i).Tag.Get("json"), ",")
 		source := fmt.Sprintf("%s == %v", name, all.Field(i).Interface())
 		if name == "policy" { // see TestPolicyVariables

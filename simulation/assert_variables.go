@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -41,10 +42,11 @@ type variables struct {
 	Members    []memberVariable    `expr:"members"`
 	Partitions []partitionVariable `expr:"partitions"`
 
-	table  *strategy.Table
-	owners []int32                // the member index of each partition's owner
-	topics func() map[string]bool // topics that exist in at least one step
-	asked  []string               // results of the assertion's owner() calls, for failure messages
+	verdict verdict.Verdict
+	table   *strategy.Table
+	owners  []int32                // the member index of each partition's owner
+	topics  func() map[string]bool // topics that exist in at least one step
+	asked   []string               // results of the assertion's owner() calls, for failure messages
 }
 
 type movedVariable struct {
@@ -69,18 +71,6 @@ type policyVariable struct {
 	VoluntaryMinimum int     `expr:"voluntary_minimum"`
 	Excess           int     `expr:"excess"`
 	Bound            bool    `expr:"bound"`
-}
-
-// policyOf returns the policy's own figures, which may be the general ones.
-func policyOf(m *strategy.Metrics) policyVariable {
-	if m.Policy != (strategy.PolicyMetrics{}) {
-		return policyVariable(m.Policy)
-	}
-	return policyVariable{
-		Balances: strategy.BalancesPartitions, Max: m.Max, Min: m.Min, Skew: m.Skew,
-		Known: !m.Bound, Regret: m.Regret, RegretRatio: m.RegretRatio,
-		VoluntaryMinimum: m.VoluntaryMinimum, Excess: m.Excess, Bound: m.Bound,
-	}
 }
 
 type stepVariable struct {
@@ -114,12 +104,13 @@ type partitionVariable struct {
 func newVariables(r *Result, number int, assertions []*Assertion) (*variables, error) {
 	s := &r.Steps[number]
 	m := &s.Metrics
+	own := verdict.OfAssignment(m, &s.Assignment)
 	v := &variables{
 		Unassigned: m.Unassigned, Max: m.Max, Min: m.Min, Mean: m.Mean, Skew: m.Skew, CV: m.CV, Jain: m.Jain,
 		Regret: m.Regret, RegretRatio: m.RegretRatio, Bound: m.Bound, TopicSkew: m.TopicSkew,
 		Voluntary: m.Voluntary, VoluntaryMinimum: m.VoluntaryMinimum, Excess: m.Excess, Forced: m.Forced, Placed: m.Placed,
 		RackMisses: m.RackMisses, Misplaced: m.Misplaced, Rounds: s.Rounds,
-		LeaderRackMisses: m.LeaderRackMisses, Policy: policyOf(m),
+		LeaderRackMisses: m.LeaderRackMisses, Policy: policyVariable(own.PolicyMetrics), verdict: own,
 		Moved: movedVariable{
 			Voluntary: m.Voluntary, VoluntaryMinimum: m.VoluntaryMinimum, Excess: m.Excess, Forced: m.Forced, Total: len(s.Moved),
 		},

@@ -80,6 +80,10 @@ type Options struct {
 	// unknown value. The ?? operator and comparisons with nil then treat the
 	// field as nil. Missing is optional.
 	Missing func(env, variable any, field string) bool
+
+	// Checks holds functions that run before a variable or one of its fields is
+	// read, by path. An error ends the evaluation.
+	Checks map[string]func(env any) error
 }
 
 func (o Options) fromText() string { return cmp.Or(o.FromText, "float(...)") }

@@ -2,6 +2,7 @@ package judge
 
 import (
 	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -51,13 +52,4 @@ func OfSteps(steps []simulation.Step) Verdict {
 
 // OfStep returns the verdict on a step. A recorded step ends with withheld
 // partitions if the group changed, or the trace ended, between two rounds.
-func OfStep(s *simulation.Step) Verdict {
-	v := Of(&s.Metrics)
-	for _, u := range s.Assignment.Unassigned {
-		if u.Reason == strategy.ReasonWithheld && v.Unassigned > 0 {
-			v.Unassigned--
-			v.Withheld++
-		}
-	}
-	return v
-}
+func OfStep(s *simulation.Step) Verdict { return verdict.OfAssignment(&s.Metrics, &s.Assignment) }

@@ -47,10 +47,8 @@ var measures = []measure{
 	{"TOPIC SKEW", "largest difference in partition count within one topic", evenness, true,
 		count(func(s *simulation.Step) int { return s.Metrics.TopicSkew })},
 	{"VOLUNTARY", "partitions moved although their owner could have kept them", moving, false, voluntary},
-	{"MINIMUM", "fewest voluntary moves needed for the best possible balance", moving, false,
-		unlessBound(func(s *simulation.Step) int { return judge.Of(&s.Metrics).VoluntaryMinimum })},
-	{"EXCESS", "voluntary moves beyond those needed for the best possible balance", moving, true,
-		unlessBound(func(s *simulation.Step) int { return judge.Of(&s.Metrics).Excess })},
+	{"MINIMUM", "fewest voluntary moves needed for the best possible balance", moving, false, minimum},
+	{"EXCESS", "voluntary moves beyond those needed for the best possible balance", moving, true, excess},
 	{"FORCED", "partitions moved because their owner left or unsubscribed", moving, false,
 		count(func(s *simulation.Step) int { return s.Metrics.Forced })},
 	{"PLACED", "previously unowned partitions that got an owner", moving, true,
@@ -160,15 +158,22 @@ func badCount(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
 	}
 }
 
-// unlessBound formats a count that depends on the exact optimum. It shows a
-// dash if only a bound on the optimum is known, as with weighted partitions.
-func unlessBound(f func(*simulation.Step) int) func(*simulation.Step) output.Cell {
-	return func(s *simulation.Step) output.Cell {
-		if judge.Of(&s.Metrics).Bound {
-			return output.Cell{Text: unknown, Style: output.Faint}
-		}
-		return count(f)(s)
+func minimum(s *simulation.Step) output.Cell {
+	v := judge.OfStep(s)
+	return countIf(!v.Bound, v.VoluntaryMinimum)
+}
+
+func excess(s *simulation.Step) output.Cell {
+	v := judge.OfStep(s)
+	return countIf(v.HasExcess(), v.Excess)
+}
+
+// countIf formats a count that depends on an optimum, which may be unknown.
+func countIf(known bool, n int) output.Cell {
+	if !known {
+		return output.Cell{Text: unknown, Style: output.Faint}
 	}
+	return output.Cell{Text: strconv.Itoa(n)}
 }
 
 func regret(s *simulation.Step) output.Cell {

@@ -54,7 +54,10 @@ func summaryRow(r *simulation.Result) []page.Cell {
 	count := func(n int) page.Cell { return page.Number(float64(n)) }
 	minimum, excess := page.Unknown(), page.Unknown()
 	if !whole.Bound {
-		minimum, excess = count(moves.VoluntaryMinimum), count(moves.Excess)
+		minimum = count(moves.VoluntaryMinimum)
+	}
+	if whole.HasExcess() {
+		excess = count(moves.Excess)
 		excess.Mark = mark(whole.Sound() && moves.Frugal(), moves.Wasteful())
 	}
 	regret := page.Regret(end)

@@ -151,7 +151,10 @@ func stepTable(strategy string, columns []column) Table {
 		}
 		row[colRegret] = Regret(v)
 		if v.Bound {
-			row[colMinimum], row[colExcess] = Unknown(), Unknown()
+			row[colMinimum] = Unknown()
+		}
+		if !v.HasExcess() {
+			row[colExcess] = Unknown()
 		}
 		if v.Wasteful() {
 			row[colExcess].Mark = Bad

@@ -1,0 +1,48 @@
+package simulation
+
+import (
+	"fmt"
+
+	"github.com/assignkit/assignkit/internal/group/verdict"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// unknownChecks returns checks that fail on the figures that tables show as
+// unknown. Their variables hold a placeholder, which would pass as a good result.
+func unknownChecks() map[string]func(env any) error {
+	checks := map[string]func(any) error{}
+	add := func(known func(verdict.Verdict) bool, paths ...string) {
+		for _, path := range paths {
+			checks[path] = func(env any) error {
+				v := env.(*variables).verdict
+				if known(v) {
+					return nil
+				}
+				return fmt.Errorf("%s has no value: %s", path, whyUnknown(v))
+			}
+		}
+	}
+	add(verdict.Verdict.HasRegret, "regret", "regret_ratio", "policy.regret", "policy.regret_ratio")
+	add(verdict.Verdict.HasExcess, "excess", "moved.excess", "policy.excess")
+	add(func(v verdict.Verdict) bool { return !v.Bound },
+		"voluntary_minimum", "moved.voluntary_minimum", "policy.voluntary_minimum")
+	return checks
+}
+
+func whyUnknown(v verdict.Verdict) string {
+	switch {
+	case v.Unassigned == 1:
+		return "1 partition is unassigned"
+	case v.Unassigned > 0:
+		return fmt.Sprintf("%d partitions are unassigned", v.Unassigned)
+	case v.Violations > 0:
+		return "the assignment breaks the strategy's constraints"
+	case v.Withheld > 0:
+		return "partitions are withheld for the next round"
+	case v.Balances == strategy.BalancesUnknown:
+		return "what the strategy balances is not known; assert on skew or moved.total instead"
+	case v.Balances == strategy.BalancesLoad:
+		return "the strategy follows measured load, and has no optimum"
+	}
+	return "the strategy's exact optimum is not known"
+}
