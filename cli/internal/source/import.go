@@ -36,6 +36,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	if err := o.checkImported(file, name, g); err != nil {
 		return nil, err
 	}
+	o.dropUnread(name, g)
 	subscriptions, assumed := kafkacli.AllTopics, "every member subscribes to all of these topics"
 	counts := ", and no topic has more partitions than shown"
 	if o.Subscriptions == "owned" {
@@ -61,6 +62,24 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 			"include the output of --members."
 	}
 	return []Case{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
+}
+
+// dropUnread leaves out the topics that no member reads, as the leader does.
+func (o *Options) dropUnread(name string, g *kafkacli.Group) {
+	guessed := !g.ShowsSubscriptions()
+	if guessed && o.Subscriptions == "all" {
+		return
+	}
+	topics := g.DropUnread()
+	if len(topics) == 0 {
+		return
+	}
+	list := output.Clean(strings.Join(topics, ", "))
+	note := fmt.Sprintf("%s: %s: left out topics that no member reads: %s", o.IO.Name, name, list)
+	if guessed {
+		note += "; if members do subscribe to them, add --subscriptions all"
+	}
+	o.Say(note)
 }
 
 // choose returns the group named by --group. Without that flag, the input must

@@ -56,13 +56,13 @@ func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 	flags.BoolVar(&o.Static, "static", false, "give instance IDs to the members in --members, which makes them static")
 	membertable.AddFlag(cmd, &o.MemberTable)
 	flags.StringVar(&o.Import, "import", "",
-		"read the group from `FILE`, which holds a trace or the output of Kafka's tools, rpk or kafkactl")
+		"read the group from `FILE`, which holds a trace or the output of Kafka's tools, rpk, kafkactl or confluent")
 	flags.StringVar(&o.Trace, "trace", "", "replay the trace in `FILE`")
 	flags.StringVarP(&o.Group, "group", "g", "",
 		"the `NAME` of the group, for --brokers, or if --import or --trace has several groups")
 	flags.StringVar(&o.Subscriptions, "subscriptions", "",
 		"with --import: assume that each member subscribes to all topics, or only to topics in which it owns "+
-			"partitions: `all|owned` (default all)")
+			"partitions: `all|owned` (default: all topics that have an owner)")
 	flags.StringVar(&o.Weights, "weights", "",
 		"with --brokers, --import or --trace: weight partitions by `lag|none` (default lag, if there is any)")
 	_ = cmd.RegisterFlagCompletionFunc("weights",

@@ -54,6 +54,7 @@ means standard input. --import reads the output of these commands:
   kafka-consumer-groups --describe
   rpk group describe
   kafkactl describe consumer-group
+  confluent kafka consumer group lag list
   kafka-topics --describe
   assignctl group describe -o json
 

@@ -19,6 +19,7 @@ const tableCommands = "kafka-consumer-groups --describe, rpk group describe, kaf
 
 var formats = []format{
 	{tableCommands, hasTables, (*parser).tables},
+	{"confluent kafka consumer group lag list", hasConfluentTable, (*parser).confluentTables},
 	{"kafka-topics --describe", hasTopics, (*parser).topicLines},
 	{"assignctl group describe -o json", hasDocuments, (*parser).documents},
 }

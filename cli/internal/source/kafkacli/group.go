@@ -32,7 +32,8 @@ type Group struct {
 	// Notes tell the user what was skipped, inferred or contradictory.
 	Notes []string
 
-	own *ownDocument
+	own    *ownDocument
+	unread []string // see DropUnread
 }
 
 // ShowsSubscriptions reports whether the input lists each member's subscribed

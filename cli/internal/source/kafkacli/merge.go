@@ -86,7 +86,9 @@ func (m *merger) merge(h *history) error {
 	if m.own != nil {
 		m.Notes = append(m.Notes, m.own.unknownTopics()...)
 	}
-	return m.countPartitions(h.sections[:first])
+	err := m.countPartitions(h.sections[:first])
+	m.unread = m.unreadTopics()
+	return err
 }
 
 var (
