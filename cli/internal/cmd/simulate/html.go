@@ -17,6 +17,7 @@ type htmlReport struct {
 	wanted  bool
 	data    page.Data
 	deploys report.Deploys
+	facts   []string
 }
 
 // add converts one case's results. It does not retain them.
@@ -34,6 +35,7 @@ func (b *htmlReport) add(out *outcomes) error {
 		b.data.Tables = append(b.data.Tables, protocols.Table(caption, costs))
 	}
 	b.deploys = append(b.deploys, out.deployTable(source.Prefix(out.name))...)
+	b.addUtilisation(out)
 	b.data.Add(c)
 	return nil
 }
@@ -45,7 +47,7 @@ func (o *options) writeHTML(r *runner) error {
 	if n := len(d.Cases); n > 1 {
 		d.Facts = []string{output.Count(n, "case") + "."}
 	}
-	d.Facts = append(d.Facts, r.notes...)
+	d.Facts = slices.Concat(d.Facts, r.htmlReport.facts, r.notes)
 	r.htmlReport.deploys.AddTo(d)
 	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {
 		return fmt.Errorf("--html: %w", err)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -71,38 +72,87 @@ func utilisationOf(t *strategy.Table, model *workload.Model, owner []int32) util
 	return byID
 }
 
-// appendUtilisation writes the members' utilisation under each strategy, if the
-// group has load measurements.
-func (o *options) appendUtilisation(dst []byte, results []*simulation.Result, names *output.Names) []byte {
-	g := &output.Grid{Columns: []output.Column{{Title: "MEMBER"}}, Legend: output.Legend{
-		"NOW": "with the partitions that members own in the input, before any rebalance",
-	}}
-	var columns []utilisations
-	add := func(title, group string, u utilisations) {
+// A utilisationColumn holds the utilisations at one moment.
+type utilisationColumn struct {
+	title    string
+	strategy string // "" if there is no other to tell it from
+	of       utilisations
+}
+
+// utilisationColumns returns the columns of all results, and the last result's
+// load. It returns none if the group has no load measurements.
+func utilisationColumns(results []*simulation.Result) (columns []utilisationColumn, last *measuredLoad) {
+	add := func(title, spec string, u utilisations) {
 		if len(u) > 0 {
-			g.Columns, columns = append(g.Columns, output.Column{Title: title, Right: true, Group: group}),
-				append(columns, u)
+			columns = append(columns, utilisationColumn{title, spec, u})
 		}
 	}
-	var last *measuredLoad
 	for _, r := range results {
-		l, group := measureLoad(r), ""
+		l, spec := measureLoad(r), ""
 		if l == nil {
 			continue
 		}
 		if last == nil {
 			add("NOW", "", l.Now)
 		}
-		if last = l; len(results) > 1 {
-			group = output.Clean(r.Strategy)
+		last = l
+		if len(results) > 1 {
+			spec = output.Clean(r.Strategy)
 		}
-		add("BEFORE", group, l.Before)
-		add("AFTER", group, l.After)
+		add("BEFORE", spec, l.Before)
+		add("AFTER", spec, l.After)
 	}
+	return columns, last
+}
+
+// A utilisationRow has a value for each column, or NaN for an absent member.
+type utilisationRow struct {
+	title  string // a member id, or the name of a statistic
+	shares []float64
+}
+
+// utilisationRows returns a row for each member. For a large group it returns a
+// summary, and the number of members that this stands for.
+func utilisationRows(columns []utilisationColumn, full bool) (rows []utilisationRow, summarised int) {
+	all := utilisations{}
+	for _, c := range columns {
+		maps.Copy(all, c.of)
+	}
+	add := func(title string, share func(utilisations) float64) {
+		row := utilisationRow{title: title}
+		for _, c := range columns {
+			row.shares = append(row.shares, share(c.of))
+		}
+		rows = append(rows, row)
+	}
+	if full || len(all) <= report.MaxRows {
+		for _, id := range slices.SortedFunc(maps.Keys(all), output.CompareNames) {
+			add(id, func(u utilisations) float64 {
+				if n, ok := u[id]; ok {
+					return n
+				}
+				return math.NaN()
+			})
+		}
+		return rows, 0
+	}
+	for i, title := range []string{"highest", "median", "lowest"} {
+		add(title, func(u utilisations) float64 {
+			sorted := slices.SortedFunc(maps.Values(u), func(a, b float64) int { return cmp.Compare(b, a) })
+			return sorted[i*(len(sorted)-1)/2]
+		})
+	}
+	return rows, len(all)
+}
+
+// appendUtilisation writes the members' utilisation under each strategy, if the
+// group has load measurements.
+func (o *options) appendUtilisation(dst []byte, results []*simulation.Result, names *output.Names) []byte {
+	columns, last := utilisationColumns(results)
 	if len(columns) == 0 {
 		return dst
 	}
-	utilisationRows(g, columns, names, o.full)
+	g := utilisationGrid(columns, names, o.full)
 	term := o.term()
 	say := func(text string, style output.Style) {
 		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
@@ -117,41 +167,39 @@ func (o *options) appendUtilisation(dst []byte, results []*simulation.Result, na
 	return dst
 }
 
-// utilisationRows adds a row for each member, or a summary of a large group.
-func utilisationRows(g *output.Grid, columns []utilisations, names *output.Names, full bool) {
-	all := utilisations{}
-	for _, u := range columns {
-		maps.Copy(all, u)
+func utilisationGrid(columns []utilisationColumn, names *output.Names, full bool) *output.Grid {
+	g := &output.Grid{Columns: []output.Column{{Title: "MEMBER"}}, Legend: output.Legend{
+		"NOW": "with the partitions that members own in the input, before any rebalance",
+	}}
+	for _, c := range columns {
+		g.Columns = append(g.Columns, output.Column{Title: c.title, Right: true, Group: c.strategy})
 	}
-	row := func(title string, cell func(utilisations) output.Cell) {
-		cells := []output.Cell{{Text: title}}
-		for _, u := range columns {
-			cells = append(cells, cell(u))
+	rows, summarised := utilisationRows(columns, full)
+	for _, r := range rows {
+		cells := []output.Cell{{Text: r.title}}
+		if summarised == 0 {
+			cells[0].Text = names.Show(r.title)
+		}
+		for _, share := range r.shares {
+			cell := output.Cell{Text: "-", Style: output.Faint}
+			if !math.IsNaN(share) {
+				cell = output.Utilisation(share)
+			}
+			cells = append(cells, cell)
 		}
 		g.Row(cells...)
 	}
-	if full || len(all) <= report.MaxRows {
-		for _, id := range slices.SortedFunc(maps.Keys(all), output.CompareNames) {
-			row(names.Show(id), func(u utilisations) output.Cell {
-				if n, ok := u[id]; ok {
-					return output.Utilisation(n)
-				}
-				return output.Cell{Text: "-", Style: output.Faint}
-			})
-		}
-		return
+	if summarised == 0 {
+		return g
 	}
-	for i, title := range []string{"highest", "median", "lowest"} {
-		row(title, func(u utilisations) output.Cell {
-			sorted := slices.SortedFunc(maps.Values(u), func(a, b float64) int { return cmp.Compare(b, a) })
-			return output.Utilisation(sorted[i*(len(sorted)-1)/2])
-		})
+	cells := []output.Cell{{Text: "at 100% or more"}}
+	keepsUp := func(n float64) bool { return n < 1 }
+	for _, c := range columns {
+		cells = append(cells, membersCell(len(slices.DeleteFunc(slices.Collect(maps.Values(c.of)), keepsUp))))
 	}
-	row("at 100% or more", func(u utilisations) output.Cell {
-		keepsUp := func(n float64) bool { return n < 1 }
-		return membersCell(len(slices.DeleteFunc(slices.Collect(maps.Values(u)), keepsUp)))
-	})
-	g.Heading(fmt.Sprintf("--full shows all %d members", len(all)))
+	g.Row(cells...)
+	g.Heading(fmt.Sprintf("--full shows all %d members", summarised))
+	return g
 }
 
 // noteWhatIf warns that --what-if ignores utilisation.
