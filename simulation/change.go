@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -23,6 +24,9 @@ type Change struct {
 	Join []strategy.Member // new members, as in [Join.Members]
 	// Topics, if not nil, replaces all topics. Partition counts may shrink.
 	Topics []strategy.Topic
+	// Uptimes holds new uptimes by member id, for members that Leave and Set do
+	// not name. They are not part of the description.
+	Uptimes map[string]time.Duration
 }
 
 var _ Event = Change{}
@@ -68,7 +72,7 @@ func (e Change) describe(topics string) string {
 }
 
 func (e Change) changes(s *state) ([]change, error) {
-	if err := s.spend(len(e.Leave) + len(e.Set) + len(e.Join) + len(e.Topics)); err != nil {
+	if err := s.spend(len(e.Leave) + len(e.Set) + len(e.Join) + len(e.Topics) + len(e.Uptimes)); err != nil {
 		return nil, err
 	}
 	c := change{leave: e.Leave, join: e.Join, replace: make([]strategy.Member, len(e.Set))}
@@ -95,6 +99,15 @@ func (e Change) changes(s *state) ([]change, error) {
 		old := s.find(m.ID, s.known[m.ID].instance)
 		m.InstanceID, m.Owned, m.Generation, m.UserData = old.InstanceID, old.Owned, old.Generation, old.UserData
 		c.replace[i] = m
+	}
+	for _, id := range slices.Sorted(maps.Keys(e.Uptimes)) {
+		err := present(id)
+		if err != nil {
+			return nil, err
+		}
+		m := s.raw(s.find(id, s.known[id].instance))
+		m.Uptime = e.Uptimes[id]
+		c.replace = append(c.replace, m)
 	}
 	topics := ""
 	if e.Topics != nil {

@@ -23,7 +23,7 @@ const maxGradualRounds = 1000
 func (r *runner) rebalance(ctx context.Context, step *Step) (err error) {
 	defer strategy.Recover(&err) // for methods such as Name
 	if r.hooks == nil {
-		r.hooks = preview.NewHooks(r.state.name, r.assignor)
+		r.startHooks()
 	}
 	withheld := map[strategy.TopicPartition]bool{}
 	for stalled := 0; stalled < MaxRounds && step.Rounds < maxGradualRounds; {
@@ -40,6 +40,27 @@ func (r *runner) rebalance(ctx context.Context, step *Step) (err error) {
 		}
 	}
 	return unsettled(step)
+}
+
+// startHooks creates the hooks, and applies [Scenario.UserDataFor].
+func (r *runner) startHooks() {
+	t := r.state
+	r.hooks = preview.NewHooks(t.name, r.assignor)
+	if t.userDataFor == "" {
+		return
+	}
+	reads := preview.Reads(r.assignor, t.userDataFor)
+	t.members = slices.Clone(t.members)
+	for i := range t.members {
+		m := &t.members[i]
+		switch {
+		case !t.known[m.ID].initial:
+		case reads:
+			r.hooks.Record(m.ID)
+		default:
+			m.UserData = nil
+		}
+	}
 }
 
 // runRound runs one round, and reports whether another follows.

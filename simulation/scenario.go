@@ -42,6 +42,12 @@ type Scenario struct {
 	// Topics subscribes to none.
 	Group strategy.Group
 
+	// UserDataFor, if not empty, is the name of the assignor for which real
+	// members sent the user data in Group. Other assignors do not get that data.
+	// This one gets it in place of its UserData hook's, unless the hook's data
+	// changes with the member's assignment.
+	UserDataFor string
+
 	// Strategies lists the scenario's strategy specifications, such as
 	// "sticky", for the caller to parse. The list may be empty.
 	Strategies []string

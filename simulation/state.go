@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -30,6 +31,8 @@ type state struct {
 
 	describe func(*strategy.Member) // adjusts each member before a rebalance; see Scenario.Describe
 
+	userDataFor string // see Scenario.UserDataFor
+
 	effort int64
 	size   int64 // partition count, summed over the steps so far
 }
@@ -38,6 +41,7 @@ type state struct {
 type member struct {
 	follows  bool // the member subscribes to all topics, including future ones
 	instance string
+	initial  bool // the member has been in the group from the start
 }
 
 // A problem is an error that does not name its event yet. [inEvent] adds the
@@ -53,7 +57,7 @@ func fail(subject, format string, args ...any) error {
 // newState returns the initial state of s.
 func newState(s *Scenario) (*state, error) {
 	t := &state{name: s.Group.Name, known: map[string]member{}, instances: map[string]string{}}
-	t.describe = s.Describe
+	t.describe, t.userDataFor = s.Describe, s.UserDataFor
 	wrap := func(err error) error { return inEvent(0, "start", err) }
 	if len(s.Group.Topics) == 0 {
 		return nil, wrap(fail("", "there are no topics"))
@@ -71,6 +75,9 @@ func newState(s *Scenario) (*state, error) {
 	t.generation = max(0, s.Group.Generation-1)
 	for i := range t.members {
 		t.generation = max(t.generation, t.members[i].Generation)
+		known := t.known[t.members[i].ID]
+		known.initial = true
+		t.known[t.members[i].ID] = known
 	}
 	if t.generation > maxGeneration {
 		return nil, wrap(fail("", "generation %d exceeds the maximum, %d", t.generation, maxGeneration))
@@ -110,6 +117,7 @@ func (t *state) group() *strategy.Group {
 			t.describe(&g.Members[i])
 		}
 	}
+	g.Members = workload.WithTypicalSignals(g.Members)
 	return g
 }
 

@@ -84,6 +84,8 @@ func (c *classic) decode(n *Member, m *grouplog.GroupMember, was *classicMember)
 	}
 	if data, ours, err := protocol.DecodeUserData(meta.UserData); ours && err == nil {
 		n.Capacity, n.Draining, n.Labels = data.Capacity, data.Draining, data.Labels
+		n.Started = data.Started
+		meta.Rack = cmp.Or(meta.Rack, data.Rack)
 	}
 	n.Rack, n.Topics = c.intern(meta.Rack), meta.Topics
 	for i := range n.Topics {
@@ -126,6 +128,7 @@ func same(a, b *Member) bool {
 	return a.ID == b.ID && a.InstanceID == b.InstanceID && a.ClientID == b.ClientID && a.Host == b.Host && a.Rack == b.Rack && a.Pattern == b.Pattern &&
 		a.Session == b.Session && a.Rebalance == b.Rebalance && a.Problem == b.Problem && slices.Equal(a.Topics, b.Topics) &&
 		a.Capacity == b.Capacity && a.Draining == b.Draining && maps.Equal(a.Labels, b.Labels) &&
+		a.Started.Equal(b.Started) &&
 		a.Deploy == b.Deploy && slices.EqualFunc(a.Assigned, b.Assigned, strategy.TopicPartitions.Equal)
 }
 

@@ -48,6 +48,7 @@ type Member struct {
 	Draining                             bool
 	Deploy                               deploy.Role
 	Labels                               map[string]string
+	Started                              time.Time // by its own clock; zero if not reported
 	Session, Rebalance                   time.Duration
 	Assigned                             []strategy.TopicPartitions // sorted
 	Problem                              string                     // decoding error, if any

@@ -82,6 +82,9 @@ func traced(r *trace.Rebalance) *Snapshot {
 		n := &Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(m.Topics)))}
 		n.Deploy = r.Deploy[m.ID]
 		n.Capacity, n.Draining, n.Labels = m.Capacity, n.Deploy.IsDraining(m.Draining), m.Labels
+		if m.Uptime > 0 {
+			n.Started = r.Time.Add(-m.Uptime)
+		}
 		n.Assigned = normalise(r.Answer.Members[m.ID])
 		s.Members = append(s.Members, n)
 	}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -206,6 +207,7 @@ func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 		*to = strategy.Member{
 			ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: m.Topics, Generation: strategy.NoGeneration,
 			Capacity: m.Capacity, Draining: m.Deploy.SeemsDraining(m.Draining), Labels: m.Labels,
+			Uptime: protocol.Uptime(m.Started, s.Time),
 		}
 		if old := had[m.Key()]; old != nil && len(old.Assigned) > 0 {
 			to.Owned, to.Generation = old.Assigned, before.Generation

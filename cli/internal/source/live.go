@@ -45,7 +45,11 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	for _, m := range g.Members {
 		origin.addClient(m.ID, m.InstanceID, m.ClientID)
 	}
-	return []Case{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
+	scenario := simulation.Scenario{Group: group}
+	if g.Type == live.Classic {
+		scenario.UserDataFor = g.Protocol
+	}
+	return []Case{{Scenario: scenario, Origin: origin}}, nil
 }
 
 // Say writes a note to standard error.

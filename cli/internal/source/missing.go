@@ -11,14 +11,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Missing returns notes on the inputs that an assignor reads but no step has.
+// Missing returns notes on the inputs that an assignor reads but no step has,
+// and on those that only stand in for a real group's.
 func (s *Case) Missing(spec string, a strategy.Assignor, steps []simulation.Step) []string {
 	groups := make([]*strategy.Group, len(steps))
 	for i := range steps {
 		groups[i] = steps[i].Group
 	}
 	names := policy.Absent(policy.Reads(a), groups...)
-	var notes []string
+	notes := s.unlikeLeader(spec, a, steps)
 	if note := s.unmeasured(spec, a, steps); note != "" {
 		notes = append(notes, note)
 		names = slices.DeleteFunc(names, func(name string) bool {

@@ -117,8 +117,10 @@ func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
 	for _, spec := range specs {
 		// Ignore errors here: running the strategy later reports them with more
 		// context.
-		start := &simulation.Scenario{Group: s.Scenario.Group, Describe: s.Scenario.Describe}
-		if r, err := Run(ctx, start, spec); err == nil && Reproduces(r) {
+		start := s.Scenario
+		start.Events = nil
+		r, err := Run(ctx, &start, spec)
+		if err == nil && Reproduces(r) {
 			return spec, true
 		}
 	}

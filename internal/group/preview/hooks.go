@@ -29,7 +29,8 @@ type Hooks struct {
 	provides, listens bool
 	factory           *PerMember // nil if members share the assignor
 	members           map[string]*member
-	started           bool // startPlugin has run
+	recorded          map[string]bool // by member id; see Record
+	started           bool            // startPlugin has run
 	log               *slog.Logger
 	warned            map[string]bool // by operation
 }
@@ -38,6 +39,9 @@ type member struct {
 	instance strategy.Assignor // nil until it is needed
 	last     strategy.Received
 	assigned bool // last comes from a simulated round
+
+	sampled bool // see sampleBlank
+	blank   []byte
 }
 
 // turn is held while a member uses a shared instance. Concurrent simulations
@@ -49,6 +53,7 @@ func NewHooks(group string, a strategy.Assignor) *Hooks {
 	h := &Hooks{
 		assignor: a, format: policy.FormatOf(a), group: group,
 		members: map[string]*member{}, log: slog.Default(), warned: map[string]bool{},
+		recorded: map[string]bool{},
 	}
 	h.provides, h.listens = policy.HasHooks(a)
 	if p, ok := strategy.As[*PerMember](a); ok {
@@ -77,7 +82,7 @@ func (h *Hooks) Exist() bool { return h.provides || h.listens }
 
 // UserData returns the assignor's user data for m's next join. What the scenario
 // gives as m.UserData stands in for the hook's data, until the hook returns some
-// after an OnAssignment.
+// after an OnAssignment. See also [Hooks.Record].
 func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error) {
 	if !h.provides {
 		return m.UserData, nil
@@ -86,9 +91,18 @@ func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	if m.UserData != nil && !own.assigned {
+	if (m.UserData != nil || h.recorded[m.ID]) && !own.assigned {
 		return m.UserData, nil
 	}
+	data, err := h.ask(ctx, m, own)
+	if err != nil || h.keepsRecorded(m, own, data) || data == nil {
+		return m.UserData, err
+	}
+	return data, nil
+}
+
+// ask calls the UserData hook with the state of own.
+func (h *Hooks) ask(ctx context.Context, m *strategy.Member, own *member) ([]byte, error) {
 	release, err := h.takeTurn(ctx, own)
 	if err != nil {
 		return nil, err
@@ -100,8 +114,8 @@ func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error
 		data, err = policy.JoinData(instance, topics)
 		return err
 	})
-	if err != nil || data == nil {
-		return m.UserData, err
+	if err != nil {
+		return nil, err
 	}
 	return data, nil
 }
@@ -164,6 +178,7 @@ func (h *Hooks) Restart(id string) {
 func (h *Hooks) Leave(id string) {
 	h.Restart(id)
 	delete(h.members, id)
+	delete(h.recorded, id)
 }
 
 // Close closes the instances of all members.
@@ -187,7 +202,7 @@ func (h *Hooks) member(ctx context.Context, m *strategy.Member) (*member, error)
 		own.instance = h.assignor
 	}
 	if own.instance != nil {
-		return own, nil
+		return own, h.sampleBlank(ctx, m, own)
 	}
 	instance, err := h.factory.New(m)
 	if err == nil && instance == nil {
@@ -198,6 +213,10 @@ func (h *Hooks) member(ctx context.Context, m *strategy.Member) (*member, error)
 	}
 	h.factory.shareLogger(instance)
 	own.instance = instance
+	err = h.sampleBlank(ctx, m, own)
+	if err != nil {
+		return nil, err
+	}
 	if own.assigned || len(own.last.Partitions) > 0 {
 		return own, h.notify(ctx, own)
 	}

@@ -187,6 +187,15 @@ func (j *Join) remark(m *strategy.Member, err error) {
 	j.Remarks = append(j.Remarks, Remark{Member: m.ID, Err: err})
 }
 
+// Uptime returns how long a member has run, or 0 if it sent no start time. If
+// clock skew puts its start in the future, it counts as just started.
+func Uptime(started, now time.Time) time.Duration {
+	if started.IsZero() {
+		return 0
+	}
+	return max(time.Millisecond, now.Sub(started))
+}
+
 // Group builds an assignor's input from the members and their subscribed
 // topics. The result shares memory with j and with the topics argument.
 func (j *Join) Group(name string, generation int32, leader string, topics []strategy.Topic) *strategy.Group {

@@ -63,26 +63,32 @@ func ModelOf(t *strategy.Table) *Model {
 	}
 	m := &Model{
 		Work: signalOf(t, strategy.SignalLoadWork), Backlog: signalOf(t, strategy.SignalLoadBacklog),
-		Members: make([]Member, len(g.Members)),
+		Members: membersOf(g.Members),
 	}
-	for i := range g.Members {
-		signals := g.Members[i].Signals
+	return m
+}
+
+// membersOf reads the members' load signals, and fills in the unknown ones.
+func membersOf(members []strategy.Member) []Member {
+	list := make([]Member, len(members))
+	for i := range members {
+		signals := members[i].Signals
 		if speed := signals[strategy.SignalLoadSpeed]; isPositive(speed) {
-			m.Members[i] = Member{Speed: speed, PartitionSpeed: speed, Slowdown: 1}
+			list[i] = Member{Speed: speed, PartitionSpeed: speed, Slowdown: 1}
 			if n := signals[strategy.SignalLoadPartitionSpeed]; isPositive(n) {
-				m.Members[i].PartitionSpeed = min(n, speed)
+				list[i].PartitionSpeed = min(n, speed)
 			}
 			if n := signals[strategy.SignalLoadSlowdown]; isPositive(n) {
-				m.Members[i].Slowdown = n
+				list[i].Slowdown = n
 			}
 		}
 	}
-	fillUnknown(m.Members, g.Members)
-	for i := range g.Members {
-		m.Members[i].Delay = max(0, g.Members[i].Signals[strategy.SignalLoadDelay])
-		m.Members[i].Burst = max(0, g.Members[i].Signals[strategy.SignalLoadBurst])
+	fillUnknown(list, members)
+	for i := range members {
+		list[i].Delay = max(0, members[i].Signals[strategy.SignalLoadDelay])
+		list[i].Burst = max(0, members[i].Signals[strategy.SignalLoadBurst])
 	}
-	return m
+	return list
 }
 
 // isPositive reports whether n is positive and large enough to divide by

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -170,11 +171,13 @@ func (g *Group) classicMembers(d *sarama.GroupDescription) {
 		remarks[r.Member] = r
 		g.Remarks = append(g.Remarks, r.String())
 	}
+	now := time.Now()
 	for i := range join.Members {
 		said := &join.Members[i]
 		m := classicMember(d.Members[said.ID])
 		m.Rack, m.Topics = said.Rack, said.Topics
 		m.Labels, m.Capacity, m.Draining = said.Labels, said.Capacity, said.Draining
+		m.UserData, m.Uptime = said.UserData, protocol.Uptime(join.Started[i], now)
 		m.Revision = join.Rollouts[m.ID].Revision
 		if r, ok := remarks[m.ID]; ok {
 			m.Problem, m.SetAside = r.Err.Error(), r.SetAside || errors.Is(r.Err, protocol.ErrNoMetadata)

@@ -2,6 +2,7 @@ package live
 
 import (
 	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
@@ -74,6 +75,9 @@ type Member struct {
 	Capacity int32 // the member's relative capacity; 0 counts as 1
 	Draining bool
 	Revision string
+	Uptime   time.Duration // 0 unless the group's assignor uses it
+
+	UserData []byte // what the member sent for the assignor Group.Protocol
 
 	// SetAside means that the member's subscription could not be decoded.
 	// Problem describes any defect in its metadata.
@@ -176,8 +180,8 @@ func (g *Group) Unconsumed() []strategy.TopicPartitions {
 
 // Strategy converts the group to an assignor's input, which shares memory with
 // g. The result includes the subscribed topics. If the group has no members,
-// the result includes the topics with committed offsets instead. Members' user
-// data is omitted, because only the group's own assignor can decode it.
+// the result includes the topics with committed offsets instead. Only the
+// group's own assignor can decode the members' user data.
 //
 // If a topic's log end offsets are known, each partition's lag becomes its
 // weight and its [strategy.SignalLag] value. An unknown lag counts as 0. If the
@@ -213,7 +217,7 @@ func (g *Group) Strategy() strategy.Group {
 		}
 		out.Members = append(out.Members, strategy.Member{
 			ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: topics, Owned: m.Owned, Generation: m.Epoch,
-			Labels: m.Labels, Capacity: m.Capacity, Draining: m.Draining,
+			Labels: m.Labels, Capacity: m.Capacity, Draining: m.Draining, Uptime: m.Uptime, UserData: m.UserData,
 		})
 	}
 	if g.Load != nil {

@@ -57,6 +57,7 @@ type memberDoc struct {
 
 	Revision string      `json:"revision,omitempty"`
 	Deploy   deploy.Role `json:"deploy,omitzero"`
+	Uptime   float64     `json:"uptime,omitempty"` // in seconds
 }
 
 type topicDoc struct {
@@ -93,7 +94,7 @@ func groupDocument(g *live.Group, c *live.Balance) description {
 			ID: m.ID, Instance: m.InstanceID, ClientID: m.ClientID, Host: m.Host, Rack: m.Rack, Epoch: epoch(m.Epoch),
 			Topics: append([]string{}, m.Topics...), Pattern: m.Pattern, Labels: m.Labels, Partitions: m.Count(), Lag: lags[i],
 			Assignment: byTopic(m.Owned), SetAside: m.SetAside, Problem: m.Problem, Utilisation: utilisation(g, i),
-			Revision: m.Revision, Deploy: g.Deploy[m.ID],
+			Revision: m.Revision, Deploy: g.Deploy[m.ID], Uptime: float64(m.Uptime.Milliseconds()) / 1000,
 		}
 		switch {
 		case m.Draining:

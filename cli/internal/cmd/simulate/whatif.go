@@ -128,7 +128,7 @@ func (r *runner) whatIf(ctx context.Context, input *source.Case, c counts) ([]co
 		// Start one size below the range, because computing the Helps field
 		// needs a smaller size to compare with.
 		for n := max(1, c.from-1); n <= c.to; n++ {
-			scenario := simulation.Scenario{Group: *group, Describe: of.Describe}
+			scenario := simulation.Scenario{Group: *group, Describe: of.Describe, UserDataFor: of.UserDataFor}
 			scenario.Group.Members = all[:n]
 			result, err := simulation.Run(ctx, &scenario, s.spec, s.assignor)
 			if err == nil && n == c.to {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/lazy"
 	"github.com/assignkit/assignkit/strategy"
@@ -104,6 +105,7 @@ type ownDocument struct {
 		ID, Instance, Host, Rack string
 		Labels                   map[string]string
 		Capacity                 *int32
+		Uptime                   float64
 		ClientID                 string `json:"client_id"`
 		Epoch                    json.Number
 		Topics                   []string
@@ -161,12 +163,13 @@ func (d *ownDocument) unknownTopics() []string {
 }
 
 // complete adds to g the details that only this JSON format has: racks, labels,
-// capacities and, if requested, subscriptions.
+// capacities, uptimes and, if requested, subscriptions.
 func (d *ownDocument) complete(g *strategy.Group, subscriptions bool) {
 	for _, from := range d.Members {
 		if i := slices.IndexFunc(g.Members, func(m strategy.Member) bool { return m.ID == from.ID }); i >= 0 {
 			m := &g.Members[i]
 			m.Rack, m.Labels = from.Rack, from.Labels
+			m.Uptime = time.Duration(min(from.Uptime, maxUptime) * float64(time.Second))
 			if from.Capacity != nil {
 				m.Capacity, m.Draining = *from.Capacity, *from.Capacity == 0
 			}

@@ -19,6 +19,7 @@ const (
 	maxColumns    = 32        // columns per table; Kafka prints at most ten
 	maxPartition  = 1_000_000 // bound on partition numbers; no Kafka cluster has that many
 	maxIdle       = 100_000   // members that are counted but not listed
+	maxUptime     = 1e9       // seconds; keeps a duration from overflowing
 	maxPartitions = 1 << 22   // partitions across all topics and groups
 )
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/internal/group/deploy"
@@ -132,6 +133,7 @@ func compare(before, after *strategy.Group, load bool) (e simulation.Change, cha
 	for i := range before.Members {
 		was[before.Members[i].ID] = &before.Members[i]
 	}
+	uptimes := map[string]time.Duration{}
 	for _, m := range after.Members {
 		old, ok := was[m.ID]
 		delete(was, m.ID)
@@ -142,7 +144,12 @@ func compare(before, after *strategy.Group, load bool) (e simulation.Change, cha
 			e.Leave, e.Join = append(e.Leave, m.ID), append(e.Join, newcomer(m))
 		case !sameMember(old, &m), load && !sameSpeed(old, &m):
 			e.Set = append(e.Set, m)
+		case m.Uptime > 0 || old.Uptime > 0:
+			uptimes[m.ID] = m.Uptime
 		}
+	}
+	if len(uptimes) > 0 {
+		e.Uptimes = uptimes
 	}
 	e.Leave = append(e.Leave, slices.Sorted(maps.Keys(was))...)
 	if !sameTopics(before.Topics, after.Topics) || load && !sameWork(before.Topics, after.Topics) {

@@ -1,0 +1,43 @@
+package source
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// unlikeLeader returns notes on the inputs that an assignor gets in a preview of
+// a real group, but that the group's leader would not give it.
+func (s *Case) unlikeLeader(spec string, a strategy.Assignor, steps []simulation.Step) (notes []string) {
+	name := "Strategy " + output.Clean(spec)
+	sendsData, _ := policy.HasHooks(a)
+	switch {
+	case !sendsData || s.Origin == nil && s.Past == nil:
+	case !preview.Reads(a, s.Scenario.UserDataFor):
+		notes = append(notes, name+" has no user data of the members here, so its UserData hook on this machine "+
+			"stands in for them. The real assignment may differ.")
+	case s.addsMembers(steps):
+		notes = append(notes, "New members get their user data from this machine, so the real assignment may differ.")
+	}
+	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
+	if s.Origin != nil && weighted && slices.Contains(strategy.InputsOf(a), strategy.InputWeights) {
+		notes = append(notes, name+" reads weights, which are lags here. A real leader has no weights; "+
+			"--weights none shows what it does.")
+	}
+	return notes
+}
+
+// addsMembers reports whether a step has a member that the input lacks.
+func (s *Case) addsMembers(steps []simulation.Step) bool {
+	known := map[string]bool{}
+	for _, m := range s.Scenario.Group.Members {
+		known[m.ID] = true
+	}
+	return slices.ContainsFunc(steps, func(step simulation.Step) bool {
+		return slices.ContainsFunc(step.Group.Members, func(m strategy.Member) bool { return !known[m.ID] })
+	})
+}
