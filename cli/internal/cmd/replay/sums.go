@@ -126,7 +126,7 @@ func sumTable(r *replayed) *output.Grid {
 // cell formats a value, such as "6". A difference from the trace's recorded
 // result follows in parentheses, as in "4 (-2)".
 func (c *sumColumn) cell(s, recorded *sums) output.Cell {
-	if c.exact && s.moves.Bound {
+	if c.exact && !s.moves.HasExcess() {
 		return output.Cell{Text: "-", Style: output.Faint}
 	}
 	cell := output.Cell{Text: output.Number(c.of(s))}
