@@ -30,7 +30,8 @@ func (a *byData) UserData([]string) ([]byte, error) {
 
 func (*byData) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	gold := func(t *strategy.Table) strategy.Constraints {
-		return strategy.Constraints{Eligible: func(m, _ int) bool { return string(t.Group.Members[m].UserData) == "gold" }}
+		eligible := func(m, _ int) bool { return string(t.Group.Members[m].UserData) == "gold" }
+		return strategy.Constraints{Eligible: eligible}
 	}
 	return sticky.Assignor{Within: strategy.ConstraintsFunc(gold)}.Assign(ctx, g)
 }

@@ -27,6 +27,27 @@ func TestRecordedUserDataFollowsAssignments(t *testing.T) {
 	}
 }
 
+// local has user data that describes the machine, as a plugin's may.
+type local struct{ keep }
+
+func (local) UserData([]string) ([]byte, error) { return []byte("local"), nil }
+func (local) OnAssignment(strategy.Received)    {}
+
+func TestRecordedUserDataOutlastsALocalHook(t *testing.T) {
+	s := &Scenario{UserDataFor: local{}.Name(), Events: []Event{Join{Members: []strategy.Member{{ID: "c"}}}}}
+	s.Group.Topics = []strategy.Topic{{Name: "t", Partitions: 2}}
+	s.Group.Members = []strategy.Member{{ID: "a", UserData: []byte("sent")}, {ID: "b"}}
+	r, err := Run(t.Context(), s, "spec", local{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := r.Steps[1].Group.Members
+	got := fmt.Sprintf("%s,%s,%s", m[0].UserData, m[1].UserData, m[2].UserData)
+	if want := "sent,,local"; got != want {
+		t.Errorf("got the user data %s, want %s", got, want)
+	}
+}
+
 func TestMemberWithoutLoadSignalsIsTypical(t *testing.T) {
 	measured := map[string]float64{strategy.SignalLoadSpeed: 16, strategy.SignalLoadDelay: 9}
 	joiner := strategy.Member{ID: "b", Capacity: 2, Signals: map[string]float64{"own": 1}}

@@ -1,6 +1,7 @@
 package kafkacli
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,9 +55,9 @@ func (p *parser) confluentHeader(titles []string) (*confluentTable, error) {
 	for _, title := range titles {
 		t.columns = append(t.columns, confluentColumns[strings.ReplaceAll(title, " ", "")])
 	}
-	for _, f := range confluentColumns {
-		if slices.Index(t.columns, f) < 1 { // the cluster comes first
-			return nil, p.fail(wrapped)
+	for _, title := range slices.Sorted(maps.Keys(confluentColumns)) {
+		if slices.Index(t.columns, confluentColumns[title]) < 1 { // the cluster comes first
+			return nil, p.fail("the header lacks the column %s; it may be cut off, wrapped or edited", title)
 		}
 	}
 	return t, nil

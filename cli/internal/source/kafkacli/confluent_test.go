@@ -32,7 +32,7 @@ func TestDamagedConfluentTable(t *testing.T) {
 		confluentText + "lkc-1 | billing | 2 | 5 | 3 | a-1 | | a | | 3\n":      "x:6: the row does not fit",
 		confluentText + "lkc-1 | billing | 2k | 5 | 3 | a-1 | | a | t | 3\n":   `x:6: the lag "2k"`,
 		confluentText + "lkc-1 | bill":                                         "x:6: the row does not fit",
-		confluentHeader[:70] + "\n":                                            "x:1: the table is wrapped",
+		confluentHeader[:70] + "\n":                                            "x:1: the header lacks",
 	} {
 		_, err := Read("x", strings.NewReader(text))
 		if err == nil || !strings.HasPrefix(err.Error(), want) {

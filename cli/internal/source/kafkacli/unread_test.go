@@ -22,8 +22,8 @@ func TestDropUnread(t *testing.T) {
 			"[t] without [old]"},
 		{"Kafka 0.10.0", "GROUP TOPIC PARTITION LAG OWNER\ng t 0 1 a_/h\ng old 0 9 none\n", "[t] without [old]"},
 		{"rpk", "TOPIC PARTITION LAG MEMBER-ID CLIENT-ID HOST\nt 0 1 a-1 a /h\nold 0 9\n", "[t] without [old]"},
-		{"kafkactl", "TOPIC PARTITION LAG\nt 0 1\nold 0 9\n\nCLIENT_HOST CLIENT_ID TOPIC ASSIGNED_PARTITIONS\n/h a t 0\n",
-			"[t] without [old]"},
+		{"kafkactl", "TOPIC PARTITION LAG\nt 0 1\nold 0 9\n\n" +
+			"CLIENT_HOST CLIENT_ID TOPIC ASSIGNED_PARTITIONS\n/h a t 0\n", "[t] without [old]"},
 		{"kafkactl JSON", `{"Group": {"Name": "g"}, "Topics": [{"Name": "old", "Partitions": [{"Partition": 0}]}],
 "Members": [{"clientId": "a", "assignedPartitions": [{"Name": "t", "Partitions": [0]}]}]}`, "[t] without [old]"},
 		{"Confluent", confluentHeader + "c | g | 1 | 1 | 0 | a-1 | | a | t | 0\nc | g | 9 | 9 | 0 | | | | old | 0\n",
