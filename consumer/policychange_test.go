@@ -243,6 +243,17 @@ func TestEditThatAddsASignal(t *testing.T) {
 	})
 }
 
+func TestEditThatNeedsLoadReports(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startRuled(t, true, nil)
+		g.edit("name: p\nbalance: load\n", 0, 1)
+		g.wantAfter(time.Minute, 6, 0)
+		if g.logged("restart the members") == 0 {
+			t.Errorf("want a warning that no member measures its load:\n%s", &g.log)
+		}
+	})
+}
+
 func cpuByTier(_ context.Context, members []strategy.Member) (map[string]float64, error) {
 	cpus := map[string]float64{}
 	for _, m := range members {

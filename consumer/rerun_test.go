@@ -109,7 +109,7 @@ func init() {
 			TestWild07and08MixedLists,
 			TestBadEditStartsNoRebalance, TestEditAndRollBack, TestEditThatAddsASignal, TestEditThatMovesNothing,
 			TestEditWarmsUp, TestHalfWrittenFileMovesNothing, TestNegativeHoldDownWaitsForARebalance,
-			TestOnlyTheLeadersFileCounts,
+			TestEditThatNeedsLoadReports, TestOnlyTheLeadersFileCounts,
 		},
 		"It chooses the consumer protocol itself.": {
 			TestGroupProtocolEndsRun, TestGroupProtocolRefusesCalls, TestHandOverAfterCoversPrepare,

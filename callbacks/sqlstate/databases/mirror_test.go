@@ -198,7 +198,7 @@ func (f failover) start(
 		consumers = append(consumers, c)
 		go c.Run(t.Context(), func(ctx context.Context, record *consumer.Message) error {
 			return m.Do(ctx, record, func(tx *sql.Tx) error {
-				return insert(tx, fmt.Sprint(record.Partition), record.Offset-shifts[sim.ID(record.Value)])
+				return insert(tx, strconv.Itoa(int(record.Partition)), record.Offset-shifts[sim.ID(record.Value)])
 			})
 		})
 	}

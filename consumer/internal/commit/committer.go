@@ -13,7 +13,6 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -30,7 +29,7 @@ type Loop interface {
 	// SendCommit commits offsets in the member's generation, and calls done
 	// with an error code for each offset. SendCommit and done both run on the
 	// event loop.
-	SendCommit(in membership.Commit, done func([]wire.Code))
+	SendCommit(offsets []wire.Offset, o wire.CommitOptions, done func([]wire.Code))
 	// Owns reports whether the member may commit a partition. It runs on the loop.
 	Owns(strategy.TopicPartition) bool
 }
@@ -206,9 +205,9 @@ func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 		for i, o := range request {
 			owned[i] = c.loop.Owns(o.TopicPartition)
 		}
-		in := membership.Commit{Offsets: offsetsOf(request), Rewind: i == 1, Explicit: request[0].Worker == nil}
+		options := wire.CommitOptions{Rewind: i == 1, Explicit: request[0].Worker == nil}
 		c.table.Sending(request)
-		c.loop.SendCommit(in, func(codes []wire.Code) {
+		c.loop.SendCommit(offsetsOf(request), options, func(codes []wire.Code) {
 			responded()
 			for i, o := range request {
 				err := memberError(codes[i])

@@ -11,7 +11,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -135,7 +134,7 @@ func (r *Renewer) send(offsets []wire.Offset, result chan<- error) {
 			r.Guard.EndWrite(o.TopicPartition)
 		}
 	}
-	r.Loop.SendCommit(membership.Commit{Offsets: offsets, Renewal: true}, func(codes []wire.Code) {
+	r.Loop.SendCommit(offsets, wire.CommitOptions{Renewal: true}, func(codes []wire.Code) {
 		failed, unanswered := Failures{}, false
 		for i, code := range codes {
 			err := memberError(code)

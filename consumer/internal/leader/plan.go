@@ -99,13 +99,10 @@ func (p *Plan) next(now time.Time) *strategy.Group {
 	return g
 }
 
-// setUptimes sets the uptime of members that report their start time. If clock
-// skew puts a start time in the future, the member counts as just started.
+// setUptimes sets the uptime of members that report their start time.
 func (p *Plan) setUptimes(g *strategy.Group, now time.Time) {
 	for i, at := range p.started {
-		if !at.IsZero() {
-			g.Members[i].Uptime = max(time.Millisecond, now.Sub(at))
-		}
+		g.Members[i].Uptime = protocol.Uptime(at, now)
 	}
 }
 

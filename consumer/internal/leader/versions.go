@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/policy"
@@ -47,7 +48,11 @@ func (p *Planner) followPolicy(assignorName string, plan *Plan) {
 		Next: func(ctx context.Context) *policy.Round {
 			trial := *plan
 			trial.Group = plan.next(time.Now())
-			p.collector.addSignals(ctx, &trial)
+			for _, missing := range p.collector.addSignals(ctx, &trial) {
+				if ctx.Err() == nil && !slices.Contains(confirmed.uses, missing.Signal) {
+					p.opts.SignalMissing(missing)
+				}
+			}
 			confirmed.uses, confirmed.missing = trial.uses, trial.missing
 			return plan.round(p.opts, trial.Group)
 		},

@@ -25,7 +25,11 @@ func (l *Loop) Deliver(d groupclient.Delivery) {
 
 // SendCommit commits offsets, and calls done with an error code for each
 // offset. SendCommit and done both run on the event loop.
-func (l *Loop) SendCommit(in membership.Commit, done func([]wire.Code)) {
+func (l *Loop) SendCommit(offsets []wire.Offset, o wire.CommitOptions, done func([]wire.Code)) {
+	l.sendCommit(membership.Commit{Offsets: offsets, Rewind: o.Rewind, Explicit: o.Explicit, Renewal: o.Renewal}, done)
+}
+
+func (l *Loop) sendCommit(in membership.Commit, done func([]wire.Code)) {
 	l.lastCommitID++
 	in.ID = l.lastCommitID
 	l.commits[in.ID] = done
@@ -37,7 +41,7 @@ func (l *Loop) CommitStarts(ctx context.Context, offsets []wire.Offset) ([]wire.
 	var codes []wire.Code
 	done := make(chan error, 1)
 	l.Post(func() {
-		l.SendCommit(membership.Commit{Offsets: offsets, Starts: true}, func(c []wire.Code) {
+		l.sendCommit(membership.Commit{Offsets: offsets, Starts: true}, func(c []wire.Code) {
 			codes = c
 			done <- nil
 		})

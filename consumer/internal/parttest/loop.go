@@ -6,7 +6,6 @@ import (
 	"sync"
 	"testing/synctest"
 
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -40,18 +39,18 @@ func (l *Loop) Call(_ context.Context, f func() error) (err error) {
 func (l *Loop) Owns(p strategy.TopicPartition) bool { return !slices.Contains(l.Lost, p) }
 
 // SendCommit notes each offset as "commit PARTITION@OFFSET", or with "rewind".
-func (l *Loop) SendCommit(in membership.Commit, done func([]wire.Code)) {
+func (l *Loop) SendCommit(offsets []wire.Offset, options wire.CommitOptions, done func([]wire.Code)) {
 	verb := "commit"
-	if in.Rewind {
+	if options.Rewind {
 		verb = "rewind"
 	}
-	for _, o := range in.Offsets {
+	for _, o := range offsets {
 		l.Journal.Notef("%s %d@%d", verb, o.Partition, o.Offset)
 	}
 	if l.Holds {
 		l.waiting = append(l.waiting, done)
 	} else {
-		done(make([]wire.Code, len(in.Offsets)))
+		done(make([]wire.Code, len(offsets)))
 	}
 }
 

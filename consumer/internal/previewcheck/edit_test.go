@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 	"time"
 
@@ -30,7 +31,7 @@ var editions = []string{
 // an owned partition unread, nothing moves.
 func TestPreviewMatchesAnEdit(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seedCount, 12); seed++ {
-		embeddedtest.RunVirtual(t, fmt.Sprint(seed), func(t *testing.T) { compareEdits(t, seed) })
+		embeddedtest.RunVirtual(t, strconv.FormatUint(seed, 10), func(t *testing.T) { compareEdits(t, seed) })
 	}
 }
 

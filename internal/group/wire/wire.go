@@ -139,3 +139,7 @@ func (HeartbeatReply) reply()       {}
 func (LeaveReply) reply()           {}
 func (CommitReply) reply()          {}
 func (FetchReply) reply()           {}
+
+// CommitOptions say how a member treats offsets that it is asked to commit. The
+// fields are those of membership.Commit.
+type CommitOptions struct{ Rewind, Explicit, Renewal bool }
