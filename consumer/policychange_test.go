@@ -188,6 +188,62 @@ func TestBadEditStartsNoRebalance(t *testing.T) {
 	}
 }
 
+// Another rebalance uses the rejected rules. The alert must last until they are
+// corrected.
+func TestBadEditInEffectStaysRejected(t *testing.T) {
+	const fails, drops = "name: p\nweight: 1 / (partition.number - 3)\n", "name: p\nlimit: 5\n"
+	for name, c := range map[string]struct{ text, decided, failure string }{
+		"fails": {fails, "", "it fails"}, "drops": {drops, drops, "it leaves partitions without an owner"},
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			g := startRuled(t, true, nil)
+			g.edit(c.text, 0, 1)
+			for range 2 {
+				time.Sleep(time.Minute)
+				_ = g.members[0].Rejoin("for another cause")
+			}
+			time.Sleep(time.Minute)
+			g.wantPolicy(0, c.text, c.decided, c.failure)
+			g.edit(evenRules, 0, 1)
+			time.Sleep(applyTime)
+			g.wantAfter(time.Minute, 6, 0)
+			g.wantPolicy(0, evenRules, evenRules, "")
+		})
+	}
+}
+
+// A rebalance neither waits for the writer nor uses what it has written so far.
+func TestSlowlyWrittenFileMovesNothing(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startRuled(t, true, nil)
+		g.edit(goldRules, 0, 1)
+		g.wantAfter(applyTime, 9, 2)
+		for lines := range 20 {
+			g.edit(evenRules+strings.Repeat("# more\n", lines), 0)
+			if lines%5 == 0 {
+				_ = g.members[0].Rejoin("to meet the file")
+			}
+			time.Sleep(2 * time.Second)
+			if n := strategy.Count(g.members[0].Owned()); n != 9 {
+				t.Fatalf("after %d lines the leader owns %d partitions, want 9", lines, n)
+			}
+		}
+		g.wantPolicy(0, goldRules, goldRules, "")
+		g.wantAfter(applyTime, 6, 2)
+	})
+}
+
+func TestRewritingAFileDoesNotDelayIt(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startRuled(t, true, nil)
+		for range 7 {
+			g.edit(goldRules, 0, 1)
+			time.Sleep(2 * time.Second)
+		}
+		g.wantAfter(0, 9, 0)
+	})
+}
+
 func TestOnlyTheLeadersFileCounts(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		g := startRuled(t, true, nil)

@@ -109,7 +109,8 @@ func init() {
 			TestWild07and08MixedLists,
 			TestBadEditStartsNoRebalance, TestEditAndRollBack, TestEditThatAddsASignal, TestEditThatMovesNothing,
 			TestEditWarmsUp, TestHalfWrittenFileMovesNothing, TestNegativeHoldDownWaitsForARebalance,
-			TestEditThatNeedsLoadReports, TestOnlyTheLeadersFileCounts,
+			TestEditThatNeedsLoadReports, TestOnlyTheLeadersFileCounts, TestBadEditInEffectStaysRejected,
+			TestRewritingAFileDoesNotDelayIt, TestSlowlyWrittenFileMovesNothing,
 		},
 		"It chooses the consumer protocol itself.": {
 			TestGroupProtocolEndsRun, TestGroupProtocolRefusesCalls, TestHandOverAfterCoversPrepare,

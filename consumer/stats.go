@@ -38,10 +38,10 @@ type PolicyStats struct {
 	// version and "@" come first.
 	Version string
 	// Decided is the version that computed or confirmed the group's assignment. It
-	// is "" unless the member leads.
+	// is "" unless the member leads, and while a fallback's assignment is in effect.
 	Decided string
-	// Err says why the latest change is not in effect: the member has refused the
-	// file, or the policy has failed its trial on the leader.
+	// Err says what is wrong with the latest policy: the member has refused its
+	// file, or it fails or drops partitions on the leader.
 	Err error
 }
 

@@ -14,7 +14,7 @@ func TestStatusShowsPolicy(t *testing.T) {
 	status := health.Status(fixed{stats: consumer.Stats{Policy: policy}}, nil)
 	for accept, parts := range map[string][]string{
 		"*/*":       {`"policy":{"version":"new","decided":"old","error":"no `},
-		"text/html": {"Policy<td>new", "Decided by<td>old", "Not in effect<td>no &lt;owner&gt;"},
+		"text/html": {"Policy<td>new", "Decided by<td>old", "Problem<td>no &lt;owner&gt;"},
 	} {
 		_, got := get(status, accept)
 		for _, want := range parts {

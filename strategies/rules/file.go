@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -30,15 +31,19 @@ type File struct {
 	piped  bool // the path is not a regular file, so it is read only once
 
 	mu    sync.Mutex
-	rules edition // the latest valid ones
-	// kept applies again if the file becomes invalid. It is never the beginning
-	// of a file that was still being written, unless Assign has used that.
-	kept     edition
-	used     *Assignor   // the rules that the last Assign used
-	complete time.Time   // when the file, as it was last read, counts as complete
-	refused  error       // why the file's content is not in use
-	seen     os.FileInfo // the file's metadata when it was last read, even if its rules were invalid
-	unread   string      // last read error, so that it is logged only once
+	rules edition // in effect
+	// kept applies again if the file turns out to be half written. It is never the
+	// beginning of such a file, unless Assign has used that.
+	kept    edition
+	used    *Assignor // the rules that the last Assign used
+	pending *edition  // takes effect once the file is complete
+	// watched is true if PolicyVersion has seen the file before it was complete. A
+	// further change then shows that it is being written.
+	watched  bool
+	complete time.Time // when the file, as it was last read, counts as complete
+	refused  error     // why the file's content is not in use
+	seen     []byte    // the text that was last read, even if it was invalid
+	unread   string    // last read error, so that it is logged only once
 }
 
 // writeTime is how long a file must stay unchanged to count as complete. The
@@ -57,20 +62,15 @@ func parseEdition(path string, text []byte) (edition, error) {
 	return edition{a, hex.EncodeToString(sum[:6])}, err
 }
 
-// same reports whether a file is neither modified nor replaced.
-func same(a, b os.FileInfo) bool {
-	return os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
-}
-
 // Open reads rules from a file. The logger receives reload errors and the
 // warnings described at [Config.Logger]. A nil logger means slog.Default().
 func Open(path string, logger *slog.Logger) (*File, error) {
-	seen, err := stat(path)
-	f := &File{path: path, logger: logger, piped: err != nil, seen: seen}
+	piped := checkRegular(path) != nil
 	text, err := read(path)
 	if err != nil {
 		return nil, err
 	}
+	f := &File{path: path, logger: logger, piped: piped, seen: text}
 	f.rules, err = parseEdition(path, text)
 	if err != nil {
 		return nil, err
@@ -82,12 +82,12 @@ func Open(path string, logger *slog.Logger) (*File, error) {
 
 // stat is like os.Stat, but accepts only regular files. Reading another kind of
 // file, such as a pipe, may block.
-func stat(path string) (os.FileInfo, error) {
+func checkRegular(path string) error {
 	info, err := os.Stat(path)
 	if err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is not a regular file", path)
+		return fmt.Errorf("%s is not a regular file", path)
 	}
-	return info, err
+	return err
 }
 
 // LogTo replaces the logger; nil means slog.Default(). Use it for a File
@@ -114,6 +114,7 @@ func (f *File) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 	f.renew()
 	a := f.rules.Assignor
 	f.kept, f.used = f.rules, a
+	f.watched = f.pending != nil
 	f.mu.Unlock()
 	return a.Assign(ctx, g)
 }
@@ -142,56 +143,73 @@ func (f *File) PolicyVersion() (version string, complete time.Time, refused erro
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.renew()
+	f.watched = time.Now().Before(f.complete)
 	return f.rules.version, f.complete, f.refused
 }
 
-// renew reads the file again if it has changed. It is called with f.mu held.
+// renew reads the file again. It compares texts, because builds may give every
+// file the same time. It is called with f.mu held.
 func (f *File) renew() {
 	if f.piped {
 		return
 	}
-	if !time.Now().Before(f.complete) {
-		f.kept = f.rules
-	}
-	now, err := stat(f.path)
-	if err == nil && f.unread == "" && same(now, f.seen) {
-		return
-	}
+	err := checkRegular(f.path)
 	var text []byte
 	if err == nil {
 		text, err = read(f.path)
 	}
-	if err != nil {
-		if err.Error() != f.unread {
-			f.complete = time.Now().Add(writeTime)
-			f.refuse(err)
-		}
+	switch {
+	case err != nil && err.Error() != f.unread:
+		f.noteChange()
 		f.unread = err.Error()
-		return
+		f.refuse(err)
+	case err == nil && (f.unread != "" || !bytes.Equal(text, f.seen)):
+		f.noteChange()
+		f.seen, f.unread = text, ""
+		f.load(text)
 	}
-	f.seen, f.unread = now, ""
+	if f.pending != nil && (!f.watched || !time.Now().Before(f.complete)) {
+		f.adopt()
+	}
+}
+
+// noteChange drops the rules of the previous text, unless that was complete.
+func (f *File) noteChange() {
+	if !time.Now().Before(f.complete) {
+		f.kept, f.watched = f.rules, false
+	}
+	if f.watched {
+		f.rules = f.kept
+	}
+	f.pending = nil
 	f.complete = time.Now().Add(writeTime)
+}
+
+func (f *File) load(text []byte) {
 	next, err := parseEdition(f.path, text)
 	if err == nil && next.Name() != f.rules.Name() {
-		err = fmt.Errorf("%s: the wire name is now %q but was %q; restart the members to change it",
-			f.path, next.Name(), f.rules.Name())
+		err = fmt.Errorf("%s: the wire name is now %q but was %q; keep it with \"wire: %[3]s\", because another "+
+			"name takes two deploys", f.path, next.Name(), f.rules.Name())
 	}
 	if err != nil {
 		f.refuse(err)
 		return
 	}
 	f.refused = nil
-	if next.version == f.rules.version {
-		return
+	if next.version != f.rules.version {
+		f.pending = &next
 	}
-	next.reports.logger = f.logger
-	f.rules = next
+}
+
+func (f *File) adopt() {
+	f.rules, f.pending = *f.pending, nil
+	f.rules.reports.logTo(f.logger)
 	f.log().Info("rules reloaded",
-		slog.String("rules", next.config.Name), slog.String("file", f.path), slog.String("policy", next.version))
+		slog.String("rules", f.rules.config.Name), slog.String("file", f.path), slog.String("policy", f.rules.version))
 }
 
 func (f *File) refuse(err error) {
-	f.rules, f.refused = f.kept, err
+	f.refused = err
 	f.log().Warn("reloading rules failed; keeping the old rules",
 		slog.String("rules", f.rules.config.Name), slog.Any("error", err))
 }

@@ -115,3 +115,24 @@ func TestBeginningOfAnInvalidFileIsNotKept(t *testing.T) {
 		}
 	})
 }
+
+func TestEditOfTheSameSizeAndTime(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "r.yaml")
+	write := func(text string) {
+		writer(t, path)(text)
+		if err := os.Chtimes(path, time.Unix(1, 0), time.Unix(1, 0)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("name: r\nlimit: 1\n")
+	f, err := rules.Open(path, quiet)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write("name: r\nlimit: 2\n")
+	g := group(map[string]string{"a": "1", "b": "2"}, 1, 1, 1)
+	answer, err := f.Assign(t.Context(), g)
+	if err != nil || len(answer.Unassigned) > 0 {
+		t.Errorf("got %s and %v, want all partitions assigned", render(g, &answer), err)
+	}
+}

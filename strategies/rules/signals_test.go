@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/assignkit/assignkit/strategies/rules"
@@ -39,9 +38,7 @@ func TestSignals(t *testing.T) {
 }
 
 // Signals reflects a replaced file even before the next assignment.
-func TestSignalsOfFile(t *testing.T) { synctest.Test(t, testSignalsOfFile) }
-
-func testSignalsOfFile(t *testing.T) {
+func TestSignalsOfFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "r.yaml")
 	if err := os.WriteFile(path, []byte("name: r\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -59,7 +56,6 @@ func testSignalsOfFile(t *testing.T) {
 		if got := strings.Join(strategy.SignalsOf(f), " "); got != c.want {
 			t.Errorf("%q: %q, want %q", c.text, got, c.want)
 		}
-		time.Sleep(time.Minute) // the file is complete
 	}
 }
 

@@ -44,7 +44,7 @@ func (p *Planner) followPolicy(assignorName string, plan *Plan) {
 	}
 	confirmed := *plan // with the signals that the policy on trial uses
 	lead := &policy.Lead{
-		Version: plan.Version,
+		Decision: &plan.Decision,
 		Next: func(ctx context.Context) *policy.Round {
 			trial := *plan
 			trial.Group = plan.next(time.Now())

@@ -44,7 +44,7 @@ func (h *Host) NewWatch(group string, timeout time.Duration) *policy.Watch {
 // policy would move partitions.
 func (r *Result) Lead(rebalance func()) *policy.Lead {
 	return &policy.Lead{
-		Version: r.decision.Version,
+		Decision: r.decision,
 		Next: func(context.Context) *policy.Round {
 			return &policy.Round{Group: r.decision.Next(r.join.Members)}
 		},

@@ -95,6 +95,7 @@ func (r Retry) Attempt(ctx context.Context) error {
 	if err != nil || ctx.Err() != nil {
 		return cmp.Or(err, ctx.Err())
 	}
+	r.Watch.recovered()
 	used := &r.Decision.Assignment
 	if len(a.UserData) > 0 || slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
 		return !slices.EqualFunc(a.Members[m.ID], used.Members[m.ID], strategy.TopicPartitions.Equal)

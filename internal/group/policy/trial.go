@@ -68,16 +68,16 @@ func try(ctx context.Context, r *Round, chain *strategy.FallbackAssignor) (moves
 		return 0, err
 	}
 	if len(d.Failures) > 0 {
-		return 0, fmt.Errorf("it fails (%s): %w", d.Failures[0].Cause, d.Failures[0].Err)
+		return 0, d.failure()
 	}
 	dropped := d.Assignment
 	dropped.Unassigned = slices.DeleteFunc(slices.Clone(dropped.Unassigned), func(u strategy.Unassigned) bool {
 		i := handover.Number(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
 		return i < 0 || t.Owner(i) == strategy.NoOwner
 	})
-	unread := UnassignedOf(r.Group, &dropped, HintInputs(chain)...)
-	if len(unread.Partitions) > 0 {
-		return 0, fmt.Errorf("it would leave %s", unread.Warning())
+	err = unread("would leave", r.Group, &dropped, HintInputs(chain)...)
+	if err != nil {
+		return 0, err
 	}
 	for i, m := range t.Owners(&d.Assignment) {
 		if int(m) != t.Owner(i) {
@@ -85,4 +85,21 @@ func try(ctx context.Context, r *Round, chain *strategy.FallbackAssignor) (moves
 		}
 	}
 	return moves, nil
+}
+
+// failure returns why the first assignor did not decide, or nil.
+func (d *Decision) failure() error {
+	if len(d.Failures) == 0 {
+		return nil
+	}
+	return fmt.Errorf("it fails: %w", d.Failures[0].Err)
+}
+
+// unread returns an error that lists the partitions that get no owner, or nil.
+func unread(verb string, g *strategy.Group, a *strategy.Assignment, hints ...string) error {
+	u := UnassignedOf(g, a, hints...)
+	if len(u.Partitions) == 0 {
+		return nil
+	}
+	return fmt.Errorf("it %s %s", verb, u.Warning())
 }

@@ -33,6 +33,7 @@ type Watch struct {
 	mu       sync.Mutex
 	seen     version // the last complete one
 	decided  string
+	failure  error // of that version, if a fallback assigned in its place
 	rejected error // by the last trial of seen
 	lead     *Lead // nil during a rebalance
 	tried    string
@@ -42,7 +43,7 @@ type Watch struct {
 
 // A Lead is an assignment that this member has computed, and that is in effect.
 type Lead struct {
-	Version string // [Decision.Version]
+	Decision *Decision
 	// Next returns a round of the group as it is now. The assignor is set later.
 	Next func(context.Context) *Round
 	// Rebalance asks for a rebalance. If it is nil, there are no trials.
@@ -82,14 +83,40 @@ func (w *Watch) Status() *Status {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return &Status{Version: w.seen.name, Decided: w.decided, Err: cmp.Or(w.seen.refused, w.rejected)}
+	s := &Status{Version: w.seen.name, Decided: w.decided, Err: cmp.Or(w.seen.refused, w.rejected)}
+	if w.failure != nil {
+		s.Decided = ""
+	}
+	if s.Err == nil && w.seen.name == w.decided {
+		s.Err = w.failure
+	}
+	return s
 }
 
 // Changed reports whether the policy differs from the one that decided. Nothing
 // but the watch may then start a rebalance, because that would skip the trial.
-func (w *Watch) Changed() bool { return w != nil && w.read().name != w.Status().Decided }
+func (w *Watch) Changed() bool {
+	if w == nil {
+		return false
+	}
+	name := w.read().name
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return name != w.decided
+}
 
-// AwaitComplete delays a round while the policy's file may be half written.
+// recovered notes that the policy that had failed works again.
+func (w *Watch) recovered() {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.failure = nil
+}
+
+// AwaitComplete delays a round while the policy in effect may be that of a
+// half-written file. If the file changes again, the earlier policy applies.
 func (w *Watch) AwaitComplete(ctx context.Context, limit time.Duration) {
 	if w == nil {
 		return
@@ -131,10 +158,14 @@ func (w *Watch) Assigned(l *Lead) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.cancel()
-	w.lead, w.rejected = l, nil
-	w.decided = ""
+	wasRejected := w.rejected != nil
+	w.lead, w.decided = l, ""
+	w.failure, w.rejected = nil, nil
 	if l != nil {
-		w.decided = l.Version
+		w.decided, w.failure = l.Decision.Version, l.Decision.failure()
+	}
+	if wasRejected && w.decided == w.seen.name { // a rebalance for another cause has used it
+		w.rejected = unread("leaves", l.Decision.Group, &l.Decision.Assignment)
 	}
 	w.tried = w.decided
 }
@@ -209,7 +240,9 @@ func (w *Watch) conclude(l *Lead, name string, moves int, err error) {
 	w.tried, w.triedAt = name, time.Now()
 	w.rejected = err
 	if err == nil && moves == 0 {
-		w.decided = name
+		if name != decided {
+			w.decided, w.failure = name, nil
+		}
 		if l.Confirm != nil {
 			l.Confirm()
 		}

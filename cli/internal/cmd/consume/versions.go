@@ -57,7 +57,7 @@ func (s *session) notePolicy(told *toldPolicy, p *consumer.PolicyStats) {
 		told.decided = p.Decided
 	}
 	if p.Err != nil && !told.failed {
-		s.problem(fmt.Sprintf("the latest policy is not in effect: %v", p.Err))
+		s.problem(fmt.Sprintf("the latest policy is rejected: %v", p.Err))
 	}
 	told.failed = p.Err != nil
 }
