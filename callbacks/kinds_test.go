@@ -37,6 +37,25 @@ func stateless(ctx context.Context, store func(ctx context.Context, key, value [
 	})
 }
 
+func stalling(
+	ctx context.Context, cfg consumer.Config, pollLoop func(context.Context, *consumer.Consumer) error,
+) error {
+	cfg.StuckAfter, cfg.LeaveWhenStuck = 5*time.Minute, true
+	cfg.LeaveOnClose = consumer.LeaveAlways // a static member would otherwise keep its partitions for its session
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	for {
+		c, err := consumer.New(cfg)
+		if err != nil {
+			return err
+		}
+		err = pollLoop(c.CloseOn(ctx, nil), c) // the loop above, without its first line
+		if _, stuck := errors.AsType[*consumer.StuckError](c.Close()); !stuck || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
 func polling(ctx context.Context, c *consumer.Consumer, process func(context.Context, *consumer.Batch) error) error {
 	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
 	defer c.Close()
@@ -186,7 +205,7 @@ func TestKinds(t *testing.T) {
 	}
 	for _, f := range []any{
 		stateless, polling, pattern, changed, signals, stateful, exactlyOnce, counted, joined, truncated,
-		batched, graceful,
+		batched, graceful, stalling,
 	} {
 		_ = f // marks the function as used
 	}

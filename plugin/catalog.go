@@ -2,13 +2,11 @@ package plugin
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -238,32 +236,11 @@ func (c *Catalog) inUse() []*hosted {
 // outcome.
 func (h *hosted) reload(ctx context.Context) error {
 	err := h.upgrade(ctx)
+	if err == nil {
+		err = h.verify()
+	}
 	if ctx.Err() == nil {
 		h.supervisor.reloaded(err)
-	}
-	return err
-}
-
-// verify returns an error if the executable was replaced without being locked. It
-// would otherwise show only when a host next starts the plugin.
-func (h *hosted) verify(entry *Locked, path string) error {
-	info, err := os.Stat(path)
-	if err != nil {
-		return err
-	}
-	if was := h.verified; was != nil && os.SameFile(was, info) && was.ModTime().Equal(info.ModTime()) {
-		return nil
-	}
-	_, digits, err := Sum(path)
-	if err != nil {
-		return err
-	}
-	sum, err := hex.DecodeString(digits)
-	if err == nil {
-		err = entry.compare(path, sum)
-	}
-	if err == nil {
-		h.verified = info
 	}
 	return err
 }
@@ -288,14 +265,10 @@ func (h *hosted) upgrade(ctx context.Context) error {
 			"plugin another name",
 			ErrChanged, entry.Rebalance, entry.Assignor, old.Rebalance, old.Assignor)
 	}
-	unchanged := err == nil && gone == nil && path == oldPath && sameFile(entry, old)
-	if unchanged {
-		err = h.verify(entry, path)
-	}
 	if err != nil {
 		return &Error{Plugin: h.name, Op: "upgrade", Err: err}
 	}
-	if unchanged {
+	if gone == nil && path == oldPath && sameFile(entry, old) {
 		return nil
 	}
 	if err := h.supervisor.replace(ctx, lockedImage(c.cfg, c.private, path, entry), c.cfg.CallTimeout); err != nil {

@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"encoding/hex"
+	"os"
 	"time"
 )
 
@@ -37,4 +38,36 @@ func (s *supervisor) reloaded(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refused = err
+}
+
+// verify returns an error if the executable was replaced without being locked. It
+// would otherwise show only when a host next starts the plugin.
+func (h *hosted) verify() (err error) {
+	h.catalog.mu.Lock()
+	entry, path := h.entry, h.path
+	h.catalog.mu.Unlock()
+	defer func() {
+		if err != nil {
+			err = &Error{Plugin: h.name, Op: "upgrade", Err: err}
+		}
+	}()
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if was := h.verified; was != nil && os.SameFile(was, info) && was.ModTime().Equal(info.ModTime()) {
+		return nil
+	}
+	_, digits, err := Sum(path)
+	if err != nil {
+		return err
+	}
+	sum, err := hex.DecodeString(digits)
+	if err == nil {
+		err = entry.compare(path, sum)
+	}
+	if err == nil {
+		h.verified = info
+	}
+	return err
 }
