@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -42,7 +41,7 @@ type File struct {
 	watched  bool
 	complete time.Time // when the file, as it was last read, counts as complete
 	refused  error     // why the file's content is not in use
-	seen     []byte    // the text that was last read, even if it was invalid
+	seen     string    // the text that was last read, even if it was invalid
 	unread   string    // last read error, so that it is logged only once
 }
 
@@ -70,7 +69,7 @@ func Open(path string, logger *slog.Logger) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &File{path: path, logger: logger, piped: piped, seen: text}
+	f := &File{path: path, logger: logger, piped: piped, seen: string(text)}
 	f.rules, err = parseEdition(path, text)
 	if err != nil {
 		return nil, err
@@ -163,9 +162,9 @@ func (f *File) renew() {
 		f.noteChange()
 		f.unread = err.Error()
 		f.refuse(err)
-	case err == nil && (f.unread != "" || !bytes.Equal(text, f.seen)):
+	case err == nil && (f.unread != "" || string(text) != f.seen):
 		f.noteChange()
-		f.seen, f.unread = text, ""
+		f.seen, f.unread = string(text), ""
 		f.load(text)
 	}
 	if f.pending != nil && (!f.watched || !time.Now().Before(f.complete)) {
