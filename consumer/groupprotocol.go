@@ -51,7 +51,8 @@ const (
 	// which can skip records. The broker still refuses to convert the group
 	// during a hand-over, and while an assignor sends data to members, as the
 	// eager "sticky" assignor does. With a Start other than the earliest record,
-	// it also refuses for one generation after a topic without offsets has grown.
+	// it also refuses for one generation after a topic without offsets has grown,
+	// or while only some of its partitions have their first offset.
 	ConversionAllow Conversion = "allow"
 	// ConversionRefuse keeps the group classic while this member is in it. A
 	// member that uses the consumer protocol fails to join. If that member is a

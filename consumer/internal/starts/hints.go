@@ -22,7 +22,8 @@ func (t *Tracker) Share(a *strategy.Assignment, hints map[string]protocol.UserDa
 		u := hints[id]
 		for _, tp := range assigned {
 			s := t.topicLocked(tp.Topic)
-			needed[id] = needed[id] || slices.ContainsFunc(tp.Partitions, s.needsHint)
+			needed[id] = needed[id] || s.grewUnrecorded() && slices.ContainsFunc(tp.Partitions, s.isAdded) ||
+				t.mayGuess() && slices.ContainsFunc(tp.Partitions, s.looksAdded)
 			if s.baseline != nil && (s.checked || s.firstKnown == 0) {
 				u.FirstAdded = append(u.FirstAdded,
 					strategy.TopicPartitions{Topic: tp.Topic, Partitions: []int32{s.firstAdded()}})
@@ -35,13 +36,10 @@ func (t *Tracker) Share(a *strategy.Assignment, hints map[string]protocol.UserDa
 	return needed
 }
 
-// needsHint reports whether the group's offsets would mislead a new member about
-// a partition without one.
-func (s *topic) needsHint(partition int32) bool {
-	if s.isAdded(partition) {
-		return s.grewUnrecorded()
-	}
-	return s.committed && !s.stored[partition]
+// looksAdded reports whether a new member would guess that an original partition
+// was added.
+func (s *topic) looksAdded(partition int32) bool {
+	return !s.isAdded(partition) && s.committed && !s.stored[partition]
 }
 
 // grewUnrecorded reports whether the topic has grown, and the group's offsets do

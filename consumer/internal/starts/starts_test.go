@@ -43,10 +43,15 @@ type member struct {
 
 func withMember(t *testing.T, manual bool, test func(*member)) {
 	t.Helper()
+	withStart(t, callbacks.Start{From: callbacks.FromLatest}, manual, test)
+}
+
+func withStart(t *testing.T, start callbacks.Start, manual bool, test func(*member)) {
+	t.Helper()
 	parttest.Run(t, func(r *parttest.Rig) {
 		m := &member{Rig: r}
 		m.Tracker = starts.New(starts.Options{
-			Start: callbacks.Start{From: callbacks.FromLatest}, Manual: manual, Sarama: r.Sarama,
+			Start: start, Manual: manual, Sarama: r.Sarama,
 			Topics: r.TableOptions().Topics, Group: r.Client, Guard: &m.guard, Commit: m.commit,
 			Log: slog.New(slog.NewTextHandler(&m.log, nil)), Names: partition.Ranges,
 			Waiting: func() bool { return false }, Owned: func() []strategy.TopicPartitions { return nil },
@@ -132,6 +137,16 @@ func TestLeadersKnowledgeEndsAGuess(t *testing.T) {
 		m.Refresh(m.T.Context())
 		m.Adopt(hint)
 		m.expectStart(second, 10)
+	})
+}
+
+// A needed hint blocks a conversion to the consumer protocol.
+func TestTimestampNeedsNoHint(t *testing.T) {
+	withStart(t, callbacks.Start{From: callbacks.FromTimestamp, Time: time.Unix(1, 0)}, false, func(leader *member) {
+		leader.progress(0)
+		leader.Check(leader.T.Context(), names)
+		a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{"new": strategy.ByTopic(second)}}
+		leader.Equal(leader.Share(a, map[string]protocol.UserData{}), "map[new:false]")
 	})
 }
 
