@@ -29,5 +29,5 @@
 //
 // TestDrawn compares load with sticky on workloads that seeds draw:
 //
-//	go test -tags e2e ./bench/uneven -run TestDrawn -v -timeout 0 -drawn 100 -first 1001
+//	go test -tags e2e ./bench/uneven -run TestDrawn -v -timeout 0 -drawn 100 -first 2001
 package uneven

@@ -85,6 +85,10 @@ func TestWorkedCases(t *testing.T) {
 			[]member{{work: times(6, 0.2), backlog: 3}, {work: times(4, 0.1), burst: 5}},
 			[]int{6, 4}, "",
 		},
+		"a backlog that has outlasted the member's own bursts": {
+			[]member{{work: times(6, 0.2), backlog: 3, burst: 5}, {work: times(4, 0.1), burst: 6}},
+			[]int{5, 5}, "is behind",
+		},
 		"the other has a delay too": {
 			[]member{{work: times(6, 0.2), backlog: 1}, {work: times(4, 0.1), delay: 2}},
 			[]int{6, 4}, "",

@@ -63,11 +63,15 @@ func (p *plan) isOverloaded(m int32) bool {
 			backlog += p.Backlog[j]
 		}
 	}
-	return p.load[m] > overloaded && p.isLasting(backlog/p.Members[m].Speed)
+	return p.load[m] > overloaded && p.isLasting(m, backlog/p.Members[m].Speed)
 }
 
-// isLasting reports whether a backlog of so many seconds is more than a burst.
-func (p *plan) isLasting(seconds float64) bool { return seconds > max(behind, p.burst) }
+// isLasting reports whether member m's backlog of so many seconds is more than a
+// burst. Its meter has already left out bursts as long as its own, so only the
+// excess of a longer one may remain.
+func (p *plan) isLasting(m int32, seconds float64) bool {
+	return seconds > max(behind, p.burst-p.Members[m].Burst)
+}
 
 func (p *plan) mayTake(i, m int32) bool { return p.belowLimit(i, m) && p.mayRelieve(i, m) }
 
@@ -106,7 +110,7 @@ func anyMember(int32) bool { return true }
 func (p *plan) rescue(from int32) {
 	speed := p.Members[from].PartitionSpeed
 	for _, i := range slices.Clone(p.owned[from]) {
-		if p.Work[i] <= overloaded*speed || !p.isLasting(p.Backlog[i]/speed) {
+		if p.Work[i] <= overloaded*speed || !p.isLasting(from, p.Backlog[i]/speed) {
 			continue
 		}
 		limit := max(1, p.load[from], p.Work[i]/speed)
