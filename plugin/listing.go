@@ -88,16 +88,22 @@ func verify(cfg Config, lock *Lock, name string) (path string, err error) {
 	if err = cmp.Or(err, notFound); err != nil {
 		return path, err
 	}
+	return path, entry.compareFile(path)
+}
+
+// compareFile returns an error unless the executable at path is the locked one.
+func (p *Locked) compareFile(path string) error {
 	f, err := openExecutable(path)
 	if err != nil {
-		return path, err
+		return err
 	}
 	defer f.Close() //nolint:errcheck // the file is only read
 	hash := sha256.New()
-	if _, err := io.Copy(hash, f); err != nil {
-		return path, err
+	_, err = io.Copy(hash, f)
+	if err != nil {
+		return err
 	}
-	return path, entry.compare(path, hash.Sum(nil))
+	return p.compare(path, hash.Sum(nil))
 }
 
 // Describe runs the executable at path, without checking it against a lock

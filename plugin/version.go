@@ -42,32 +42,21 @@ func (s *supervisor) reloaded(err error) {
 
 // verify returns an error if the executable was replaced without being locked. It
 // would otherwise show only when a host next starts the plugin.
-func (h *hosted) verify() (err error) {
+func (h *hosted) verify() error {
 	h.catalog.mu.Lock()
 	entry, path := h.entry, h.path
 	h.catalog.mu.Unlock()
-	defer func() {
-		if err != nil {
-			err = &Error{Plugin: h.name, Op: "upgrade", Err: err}
-		}
-	}()
 	info, err := os.Stat(path)
+	if err == nil && !h.wasVerified(info) {
+		err = entry.compareFile(path)
+	}
 	if err != nil {
-		return err
+		return &Error{Plugin: h.name, Op: "upgrade", Err: err}
 	}
-	if was := h.verified; was != nil && os.SameFile(was, info) && was.ModTime().Equal(info.ModTime()) {
-		return nil
-	}
-	_, digits, err := Sum(path)
-	if err != nil {
-		return err
-	}
-	sum, err := hex.DecodeString(digits)
-	if err == nil {
-		err = entry.compare(path, sum)
-	}
-	if err == nil {
-		h.verified = info
-	}
-	return err
+	h.verified = info
+	return nil
+}
+
+func (h *hosted) wasVerified(info os.FileInfo) bool {
+	return h.verified != nil && os.SameFile(h.verified, info) && h.verified.ModTime().Equal(info.ModTime())
 }

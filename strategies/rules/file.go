@@ -79,8 +79,8 @@ func Open(path string, logger *slog.Logger) (*File, error) {
 	return f, nil
 }
 
-// stat is like os.Stat, but accepts only regular files. Reading another kind of
-// file, such as a pipe, may block.
+// checkRegular returns an error unless path is a regular file. Reading another
+// kind of file, such as a pipe, may block.
 func checkRegular(path string) error {
 	info, err := os.Stat(path)
 	if err == nil && !info.Mode().IsRegular() {

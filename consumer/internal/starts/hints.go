@@ -22,8 +22,9 @@ func (t *Tracker) Share(a *strategy.Assignment, hints map[string]protocol.UserDa
 		u := hints[id]
 		for _, tp := range assigned {
 			s := t.topicLocked(tp.Topic)
-			needed[id] = needed[id] || s.grewUnrecorded() && slices.ContainsFunc(tp.Partitions, s.isAdded) ||
-				t.mayGuess() && slices.ContainsFunc(tp.Partitions, s.looksAdded)
+			missesGrowth := s.grewUnrecorded() && slices.ContainsFunc(tp.Partitions, s.isAdded)
+			guessesWrong := t.mayGuess() && slices.ContainsFunc(tp.Partitions, s.looksAdded)
+			needed[id] = needed[id] || missesGrowth || guessesWrong
 			if s.baseline != nil && (s.checked || s.firstKnown == 0) {
 				u.FirstAdded = append(u.FirstAdded,
 					strategy.TopicPartitions{Topic: tp.Topic, Partitions: []int32{s.firstAdded()}})
