@@ -24,6 +24,7 @@ import (
 //  2. A member without partitions gets its share of the work. If capacities
 //     differ, so does a member that has much less than its share.
 //  3. A member that stays behind gives up partitions, if others have room.
+//     So does a busy member whose records wait, to one with fewer partitions.
 //
 // Step 3 is left out if step 1 placed a partition. Steps 2 and 3 are left out
 // in a follow-up round, which only completes the moves of the previous one.

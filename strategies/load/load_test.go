@@ -101,6 +101,22 @@ func TestWorkedCases(t *testing.T) {
 			[]member{{work: times(8, 0.2), backlog: 1}, {work: times(9, 0.1)}},
 			[]int{7, 10}, "is behind",
 		},
+		"at its limit, with more than its share of the partitions": {
+			[]member{{work: times(8, 0.125), burst: 4}, {work: times(5, 0.125)}},
+			[]int{7, 6}, "fewer partitions and less work",
+		},
+		"the same, but no record has waited": {
+			[]member{{work: times(8, 0.125)}, {work: times(5, 0.125)}},
+			[]int{8, 5}, "",
+		},
+		"the same, but the counts are even": {
+			[]member{{work: times(8, 0.125), burst: 4}, {work: times(7, 0.05)}},
+			[]int{8, 7}, "",
+		},
+		"the same, but the other's few partitions are busy": {
+			[]member{{work: times(8, 0.125), burst: 4}, {work: times(2, 0.35)}},
+			[]int{8, 2}, "",
+		},
 		"the other is full": {
 			[]member{{work: times(8, 0.2), backlog: 1}, {work: times(10, 0.1)}},
 			[]int{8, 10}, "",

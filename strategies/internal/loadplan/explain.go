@@ -89,6 +89,8 @@ func (p *plan) explain(i int) (strategy.Objective, string) {
 		objective, why = strategy.ObjectiveLimit, "Its owner is above its partition limit."
 	case c == causeFill:
 		why = "Its new owner had less than its share of the work."
+	case c == causeCrowded:
+		why = "Its owner keeps records waiting, and another member has fewer partitions and less work."
 	case c == causeTooSlow:
 		why = "Its owner's handler calls are too slow to keep up with it."
 	case c == causeMakeRoom:

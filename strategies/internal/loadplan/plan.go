@@ -29,6 +29,7 @@ const (
 	causeOverload       // the old owner could not keep up
 	causeTooSlow        // the old owner was too slow for this partition alone
 	causeMakeRoom       // the old owner needs capacity for a larger partition
+	causeCrowded        // the old owner had more partitions and more work than the new one
 	causeLimit          // the members' limits left no other choice
 )
 

@@ -1,0 +1,49 @@
+package loadplan
+
+import "context"
+
+// giveBack evens out the partition counts that earlier moves have left uneven,
+// where the work says the same. Relief alone would leave a member near its
+// limit for good, because its backlog swings and now and then clears by chance.
+func (p *plan) giveBack(ctx context.Context) {
+	for _, from := range p.active {
+		for ctx.Err() == nil && p.isCrowded(from) {
+			i, to := p.bestToGiveBack(from)
+			if i < 0 {
+				break
+			}
+			p.move(i, to, causeCrowded)
+		}
+	}
+}
+
+// isCrowded reports whether member m is near its limit, and has recently
+// kept records waiting.
+func (p *plan) isCrowded(m int32) bool { return p.load[m] > overloaded && p.Members[m].Burst > 0 }
+
+// bestToGiveBack returns the move to a member with fewer partitions that leaves
+// the higher of the two loads lowest. The partition is -1 if there is none.
+func (p *plan) bestToGiveBack(from int32) (best, to int32) {
+	best, to = -1, -1
+	peak := p.load[from] * (1 - rounding)
+	for _, i := range p.owned[from] {
+		if p.isQuiet(i) || p.causes[i] != causeNone {
+			continue
+		}
+		hasFewer := func(m int32) bool { return p.perCapacity(m, p.size(i)) <= p.perCapacity(from, -p.size(i)) }
+		m, with := p.lightest(i, min(peak, comfortable), hasFewer)
+		after := max(with, p.load[from]-p.share(i, from))
+		if m >= 0 && after < peak {
+			best = i
+			to = m
+			peak = after
+		}
+	}
+	return best, to
+}
+
+// perCapacity returns the partitions per unit of Capacity that member m would
+// have with some more.
+func (p *plan) perCapacity(m, more int32) float64 {
+	return float64(p.count[m]+more) / float64(max(1, p.table.Group.Members[m].Share()))
+}
