@@ -93,7 +93,6 @@ func solve(ctx context.Context, counter Counter, t *strategy.Table) (*plan, erro
 	}
 	if !followUp && !placed {
 		p.relieve(ctx)
-		p.giveBack(ctx)
 	}
 	if p.hasUnplaced() { // units of unequal size may fit the limits in another arrangement
 		counted, err := p.counted()

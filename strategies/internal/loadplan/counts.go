@@ -22,6 +22,5 @@ func (p *plan) wouldKeep(ctx context.Context, counted *strategy.Assignment) bool
 		next.fill(ctx, next.underused(), false)
 	}
 	next.relieve(ctx)
-	next.giveBack(ctx)
 	return !slices.ContainsFunc(next.causes, func(c cause) bool { return c != causeNone })
 }

@@ -3,7 +3,7 @@ package loadplan
 import "context"
 
 // giveBack evens out the partition counts that earlier moves have left uneven,
-// where the work says the same. Relief alone would leave a member near its
+// where the work says the same. Shedding alone would leave a member near its
 // limit for good, because its backlog swings and now and then clears by chance.
 func (p *plan) giveBack(ctx context.Context) {
 	for _, from := range p.active {
@@ -30,7 +30,8 @@ func (p *plan) bestToGiveBack(from int32) (best, to int32) {
 		if p.isQuiet(i) || p.causes[i] != causeNone {
 			continue
 		}
-		hasFewer := func(m int32) bool { return p.perCapacity(m, p.size(i)) <= p.perCapacity(from, -p.size(i)) }
+		left := p.perCapacity(from, int(p.count[from]-p.size(i)))
+		hasFewer := func(m int32) bool { return p.perCapacity(m, int(p.count[m]+p.size(i))) <= left }
 		m, with := p.lightest(i, min(peak, comfortable), hasFewer)
 		after := max(with, p.load[from]-p.share(i, from))
 		if m >= 0 && after < peak {
@@ -40,10 +41,4 @@ func (p *plan) bestToGiveBack(from int32) (best, to int32) {
 		}
 	}
 	return best, to
-}
-
-// perCapacity returns the partitions per unit of Capacity that member m would
-// have with some more.
-func (p *plan) perCapacity(m, more int32) float64 {
-	return float64(p.count[m]+more) / float64(max(1, p.table.Group.Members[m].Share()))
 }

@@ -151,6 +151,11 @@ func (p *plan) evenLevel() float64 {
 	return p.even
 }
 
+// perCapacity divides a number of partitions by member m's Capacity.
+func (p *plan) perCapacity(m int32, partitions int) float64 {
+	return float64(partitions) / float64(max(1, p.table.Group.Members[m].Share()))
+}
+
 func (p *plan) move(i, to int32, why cause) {
 	quiet := 0
 	if p.isQuiet(i) {

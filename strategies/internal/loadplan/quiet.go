@@ -13,9 +13,7 @@ func (p *plan) isQuiet(i int32) bool { return p.demand[i] <= p.quietDemand }
 
 // crowding returns the quiet partitions per unit of Capacity that member m would
 // have with some more.
-func (p *plan) crowding(m int32, more int) float64 {
-	return float64(p.quiet[m]+more) / float64(max(1, p.table.Group.Members[m].Share()))
-}
+func (p *plan) crowding(m int32, more int) float64 { return p.perCapacity(m, p.quiet[m]+more) }
 
 // placeQuiet gives a quiet partition to the eligible member that has the fewest.
 func (p *plan) placeQuiet(i int32) {

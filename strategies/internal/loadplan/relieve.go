@@ -29,7 +29,8 @@ const (
 	clearlyFaster = 1.3
 )
 
-// relieve moves partitions off the members that fall behind.
+// relieve moves partitions off the members that fall behind, and then off those
+// that are crowded.
 func (p *plan) relieve(ctx context.Context) {
 	var shedding []int32
 	for _, m := range p.active {
@@ -54,6 +55,7 @@ func (p *plan) relieve(ctx context.Context) {
 			shedding = slices.DeleteFunc(shedding, func(m int32) bool { return m == from })
 		}
 	}
+	p.giveBack(ctx)
 }
 
 func (p *plan) isOverloaded(m int32) bool {
