@@ -182,7 +182,11 @@ func (c *claim) lookUp(which int64) (int64, error) {
 	retries := opts.Config.Metadata.Retry.Max
 	for n := 0; ; n++ {
 		offset, err := opts.GetOffset(c.ctx, c.feed.At, which)
-		if !IsRoutine(err) || n == retries || !wait.Sleep(c.ctx, metadataBackoff(opts.Config, n, retries)) {
+		if !IsRoutine(err) || n == retries {
+			return offset, err
+		}
+		waited := wait.Sleep(c.ctx, metadataBackoff(opts.Config, n, retries))
+		if !waited {
 			return offset, err
 		}
 	}
