@@ -15,6 +15,9 @@
 //
 // # Writing an assignor
 //
+// Most policies only pick a member for each partition. Pass that function to
+// [Choose]. For an algorithm that needs the whole group:
+//
 //   - Implement Name and Assign. [Assignor] lists the rules for Assign.
 //   - Start with [Tabulate]. It numbers members, topics and partitions in
 //     canonical order, and resolves conflicting ownership claims.

@@ -16,30 +16,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// modulo gives partition n to the topic's nth reader, wrapping around.
-type modulo struct{}
-
-func (modulo) Name() string { return "modulo" }
-
-func (modulo) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	t, err := strategy.Tabulate(g)
-	if err != nil {
-		return strategy.Assignment{}, err
-	}
-	owner := t.Unowned()
-	for i := range owner {
-		topic, partition := t.Locate(i)
-		if readers := t.Readers(topic); len(readers) > 0 {
-			owner[i] = readers[int(partition)%len(readers)]
-		}
-	}
-	return t.Assignment(owner), nil
+// modulo gives partition n to the nth member that may read it, wrapping around.
+func modulo(c strategy.Choice) *strategy.Member {
+	return c.Members[int(c.Partition)%len(c.Members)]
 }
 
 func consume(ctx context.Context, brokers []string) error {
 	c, err := consumer.New(consumer.Config{
 		Brokers: brokers, Group: "billing", Topics: []string{"orders"},
-		Assignors: []strategy.Assignor{strategy.Cooperative(modulo{})},
+		Assignors: []strategy.Assignor{strategy.Choose("modulo", modulo)},
 		Callbacks: callbacks.Funcs{
 			OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
 				fmt.Println("load state for", a.Added)

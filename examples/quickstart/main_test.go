@@ -30,7 +30,9 @@ func TestReadmeShowsThisProgram(t *testing.T) {
 	}
 }
 
-func TestContract(t *testing.T) { strategytest.Run(t, func() strategy.Assignor { return modulo{} }) }
+func TestContract(t *testing.T) {
+	strategytest.Run(t, func() strategy.Assignor { return strategy.Choose("modulo", modulo) })
+}
 
 func TestConsume(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{},

@@ -1,0 +1,245 @@
+package strategy_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/strategy/strategytest"
+)
+
+func modulo(c strategy.Choice) *strategy.Member {
+	return c.Members[int(c.Partition)%len(c.Members)]
+}
+
+// fewest is sticky: the owner stays unless another member has fewer.
+func fewest(c strategy.Choice) *strategy.Member {
+	least := slices.MinFunc(c.Members, func(a, b *strategy.Member) int { return c.Count(a) - c.Count(b) })
+	if c.Owner != nil && c.Count(c.Owner) <= c.Count(least) {
+		return c.Owner
+	}
+	return least
+}
+
+// inRack filters Members in place, which must not affect later calls.
+func inRack(c strategy.Choice) *strategy.Member {
+	isAway := func(m *strategy.Member) bool { return !slices.Contains(c.Racks, m.Rack) }
+	if slices.ContainsFunc(c.Members, func(m *strategy.Member) bool { return !isAway(m) }) {
+		c.Members = slices.DeleteFunc(c.Members, isAway)
+	}
+	if !slices.Contains(c.Members, c.Owner) {
+		c.Owner = nil
+	}
+	return fewest(c)
+}
+
+func byLabel(c strategy.Choice) *strategy.Member {
+	for _, m := range c.Members {
+		if m.Labels["topic"] == c.Topic {
+			return m
+		}
+	}
+	return nil
+}
+
+func rendezvous(c strategy.Choice) *strategy.Member {
+	score := func(m *strategy.Member) int {
+		return int(crc32.ChecksumIEEE([]byte(m.ID)) * uint32(2*c.Partition+1) >> 1)
+	}
+	return slices.MaxFunc(c.Members, func(a, b *strategy.Member) int { return score(a) - score(b) })
+}
+
+func atMostTwo(c strategy.Choice) *strategy.Member {
+	if m := fewest(c); c.Count(m) < 2 {
+		return m
+	}
+	return nil
+}
+
+var policies = map[string]func(strategy.Choice) *strategy.Member{
+	"modulo": modulo, "fewest": fewest, "in-rack": inRack, "by-label": byLabel, "rendezvous": rendezvous,
+	"at-most-two": atMostTwo,
+}
+
+func TestChooseKeepsTheContract(t *testing.T) {
+	for _, name := range []string{"modulo", "fewest", "by-label"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			options := strategytest.Options{Ineligible: name == "by-label"}
+			options.Run(t, func() strategy.Assignor { return strategy.Choose(name, policies[name]) })
+		})
+	}
+}
+
+// drawOwned draws a group in which most partitions have an owner.
+func drawOwned(r *rand.Rand, equalSubscriptions bool) *strategy.Group {
+	g := &strategy.Group{Members: make([]strategy.Member, 1+r.IntN(7))}
+	owners := 1 + r.IntN(len(g.Members))
+	for _, name := range []string{"a", "b", "c"}[:1+r.IntN(3)] {
+		topic := strategy.Topic{Name: name, Partitions: r.Int32N(15)}
+		for m := range g.Members {
+			if equalSubscriptions || r.IntN(3) > 0 {
+				g.Members[m].Topics = append(g.Members[m].Topics, name)
+			}
+		}
+		for p := range topic.Partitions {
+			topic.Racks = append(topic.Racks, []string{fmt.Sprint(r.IntN(3))})
+			if r.IntN(6) > 0 {
+				m := &g.Members[r.IntN(owners)]
+				m.Owned = append(m.Owned, strategy.TopicPartitions{Topic: name, Partitions: []int32{p}})
+			}
+		}
+		g.Topics = append(g.Topics, topic)
+	}
+	for m := range g.Members {
+		g.Members[m].ID = fmt.Sprint("m", m)
+		g.Members[m].Rack = fmt.Sprint(r.IntN(3))
+		g.Members[m].Labels = map[string]string{"topic": []string{"a", "b"}[r.IntN(2)]}
+	}
+	return g
+}
+
+// round runs one cooperative round, and returns the group after it.
+func round(t *testing.T, a strategy.Assignor, g *strategy.Group) (*strategy.Group, strategy.Assignment) {
+	t.Helper()
+	answer, err := a.Assign(t.Context(), g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = strategy.Validate(g, &answer, strategy.ProtocolCooperative)
+	if err != nil {
+		t.Fatal(err)
+	}
+	next := g.Clone()
+	for m := range next.Members {
+		next.Members[m].Owned = answer.Members[next.Members[m].ID]
+		next.Members[m].Expecting = nil
+		for _, u := range answer.Unassigned {
+			if u.For == next.Members[m].ID {
+				promised := strategy.TopicPartitions{Topic: u.Topic, Partitions: []int32{u.Partition}}
+				next.Members[m].Expecting = append(next.Members[m].Expecting, promised)
+			}
+		}
+	}
+	return next, answer
+}
+
+func TestChooseSettlesInTwoRounds(t *testing.T) {
+	for name, policy := range policies {
+		a := strategy.Choose(name, policy)
+		for seed := range uint64(1000) {
+			g, first := round(t, a, drawOwned(rand.New(rand.NewPCG(seed, 0)), false))
+			for m := range g.Members {
+				if seed%2 == 0 { // other clients do not report what they expect
+					g.Members[m].Expecting = nil
+				}
+			}
+			g, second := round(t, a, g)
+			_, third := round(t, a, g)
+			if first.Stopped != "" || second.Withholds() || fmt.Sprint(third.Members) != fmt.Sprint(second.Members) {
+				t.Fatalf("%s, seed %d: rounds = %+v, %+v, %+v, want no change after the second",
+					name, seed, first, second, third)
+			}
+		}
+	}
+}
+
+func TestChooseByCountIsOptimal(t *testing.T) {
+	a := strategy.Choose("fewest", fewest)
+	for seed := range uint64(2000) {
+		g := drawOwned(rand.New(rand.NewPCG(seed, 0)), true)
+		next, _ := round(t, a, g)
+		_, answer := round(t, a, next)
+		m, err := strategy.Measure(g, &answer)
+		if err != nil || m.Regret != 0 || m.Excess != 0 {
+			t.Fatalf("seed %d: regret, excess moves, error = %v, %d, %v, want none", seed, m.Regret, m.Excess, err)
+		}
+	}
+}
+
+func TestChooseReportsAFunctionThatNeverSettles(t *testing.T) {
+	restless := func(c strategy.Choice) *strategy.Member {
+		return c.Members[(slices.Index(c.Members, c.Owner)+1)%len(c.Members)]
+	}
+	_, answer := round(t, strategy.Choose("restless", restless), billing())
+	if !strings.Contains(answer.Stopped, "keeps changing") {
+		t.Errorf("Stopped = %q, want it to say that the function keeps changing its choices", answer.Stopped)
+	}
+}
+
+func TestChooseRejectsOtherMembers(t *testing.T) {
+	g := billing()
+	g.Members = append(g.Members,
+		strategy.Member{ID: "idle"}, strategy.Member{ID: "leaving", Topics: []string{"orders"}, Draining: true})
+	for id, want := range map[string]string{
+		"idle": "does not subscribe", "leaving": "is draining", "stranger": "is not in the group",
+	} {
+		a := strategy.Choose("x", func(strategy.Choice) *strategy.Member { return &strategy.Member{ID: id} })
+		_, err := a.Assign(t.Context(), g)
+		want = fmt.Sprintf("for orders:0, the function chose member %q, which %s", id, want)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("error = %v, want %q", err, want)
+		}
+	}
+}
+
+func TestChooseStopsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	calls := 0
+	_, err := strategy.Choose("x", func(c strategy.Choice) *strategy.Member {
+		calls++
+		cancel()
+		return modulo(c)
+	}).Assign(ctx, billing())
+	if !errors.Is(err, context.Canceled) || calls != 1 {
+		t.Errorf("error, calls = %v, %d, want context.Canceled after 1", err, calls)
+	}
+}
+
+func TestChooseExplains(t *testing.T) {
+	for name, want := range map[string]string{
+		"modulo":   "The function of modulo chose billing-1; it had 2 to choose from.",
+		"by-label": "The function of by-label chose no member; it had 2 to choose from.",
+	} {
+		a := strategy.Choose(name, policies[name])
+		_, answer := round(t, a, billing())
+		e, err := strategy.Explain(t.Context(), a, billing(), &answer, strategy.TopicPartition{Topic: "orders"})
+		if err != nil || e.Why != want {
+			t.Errorf("%s: Why, error = %q, %v, want %q", name, e.Why, err, want)
+		}
+	}
+}
+
+// This policy keeps the topic payments on gold members, and moves a partition
+// only to even out the counts.
+func ExampleChoose() {
+	a := strategy.Choose("gold", func(c strategy.Choice) *strategy.Member {
+		var best *strategy.Member
+		for _, m := range c.Members {
+			if c.Topic == "payments" && m.Labels["tier"] != "gold" {
+				continue
+			}
+			if best == nil || c.Count(m) < c.Count(best) || c.Count(m) == c.Count(best) && m == c.Owner {
+				best = m
+			}
+		}
+		return best
+	})
+
+	both := []string{"orders", "payments"}
+	answer, err := a.Assign(context.Background(), &strategy.Group{
+		Topics: []strategy.Topic{{Name: "orders", Partitions: 4}, {Name: "payments", Partitions: 2}},
+		Members: []strategy.Member{
+			{ID: "a", Topics: both, Labels: map[string]string{"tier": "gold"}},
+			{ID: "b", Topics: both},
+		},
+	})
+	fmt.Println(a.Name(), answer.Members, err)
+	// Output: cooperative-gold map[a:[{orders [0]} {payments [0 1]}] b:[{orders [1 2 3]}]] <nil>
+}
