@@ -10,6 +10,7 @@ import (
 // What an assignor balances; see [Balance.Of] and [PolicyMetrics.Balances].
 const (
 	BalancesPartitions = "partitions"
+	BalancesTopics     = "topics" // each topic's partitions first, and then the members' totals
 	BalancesWeight     = "weight"
 	BalancesLoad       = "load"    // measured work, in relation to each member's speed
 	BalancesUnknown    = "unknown" // the assignor does not say

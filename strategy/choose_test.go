@@ -241,5 +241,5 @@ func ExampleChoose() {
 		},
 	})
 	fmt.Println(a.Name(), answer.Members, err)
-	// Output: cooperative-gold map[a:[{orders [0]} {payments [0 1]}] b:[{orders [1 2 3]}]] <nil>
+	// Output: cooperative-gold map[a:[{orders [2]} {payments [0 1]}] b:[{orders [0 1 3]}]] <nil>
 }

@@ -28,7 +28,7 @@ func (t *Table) MeasureFor(ctx context.Context, a Assignor, answer *Assignment) 
 	case !b.fits(t):
 		return m, fmt.Errorf("the Balance of %s needs a weight for each partition and a capacity for each member, "+
 			"within 0..%v", a.Name(), MaxWeight)
-	case !c.IsZero() || b.Weights != nil || b.Capacities != nil:
+	case !c.IsZero() || b.Weights != nil || b.Capacities != nil || b.Of == BalancesTopics:
 		m.Policy, err = t.measureWithin(answer, c, &b)
 	case t.hasWeights():
 		var counted Metrics
@@ -72,7 +72,11 @@ func (t *Table) measureWithin(a *Assignment, c Constraints, b *Balance) (PolicyM
 	if m.Violations > 0 {
 		return m, nil
 	}
-	best, err := weighted.Optimum(p, owner)
+	optimum := weighted.Optimum
+	if b.Of == BalancesTopics {
+		optimum = weighted.OptimumPerTopic
+	}
+	best, err := optimum(p, owner)
 	m.Known = best.Known
 	m.RegretRatio = best.Excess
 	m.Regret = squares - squares/(1+best.Excess)

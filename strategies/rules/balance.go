@@ -28,6 +28,9 @@ func (a *Assignor) Balance(ctx context.Context, t *strategy.Table) (b strategy.B
 	for m, capacity := range b.Capacities {
 		b.Capacities[m] = min(capacity, strategy.MaxWeight)
 	}
+	if a.config.PerTopic {
+		b.Of = strategy.BalancesTopics
+	}
 	b.Assignor = a.Name()
 	b.Gradual = a.config.MaxMoves != 0
 	return b, err

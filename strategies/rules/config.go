@@ -79,6 +79,10 @@ type Config struct {
 	// LeaderRacks makes Locality count only the leader's rack as local. Where
 	// that rack is unknown, all replicas count.
 	LeaderRacks bool
+	// PerTopic spreads each topic evenly before it evens out the totals, like the
+	// sticky assignor's PerTopic option. It can be combined with the same rules
+	// as Locality, but not with Locality itself.
+	PerTopic bool
 
 	// Budget limits the work of evaluating expressions. Its unit is one
 	// evaluation step, which takes about 100 nanoseconds. The default is 500
@@ -180,7 +184,7 @@ func (c *Config) check(at places) (errs []error) {
 	if math.IsNaN(c.Hysteresis) || c.Hysteresis > maxOption {
 		fail("hysteresis", "invalid fraction %v: the maximum is %d", c.Hysteresis, maxOption)
 	}
-	c.checkLocality(fail)
+	c.checkExact(fail)
 	c.checkByLoad(fail)
 	return errs
 }
@@ -193,7 +197,7 @@ func (c *Config) checkByLoad(fail func(field, format string, args ...any)) {
 	}{
 		{"weight", c.Weight != ""}, {"capacity", c.Capacity != ""}, {"prefer", c.Prefer != ""},
 		{"tolerance", c.Tolerance != 0}, {"hysteresis", c.Hysteresis != 0}, {"max_moves", c.MaxMoves != 0},
-		{"locality", c.Locality},
+		{"locality", c.Locality}, {"per_topic", c.PerTopic},
 	} {
 		if c.ByLoad && other.set {
 			fail(other.field, "cannot be combined with balance: load, which takes only eligible, together and limit")
@@ -201,10 +205,9 @@ func (c *Config) checkByLoad(fail func(field, format string, args ...any)) {
 	}
 }
 
-// checkLocality validates the locality options. Only the exact solver in
-// package balance implements Locality, so checkLocality rejects the rules that
-// this solver does not support.
-func (c *Config) checkLocality(fail func(field, format string, args ...any)) {
+// checkExact validates Locality and PerTopic. Only the exact solvers implement
+// them, so it rejects the rules that those do not support.
+func (c *Config) checkExact(fail func(field, format string, args ...any)) {
 	switch {
 	case c.LocalityMoves < 0 || c.LocalityMoves > math.MaxInt32:
 		fail("locality_moves", "must be from 1 to %d; leave it out for no limit", math.MaxInt32)
@@ -212,6 +215,8 @@ func (c *Config) checkLocality(fail func(field, format string, args ...any)) {
 		fail("locality_moves", "needs locality: true")
 	case c.LeaderRacks && !c.Locality:
 		fail("racks", "needs locality: true")
+	case c.PerTopic && c.Locality:
+		fail("per_topic", "cannot be combined with locality")
 	}
 	for _, other := range []struct {
 		field string
@@ -223,6 +228,8 @@ func (c *Config) checkLocality(fail func(field, format string, args ...any)) {
 	} {
 		if c.Locality && other.set {
 			fail(other.field, "cannot be combined with locality, which works only with eligible and capacity")
+		} else if c.PerTopic && other.set {
+			fail(other.field, "cannot be combined with per_topic, which works only with eligible and capacity")
 		}
 	}
 }
@@ -242,6 +249,7 @@ func (c *Config) options(ctx context.Context) weighted.Options {
 	o := weighted.Options{Tolerance: thousandths(c.Tolerance), Noise: thousandths(c.Hysteresis), MaxMoves: int32(max(c.MaxMoves, -1))}
 	o.Even.Locality, o.Even.LocalityMoves = c.Locality, solverinput.LocalityMoves(ctx, int32(c.LocalityMoves))
 	o.Exact = c.ByLoad
+	o.PerTopic = c.PerTopic
 	if c.Hysteresis < 0 {
 		o.Gain = -1
 	}

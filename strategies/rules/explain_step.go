@@ -17,6 +17,12 @@ func (x *explainer) correct() {
 	if x.config.Locality && solverinput.ExplainLocality(x.e, moved && x.got.Moves[k].Reason == weighted.Localized) {
 		return
 	}
+	if x.config.PerTopic {
+		decided := solverinput.ExplainPerTopic(x.e)
+		if decided {
+			return
+		}
+	}
 	if !moved {
 		if x.e.Decided == strategy.ObjectiveUnknown {
 			x.stays()

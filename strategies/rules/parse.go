@@ -195,6 +195,7 @@ func (p *parser) optionFields() map[string]func(*yaml.Node) error {
 		"hysteresis":     share("hysteresis", &p.config.Hysteresis),
 		"max_moves":      p.whole("max_moves", &p.config.MaxMoves),
 		"locality":       p.either("locality", "false", "true", &p.config.Locality),
+		"per_topic":      p.either("per_topic", "false", "true", &p.config.PerTopic),
 		"racks":          p.either("racks", "replicas", "leader", &p.config.LeaderRacks),
 		"locality_moves": p.whole("locality_moves", &p.config.LocalityMoves),
 	}

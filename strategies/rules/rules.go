@@ -33,6 +33,8 @@ import (
 // their replicas' racks. Locality ranks between objectives 2 and 3. The result
 // is then optimal for balance, locality and movement, in that order.
 //
+// With [Config.PerTopic], even topics rank between objectives 1 and 2.
+//
 // With [Config.ByLoad], the load assignor takes the place of objectives 2 to 4.
 //
 // With equal weights and no rule other than capacity, the result matches the

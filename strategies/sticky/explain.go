@@ -43,6 +43,12 @@ func (a Assignor) Explain(
 			return e, err
 		}
 	}
+	if err == nil && a.PerTopic {
+		decided := solverinput.ExplainPerTopic(&e)
+		if decided {
+			return e, nil
+		}
+	}
 	holder := e.Holder()
 	if err != nil || holder == nil || e.Decided != strategy.ObjectiveUnknown {
 		return e, err

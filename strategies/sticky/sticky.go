@@ -14,6 +14,7 @@ import (
 	"strconv"
 
 	"github.com/assignkit/assignkit/internal/balance"
+	"github.com/assignkit/assignkit/internal/balance/pertopic"
 	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -68,6 +69,14 @@ type Assignor struct {
 	// LeaderRacks counts only the leader's rack as local, for members that
 	// fetch from leaders. Where that rack is unknown, all replicas count.
 	LeaderRacks bool
+	// PerTopic spreads each topic as evenly as its subscribers' capacities allow,
+	// before it evens out the totals and then avoids moves. All three are exact
+	// unless the Budget runs out. Racks then decide which partitions make up a
+	// member's share of a topic. If eligibility differs within a topic, the
+	// partitions with the same eligible members count as a topic of their own.
+	// PerTopic cannot be combined with Tolerance, Host, Locality, units or
+	// limits.
+	PerTopic bool
 	// Within, if not nil, states constraints that rank above all objectives.
 	// With eligibility alone, balance and moves stay exact. Units and limits
 	// need a heuristic solver, which ignores racks and the spread of topics.
@@ -81,6 +90,8 @@ func init() {
 		Parameters: []strategy.Parameter{
 			{Name: "tolerance", Kind: strategy.KindInt, Default: "0", Summary: "saves moves by letting a member's " +
 				"load differ from the optimum by this many partitions"},
+			{Name: "per_topic", Kind: strategy.KindBool, Default: "false", Summary: "spreads each topic evenly " +
+				"first, then evens out the totals, then avoids moves"},
 			{Name: "host", Kind: strategy.KindText, Default: "none", Summary: "the member label that holds the host " +
 				"name; if set, load is also balanced across hosts"},
 			{Name: "budget", Kind: strategy.KindInt, Default: strconv.Itoa(balance.DefaultBudget),
@@ -99,7 +110,7 @@ func init() {
 			a := Assignor{
 				Tolerance: int32(s.Int("tolerance", 0)), Budget: int64(s.Int("budget", 0)), Host: s.Value("host", ""),
 				Locality: s.Bool("locality"), LocalityMoves: int32(s.Int("locality_moves", 0)),
-				LeaderRacks: s.Value("racks", "") == "leader",
+				LeaderRacks: s.Value("racks", "") == "leader", PerTopic: s.Bool("per_topic"),
 			}
 			return a, a.check()
 		},
@@ -115,6 +126,8 @@ func (a Assignor) check() error {
 		return errors.New("locality_moves needs locality")
 	case a.Locality && a.Host != "":
 		return errors.New("locality cannot be combined with host")
+	case a.PerTopic && (a.Tolerance != 0 || a.Host != "" || a.Locality):
+		return errors.New("per_topic cannot be combined with tolerance, host or locality")
 	}
 	return nil
 }
@@ -164,7 +177,13 @@ func (a Assignor) solve(ctx context.Context, t *strategy.Table) (strategy.Assign
 	if a.Within != nil {
 		return a.solveWithin(ctx, t, p, o)
 	}
-	r, err := balance.Solve(p, o)
+	var r balance.Result
+	var err error
+	if a.PerTopic {
+		r, err = pertopic.Solve(p, pertopic.Topics(p), a.Budget)
+	} else {
+		r, err = balance.Solve(p, o)
+	}
 	if err != nil {
 		return strategy.Assignment{}, nil, err
 	}
@@ -215,5 +234,8 @@ func (a Assignor) Inputs() []string {
 // Balance says that the assignor balances partition counts; see
 // [strategy.Balancer].
 func (a Assignor) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+	if a.PerTopic {
+		return strategy.Balance{Assignor: a.Name(), Of: strategy.BalancesTopics}, nil
+	}
 	return strategy.Balance{Assignor: a.Name()}, nil
 }

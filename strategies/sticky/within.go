@@ -31,9 +31,12 @@ func (a Assignor) solveWithin(
 		return answer, nil, errors.New("the constraints Together and Limit cannot be combined with Tolerance, " +
 			"Host, Locality or LeaderRacks")
 	}
+	if (c.Together != nil || c.Limit != nil) && a.PerTopic {
+		return answer, nil, errors.New("the constraints Together and Limit cannot be combined with PerTopic")
+	}
 	p := &weighted.Problem{Problem: *input}
 	p.Constrain(weighted.Constraints(c))
-	r, err := weighted.Solve(ctx, p, weighted.Options{Exact: true, Even: o, Budget: a.Budget})
+	r, err := weighted.Solve(ctx, p, weighted.Options{Exact: true, PerTopic: a.PerTopic, Even: o, Budget: a.Budget})
 	if err != nil {
 		return answer, nil, err
 	}

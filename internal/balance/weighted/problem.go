@@ -108,6 +108,9 @@ type Options struct {
 	// Exact also delegates to package balance if eligibility is the only
 	// constraint.
 	Exact bool
+	// PerTopic delegates to package pertopic. It allows the same constraints as
+	// Even.Locality.
+	PerTopic bool
 	// NoRepack skips repacking, for a caller that calls [Repack] itself.
 	NoRepack bool
 }

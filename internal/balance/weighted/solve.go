@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/balance"
+	"github.com/assignkit/assignkit/internal/balance/pertopic"
 )
 
 // Solve returns an assignment with the guarantees in the package comment. It
@@ -15,10 +16,11 @@ func Solve(ctx context.Context, p *Problem, o Options) (Result, error) {
 		return Result{}, err
 	}
 	p = p.withoutZeroWeights()
-	if o.Even.Locality && (!p.countable() || o.MaxMoves != 0 || o.MaxWeight != 0) {
-		return Result{}, malformed("locality with weights, units, limits, preferences or bounds of movement")
+	delegate := o.Even.Locality || o.PerTopic
+	if delegate && (!p.countable() || o.MaxMoves != 0 || o.MaxWeight != 0) {
+		return Result{}, malformed("locality or per_topic with weights, units, limits, preferences or a move limit")
 	}
-	if p.plain() || o.Even.Locality || o.Exact && p.countable() {
+	if p.plain() || delegate || o.Exact && p.countable() {
 		r, decided, err := solveEven(p, o)
 		if decided || err != nil {
 			return r, err
@@ -123,7 +125,12 @@ func (p *Problem) staying(members []int32) []int32 {
 // solveEven delegates to package balance, which ignores MaxMoves and MaxWeight.
 // The decided result is false if the assignment exceeds either limit.
 func solveEven(p *Problem, o Options) (r Result, decided bool, err error) {
-	got, err := balance.Solve(p.subscriptions(), o.Even)
+	var got balance.Result
+	if o.PerTopic {
+		got, err = pertopic.Solve(&p.Problem, p.pools(), o.Even.Budget)
+	} else {
+		got, err = balance.Solve(p.subscriptions(), o.Even)
+	}
 	if err != nil {
 		return Result{}, false, err
 	}

@@ -1,0 +1,94 @@
+package weighted
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/balance"
+	"github.com/assignkit/assignkit/internal/balance/pertopic"
+)
+
+// pools returns the sets of partitions that Options.PerTopic spreads evenly:
+// those of one topic that have the same eligible members.
+func (p *Problem) pools() []pertopic.Pool {
+	classes := newClasses(p.Words())
+	classOf := classes.of(p)
+	classes.close(nil, nil)
+	var pools []pertopic.Pool
+	for _, topic := range pertopic.Topics(&p.Problem) {
+		indexes := map[int32]int{}
+		for _, i := range topic.Partitions {
+			k, found := indexes[classOf[i]]
+			if !found {
+				k = len(pools)
+				indexes[classOf[i]] = k
+				pools = append(pools, pertopic.Pool{Members: p.staying(classes.list(classOf[i]))})
+			}
+			pools[k].Partitions = append(pools[k].Partitions, i)
+		}
+	}
+	return pools
+}
+
+// OptimumPerTopic is like [Optimum], for the objectives of package pertopic.
+// The excess is that of the topics or, if they are all even, that of the totals.
+func OptimumPerTopic(p *Problem, owner []int32) (Optimal, error) {
+	if !p.countable() {
+		return Optimal{}, nil
+	}
+	pools := p.pools()
+	best, err := pertopic.Solve(&p.Problem, pools, 0)
+	if err != nil || best.Stopped != balance.Complete || p.misplaces(pools, owner) {
+		return Optimal{}, err
+	}
+	o := Optimal{Known: true, MovesKnown: true}
+	for i, m := range best.Owner {
+		if was := p.owner(int32(i)); was != None && was != m {
+			o.Moves++
+		}
+	}
+	var all pertopic.Pool
+	for _, pool := range pools {
+		all.Partitions = append(all.Partitions, pool.Partitions...)
+	}
+	for _, level := range [][]pertopic.Pool{pools, {all}} {
+		least := p.squares(level, best.Owner)
+		if excess := p.squares(level, owner) - least; excess > least*roundingError {
+			o.Excess = excess / least
+			break
+		}
+	}
+	return o, nil
+}
+
+// misplaces reports whether a draining member has a partition that another
+// member could take.
+func (p *Problem) misplaces(pools []pertopic.Pool, owner []int32) bool {
+	return slices.ContainsFunc(pools, func(pool pertopic.Pool) bool {
+		readers := pertopic.Readers(&p.Problem, pool.Members)
+		return slices.ContainsFunc(pool.Partitions, func(i int32) bool {
+			_, reads := slices.BinarySearch(readers, owner[i])
+			return owner[i] >= 0 && !reads
+		})
+	})
+}
+
+// squares returns Σ count²/capacity over the members of each pool.
+func (p *Problem) squares(pools []pertopic.Pool, owner []int32) (sum float64) {
+	counts := make([]int32, p.Members)
+	for _, pool := range pools {
+		for _, i := range pool.Partitions {
+			if owner[i] >= 0 {
+				counts[owner[i]]++
+			}
+		}
+		for m, n := range counts {
+			capacity := int32(1)
+			if p.Capacity != nil {
+				capacity = max(1, p.Capacity[m])
+			}
+			sum += float64(n) * float64(n) / float64(capacity)
+		}
+		clear(counts)
+	}
+	return sum
+}
