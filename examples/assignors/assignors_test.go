@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -30,25 +31,28 @@ func TestGoldOnly(t *testing.T) {
 }
 
 func TestContract(t *testing.T) {
-	for _, a := range []strategy.Assignor{PerTopic{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}} {
+	for _, a := range []strategy.Assignor{WholeTopics{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}} {
 		strategytest.Run(t, func() strategy.Assignor { return strategy.Cooperative(a) })
 	}
 }
 
-func TestPerTopicStaysEven(t *testing.T) {
-	const text = "topics: {a: 12, b: 7, c: 2}\nmembers: [x, y, z]\nevents: [{join: w}, {leave: x}, {grow: {c: 9}}]"
+func TestPinned(t *testing.T) {
+	const text = `
+topics: {a: 12, b: 3, c: 2}
+members: [{id: x, labels: {topic: a}}, {id: y, labels: {topic: a}}, {id: z, labels: {topic: b}}]
+events: [{join: {id: w, labels: {topic: a}}}]`
 	s, err := simulation.Read("scenario.yaml", strings.NewReader(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := simulation.Run(t.Context(), s, "per-topic", strategy.Cooperative(PerTopic{}))
+	r, err := simulation.Run(t.Context(), s, "pinned", Pinned)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, moves := range []int{0, 4, 0, 0} {
-		if m := r.Steps[i].Metrics; m.TopicSkew > 1 || m.Voluntary != moves {
-			t.Errorf("%s: %+v", r.Steps[i].Event, m)
-		}
+	last := &r.Steps[1]
+	got := []int{last.Assignment.Count("w"), last.Assignment.Count("z"), last.Metrics.Voluntary, last.Metrics.Unassigned}
+	if want := []int{4, 3, 4, 2}; !slices.Equal(got, want) {
+		t.Errorf("partitions of w and of z, moves, unassigned = %v, want %v", got, want)
 	}
 }
 

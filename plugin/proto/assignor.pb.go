@@ -1493,8 +1493,8 @@ func (x *BalanceRequest) GetGroup() *AssignRequest {
 // proportion to Member.capacity. Values range from 0 to 1e100.
 type BalanceResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// "partitions", "weight", "load" or "unknown". The default is "weight" if
-	// there are weights, and otherwise "partitions".
+	// "partitions", "topics", "weight", "load" or "unknown". The default is
+	// "weight" if there are weights, and otherwise "partitions".
 	Of string `protobuf:"bytes,1,opt,name=of,proto3" json:"of,omitempty"`
 	// Each partition's weight, ordered as in AssignResponse.owners. May be empty.
 	Weights []float64 `protobuf:"fixed64,2,rep,packed,name=weights,proto3" json:"weights,omitempty"`

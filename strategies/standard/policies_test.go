@@ -106,9 +106,47 @@ func TestStandbyTakesAllFromDrainingMember(t *testing.T) {
 	g.Members[0].Draining = true
 	for more, trial := range map[string]int{
 		"": 4, "weight: partition.number + 1": 4, "together: partition.number % 2": 4, "options: {locality: true}": 4,
-		"options: {max_moves: 1}": 4, "limit: 3": 3, "eligible: member.id == 'gold' || partition.number > 0": 3,
+		"options: {per_topic: true}": 4,
+		"options: {max_moves: 1}":    4, "limit: 3": 3, "eligible: member.id == 'gold' || partition.number > 0": 3,
 	} {
 		checkCounts(t, more, ruled(t, "capacity: \"member.id == 'gold' ? 1 : 0\"\n"+more), g, 4-trial, trial)
+	}
+}
+
+func TestRulesPerTopic(t *testing.T) {
+	g := tiered(4, 0, 1, 2, 3)
+	g.Topics = append(g.Topics, strategy.Topic{Name: "zz", Partitions: 4})
+	for m := range g.Members {
+		g.Members[m].Topics = []string{g.Topics[0].Name, "zz"}
+	}
+	g.Members[1].Owned = []strategy.TopicPartitions{{Topic: "zz", Partitions: []int32{0, 1, 2, 3}}}
+	table, err := strategy.Tabulate(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for more, moves := range map[string]int{
+		"": 4, "capacity: \"member.id == 'gold' ? 3 : 1\"": 4, "eligible: member.id == 'gold' || partition.topic == 'zz'": 2,
+	} {
+		by := ruled(t, "options: {per_topic: true}\n"+more)
+		answer, err := by.Assign(t.Context(), g)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, err := table.MeasureFor(t.Context(), by, &answer)
+		p := m.Policy
+		if err != nil || m.Voluntary != moves || p.Balances != strategy.BalancesTopics || !p.Known || p.Regret > 0 {
+			t.Errorf("%q: metrics, error = %+v, %v, want even topics after %d moves", more, m, err, moves)
+		}
+	}
+	for _, c := range []rules.Config{
+		{Weight: "2"}, {Prefer: "1"}, {Together: "1"}, {Limit: "1"}, {MaxMoves: 1}, {Locality: true}, {ByLoad: true},
+	} {
+		c.Name = "x"
+		c.PerTopic = true
+		_, err := rules.New(c)
+		if err == nil || !strings.Contains(err.Error(), "per_topic") {
+			t.Errorf("%+v: error = %v, want one that names per_topic", c, err)
+		}
 	}
 }
 

@@ -41,7 +41,7 @@ func TestStandard(t *testing.T) {
 // TestConformance checks each registered strategy against the assignor
 // contract, both eager and cooperative.
 func TestConformance(t *testing.T) {
-	specs := []string{"sticky?tolerance=1&cooperative"}
+	specs := []string{"sticky?tolerance=1&cooperative", "sticky?per_topic"}
 	argument := map[string]string{"rules": ":../rules/testdata/lag.yaml"}
 	for _, name := range strategy.Names() {
 		if d, _ := strategy.Lookup(name); d.Argument != "" {

@@ -93,6 +93,7 @@ var features = []feature{
 	{name: "`SignalUser`", test: variable("partition.signals", `.lag != nil`, "signal lag").test},
 
 	options("`tolerance`, `budget`, `host`", "sticky?cooperative&tolerance=1&budget=99999&host=host"),
+	options("`per_topic`", "sticky?cooperative&per_topic"),
 	options("`locality`, `locality_moves`, `racks`, `InputUser`",
 		"sticky?cooperative&locality&locality_moves=2&racks=leader"),
 	{name: "`lock`, `folder`, `timeout`, `fallback`", test: func(c *cell) string {
