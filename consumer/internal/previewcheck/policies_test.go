@@ -40,6 +40,8 @@ func policies(t *testing.T) []policy {
 		ofRules("name: joined\ntogether: partition.number"),
 		ofRules("name: limited\nlimit: \"member.labels.tier == 'gold' ? 8 : 3\"\noptions: {max_moves: 3}"),
 		stateless(gradual{}, nil),
+		stateless(strategy.Choose("fewest", fewest), nil),
+		ofRules("name: per-topic\noptions: {per_topic: true}"),
 		stateless(modulo{}, nil),
 		stateless(restless{}, nil),
 		{name: "echo", create: func() strategy.Assignor { return &echo{} }},
@@ -47,6 +49,15 @@ func policies(t *testing.T) []policy {
 		{name: "fallback", create: func() strategy.Assignor { return strategy.Fallback(&echo{}, sticky.Assignor{}) }},
 		{name: "sarama-sticky", create: func() strategy.Assignor { return saramagroup.Assignor(saramaSticky, nil) }},
 	}
+}
+
+// fewest keeps the owner, unless another member has fewer partitions.
+func fewest(c strategy.Choice) *strategy.Member {
+	least := slices.MinFunc(c.Members, func(a, b *strategy.Member) int { return c.Count(a) - c.Count(b) })
+	if c.Owner != nil && c.Count(c.Owner) <= c.Count(least) {
+		return c.Owner
+	}
+	return least
 }
 
 // gradual wraps sticky and makes one of its voluntary moves in each round.
