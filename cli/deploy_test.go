@@ -42,7 +42,7 @@ func TestToolsDuringADeploy(t *testing.T) {
 	member(t, cluster, "--revision v2 --close-timeout 5m")
 
 	const waits = "waits for a member of another revision to stop"
-	described := awaitOutput(t, "group describe"+live, " v2 ", waits, "optimally balanced")
+	described := awaitOutput(t, "group describe"+live, " v2 ", waits, ", balanced")
 	past := awaitOutput(t, "history --group g --trace "+trace, "[3-9] generations")
 	if strings.Contains(described+past, "idle") {
 		t.Error("a member that waits is called idle")

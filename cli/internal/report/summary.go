@@ -125,18 +125,31 @@ func ofAll(moves int, s *simulation.Step) string {
 	return fmt.Sprintf("%d of %s %s", moves, output.Count(Partitions(s), "partition"), verb)
 }
 
-// reasons formats the numbers of voluntary and forced moves. It adds the
-// minimum number of voluntary moves, if that minimum is known exactly.
+// reasons says how many moves were forced, and how many the best balance did
+// not need. If that is not known, it gives the number of voluntary moves.
 func reasons(steps []simulation.Step) string {
 	t, v := Sum(steps), judge.OfSteps(steps)
-	text := fmt.Sprintf(" (%d voluntary", t.Voluntary)
-	if !v.Bound {
-		text += fmt.Sprintf(", minimum %d", v.VoluntaryMinimum)
+	all := "all "
+	if t.Moves() == 1 {
+		all = ""
+	}
+	var text string
+	switch {
+	case t.Voluntary == 0:
+		return " (" + all + "forced)"
+	case v.Wasteful():
+		text = fmt.Sprintf("%d not needed", v.Excess)
+	case v.Bound || !v.Frugal():
+		text = fmt.Sprintf("%d voluntary", t.Voluntary)
+	case t.Voluntary < v.VoluntaryMinimum:
+		text = fmt.Sprintf("%d voluntary, balance needs %d", t.Voluntary, v.VoluntaryMinimum)
+	default:
+		text = all + "needed"
 	}
 	if t.Forced > 0 {
-		text += fmt.Sprintf("; %d forced", t.Forced)
+		text = fmt.Sprintf("%d forced, %s", t.Forced, text)
 	}
-	return text + ")"
+	return " (" + text + ")"
 }
 
 // balance describes how evenly the load is spread after a step.
@@ -165,7 +178,7 @@ func verdictCell(v judge.Verdict, m *strategy.Metrics) output.Cell {
 	text := fmt.Sprintf("regret %s (%s%% above the optimum%s)", regret, above, terms)
 	switch {
 	case v.Even():
-		return output.Cell{Text: "optimal" + terms, Style: output.Good}
+		return output.Cell{Text: "balanced" + terms, Style: output.Good}
 	case !v.HasRegret():
 		return output.Cell{Text: "no verdict: " + v.WhyUnknown()}
 	case !v.Known:

@@ -22,6 +22,7 @@ func TestSummary(t *testing.T) {
 	takeover := start
 	takeover.Moved = make([]simulation.Move, 3)
 	takeover.Metrics.Voluntary, takeover.Metrics.VoluntaryMinimum, takeover.Metrics.Forced = 2, 1, 1
+	takeover.Metrics.Excess = 1
 	limit := strategy.Unassigned{Topic: "orders", Reason: strategy.ReasonLimit}
 	draining := strategy.Unassigned{Topic: "orders", Partition: 1, Reason: strategy.ReasonDraining}
 	tests := []struct {
@@ -29,24 +30,34 @@ func TestSummary(t *testing.T) {
 		steps []simulation.Step
 		want  string
 	}{
-		{"at rest", []simulation.Step{start}, "8 partitions on 2 members, skew 0, optimal"},
-		{"found", []simulation.Step{takeover}, "3 of 8 partitions move at the start (2 voluntary, minimum 1; 1 forced), skew 0, optimal"},
+		{"at rest", []simulation.Step{start}, "8 partitions on 2 members, skew 0, balanced"},
+		{"found", []simulation.Step{takeover},
+			"3 of 8 partitions move at the start (1 forced, 1 not needed), skew 0, balanced"},
 		{"one event", []simulation.Step{start, step(1, strategy.Metrics{Voluntary: 1, VoluntaryMinimum: 1, Placed: 2, Skew: 1})},
-			"1 of 8 partitions moves (1 voluntary, minimum 1), 2 newly placed, skew 1, optimal"},
+			"1 of 8 partitions moves (needed), 2 newly placed, skew 1, balanced"},
 		{"cooperative", []simulation.Step{start, step(2, strategy.Metrics{Voluntary: 2, VoluntaryMinimum: 2})},
-			"2 of 8 partitions move in 2 rebalances (2 voluntary, minimum 2), skew 0, optimal"},
-		{"nothing moves", []simulation.Step{start, step(1, strategy.Metrics{})}, "nothing moves, skew 0, optimal"},
+			"2 of 8 partitions move in 2 rebalances (all needed), skew 0, balanced"},
+		{"needless moves",
+			[]simulation.Step{start, step(1, strategy.Metrics{Voluntary: 6, VoluntaryMinimum: 2, Excess: 4})},
+			"6 of 8 partitions move (4 not needed), skew 0, balanced"},
+		{"too few moves", []simulation.Step{start, step(1, strategy.Metrics{
+			Voluntary: 1, VoluntaryMinimum: 2, Forced: 1, Skew: 2, Regret: 2, RegretRatio: 0.25})},
+			"2 of 8 partitions move (1 forced, 1 voluntary, balance needs 2), skew 2, " +
+				"regret 2 (25% above the optimum)"},
+		{"nothing moves", []simulation.Step{start, step(1, strategy.Metrics{})}, "nothing moves, skew 0, balanced"},
 		{"nothing happens", []simulation.Step{start, step(0, strategy.Metrics{VoluntaryMinimum: 1}), step(0, strategy.Metrics{})},
-			"nothing moves, no rebalance, skew 0, optimal"},
+			"nothing moves, no rebalance, skew 0, balanced"},
 		{"found, then events", []simulation.Step{takeover, step(1, strategy.Metrics{Max: 5, Min: 1, Skew: 4, Forced: 2}), step(2, strategy.Metrics{Max: 4, Min: 4})},
-			"2 moves in 3 rebalances (0 voluntary, minimum 0; 2 forced), and 3 at the start; at worst max 5, min 1, skew 4; in the end skew 0, optimal"},
+			"2 moves in 3 rebalances (all forced), and 3 at the start; " +
+				"at worst max 5, min 1, skew 4; in the end skew 0, balanced"},
 		{"placed", []simulation.Step{start, step(1, strategy.Metrics{Placed: 4}), step(1, strategy.Metrics{Placed: 4, Max: 8, Min: 8})},
-			"8 newly placed in 2 rebalances; at worst max 8, min 0, skew 0; in the end skew 0, optimal"},
+			"8 newly placed in 2 rebalances; at worst max 8, min 0, skew 0; in the end skew 0, balanced"},
 		{"regret", []simulation.Step{start, step(1, strategy.Metrics{Skew: 2, Regret: 2, RegretRatio: 0.25})},
 			"nothing moves, skew 2, regret 2 (25% above the optimum)"},
 		{"weights", []simulation.Step{start, step(1, strategy.Metrics{Voluntary: 3, VoluntaryMinimum: 2, Skew: 2, Bound: true, Regret: 2, RegretRatio: 0.25})},
 			"3 of 8 partitions move (3 voluntary), skew 2, regret 2 against a lower bound (25% above it)"},
-		{"weights at their best", []simulation.Step{start, step(1, strategy.Metrics{Bound: true})}, "nothing moves, skew 0, optimal"},
+		{"weights at their best", []simulation.Step{start, step(1, strategy.Metrics{Bound: true})},
+			"nothing moves, skew 0, balanced"},
 		{"unassigned", []simulation.Step{step(1, strategy.Metrics{Unassigned: 2}, limit, limit)},
 			"2 unassigned (limit); 6 partitions on 2 members, skew 0"},
 		{"unassigned for two reasons", []simulation.Step{step(1, strategy.Metrics{Unassigned: 3}, limit, draining, limit)},

@@ -19,7 +19,7 @@ func balanceText(c *live.Balance, protocol string) string {
 	case !judge.ByCounts(protocol):
 		return text + "; " + judge.NotByCounts(output.Clean(protocol))
 	case c.Even:
-		return text + ", optimally balanced"
+		return text + ", balanced"
 	case c.Moves == 0: // only unowned partitions need assigning
 		return text + fmt.Sprintf("; %s once every partition is consumed", loads(c.BestMax, c.BestMin))
 	}

@@ -177,7 +177,7 @@ func TestComparison(t *testing.T) {
 	}{
 		{group(0, 0, 0, 0, 0, 1, 1, 1, 1, 2, 2, 2), "loads 3..5; 4..4 is possible with 1 move"},
 		{group(0, 0, 0, 0, 0, 0, 1, 1, 1, 1, 2, 2), "loads 2..6; 4..4 is possible with 2 moves"},
-		{group(0, 0, 1, 1, 2, 2, 2), "loads 2..3, optimally balanced"},
+		{group(0, 0, 1, 1, 2, 2, 2), "loads 2..3, balanced"},
 		{group(0, 1, -1), "loads 0..1; 1..1 once every partition is consumed"},
 		{&live.Group{Name: "g"}, ""},
 	} {

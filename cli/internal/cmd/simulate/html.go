@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
@@ -26,6 +27,8 @@ func (b *htmlReport) add(out *outcomes) error {
 	if err != nil {
 		return err
 	}
+	sentences := out.appendSummary(nil, output.Terminal{})
+	c.Lead = strings.Split(strings.TrimSuffix(string(sentences), "\n"), "\n")
 	c.Summary = report.SummaryTable(out.results)
 	if costs := slices.Concat(out.costs...); len(costs) > 0 {
 		caption := "Rebalance cost by protocol"

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 
@@ -9,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// appendReport writes one case as text: the steps with their metrics, the
-// assignment before and after, and a summary of each strategy.
+// appendReport writes one case as text: a summary of each strategy, the steps
+// with their metrics, and the assignment before and after.
 func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 	term := o.term()
 	if c.name != "" {
@@ -18,18 +19,25 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 		dst = append(dst, "\n\n"...)
 	}
 	names := o.names(c.results[0], term)
+	dst = append(c.appendSummary(dst, term), '\n')
 	steps := &report.StepTable{Results: c.results, Names: names, Wide: o.format == output.Wide, Full: o.full,
 		Lag: c.lag}
 	dst = steps.Append(dst, term)
 	dst = append(dst, '\n')
 	dst = o.appendChanges(dst, c.results, names, term)
-	for _, r := range c.results {
-		dst = report.AppendSummary(dst, r, term)
-	}
+	dst = bytes.TrimSuffix(dst, []byte("\n")) // each further part begins with its own empty line
 	dst = o.appendUtilisation(dst, c.results, names)
 	dst = c.deployTable("").Append(dst, term)
 	dst = report.AppendCosts(dst, c.results, c.costs, names, o.format == output.Wide, term)
 	return o.appendExplained(dst, c, term)
+}
+
+// appendSummary writes the sentences with which a report begins.
+func (c *outcomes) appendSummary(dst []byte, term output.Terminal) []byte {
+	for _, r := range c.results {
+		dst = report.AppendSummary(dst, r, term)
+	}
+	return dst
 }
 
 // names chooses display names for the members of all steps.

@@ -20,6 +20,7 @@ type Data struct {
 	Facts   []string // introductory sentences
 	Tables  []Table  // tables shown above the cases, such as medians of many runs
 	Cases   []Case
+	Details []Table // tables shown below the cases
 
 	Sequences []Sequence // diagrams shown below the tables
 }
@@ -31,7 +32,8 @@ type Case struct {
 	// Optimum is the skew of an optimal assignment after each step, or NaN if
 	// unknown. It may be nil.
 	Optimum []float64
-	Summary Table // a row for each strategy; may be empty
+	Lead    []string // the result in sentences, shown first; may be empty
+	Summary Table    // a row for each strategy; may be empty
 
 	// Members and Topics cover all steps. If both are nil, the page draws
 	// charts but no heatmaps.
@@ -90,6 +92,7 @@ type Table struct {
 	Caption string
 	Columns []Column
 	Rows    [][]Cell
+	Notes   []string // sentences shown below the table
 }
 
 // A Column describes one column of a [Table].

@@ -9,6 +9,7 @@ import (
 
 // A tableView is a table formatted for the template.
 type tableView struct {
+	Notes   []string
 	Class   string
 	Caption string
 	Columns []columnView
@@ -97,7 +98,7 @@ var stepColumns = []Column{
 	colMax:        {Title: "Max", Help: "Highest member load: partitions or weight, divided by capacity."},
 	colMin:        {Title: "Min", Help: "Lowest member load."},
 	colSkew:       {Title: "Skew", Help: "Highest minus lowest member load."},
-	colOptimum: {Title: "Optimum", Help: "The skew of an optimally balanced assignment; unknown for weighted " +
+	colOptimum: {Title: "Optimum", Help: "The skew of the best balanced assignment; unknown for weighted " +
 		"partitions, and for a strategy with its own aim or constraints."},
 	colRegret: {Title: "Regret", Help: "Sum of squared loads minus its optimum; 0 is the best possible balance. " +
 		"It goes by what the strategy balances, within its constraints. ≤ marks a comparison with a lower bound. " +

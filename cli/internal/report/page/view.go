@@ -10,18 +10,20 @@ import (
 
 // A pageView is the template's input.
 type pageView struct {
-	Title, Command string
-	Facts          []string
-	Tables         []tableView
-	Sequences      []sequenceView
-	Cases          []caseView
-	Left           string // notice about omitted cases
-	Terms          []term
+	Title, Command  string
+	Lead            []string // the lead of the only case
+	Facts           []string
+	Tables, Details []tableView
+	Sequences       []sequenceView
+	Cases           []caseView
+	Left            string // notice about omitted cases
+	Terms           []term
 }
 
 type caseView struct {
 	ID      int
 	Name    string
+	Lead    []string
 	Summary *tableView
 	Columns int // chart columns; 0 without charts
 	Event   string
@@ -105,11 +107,12 @@ func build(d *Data) (*pageView, *scriptData, error) {
 	if d.Command != "" {
 		b.page.Command = output.Clean(d.Command)
 	}
-	for _, f := range d.Facts {
-		b.page.Facts = append(b.page.Facts, output.Clean(f))
-	}
+	b.page.Facts = cleanAll(d.Facts)
 	for i := range d.Tables {
 		b.page.Tables = append(b.page.Tables, *b.table(&d.Tables[i]))
+	}
+	for i := range d.Details {
+		b.page.Details = append(b.page.Details, *b.table(&d.Details[i]))
 	}
 	for i := range d.Sequences {
 		b.page.Sequences = append(b.page.Sequences, drawSequence(&d.Sequences[i]))
@@ -121,6 +124,10 @@ func build(d *Data) (*pageView, *scriptData, error) {
 		}
 		b.add(&c)
 	}
+	if len(d.Cases) == 1 && len(b.page.Cases) == 1 {
+		only := &b.page.Cases[0]
+		b.page.Lead, only.Lead = only.Lead, nil
+	}
 	b.page.Left = missing(b.undrawn, b.left)
 	if len(b.page.Cases) > b.undrawn {
 		b.terms = append(b.terms, stepColumns)
@@ -129,10 +136,18 @@ func build(d *Data) (*pageView, *scriptData, error) {
 	return b.page, b.data, nil
 }
 
+func cleanAll(sentences []string) (list []string) {
+	for _, s := range sentences {
+		list = append(list, output.Clean(s))
+	}
+	return list
+}
+
 // table formats t, truncating it if the page reaches its limit on table rows.
 func (b *builder) table(t *Table) *tableView {
 	b.terms = append(b.terms, t.Columns)
 	v := view(cut(t, &b.rows))
+	v.Notes = cleanAll(t.Notes)
 	return &v
 }
 
@@ -146,7 +161,7 @@ func (b *builder) add(c *Case) {
 		b.left++
 		return
 	}
-	v := caseView{ID: len(b.page.Cases)}
+	v := caseView{ID: len(b.page.Cases), Lead: cleanAll(c.Lead)}
 	if c.Name != "" {
 		v.Name = output.Clean(c.Name)
 	}
@@ -302,7 +317,7 @@ func (v *caseView) series(i int, c *Case, columns []column, h *history, s *scale
 	if partitionRows > 0 {
 		owners, bands, runs := h.partitions(c, partitionRows)
 		owners.About = fmt.Sprintf("%s over %s.", count(c.partitions(), "partition"), count(len(c.Events), "step"))
-		sv.Maps, data.Owners = append(sv.Maps, owners), runs
+		sv.Maps, data.Owners = []*heatmap{owners, members}, runs
 		at := split(c.partitions(), partitionRows)
 		for r := range bands {
 			data.Rows = append(data.Rows, bands[r].name)
