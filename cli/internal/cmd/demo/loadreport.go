@@ -34,7 +34,9 @@ func (r *loadReport) introduce() error {
 	}
 	text := fmt.Sprintf("Two groups of %d members read %d partitions each. A member handles one record at a time, "+
 		"in %v. The partitions of the first member get more records than it can handle. "+
-		"LATENCY is the longest time from producing a record to having handled it.",
+		"LATENCY is the longest time from producing a record to having handled it. "+
+		"UTILISATION is the share of its time that each member needs for its records. "+
+		"MOVES counts the partitions that have changed owner.",
 		len(rates), loadPartitions, recordCost)
 	dst := append(r.term().Wrap(nil, output.Cell{Text: text}), "\n\n      "...)
 	for _, g := range r.groups {

@@ -26,7 +26,7 @@ var picture = flag.String("picture", "", "run a demo, and write what its screen 
 // Size and timing of the animation.
 const (
 	pictureColumns = 80
-	pictureRows    = 20
+	pictureRows    = 23
 	pictureEvery   = 400 * time.Millisecond // time between frames
 	pictureLasts   = 16 * time.Second
 )

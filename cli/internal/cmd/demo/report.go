@@ -218,12 +218,13 @@ func (g *group) counts() (records, repeated int64) {
 
 // legend explains the columns of the summary.
 var legend = output.Legend{
-	"CHANGES":  "joins, leaves and kills",
-	"MOVED":    "partitions that changed owner",
-	"EXCESS":   "moves beyond those needed for the best possible balance",
-	"SKEW":     "highest minus lowest member load, at the end",
-	"GAP":      "longest time that a partition went unprocessed after a join or leave",
-	"KILLED":   "the same after a kill, including the session timeout",
-	"RECORDS":  "records processed",
-	"REPEATED": "records processed again",
+	"CHANGES":    "joins, leaves and kills",
+	"MOVED":      "partitions that changed owner",
+	"EXCESS":     "moves beyond those needed for the best possible balance",
+	"REBALANCES": "rounds in which the group assigned its partitions",
+	"SKEW":       "highest minus lowest member load, at the end",
+	"GAP":        "longest time that a partition went unprocessed after a join or leave",
+	"KILLED":     "the same after a kill, including the session timeout",
+	"RECORDS":    "records processed",
+	"REPEATED":   "records processed again",
 }

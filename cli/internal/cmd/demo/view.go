@@ -132,7 +132,8 @@ func (v *view) state() string {
 
 const keyHelp = "a add  k kill  l leave  space pause  q quit"
 
-// large draws the header, grid, strategy table, event lines and key help.
+// large draws the header, grid, strategy table, event lines, legend and key
+// help.
 func (v *view) large(columns, rows int) []row {
 	head := row{{Text: "demo  "}, {Text: output.Clean(v.groups[v.shown].spec), Style: output.Bold}, {Text: "  " + v.state()}}
 	var foot []row
@@ -163,6 +164,10 @@ func (v *view) large(columns, rows int) []row {
 	if blank {
 		out = append(out, nil)
 	}
+	// The legend takes only the rows that the latest two events leave.
+	legend := v.legend(columns)
+	spare := max(0, rows-len(out)-len(foot)-2)
+	foot = append(legend[:min(len(legend), spare)], foot...)
 	rest := rows - len(out) - len(foot)
 	said := v.lines[max(0, len(v.lines)-rest):]
 	for _, line := range said {
@@ -174,13 +179,19 @@ func (v *view) large(columns, rows int) []row {
 	return append(out, foot...)
 }
 
+// Widths of the table without the strategy's name, and of its optional last
+// column, which is part of that.
+const (
+	tableColumns  = 2 + 7 + 8 + 7 + 8 + killedColumns
+	killedColumns = 8
+)
+
 // table draws a title row and a row for each strategy.
 func (v *view) table(columns int) []row {
-	const last = 8
-	numbers := 2 + 7 + 8 + 7 + 8 + last
-	kills := columns >= numbers+last
+	numbers := tableColumns
+	kills := columns >= tableColumns+killedColumns
 	if !kills {
-		numbers -= last
+		numbers -= killedColumns
 	}
 	name := len("strategy")
 	for i := range v.groups {
@@ -190,7 +201,7 @@ func (v *view) table(columns int) []row {
 	var title row
 	title.add(output.Title, fmt.Sprintf("  %s%7s%8s%7s%8s", pad("strategy", name), "moved", "excess", "skew", "gap"))
 	if kills {
-		title.add(output.Title, fmt.Sprintf("%*s", last, "killed"))
+		title.add(output.Title, fmt.Sprintf("%*s", killedColumns, "killed"))
 	}
 	out := []row{title}
 	for i := range v.groups {
@@ -211,7 +222,7 @@ func (v *view) table(columns int) []row {
 		}
 		r.add(style, fmt.Sprintf("%7s%8s", output.Number(g.sums.skew), seconds(g.sums.gap)))
 		if kills {
-			r.add(style, fmt.Sprintf("%*s", last, seconds(g.sums.killed)))
+			r.add(style, fmt.Sprintf("%*s", killedColumns, seconds(g.sums.killed)))
 		}
 		if g.rebalancing {
 			r.add(output.Changed, "  ...")
