@@ -18,13 +18,21 @@ type Deploy struct {
 // Deploys is a table of deploys. Rows of the same name must be adjacent.
 type Deploys []Deploy
 
+// Explanations of the columns.
+const (
+	withoutRevisions = "how often the deploy moves each partition of the replaced members, on average; 1 is best"
+	withRevisions    = "the same if members set Config.Revision, which lets the leader pass an old member's " +
+		"partitions straight to a new one"
+)
+
 // Append writes the table and its notes after an empty line, unless it is empty.
 func (list Deploys) Append(dst []byte, term output.Terminal) []byte {
 	if len(list) == 0 {
 		return dst
 	}
 	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}}
-	for _, title := range []string{"BOUND", "WITHOUT REVISIONS", "WITH REVISIONS"} {
+	g.Legend = output.Legend{"WITHOUT REVISIONS": withoutRevisions, "WITH REVISIONS": withRevisions}
+	for _, title := range []string{"WITHOUT REVISIONS", "WITH REVISIONS"} {
 		g.Columns = append(g.Columns, output.Column{Title: title, Group: "MOVES PER PARTITION", Right: true})
 	}
 	for i, d := range list {
@@ -39,7 +47,7 @@ func (list Deploys) Append(dst []byte, term output.Terminal) []byte {
 			with.Text += " if cooperative"
 		}
 		name := output.Cell{Text: "  " + output.Clean(d.Strategy)}
-		g.Row(name, output.Cell{Text: "1"}, output.Cell{Text: output.Number(d.PerPartition)}, with)
+		g.Row(name, output.Cell{Text: output.Number(d.PerPartition)}, with)
 	}
 	dst = g.Append(append(dst, '\n'), term)
 	for _, note := range list.notes() {
@@ -56,10 +64,11 @@ func (list Deploys) AddTo(data *page.Data) {
 	t := page.Table{Caption: "Moves per partition in a whole deploy", Columns: []page.Column{
 		{Title: "Deploy"},
 		{Title: "Strategy"},
-		{Title: "Bound", Help: "Each partition of a replaced member must move once."},
-		{Title: "Without revisions", Help: "A deploy's moves, divided by the partitions of the replaced members."},
-		{Title: "With revisions", Help: "A deploy's moves per partition if members set Config.Revision."},
+		{Title: "Without revisions"},
+		{Title: "With revisions"},
 	}}
+	t.Notes = []string{"Without revisions: " + withoutRevisions + ".", "With revisions: " + withRevisions + "."}
+	t.Notes = append(t.Notes, list.notes()...)
 	for _, d := range list {
 		with := page.Unknown()
 		if w := d.WithRevisions; w != nil {
@@ -68,11 +77,10 @@ func (list Deploys) AddTo(data *page.Data) {
 		if d.eager() {
 			with.Text = "if cooperative: "
 		}
-		row := []page.Cell{page.Text(d.Name), page.Text(d.Strategy), page.Number(1), page.Number(d.PerPartition), with}
+		row := []page.Cell{page.Text(d.Name), page.Text(d.Strategy), page.Number(d.PerPartition), with}
 		t.Rows = append(t.Rows, row)
 	}
-	data.Tables = append(data.Tables, t)
-	data.Facts = append(data.Facts, list.notes()...)
+	data.Details = append(data.Details, t)
 }
 
 func (d Deploy) eager() bool { return d.WithRevisions != nil && d.WithRevisions.CooperativeForm }

@@ -57,6 +57,13 @@ partition leaders between racks, and "all" selects everything. --list shows the
 names. A workload can also be a scenario file or a consumer's trace. Files are
 not random, so every seed gives the same result.
 
+Kafka's range assignor is range-even here. The default tables show it beside
+range, unless there are assertions. JSON, CSV and --compare leave it out, unless
+--strategy names it.
+
+-o wide and --html add a table of the moves in whole deploys, with and without
+the consumer's Config.Revision.
+
 If a policy depends on labels, racks or topic names, give them to the generated
 workloads with --label, --racks and --topics.
 
@@ -115,7 +122,8 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.SortFlags = false
 	flags.FuncP("workload", "w", "workloads to run: `NAMES`, patterns, files, or the keywords profiles, grid and all "+
 		"(default profiles)", func(s string) error { return add(&o.workloads, s) })
-	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... (default sticky,range,roundrobin)",
+	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... "+
+		"(default sticky,range,roundrobin; tables add range-even)",
 		func(s string) error { return add(&o.strategies, s) })
 	o.traits.addFlags(flags)
 	flags.IntVar(&o.seeds, "seeds", 5, "number of seeds to run each workload with")

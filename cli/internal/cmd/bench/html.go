@@ -109,6 +109,10 @@ func (b *book) write() error {
 	}
 	b.data.Title, b.data.Command = "Strategy benchmark", b.io.Command()
 	b.data.Facts = append([]string{b.facts()}, b.data.Facts...)
+	note := rangeNote(b.suite)
+	if note != "" {
+		b.note(note)
+	}
 	if len(b.suite.Workloads) > 1 {
 		b.data.Tables = []page.Table{b.ofAll()}
 	}

@@ -18,9 +18,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// defaultStrategies lists the strategies to compare if --strategy is not given.
-var defaultStrategies = []string{"sticky", "range", "roundrobin"}
-
 // linger is the time allowed for printing partial results after an interrupt.
 const linger = 2 * time.Second
 
@@ -41,7 +38,9 @@ func run(ctx context.Context, o *options) (err error) {
 		// Keep the assignments for the HTML report, unless the runs are timed.
 		Options: bench.Options{Time: o.time, Assertions: o.assertions, Keep: o.html != "" && !o.time},
 	}
-	s.Options.Deploys = before == nil // a comparison does not show them
+	// Deploys take a second run, which a comparison and a plain table do not
+	// show.
+	s.Options.Deploys = before == nil && (o.format != output.Table || o.html != "")
 	defer func() { err = errors.Join(err, closeAll(s.Strategies)) }()
 	if err := o.parse(s); err != nil {
 		return err
@@ -73,10 +72,13 @@ func run(ctx context.Context, o *options) (err error) {
 }
 
 // parse creates the strategies. The caller closes them, even after an error.
-func (o *options) parse(s *bench.Suite) error {
+func (o *options) parse(s *bench.Suite) (err error) {
 	list := o.strategies
 	if len(list) == 0 {
-		list = defaultStrategies
+		list, err = o.defaultStrategies(s)
+		if err != nil {
+			return err
+		}
 	}
 	var all []strategy.Assignor
 	for _, spec := range list {
@@ -210,15 +212,31 @@ func (v *verdicts) err() error {
 
 // checkJUnit rejects --junit if there are no assertions.
 func (o *options) checkJUnit(s *bench.Suite) error {
-	if o.junit == "" || len(o.assertions) > 0 {
+	if o.junit == "" {
 		return nil
 	}
-	for _, w := range s.Workloads {
-		if q, err := w.New(o.first); err != nil || len(q.Scenario.Assertions) > 0 {
-			return err
-		}
+	asserts, err := o.hasAssertions(s)
+	if asserts || err != nil {
+		return err
 	}
 	return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
+}
+
+// hasAssertions reports whether a flag or a workload has an assertion.
+func (o *options) hasAssertions(s *bench.Suite) (bool, error) {
+	if len(o.assertions) > 0 {
+		return true, nil
+	}
+	for _, w := range s.Workloads {
+		q, err := w.New(o.first)
+		if err != nil {
+			return false, err
+		}
+		if len(q.Scenario.Assertions) > 0 {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 func (o *options) writeJUnit(v *verdicts) error {

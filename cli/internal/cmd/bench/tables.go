@@ -51,17 +51,23 @@ func (t *tables) end() error {
 		grids = append(grids, t.groupGrid(workloads, term))
 	}
 	var text []byte
+	note := rangeNote(t.suite)
 	for i, g := range grids {
 		if i > 0 {
 			text = append(text, '\n')
 		}
 		text = g.Append(text, term)
+		if i == 0 && note != "" {
+			text = append(term.Wrap(append(text, '\n'), output.Cell{Text: note}), '\n')
+		}
 	}
 	text = legend().Append(text, term, grids...)
 	for _, note := range t.notes() {
 		text = append(term.Wrap(text, output.Cell{Text: note, Style: output.Faint}), '\n')
 	}
-	text = t.deployTable().Append(text, term)
+	if t.format == output.Wide {
+		text = t.deployTable().Append(text, term)
+	}
 	_, err := t.io.Out.Write(text)
 	return err
 }

@@ -90,7 +90,7 @@ members keep their identity, so no partitions move. Compare:
   --members 3 --deploy 'member-*' --static
 
 The report shows a whole deploy's moves per partition, with and without the
-consumer's Config.Revision. The lower bound is 1.
+consumer's Config.Revision. The best possible figure is 1.
 
 An assertion (--assert, or assert: in a scenario) is an expression that must be
 true after every step, including the start. For example:
