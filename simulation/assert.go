@@ -65,8 +65,6 @@ func addHint(e *expression.Error) {
 	}))
 	switch {
 	case e.Hint != "":
-	case strings.Contains(e.Problem, `Operator("=")`):
-		e.Hint = "use == to compare"
 	case list:
 		e.Hint = "use len(members) or len(partitions) for a count"
 	case fields == "step":

@@ -15,6 +15,12 @@ func sorted(names []string) []string {
 	return names
 }
 
+// aScenario is what errors call the top level of a file.
+const aScenario = "a scenario"
+
+// rulesFields are the fields with which a rules file usually begins.
+var rulesFields = []string{"name", "eligible", "weight"}
+
 // fields decodes a mapping with known keys.
 func (d *decoder) fields(n *node, what string, known map[string]func(v *node) error) error {
 	names := sorted(slices.Collect(maps.Keys(known)))
@@ -27,6 +33,9 @@ func (d *decoder) fields(n *node, what string, known map[string]func(v *node) er
 			hint := nearest(p.key.text, names)
 			if hint == "" {
 				hint = "; choose from " + strings.Join(names, ", ")
+			}
+			if what == aScenario && slices.Contains(rulesFields, p.key.text) {
+				hint += "; if this is a rules file, give it as the strategy rules:" + d.file
 			}
 			return d.at(p.key, "%s has no field %q%s", what, clip(p.key.text), hint)
 		}
@@ -105,7 +114,7 @@ func (d *decoder) number(n *node, what string, least, most int64) (int64, error)
 
 func (d *decoder) topicList(n *node) ([]strategy.Topic, error) {
 	if n.kind != mapping {
-		return nil, d.at(n, "topics must be a mapping of names to partition counts, not %s", n)
+		return nil, d.at(n, "topics must be a mapping of names to partition counts, such as {orders: 12}, not %s", n)
 	}
 	out := make([]strategy.Topic, 0, len(n.pairs))
 	for _, p := range n.pairs {

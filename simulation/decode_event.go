@@ -14,7 +14,7 @@ func (d *decoder) events(n *node) ([]Event, error) {
 		return nil, nil
 	}
 	if n.kind != list {
-		return nil, d.at(n, "events must be a list, not %s", n)
+		return nil, d.at(n, "events must be a list, such as [join: 1], not %s", n)
 	}
 	if len(n.items) >= MaxSteps {
 		return nil, d.at(n, "more than %d steps in all", MaxSteps)

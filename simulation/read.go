@@ -99,7 +99,7 @@ func (d *decoder) scenario(root *node) (*Scenario, error) {
 	s := &Scenario{}
 	d.begin(root)
 	var topics, events *node
-	err := d.fields(root, "a scenario", map[string]func(v *node) error{
+	err := d.fields(root, aScenario, map[string]func(v *node) error{
 		"group": func(v *node) (err error) { s.Group.Name, err = d.name(v, "the group's name"); return err },
 		"topics": func(v *node) (err error) {
 			topics = v

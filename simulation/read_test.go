@@ -49,8 +49,9 @@ func TestBadInput(t *testing.T) {
 		{strings.Repeat("[", 100), "x:1:33: exceeded max depth of 32"},
 		{strings.Repeat("- ", 100), "x:1:65: exceeded max depth of 32"},
 		// topics
-		{"topics: [a]", "x:1:9: topics must be a mapping of names to partition counts, not a list"},
-		{"topics: 3", "x:1:9: topics must be a mapping of names to partition counts, not 3"},
+		{"topics: [a]", "x:1:9: topics must be a mapping of names to partition counts, " +
+			"such as {orders: 12}, not a list"},
+		{"topics: 3", "x:1:9: topics must be a mapping of names to partition counts, such as {orders: 12}, not 3"},
 		{"topics: {a: -1}", "x:1:13: a number of partitions -1 is not within 0..33554432"},
 		{"topics: {a: 1000000000}", "x:1:13: a number of partitions 1000000000 is not within 0..33554432"},
 		{"topics: {a: 99999999999999999999}", "x:1:13: a number of partitions 99999999999999999999 is not within 0..33554432"},
@@ -130,7 +131,7 @@ func TestBadInput(t *testing.T) {
 		{"topics: {a: 3}\nstrategy: {a: 1}", "x:2:11: a strategy must be a string, not a mapping"},
 		{"topics: {a: 3}\nstrategy: [a, '']", "x:2:15: a strategy is empty"},
 		// events
-		{two + "events: join", "x:3:9: events must be a list, not join"},
+		{two + "events: join", "x:3:9: events must be a list, such as [join: 1], not join"},
 		{two + "events: [join]", "x:3:10: an event must be one of create, delete, deploy, grow, join, leave, " +
 			"measure, relocate, restart, set, followed by a value, not join"},
 		{two + "events: [{join: a, leave: b}]",
@@ -144,8 +145,8 @@ func TestBadInput(t *testing.T) {
 		{two + "events: [{join: 100000}]", `x:3:10: more than 100000 members`},
 		{two + "events: [{join: []}]", "x:3:17: join names no members"},
 		{two + "events: [{leave: m}]", `x:3:18: no member "m"; did you mean "m-*"?`},
-		{two + "events: [{leave: m-3}]", `x:3:18: no member "m-3"; did you mean "m-1"?`},
-		{two + "events: [{leave: [m-1, 'k*']}]", `x:3:24: no member "k*"`},
+		{two + "events: [{leave: m-3}]", `x:3:18: no member "m-3"; did you mean "m-1"? The group has m-1, m-2`},
+		{two + "events: [{leave: [m-1, 'k*']}]", `x:3:24: no member "k*"; the group has m-1, m-2`},
 		{two + "events: [{leave: 2}]",
 			"x:3:18: leave takes member ids or patterns, not a number; quote an id that looks like a number"},
 		{two + "events: [{leave: '[a'}]", `x:3:18: pattern "[a" is malformed`},

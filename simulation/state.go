@@ -230,16 +230,37 @@ func (t *state) unknownMember(pattern string) error {
 	if slices.ContainsFunc(t.members, func(m strategy.Member) bool { return strings.HasPrefix(m.ID, pattern+"-") }) {
 		return fail(pattern, "no member %q; did you mean %q?", pattern, pattern+"-*")
 	}
-	return fail(pattern, "no member %q%s", pattern, nearest(pattern, ids(t.members)))
+	return fail(pattern, "no member %q%s", pattern, alternatives(pattern, ids(t.members)))
 }
 
 // topic returns the index of a topic in t.topics.
 func (t *state) topic(name string) (int, error) {
 	i, ok := slices.BinarySearch(t.topicNames, name)
 	if !ok {
-		return 0, fail(name, "no topic %q%s", name, nearest(name, t.topicNames))
+		return 0, fail(name, "no topic %q%s", name, alternatives(name, t.topicNames))
 	}
 	return i, nil
+}
+
+// alternatives returns the hint of [nearest] and the first few of the group's
+// members or topics.
+func alternatives(written string, names []string) string {
+	const most = 5
+	if len(names) == 0 {
+		return "; the group has none"
+	}
+	list := strings.Join(names[:min(len(names), most)], ", ")
+	if len(names) > most {
+		list += fmt.Sprintf(" and %d more", len(names)-most)
+	}
+	hint := nearest(written, names)
+	switch {
+	case hint == "":
+		return "; the group has " + list
+	case len(names) == 1:
+		return hint
+	}
+	return hint + " The group has " + list
 }
 
 // nearest returns a "did you mean" hint, or "". To bound the time, it considers

@@ -1,12 +1,14 @@
 package strategy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/suggest"
 )
@@ -95,8 +97,11 @@ func parseSpec(text string) (Spec, Definition, error) {
 		return Spec{}, Definition{}, fail(ErrUnknownStrategy, "unknown strategy %q%s", name, strategyHint(name))
 	}
 	switch {
+	case d.Argument == "" && d.startsWithParameter(argument):
+		return Spec{}, Definition{}, fail(ErrSpec, "%s takes no argument after a colon; parameters follow a "+
+			"question mark: %q", name, name+"?"+argument)
 	case hasArgument && d.Argument == "":
-		return Spec{}, Definition{}, fail(ErrSpec, "%s takes no argument after a colon", name)
+		return Spec{}, Definition{}, fail(ErrSpec, "%s takes no argument after a colon; write %[1]q", name)
 	case argument == "" && d.Argument != "":
 		return Spec{}, Definition{}, fail(ErrSpec, "%s needs an argument: %s:%s", name, name, d.Argument)
 	}
@@ -114,9 +119,9 @@ func parseSpec(text string) (Spec, Definition, error) {
 // set parses, checks and stores one key=value pair.
 func (s *Spec) set(pair string, d Definition) error {
 	key, raw, hasValue := strings.Cut(pair, "=")
-	value, err := url.PathUnescape(raw)
-	if err != nil {
-		return fmt.Errorf("parameter %s: invalid percent-encoding in %q", key, raw)
+	first, rest, _ := strings.Cut(pair, "?")
+	if d.startsWithParameter(rest) && !d.takesText(key) { // text may be another specification
+		return fmt.Errorf(`separate parameters with "&": %s&%s`, first, rest)
 	}
 	i := slices.IndexFunc(d.Parameters, func(p Parameter) bool { return p.Name == key })
 	if i < 0 {
@@ -131,7 +136,13 @@ func (s *Spec) set(pair string, d Definition) error {
 		return fmt.Errorf("parameter %s is set twice", key)
 	}
 	p := d.Parameters[i]
-	if p.Kind == KindBool && !hasValue {
+	value, err := url.PathUnescape(raw)
+	switch {
+	case err != nil && p.Kind != KindText:
+		return p.check(raw)
+	case err != nil:
+		return fmt.Errorf("parameter %s: invalid percent-encoding in %q; write %%25 for a percent sign", key, raw)
+	case p.Kind == KindBool && !hasValue:
 		value = "true"
 	}
 	if err := p.check(value); err != nil {
@@ -144,9 +155,7 @@ func (s *Spec) set(pair string, d Definition) error {
 func (p *Parameter) check(value string) error {
 	switch p.Kind {
 	case KindInt:
-		if n, err := strconv.ParseInt(value, 10, 32); err != nil || n < 0 {
-			return fmt.Errorf("parameter %s=%s: must be an integer from 0 to 2147483647", p.Name, value)
-		}
+		return p.checkInt(value)
 	case KindBool:
 		if value != "true" && value != "false" {
 			return fmt.Errorf("parameter %s=%s: must be true or false", p.Name, value)
@@ -161,6 +170,38 @@ func (p *Parameter) check(value string) error {
 		}
 	}
 	return nil
+}
+
+func (p *Parameter) checkInt(value string) error {
+	n, err := strconv.ParseInt(value, 10, 32)
+	if err == nil && n >= 0 {
+		return nil
+	}
+	if value == "" {
+		return fmt.Errorf("parameter %s has no value; write %[1]s=NUMBER", p.Name)
+	}
+	// Only the summary states a parameter's unit.
+	d, err := time.ParseDuration(value)
+	if err == nil && d >= time.Millisecond && strings.HasSuffix(p.Summary, "in milliseconds") {
+		return fmt.Errorf("parameter %s=%s: must be a number of milliseconds; write %[1]s=%[3]d",
+			p.Name, value, d.Milliseconds())
+	}
+	meaning := ""
+	if p.Summary != "" {
+		meaning = " (" + p.Summary + ")"
+	}
+	return fmt.Errorf("parameter %s=%s: must be an integer from 0 to 2147483647%s", p.Name, value, meaning)
+}
+
+// startsWithParameter reports whether text begins with a parameter's name.
+func (d *Definition) startsWithParameter(text string) bool {
+	key := text[:strings.IndexAny(text+"=", "=&?")]
+	return slices.ContainsFunc(d.Parameters, func(p Parameter) bool { return p.Name == key })
+}
+
+// takesText reports whether a parameter is of [KindText].
+func (d *Definition) takesText(key string) bool {
+	return slices.ContainsFunc(d.Parameters, func(p Parameter) bool { return p.Name == key && p.Kind == KindText })
 }
 
 // Value returns the value of a parameter. If the parameter is not set, Value
@@ -205,7 +246,30 @@ func strategyHint(name string) string {
 	case "load", "range", "range-even", "roundrobin", "rules", "sticky":
 		return fmt.Sprintf("; to register it, import _ %q", module+"/strategies/"+strings.TrimSuffix(eager, "-even"))
 	}
-	return hint(name, Names())
+	return cmp.Or(syntaxHint(name), hint(name, Names()))
+}
+
+// syntaxHint recognizes an unknown name that is another part of a
+// specification. It returns "" for any other name.
+func syntaxHint(name string) string {
+	names := Names()
+	at := strings.IndexAny(name, "&,")
+	switch {
+	case at > 0 && name[at] == '&' && slices.Contains(names, name[:at]):
+		return fmt.Sprintf("; did you mean %q?", name[:at]+"?"+name[at+1:])
+	case at > 0 && slices.Contains(names, name[:at]):
+		return "; give one strategy, not a list"
+	case slices.Contains(names, "rules") && (strings.HasSuffix(name, ".yaml") || strings.HasSuffix(name, ".yml")):
+		return fmt.Sprintf("; did you mean %q?", "rules:"+name)
+	}
+	// Several strategies may have the parameter, and sticky is the default.
+	for _, owner := range append([]string{"sticky"}, names...) {
+		d, _ := Lookup(owner)
+		if d.Argument == "" && d.startsWithParameter(name) {
+			return fmt.Sprintf(`; it is a parameter, as in %q; separate several with "&"`, owner+"?"+name)
+		}
+	}
+	return ""
 }
 
 // hint suggests the closest name, or lists all names if none is close.

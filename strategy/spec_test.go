@@ -78,9 +78,10 @@ func TestParseErrors(t *testing.T) {
 		"test-spek:x":            `unknown strategy "test-spek"; did you mean "test-spec"?`,
 		"cooperative-test-plain": `unknown strategy "cooperative-test-plain"; did you mean "test-plain?cooperative"?`,
 		"zzzzzzzzzzzz":           `unknown strategy "zzzzzzzzzzzz"; choose from test-plain, test-spec`,
-		"test-plain:x":           `strategy "test-plain:x": test-plain takes no argument after a colon`,
-		"test-spec":              `strategy "test-spec": test-spec needs an argument: test-spec:FILE`,
-		"test-spec:":             `strategy "test-spec:": test-spec needs an argument: test-spec:FILE`,
+		"test-plain:x": `strategy "test-plain:x": test-plain takes no argument after a colon; ` +
+			`write "test-plain"`,
+		"test-spec":  `strategy "test-spec": test-spec needs an argument: test-spec:FILE`,
+		"test-spec:": `strategy "test-spec:": test-spec needs an argument: test-spec:FILE`,
 		"test-spec:x?nummber=1": `strategy "test-spec:x?nummber=1": unknown parameter "nummber"; did you mean ` +
 			`"number"?`,
 		"test-plain?qqqqqqqqqq=1": `strategy "test-plain?qqqqqqqqqq=1": unknown parameter "qqqqqqqqqq"; ` +
@@ -89,14 +90,14 @@ func TestParseErrors(t *testing.T) {
 			`integer from 0 to 2147483647`,
 		"test-spec:x?number=4294967296": `strategy "test-spec:x?number=4294967296": parameter number=4294967296: ` +
 			`must be an integer from 0 to 2147483647`,
-		"test-spec:x?number": `strategy "test-spec:x?number": parameter number=: must be an integer ` +
-			`from 0 to 2147483647`,
+		"test-spec:x?number": `strategy "test-spec:x?number": parameter number has no value; ` +
+			`write number=NUMBER`,
 		"test-spec:x?flag=yes": `strategy "test-spec:x?flag=yes": parameter flag=yes: must be true or false`,
 		"test-spec:x?mode=mid": `strategy "test-spec:x?mode=mid": parameter mode=mid: must be one of ` +
 			`fast, slow`,
 		"test-spec:x?label=": `strategy "test-spec:x?label=": parameter label has no value`,
 		"test-spec:x?label=%zz": `strategy "test-spec:x?label=%zz": parameter label: invalid ` +
-			`percent-encoding in "%zz"`,
+			`percent-encoding in "%zz"; write %25 for a percent sign`,
 		"test-spec:x?flag&flag": `strategy "test-spec:x?flag&flag": parameter flag is set twice`,
 		"test-spec:broken":      `strategy "test-spec:broken": broken`,
 	} {

@@ -30,6 +30,10 @@ func explain(message string, o Options) (problem, hint string) {
 			available := strings.Join(fields(reflect.TypeOf(o.Env)), ", ")
 			return fmt.Sprintf("%q cannot be used here", m[1]), "available names: " + available
 		}
+		path := qualified(m[1], reflect.TypeOf(o.Env))
+		if path != "" {
+			return fmt.Sprintf("unknown name %q", m[1]), fmt.Sprintf("did you mean %q?", path)
+		}
 		return fmt.Sprintf("unknown name %q", m[1]), meant(m[1], names, fields(reflect.TypeOf(o.Env)))
 	}
 	if m := unknownField.FindStringSubmatch(message); m != nil {
@@ -64,6 +68,9 @@ func explain(message string, o Options) (problem, hint string) {
 			operator = "%"
 		}
 		return plainTypes(message), conversion(operator, plainTypes(message), o.fromText())
+	}
+	if strings.Contains(message, `Operator("=")`) {
+		return message, "use == to compare"
 	}
 	if message == "unexpected token EOF" {
 		return "unexpected end of expression", "a bracket or an operand is missing"
@@ -106,6 +113,24 @@ func meant(written string, names, listed []string) string {
 		return fmt.Sprintf("did you mean %q?", best)
 	}
 	return "available names: " + strings.Join(listed, ", ")
+}
+
+// qualified returns "variable.name" for the first variable of env that has a
+// field of that name, or "".
+func qualified(name string, env reflect.Type) string {
+	for env.Kind() == reflect.Pointer {
+		env = env.Elem()
+	}
+	if env.Kind() != reflect.Struct {
+		return ""
+	}
+	for i := range env.NumField() {
+		f := env.Field(i)
+		if f.IsExported() && !f.Anonymous && f.Type.Kind() != reflect.Slice && slices.Contains(fields(f.Type), name) {
+			return nameOf(f) + "." + name
+		}
+	}
+	return ""
 }
 
 // fields returns the sorted names of a struct's fields, as used in expressions.

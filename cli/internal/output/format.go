@@ -26,7 +26,7 @@ const (
 // defaults to the first.
 func AddFlag(cmd *cobra.Command, target *Format, formats ...Format) {
 	*target = formats[0]
-	flag := &formatValue{target: target, formats: formats}
+	flag := &formatValue{target: target, formats: formats, cmd: cmd}
 	cmd.Flags().VarP(flag, "output", "o", "`FORMAT`: "+flag.list())
 	_ = cmd.RegisterFlagCompletionFunc("output", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		names := make([]string, len(formats))
@@ -41,6 +41,7 @@ func AddFlag(cmd *cobra.Command, target *Format, formats ...Format) {
 type formatValue struct {
 	target  *Format
 	formats []Format
+	cmd     *cobra.Command
 }
 
 func (v *formatValue) String() string {
@@ -53,6 +54,9 @@ func (v *formatValue) String() string {
 func (v *formatValue) Type() string { return "format" }
 
 func (v *formatValue) Set(s string) error {
+	if s == "html" && v.cmd.Flags().Lookup("html") != nil {
+		return fmt.Errorf("must be one of %s; for an HTML report, use --html FILE", v.list())
+	}
 	if !slices.Contains(v.formats, Format(s)) {
 		return fmt.Errorf("must be one of %s", v.list())
 	}

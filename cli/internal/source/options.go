@@ -92,11 +92,7 @@ func (o *Options) Take(cmd *cobra.Command, args []string) {
 
 // isGroup reports whether a command's argument names a group, not a scenario.
 func (o *Options) isGroup(arg string) bool {
-	switch strings.ToLower(filepath.Ext(arg)) {
-	case ".yaml", ".yml", ".json", ".jsonl", ".gz", ".txt":
-		return false
-	}
-	if arg == "-" || o.Group != "" && o.Group != arg {
+	if hasInputExtension(arg) || arg == "-" || o.Group != "" && o.Group != arg {
 		return false
 	}
 	if o.Connect.Given() || o.Import != "" || o.Trace != "" {
@@ -105,6 +101,21 @@ func (o *Options) isGroup(arg string) bool {
 	_, err := os.Stat(arg)
 	return err != nil && filepath.Base(arg) == arg &&
 		os.Getenv("ASSIGNKIT_BROKERS")+os.Getenv("ASSIGNKIT_PROFILE") != ""
+}
+
+// isStray reports whether an argument that was taken for a file is more likely
+// the rest of a flag's value.
+func isStray(arg string) bool {
+	if arg == "" || arg == "-" || hasInputExtension(arg) {
+		return false
+	}
+	_, err := os.Stat(arg)
+	return err != nil
+}
+
+func hasInputExtension(arg string) bool {
+	extensions := []string{".yaml", ".yml", ".json", ".jsonl", ".gz", ".txt"}
+	return slices.Contains(extensions, strings.ToLower(filepath.Ext(arg)))
 }
 
 // CompleteFile provides shell completion for the name of a scenario file or a
@@ -148,6 +159,8 @@ func (o *Options) Check() error {
 		return cmdutil.Usage("--%s is empty", o.Empty)
 	case o.File != "" && o.Import != "":
 		return cmdutil.Usage("a scenario file cannot be used with --import; give only one group")
+	case byFlags && isStray(o.File):
+		return cmdutil.Usage("unexpected argument %q; separate the items of a list with commas, not spaces", o.File)
 	case o.File != "" && byFlags:
 		return cmdutil.Usage("--topics and --members cannot be used with %s; change its group with events such as "+
 			"--join or --create", o.File)
@@ -185,9 +198,9 @@ func (o *Options) Check() error {
 		return cmdutil.Usage("no group to simulate; give a scenario file, --topics and --members, --brokers and " +
 			"--group, or --import")
 	case o.Topics == nil:
-		return cmdutil.Usage("--topics is missing")
+		return cmdutil.Usage("--topics is missing; give each topic's partition count, such as --topics orders=12")
 	case o.Members == nil && !o.AnyMembers:
-		return cmdutil.Usage("--members is missing")
+		return cmdutil.Usage("--members is missing; give a count or names, such as --members 3")
 	}
 	return nil
 }

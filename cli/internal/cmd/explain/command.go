@@ -115,7 +115,8 @@ func (o *options) check(cmd *cobra.Command) error {
 	case o.Empty != "":
 		return cmdutil.Usage("--%s is empty", o.Empty)
 	case o.topic == "":
-		return cmdutil.Usage("--topic is missing; give the partition's topic")
+		return cmdutil.Usage("--topic is missing; give the partition's topic and number, such as " +
+			"--topic orders --partition 3")
 	case !numbered && strings.Contains(o.topic, ":"):
 		return cmdutil.Usage("--topic %w", err)
 	case !numbered:

@@ -5,11 +5,9 @@ package root
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/assignkit/assignkit/cli/internal/cmd/assign"
 	"github.com/assignkit/assignkit/cli/internal/cmd/bench"
@@ -29,7 +27,6 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmd/version"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
-	"github.com/assignkit/assignkit/internal/suggest"
 )
 
 // Run runs the command that args selects. It returns a [*cmdutil.UsageError] if
@@ -133,22 +130,4 @@ func rename(cmd *cobra.Command, name string) {
 	for _, c := range cmd.Commands() {
 		rename(c, name)
 	}
-}
-
-// unknownFlag adds a suggestion to an unknown-flag error.
-func unknownFlag(cmd *cobra.Command, err error) error {
-	var missing *pflag.NotExistError
-	if !errors.As(err, &missing) || missing.GetSpecifiedName() == "" {
-		return err
-	}
-	// Kafka's own tools use --bootstrap-server instead of --brokers.
-	if missing.GetSpecifiedName() == "bootstrap-server" && cmd.Flags().Lookup("brokers") != nil {
-		return fmt.Errorf("%w; did you mean --brokers?", err)
-	}
-	var names []string
-	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
-	if near := suggest.Nearest(missing.GetSpecifiedName(), names); near != "" {
-		return fmt.Errorf("%w; did you mean --%s?", err, near)
-	}
-	return err
 }

@@ -27,7 +27,7 @@ func (c *counts) asked() bool { return c.to > 0 }
 func (c *counts) parse(text string) error {
 	span, ok := strings.CutPrefix(text, "members=")
 	if !ok {
-		return fmt.Errorf("%q is not members=FROM..TO", text)
+		return fmt.Errorf("%q is not members=FROM..TO, such as members=3..6", text)
 	}
 	low, high, ok := strings.Cut(span, "..")
 	if !ok {
@@ -37,7 +37,7 @@ func (c *counts) parse(text string) error {
 	to, err2 := strconv.Atoi(high)
 	switch {
 	case err1 != nil || err2 != nil || strings.Contains(span, "+"):
-		return fmt.Errorf("%q is not members=FROM..TO", text)
+		return fmt.Errorf("%q is not members=FROM..TO, such as members=3..6", text)
 	case from < 1 || to < from:
 		return fmt.Errorf("%q: the range must be ascending and start at 1 or higher", text)
 	case to > simulation.MaxMembers || to-from >= maxCounts:
