@@ -27,7 +27,7 @@ func (b *htmlReport) add(out *outcomes) error {
 	if err != nil {
 		return err
 	}
-	sentences := out.appendSummary(nil, output.Terminal{})
+	sentences := out.appendSummary(nil, output.FullNames(), output.Terminal{})
 	c.Lead = strings.Split(strings.TrimSuffix(string(sentences), "\n"), "\n")
 	c.Summary = report.SummaryTable(out.results)
 	if costs := slices.Concat(out.costs...); len(costs) > 0 {

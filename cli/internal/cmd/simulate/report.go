@@ -19,7 +19,7 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 		dst = append(dst, "\n\n"...)
 	}
 	names := o.names(c.results[0], term)
-	dst = append(c.appendSummary(dst, term), '\n')
+	dst = append(c.appendSummary(dst, names, term), '\n')
 	steps := &report.StepTable{Results: c.results, Names: names, Wide: o.format == output.Wide, Full: o.full,
 		Lag: c.lag}
 	dst = steps.Append(dst, term)
@@ -33,9 +33,15 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 }
 
 // appendSummary writes the sentences with which a report begins.
-func (c *outcomes) appendSummary(dst []byte, term output.Terminal) []byte {
+func (c *outcomes) appendSummary(dst []byte, names *output.Names, term output.Terminal) []byte {
 	for _, r := range c.results {
 		dst = report.AppendSummary(dst, r, term)
+	}
+	for _, r := range c.results {
+		note := lopsidedNote(r, names)
+		if note != "" {
+			dst = append(term.Wrap(dst, output.Cell{Text: note, Style: output.Changed}), '\n')
+		}
 	}
 	return dst
 }
