@@ -81,9 +81,10 @@ type Config struct {
 
 	// Assignors lists the assignors that this member offers, in order of
 	// preference. The group uses an assignor that all members offer. The member
-	// rebalances cooperatively only if all of its assignors are cooperative. If
-	// an assignor fails, panics, times out or returns an invalid assignment, a
-	// fallback is used. The default is the cooperative sticky assignor.
+	// rebalances cooperatively only if all of its assignors are cooperative;
+	// otherwise it logs a warning. See [strategy.Cooperative]. If an assignor
+	// fails, panics, times out or returns an invalid assignment, a fallback is
+	// used. The default is the cooperative sticky assignor.
 	Assignors []strategy.Assignor
 	// AssignTimeout limits how long the leader may take to compute an
 	// assignment. The whole group waits for the assignment, for at most

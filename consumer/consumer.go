@@ -41,6 +41,9 @@ func New(cfg Config) (*Consumer, error) {
 // has returned, no handler or callback is running, unless the error wraps
 // [ErrUnclean].
 //
+// The end of ctx skips the hand-over, and logs a warning if one was possible.
+// Stop the consumer with Close or [Consumer.CloseOn] instead.
+//
 // If no broker responds in the first ten seconds, Run returns an error that
 // says why. A connection attempt that is in progress can delay that error by up
 // to Net.DialTimeout. Once a broker has responded, Run keeps retrying through
@@ -94,6 +97,7 @@ func (c *Consumer) startLocked(ctx context.Context, cfg *Config, d delivery) (ru
 	c.ran, c.member = true, m
 	return func() error {
 		if err == nil {
+			m.warnIfEager()
 			err = c.runMembers(ctx, m)
 		}
 		c.mu.Lock()

@@ -98,6 +98,7 @@ func (m *member) wireLoop() {
 			CoordinatorLost:  func(err error) { m.observe(CoordinatorLost{Err: err}) },
 			CoordinatorFound: func(after time.Duration) { m.observe(CoordinatorFound{Away: after}) },
 			Trouble:          func(err error) { m.observeRepeated("group", GroupTrouble{Err: err}) },
+			HandOverSkipped:  m.warnSkippedHandOver,
 			BeforeSend:       m.guardian.update,
 		},
 	})

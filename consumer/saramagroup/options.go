@@ -146,6 +146,10 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	if len(ignored) > 0 {
 		c.Logger.Warn("some settings of the sarama.Config have no effect", "group", groupID, "settings", ignored)
 	}
+	if o.Bridge {
+		c.Logger.Warn("Bridge turns hand-over off", "group", groupID,
+			"fix", "remove Options.Bridge once every member has HandOver or Assignors")
+	}
 	trial := c
 	trial.Brokers, trial.Topics = []string{"localhost:9092"}, []string{"topic"}
 	_, err := consumer.New(trial) // this call only validates the configuration, and opens no connection

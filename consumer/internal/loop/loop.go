@@ -65,6 +65,9 @@ type Events struct {
 	CoordinatorLost  func(error)
 	CoordinatorFound func(after time.Duration)
 	Trouble          func(error)
+	// HandOverSkipped is called if the end of Run's context prevents a
+	// hand-over.
+	HandOverSkipped func()
 	// BeforeSend receives the member's identity in every step, before any
 	// request is sent. It may block briefly to pass the identity to the
 	// sentinel, the process that sends LeaveGroup if the member crashes.
@@ -182,7 +185,10 @@ func (l *Loop) Run(ctx context.Context, parts Parts) Result {
 			parts.Committer.Auto()
 		case <-cancelled:
 			cancelled = nil
-			l.leave("its context ended", true)
+			out := l.leave("its context ended", true)
+			if out.HandOverSkipped {
+				l.opts.HandOverSkipped()
+			}
 		}
 	}
 	result := Result{Failure: l.failure, Leave: leaveError(l.end.LeaveCode), Late: l.opts.Shutdown.Overdue()}
@@ -341,12 +347,12 @@ func (l *Loop) beginShutdown(reason string) {
 
 // leave begins shutdown. If prompt is false, the member first hands its
 // partitions over to other members.
-func (l *Loop) leave(reason string, prompt bool) {
+func (l *Loop) leave(reason string, prompt bool) membership.Output {
 	if l.end != nil {
-		return
+		return membership.Output{}
 	}
 	l.beginShutdown(reason)
-	l.step(membership.Leave{
+	return l.try(membership.Leave{
 		Reason: reason, AlwaysLeave: l.opts.AlwaysLeave, Stay: l.opts.NeverLeave, Prompt: prompt, Linger: l.linger(),
 	})
 }

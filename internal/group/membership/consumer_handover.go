@@ -205,6 +205,8 @@ func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.Descr
 		next, unaware = next+takes, unaware+takes*late
 	}
 
+	m.hasPeers = peers > 0
+
 	// Kafka 4.0 shows no owner for a partition that is being revoked.
 	ownerless := missing.minus(owned)
 	free := len(ownerless) > 0 && (behind == 0 || len(m.unreleased.and(byID(self.Owned))) > 0)

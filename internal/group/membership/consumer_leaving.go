@@ -15,6 +15,8 @@ func (m *ConsumerMachine) beginParting() {
 	m.setReason(Reason{ShuttingDown, "leaving"})
 }
 
+func (m *ConsumerMachine) mayPart() bool { return m.state == Stable && m.mayDescribe() }
+
 // advanceParting starts leaving the group once the hand-over has ended or is
 // impossible.
 func (m *ConsumerMachine) advanceParting() {
@@ -23,7 +25,7 @@ func (m *ConsumerMachine) advanceParting() {
 	}
 	done := m.unsubscribed() && m.metadataBy == 0 && len(m.retained) == 0 || len(m.announced) == len(m.lost)
 	late := m.now >= m.partBy
-	if done || late || m.state != Stable || !m.mayDescribe() {
+	if done || late || !m.mayPart() {
 		m.out.HandOverLate, m.out.Unprepared = late, late && m.move.readyIn > 0 && m.cfg.Prepares
 		m.becomeLeaving(*m.parting)
 	}

@@ -169,6 +169,10 @@ func (m *Machine) beginParting() {
 	}
 }
 
+func (m *Machine) mayPart() bool {
+	return m.generation != strategy.NoGeneration && m.state != Rediscovering && m.state != Discovering
+}
+
 // advanceParting starts leaving once the hand-over is complete, impossible or
 // out of time.
 func (m *Machine) advanceParting() {
@@ -176,9 +180,8 @@ func (m *Machine) advanceParting() {
 		return
 	}
 	lone := m.state == Stable && m.rejoinReason == (Reason{}) && m.next.at == 0 && !m.keepsPartitions()
-	lost := m.generation == strategy.NoGeneration || m.state == Rediscovering || m.state == Discovering
 	late := m.now >= m.partBy
-	if lone || lost || late || len(m.announced) == len(m.lost) {
+	if lone || !m.mayPart() || late || len(m.announced) == len(m.lost) {
 		m.out.HandOverLate, m.out.Unprepared = late, late && m.preparation.outgoing
 		m.becomeLeaving(*m.parting)
 	}

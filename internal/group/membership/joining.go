@@ -65,6 +65,7 @@ func (m *Machine) handleJoin(r wire.JoinReply) {
 	m.missed = m.missed || skipped && r.Leader != "" && !m.keepsThroughDowngrade()
 	drained := m.drainsByBroker()
 	m.round, m.protocol, m.leader = r.Generation, r.Protocol, r.Leader
+	m.hasPeers = r.Leader != r.MemberID || len(r.Members) > 1
 	if m.drainsByBroker() && !drained {
 		m.requestRejoin(Reason{Draining, "draining"})
 	}

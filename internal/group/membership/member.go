@@ -24,6 +24,7 @@ type member struct {
 	node       int32  // the coordinator's node id, or -1
 	reason     Reason // why the member is joining
 	draining   bool
+	hasPeers   bool // at the latest rebalance, the group had a member to hand over to
 
 	partitionSets
 	callbacks   callbackState
@@ -73,6 +74,9 @@ type machine interface {
 	// beginParting asks the group to move the member's partitions away before
 	// shutdown.
 	beginParting()
+	// mayPart reports whether the member's connection to the group allows a
+	// hand-over now.
+	mayPart() bool
 	becomeLeaving(leaving)
 }
 

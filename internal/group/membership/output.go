@@ -105,6 +105,10 @@ type Output struct {
 	// HandOverLate is set when a leaving member has no time left for its hand-over.
 	HandOverLate bool
 
+	// HandOverSkipped is set when [Leave.Prompt] prevents or interrupts a
+	// hand-over to other members.
+	HandOverSkipped bool
+
 	// CutOff is set when a [CutOff] input has shortened the shutdown.
 	CutOff bool
 

@@ -38,6 +38,8 @@ func (m *member) handleLeaveInput(in Leave) {
 		hands := l.leaveGroup && m.cfg.handsOver()
 		switch {
 		case in.Prompt || m.parting == nil && !hands:
+			owns := len(m.announced) > len(m.lost)
+			m.out.HandOverSkipped = hands && owns && m.hasPeers && m.machine.mayPart()
 			m.machine.becomeLeaving(l)
 		case m.parting == nil:
 			l.deadline = m.now + m.cfg.Leave
