@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strconv"
@@ -56,7 +57,10 @@ func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Conte
 			defer s.problems.Clear(m)
 			letter.Obsolete = s.obsolete
 			letter.Retrying = func(err error) {
-				s.problems.Set(m, min(s.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: %w", err))
+				s.problems.Set(m, min(s.cfg.StuckAfter, failingTime), retryProblem{
+					err:     fmt.Errorf("consumer: %w", err),
+					failure: &HandlerError{Partition: s.At, Offset: m.offset, Err: errors.Join(cause, err)},
+				})
 				s.logRepeated(slog.LevelWarn, "producing a dead letter failed; retrying", "error", err)
 			}
 		}

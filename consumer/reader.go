@@ -187,8 +187,11 @@ func (r *Reader) Progress() []Progress {
 		return nil
 	}
 	var list []Progress
+	failures := run.retriedFailures()
 	for _, p := range run.ranges.Progress() {
-		list = append(list, Progress{PartitionStats(p.Stats), p.First, p.Last, p.Done})
+		stats := PartitionStats(p.Stats)
+		stats.addFailure(failures[p.Partition])
+		list = append(list, Progress{stats, p.First, p.Last, p.Done})
 	}
 	return list
 }

@@ -46,7 +46,7 @@ func init() {
 		TestSetCapacityEndsDrain, TestRebalanceEventsPairUp,
 		// Readiness.
 		TestNotReadyWithoutProgress, TestNotReadyWhileOnAssignFails, TestNotReadyWhileACallbackHangs,
-		TestReadyStalled, TestReadyAfterADeletion,
+		TestReadyStalled, TestReadyAfterADeletion, TestStatsShowAFailingHandler,
 		// Topics.
 		TestSubscribe, TestSubscribeInCallback, TestSubscribeWhileOthersComeAndGo,
 		TestPatternMatchesNothing, TestTopicGrows, TestTopicThatComesLater,
@@ -58,6 +58,7 @@ func init() {
 		// Hand-over.
 		TestHandOver, TestCloseHandsOver, TestHandOverSlowRevoke, TestReadAhead, TestPrepareInterrupted,
 		TestPrepareThatFails, TestPrepareThatIgnoresItsContext, TestCloseInPrepare,
+		TestSkippedHandOverIsLogged, TestOnlyAPossibleHandOverIsLoggedAsSkipped,
 		// All other tests, in alphabetical order.
 		TestAskedWhileItBegins, TestBatchIsDeliveredWhenFullOrDue, TestBatchLimitsNeedRunBatches,
 		TestBatchOfSeveralFetchesIsSplit, TestBatchSizes, TestBatchesFitPartitionBuffer,
@@ -95,7 +96,7 @@ func init() {
 	}
 	oneProtocol = map[string][]func(*testing.T){
 		"It needs a client-side assignor.": {
-			TestNewPartitionIsNotDeleted,
+			TestNewPartitionIsNotDeleted, TestEagerAssignorIsLoggedOnce,
 			TestActive, TestAssignorLooksElsewhere, TestAssignorMethodsAreGuarded, TestAssignorThatDoesNotReturn,
 			TestBadSignals, TestCloseInAnAssignor, TestCommittedOffsetsAreRefused, TestCommittedOffsetsAreSilent,
 			TestDecision, TestDescriptionBesideSticky, TestEagerGroup, TestLag, TestLeaderMovesBetweenMeasurements,

@@ -232,10 +232,11 @@ func (s *sink) handlerError(err error, original []Message) *HandlerError {
 }
 
 // The retrying method reports a failure that will be retried. It also stores
-// the failure in r.problems under key, so that Ready can report it. The caller
-// must clear that entry.
+// the failure in r.problems under key, so that Ready and Stats can report it.
+// The caller must clear that entry.
 func (r *runner) retrying(key any, err *HandlerError, attempt int) {
-	r.problems.Set(key, min(r.cfg.StuckAfter, failingTime), fmt.Errorf("consumer: retrying without success: %w", err))
+	problem := retryProblem{fmt.Errorf("consumer: retrying without success: %w", err), err}
+	r.problems.Set(key, min(r.cfg.StuckAfter, failingTime), problem)
 	r.failed(err, attempt, "retry")
 }
 

@@ -3,6 +3,7 @@ package consumer
 import (
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
@@ -60,7 +61,10 @@ type PartitionStats struct {
 	End      int64
 	Answered time.Time // Answered is the time of the last successful fetch, or zero.
 	Buffered int64     // roughly the bytes prefetched or in flight
-	Err      error     // why the partition cannot be read at present
+	// Err says why the partition makes no progress at present. It is an error
+	// of reading, or else a [*HandlerError] while a failed record is retried.
+	// With package saramagroup, the latter is a *sarama.ConsumerError.
+	Err error
 	// Pending counts the records that were read for [Config.Workers] and are not
 	// finished: waiting, in a handler, or deferred. It is 0 without Workers.
 	// With Workers, Position is the offset of the first of these records.
@@ -102,8 +106,11 @@ func (c *Consumer) Stats() Stats {
 	s.Deploy = status.Succession.String()
 	s.Load = m.load.stats()
 	s.Policy = (*PolicyStats)(m.planner.Policy())
+	failures := m.retriedFailures()
 	for _, w := range m.table.Workers() {
-		s.Partitions = append(s.Partitions, c.statsOf(w))
+		p := c.statsOf(w)
+		p.addFailure(failures[w.At])
+		s.Partitions = append(s.Partitions, p)
 	}
 	return s
 }
@@ -112,6 +119,10 @@ func (c *Consumer) Stats() Stats {
 // yet count as unprocessed.
 func (c *Consumer) statsOf(w *partition.Worker) PartitionStats {
 	s := PartitionStats(w.Stats())
+	d, ok := w.Dispatcher.(*dropin.Dispatcher)
+	if ok && s.Err == nil { // the application's own loop retries, not the failure policy
+		s.Err = d.Failure()
+	}
 	if results, ok := c.cfg.Callbacks.(resultWriter); ok {
 		if first, pending := results.FirstUncommitted(w.At); pending {
 			s.Position = min(s.Position, first)

@@ -268,7 +268,9 @@ func (j *job) setProblem(err error) {
 		j.problems.Clear(j)
 	} else if !j.Paused() && !j.finished {
 		j.failing[j] = true
-		j.problems.Set(j, min(j.cfg.StuckAfter, failingTime),
-			fmt.Errorf("consumer: retrying without success: handling %s: %w", name(j.At), err))
+		j.problems.Set(j, min(j.cfg.StuckAfter, failingTime), retryProblem{
+			err:     fmt.Errorf("consumer: retrying without success: handling %s: %w", name(j.At), err),
+			failure: j.handlerError(err, j.original),
+		})
 	}
 }

@@ -1,6 +1,7 @@
 package saramagroup
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -29,6 +30,10 @@ func (m *member) watchLeaders(client lookups, backoff time.Duration, troubled wa
 		}
 		var failing []strategy.TopicPartition
 		for _, p := range m.consumer.Stats().Partitions {
+			_, byHandler := errors.AsType[*sarama.ConsumerError](p.Err)
+			if byHandler { // it may wrap a Kafka error, but is no trouble with reading
+				continue
+			}
 			// A partition reports only the first of its errors, which another may have replaced.
 			errs.observe(consumer.ReadTrouble{Partition: p.Partition, Err: p.Err}, func() {
 				failing = append(failing, p.Partition)

@@ -6,6 +6,8 @@ import (
 	"math"
 	"net/http"
 	"net/http/httptest"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -73,6 +75,32 @@ func TestStatsAndReady(t *testing.T) {
 		r.must(g.Close())
 		r.expectState("after Close", g, "ended")
 		r.equal("lag after Close", lags(g), "[]")
+	})
+}
+
+func TestStatusShowsAFailingHandler(t *testing.T) {
+	inEveryMode(t, 1, func(r *simulation) {
+		r.produce(0, 3)
+		var recovered atomic.Bool
+		g := r.start("a", &handler{consume: func(s session, c claim) error {
+			for m := range c.Messages() {
+				if !recovered.Load() {
+					return errors.New("the database is down")
+				}
+				s.MarkMessage(m, "")
+			}
+			return nil
+		}}).(saramagroup.Group)
+		shown := func() bool {
+			page := httptest.NewRecorder()
+			health.Status(g, nil).ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/", nil))
+			return strings.Contains(page.Body.String(), "the database is down")
+		}
+		time.Sleep(15 * time.Second)
+		r.equal("error shown while the handler fails", shown(), true)
+		recovered.Store(true)
+		time.Sleep(5 * time.Second)
+		r.equal("error shown after the recovery", shown(), false)
 	})
 }
 

@@ -102,6 +102,9 @@ func (c *claim) consume() {
 	if err != nil {
 		d.Report(partitionError(c.feed.At, err))
 	}
+	if err != nil && c.ctx.Err() == nil {
+		c.feed.noteFailure(partitionError(c.feed.At, err))
+	}
 	if panicked || c.ctx.Err() == nil {
 		s.End(sarama.ErrSessionConsumeClaimExited)
 	}

@@ -36,7 +36,8 @@ type feed struct {
 	reader atomic.Pointer[claim] // the claim whose ConsumeClaim is running, or nil
 	// buffer belongs to the latest reader. The records that it has not received
 	// count as lag until the next reader begins.
-	buffer atomic.Pointer[buffer]
+	buffer  atomic.Pointer[buffer]
+	failure atomic.Pointer[failure] // the latest error of ConsumeClaim, or nil
 
 	// The sending mutex is held while records are being sent to the reader. A
 	// send is abandoned when that claim ends.

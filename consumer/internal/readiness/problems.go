@@ -59,6 +59,18 @@ func (p *Problems) Call(what string, grace time.Duration, f func() error) error 
 	return f()
 }
 
+// All returns every problem in no particular order, even those that are still
+// in their grace period.
+func (p *Problems) All() []error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	errs := make([]error, 0, len(p.all))
+	for _, is := range p.all {
+		errs = append(errs, is.err)
+	}
+	return errs
+}
+
 const (
 	maxOfAKind = 10  // maximum number of errors listed per key type
 	maxText    = 500 // maximum length of an error message, in bytes

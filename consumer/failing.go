@@ -1,0 +1,40 @@
+package consumer
+
+import (
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A retryProblem is the readiness problem of a failure that is being retried.
+// Stats reports its failure as the partition's error.
+type retryProblem struct {
+	err     error // what Ready reports
+	failure *HandlerError
+}
+
+func (p retryProblem) Error() string { return p.err.Error() }
+func (p retryProblem) Unwrap() error { return p.err }
+
+// retriedFailures returns each partition's earliest failure that is being
+// retried. Unlike Ready, it allows no grace period.
+func (r *runner) retriedFailures() map[strategy.TopicPartition]*HandlerError {
+	earliest := map[strategy.TopicPartition]*HandlerError{}
+	for _, err := range r.problems.All() {
+		p, ok := err.(retryProblem) //nolint:errorlint // another problem may wrap one of another consumer
+		if !ok {
+			continue
+		}
+		known := earliest[p.failure.Partition]
+		if known == nil || p.failure.Offset < known.Offset {
+			earliest[p.failure.Partition] = p.failure
+		}
+	}
+	return earliest
+}
+
+// addFailure sets Err to the handler's failure, which may be nil. An error of
+// reading comes first.
+func (p *PartitionStats) addFailure(failure *HandlerError) {
+	if p.Err == nil && failure != nil {
+		p.Err = failure
+	}
+}
