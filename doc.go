@@ -1,0 +1,45 @@
+// Package assignkit is the overview of a Kafka consumer, and of a toolkit for
+// deciding which member of a group reads which partition. It has no code: import
+// the packages below.
+//
+// # Consuming
+//
+//   - [github.com/assignkit/assignkit/consumer] joins a group and passes records
+//     to your handler. Start with its New and Config.
+//   - [github.com/assignkit/assignkit/callbacks] has OnAssign, OnRevoke and
+//     OnLost, which run when partitions move.
+//   - [github.com/assignkit/assignkit/consumer/saramagroup] replaces Sarama's
+//     consumer group in an existing program.
+//   - [github.com/assignkit/assignkit/consumer/consumertest] tests your
+//     callbacks.
+//
+// # Assigning partitions
+//
+// Package [github.com/assignkit/assignkit/strategy] defines assignors. The
+// simplest one is a function that chooses each partition's owner:
+//
+//	modulo := strategy.Choose("modulo", func(c strategy.Choice) *strategy.Member {
+//		return c.Members[int(c.Partition)%len(c.Members)]
+//	})
+//
+// List it in the consumer's Config.Assignors. These packages go with it:
+//
+//   - [github.com/assignkit/assignkit/strategy/strategytest] checks an assignor.
+//   - [github.com/assignkit/assignkit/strategies/sticky] is the default, and
+//     [github.com/assignkit/assignkit/strategies/rules] reads a policy from a
+//     file. The other built-in assignors are beside them.
+//   - [github.com/assignkit/assignkit/plugin] runs an assignor as an executable
+//     of its own.
+//   - [github.com/assignkit/assignkit/franzbalancer] runs one in franz-go.
+//
+// # Previewing a change
+//
+// The command [github.com/assignkit/assignkit/cmd/assignctl] shows what an
+// assignor would move, without a broker:
+//
+//	assignctl simulate --topics orders=12 --members 3 --join 1
+//
+// Packages [github.com/assignkit/assignkit/simulation] and
+// [github.com/assignkit/assignkit/bench] do that from Go. The manual is in the
+// module's docs directory.
+package assignkit
