@@ -48,11 +48,12 @@ func (s Start) Check() error {
 	case s.From < FromCommitted || s.From > FromOffset:
 		return fmt.Errorf("invalid Start.From value %s", s.From)
 	case s.From != FromOffset && s.Offset != 0:
-		return fmt.Errorf("offset %d is set, but the start is from %s", s.Offset, s.From)
+		return fmt.Errorf("offset %d is set, but the start is from %s; set From to callbacks.FromOffset",
+			s.Offset, s.From)
 	case s.From != FromTimestamp && !s.Time.IsZero():
-		return fmt.Errorf("a time is set, but the start is from %s", s.From)
+		return fmt.Errorf("a time is set, but the start is from %s; set From to callbacks.FromTimestamp", s.From)
 	case s.Offset < 0:
-		return fmt.Errorf("offset %d is negative", s.Offset)
+		return fmt.Errorf("offset %d is negative; for an end of the log, use FromLatest or FromEarliest", s.Offset)
 	case s.From == FromTimestamp && s.Time.IsZero():
 		return errors.New("the start is from a timestamp, but no time is set")
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"slices"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -360,6 +360,7 @@ func (c *Config) validate() error {
 	if c.dropIn { // Sarama checks no address: it skips those that it cannot dial
 		c.Brokers = slices.DeleteFunc(slices.Clone(c.Brokers), func(addr string) bool { return addr == "" })
 	} else {
+		c.Brokers = trimBrokers(c.Brokers)
 		errs = append(errs, checkBrokers("Config", c.Brokers)...)
 	}
 	subscription, err := c.Pattern.subscription(c.Topics)
@@ -408,9 +409,11 @@ func (c *Config) checkAssignors() error {
 	for i, a := range c.Assignors {
 		switch {
 		case a == nil:
-			errs = append(errs, fmt.Errorf("consumer: Assignors[%d] is nil", i))
+			errs = append(errs, fmt.Errorf("consumer: Assignors[%d] is nil; check the error of what created it", i))
+		case a.Name() == "":
+			errs = append(errs, fmt.Errorf("consumer: Assignors[%d] has no name; return a name from its Name method", i))
 		case seen[a.Name()]:
-			errs = append(errs, fmt.Errorf("consumer: two assignors have the name %q on the wire", a.Name()))
+			errs = append(errs, fmt.Errorf("consumer: two assignors have the name %q; remove or rename one", a.Name()))
 		default:
 			seen[a.Name()] = true
 		}
@@ -421,7 +424,7 @@ func (c *Config) checkAssignors() error {
 		errs = append(errs, fmt.Errorf("%w; nor do they with a Sarama strategy under its own name", ErrSticky))
 	}
 	if len(c.Assignors) == 0 {
-		errs = append(errs, errors.New("consumer: Assignors is empty; nil is the default"))
+		errs = append(errs, errors.New("consumer: Assignors is empty; list an assignor, or leave it nil for the default"))
 	}
 	return errors.Join(errs...)
 }
@@ -432,29 +435,13 @@ func (c *Config) checkChoices() error {
 		errs = append(errs, fmt.Errorf("consumer: invalid LeaveOnClose value %d", c.LeaveOnClose))
 	}
 	errs = append(errs, checkDescription(c.Labels, c.Capacity), checkRevision(c.Revision))
-	if c.Start.From == callbacks.FromCommitted {
-		if c.Start != (callbacks.Start{}) {
-			errs = append(errs, errors.New("consumer: Start has an offset or a time, but its From is FromCommitted"))
-		}
+	if c.Start == (callbacks.Start{}) {
 		c.Start.From = callbacks.FromEarliest
 	}
 	if err := c.Start.Check(); err != nil {
 		errs = append(errs, fmt.Errorf("consumer: Start: %w", err))
 	}
 	return errors.Join(append(errs, c.Failure.check(), c.Batch.check())...)
-}
-
-func checkBrokers(config string, brokers []string) (errs []error) {
-	if len(brokers) == 0 {
-		errs = append(errs, fmt.Errorf("consumer: no brokers; set %s.Brokers to their addresses, host:port", config))
-	}
-	for _, b := range brokers {
-		if _, _, err := net.SplitHostPort(b); err != nil {
-			errs = append(errs, fmt.Errorf("consumer: Brokers: invalid address %q; use host:port, as in localhost:9092",
-				b))
-		}
-	}
-	return errs
 }
 
 func (c *Config) checkModes() (errs []error) {
@@ -489,7 +476,7 @@ func (c *Config) checkDurations(member bool) (errs []error) {
 		{"RebalanceTimeout", &c.RebalanceTimeout, defaultRebalanceTimeout, time.Millisecond, member},
 		{"HeartbeatInterval", &c.HeartbeatInterval, 0, time.Millisecond, member}, // validate sets the default
 		{"CommitInterval", &c.CommitInterval, time.Second, time.Millisecond, true},
-		{"RevokeTimeout", &c.RevokeTimeout, c.RebalanceTimeout / 2, time.Millisecond, member},
+		{"RevokeTimeout", &c.RevokeTimeout, max(time.Millisecond, c.RebalanceTimeout/2), time.Millisecond, member},
 		{"PrepareTimeout", &c.PrepareTimeout, 2 * time.Minute, time.Millisecond, member},
 		{"HandOver.After", &c.HandOver.After, handover.After, time.Millisecond, member},
 		{"HandOver.Grace", &c.HandOver.Grace, handover.Grace, time.Millisecond, member},
@@ -503,15 +490,17 @@ func (c *Config) checkDurations(member bool) (errs []error) {
 		if !d.applies {
 			continue
 		}
-		if *d.value = cmp.Or(*d.value, d.zero); *d.value < d.least {
-			errs = append(errs, fmt.Errorf("consumer: %s is %v; the minimum is %v", d.name, *d.value, d.least))
+		*d.value = cmp.Or(*d.value, d.zero)
+		if *d.value < d.least {
+			errs = append(errs, fmt.Errorf("consumer: %s is %v; the minimum is %v%s",
+				d.name, *d.value, d.least, suggest.Unit(*d.value)))
 		}
 	}
-	if c.HeartbeatInterval > 0 && c.SessionTimeout > 0 && c.HeartbeatInterval >= c.SessionTimeout {
+	if c.SessionTimeout >= time.Millisecond && c.HeartbeatInterval >= c.SessionTimeout {
 		errs = append(errs, fmt.Errorf("consumer: HeartbeatInterval %v must be shorter than SessionTimeout %v, "+
 			"ideally a third of it or less", c.HeartbeatInterval, c.SessionTimeout))
 	}
-	if wait := c.saramaConfig().Consumer.MaxWaitTime; c.StalledAfter > 0 && c.StalledAfter <= wait {
+	if wait := c.saramaConfig().Consumer.MaxWaitTime; c.StalledAfter >= time.Millisecond && c.StalledAfter <= wait {
 		errs = append(errs, fmt.Errorf("consumer: StalledAfter is %v; it must be longer than Consumer.MaxWaitTime, %v",
 			c.StalledAfter, wait))
 	}

@@ -41,7 +41,7 @@ func TestNewRefuses(t *testing.T) {
 		"commits":  {func(c *consumer.Config) { c.Commits = 9 }, []string{"Commits value 9"}},
 		"range":    {func(c *consumer.Config) { c.OutOfRange = 9 }, []string{"OutOfRange value 9"}},
 		"start": {func(c *consumer.Config) { c.Start = callbacks.Start{Offset: 7} },
-			[]string{"Start has an offset"}},
+			[]string{"set From to callbacks.From"}},
 		"offset": {func(c *consumer.Config) { c.Start = callbacks.Start{From: callbacks.FromOffset, Offset: -7} },
 			[]string{"Start: "}},
 		"then": {func(c *consumer.Config) { c.Failure.Then = 9 },

@@ -57,7 +57,7 @@ var (
 	// strategy that runs under its own protocol name.
 	ErrSticky = errors.New("consumer: Labels, Capacity and draining do not work with an assignor " +
 		"whose protocol name is \"sticky\", as Kafka's format for it has no room for them; " +
-		"use another one, such as sticky?cooperative")
+		"use another one, such as sticky?cooperative, or strategy.Cooperative(sticky.Assignor{}) in Go")
 	// ErrNotOwned is returned by a commit for a partition that the member does
 	// not own or has lost.
 	ErrNotOwned = callbacks.ErrNotOwned

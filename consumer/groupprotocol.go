@@ -145,7 +145,7 @@ func (c *Config) checkProtocol() error {
 		{c.HandOver.Grace != 0, "HandOver.Grace"},
 	} {
 		if f.set {
-			errs = append(errs, brokerAssignsError(f.name))
+			errs = append(errs, fmt.Errorf("%w; unset it, or use the classic protocol", brokerAssignsError(f.name)))
 		}
 	}
 	if c.Sarama != nil && !c.Sarama.Version.IsAtLeast(sarama.V4_0_0_0) {

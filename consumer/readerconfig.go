@@ -91,6 +91,7 @@ type ReaderConfig struct {
 // validate sets defaults and reports every invalid field. It returns the settings
 // that a reader shares with a group member.
 func (c *ReaderConfig) validate() (*Config, error) {
+	c.Brokers = trimBrokers(c.Brokers)
 	errs := checkBrokers("ReaderConfig", c.Brokers)
 	if len(c.Ranges) == 0 {
 		errs = append(errs, fmt.Errorf("consumer: %w: there is none; set ReaderConfig.Ranges", ErrRange))

@@ -92,7 +92,7 @@ func init() {
 		TestShownOnce, TestSlowPoll, TestStalledFetchResumesAfterABatch, TestStalledReadingIsBegunAnew,
 		TestStartTimeKeepsARecordWrittenMeanwhile, TestStopIsAfterTheRecordInWork, TestSubscribeConcurrently,
 		TestSubscribeRefused, TestTwoPolls, TestUnclean, TestWaitingRecordsAreNotProcessed, TestWild17CloseAtAnyTime,
-		TestWorkersNeedRun,
+		TestSpacesAroundBrokersAreIgnored, TestWorkersNeedRun,
 	}
 	oneProtocol = map[string][]func(*testing.T){
 		"It needs a client-side assignor.": {

@@ -64,6 +64,9 @@ func (c *Config) fromSarama() error {
 	if c.Sarama == nil {
 		return nil
 	}
+	if !c.dropIn && c.Sarama.Net.MaxOpenRequests == 0 && c.Sarama.MetricRegistry == nil {
+		return errors.New("consumer: Config.Sarama lacks Sarama's defaults; start from sarama.NewConfig()")
+	}
 	own := *c.Sarama
 	c.Sarama = &own
 	s, zero := c.Sarama, conn.SaramaDefaults()

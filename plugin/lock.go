@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/internal/lazy"
+	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -134,7 +135,7 @@ func (l *Lock) entry(name, path string) (*Locked, error) {
 	}
 	p, ok := l.Find(name)
 	if !ok {
-		return nil, notLocked(path)
+		return nil, l.notListed(name, path)
 	}
 	if _, err := p.sum(Platform()); err != nil {
 		return nil, err
@@ -145,6 +146,20 @@ func (l *Lock) entry(name, path string) (*Locked, error) {
 			ErrStart, p.Protocol, ProtocolVersion)
 	}
 	return &p, nil
+}
+
+// notListed returns the error for a name that the lock file at path lacks. It
+// suggests a listed name that is similar.
+func (l *Lock) notListed(name, path string) error {
+	names := make([]string, len(l.Plugins))
+	for i := range l.Plugins {
+		names[i] = l.Plugins[i].Name
+	}
+	meant := suggest.Nearest(strings.TrimPrefix(name, FilePrefix), names)
+	if meant == "" {
+		return notLocked(path)
+	}
+	return fmt.Errorf("%w; or did you mean %q?", notLocked(path), meant)
 }
 
 // compare returns an error unless the given SHA-256 matches the lock file's

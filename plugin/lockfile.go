@@ -59,6 +59,9 @@ func checkLockFile(path string, f *os.File) error {
 	if err != nil {
 		return err
 	}
+	if info.IsDir() {
+		return fmt.Errorf("%w; name the lock file in it, such as %s", notRegular(path), filepath.Join(path, DefaultLock))
+	}
 	if !info.Mode().IsRegular() {
 		return notRegular(path)
 	}

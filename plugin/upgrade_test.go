@@ -340,7 +340,7 @@ func TestAskedBeforeReload(t *testing.T) {
 // A specification's timeout parameter also extends the plugin's start timeout.
 func TestSpecTimeoutCoversStart(t *testing.T) {
 	cfg := quiet(t, folder(t))
-	cfg.StartTimeout = time.Nanosecond
+	cfg.StartTimeout = time.Millisecond
 	lockScript(t, cfg, "p", script{})
 	name := "slow" + strconv.FormatInt(time.Now().UnixNano(), 10) // a name can be registered only once
 	strategy.Register(name, Definition(cfg))

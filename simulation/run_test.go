@@ -27,6 +27,9 @@ func small() *Scenario {
 
 // Every assignor failure becomes a RunError that names the step.
 func TestFaults(t *testing.T) {
+	const noOwner = `: has no owner, although "member-1" subscribes ` +
+		`(assign it, or list it in Unassigned with a Reason); `
+	const withhold = " (withhold it, as strategy.Cooperative does)"
 	fourth := func(g *strategy.Group) bool { return len(g.Members) == 4 }
 	for _, c := range []struct {
 		name   string
@@ -44,16 +47,15 @@ func TestFaults(t *testing.T) {
 		}}, "spec: step 1 (join member-4): panic: too many\nmembers"},
 		{"nothing", broken{assign: func(g *strategy.Group) (strategy.Assignment, error) {
 			return strategy.Assignment{}, nil
-		}}, `spec: step 0 (start): invalid assignment (9 violations); complete: t-0: is not assigned, and not ` +
-			`listed in Unassigned; ` +
-			`complete: t-1: is not assigned, and not listed in Unassigned; complete: t-2: is not assigned, and ` +
-			`not listed in Unassigned; ` +
-			`complete: t-3: is not assigned, and not listed in Unassigned; complete: t-4: is not assigned, and ` +
-			`not listed in Unassigned; and 4 more`},
+		}}, `spec: step 0 (start): invalid assignment (9 violations); ` +
+			`complete: t-0` + noOwner + `complete: t-1` + noOwner + `complete: t-2` + noOwner +
+			`complete: t-3` + noOwner + `complete: t-4` + noOwner + `and 4 more`},
 		{"takes what is owned", broken{coop: true, assign: func(g *strategy.Group) (strategy.Assignment, error) {
 			return deal(g, false)
-		}}, `spec: step 1 (join member-4): invalid assignment (3 violations); owned: t-3, member "member-4": is still owned by "member-1"; ` +
-			`owned: t-4, member "member-1": is still owned by "member-2"; owned: t-5, member "member-2": is still owned by "member-3"`},
+		}}, `spec: step 1 (join member-4): invalid assignment (3 violations); ` +
+			`owned: t-3, member "member-4": is still owned by "member-1"` + withhold + `; ` +
+			`owned: t-4, member "member-1": is still owned by "member-2"` + withhold + `; ` +
+			`owned: t-5, member "member-2": is still owned by "member-3"` + withhold},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := Run(context.Background(), small(), "spec", c.broken)

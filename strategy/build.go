@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"fmt"
 	"math/bits"
 	"slices"
 )
@@ -8,12 +9,17 @@ import (
 // Assignment builds an [Assignment] from a list of owners. owner[i] is the
 // index of the member that gets partition number i, or negative if that
 // partition is unassigned. The caller must add unassigned partitions to
-// Unassigned, with their reasons.
+// Unassigned, with their reasons. Assignment panics if owner is shorter than
+// [Table.Len].
 //
 // If a member keeps exactly the partitions that it claims, the result reuses
 // the member's Owned list. A rebalance with few moves therefore copies little
 // data.
 func (t *Table) Assignment(owner []int32) Assignment {
+	if len(owner) < t.Len() {
+		panic(fmt.Sprintf("strategy: Table.Assignment: len(owner) is %d, but the group has %d partitions; "+
+			"start from Table.Unowned", len(owner), t.Len()))
+	}
 	members := t.Group.Members
 	drafts, changed := t.draft(owner)
 	lists, patches := t.newListWriter(owner, drafts), t.newPatcher(owner, drafts, changed)

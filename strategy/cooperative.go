@@ -24,9 +24,9 @@ import (
 //
 // Partitions that must move together are withheld together. By default, those
 // are the partitions of one number that go to one member; see [UnitsOf]. An
-// assignor that is already cooperative is returned unchanged.
+// assignor that is already cooperative is returned unchanged, and so is nil.
 func Cooperative(a Assignor) Assignor {
-	if ProtocolOf(a) == ProtocolCooperative {
+	if a == nil || ProtocolOf(a) == ProtocolCooperative {
 		return a
 	}
 	return cooperative{a}

@@ -82,10 +82,12 @@ func Register(name string, d Definition) {
 			"between them", name))
 	}
 	if _, ok := registered.definitions[name]; ok {
-		panic(fmt.Sprintf("strategy: Register: %q is registered already", name))
+		panic(fmt.Sprintf("strategy: Register: %q is registered already; choose another name, or register it once",
+			name))
 	}
 	if d.New == nil {
-		panic(fmt.Sprintf("strategy: Register: %q has no New", name))
+		panic(fmt.Sprintf("strategy: Register: %q has no New; set Definition.New to a function that creates the "+
+			"assignor", name))
 	}
 	seen := map[string]bool{cooperativeParameter.Name: true}
 	for _, p := range d.Parameters {

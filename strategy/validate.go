@@ -167,7 +167,7 @@ func (v *validator) members() {
 		id := g.Members[m].ID
 		list, ok := v.answer.Members[id]
 		if !ok {
-			v.report(RuleMember, id, "", -1, "has no entry")
+			v.report(RuleMember, id, "", -1, "has no entry in Members (add one, even if it is empty)")
 			continue
 		}
 		known++
@@ -208,8 +208,10 @@ func (v *validator) list(m int32, list []TopicPartitions) {
 			v.report(RuleTopic, id, tp.Topic, -1, "is not a topic of the group")
 			continue
 		}
-		if n <= at {
-			v.report(RuleOrder, id, tp.Topic, -1, "is out of order, after %s", t.Group.Topics[at].Name)
+		if n == at {
+			v.report(RuleOrder, id, tp.Topic, -1, "has two entries (merge them)")
+		} else if n < at {
+			v.report(RuleOrder, id, tp.Topic, -1, "is out of order, after %s (sort the list)", t.Group.Topics[at].Name)
 		}
 		step, at = n-at, n
 		if len(tp.Partitions) == 0 {
@@ -229,11 +231,11 @@ func (v *validator) partitions(m, topic int32, partitions []int32) {
 	last := int32(-1)
 	for _, p := range partitions {
 		if p < 0 || p >= count {
-			v.report(RulePartition, id, name, -1, "has no partition %d, only %d", p, count)
+			v.report(RulePartition, id, name, -1, "%s", noPartition(p, count))
 			continue
 		}
 		if p < last {
-			v.report(RuleOrder, id, name, p, "is out of order, after %d", last)
+			v.report(RuleOrder, id, name, p, "is out of order, after %d (sort the list)", last)
 		}
 		last = p
 		if o := v.owner[base+p]; o != NoOwner {
@@ -247,9 +249,21 @@ func (v *validator) partitions(m, topic int32, partitions []int32) {
 		} else if o == Disputed {
 			v.report(RuleOwned, id, name, p, "is claimed by two members of one generation")
 		} else {
-			v.report(RuleOwned, id, name, p, "is still owned by %q", t.Group.Members[t.Owner(int(base+p))].ID)
+			v.report(RuleOwned, id, name, p, "is still owned by %q (withhold it, as strategy.Cooperative does)",
+				t.Group.Members[t.Owner(int(base+p))].ID)
 		}
 	}
+}
+
+// noPartition says that a topic with count partitions lacks partition p.
+func noPartition(p, count int32) string {
+	switch count {
+	case 0:
+		return fmt.Sprintf("has no partition %d, nor any other", p)
+	case 1:
+		return fmt.Sprintf("has no partition %d, only 0", p)
+	}
+	return fmt.Sprintf("has no partition %d, only 0 to %d", p, count-1)
 }
 
 // unassigned checks Assignment.Unassigned.
@@ -263,7 +277,8 @@ func (v *validator) unassigned() {
 			continue
 		}
 		if u.Partition < 0 || u.Partition >= t.Group.Topics[n].Partitions {
-			v.report(RulePartition, "", u.Topic, -1, "has no partition %d, only %d, in Unassigned", u.Partition, t.Group.Topics[n].Partitions)
+			v.report(RulePartition, "", u.Topic, -1, "%s, in Unassigned",
+				noPartition(u.Partition, t.Group.Topics[n].Partitions))
 			continue
 		}
 		i := t.base[n] + u.Partition
@@ -276,6 +291,11 @@ func (v *validator) unassigned() {
 			continue
 		}
 		v.owner[i] = listedUnassigned
+		if u.Reason == "" {
+			v.report(RuleReason, "", u.Topic, u.Partition, "is in Unassigned without a Reason (choose from %v)",
+				Reasons())
+			continue
+		}
 		if problem := v.checkReason(u, n, i); problem != "" {
 			v.report(RuleReason, "", u.Topic, u.Partition, "%s: %s", u.Reason, problem)
 		}
@@ -310,7 +330,10 @@ func (v *validator) checkReason(u *Unassigned, topic, i int32) string {
 // subscriberCounts counts one topic's subscribers. The field "live" counts the
 // subscribers that are not draining. The field "empty" counts how many of those
 // have no partitions.
-type subscriberCounts struct{ subscribers, live, empty int }
+type subscriberCounts struct {
+	subscribers, live, empty int
+	first                    int32 // the first subscriber, if there is one
+}
 
 func (v *validator) subscriberCounts(topic int32) subscriberCounts {
 	if s, ok := v.topics[topic]; ok {
@@ -318,6 +341,9 @@ func (v *validator) subscriberCounts(topic int32) subscriberCounts {
 	}
 	var s subscriberCounts
 	for _, m := range v.table.Subscribers(int(topic)) {
+		if s.subscribers == 0 {
+			s.first = m
+		}
 		s.subscribers++
 		if !v.table.Group.Members[m].Draining {
 			s.live++
@@ -367,7 +393,8 @@ func (v *validator) complete() {
 		for p, o := range v.owner[t.base[n]:t.base[n+1]] {
 			if o == NoOwner && v.subscriberCounts(int32(n)).subscribers > 0 {
 				v.report(RuleComplete, "", t.Group.Topics[n].Name, int32(p),
-					"is not assigned, and not listed in Unassigned")
+					"has no owner, although %q subscribes (assign it, or list it in Unassigned with a Reason)",
+					t.Group.Members[v.subscriberCounts(int32(n)).first].ID)
 			}
 		}
 	}

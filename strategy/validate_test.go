@@ -36,28 +36,32 @@ func TestValidate(t *testing.T) {
 		{name: "right", members: right},
 		{name: "right, cooperative", members: right, protocol: ProtocolCooperative},
 		{name: "missing member", members: members{"b": {list("t", 0, 1, 2)}}, unassigned: []Unassigned{{Topic: "u", Reason: ReasonIneligible}},
-			want: `member: member "a": has no entry`},
+			want: `member: member "a": has no entry in Members (add one, even if it is empty)`},
 		{name: "unknown members", members: members{"a": right["a"], "b": right["b"], "z": nil, "y": nil},
 			want: `member: member "y": is not in the group; member: member "z": is not in the group`},
 		{name: "unknown topic", members: members{"a": {list("t", 0), list("u", 0), list("v", 0)}, "b": right["b"]},
 			want: `topic: v, member "a": is not a topic of the group`},
 		{name: "unknown partitions", members: members{"a": {list("t", 0, 3), list("u", -1, 0)}, "b": right["b"]},
-			want: `partition: t, member "a": has no partition 3, only 3; partition: u, member "a": has no partition -1, only 1`},
+			want: `partition: t, member "a": has no partition 3, only 0 to 2; ` +
+				`partition: u, member "a": has no partition -1, only 0`},
 		{name: "not subscribed", members: members{"a": {list("t", 0)}, "b": {list("t", 1, 2), list("u", 0)}},
 			want: `subscription: u, member "b": the member does not subscribe to it`},
 		{name: "twice", members: members{"a": {list("t", 0, 0, 1), list("u", 0)}, "b": right["b"]},
 			want: `once: t-0, member "a": is already assigned to "a"; once: t-1, member "b": is already ` +
 				`assigned to "a"`},
 		{name: "forgotten", members: members{"a": {list("t", 0)}, "b": {list("t", 2)}},
-			want: `complete: t-1: is not assigned, and not listed in Unassigned; complete: u-0: is not assigned, ` +
-				`and not listed in Unassigned`},
+			want: `complete: t-1: has no owner, although "a" subscribes ` +
+				`(assign it, or list it in Unassigned with a Reason); ` +
+				`complete: u-0: has no owner, although "a" subscribes ` +
+				`(assign it, or list it in Unassigned with a Reason)`},
 		{name: "disorder", members: members{"a": {list("u", 0), list("t", 0)}, "b": {list("t", 2, 1)}},
-			want: `order: t, member "a": is out of order, after u; order: t-1, member "b": is out of order, after 2`},
+			want: `order: t, member "a": is out of order, after u (sort the list); ` +
+				`order: t-1, member "b": is out of order, after 2 (sort the list)`},
 		{name: "topic without partitions", members: members{"a": {list("t", 0), list("u", 0)}, "b": {list("t", 1, 2), list("u")}},
 			want: `order: u, member "b": is listed without partitions; subscription: u, member "b": the member does not subscribe to it`},
 		{name: "owned elsewhere, eager", members: members{"a": {list("t", 0, 1), list("u", 0)}, "b": {list("t", 2)}}},
 		{name: "owned elsewhere, cooperative", members: members{"a": {list("t", 0, 1), list("u", 0)}, "b": {list("t", 2)}}, protocol: ProtocolCooperative,
-			want: `owned: t-1, member "a": is still owned by "b"`},
+			want: `owned: t-1, member "a": is still owned by "b" (withhold it, as strategy.Cooperative does)`},
 		{name: "withheld", members: members{"a": {list("t", 0), list("u", 0)}, "b": {list("t", 2)}}, protocol: ProtocolCooperative,
 			unassigned: []Unassigned{{Topic: "t", Partition: 1, Reason: ReasonWithheld}}},
 		{name: "withheld in an eager round", members: members{"a": {list("t", 0), list("u", 0)}, "b": {list("t", 2)}},
@@ -86,18 +90,22 @@ func TestValidate(t *testing.T) {
 			unassigned: []Unassigned{{Topic: "u", Reason: ReasonWithheld, With: &TopicPartition{Topic: "t"}}},
 			want:       `reason: u-0: withheld: its unit partner t-0 is not withheld from any owner`},
 		{name: "unknown topic first", members: members{"a": {list("s", 0), list("t", 0), list("u", 0, 1)}, "b": right["b"]},
-			want: `partition: u, member "a": has no partition 1, only 1; topic: s, member "a": is not a topic of the group`},
+			want: `partition: u, member "a": has no partition 1, only 0; ` +
+				`topic: s, member "a": is not a topic of the group`},
 		{name: "a topic twice", members: members{"a": {list("t", 0), list("t", 1), list("u", 0)}, "b": {list("t", 2)}},
-			want: `order: t, member "a": is out of order, after t`},
+			want: `order: t, member "a": has two entries (merge them)`},
 		{name: "left out of range", members: right, unassigned: []Unassigned{{Topic: "t", Partition: 3, Reason: ReasonLimit}, {Topic: "t", Partition: -1, Reason: ReasonLimit}, {Topic: "t", Reason: ReasonLimit}},
-			want: `partition: t: has no partition -1, only 3, in Unassigned; partition: t: has no partition 3, only 3, in Unassigned; reason: t-0, member "a": is assigned, and in Unassigned as well`},
+			want: `partition: t: has no partition -1, only 0 to 2, in Unassigned; ` +
+				`partition: t: has no partition 3, only 0 to 2, in Unassigned; ` +
+				`reason: t-0, member "a": is assigned, and in Unassigned as well`},
 		{name: "assigned and not", members: right, unassigned: []Unassigned{{Topic: "t", Partition: 2, Reason: ReasonIneligible}},
 			want: `reason: t-2, member "b": is assigned, and in Unassigned as well`},
 		{name: "left out twice", members: members{"a": right["a"], "b": {list("t", 1)}},
 			unassigned: []Unassigned{{Topic: "t", Partition: 2, Reason: ReasonIneligible}, {Topic: "t", Partition: 2, Reason: ReasonLimit}},
 			want:       `once: t-2: is in Unassigned twice`},
 		{name: "left out of nowhere", members: right, unassigned: []Unassigned{{Topic: "v", Reason: ReasonLimit}, {Topic: "t", Partition: 9, Reason: ReasonLimit}},
-			want: `partition: t: has no partition 9, only 3, in Unassigned; topic: v: is not a topic of the group, in Unassigned`},
+			want: `partition: t: has no partition 9, only 0 to 2, in Unassigned; ` +
+				`topic: v: is not a topic of the group, in Unassigned`},
 		{name: "limit", members: members{"a": {list("t", 0), list("u", 0)}, "b": {list("t", 1)}}, unassigned: []Unassigned{{Topic: "t", Partition: 2, Reason: ReasonLimit}}},
 		{name: "limit, and a member with nothing", members: members{"a": {list("t", 0), list("u", 0)}, "b": nil},
 			unassigned: []Unassigned{{Topic: "t", Partition: 1, Reason: ReasonLimit}, {Topic: "t", Partition: 2, Reason: ReasonLimit}},

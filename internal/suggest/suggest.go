@@ -1,4 +1,5 @@
-// Package suggest finds the closest valid name for a misspelled one.
+// Package suggest guesses what was meant by a misspelled name, or by a duration
+// without a unit.
 package suggest
 
 // Nearest returns the name with the smallest edit distance from the written

@@ -74,7 +74,7 @@ func TestBroken(t *testing.T) {
 		{name: "cannot be made", rule: "name", says: "nil", make: func() strategy.Assignor { return nil }},
 		{name: "order of a map", rule: "deterministic", says: "asked again", make: func() strategy.Assignor { return &turning{} }},
 		{name: "order of members", rule: "deterministic", says: "in reverse", make: always(assignorFunc(memberOrder))},
-		{name: "drops a partition", rule: "valid", says: "is not assigned", make: spoiled(func(g *strategy.Group,
+		{name: "drops a partition", rule: "valid", says: "has no owner", make: spoiled(func(g *strategy.Group,
 			a *strategy.Assignment) {
 			if id, list := some(g, a); id != "" && len(list[0].Partitions) > 1 {
 				list[0].Partitions = list[0].Partitions[1:]

@@ -25,7 +25,7 @@ func NewSubscription(names, match, exclude []string) (*Subscription, error) {
 			errors.New("consumer: nothing to read: no topics (Config.Topics) and no pattern (Config.Pattern)"))
 	}
 	for _, name := range s.Names {
-		errs = append(errs, CheckName(name))
+		errs = append(errs, checkSubscribed(name))
 	}
 	var err error
 	s.pattern, err = compilePattern(match, exclude)
@@ -46,6 +46,19 @@ func CheckName(name string) error {
 			"consumer: invalid topic name %q: use at most 249 letters, digits, dots, dashes and underscores", name)
 	}
 	return nil
+}
+
+// checkSubscribed is [CheckName], with advice for a name that stands for several
+// topics.
+func checkSubscribed(name string) error {
+	err := CheckName(name)
+	switch {
+	case strings.ContainsAny(name, "*^$|[("):
+		return fmt.Errorf("%w; a regular expression belongs in Pattern.Match", err)
+	case strings.Contains(name, ","):
+		return fmt.Errorf("%w; give each topic its own element", err)
+	}
+	return err
 }
 
 type pattern struct {
@@ -149,6 +162,8 @@ func compileAnchored(e string) (*regexp.Regexp, error) {
 	hint := ""
 	if s.Code == syntax.ErrInvalidPerlOp {
 		hint = "; RE2 has no lookahead or lookbehind, so use Exclude"
+	} else if strings.HasPrefix(e, "*") {
+		hint = "; write .* for any text"
 	}
 	return nil, fmt.Errorf("is %q, an invalid regular expression%s: %s%s", e, where, s.Code, hint)
 }

@@ -1,0 +1,43 @@
+package plugin
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Each first mistake with a catalog gets an error with its remedy.
+func TestFirstMistakes(t *testing.T) {
+	dir := t.TempDir()
+	lock := &Lock{}
+	lock.Add(Locked{
+		Name: "team", Version: "1.0.0", Protocol: ProtocolVersion, Assignor: "team", Rebalance: "eager",
+		SHA256: map[string]string{Platform(): strings.Repeat("0", 64)},
+	})
+	path := filepath.Join(dir, DefaultLock)
+	err := lock.Write(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		cfg        Config
+		load, want string
+	}{
+		"folder as the lock": {Config{Lock: dir}, "team", "name the lock file in it, such as " + path},
+		"file name":          {Config{Lock: path}, "assignor-team", `did you mean "team"?`},
+		"typo":               {Config{Lock: path}, "taem", `did you mean "team"?`},
+		"timeout without a unit": {
+			Config{Lock: path, CallTimeout: 5}, "team", "CallTimeout is 5ns; write a unit, as in 5 * time.Second",
+		},
+	} {
+		catalog, err := Open(c.cfg)
+		if err == nil {
+			_, err = catalog.Load(c.load)
+			_ = catalog.Close()
+		}
+		if !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: error = %v, want it to contain %q", name, err, c.want)
+		}
+	}
+}
