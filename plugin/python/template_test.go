@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -55,9 +56,38 @@ func TestTemplate(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer a.Close()
-	if a.Name() != "little-one" {
-		t.Errorf("its name is %q", a.Name())
+	if a.Name() != "cooperative-little-one" || a.Protocol() != strategy.ProtocolCooperative {
+		t.Errorf("Name, Protocol = %q, %v, want cooperative-little-one, cooperative", a.Name(), a.Protocol())
 	}
+	checkJoin(t, a)
 	strategytest.Options{Patience: time.Minute}.Run(t,
 		func() strategy.Assignor { return pythontest.Shared{Assignor: a} })
+}
+
+// checkJoin checks that a fourth member takes one partition from each of three,
+// and that the first round names it, as a hand-over needs.
+func checkJoin(t *testing.T, a strategy.Assignor) {
+	t.Helper()
+	g := &strategy.Group{Generation: 2, Topics: []strategy.Topic{{Name: "orders", Partitions: 12}}}
+	for i, id := range []string{"a", "b", "c"} {
+		p := int32(4 * i)
+		g.Members = append(g.Members, strategy.Member{
+			ID: id, Topics: []string{"orders"}, Generation: 1,
+			Owned: []strategy.TopicPartitions{{Topic: "orders", Partitions: []int32{p, p + 1, p + 2, p + 3}}},
+		})
+	}
+	g.Members = append(g.Members, strategy.Member{ID: "d", Topics: []string{"orders"}})
+	got, err := a.Assign(t.Context(), g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want []strategy.Unassigned
+	for _, p := range []int32{3, 7, 11} {
+		want = append(want, strategy.Unassigned{
+			Topic: "orders", Partition: p, Reason: strategy.ReasonWithheld, For: "d",
+		})
+	}
+	if !slices.Equal(got.Unassigned, want) {
+		t.Errorf("Unassigned = %v, want %v", got.Unassigned, want)
+	}
 }

@@ -9,8 +9,8 @@ The assignor is an object with these attributes and methods:
 
     name                  The assignor's name in the Kafka protocol. It must never change.
     version               Optional. The plugin's version, for display. Defaults to "0.0.0".
-    cooperative           Optional. True if assign withholds partitions that other members still own.
-                          Defaults to False, which selects the eager protocol.
+    cooperative           Optional. True selects the cooperative protocol. If assign moves a partition that another
+                          member still owns, serve then withholds it for a round. Defaults to False, which is eager.
     assign(group)         Returns the assignment, as {member_id: {topic: [partition, ...]}} or as an Answer.
     user_data(topics)     Optional. Returns bytes to send when a member joins.
     on_assignment(given)  Optional. Receives a member's Assignment.

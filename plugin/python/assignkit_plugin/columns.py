@@ -112,19 +112,38 @@ def _runs(counts, values: list) -> list[list]:
     return out
 
 
-def response(g: Group, answer: Answer | dict[str, Partitions]) -> pb.AssignResponse:
-    """Encodes an assignment. Raises ValueError if it cannot be encoded; the host validates everything else."""
+def response(g: Group, answer: Answer | dict[str, Partitions], cooperative: bool = False) -> pb.AssignResponse:
+    """Encodes an assignment. Raises ValueError if it cannot be encoded; the host validates everything else.
+
+    If cooperative is true, partitions that another member still owns are withheld for a round.
+    """
     if not isinstance(answer, Answer):
         answer = Answer(answer)
     writer = _Writer(g)
     out = pb.AssignResponse(stopped=answer.stopped)
-    out.owners.extend(writer.owners(answer.members))
-    for number, reason in writer.unassigned(answer.unassigned):
+    owners = writer.owners(answer.members)
+    withheld = _withhold(g, owners) if cooperative else {}
+    out.owners.extend(owners)
+    for number, reason in sorted(writer.unassigned(answer.unassigned) + [(i, "withheld") for i in withheld]):
         out.unassigned.partitions.append(number)
         out.unassigned.reasons.append(1 + REASONS.index(reason))
+        if withheld:
+            out.unassigned.for_members.append(withheld.get(number, 0))
     for member, data in answer.user_data.items():
         out.user_data[writer.member(member)] = data
     return out
+
+
+def _withhold(g: Group, owners: list[int]) -> dict[int, int]:
+    """Clears the entries of owners whose partitions another member still owns, and returns them by index."""
+    best = g._best_claims()
+    claims = [claim for t in g.topics for claim in best[t.name]]
+    withheld = {}
+    for i, claim in enumerate(claims):
+        if owners[i] and claim is not None and claim[1] != g.members[owners[i] - 1].id:
+            withheld[i] = owners[i]
+            owners[i] = 0
+    return withheld
 
 
 class _Writer:

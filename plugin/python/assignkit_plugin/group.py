@@ -74,6 +74,14 @@ class Group:
         If several members claim a partition, the highest generation wins. Within a generation, a member that
         subscribes to the topic wins. If there is still a tie, nobody wins.
         """
+        claims = self._best_claims()
+        return {topic: [c[1] if c and c[0][1] else None for c in row] for topic, row in claims.items()}
+
+    def _best_claims(self) -> dict[str, list]:
+        """Returns, by topic and partition, ((generation, subscribed), member id), or None if nobody claims it.
+
+        The member id is None after a tie.
+        """
         best: dict[str, list] = {t.name: [None] * t.partitions for t in self.topics}
         for m in self.members:
             subscribed = set(m.topics)
@@ -87,7 +95,7 @@ class Group:
                         row[p] = (rank, m.id)
                     elif rank == row[p][0] and row[p][1] != m.id:
                         row[p] = (rank, None)
-        return {topic: [c[1] if c and c[0][1] else None for c in row] for topic, row in best.items()}
+        return best
 
 
 @dataclass

@@ -91,7 +91,7 @@ class Service:
 
     def assign(self, request: pb.AssignRequest) -> pb.AssignResponse:
         group = columns.group(request)
-        return columns.response(group, self._assign(group))
+        return columns.response(group, self._assign(group), self.cooperative)
 
     def constraints(self, request: pb.ConstraintsRequest) -> pb.ConstraintsResponse:
         if self._constraints is None:

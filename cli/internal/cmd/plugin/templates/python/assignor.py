@@ -1,26 +1,81 @@
-"""Decides who reads what."""
+"""Decides which member of a consumer group reads which partition."""
 
-from assignkit_plugin import Group
+from collections import Counter
+
+from assignkit_plugin import Group, Member
+
+
+def choose(readers: list[Member], owner: Member | None, counts: Counter[str]) -> Member:
+    """Returns the member that should read a partition.
+
+    This policy evens out the partitions by capacity. It is sticky: a partition
+    stays with its owner unless another member has a lower load. Replace it with
+    your own. counts has each member's other partitions, by member id.
+    """
+
+    def load(member: Member) -> float:
+        return (counts[member.id] + 1) / member.capacity
+
+    least = min(readers, key=load)
+    if owner is not None and load(owner) <= load(least):
+        return owner
+    return least
 
 
 class Assignor:
-    """Gives each partition to the member with the fewest so far, of those that read its topic. It is a beginning: have it decide as you wish.
+    """Calls choose for each partition, until it changes nothing.
 
-    All members of a group have to agree, so an answer depends on the group alone: not on time, chance, the order of a set, or calls before.
+    Any member may be the leader, so the result must depend only on the group.
+    Do not use the time, random numbers, the order of a set, or earlier calls.
     """
 
-    name = "{{.Name}}"  # what members of a group agree on: who answers in another way needs another name
-    version = "0.1.0"  # what the lock file shows: raise it with each release
+    # Members must agree on the name, so renaming it in a running group takes
+    # two deploys.
+    name = "cooperative-{{.Name}}"
+    version = "0.1.0"  # appears in the lock file; raise it with each release
+    cooperative = True  # a rebalance stops only the partitions that move
+    # Previews judge this assignor by its partition counts. Remove this line if
+    # your policy has another aim.
+    balances_partitions = True
 
     def assign(self, group: Group) -> dict[str, dict[str, list[int]]]:
-        plan: dict[str, dict[str, list[int]]] = {m.id: {} for m in group.members}
-        counts = {m.id: 0 for m in group.members}
-        subscribers = group.subscribers()
-        for topic in group.topics:
-            # A member that drains is about to leave, and gets only what no other may have.
-            readers = [m for m in subscribers[topic.name] if not m.draining] or subscribers[topic.name]
-            for partition in range(topic.partitions if readers else 0):
-                least = min(readers, key=lambda m: counts[m.id]).id  # of equals the first
-                plan[least].setdefault(topic.name, []).append(partition)
-                counts[least] += 1
-        return plan
+        # A draining member gets only the topics that no other member reads.
+        readers = {
+            topic: [m for m in members if not m.draining] or members for topic, members in group.subscribers().items()
+        }
+        owners: dict[tuple[str, int], Member] = {}
+        counts: Counter[str] = Counter()
+        unowned = []
+        owned = []
+        for topic, keepers in group.keepers().items():
+            by_id = {m.id: m for m in readers[topic]}
+            for partition, keeper in enumerate(keepers):
+                if keeper is not None and keeper in by_id:
+                    owners[topic, partition] = by_id[keeper]
+                    counts[keeper] += 1
+                    owned.append((counts[keeper], topic, partition))
+                elif by_id:
+                    unowned.append((topic, partition))
+
+        def settle(partitions: list[tuple[str, int]]) -> None:
+            for _ in range(10):  # in case choose keeps changing its choices
+                before = dict(owners)
+                for topic, partition in partitions:
+                    owner = owners.get((topic, partition))
+                    if owner is not None:
+                        counts[owner.id] -= 1
+                    owner = choose(readers[topic], owner, counts)
+                    owners[topic, partition] = owner
+                    counts[owner.id] += 1
+                if owners == before:
+                    return
+
+        # For the fewest moves, place the unowned partitions first, and then let
+        # the members with the most partitions give some up.
+        settle(unowned)
+        settle(unowned + [(topic, partition) for _, topic, partition in sorted(owned, reverse=True)])
+
+        assignment: dict[str, dict[str, list[int]]] = {m.id: {} for m in group.members}
+        for topic, partition in sorted(owners):
+            assignment[owners[topic, partition].id].setdefault(topic, []).append(partition)
+        return assignment
