@@ -27,12 +27,15 @@ func TestSetStart(t *testing.T) {
 		{"offset 0", order(2), callbacks.Start{From: callbacks.FromOffset}, ""},
 		{"timestamp", order(2), callbacks.Start{From: callbacks.FromTimestamp, Time: noon}, ""},
 		{"not added", order(3), callbacks.Start{}, "set the start of orders-3: not the member's partition"},
-		{"negative", order(1), callbacks.Start{From: callbacks.FromOffset, Offset: -1}, "set the start of orders-1: offset -1 is negative; " +
-			"for an end of the log, use FromLatest or FromEarliest"},
-		{"kind forgotten", order(1), callbacks.Start{Offset: 9}, "set the start of orders-1: offset 9 is set, but the start is from committed; " +
-			"set From to callbacks.FromOffset"},
-		{"kind forgotten, time", order(1), callbacks.Start{From: callbacks.FromOffset, Time: noon}, "set the start of orders-1: a time is set, but the start is from offset; " +
-			"set From to callbacks.FromTimestamp"},
+		{"negative", order(1), callbacks.Start{From: callbacks.FromOffset, Offset: -1},
+			"set the start of orders-1: offset -1 is negative; " +
+				"for an end of the log, use FromLatest or FromEarliest"},
+		{"kind forgotten", order(1), callbacks.Start{Offset: 9},
+			"set the start of orders-1: offset 9 is set, but the start is from committed; " +
+				"set From to callbacks.FromOffset"},
+		{"kind forgotten, time", order(1), callbacks.Start{From: callbacks.FromOffset, Time: noon},
+			"set the start of orders-1: a time is set, but the start is from offset; " +
+				"set From to callbacks.FromTimestamp"},
 		{"no time", order(1), callbacks.Start{From: callbacks.FromTimestamp}, "set the start of orders-1: the start is from a timestamp, but no time is set"},
 		{"no kind", order(1), callbacks.Start{From: 9}, "set the start of orders-1: invalid Start.From value From(9)"},
 	} {

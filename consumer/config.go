@@ -411,7 +411,7 @@ func (c *Config) checkAssignors() error {
 		case a == nil:
 			errs = append(errs, fmt.Errorf("consumer: Assignors[%d] is nil; check the error of what created it", i))
 		case a.Name() == "":
-			errs = append(errs, fmt.Errorf("consumer: Assignors[%d] has no name; return a name from its Name method", i))
+			errs = append(errs, fmt.Errorf("consumer: Assignors[%d] has no name; return one from its Name method", i))
 		case seen[a.Name()]:
 			errs = append(errs, fmt.Errorf("consumer: two assignors have the name %q; remove or rename one", a.Name()))
 		default:
@@ -424,7 +424,7 @@ func (c *Config) checkAssignors() error {
 		errs = append(errs, fmt.Errorf("%w; nor do they with a Sarama strategy under its own name", ErrSticky))
 	}
 	if len(c.Assignors) == 0 {
-		errs = append(errs, errors.New("consumer: Assignors is empty; list an assignor, or leave it nil for the default"))
+		errs = append(errs, errors.New("consumer: Assignors is empty; list one, or leave it nil for the default"))
 	}
 	return errors.Join(errs...)
 }

@@ -61,11 +61,12 @@ func TestFirstMistakes(t *testing.T) {
 			startAt(callbacks.Start{From: callbacks.FromOffset, Offset: sarama.OffsetNewest}), "use FromLatest",
 		},
 		"Sarama's config as a literal": {
-			func(c *consumer.Config) { c.Sarama = &sarama.Config{ClientID: "billing"} }, "start from sarama.NewConfig()",
+			func(c *consumer.Config) { c.Sarama = &sarama.Config{ClientID: "billing"} },
+			"start from sarama.NewConfig()",
 		},
-		"no assignors":         {assignors([]strategy.Assignor{}...), "list an assignor, or leave it nil"},
+		"no assignors":         {assignors([]strategy.Assignor{}...), "list one, or leave it nil"},
 		"wrapped nil assignor": {assignors(strategy.Cooperative(nil)), "Assignors[0] is nil"},
-		"unnamed assignor":     {assignors(unnamedAssignor{}), "return a name from its Name method"},
+		"unnamed assignor":     {assignors(unnamedAssignor{}), "return one from its Name method"},
 		"one assignor twice":   {assignors(sticky.Assignor{}, sticky.Assignor{}), "remove or rename one"},
 		"capacity with eager sticky": {
 			func(c *consumer.Config) { c.Assignors, c.Capacity = []strategy.Assignor{sticky.Assignor{}}, 2 },

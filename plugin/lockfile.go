@@ -60,7 +60,8 @@ func checkLockFile(path string, f *os.File) error {
 		return err
 	}
 	if info.IsDir() {
-		return fmt.Errorf("%w; name the lock file in it, such as %s", notRegular(path), filepath.Join(path, DefaultLock))
+		return fmt.Errorf("%w; name the lock file in it, such as %s", notRegular(path),
+			filepath.Join(path, DefaultLock))
 	}
 	if !info.Mode().IsRegular() {
 		return notRegular(path)

@@ -27,7 +27,7 @@ func small() *Scenario {
 
 // Every assignor failure becomes a RunError that names the step.
 func TestFaults(t *testing.T) {
-	const noOwner = `: has no owner, although "member-1" subscribes ` +
+	const noOwner = `: has no owner, but "member-1" subscribes ` +
 		`(assign it, or list it in Unassigned with a Reason); `
 	const withhold = " (withhold it, as strategy.Cooperative does)"
 	fourth := func(g *strategy.Group) bool { return len(g.Members) == 4 }

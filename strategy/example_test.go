@@ -81,8 +81,8 @@ func ExampleValidate() {
 		}
 	}
 	// Output:
-	// complete: orders-1: has no owner, although "billing-1" subscribes (assign it, or list it in Unassigned with a Reason)
-	// complete: orders-2: has no owner, although "billing-1" subscribes (assign it, or list it in Unassigned with a Reason)
+	// complete: orders-1: has no owner, but "billing-1" subscribes (assign it, or list it in Unassigned with a Reason)
+	// complete: orders-2: has no owner, but "billing-1" subscribes (assign it, or list it in Unassigned with a Reason)
 	// member: member "billing-2": has no entry in Members (add one, even if it is empty)
 	// member: member "billing-3": is not in the group
 	// partition: orders, member "billing-1": has no partition 3, only 0 to 2

@@ -45,7 +45,7 @@ func TestFirstMistakes(t *testing.T) {
 	}{
 		"NoOwner": {
 			validate(table.Assignment([]int32{0, strategy.NoOwner})),
-			`orders-1: has no owner, although "a" subscribes (assign it, or list it in Unassigned with a Reason)`,
+			`orders-1: has no owner, but "a" subscribes (assign it, or list it in Unassigned with a Reason)`,
 		},
 		"no reason": {validate(noReason), "orders-1: is in Unassigned without a Reason (choose from [draining"},
 		"idle member left out": {

@@ -393,7 +393,7 @@ func (v *validator) complete() {
 		for p, o := range v.owner[t.base[n]:t.base[n+1]] {
 			if o == NoOwner && v.subscriberCounts(int32(n)).subscribers > 0 {
 				v.report(RuleComplete, "", t.Group.Topics[n].Name, int32(p),
-					"has no owner, although %q subscribes (assign it, or list it in Unassigned with a Reason)",
+					"has no owner, but %q subscribes (assign it, or list it in Unassigned with a Reason)",
 					t.Group.Members[v.subscriberCounts(int32(n)).first].ID)
 			}
 		}

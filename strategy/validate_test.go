@@ -50,9 +50,9 @@ func TestValidate(t *testing.T) {
 			want: `once: t-0, member "a": is already assigned to "a"; once: t-1, member "b": is already ` +
 				`assigned to "a"`},
 		{name: "forgotten", members: members{"a": {list("t", 0)}, "b": {list("t", 2)}},
-			want: `complete: t-1: has no owner, although "a" subscribes ` +
+			want: `complete: t-1: has no owner, but "a" subscribes ` +
 				`(assign it, or list it in Unassigned with a Reason); ` +
-				`complete: u-0: has no owner, although "a" subscribes ` +
+				`complete: u-0: has no owner, but "a" subscribes ` +
 				`(assign it, or list it in Unassigned with a Reason)`},
 		{name: "disorder", members: members{"a": {list("u", 0), list("t", 0)}, "b": {list("t", 2, 1)}},
 			want: `order: t, member "a": is out of order, after u (sort the list); ` +
