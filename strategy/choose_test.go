@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -89,7 +90,7 @@ func drawOwned(r *rand.Rand, equalSubscriptions bool) *strategy.Group {
 			}
 		}
 		for p := range topic.Partitions {
-			topic.Racks = append(topic.Racks, []string{fmt.Sprint(r.IntN(3))})
+			topic.Racks = append(topic.Racks, []string{strconv.Itoa(r.IntN(3))})
 			if r.IntN(6) > 0 {
 				m := &g.Members[r.IntN(owners)]
 				m.Owned = append(m.Owned, strategy.TopicPartitions{Topic: name, Partitions: []int32{p}})
@@ -99,7 +100,7 @@ func drawOwned(r *rand.Rand, equalSubscriptions bool) *strategy.Group {
 	}
 	for m := range g.Members {
 		g.Members[m].ID = fmt.Sprint("m", m)
-		g.Members[m].Rack = fmt.Sprint(r.IntN(3))
+		g.Members[m].Rack = strconv.Itoa(r.IntN(3))
 		g.Members[m].Labels = map[string]string{"topic": []string{"a", "b"}[r.IntN(2)]}
 	}
 	return g

@@ -18,7 +18,9 @@ func BenchmarkPerTopic(b *testing.B) {
 	var cases []Case
 	for _, topics := range []int{10, 100, 500} {
 		for _, subscriptions := range []bench.Subscriptions{bench.Equal, bench.Half} {
-			shape := bench.Shape{Topics: topics, Partitions: 10_000 / topics, Members: 200, Subscriptions: subscriptions}
+			shape := bench.Shape{
+				Topics: topics, Partitions: 10_000 / topics, Members: 200, Subscriptions: subscriptions,
+			}
 			cases = append(cases, each(shape, "fresh", "join", "leave")...)
 		}
 	}

@@ -49,8 +49,8 @@ events: [{join: {id: w, labels: {topic: a}}}]`
 	if err != nil {
 		t.Fatal(err)
 	}
-	last := &r.Steps[1]
-	got := []int{last.Assignment.Count("w"), last.Assignment.Count("z"), last.Metrics.Voluntary, last.Metrics.Unassigned}
+	a, m := &r.Steps[1].Assignment, &r.Steps[1].Metrics
+	got := []int{a.Count("w"), a.Count("z"), m.Voluntary, m.Unassigned}
 	if want := []int{4, 3, 4, 2}; !slices.Equal(got, want) {
 		t.Errorf("partitions of w and of z, moves, unassigned = %v, want %v", got, want)
 	}

@@ -125,7 +125,8 @@ func TestRulesPerTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	for more, moves := range map[string]int{
-		"": 4, "capacity: \"member.id == 'gold' ? 3 : 1\"": 4, "eligible: member.id == 'gold' || partition.topic == 'zz'": 2,
+		"": 4, "capacity: \"member.id == 'gold' ? 3 : 1\"": 4,
+		"eligible: member.id == 'gold' || partition.topic == 'zz'": 2,
 	} {
 		by := ruled(t, "options: {per_topic: true}\n"+more)
 		answer, err := by.Assign(t.Context(), g)

@@ -72,7 +72,8 @@ func TestPerTopicAgainstBruteForce(t *testing.T) {
 		got := perTopicCost(table, table.Owners(&answer))
 		want := bestPerTopicCost(table, c, table.Unowned(), 0)
 		if !slices.Equal(got, want) || answer.Stopped != "" {
-			t.Fatalf("misplaced, squares of topics, of totals, moves = %v (stopped: %q), want %v", got, answer.Stopped, want)
+			t.Fatalf("misplaced, squares of topics, of totals, moves = %v (stopped: %q), want %v",
+				got, answer.Stopped, want)
 		}
 		if len(answer.Unassigned) == 0 { // settle waits for every partition
 			_, rounds, _ := settle(t, strategy.Cooperative(a), g)

@@ -75,7 +75,9 @@ func (s *solver) placeInOrder(p *pool, counts, owner []int32) {
 func (s *solver) placeByRack(p *pool, counts, owner []int32) (balance.Stage, error) {
 	all := s.problem
 	members := slices.DeleteFunc(slices.Clone(p.Members), func(m int32) bool { return counts[m] == 0 })
-	alone := &balance.Problem{Partitions: []int32{int32(len(p.Partitions))}, Members: len(members), RackStart: []int32{0}}
+	alone := &balance.Problem{
+		Partitions: []int32{int32(len(p.Partitions))}, Members: len(members), RackStart: []int32{0},
+	}
 	for _, m := range members {
 		alone.Capacity = append(alone.Capacity, counts[m])
 		alone.MemberRack = append(alone.MemberRack, all.MemberRack[m])

@@ -22,7 +22,8 @@ func ExplainPerTopic(e *strategy.Explanation) bool {
 		if c.Effect == "" || !makesTopicLessEven(holder, c) {
 			continue
 		}
-		if c.Member == e.Before || e.Fate != strategy.FateMoved && outranked == nil && c.Effect != strategy.EffectWorse {
+		isRival := e.Fate != strategy.FateMoved && c.Effect != strategy.EffectWorse
+		if c.Member == e.Before || isRival && outranked == nil {
 			outranked = c
 		}
 		c.Effect = strategy.EffectWorse
@@ -33,7 +34,8 @@ func ExplainPerTopic(e *strategy.Explanation) bool {
 		return false
 	}
 	isAsGood := func(c strategy.Candidate) bool { return c.Effect != "" && c.Effect != strategy.EffectWorse }
-	if outranked.Member != e.Before && e.Decided != strategy.ObjectiveUnknown && slices.ContainsFunc(e.Members, isAsGood) {
+	explained := e.Decided != strategy.ObjectiveUnknown && slices.ContainsFunc(e.Members, isAsGood)
+	if explained && outranked.Member != e.Before {
 		return false
 	}
 	e.Decided = strategy.ObjectiveSpread
