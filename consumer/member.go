@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -119,16 +120,26 @@ func (m *member) wireTopics() {
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
 		Changed: m.loop.TopicsChanged, RefreshedForJoin: m.loop.TopicsRefreshed, Events: m.topicEvents(),
 		Refreshed: func(ctx context.Context) { m.starts.Refresh(ctx) },
+		BrokerWatches: func() (names, pattern bool) {
+			status := m.loop.Status()
+			return status.ByBroker, status.ByRegex
+		},
 	})
 	m.starts = starts.New(starts.Options{
 		Start: m.cfg.Start, Manual: m.cfg.Commits == CommitManual && !m.transactional(),
-		NoGuessing: m.cfg.dropIn, ReaderFindsEnd: m.cfg.dropIn,
+		NoGuessing: m.cfg.dropIn, ReaderFindsEnd: m.cfg.dropIn, LeaderShares: m.cfg.hasHints(),
 		Sarama: m.conf, Topics: m.topics, Group: m.client, Log: m.log, Commit: m.loop.CommitStarts,
 		Names: partition.Ranges, Guard: &m.commitGuard, Transactional: m.transactional(),
 		Failed:  func(failed map[strategy.TopicPartition]error) { m.committer.ReportFailures(failed) },
 		Waiting: func() bool { return m.loop.Status().Deferring },
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
 	})
+}
+
+// hasHints reports whether a leader can send the member more than its partitions.
+func (c *Config) hasHints() bool {
+	isSticky := func(a strategy.Assignor) bool { return a.Name() == protocol.StickyName }
+	return c.GroupProtocol != GroupProtocolConsumer && !slices.ContainsFunc(c.Assignors, isSticky)
 }
 
 func (m *member) wirePlanner() {

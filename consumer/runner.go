@@ -243,7 +243,7 @@ func (r *runner) observeFetch(report fetch.Report) {
 	case fetch.Throttled:
 		r.observe(Throttled(e))
 	case fetch.LeaderMoved:
-		r.observe(LeaderMoved(e))
+		r.observeRepeated("leader moved", LeaderMoved(e))
 	case fetch.BrokerTrouble:
 		r.notify(BrokerTrouble(e))
 	case fetch.Trouble:
@@ -253,12 +253,17 @@ func (r *runner) observeFetch(report fetch.Report) {
 		if errors.Is(e.Err, fetch.ErrUnauthorized) {
 			e.Err = ErrTopicUnauthorized
 		}
-		r.observe(ReadTrouble(e))
+		r.observeTrouble(e.Partition, e.Err)
 	}
 }
 
+// observeTrouble limits the log, as one cause may trouble thousands of partitions.
 func (r *runner) observeTrouble(p strategy.TopicPartition, err error) {
-	r.observe(ReadTrouble{Partition: p, Err: err})
+	key := "read trouble"
+	if err == nil {
+		key = "read recovery"
+	}
+	r.observeRepeated(key, ReadTrouble{Partition: p, Err: err})
 }
 
 func (r *runner) topicEvents() topics.Events {

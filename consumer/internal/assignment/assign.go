@@ -239,7 +239,7 @@ func (m *Manager) noteDeleted(generation int32, parts []strategy.TopicPartition,
 // on the event loop. The parameter previous is the member's generation before
 // this assignment.
 func (m *Manager) Received(assigned []strategy.TopicPartition, previous, generation int32) {
-	if len(m.opts.Table.Owned()) > len(strategy.ByTopic(assigned)) {
+	if len(m.opts.Table.Owned()) > len(strategy.ByTopic(assigned)) && !m.opts.Topics.Confirmed() {
 		m.opts.Topics.RefreshSoon() // Revoke needs to know whether a topic was deleted
 	}
 	if generation == previous {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/metadata"
@@ -27,6 +28,7 @@ type Fetcher struct {
 	loops    int                 // running request loops, across all brokers
 	buffered int64               // total bytes buffered for all partitions
 	starved  []*Partition        // partitions that wait for other partitions to free buffer space
+	movedAt  time.Time           // when a partition last got another leader
 	reports  []Report
 	reported wait.Signal // signals new reports
 }

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -79,23 +80,54 @@ func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 		topics[p.at.Topic], failures = true, max(failures, p.failures)
 	}
 	if periodic {
-		limits := map[string]time.Duration{}
-		for at, p := range f.parts {
-			if p.replica != nobody {
-				limits[at.Topic] = f.cfg.ReplicaRefresh
-			} else if limits[at.Topic] == 0 {
-				limits[at.Topic] = f.cfg.Refresh
-			}
-		}
-		for name, limit := range limits {
-			// Wait 10% longer than the interval, so that the consumer's own
-			// periodic refresh usually makes this request unnecessary.
-			if t := f.cfg.Metadata.Topic(name); t == nil || time.Since(t.Received) > limit+limit/10 {
-				topics[name] = true
-			}
+		for _, name := range f.outdated() {
+			topics[name] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(topics)), failures
+}
+
+// A periodic refresh of more partitions than manyPartitions takes a sample. If a
+// broker is cut off, all its partitions get new leaders, so one of them shows
+// that. The other topics are refreshed when the cache drops them.
+const manyPartitions = 500
+
+// outdated returns the topics for the periodic refresh. The caller must hold
+// f.mu.
+func (f *Fetcher) outdated() []string {
+	due := map[string]bool{}
+	sample := map[int32]*metadata.Topic{} // by leader, its topic with the newest metadata
+	size := 0
+	old := map[string]bool{}
+	for at, p := range f.parts {
+		t := f.cfg.Metadata.Topic(at.Topic)
+		if t == nil || p.replica != nobody && isOld(t, f.cfg.ReplicaRefresh) {
+			due[at.Topic] = true
+			continue
+		}
+		if isOld(t, f.cfg.Refresh) && !old[t.Name] {
+			old[t.Name] = true
+			size += len(t.Partitions)
+		}
+		if s := sample[p.leader]; s == nil || cmp.Or(t.Received.Compare(s.Received), cmp.Compare(s.Name, t.Name)) > 0 {
+			sample[p.leader] = t
+		}
+	}
+	for _, t := range sample {
+		if old[t.Name] {
+			due[t.Name] = true
+		}
+	}
+	if size <= manyPartitions || time.Since(f.movedAt) < 2*f.cfg.Refresh {
+		maps.Copy(due, old)
+	}
+	return slices.Collect(maps.Keys(due))
+}
+
+// isOld allows a tenth more than the interval, so that the consumer's own periodic
+// refresh usually makes the fetcher's unnecessary.
+func isOld(t *metadata.Topic, interval time.Duration) bool {
+	return time.Since(t.Received) > interval+interval/10
 }
 
 // sorted returns, in sorted order, the partitions for which pick returns true.
@@ -194,6 +226,7 @@ func (f *Fetcher) follow(p *Partition, t *metadata.Topic) error {
 func (f *Fetcher) lead(p *Partition, node, epoch int32) {
 	if p.last != nobody && p.last != node {
 		f.report(LeaderMoved{Partition: p.at, From: p.last, To: node, Epoch: epoch})
+		f.movedAt = time.Now()
 	}
 	p.leader, p.last, p.leaderEpoch, p.doubts = node, node, epoch, 0
 	p.replica, p.caughtUp = nobody, false

@@ -25,9 +25,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// offsetCheckTimeout bounds the leader's wait for committed offsets.
-const offsetCheckTimeout = time.Second
-
 // HookTimeout bounds the wait for an assignor's hook.
 const HookTimeout = 2 * time.Second
 
@@ -191,9 +188,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	}
 	found := o.Topics.ForAssignment(ctx, join.Topics)
 	result.Topics = withMissing(join.Topics, found)
-	checking, stop := context.WithTimeout(ctx, offsetCheckTimeout)
-	o.Starts.Check(checking, join.Topics) // if this fails, each member checks the committed offsets itself
-	stop()
+	o.Starts.Survey(ctx, join.Topics)
 
 	plan := &Plan{assignor: assignor, watch: watch, started: join.Started, joined: join.Members}
 	plan.Group = join.Group(o.Group, req.Generation, req.Leader, found)

@@ -136,6 +136,7 @@ func (p *Planner) arrange(
 	shared := maps.Clone(hints)
 	needed := p.opts.Starts.Share(sent, shared)
 	addPeers(join, sent, shared)
+	p.addWatched(plan.Group.Leader, sent, shared)
 	for i, c := range join.Conversions {
 		// The data about added partitions and peer addresses goes into every
 		// assignment. Such user data would permanently stop the broker from
@@ -147,6 +148,18 @@ func (p *Planner) arrange(
 		}
 	}
 	return sent, hints
+}
+
+// addWatched offers to watch the topics for the other members.
+func (p *Planner) addWatched(leader string, a *strategy.Assignment, hints map[string]protocol.UserData) {
+	digest := p.opts.Topics.Digest()
+	for id := range a.Members {
+		u := hints[id]
+		u.Watched = digest
+		if digest != 0 && id != leader && u.Fits(a.UserData[id]) {
+			hints[id] = u
+		}
+	}
 }
 
 // addPeers adds a new shared key and the peers' addresses to the user data of

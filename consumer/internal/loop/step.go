@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -51,7 +52,9 @@ func (l *Loop) try(in membership.Input) membership.Output {
 		}
 	}
 	if a := out.Assigned; a != nil {
-		p.Starts.Adopt(a.UserData)
+		hints, _, _ := protocol.DecodeUserData(a.UserData) // the planner logs decoding errors
+		p.Topics.Delegate(hints.Watched)
+		p.Starts.Adopt(a.Partitions, &hints)
 		l.awaitNotify = p.Planner.Notify(a.Protocol, strategy.Received{
 			Generation: a.Generation, Member: status.MemberID,
 			Partitions: strategy.ByTopic(a.Partitions), UserData: a.UserData,

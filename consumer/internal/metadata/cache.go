@@ -53,6 +53,7 @@ func (t *Topic) Partition(n int32) *Partition {
 type Response struct {
 	Topics       map[string]*Topic
 	Addrs, Racks map[int32]string // the brokers' addresses and racks, by node id
+	Size         int              // the number of partitions, including those that a filter has dropped
 }
 
 // A Filter selects topics from a response that lists all of the cluster's
@@ -181,6 +182,7 @@ func Decode(response *kmsg.MetadataResponse, keep Filter) *Response {
 		}
 	}
 	for _, m := range response.Topics {
+		r.Size += len(m.Partitions)
 		if m.Topic == nil || keep != nil && !keep(*m.Topic, m.IsInternal) {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -54,19 +55,42 @@ func (f fetched) vacantOf(parts []strategy.TopicPartition) (vacant []strategy.To
 
 // fetch fetches the group's offsets of whole topics, and notes what they show.
 func (t *Tracker) fetch(ctx context.Context, names []string) (fetched, error) {
-	var parts []strategy.TopicPartition
+	return t.fetchPartitions(ctx, t.partitionsOf(names))
+}
+
+func (t *Tracker) partitionsOf(names []string) (parts []strategy.TopicPartition) {
 	t.mu.Lock()
+	defer t.mu.Unlock()
 	for _, name := range names {
 		for n := range t.topicLocked(name).Partitions {
 			parts = append(parts, strategy.TopicPartition{Topic: name, Partition: n})
 		}
 	}
-	t.mu.Unlock()
-	return t.fetchPartitions(ctx, parts)
+	return parts
+}
+
+// survey is like fetch, but costs almost nothing in a large new group. It may miss
+// a transaction's pending offset, so no start may be stored on its result.
+func (t *Tracker) survey(ctx context.Context, names []string) (fetched, error) {
+	parts := t.partitionsOf(names)
+	if len(parts) <= topics.Many {
+		return t.fetchPartitions(ctx, parts)
+	}
+	return t.fetchWith(parts, func() (map[strategy.TopicPartition]groupclient.Offset, error) {
+		return t.opts.Group.AllStored(ctx)
+	})
 }
 
 // fetchPartitions is like fetch, for partitions that are grouped by topic.
 func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPartition) (fetched, error) {
+	return t.fetchWith(parts, func() (map[strategy.TopicPartition]groupclient.Offset, error) {
+		return t.opts.Group.Stored(ctx, parts)
+	})
+}
+
+func (t *Tracker) fetchWith(
+	parts []strategy.TopicPartition, request func() (map[strategy.TopicPartition]groupclient.Offset, error),
+) (fetched, error) {
 	asked := map[string]*topic{}
 	t.mu.Lock()
 	for _, tp := range strategy.ByTopic(parts) {
@@ -74,7 +98,7 @@ func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPar
 	}
 	t.mu.Unlock()
 	after := t.opts.Guard.Now()
-	offsets, err := t.opts.Group.Stored(ctx, parts)
+	offsets, err := request()
 	refused, err := groupclient.SplitRefusal(err)
 	if err != nil {
 		return fetched{}, err

@@ -32,7 +32,7 @@ func (t *Tracker) Resolve(
 ) (Result, error) {
 	t.opts.Topics.Confirm(ctx, parts, false)
 	t.forgetChosen(parts)
-	f, err := t.fetch(ctx, topics.NamesOf(parts))
+	f, err := t.fetchPartitions(ctx, t.withInformative(parts))
 	if err != nil {
 		return Result{}, err
 	}
@@ -56,6 +56,16 @@ func (t *Tracker) Resolve(
 		}
 	}
 	return r, nil
+}
+
+// withInformative adds the other partitions of the same topics, whose offsets may
+// show which partitions were added, unless the leader has said that.
+func (t *Tracker) withInformative(parts []strategy.TopicPartition) []strategy.TopicPartition {
+	uninformed := t.filter(parts, func(s *topic, _ strategy.TopicPartition) bool { return !s.hinted || !s.checked })
+	if len(uninformed) == 0 && !t.opts.Manual && t.leavesToLeader() {
+		return parts
+	}
+	return t.partitionsOf(topics.NamesOf(parts))
 }
 
 // forgetChosen drops the starts that the application set in earlier assignments.

@@ -19,7 +19,8 @@ const RefreshTimeout = 5 * time.Second
 // Refresh follows each metadata refresh. It resolves the starts of newly
 // subscribed topics, before the member can be assigned any partition. A handler
 // that writes to such a topic then writes after its start, whichever member
-// gets it. [Tracker.Resolve] repeats whatever fails here.
+// gets it. In a large group the leader does that; see [Tracker.Survey].
+// [Tracker.Resolve] repeats whatever fails here.
 func (t *Tracker) Refresh(ctx context.Context) {
 	if !t.StoresOverrides() {
 		return
@@ -28,13 +29,14 @@ func (t *Tracker) Refresh(ctx context.Context) {
 	defer cancel()
 	names := t.opts.Topics.Subscribed()
 	t.forgetOthers(names)
-	vacant := t.filter(t.Check(ctx, names), func(s *topic, p strategy.TopicPartition) bool {
-		return !s.isAdded(p.Partition) && t.storesLocked(s, p.Partition)
-	})
+	if t.leavesToLeader() {
+		t.check(ctx, names, false)
+	} else {
+		t.anticipate(ctx, names)
+	}
 	if len(t.Unchecked(names)) > 0 {
 		t.opts.Topics.RefreshSoon()
 	}
-	t.lookUp(ctx, vacant, RefreshTimeout)
 	if t.opts.Waiting() {
 		var unstarted []string
 		for _, u := range t.Unstarted() {
@@ -43,6 +45,39 @@ func (t *Tracker) Refresh(ctx context.Context) {
 		_, _ = t.fetch(ctx, unstarted) // the member reports a wait that does not end
 	}
 	_ = t.Flush(ctx, slices.Collect(callbacks.Each(t.opts.Owned()))) // a revocation reports what stays unstored
+}
+
+// Anticipate resolves the starts that Refresh has left to the leader, for a
+// caller that may write to the topics before the next rebalance.
+func (t *Tracker) Anticipate(ctx context.Context) {
+	if t.leavesToLeader() {
+		t.anticipate(ctx, t.opts.Topics.Subscribed())
+	}
+}
+
+// checkTimeout bounds the leader's wait for committed offsets.
+const checkTimeout = time.Second
+
+// Survey prepares a leader for [Tracker.Share]. If it fails, each member checks
+// the offsets and resolves the starts of its own partitions.
+func (t *Tracker) Survey(ctx context.Context, names []string) {
+	if t.Active() && t.leavesToLeader() {
+		ctx, cancel := context.WithTimeout(ctx, RefreshTimeout)
+		defer cancel()
+		t.anticipate(ctx, names)
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	t.check(ctx, names, true)
+}
+
+// anticipate resolves the starts of the topics' original partitions.
+func (t *Tracker) anticipate(ctx context.Context, names []string) {
+	vacant := t.filter(t.check(ctx, names, true), func(s *topic, p strategy.TopicPartition) bool {
+		return !s.isAdded(p.Partition) && t.storesLocked(s, p.Partition)
+	})
+	t.lookUp(ctx, vacant, RefreshTimeout)
 }
 
 // forgetOthers drops the state of all topics but the given, sorted ones.
@@ -55,9 +90,11 @@ func (t *Tracker) forgetOthers(names []string) {
 	})
 }
 
-// Check fetches the group's offsets of the topics that may have partitions without
-// one, and returns those partitions. After a failure, the next call tries again.
-func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPartition {
+// check fetches the group's offsets of the topics that it has not checked yet, and
+// returns their partitions that have none. If again is true, it also fetches
+// those that had such partitions before. After a failure, the next call tries
+// again.
+func (t *Tracker) check(ctx context.Context, names []string, again bool) []strategy.TopicPartition {
 	if !t.Active() {
 		return nil
 	}
@@ -69,13 +106,13 @@ func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPar
 		if !s.asked {
 			unasked = append(unasked, s)
 		}
-		incomplete := t.mayGuess() && len(s.unstored()) > 0
+		incomplete := again && t.mayGuess() && len(s.unstored()) > 0
 		if s.baseline != nil && (!s.checked || incomplete || s.grewUnrecorded()) {
 			open = append(open, name)
 		}
 	}
 	t.mu.Unlock()
-	f, err := t.fetch(ctx, open)
+	f, err := t.survey(ctx, open)
 	if errors.Is(err, groupclient.ErrUnanswered) {
 		if len(t.Unchecked(open)) > 0 && !errors.Is(err, context.Canceled) {
 			t.failures.Warn(t.opts.Log, "fetching committed offsets failed; subscribing once that succeeds",
@@ -92,8 +129,8 @@ func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPar
 }
 
 // Unchecked returns the topics to which the member must not subscribe yet,
-// because [Tracker.Check] has had no response for them. A topic that the member
-// saw appear needs no check.
+// because the check of their offsets has had no response. A topic that the
+// member saw appear needs no check.
 func (t *Tracker) Unchecked(names []string) []string {
 	if !t.mayGuess() {
 		return nil

@@ -33,8 +33,9 @@ func (w *Watcher) Confirm(
 	defer cancel()
 	names := NamesOf(parts)
 	// An unknown partition may have been created just after the last refresh.
-	ask := slices.ContainsFunc(parts, func(p strategy.TopicPartition) bool { return !w.Exists(p) }) ||
-		!w.fresh(names) || w.doubtful(names)
+	unknown := slices.ContainsFunc(parts, func(p strategy.TopicPartition) bool { return !w.Exists(p) })
+	current := w.fresh(names) || !revoked && w.Confirmed()
+	ask := unknown || !current || w.doubtful(names)
 	for left := confirmAttempts; ask && left > 0; left-- {
 		s, err := w.fetch(ctx, names)
 		if err != nil {

@@ -18,6 +18,7 @@ type snapshot struct {
 	denied      []string         // topics that the user may not see, sorted
 	failed      map[string]error // per-topic errors that leave open whether the topic exists
 	nodes       map[int32]string // broker addresses
+	size        int              // the number of partitions in the response
 	unconfirmed bool             // expected topics are missing, but no second broker has confirmed it
 }
 
@@ -29,6 +30,7 @@ func (s *snapshot) namesAndFound(names []string) []string {
 
 func decode(r *metadata.Response, names []string) snapshot {
 	s := snapshot{names: names, found: map[string]Topic{}, failed: map[string]error{}, nodes: r.Addrs}
+	s.size = r.Size
 	for name, m := range r.Topics {
 		switch kind := transport.KindOf(m.Err); {
 		case m.Err == nil || kind == transport.Leaderless:

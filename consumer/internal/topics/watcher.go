@@ -35,6 +35,9 @@ type Options struct {
 	RefreshedForJoin func()
 	// Refreshed is called after each refresh, before the member learns of it.
 	Refreshed func(context.Context)
+	// BrokerWatches reports whether the coordinator reassigns by itself when a
+	// named topic changes, and when a new topic matches the pattern. It may be nil.
+	BrokerWatches func() (names, pattern bool)
 
 	Events
 }
@@ -75,10 +78,14 @@ type Watcher struct {
 	unavailable map[string]error     // why a subscribed topic has no metadata
 	unsure      map[string]bool      // topics to request again soon
 	refreshed   map[string]time.Time // when each topic was last requested
+	delegation  delegation
 }
 
 // NewWatcher returns a watcher for c. A cache must have only one watcher.
 func NewWatcher(c *Cache, opts Options) *Watcher {
+	if opts.BrokerWatches == nil {
+		opts.BrokerWatches = func() (names, pattern bool) { return false, false }
+	}
 	w := &Watcher{
 		Cache: c, opts: opts, started: make(chan struct{}), joining: wait.NewSignal(), subscription: opts.Subscription,
 		matched: map[string]bool{}, deleted: map[string]bool{}, baselines: map[string]*Baseline{},
@@ -103,6 +110,7 @@ func (w *Watcher) Start(ctx context.Context) error {
 		return fmt.Errorf("topic %s: %w", s.denied[0], ErrUnauthorized)
 	}
 	w.apply(s, sub.pattern != nil)
+	w.noteRefreshOfAll(s.size)
 	w.opts.Refreshed(ctx)
 	return nil
 }
@@ -113,6 +121,7 @@ func (w *Watcher) Start(ctx context.Context) error {
 func (w *Watcher) Run(ctx context.Context) {
 	interval := w.opts.Interval
 	delay, due := interval, time.Now().Add(interval)
+	following := false // the next refresh follows up a call of Refresh
 	for failures := 0; ; {
 		all, joining := true, false
 		select {
@@ -120,6 +129,10 @@ func (w *Watcher) Run(ctx context.Context) {
 			return
 		case <-time.After(delay):
 			all = !time.Now().Before(due)
+			if all && failures == 0 && !following && w.skipsRefresh() {
+				delay, due = interval, time.Now().Add(interval)
+				continue
+			}
 		case <-w.soon:
 		case <-w.joining:
 			joining = true
@@ -134,7 +147,9 @@ func (w *Watcher) Run(ctx context.Context) {
 		if all && err == nil {
 			due = time.Now().Add(interval)
 		}
+		following = false
 		if n := w.followUps.Load(); n > 0 && w.followUps.CompareAndSwap(n, n-1) {
+			following = true
 			due = time.Now().Add(min(time.Until(due), minInterval<<(followUps-n)))
 		}
 		if delay = max(0, time.Until(due)); again {
@@ -178,7 +193,7 @@ func (w *Watcher) RefreshOnce(ctx context.Context) error {
 // RefreshForJoin starts a refresh if a pattern may match topics that the member
 // does not know yet. It reports whether it did.
 func (w *Watcher) RefreshForJoin() bool {
-	if w.current().pattern == nil {
+	if w.current().pattern == nil || w.isStarting() {
 		return false
 	}
 	w.joining.Notify()
@@ -199,6 +214,9 @@ func (w *Watcher) refresh(ctx context.Context, all bool) (again bool, err error)
 		return true, err
 	}
 	again = w.apply(s, all && sub.pattern != nil && sub == w.current())
+	if all {
+		w.noteRefreshOfAll(s.size)
+	}
 	w.opts.Refreshed(ctx)
 	w.opts.Changed(false)
 	return again || sub != w.current(), nil

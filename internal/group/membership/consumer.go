@@ -113,6 +113,8 @@ func (m *ConsumerMachine) Status() Status {
 	s := m.status(strategy.ProtocolCooperative)
 	s.Problem = cmp.Or(m.unread, m.deferred.problem())
 	s.Deferring = len(m.deferred.topics) > 0
+	s.ByBroker = m.state == Stable && !s.Deferring
+	s.ByRegex = m.activeRegex() != "" && m.regexStated()
 	return s
 }
 

@@ -116,7 +116,10 @@ type Status struct {
 	LossCode    wire.Code
 	Problem     error // why some topics or partitions are not being read, or nil
 	Deferring   bool  // the member waits for others to start partitions; see [Subscribe.Unstarted]
-	Succession  protocol.Succession
+	// ByBroker says that the broker assigns, and so watches the subscribed
+	// topics. ByRegex says that it also looks for new matches of the pattern.
+	ByBroker, ByRegex bool
+	Succession        protocol.Succession
 	// AwaitsTrial says that the member is not ready, as it has had no partitions
 	// and its revision is unproven.
 	AwaitsTrial bool

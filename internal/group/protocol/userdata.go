@@ -61,6 +61,8 @@ const (
 //	                | uint8 1, only if proven
 //	20   succession  uint8 role, see [Role] | int16 length | partner | int32 size | uint8 1, only if unproven
 //	21   reassign   nothing
+//	22   watched    int64, a digest that is not 0
+//	23   starts     int64 digest | int32 count | { offset | leader epoch }, both as zigzag varints
 //
 // Decoders ignore unknown tags, extra bytes after a value, and bytes after the
 // assignor's part. Fields can therefore be added in all three places without a
@@ -106,6 +108,10 @@ type UserData struct {
 	FirstAdded []strategy.TopicPartitions
 	Postponed  *Postponed // nil if no move is postponed
 	Succession Succession
+	// Watched identifies the topics that the leader watches for changes, and
+	// their metadata. It is 0 if each member watches for itself.
+	Watched uint64
+	Starts  *Starts // nil if the leader has looked up none
 
 	// Assignor is the assignor's own user data, or nil.
 	Assignor []byte
@@ -153,6 +159,8 @@ const (
 	tagRollout     = 19
 	tagSuccession  = 20
 	tagReassign    = 21
+	tagWatched     = 22
+	tagStarts      = 23
 )
 
 // AppendBinary appends u's deterministic encoding to b. On failure it returns b
@@ -174,6 +182,7 @@ type userDataSizes struct {
 	coming, releasing, previous, expecting, firstAdded listSize
 	preparation                                        []byte // the encoded Preparation and Postponed fields
 	succession                                         []byte // the encoded Rollout and Succession fields
+	shared                                             []byte // the encoded Watched and Starts fields
 	framework, assignor                                int
 }
 
@@ -255,7 +264,8 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.framework += len(s.preparation) + len(s.succession)
+	s.shared = u.encodeShared()
+	s.framework += len(s.preparation) + len(s.succession) + len(s.shared)
 	s.assignor = len(u.Assignor)
 	if all := s.all(); all > MaxUserData {
 		return s, fmt.Errorf("%d bytes; the maximum is %d: %w", all, MaxUserData, ErrLimit)
@@ -389,6 +399,7 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 	if u.Reassign {
 		item(tagReassign, 0)
 	}
+	b = append(b, s.shared...)
 	return appendBytes(b, u.Assignor)
 }
 
@@ -511,6 +522,10 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Succession = r.succession()
 	case tagReassign:
 		u.Reassign = true
+	case tagWatched:
+		u.Watched = uint64(r.int64("watched"))
+	case tagStarts:
+		u.Starts = r.starts()
 	case tagRack:
 		at := r.at
 		u.Rack = string(r.text("rack"))
