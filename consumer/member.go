@@ -120,6 +120,7 @@ func (m *member) wireTopics() {
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
 		Changed: m.loop.TopicsChanged, RefreshedForJoin: m.loop.TopicsRefreshed, Events: m.topicEvents(),
 		Refreshed: func(ctx context.Context) { m.starts.Refresh(ctx) },
+		Waiting:   func() bool { return m.loop.Status().Deferring },
 		BrokerWatches: func() (names, pattern bool) {
 			status := m.loop.Status()
 			return status.ByBroker, status.ByRegex

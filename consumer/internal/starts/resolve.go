@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/topics"
@@ -59,13 +60,23 @@ func (t *Tracker) Resolve(
 }
 
 // withInformative adds the other partitions of the same topics, whose offsets may
-// show which partitions were added, unless the leader has said that.
+// show which partitions were added. A large group does without them if the leader
+// has said that, or if all partitions have had offsets.
 func (t *Tracker) withInformative(parts []strategy.TopicPartition) []strategy.TopicPartition {
-	uninformed := t.filter(parts, func(s *topic, _ strategy.TopicPartition) bool { return !s.hinted || !s.checked })
-	if len(uninformed) == 0 && !t.opts.Manual && t.leavesToLeader() {
-		return parts
+	names := topics.NamesOf(parts)
+	if t.opts.Manual || !t.opts.Topics.SubscribesToMany() || !t.isInformed(names) {
+		return t.partitionsOf(names)
 	}
-	return t.partitionsOf(topics.NamesOf(parts))
+	return parts
+}
+
+func (t *Tracker) isInformed(names []string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return !slices.ContainsFunc(names, func(name string) bool {
+		s := t.topicLocked(name)
+		return !s.checked || !s.hinted && len(s.unstored()) > 0
+	})
 }
 
 // forgetChosen drops the starts that the application set in earlier assignments.

@@ -117,25 +117,22 @@ func TestGuessIsLoggedOnce(t *testing.T) {
 }
 
 func TestLeadersKnowledgeEndsAGuess(t *testing.T) {
-	var hint []byte
+	var hint protocol.UserData
 	withMember(t, false, func(leader *member) {
 		leader.Refresh(leader.T.Context())
 		leader.progress(0)
-		leader.Check(leader.T.Context(), names)
+		leader.Survey(leader.T.Context(), names)
 		hints := map[string]protocol.UserData{}
 		a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{
 			"old": strategy.ByTopic(first), "new": strategy.ByTopic(second),
 		}}
 		leader.Equal(leader.Share(a, hints), "map[new:true old:false]")
-		u := hints["new"]
-		var err error
-		hint, err = u.AppendBinary(nil)
-		leader.Is(err, nil)
+		hint = hints["new"]
 	})
 	withMember(t, false, func(m *member) {
 		m.progress(0)
 		m.Refresh(m.T.Context())
-		m.Adopt(hint)
+		m.Adopt(second, &hint)
 		m.expectStart(second, 10)
 	})
 }
@@ -144,7 +141,7 @@ func TestLeadersKnowledgeEndsAGuess(t *testing.T) {
 func TestTimestampNeedsNoHint(t *testing.T) {
 	withStart(t, callbacks.Start{From: callbacks.FromTimestamp, Time: time.Unix(1, 0)}, false, func(leader *member) {
 		leader.progress(0)
-		leader.Check(leader.T.Context(), names)
+		leader.Survey(leader.T.Context(), names)
 		a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{"new": strategy.ByTopic(second)}}
 		leader.Equal(leader.Share(a, map[string]protocol.UserData{}), "map[new:false]")
 	})

@@ -29,7 +29,8 @@ func (t *Tracker) Refresh(ctx context.Context) {
 	defer cancel()
 	names := t.opts.Topics.Subscribed()
 	t.forgetOthers(names)
-	if t.leavesToLeader() {
+	waiting := t.opts.Waiting()
+	if t.leavesToLeader() || waiting && t.opts.Topics.SubscribesToMany() {
 		t.check(ctx, names, false)
 	} else {
 		t.anticipate(ctx, names)
@@ -37,12 +38,12 @@ func (t *Tracker) Refresh(ctx context.Context) {
 	if len(t.Unchecked(names)) > 0 {
 		t.opts.Topics.RefreshSoon()
 	}
-	if t.opts.Waiting() {
+	if waiting {
 		var unstarted []string
 		for _, u := range t.Unstarted() {
 			unstarted = append(unstarted, u.Topic)
 		}
-		_, _ = t.fetch(ctx, unstarted) // the member reports a wait that does not end
+		_, _ = t.survey(ctx, unstarted) // the member reports a wait that does not end
 	}
 	_ = t.Flush(ctx, slices.Collect(callbacks.Each(t.opts.Owned()))) // a revocation reports what stays unstored
 }

@@ -38,6 +38,9 @@ type Options struct {
 	// BrokerWatches reports whether the coordinator reassigns by itself when a
 	// named topic changes, and when a new topic matches the pattern. It may be nil.
 	BrokerWatches func() (names, pattern bool)
+	// Waiting reports whether the member waits for others to store starts. It then
+	// asks for refreshes only so that Refreshed runs. It may be nil.
+	Waiting func() bool
 
 	Events
 }
@@ -85,6 +88,9 @@ type Watcher struct {
 func NewWatcher(c *Cache, opts Options) *Watcher {
 	if opts.BrokerWatches == nil {
 		opts.BrokerWatches = func() (names, pattern bool) { return false, false }
+	}
+	if opts.Waiting == nil {
+		opts.Waiting = func() bool { return false }
 	}
 	w := &Watcher{
 		Cache: c, opts: opts, started: make(chan struct{}), joining: wait.NewSignal(), subscription: opts.Subscription,
@@ -134,6 +140,12 @@ func (w *Watcher) Run(ctx context.Context) {
 				continue
 			}
 		case <-w.soon:
+			if w.opts.Waiting() && w.isStarting() && time.Now().Before(due) {
+				w.opts.Refreshed(ctx)
+				w.opts.Changed(false)
+				delay = time.Until(due)
+				continue
+			}
 		case <-w.joining:
 			joining = true
 		}
