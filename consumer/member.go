@@ -140,7 +140,8 @@ func (m *member) wireTopics() {
 // hasHints reports whether a leader can send the member more than its partitions.
 func (c *Config) hasHints() bool {
 	isSticky := func(a strategy.Assignor) bool { return a.Name() == protocol.StickyName }
-	return c.GroupProtocol != GroupProtocolConsumer && !slices.ContainsFunc(c.Assignors, isSticky)
+	classic := c.GroupProtocol != GroupProtocolConsumer && c.Conversion != ConversionAllow
+	return classic && !slices.ContainsFunc(c.Assignors, isSticky)
 }
 
 func (m *member) wirePlanner() {

@@ -20,3 +20,18 @@ func TestNewLeaderIsFoundAtOnce(t *testing.T) {
 		w.expectNoRepeats()
 	})
 }
+
+// The broker that is cut off may be the one that supplies the member's metadata.
+func TestLeaderThatIsCutOff(t *testing.T) {
+	for broker := range int32(3) {
+		simulate(t, sim.Options{}, func(w *world) {
+			w.CreateTopic(orders, 3)
+			w.start(setup{})
+			time.Sleep(time.Minute)
+			w.FreezeMetadata(broker)
+			w.Elect(at(int(broker)), (broker+1)%3)
+			// The first rotation may lead from a bootstrap address to the same broker.
+			w.expectHandled(2*time.Minute+15*time.Second, w.Produce(at(int(broker)), 1))
+		})
+	}
+}

@@ -232,7 +232,10 @@ func (p *program) operate() {
 		if p.Clean && err != nil && i.wasReady && !failing && !misled && !p.excused {
 			p.fail("not ready without a reason", "%s: %v", m.Name, err)
 		}
-		i.wasReady = err == nil
+		// A member that waits in a deploy is ready only while another one proves
+		// its revision, and that one may stop.
+		waits := p.Revisions && len(m.consumer.Owned()) == 0
+		i.wasReady = err == nil && !waits
 		for _, s := range m.consumer.Stats().Partitions {
 			p.skipBlockers(m, s.Partition, s.Position)
 		}

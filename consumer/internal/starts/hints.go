@@ -42,7 +42,6 @@ func (t *Tracker) Share(a *strategy.Assignment, hints map[string]protocol.UserDa
 		u.Starts = t.startsLocked(assigned)
 		if u.Starts != nil && u.Fits(a.UserData[id]) {
 			hints[id] = u
-			needed[id] = true
 		}
 	}
 	return needed

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -39,6 +40,9 @@ func (t *Tracker) Resolve(
 	}
 	vacant := f.vacantOf(parts)
 	t.forgetUnstorable(vacant)
+	if t.leavesToLeader() && t.lacksOriginal(vacant) {
+		t.replaceLeader(ctx, patience)
+	}
 	failed := t.lookUp(ctx, vacant, patience)
 	if len(failed) > 0 {
 		t.opts.Topics.RefreshElsewhere()
@@ -57,6 +61,24 @@ func (t *Tracker) Resolve(
 		}
 	}
 	return r, nil
+}
+
+// lacksOriginal reports whether the leader should have sent the start of one of
+// the partitions, but has not.
+func (t *Tracker) lacksOriginal(vacant []strategy.TopicPartition) bool {
+	lacking := t.filter(vacant, func(s *topic, p strategy.TopicPartition) bool {
+		_, resolved := s.start(p.Partition)
+		return !resolved && !s.isAdded(p.Partition) && t.sharesLocked(s, p)
+	})
+	return len(lacking) > 0 && t.opts.Start.From == callbacks.FromLatest
+}
+
+// replaceLeader resolves all starts, as in a small group. The leader may be another
+// client or in trouble, and this member may be the last that can store them.
+func (t *Tracker) replaceLeader(ctx context.Context, patience time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	t.anticipate(ctx, t.opts.Topics.Subscribed())
 }
 
 // withInformative adds the other partitions of the same topics, whose offsets may

@@ -62,23 +62,24 @@ const checkTimeout = time.Second
 // Survey prepares a leader for [Tracker.Share]. If it fails, each member checks
 // the offsets and resolves the starts of its own partitions.
 func (t *Tracker) Survey(ctx context.Context, names []string) {
-	if t.Active() && t.leavesToLeader() {
-		ctx, cancel := context.WithTimeout(ctx, RefreshTimeout)
-		defer cancel()
-		t.anticipate(ctx, names)
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	checking, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	t.check(ctx, names, true)
+	vacant := t.check(checking, names, true)
+	if t.leavesToLeader() {
+		t.lookUpOriginal(ctx, vacant)
+	}
 }
 
 // anticipate resolves the starts of the topics' original partitions.
 func (t *Tracker) anticipate(ctx context.Context, names []string) {
-	vacant := t.filter(t.check(ctx, names, true), func(s *topic, p strategy.TopicPartition) bool {
+	t.lookUpOriginal(ctx, t.check(ctx, names, true))
+}
+
+func (t *Tracker) lookUpOriginal(ctx context.Context, vacant []strategy.TopicPartition) {
+	original := t.filter(vacant, func(s *topic, p strategy.TopicPartition) bool {
 		return !s.isAdded(p.Partition) && t.storesLocked(s, p.Partition)
 	})
-	t.lookUp(ctx, vacant, RefreshTimeout)
+	t.lookUp(ctx, original, RefreshTimeout)
 }
 
 // forgetOthers drops the state of all topics but the given, sorted ones.

@@ -12,14 +12,14 @@ import (
 // group's leader, or the broker under KIP-848. Both start a rebalance when a
 // topic changes. The member still refreshes now and then, as its ACLs may show
 // it topics that the other cannot see.
-const (
-	// Many is the number of partitions above which members share the work on
-	// metadata and starts.
-	Many = 500
-	// delegatedInterval is the least time between the refreshes of a member that
-	// has delegated the watch. It is below the age at which metadata is dropped.
-	delegatedInterval = 50 * time.Second
-)
+
+// Many is the number of partitions above which members share the work on
+// metadata and starts. Only tests change it, before any member runs.
+var Many = 500
+
+// delegatedInterval is the least time between the refreshes of a member that has
+// delegated the watch. It is below the age at which cached metadata is dropped.
+const delegatedInterval = 50 * time.Second
 
 // A delegation is what a watcher needs to decide whether to skip a refresh.
 type delegation struct {

@@ -33,7 +33,8 @@ type Options struct {
 	Changed func(wait bool)
 	// RefreshedForJoin is called when a [Watcher.RefreshForJoin] completes.
 	RefreshedForJoin func()
-	// Refreshed is called after each refresh, before the member learns of it.
+	// Refreshed is called after each refresh, before the member learns of it. It is
+	// also called in place of a refresh that is left out.
 	Refreshed func(context.Context)
 	// BrokerWatches reports whether the coordinator reassigns by itself when a
 	// named topic changes, and when a new topic matches the pattern. It may be nil.
@@ -136,6 +137,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		case <-time.After(delay):
 			all = !time.Now().Before(due)
 			if all && failures == 0 && !following && w.skipsRefresh() {
+				w.opts.Refreshed(ctx)
 				delay, due = interval, time.Now().Add(interval)
 				continue
 			}

@@ -3,6 +3,7 @@ package conn
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -30,6 +31,7 @@ type Hedger[C Closer] struct {
 
 	kept   C
 	opened time.Time
+	addr   string // of the connection that answered last, even if it is closed
 }
 
 // Hedge returns the first successful result of the send function. It starts
@@ -46,6 +48,7 @@ func Hedge[C Closer, T any](
 	type result struct {
 		value T
 		conn  C
+		addr  string
 		kept  bool
 		err   error
 	}
@@ -53,13 +56,18 @@ func Hedge[C Closer, T any](
 	if len(addrs) > 1 {
 		h.Rotate(maxAge)
 	}
+	if len(addrs) > 1 && addrs[0] == h.addr { // a rotation must not return to the same broker
+		addrs = slices.Clone(addrs)
+		last := len(addrs) - 1
+		addrs[0], addrs[last] = addrs[last], addrs[0]
+	}
 	attempts, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results, running := make(chan result), 0
 	start := func(c C, addr string) {
 		running++
 		go func() {
-			r := result{conn: c, kept: c != none}
+			r := result{conn: c, addr: addr, kept: c != none}
 			if !r.kept {
 				r.conn, r.err = h.Open(attempts, addr)
 			}
@@ -95,6 +103,7 @@ func Hedge[C Closer, T any](
 			if r.err == nil && h.kept == none {
 				if value, h.kept = r.value, r.conn; !r.kept {
 					h.opened = time.Now()
+					h.addr = r.addr
 				}
 				cancel()
 				continue

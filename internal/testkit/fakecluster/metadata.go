@@ -17,7 +17,7 @@ func (s *state) host(broker int32) string {
 	return host
 }
 
-func (b *broker) metadata(view *state, r *kmsg.MetadataRequest) kmsg.Response {
+func (b *broker) metadata(view *state, r *kmsg.MetadataRequest) *kmsg.MetadataResponse {
 	response := kmsg.NewPtrMetadataResponse()
 	response.ControllerID = 0
 	if !b.cluster.options.NoClusterID {

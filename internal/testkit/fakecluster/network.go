@@ -43,6 +43,7 @@ type Traffic struct {
 	Bytes     int
 	Fetches   int
 	Throttled int // fetches that exceeded the quota
+	Listed    int // partitions in the Metadata responses
 	Leaves    int // requests to leave the group that the coordinator has handled
 }
 

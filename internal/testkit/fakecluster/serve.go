@@ -161,7 +161,11 @@ func (c *Cluster) handle(conn *connection, request kmsg.Request) kmsg.Response {
 		if conn.retired || c.retired {
 			return &kmsg.MetadataResponse{ErrorCode: kerr.RebootstrapRequired.Code}
 		}
-		return conn.broker.metadata(cmp.Or(conn.client.stale, conn.broker.view()), r)
+		response := conn.broker.metadata(cmp.Or(conn.client.stale, conn.broker.view()), r)
+		for _, topic := range response.Topics {
+			conn.client.traffic.Listed += len(topic.Partitions)
+		}
+		return response
 	case *kmsg.FindCoordinatorRequest:
 		return conn.broker.findCoordinator(r)
 	case *kmsg.ListOffsetsRequest:

@@ -1,0 +1,233 @@
+package brokerfaults_test
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	tenants          = 30
+	tenantPartitions = 20
+)
+
+func tenant(n int, partition int32) strategy.TopicPartition {
+	return strategy.TopicPartition{Topic: fmt.Sprint("tenant-", n), Partition: partition}
+}
+
+// A largeGroup reads 600 partitions by pattern, from their ends.
+type largeGroup struct {
+	*world
+	setup setup
+
+	mu       sync.Mutex
+	requests map[kmsg.Key]map[string]int // by client
+}
+
+func withLargeGroup(t *testing.T, protocol consumer.GroupProtocol, test func(g *largeGroup)) {
+	g := &largeGroup{requests: map[kmsg.Key]map[string]int{}}
+	simulate(t, sim.Options{OnRequest: g.count}, func(w *world) {
+		g.world = w
+		var old []sim.RecordID
+		for n := range tenants {
+			w.CreateTopic(tenant(n, 0).Topic, tenantPartitions)
+			old = append(old, w.Produce(tenant(n, 3), 5)...)
+		}
+		g.setup = setup{maxWait: 5 * time.Second, config: consumer.Config{
+			GroupProtocol: protocol, Start: latest,
+			Topics: []string{}, Pattern: consumer.Pattern{Match: []string{"tenant-.*"}},
+		}}
+		test(g)
+		w.expectSkipped(old)
+	})
+}
+
+func (g *largeGroup) count(client string, key kmsg.Key) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.requests[key] == nil {
+		g.requests[key] = map[string]int{}
+	}
+	g.requests[key][client]++
+}
+
+// take returns the clients' counts of one request since the last call.
+func (g *largeGroup) take(key kmsg.Key) map[string]int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	counts := g.requests[key]
+	delete(g.requests, key)
+	return counts
+}
+
+func (g *largeGroup) startMembers(n int) {
+	for range n {
+		g.start(g.setup)
+	}
+	time.Sleep(time.Minute)
+}
+
+func (g *largeGroup) listed() (partitions int) {
+	for _, a := range g.apps {
+		partitions += a.network.Traffic().Listed
+	}
+	return partitions
+}
+
+func (g *largeGroup) generation() int32 {
+	ended := eventsOf[consumer.RebalanceEnded](g.apps[len(g.apps)-1])
+	return ended[len(ended)-1].Generation
+}
+
+func (g *largeGroup) leader() *app {
+	for _, a := range g.apps {
+		ended := eventsOf[consumer.RebalanceEnded](a)
+		if ended[len(ended)-1].Leader {
+			return a
+		}
+	}
+	g.t.Fatal("no member leads the group")
+	return nil
+}
+
+func TestLargeGroupLooksUpStartsOnce(t *testing.T) {
+	withLargeGroup(t, consumer.GroupProtocolClassic, func(g *largeGroup) {
+		g.startMembers(4)
+		if got := g.take(kmsg.ListOffsets); len(got) != 1 {
+			g.t.Errorf("ListOffsets requests by member = %v, want those of the leader alone", got)
+		}
+	})
+}
+
+// One member's handler may write to a partition whose owner is slow to begin.
+func TestLargeGroupStartsBeforeAnyHandler(t *testing.T) {
+	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+		withLargeGroup(t, protocol, func(g *largeGroup) {
+			first := g.start(g.setup)
+			slow := g.start(g.setup)
+			slow.network.Delay(kmsg.OffsetFetch, 900*time.Millisecond)
+			g.within(time.Minute, first.consumer.Ready)
+			var written []sim.RecordID
+			for n := range int32(tenantPartitions) {
+				written = append(written, g.Produce(tenant(7, n), 1)...)
+			}
+			g.expectHandled(time.Minute, written)
+		})
+	})
+}
+
+func TestLargeIdleGroupListsTopicsRarely(t *testing.T) {
+	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+		withLargeGroup(t, protocol, func(g *largeGroup) {
+			g.startMembers(4)
+			before := g.listed()
+			time.Sleep(100 * time.Second)
+			// Alone, each member would list all topics ten times. The samples of the
+			// fetchers add less than one listing each.
+			const want = 10 + 4*(2+1)
+			if got := (g.listed() - before) / (tenants * tenantPartitions); got > want {
+				g.t.Errorf("the group listed all partitions %d times, want at most %d", got, want)
+			}
+		})
+	})
+}
+
+func TestLargeGroupFindsChanges(t *testing.T) {
+	const limit = 15 * time.Second // TopicInterval, and a rebalance
+	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+		withLargeGroup(t, protocol, func(g *largeGroup) {
+			g.startMembers(4)
+			before := g.generation()
+			g.expectHandled(limit, createAndWrite(g.world, "tenant-new"))
+			time.Sleep(time.Minute)
+			if n := g.generation() - before; n != 1 {
+				g.t.Errorf("the new topic cost %d rebalances, want 1", n)
+			}
+
+			g.AddPartitions(tenant(1, 0).Topic, 4)
+			g.expectHandled(limit, g.Produce(tenant(1, tenantPartitions+3), 5))
+			time.Sleep(time.Minute)
+
+			g.DeleteTopic("tenant-new")
+			g.expectHandled(2*limit, createAndWrite(g.world, "tenant-new"))
+		})
+	})
+}
+
+// The leader does not watch for a member whose pattern differs.
+func TestLargeGroupWithAnotherPattern(t *testing.T) {
+	withLargeGroup(t, consumer.GroupProtocolClassic, func(g *largeGroup) {
+		g.startMembers(1)
+		g.setup.config.Pattern.Match = []string{"tenant-.*", "trial-.*"}
+		g.startMembers(1)
+		g.expectHandled(15*time.Second, createAndWrite(g.world, "trial-1"))
+	})
+}
+
+func TestLargeGroupFindsTopicsAfterItsLeaderLeaves(t *testing.T) {
+	withLargeGroup(t, consumer.GroupProtocolClassic, func(g *largeGroup) {
+		g.startMembers(3)
+		g.leader().stop()
+		time.Sleep(20 * time.Second)
+		g.expectHandled(15*time.Second, createAndWrite(g.world, "tenant-new"))
+	})
+}
+
+// A broker that is cut off returns empty responses, so only metadata shows that
+// its partitions have new leaders.
+func TestLargeGroupLeavesABrokerThatIsCutOff(t *testing.T) {
+	fastest := time.Hour
+	for broker := range int32(3) { // a follower's metadata may come from the one that is cut off
+		withLargeGroup(t, consumer.GroupProtocolClassic, func(g *largeGroup) {
+			g.startMembers(2)
+			g.FreezeMetadata(broker)
+			var written []sim.RecordID
+			for n := range tenants {
+				for p := broker; p < tenantPartitions; p += 3 {
+					g.Elect(tenant(n, p), (broker+1)%3)
+					written = append(written, g.Produce(tenant(n, p), 1)...)
+				}
+			}
+			fastest = min(fastest, g.expectHandled(3*time.Minute, written))
+		})
+	}
+	if fastest > 20*time.Second {
+		t.Errorf("the members found the new leaders after %v at best, want at most 20s", fastest)
+	}
+}
+
+type lockedLog struct {
+	mu sync.Mutex
+	strings.Builder
+}
+
+func (l *lockedLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.Builder.Write(p)
+}
+
+func TestSlowCommitOfManyStartsLogsLittle(t *testing.T) {
+	withLargeGroup(t, consumer.GroupProtocolClassic, func(g *largeGroup) {
+		var log lockedLog
+		g.setup.config.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		g.setup.wired = func(c *sim.Client) { c.Delay(kmsg.OffsetCommit, 3*time.Second) }
+		g.startMembers(1)
+		log.mu.Lock()
+		defer log.mu.Unlock()
+		lines := strings.Count(log.String(), "partition fetch")
+		events := len(eventsOf[consumer.ReadTrouble](g.apps[0]))
+		if lines == 0 || lines > 20 || events < tenants*tenantPartitions {
+			g.t.Errorf("%d log lines for %d events, want 1 to 20 lines and an event for each partition", lines, events)
+		}
+	})
+}
