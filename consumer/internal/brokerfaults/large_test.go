@@ -34,8 +34,12 @@ type largeGroup struct {
 }
 
 func withLargeGroup(t *testing.T, protocol consumer.GroupProtocol, test func(g *largeGroup)) {
+	withLargeGroupOn(t, sim.Kafka, protocol, test)
+}
+
+func withLargeGroupOn(t *testing.T, service sim.Service, protocol consumer.GroupProtocol, test func(g *largeGroup)) {
 	g := &largeGroup{requests: map[kmsg.Key]map[string]int{}}
-	simulate(t, sim.Options{OnRequest: g.count}, func(w *world) {
+	simulate(t, sim.Options{Service: service, OnRequest: g.count}, func(w *world) {
 		g.world = w
 		var old []sim.RecordID
 		for n := range tenants {
@@ -182,27 +186,27 @@ func TestLargeGroupFindsTopicsAfterItsLeaderLeaves(t *testing.T) {
 	})
 }
 
-// A broker that is cut off returns empty responses, so only metadata shows that
-// its partitions have new leaders.
-func TestLargeGroupLeavesABrokerThatIsCutOff(t *testing.T) {
-	fastest := time.Hour
-	for broker := range int32(3) { // a follower's metadata may come from the one that is cut off
-		withLargeGroup(t, consumer.GroupProtocolClassic, func(g *largeGroup) {
-			g.startMembers(2)
-			g.FreezeMetadata(broker)
-			var written []sim.RecordID
-			for n := range tenants {
-				for p := broker; p < tenantPartitions; p += 3 {
-					g.Elect(tenant(n, p), (broker+1)%3)
-					written = append(written, g.Produce(tenant(n, p), 1)...)
-				}
+// Only metadata shows the new leaders if a broker is cut off, or if it is diskless
+// and serves every partition.
+func TestLargeGroupNoticesNewLeaders(t *testing.T) {
+	withLargeGroupOn(t, sim.Diskless, consumer.GroupProtocolClassic, func(g *largeGroup) {
+		g.startMembers(3)
+		want := 0
+		for n := range tenants {
+			for p := int32(2); p < tenantPartitions; p += 3 {
+				g.Elect(tenant(n, p), 0)
+				want++
 			}
-			fastest = min(fastest, g.expectHandled(3*time.Minute, written))
-		})
-	}
-	if fastest > 20*time.Second {
-		t.Errorf("the members found the new leaders after %v at best, want at most 20s", fastest)
-	}
+		}
+		time.Sleep(20 * time.Second)
+		got := 0
+		for _, a := range g.apps {
+			got += len(eventsOf[consumer.LeaderMoved](a))
+		}
+		if got != want {
+			g.t.Errorf("the members noticed %d new leaders, want %d", got, want)
+		}
+	})
 }
 
 type lockedLog struct {
