@@ -1,0 +1,104 @@
+//go:build unix
+
+package main
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/strategies/load"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A starter starts a member, which runs until ctx ends. The member reports each
+// change in its number of partitions. The returned function waits for its end.
+type starter func(ctx context.Context, t *trial, change func(partitions int)) (wait func(), err error)
+
+func startAssignkit(ctx context.Context, t *trial, change func(int)) (func(), error) {
+	conf := sarama.NewConfig()
+	conf.Net.Proxy.Enable = true
+	conf.Net.Proxy.Dialer = &t.traffic
+	cfg := consumer.Config{
+		Brokers: t.brokers, Group: t.group, Pattern: consumer.Pattern{Match: []string{pattern}},
+		Start: callbacks.Start{From: callbacks.FromLatest}, Sarama: conf, Logger: slog.New(slog.DiscardHandler),
+		Callbacks: callbacks.Funcs{
+			OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+				change(strategy.Count(a.Added))
+				return nil
+			},
+			OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
+				change(-strategy.Count(r.Removed))
+				return nil
+			},
+			OnLost: func(_ context.Context, l *callbacks.Loss) error {
+				change(-strategy.Count(l.Removed))
+				return nil
+			},
+		},
+	}
+	if t.load {
+		cfg.Assignors = []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
+	}
+	if t.kip848 {
+		cfg.GroupProtocol = consumer.GroupProtocolConsumer
+	}
+	c, err := consumer.New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		err := c.Run(ctx, func(_ context.Context, m *consumer.Message) error {
+			t.received(m.Key)
+			return nil
+		})
+		t.fail(err)
+	}()
+	return func() { <-done }, nil
+}
+
+func startFranz(ctx context.Context, t *trial, change func(int)) (func(), error) {
+	count := func(sign int) func(context.Context, *kgo.Client, map[string][]int32) {
+		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+			for _, list := range partitions {
+				change(sign * len(list))
+			}
+		}
+	}
+	opts := []kgo.Opt{
+		kgo.SeedBrokers(t.brokers...), kgo.ConsumerGroup(t.group),
+		kgo.ConsumeRegex(), kgo.ConsumeTopics("^" + pattern + "$"),
+		kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd()), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()),
+		kgo.FetchMaxWait(500 * time.Millisecond), // Sarama's default
+		kgo.Dialer(func(_ context.Context, network, addr string) (net.Conn, error) {
+			return t.traffic.Dial(network, addr)
+		}),
+		kgo.OnPartitionsAssigned(count(1)), kgo.OnPartitionsRevoked(count(-1)), kgo.OnPartitionsLost(count(-1)),
+	}
+	if t.kip848 {
+		//nolint:revive,staticcheck // franz-go looks for this key
+		optIn := context.WithValue(context.WithoutCancel(ctx), "opt_in_kafka_next_gen_balancer_beta", true)
+		opts = append(opts, kgo.WithContext(optIn))
+	}
+	client, err := kgo.NewClient(opts...)
+	if err != nil {
+		return nil, err
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer client.Close()
+		for ctx.Err() == nil {
+			client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { t.received(r.Key) })
+		}
+	}()
+	return func() { <-done }, nil
+}
