@@ -99,14 +99,25 @@ func (r *Report) applicationSummary() table {
 	return t
 }
 
+// costColumns lists the ratios that costSummary shows.
+var costColumns = []struct {
+	head, reader, against string
+	figure                func(*Load) []float64
+}{
+	{"CPU: Run ÷ franz-go", recordReader, franzReader, ofCPU},
+	{"throughput: Run ÷ franz-go", recordReader, franzReader, ofThroughput},
+	{"CPU: RunBatches ÷ franz-go", batchReader, franzReader, ofCPU},
+	{"CPU: Run ÷ Sarama", recordReader, "sarama ConsumerGroup", ofCPU},
+	{"CPU: MeasureLoad ÷ Run", loadReader, recordReader, ofCPU},
+}
+
 // costSummary returns a row for each throughput workload, with assignkit's CPU
-// time relative to the other clients'.
+// time and throughput relative to the other clients'.
 func (r *Report) costSummary() table {
-	t := table{head: []string{
-		"records", "Run ÷ franz-go", "RunBatches ÷ franz-go", "Run ÷ Sarama", "MeasureLoad ÷ Run",
-	}}
-	pairs := [][2]string{{recordReader, franzReader}, {batchReader, franzReader},
-		{recordReader, "sarama ConsumerGroup"}, {loadReader, recordReader}}
+	t := table{head: []string{"records"}}
+	for _, column := range costColumns {
+		t.head = append(t.head, column.head)
+	}
 	for i, s := range shapes {
 		loads := r.Loads
 		if i > 0 {
@@ -116,9 +127,9 @@ func (r *Report) costSummary() table {
 			continue
 		}
 		row := []string{s.title}
-		for _, pair := range pairs {
+		for _, column := range costColumns {
 			cell := none
-			if ratio, ok := medianRatio(loads, pair[0], pair[1], ofCPU); ok {
+			if ratio, ok := medianRatio(loads, column.reader, column.against, column.figure); ok {
 				cell = fmt.Sprintf("%.2f ×", ratio)
 			}
 			row = append(row, cell)
