@@ -54,24 +54,25 @@ func (r *Records) right() bool {
 func rightRecord(raw []byte) bool {
 	_, at := varint(raw, 1) // skip the unused attributes byte
 	_, at = varint(raw, at)
-	at = skip(raw, at)
-	at = skip(raw, at)
+	key, at := varint(raw, at)
+	at = skip(raw, at, key)
+	value, at := varint(raw, at)
+	at = skip(raw, at, value)
 	headers, at := varint(raw, at)
 	if at < 0 || headers > int64(len(raw)-at) {
 		return false
 	}
-	for range headers {
-		if at = skip(raw, skip(raw, at)); at < 0 {
-			return false
-		}
+	for range 2 * max(0, headers) { // a key and a value each
+		size, start := varint(raw, at)
+		at = skip(raw, start, size)
 	}
 	return at == len(raw)
 }
 
-// skip returns the index after a length-prefixed field, or a negative number if
-// the field is malformed.
-func skip(raw []byte, at int) int {
-	n, at := varint(raw, at)
+// skip returns the index after a field of n bytes that starts at raw[at]. It is
+// negative if the field is malformed, or if at is negative. The caller decodes
+// n, so that both steps are inlined.
+func skip(raw []byte, at int, n int64) int {
 	switch {
 	case at < 0 || n == -1:
 		return at
@@ -120,8 +121,10 @@ func (r *Records) Next(record *Record) {
 	if !r.appended {
 		record.Timestamp += sooner
 	}
-	record.Key, at = field(raw, at)
-	record.Value, at = field(raw, at)
+	size, at := varint(raw, at)
+	record.Key, at = field(raw, at, size)
+	size, at = varint(raw, at)
+	record.Value, at = field(raw, at, size)
 	record.Headers = nil
 	if headers, at := varint(raw, at); headers > 0 {
 		record.Headers = headersOf(raw[at:], int(headers))
@@ -144,16 +147,18 @@ func headersOf(raw []byte, n int) []*sarama.RecordHeader {
 	headers, all := make([]*sarama.RecordHeader, n), make([]sarama.RecordHeader, n)
 	at := 0
 	for i := range headers {
-		all[i].Key, at = field(raw, at)
-		all[i].Value, at = field(raw, at)
+		size, start := varint(raw, at)
+		all[i].Key, at = field(raw, start, size)
+		size, start = varint(raw, at)
+		all[i].Value, at = field(raw, start, size)
 		headers[i] = &all[i]
 	}
 	return headers
 }
 
-// field returns a length-prefixed field and the index after it.
-func field(raw []byte, at int) ([]byte, int) {
-	n, at := varint(raw, at)
+// field returns the field of n bytes that starts at raw[at], and the index
+// after it. A negative n stands for nil.
+func field(raw []byte, at int, n int64) ([]byte, int) {
 	if n < 0 {
 		return nil, at
 	}
