@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"sync"
 
 	"github.com/IBM/sarama"
@@ -24,19 +23,7 @@ var (
 	buffers     = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 	lz4Readers  = sync.Pool{New: func() any { return lz4.NewReader(nil) }}
 	gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
-
-	// A zstd decoder's memory limit cannot be changed, and also bounds its
-	// window size. A lower configured limit is therefore checked after
-	// decoding. The decoders are created at startup, because their channels
-	// must not belong to a testing/synctest bubble.
-	zstdDefault, zstdLarge = newZstd(DefaultLimit), newZstd(math.MaxInt32)
 )
-
-func newZstd(limit uint64) *zstd.Decoder {
-	// NewReader fails only for invalid options.
-	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(0), zstd.WithDecoderMaxMemory(limit))
-	return decoder
-}
 
 // decompress returns a batch's decompressed records in newly allocated memory.
 func decompress(codec sarama.CompressionCodec, raw []byte) ([]byte, error) {
@@ -56,6 +43,9 @@ func decompress(codec sarama.CompressionCodec, raw []byte) ([]byte, error) {
 // inflate decompresses raw. If the size is not known in advance, inflate
 // decompresses into a pooled buffer and returns a copy.
 func inflate(codec sarama.CompressionCodec, raw []byte, limit int) ([]byte, error) {
+	if codec == sarama.CompressionZSTD {
+		return inflateZstd(raw, limit)
+	}
 	buffer := buffers.Get().(*bytes.Buffer)
 	defer buffers.Put(buffer)
 	buffer.Reset()
@@ -80,17 +70,6 @@ func inflate(codec sarama.CompressionCodec, raw []byte, limit int) ([]byte, erro
 		if errors.Is(err, snappy.ErrDstTooSmall) && limit < ratio*len(raw) {
 			err = ErrTooLarge
 		}
-	case sarama.CompressionZSTD:
-		decoder := zstdDefault
-		if limit > DefaultLimit {
-			decoder = zstdLarge
-		}
-		if size := declaredSize(raw); size > 0 {
-			return decoder.DecodeAll(raw, make([]byte, 0, size))
-		}
-		if all, err = decoder.DecodeAll(raw, buffer.AvailableBuffer()); err == nil {
-			*buffer = *bytes.NewBuffer(all)
-		}
 	default:
 		err = errors.New("unknown codec")
 	}
@@ -106,15 +85,4 @@ func readAll(to *bytes.Buffer, from io.Reader, limit int) ([]byte, error) {
 		return nil, ErrTooLarge
 	}
 	return to.Bytes(), err
-}
-
-// declaredSize returns the memory that a zstd frame needs, or 0 if its header
-// has no size or an implausible one.
-func declaredSize(raw []byte) int {
-	const most, spare = 8 << 20, 16 // the decoder is faster with spare bytes
-	var h zstd.Header
-	if err := h.Decode(raw); err != nil || !h.HasFCS || h.FrameContentSize > min(most, 256*uint64(len(raw))) {
-		return 0
-	}
-	return int(h.FrameContentSize) + spare
 }
