@@ -47,9 +47,15 @@ func (c *copier) copy(messages []Message) []Message {
 // the message if the handler fails. It is cheaper than copy, because it writes
 // fewer pointers and so avoids the garbage collector's write barriers.
 func (c *copier) save(m *Message) {
-	c.data = c.data[:0]
-	c.data = append(c.data, m.Key...)
-	c.data = append(c.data, m.Value...)
+	size := len(m.Key) + len(m.Value)
+	if size > cap(c.data) {
+		c.data = slices.Grow(c.data[:0], size)
+	}
+	c.data = c.data[:size]
+	if len(m.Key) > 0 { // saves a call for records without a key
+		copy(c.data, m.Key)
+	}
+	copy(c.data[len(m.Key):], m.Value)
 	if m.headers != nil {
 		c.headers, c.pointers, c.lists = c.headers[:0], c.pointers[:0], c.lists[:0]
 		m.headers = c.copyHeaders(*m.headers)

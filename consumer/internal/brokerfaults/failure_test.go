@@ -68,6 +68,29 @@ func TestNotBeforeIsNoFailure(t *testing.T) {
 	})
 }
 
+// Even the default policy, which retries nothing, needs a copy of each record.
+func TestNotBeforeDeliversTheUnchangedRecord(t *testing.T) {
+	withPolicy(t, 1, func(w *world, s setup) {
+		var calls callLog
+		values := make(chan string, 2)
+		s.handler = func(_ context.Context, m *consumer.Message) error {
+			calls.add(m)
+			values <- string(m.Value)
+			clear(m.Value)
+			if m.Attempt() == 1 {
+				return consumer.NotBefore(time.Time{})
+			}
+			return nil
+		}
+		w.start(s)
+		calls.expect(w, 0, 0)
+		want, got := <-values, <-values
+		if got != want {
+			w.t.Errorf("the second call's value = %q, want %q", got, want)
+		}
+	})
+}
+
 func TestNotBeforeDelaysNoRevocation(t *testing.T) {
 	withPolicy(t, 4, func(w *world, s setup) {
 		s.handler = func(context.Context, *consumer.Message) error {
