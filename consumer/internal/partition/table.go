@@ -68,6 +68,7 @@ type Table struct {
 
 	mu      sync.Mutex
 	entries map[strategy.TopicPartition]*entry
+	workers []*Worker // those of entries, sorted; nil after a change
 	// unordered holds the workers that have a ParallelDispatcher. A worker
 	// stays in the map until OnRevoke returns.
 	unordered     map[strategy.TopicPartition]*Worker
@@ -145,6 +146,7 @@ func (t *Table) Remove(parts []strategy.TopicPartition) (owned []strategy.TopicP
 			owned = append(owned, p)
 		}
 		e.ownership = ownership{}
+		t.workers = nil
 		t.prune(p)
 	}
 	t.prefetcher.drop(parts)
@@ -182,7 +184,9 @@ func (t *Table) Start(parts []strategy.TopicPartition) {
 		}
 		w.Pause(e.paused)
 		w.SeekEpoch.Store(e.epoch)
-		if e.worker = w; w.parallel != nil {
+		e.worker = w
+		t.workers = nil
+		if w.parallel != nil {
 			t.unordered[p] = w
 		}
 		t.opts.Shutdown.Workers.Go(func() { w.run(previous) })
@@ -204,17 +208,25 @@ func (t *Table) Owned() []strategy.TopicPartitions {
 }
 
 // Workers returns the workers of the owned partitions, sorted.
-func (t *Table) Workers() []*Worker { return t.collect(func(e *entry) *Worker { return e.worker }) }
+func (t *Table) Workers() []*Worker {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.workers == nil { // several parts call this each second, and sorting is costly
+		t.workers = t.collect(func(e *entry) *Worker { return e.worker })
+	}
+	return slices.Clone(t.workers)
+}
 
 // Abandoned returns the workers that were passed to [Table.Abandon] and are
 // still running, sorted.
 func (t *Table) Abandoned() []*Worker {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	return t.collect(func(e *entry) *Worker { return e.abandoned })
 }
 
+// collect returns the picked workers, sorted. The caller must hold t.mu.
 func (t *Table) collect(pick func(*entry) *Worker) (list []*Worker) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
 	for _, e := range t.entries {
 		if w := pick(e); w != nil {
 			list = append(list, w)
