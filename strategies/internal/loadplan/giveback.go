@@ -12,6 +12,7 @@ func (p *plan) giveBack(ctx context.Context) {
 			if i < 0 {
 				break
 			}
+			to = p.preferLocal(i, to, func(m int32) bool { return p.mayTake(i, m) && p.hasFewer(m, i) })
 			p.move(i, to, causeCrowded)
 		}
 	}
@@ -20,6 +21,13 @@ func (p *plan) giveBack(ctx context.Context) {
 // isCrowded reports whether member m is near its limit, and has recently
 // kept records waiting.
 func (p *plan) isCrowded(m int32) bool { return p.load[m] > overloaded && p.Members[m].Burst > 0 }
+
+// hasFewer reports whether member m, with partition i, would have no more
+// partitions than its owner without it.
+func (p *plan) hasFewer(m, i int32) bool {
+	from := p.owner[i]
+	return p.perCapacity(m, int(p.count[m]+p.size(i))) <= p.perCapacity(from, int(p.count[from]-p.size(i)))
+}
 
 // bestToGiveBack returns the move to a member with fewer partitions that leaves
 // the higher of the two loads lowest. The partition is -1 if there is none.
@@ -30,9 +38,7 @@ func (p *plan) bestToGiveBack(from int32) (best, to int32) {
 		if p.isQuiet(i) || p.causes[i] != causeNone {
 			continue
 		}
-		left := p.perCapacity(from, int(p.count[from]-p.size(i)))
-		hasFewer := func(m int32) bool { return p.perCapacity(m, int(p.count[m]+p.size(i))) <= left }
-		m, with := p.lightest(i, min(peak, comfortable), hasFewer)
+		m, with := p.lightest(i, min(peak, comfortable), func(m int32) bool { return p.hasFewer(m, i) })
 		after := max(with, p.load[from]-p.share(i, from))
 		if m >= 0 && after < peak {
 			best = i

@@ -1,0 +1,222 @@
+package loadplan
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A member is a member's state before a plan.
+type member struct {
+	work         []float64 // of each of its partitions
+	backlog      float64   // of each partition, in seconds of its arrivals
+	speed        float64   // the default is 1
+	delay, burst float64
+	rack         string // the replicas are in the rack "near"
+	draining     bool
+}
+
+func times(n int, work float64) []float64 { return slices.Repeat([]float64{work}, n) }
+
+// planOf returns a plan without moves. The partitions are numbered in the order
+// of their owners.
+func planOf(t *testing.T, c strategy.Constraints, members ...member) *plan {
+	t.Helper()
+	g := &strategy.Group{Generation: 2}
+	model := &workload.Model{}
+	for i, m := range members {
+		var owned []int32
+		for _, work := range m.work {
+			owned = append(owned, int32(len(model.Work)))
+			model.Work = append(model.Work, work)
+			model.Backlog = append(model.Backlog, work*m.backlog)
+		}
+		speed := cmp.Or(m.speed, 1)
+		model.Members = append(model.Members,
+			workload.Member{Speed: speed, PartitionSpeed: speed, Slowdown: 1 / speed, Delay: m.delay, Burst: m.burst})
+		g.Members = append(g.Members, strategy.Member{
+			ID: fmt.Sprint("m", i), Topics: []string{"t"}, Rack: m.rack, Draining: m.draining,
+			Generation: 1, Owned: []strategy.TopicPartitions{{Topic: "t", Partitions: owned}},
+		})
+	}
+	racks := slices.Repeat([][]string{{"near"}}, len(model.Work))
+	g.Topics = []strategy.Topic{{Name: "t", Partitions: int32(len(model.Work)), Racks: racks}}
+	table, err := strategy.Tabulate(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return newPlan(table, model, c)
+}
+
+// A move is a partition with its new owner.
+type move struct {
+	partition, to int32
+	why           cause
+}
+
+// A stepCase is a group, and the moves that one step of a plan makes in it.
+type stepCase struct {
+	members []member
+	within  strategy.Constraints
+	want    []move
+}
+
+func testStep(t *testing.T, step func(*plan, context.Context), cases map[string]stepCase) {
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			p := planOf(t, c.within, c.members...)
+			step(p, t.Context())
+			var got []move
+			for i, why := range p.causes {
+				if why != causeNone {
+					got = append(got, move{int32(i), p.owner[i], why})
+				}
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("moves = %+v, want %+v", got, c.want)
+			}
+			checkTotals(t, p)
+		})
+	}
+}
+
+// checkTotals compares the totals that moves update with the owners.
+func checkTotals(t *testing.T, p *plan) {
+	t.Helper()
+	for m := range int32(len(p.Members)) {
+		var load float64
+		var count int32
+		for i, owner := range p.owner {
+			if owner == m {
+				load += p.Members[m].Utilisation(p.demandOf(int32(i)))
+				count++
+			}
+		}
+		if math.Abs(p.load[m]-load) > rounding || p.count[m] != count {
+			t.Errorf("load and count of member %d = %v and %d, want %v and %d", m, p.load[m], p.count[m], load, count)
+		}
+	}
+}
+
+func limit(n int) strategy.Constraints {
+	return strategy.Constraints{Limit: func(int) int { return n }}
+}
+
+func TestPlace(t *testing.T) {
+	place := func(p *plan, ctx context.Context) {
+		_, err := p.place(ctx, nil)
+		if err != nil {
+			t.Errorf("error = %v, want nil", err)
+		}
+	}
+	leaving := func(work ...float64) member { return member{work: work, draining: true} }
+	testStep(t, place, map[string]stepCase{
+		"the largest goes to the least loaded": {
+			members: []member{leaving(0.2, 0.4), {work: times(1, 0.1)}, {work: times(1, 0.2)}},
+			want:    []move{{0, 2, causeUnowned}, {1, 1, causeUnowned}},
+		},
+		"a quiet one goes by count": {
+			members: []member{leaving(0), {work: []float64{0.1, 0}}, {work: times(1, 0.7)}},
+			want:    []move{{0, 2, causeUnowned}},
+		},
+		"a member at its limit gets none": {
+			members: []member{leaving(0.2), {work: times(2, 0.1)}, {work: times(1, 0.5)}},
+			within:  limit(2),
+			want:    []move{{0, 2, causeUnowned}},
+		},
+	})
+}
+
+func TestFill(t *testing.T) {
+	fill := func(p *plan, ctx context.Context) { p.fill(ctx, p.underused(), false) }
+	testStep(t, fill, map[string]stepCase{
+		"a new member takes from the most loaded": {
+			members: []member{{work: times(2, 0.2)}, {work: times(2, 0.4)}, {}},
+			want:    []move{{2, 2, causeFill}},
+		},
+		"a slow member is tried with the lightest": {
+			members: []member{{work: []float64{0.3, 0.1, 0.3}}, {work: times(2, 0.3)}, {speed: 0.5}},
+			want:    []move{{1, 2, causeFill}},
+		},
+		"a member with little work gets no more": {
+			members: []member{{work: times(4, 0.2)}, {work: times(1, 0.1)}},
+		},
+	})
+}
+
+func TestRelieve(t *testing.T) {
+	behind, light := member{work: times(4, 0.25), backlog: 1}, member{work: times(4, 0.1)}
+	testStep(t, (*plan).relieve, map[string]stepCase{
+		"the least loaded takes": {
+			members: []member{behind, {work: times(4, 0.12)}, light},
+			want:    []move{{0, 2, causeOverload}},
+		},
+		"no backlog":                {members: []member{{work: behind.work}, light}},
+		"the other has a delay":     {members: []member{behind, {work: light.work, delay: 2}}},
+		"the other has long bursts": {members: []member{behind, {work: light.work, burst: 2}}},
+		"a member takes one large partition": {
+			members: []member{{work: times(8, 0.2), backlog: 1}, {work: times(1, 0.1)}},
+			want:    []move{{0, 1, causeOverload}},
+		},
+		"too slow for its only partition": {
+			members: []member{{work: times(1, 0.3), backlog: 1, speed: 0.2}, light},
+			want:    []move{{0, 1, causeTooSlow}},
+		},
+		"members at their limit trade": {
+			members: []member{behind, light},
+			within:  limit(4),
+			want:    []move{{0, 1, causeOverload}, {4, 0, causeMakeRoom}},
+		},
+		"the other makes room for a large one": {
+			members: []member{{work: times(2, 0.55), backlog: 1}, {work: []float64{0.4, 0.3}}},
+			want:    []move{{1, 1, causeOverload}, {3, 0, causeMakeRoom}},
+		},
+		"an exchange that does not help is undone": {
+			members: []member{{work: times(2, 0.55), backlog: 1}, {work: []float64{0.5, 0.3}}},
+		},
+	})
+}
+
+func TestGiveBack(t *testing.T) {
+	crowded := member{work: times(8, 0.12), burst: 2, rack: "far"}
+	far := member{work: times(4, 0.12), rack: "far"}
+	testStep(t, (*plan).giveBack, map[string]stepCase{
+		"crowded":                 {members: []member{crowded, far}, want: []move{{0, 1, causeCrowded}}},
+		"no record has waited":    {members: []member{{work: crowded.work}, far}},
+		"below its limit":         {members: []member{{work: times(8, 0.11), burst: 2}, far}},
+		"the other has one fewer": {members: []member{crowded, {work: times(7, 0.05)}}},
+		"the other lacks room":    {members: []member{crowded, {work: times(4, 0.18)}}},
+		"the partition's rack comes first": {
+			members: []member{crowded, far, {work: times(5, 0.12), rack: "near"}},
+			want:    []move{{0, 2, causeCrowded}},
+		},
+		"but not before the counts": {
+			members: []member{crowded, far, {work: times(7, 0.08), rack: "near"}},
+			want:    []move{{0, 1, causeCrowded}},
+		},
+	})
+}
+
+func TestHasEvenCounts(t *testing.T) {
+	owning := func(n int) member { return member{work: times(n, 0.1)} }
+	for name, c := range map[string]struct {
+		members []member
+		want    bool
+	}{
+		"after one move":         {[]member{owning(3), owning(5)}, true},
+		"after two moves":        {[]member{owning(2), owning(6)}, false},
+		"a new member":           {[]member{owning(4), owning(4), {}}, true},
+		"an emptied slow member": {[]member{owning(4), owning(4), {speed: 0.5}}, false},
+	} {
+		got := planOf(t, strategy.Constraints{}, c.members...).hasEvenCounts()
+		if got != c.want {
+			t.Errorf("%s: hasEvenCounts() = %v, want %v", name, got, c.want)
+		}
+	}
+}
