@@ -16,25 +16,55 @@ const (
 	enoughRecords = 5
 )
 
-// A history holds one sample for each of the latest updates.
+// A history holds one sample for each of the latest updates. Samples without an
+// amount are merged, so an idle partition takes little time and memory.
 type history struct {
-	ring  [memory]struct{ amount, units float32 }
+	runs  []run // the oldest first
 	added int
 }
 
+// A run is a number of samples in a row, with their mean.
+type run struct {
+	amount, units float32
+	samples       int32
+}
+
+// absorbs reports whether a sample is like those of the run.
+func (r *run) absorbs(amount, units float32) bool {
+	const jitter = 0.1 // by which the time between two updates varies
+	return amount == 0 && r.amount == 0 && max(units-r.units, r.units-units) <= jitter*r.units
+}
+
 func (h *history) add(amount, units float64) {
-	sample := &h.ring[h.added%memory]
-	sample.amount = float32(amount)
-	sample.units = float32(units)
+	next := run{amount: float32(amount), units: float32(units), samples: 1}
+	last := len(h.runs) - 1
+	if last >= 0 && h.runs[last].absorbs(next.amount, next.units) {
+		r := &h.runs[last]
+		r.samples++
+		r.units += (next.units - r.units) / float32(r.samples)
+	} else {
+		h.runs = append(h.runs, next)
+	}
 	h.added++
+	if h.added <= memory {
+		return
+	}
+	h.runs[0].samples--
+	if h.runs[0].samples == 0 {
+		h.runs = h.runs[1:]
+	}
 }
 
 // sum adds up the samples of these ages. The newest has the age 0, and the age
 // named to is left out.
 func (h *history) sum(from, to int) (total ratio) {
-	for age := from; age < min(to, h.added, memory); age++ {
-		sample := h.ring[(h.added-1-age)%memory]
-		total.add(1, float64(sample.amount), float64(sample.units))
+	age := 0
+	for i := len(h.runs) - 1; i >= 0 && age < to; i-- {
+		r := h.runs[i]
+		older := age + int(r.samples)
+		n := float64(max(0, min(to, older)-max(from, age)))
+		total.add(1, n*float64(r.amount), n*float64(r.units))
+		age = older
 	}
 	return total
 }
@@ -46,8 +76,9 @@ func (h *history) least(n int) float64 {
 		return 0
 	}
 	least := math.Inf(1)
-	for age := 0; age < n && least > 0; age++ {
-		least = min(least, h.sum(age, age+1).amount)
+	for i := len(h.runs) - 1; i >= 0 && n > 0 && least > 0; i-- {
+		least = min(least, float64(h.runs[i].amount))
+		n -= int(h.runs[i].samples)
 	}
 	return least
 }
