@@ -25,6 +25,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -161,7 +162,9 @@ func (m *member) wirePlanner() {
 		opts.HandOver = &handover.Timing{After: h.After, Grace: h.Grace}
 	}
 	if store := m.load.store; store != nil {
-		opts.LoadReports = store.ReadAll
+		opts.LoadReports = func(ctx context.Context) (workload.Reports, error) {
+			return store.ReadAll(ctx, m.planner.SettledTopics())
+		}
 	}
 	m.planner = leader.New(m.shutdown.Callbacks, opts)
 }

@@ -47,7 +47,8 @@ type collector struct {
 	troubles map[string]error // the current error of each failing signal
 	changed  chan struct{}    // closed and replaced when a value arrives or a measurement ends
 
-	sightings map[workload.Writer]sighting
+	sightings  map[workload.Writer]sighting
+	assignedAt time.Time
 
 	begun, ended int                // how many measurements have begun and ended
 	measuring    *signals.Scope     // scope of the running measurement, or nil
@@ -112,6 +113,7 @@ func (c *collector) assigned(p *Plan) {
 	defer c.mu.Unlock()
 	c.cancelTrial()
 	c.stable, c.lastRound = nil, nil
+	c.assignedAt = time.Now()
 	c.trigger.Settled()
 	switch {
 	case p == nil || len(p.uses) == 0:

@@ -16,7 +16,22 @@ const (
 	// doubles periodically. The period starts at firstRetrial. It doubles, up
 	// to maxRetrial, each time the member loses its partitions again.
 	firstRetrial, maxRetrial = 20 * time.Second, 10 * time.Minute
+	// settleTime is how long members may take to notice, in their reports, that
+	// they have lost partitions.
+	settleTime = 3 * time.Second
 )
+
+// SettledTopics returns the topics that the leader measures, or nil soon after
+// an assignment. Until then, a member's reports may be in unexpected places.
+func (p *Planner) SettledTopics() []strategy.Topic {
+	c := p.collector
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.assignedAt) < settleTime {
+		return nil
+	}
+	return c.scope.Topics
+}
 
 // A sighting is a member's last reported load. A member without partitions
 // cannot write reports, and would otherwise look like a new member.

@@ -20,10 +20,15 @@ func twice(a, b float64) bool { return max(a, b) > 2*min(a, b) }
 // partitionDiffers reports whether a report has aged, or whether what it says
 // about its partition has changed. The member owns the given number of them.
 func partitionDiffers(now, stored *workload.Report, partitions int) bool {
-	share := now.Member().Speed / float64(partitions) // an average partition's work on a fully loaded member
 	return now.Writer != stored.Writer ||
 		now.At.Sub(stored.At) >= workload.Refresh ||
-		far(now.Work(), stored.Work(), share) ||
+		loadDiffers(now, stored, partitions)
+}
+
+// loadDiffers is like partitionDiffers, but ignores the writer and the time.
+func loadDiffers(now, stored *workload.Report, partitions int) bool {
+	share := now.Member().Speed / float64(partitions) // an average partition's work on a fully loaded member
+	return far(now.Work(), stored.Work(), share) ||
 		far(now.Backlog(), stored.Backlog(), 4*share) ||
 		now.Unmeasured != stored.Unmeasured ||
 		far(now.Gauge.Needed, stored.Gauge.Needed, 0) ||

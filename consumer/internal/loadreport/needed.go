@@ -54,7 +54,7 @@ func (r *Reporter) count(ctx context.Context, workers []*partition.Worker) error
 // need returns nil if nothing is known. It may return both a need and an error
 // about unreadable reports.
 func (r *Reporter) need(ctx context.Context) (*workload.Need, error) {
-	reports, unreadable := r.opts.Store.ReadAll(ctx)
+	reports, unreadable := r.opts.Store.ReadAll(ctx, r.opts.Topics.Known(r.opts.Topics.Subscribed()))
 	if len(reports) == 0 {
 		return nil, unreadable
 	}

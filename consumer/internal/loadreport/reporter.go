@@ -60,7 +60,8 @@ type Reporter struct {
 	status atomic.Pointer[Status]
 
 	// Only Run accesses the remaining fields.
-	owned    map[*partition.Worker]*history
+	owned    []*history // in the order of the partitions
+	readings []meter.Reading
 	leaders  map[int32]*transport.Asker
 	census   census
 	turn     turn
@@ -71,6 +72,10 @@ type Reporter struct {
 
 // A history is what a reporter knows about an owned partition.
 type history struct {
+	worker   *partition.Worker
+	at       strategy.TopicPartition
+	checksum uint64 // see [checksumOf]
+
 	stored workload.Report
 	end    int64 // the latest known log end offset; negative if there is none
 
@@ -108,40 +113,52 @@ func (r *Reporter) Run(ctx context.Context) {
 func (r *Reporter) report(ctx context.Context) error {
 	workers := r.opts.Table.Workers()
 	inheriting := r.inherit(ctx, workers)
-	readings := make([]meter.Reading, len(workers))
-	r.read(ctx, workers, readings)
-	status := &Status{Results: r.opts.Meter.Update(readings)}
-	for i, w := range workers {
-		status.Partitions = append(status.Partitions, w.At)
-		if readings[i].End >= 0 {
-			r.owned[w].end = readings[i].End
+	r.read(ctx, workers, r.readings)
+	status := &Status{Results: r.opts.Meter.Update(r.readings)}
+	status.Partitions = make([]strategy.TopicPartition, len(workers))
+	for i, h := range r.owned {
+		status.Partitions[i] = h.at
+		if r.readings[i].End >= 0 {
+			h.end = r.readings[i].End
 		}
-		r.warnIfHot(w, &status.Results[i])
-		r.warnIfUnmeasured(w, &status.Results[i])
+		r.warnIfHot(h, &status.Results[i])
+		r.warnIfUnmeasured(h, &status.Results[i])
 	}
 	if r.census.known && slices.Contains(workers, r.census.first) {
 		status.MembersNeeded = r.census.gauge.Needed
 		status.Reason = r.census.gauge.Reason
 	}
 	r.status.Store(status)
-	writing := r.write(ctx, workers, status.Results)
+	writing := r.write(ctx, status.Results)
 	counting := r.count(ctx, workers)
 	return errors.Join(writing, inheriting, counting)
+}
+
+// track makes r.owned match the workers, and returns the new partitions.
+func (r *Reporter) track(workers []*partition.Worker) (added []strategy.TopicPartition) {
+	if slices.EqualFunc(r.owned, workers, func(h *history, w *partition.Worker) bool { return h.worker == w }) {
+		return nil
+	}
+	before := make(map[*partition.Worker]*history, len(r.owned))
+	for _, h := range r.owned {
+		before[h.worker] = h
+	}
+	r.owned = make([]*history, len(workers))
+	for i, w := range workers {
+		r.owned[i] = before[w]
+		if r.owned[i] == nil {
+			r.owned[i] = &history{worker: w, at: w.At, checksum: checksumOf(w.At), end: partition.NoOffset}
+			added = append(added, w.At)
+		}
+	}
+	r.readings = make([]meter.Reading, len(workers))
+	return added
 }
 
 // inherit initialises newly assigned partitions from their previous owners'
 // load reports.
 func (r *Reporter) inherit(ctx context.Context, workers []*partition.Worker) error {
-	owned := make(map[*partition.Worker]*history, len(workers))
-	var parts []strategy.TopicPartition
-	for _, w := range workers {
-		owned[w] = r.owned[w]
-		if owned[w] == nil {
-			owned[w] = &history{end: partition.NoOffset}
-			parts = append(parts, w.At)
-		}
-	}
-	r.owned = owned
+	parts := r.track(workers)
 	if len(parts) == 0 {
 		return nil
 	}
@@ -155,59 +172,17 @@ func (r *Reporter) inherit(ctx context.Context, workers []*partition.Worker) err
 	return err
 }
 
-// write stores the reports that have changed, or are about to expire.
-func (r *Reporter) write(ctx context.Context, workers []*partition.Worker, results []meter.Result) error {
-	id := r.opts.MemberID()
-	if id == "" {
-		return nil
-	}
-	now := time.Now()
-	due := map[strategy.TopicPartition]Entry{}
-	for i, w := range workers {
-		h := r.owned[w]
-		if !results[i].Known || h.end < 0 {
-			continue
-		}
-		report := results[i].Report
-		report.Writer = workload.WriterOf(id, r.opts.InstanceID)
-		report.At = now
-		if w == r.census.first {
-			report.Gauge = r.census.gauge.GaugeState
-		}
-		if partitionDiffers(&report, &h.stored, len(workers)) || len(due) == 0 && memberDiffers(&report, &r.newest) {
-			due[w.At] = Entry{Report: report, End: h.end}
-		}
-	}
-	if len(due) == 0 {
-		return nil
-	}
-	err := r.opts.Store.Write(ctx, due)
-	if err != nil {
-		return err
-	}
-	for _, w := range workers {
-		entry, ok := due[w.At]
-		if ok {
-			r.owned[w].stored = entry.Report
-			r.newest = entry.Report
-		}
-	}
-	return nil
-}
-
-func (r *Reporter) warnIfUnmeasured(w *partition.Worker, result *meter.Result) {
-	h := r.owned[w]
+func (r *Reporter) warnIfUnmeasured(h *history, result *meter.Result) {
 	if result.Unmeasured && !h.unmeasured {
-		r.warnings.Warn(r.opts.Log, workload.UnmeasuredAdvice, "partition", partition.Name(w.At))
+		r.warnings.Warn(r.opts.Log, workload.UnmeasuredAdvice, "partition", partition.Name(h.at))
 	}
 	h.unmeasured = result.Unmeasured
 }
 
-func (r *Reporter) warnIfHot(w *partition.Worker, result *meter.Result) {
-	h := r.owned[w]
+func (r *Reporter) warnIfHot(h *history, result *meter.Result) {
 	if result.TooHot && !h.tooHot {
 		r.warnings.Warn(r.opts.Log, "partition has more work than one member can do; "+workload.HotAdvice,
-			"partition", partition.Name(w.At), "times", math.Round(result.Work()/result.Member().PartitionSpeed*10)/10)
+			"partition", partition.Name(h.at), "times", math.Round(result.Work()/result.Member().PartitionSpeed*10)/10)
 	}
 	h.tooHot = result.TooHot
 }

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/IBM/sarama"
 
@@ -27,14 +26,8 @@ type Store struct {
 
 	reads, writes backoff
 
-	mu   sync.Mutex
-	seen map[strategy.TopicPartition]seenReport
-}
-
-// A seenReport is a report with the time at which ReadAll first saw it.
-type seenReport struct {
-	workload.Report
-	since time.Time
+	mu    sync.Mutex
+	cache cache
 }
 
 // NewStore returns the store of the group in cfg. It connects on demand.
@@ -45,7 +38,7 @@ func NewStore(cfg groupclient.Config) *Store {
 	cfg.TopicID, cfg.UnknownID = nil, nil
 	return &Store{
 		group: cfg.Group, client: groupclient.New(cfg, func(groupclient.Delivery) {}),
-		seen: map[strategy.TopicPartition]seenReport{},
+		cache: cache{seen: map[strategy.TopicPartition]*seenReport{}},
 	}
 }
 
@@ -55,30 +48,36 @@ func (s *Store) Close() { s.client.Close() }
 // ReadAll returns all the group's load reports. Each report stays valid for
 // MaxAge after it was first read. Reports therefore survive the deletion of
 // their group, but expire if their member stops writing.
-func (s *Store) ReadAll(ctx context.Context) (workload.Reports, error) {
-	reports, err := s.Read(ctx, nil)
+//
+// It skips idle reports that their writers confirm, and watches the topics for
+// partitions that get their first report. With nil topics, it skips nothing.
+// Callers share the result, and must not change it.
+func (s *Store) ReadAll(ctx context.Context, topics []strategy.Topic) (workload.Reports, error) {
+	reports, missed, err := s.readChanged(ctx, topics)
+	if missed {
+		reports, _, err = s.readChanged(ctx, topics)
+	}
+	return reports, err
+}
+
+// readChanged updates the cache with one request. It also reports whether the
+// response shows that another is needed.
+func (s *Store) readChanged(ctx context.Context, topics []strategy.Topic) (workload.Reports, bool, error) {
+	s.mu.Lock()
+	parts := s.cache.toRead(topics)
+	s.mu.Unlock()
+	reports, err := s.Read(ctx, parts)
+	_, refused := errors.AsType[*groupclient.Refusal](err)
+	if refused && parts != nil { // a request for all leaves out the topics that are deleted or denied
+		return s.readChanged(ctx, nil)
+	}
 	if reports == nil {
-		return nil, err
+		return nil, false, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for p, r := range reports {
-		if s.seen[p].Report != r {
-			s.seen[p] = seenReport{r, time.Now()}
-		}
-	}
-	for p, seen := range s.seen {
-		_, stored := reports[p]
-		switch {
-		case time.Since(seen.since) <= workload.MaxAge:
-			reports[p] = seen.Report
-		case stored:
-			delete(reports, p)
-		default:
-			delete(s.seen, p)
-		}
-	}
-	return reports, err
+	missed := s.cache.add(reports, parts == nil)
+	return s.cache.index.reports, missed, err
 }
 
 // Read returns the reports of partitions. If some are unreadable, it returns the

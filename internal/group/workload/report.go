@@ -73,6 +73,13 @@ type Report struct {
 	// Cost is then a guess, or 0.
 	Unmeasured bool
 	Gauge      GaugeState // set only for the group's first partition
+
+	// Idle says that the partition has next to no work, and that its writer will
+	// announce a change of that in IdleSum. Readers can thus skip the report.
+	Idle bool
+	// IdleSum is a checksum of the partitions whose reports the writer has stored
+	// as Idle. It is set only in the report of the writer's first partition.
+	IdleSum uint64
 }
 
 // Work returns the seconds of handler time needed for one second of incoming
@@ -100,10 +107,11 @@ type option struct {
 	name   string
 	number *float64
 	flag   *bool
+	hex    *uint64
 }
 
-func (r *Report) options() []option {
-	return []option{
+func (r *Report) options() [12]option {
+	return [...]option{
 		{name: "delay", number: &r.Delay},
 		{name: "burst", number: &r.Burst},
 		{name: "done", number: &r.Throughput},
@@ -114,6 +122,8 @@ func (r *Report) options() []option {
 		{name: "from-done", number: &r.Gauge.Throughput},
 		{name: "up-to", number: &r.Gauge.Limit},
 		{name: "vain", number: &r.Gauge.Vain},
+		{name: "idle", flag: &r.Idle},
+		{name: "idle-sum", hex: &r.IdleSum},
 	}
 }
 
@@ -129,6 +139,8 @@ func (r *Report) Encode() string {
 			text = fmt.Appendf(text, " %s", o.name)
 		case o.number != nil && *o.number > 0:
 			text = fmt.Appendf(text, " %s=%.4g", o.name, min(*o.number, maxValue))
+		case o.hex != nil && *o.hex != 0:
+			text = fmt.Appendf(text, " %s=%x", o.name, *o.hex)
 		}
 	}
 	return string(text)
@@ -179,6 +191,8 @@ func (r *Report) decodeOption(field string) (err error) {
 		case o.name != name:
 		case o.flag != nil:
 			*o.flag = true
+		case o.hex != nil:
+			*o.hex, err = strconv.ParseUint(value, 16, 64)
 		default:
 			*o.number, err = parseNumber(value)
 		}

@@ -44,32 +44,49 @@ type Survey struct {
 	// Members holds each writer's latest load signals.
 	Members map[Writer]Member
 
-	newest map[Writer]Report
+	newest map[Writer]*Report
 }
 
 // NewSurvey builds a survey from the reports that have not expired. If one of
 // the given members wrote a report, the report's age is measured against that
-// member's newest report. This tolerates clock skew.
+// member's newest report. This tolerates clock skew. The survey may share the
+// map of reports.
 func NewSurvey(reports Reports, members []strategy.Member, now time.Time) *Survey {
-	newest, present := map[Writer]Report{}, map[Writer]bool{}
+	s := &Survey{Reports: reports, Members: map[Writer]Member{}, newest: map[Writer]*Report{}}
+	oldest := now
+	for _, r := range reports {
+		last := s.newest[r.Writer]
+		if last == nil {
+			last = new(Report)
+			s.newest[r.Writer] = last
+		}
+		if last.At.IsZero() || r.At.After(last.At) {
+			*last = r
+		}
+		if r.At.Before(oldest) {
+			oldest = r.At
+		}
+	}
+	present := map[Writer]bool{}
 	for i := range members {
 		present[WriterOf(members[i].ID, members[i].InstanceID)] = true
 	}
-	for _, r := range reports {
-		if last, ok := newest[r.Writer]; !ok || r.At.After(last.At) {
-			newest[r.Writer] = r
+	hasExpired := func(w Writer, at time.Time) bool {
+		if present[w] {
+			return s.newest[w].At.Sub(at) > MaxAge
+		}
+		return now.Sub(at) > MaxAge
+	}
+	mayExpire := false
+	for w, last := range s.newest {
+		mayExpire = mayExpire || hasExpired(w, oldest)
+		if !hasExpired(w, last.At) {
+			s.Members[w] = last.Member()
 		}
 	}
-	s := &Survey{Reports: make(Reports, len(reports)), Members: map[Writer]Member{}, newest: newest}
-	for p, r := range reports {
-		last, until := newest[r.Writer], now
-		if present[r.Writer] {
-			until = last.At
-		}
-		if until.Sub(r.At) <= MaxAge {
-			s.Reports[p] = r
-			s.Members[r.Writer] = last.Member()
-		}
+	if mayExpire {
+		s.Reports = maps.Clone(reports)
+		maps.DeleteFunc(s.Reports, func(_ strategy.TopicPartition, r Report) bool { return hasExpired(r.Writer, r.At) })
 	}
 	return s
 }
@@ -79,25 +96,30 @@ func NewSurvey(reports Reports, members []strategy.Member, now time.Time) *Surve
 // without a cost gets their mean cost. A member without reports gets the median
 // signals of the other members.
 func (s *Survey) Apply(g *strategy.Group) {
-	mean := s.meanReport(g)
-	for i := range g.Topics {
-		t := &g.Topics[i]
-		reports := make([]Report, t.Partitions)
-		for p := range reports {
-			r, ok := s.Reports[strategy.TopicPartition{Topic: t.Name, Partition: int32(p)}]
-			if !ok {
-				r = mean
-			}
-			r.Cost = cmp.Or(r.Cost, mean.Cost)
-			reports[p] = r
+	loads := s.partitionLoads(g)
+	mean := meanLoad(loads)
+	for i := range loads {
+		if !loads[i].reported {
+			loads[i] = mean
 		}
-		t.Signals = cloneOrMake(t.Signals)
-		for name, value := range PartitionSignals {
-			list := make([]float64, len(reports))
-			for p := range list {
-				list[p] = value(&reports[p])
-			}
-			t.Signals[name] = list
+		loads[i].cost = cmp.Or(loads[i].cost, mean.cost)
+	}
+	for i := range g.Topics {
+		g.Topics[i].Signals = cloneOrMake(g.Topics[i].Signals)
+	}
+	var r Report
+	for name, value := range PartitionSignals {
+		list := make([]float64, len(loads))
+		for i, l := range loads {
+			r.Arrivals = l.arrivals
+			r.Cost = l.cost
+			r.Waiting = l.waiting
+			list[i] = value(&r)
+		}
+		for i := range g.Topics {
+			n := g.Topics[i].Partitions
+			g.Topics[i].Signals[name] = list[:n:n]
+			list = list[n:]
 		}
 	}
 	members := make([]Member, len(g.Members))
@@ -120,26 +142,40 @@ func cloneOrMake[V any](m map[string]V) map[string]V {
 	return clone
 }
 
-// meanReport returns the mean arrivals and cost of the reported partitions. It
-// sums in the group's order, so that rounding is reproducible.
-func (s *Survey) meanReport(g *strategy.Group) Report {
-	var n, arrivals, timed, work float64
+// A partitionLoad is the part of a report that partition signals need.
+type partitionLoad struct {
+	arrivals, cost, waiting float64
+	reported                bool
+}
+
+// partitionLoads returns the loads of a group's partitions, in order.
+func (s *Survey) partitionLoads(g *strategy.Group) []partitionLoad {
+	loads := make([]partitionLoad, 0, len(s.Reports))
 	for i := range g.Topics {
 		for p := range g.Topics[i].Partitions {
 			r, ok := s.Reports[strategy.TopicPartition{Topic: g.Topics[i].Name, Partition: p}]
-			if !ok {
-				continue
-			}
-			n++
-			arrivals += r.Arrivals
-			if r.Cost > 0 {
-				timed += r.Arrivals
-				work += r.Work()
-			}
+			loads = append(loads, partitionLoad{arrivals: r.Arrivals, cost: r.Cost, waiting: r.Waiting, reported: ok})
+		}
+	}
+	return loads
+}
+
+// meanLoad returns the mean arrivals and cost of the reported partitions.
+func meanLoad(loads []partitionLoad) partitionLoad {
+	var n, arrivals, timed, work float64
+	for _, l := range loads {
+		if !l.reported {
+			continue
+		}
+		n++
+		arrivals += l.arrivals
+		if l.cost > 0 {
+			timed += l.arrivals
+			work += min(l.arrivals*l.cost, maxValue)
 		}
 	}
 	if timed == 0 {
-		return Report{}
+		return partitionLoad{}
 	}
-	return Report{Arrivals: arrivals / n, Cost: work / timed}
+	return partitionLoad{arrivals: arrivals / n, cost: work / timed}
 }

@@ -33,10 +33,12 @@ func TestVersion1(t *testing.T) {
 
 // Members of e9ed79df read the first ten fields, and ignore the rest.
 func TestOptionalFields(t *testing.T) {
-	const text = sample + " delay=3.5 burst=2 done=90 failing unmeasured needed=7.25 from=4 from-done=80 up-to=8 vain=1"
+	const text = sample + " delay=3.5 burst=2 done=90 failing unmeasured needed=7.25 from=4 from-done=80 up-to=8 vain=1" +
+		" idle idle-sum=fedcba9876543210"
 	want, _ := workload.Decode(sample)
 	want.Delay, want.Burst, want.Throughput, want.Failing, want.Unmeasured = 3.5, 2, 90, true, true
 	want.Gauge = workload.GaugeState{Needed: 7.25, Members: 4, Throughput: 80, Limit: 8, Vain: 1}
+	want.Idle, want.IdleSum = true, 0xfedcba9876543210
 	got, err := workload.Decode(text)
 	if got != want || err != nil || want.Encode() != text {
 		t.Errorf("decoded as %+v, %v; encoded as %q", got, err, want.Encode())

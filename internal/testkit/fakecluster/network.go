@@ -38,9 +38,10 @@ type Client struct {
 	requests int       // the number of requests received at the same virtual time as the last request
 }
 
-// Traffic counts what a client has sent to the brokers.
+// Traffic counts what a client has exchanged with the brokers.
 type Traffic struct {
 	Bytes     int
+	Received  int // bytes of responses
 	Fetches   int
 	Throttled int // fetches that exceeded the quota
 	Listed    int // partitions in the Metadata responses

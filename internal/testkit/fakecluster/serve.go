@@ -212,6 +212,7 @@ func (c *Cluster) send(conn *connection, correlation int32, response kmsg.Respon
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	defer c.lock()()
 	if !conn.silent {
+		conn.client.traffic.Received += len(frame)
 		_, _ = conn.server.Write(frame) // the next read notices a closed connection
 	}
 }
