@@ -61,6 +61,54 @@ func TestIdlePartitionsCostFewBytes(t *testing.T) {
 	}
 }
 
+// The third member takes the partition that has the second one's checksum. It
+// reports nothing, so the old checksum stays.
+func TestLeaderSeesAWakeAfterAMove(t *testing.T) {
+	// At one of these times, a regular reading of all reports may hide a fault.
+	seeWakeAfterMove(t, 45*time.Second)
+	seeWakeAfterMove(t, 55*time.Second)
+}
+
+func seeWakeAfterMove(t *testing.T, joinAfter time.Duration) {
+	simulate(t, sim.Options{}, func(w *world) {
+		const partitions = 100
+		w.CreateTopic(orders, partitions)
+		spy := &signalSpy{name: strategy.SignalLoadWork}
+		spy.Within = strategy.ConstraintsFunc(func(table *strategy.Table) strategy.Constraints {
+			members := table.Group.Members
+			return strategy.Constraints{Eligible: func(m, p int) bool {
+				switch {
+				case p == 0:
+					return members[m].InstanceID == "a"
+				case p == 1 && len(members) == 3:
+					return members[m].InstanceID == "c"
+				}
+				return members[m].InstanceID == "b"
+			}}
+		})
+		start := func(instance string, a strategy.Assignor) {
+			config := consumer.Config{InstanceID: instance, Assignors: []strategy.Assignor{strategy.Cooperative(a)}}
+			(&service{config: config, handle: oneAtATime(nil)}).start(w)
+		}
+		start("a", spy)
+		time.Sleep(10 * time.Second)
+		start("b", spy)
+		time.Sleep(joinAfter)
+		start("c", unmeasured{spy.Assignor})
+		time.Sleep(7 * time.Second)
+		w.feed(3*time.Second, 0, 0, 0, 2)
+		got := spy.latest()[3]
+		if got == 0 {
+			t.Errorf("work of the partition, 3 s after it woke = 0, want more")
+		}
+	})
+}
+
+// An unmeasured assignor has the name of load, but its member does not measure.
+type unmeasured struct{ load.Assignor }
+
+func (unmeasured) Signals() []string { return nil }
+
 // The partitions wake at different times between two readings of all reports.
 func TestLeaderSeesAnIdlePartitionWake(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {

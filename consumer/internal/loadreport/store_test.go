@@ -150,6 +150,15 @@ func TestAnUnreadableReportLeavesTheOthers(t *testing.T) {
 	})
 }
 
+func TestARefusedPartitionMakesTheStoreReadAll(t *testing.T) {
+	withReader(t, func(r reader) {
+		r.Cluster.SetCommitted(reportGroup, parttest.At(20), -5, "")
+		r.put(19, workload.Report{Writer: 1, Arrivals: 5})
+		reports, _ := r.store.ReadAll(r.T.Context(), topicsOfGroup)
+		r.Equal(reports[parttest.At(19)].Arrivals, 5)
+	})
+}
+
 func TestARefusedWriteIsNotRepeatedAtOnce(t *testing.T) {
 	withReader(t, func(r reader) {
 		entries := map[strategy.TopicPartition]Entry{parttest.At(20): {Report: complete(workload.Report{}), End: 7}}

@@ -103,6 +103,9 @@ func TestReportsThatAreDue(t *testing.T) {
 		"the first partition goes": {func(w *writer, _ *meter.Result) {
 			w.workers = w.workers[1:]
 		}, []string{first(1, sumOf(2, n))}},
+		"only an idle partition stays": {func(w *writer, _ *meter.Result) {
+			w.workers = w.workers[1:2]
+		}, []string{busy(1)}},
 		"the first partition comes back": {func(w *writer, _ *meter.Result) {
 			all := w.workers
 			w.workers = all[1:]
