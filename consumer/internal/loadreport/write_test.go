@@ -81,7 +81,9 @@ func TestReportsThatAreDue(t *testing.T) {
 		"reports age":     {func(*writer, *meter.Result) { time.Sleep(workload.Refresh - Interval) }, renewed},
 		"work arrives":    {func(_ *writer, last *meter.Result) { last.Arrivals = 5 }, []string{lastWoke, busy(n - 1)}},
 		"records wait":    {func(_ *writer, last *meter.Result) { last.Waiting = 50 }, []string{lastWoke, busy(n - 1)}},
-		"untimed records": {func(_ *writer, last *meter.Result) { last.Unmeasured = true }, []string{lastWoke, busy(n - 1)}},
+		"untimed records": {func(_ *writer, last *meter.Result) {
+			last.Unmeasured = true
+		}, []string{lastWoke, busy(n - 1)}},
 		"work changes": {func(w *writer, last *meter.Result) {
 			last.Arrivals = 50
 			w.step()
@@ -99,7 +101,9 @@ func TestReportsThatAreDue(t *testing.T) {
 			w.step()
 			w.setSlowness(1.25)
 		}, []string{allIdle}},
-		"the last partition goes": {func(w *writer, _ *meter.Result) { w.workers = w.workers[:n-1] }, []string{lastWoke}},
+		"the last partition goes": {func(w *writer, _ *meter.Result) {
+			w.workers = w.workers[:n-1]
+		}, []string{lastWoke}},
 		"the first partition goes": {func(w *writer, _ *meter.Result) {
 			w.workers = w.workers[1:]
 		}, []string{first(1, sumOf(2, n))}},

@@ -33,8 +33,8 @@ func TestVersion1(t *testing.T) {
 
 // Members of e9ed79df read the first ten fields, and ignore the rest.
 func TestOptionalFields(t *testing.T) {
-	const text = sample + " delay=3.5 burst=2 done=90 failing unmeasured needed=7.25 from=4 from-done=80 up-to=8 vain=1" +
-		" idle idle-sum=fedcba9876543210"
+	const text = sample + " delay=3.5 burst=2 done=90 failing unmeasured needed=7.25 from=4 from-done=80" +
+		" up-to=8 vain=1 idle idle-sum=fedcba9876543210"
 	want, _ := workload.Decode(sample)
 	want.Delay, want.Burst, want.Throughput, want.Failing, want.Unmeasured = 3.5, 2, 90, true, true
 	want.Gauge = workload.GaugeState{Needed: 7.25, Members: 4, Throughput: 80, Limit: 8, Vain: 1}
