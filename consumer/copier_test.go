@@ -11,11 +11,12 @@ import (
 // One copier serves records that grow and shrink, with and without headers.
 func TestCopierRestoresAnOverwrittenMessage(t *testing.T) {
 	describe := func(m *Message) string {
-		text := fmt.Sprintf("key %q (nil: %t), value %q (nil: %t)", m.Key, m.Key == nil, m.Value, m.Value == nil)
+		var text strings.Builder
+		fmt.Fprintf(&text, "key %q (nil: %t), value %q (nil: %t)", m.Key, m.Key == nil, m.Value, m.Value == nil)
 		for _, h := range m.Headers() {
-			text += fmt.Sprintf(", %q=%q", h.Key, h.Value)
+			fmt.Fprintf(&text, ", %q=%q", h.Key, h.Value)
 		}
-		return text
+		return text.String()
 	}
 	long := strings.Repeat("long", 100)
 	var c copier

@@ -84,7 +84,7 @@ func startFranz(ctx context.Context, t *trial, change func(int)) (func(), error)
 		kgo.OnPartitionsAssigned(count(1)), kgo.OnPartitionsRevoked(count(-1)), kgo.OnPartitionsLost(count(-1)),
 	}
 	if t.kip848 {
-		//nolint:revive,staticcheck // franz-go looks for this key
+		//nolint:staticcheck // franz-go looks for this key
 		optIn := context.WithValue(context.WithoutCancel(ctx), "opt_in_kafka_next_gen_balancer_beta", true)
 		opts = append(opts, kgo.WithContext(optIn))
 	}
