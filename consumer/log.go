@@ -167,7 +167,8 @@ func readingLine(e Event) logLine {
 	case TopicsMatched:
 		removed := partition.FirstFew(e.Removed)
 		if len(e.Topics) == 0 {
-			return line(slog.LevelWarn, "no topic matches the pattern; waiting for one", "removed", removed)
+			return line(slog.LevelWarn, "no topic matches the pattern; waiting for one", "removed", removed,
+				"hint", "a pattern is a regular expression that must match the whole name, such as tenant-.*")
 		}
 		return line(slog.LevelInfo, "topics match the pattern",
 			"topics", len(e.Topics), "added", partition.FirstFew(e.Added), "removed", removed)

@@ -17,6 +17,9 @@ import (
 // keeps changing its choices, the last ones apply and [Assignment.Stopped] says
 // so.
 //
+// If the function panics, a fallback assigns without it. State a condition that
+// must hold even then as [Constraints].
+//
 // The function must depend only on its argument, and must not modify the
 // members or the group. For an algorithm that needs all partitions at once,
 // implement [Assignor] with [Tabulate].
@@ -96,10 +99,12 @@ func (c *chooser) Explain(_ context.Context, g *Group, answer *Assignment, of To
 	offered := 0
 	for i := range e.Members {
 		if e.Members[i].Barred == "" {
-			e.Members[i].Says = "It may read the partition, but the function did not choose it."
+			e.Members[i].Says = "It was offered to the function, which did not choose it."
 			offered++
 		}
 	}
+	e.Notes = append(e.Notes, "the function's own conditions cannot be seen, so every member that was offered to it "+
+		"counts as eligible")
 	holder := e.Holder()
 	switch {
 	case holder != nil:

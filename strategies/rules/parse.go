@@ -103,6 +103,9 @@ func (p *parser) mapping(n *yaml.Node, what string, fields map[string]func(*yaml
 		set := fields[key.Value]
 		if set == nil {
 			hint := strictyaml.Suggest(key.Value, slices.Sorted(maps.Keys(fields)))
+			if p.optionFields()[key.Value] != nil {
+				hint = "it is an option, so write options: {" + key.Value + ": ...}"
+			}
 			return p.At(key, "%s have no field %.40q; %s", what, key.Value, hint)
 		}
 		if err := p.Plain(value); err != nil {

@@ -29,6 +29,14 @@ limit: 20
 options: {tolerance: 0.05, hysteresis: 0, max_moves: 0, locality: FALSE}
 `
 
+func TestOptionAmongTheRules(t *testing.T) {
+	_, err := rules.Parse("r.yaml", []byte("name: x\nper_topic: true"))
+	const want = "options: {per_topic: ...}"
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("error = %v, want it to suggest %s", err, want)
+	}
+}
+
 func TestParse(t *testing.T) {
 	a, err := rules.Parse("r.yaml", []byte(whole))
 	if err != nil {

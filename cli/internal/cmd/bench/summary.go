@@ -114,6 +114,10 @@ func sumColumns(sums []sum) []sumColumn {
 	})
 }
 
+// summaryNote explains the first table at once, as the legend comes screens later.
+const summaryNote = "These are totals over all workloads and seeds. EVEN and NO EXCESS count the runs with the best " +
+	"balance and without needless moves, so more is better. In the later columns, less is better."
+
 // summary returns a table with each strategy's totals over all runs.
 func (t *tables) summary() *output.Grid {
 	sums := t.sums()

@@ -57,6 +57,9 @@ func (t *tables) end() error {
 			text = append(text, '\n')
 		}
 		text = g.Append(text, term)
+		if i == 0 && len(t.suite.Workloads) > 1 {
+			text = append(term.Wrap(append(text, '\n'), output.Cell{Text: summaryNote}), '\n')
+		}
 		if i == 0 && note != "" {
 			text = append(term.Wrap(append(text, '\n'), output.Cell{Text: note}), '\n')
 		}

@@ -70,6 +70,7 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 	}
 	r.notes = append(r.notes, ownNote(own, s))
 	if own == nil {
+		r.standsIn = true
 		return nil
 	}
 	if own.spec == defaultStrategy {

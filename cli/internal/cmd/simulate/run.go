@@ -31,6 +31,8 @@ type runner struct {
 	// The next two fields apply only to a live or imported group.
 	counts bool     // tables show partition counts and ignore lag weights
 	notes  []string // caveats about the accuracy of the preview
+	// standsIn says that sticky takes the place of a real group's strategy.
+	standsIn bool
 
 	say func(note string) // prints a note at once; set only for JSON and YAML
 }
@@ -122,14 +124,15 @@ type outcomes struct {
 	// explained holds each result's --explain output, or nil.
 	explained []*explanation.Account
 	// costs holds each result's --protocol output, if any.
-	costs   [][]protocols.Costs
-	deploys [][]simulation.DeployMoves // by result
-	lag     bool                       // tables show the members' lags
+	costs    [][]protocols.Costs
+	deploys  [][]simulation.DeployMoves // by result
+	lag      bool                       // tables show the members' lags
+	standsIn bool                       // see [runner]
 }
 
 // run runs a case with every strategy.
 func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
-	out := &outcomes{name: s.Name}
+	out := &outcomes{name: s.Name, standsIn: r.standsIn}
 	if s.Recorded != nil {
 		account, err := r.question.explain(ctx, s, s.Recorded, nil)
 		if err != nil {
