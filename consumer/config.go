@@ -410,8 +410,6 @@ func (c *Config) checkAssignors() error {
 		switch {
 		case a == nil:
 			errs = append(errs, fmt.Errorf("consumer: Assignors[%d] is nil; check the error of what created it", i))
-		case a.Name() == "":
-			errs = append(errs, fmt.Errorf("consumer: Assignors[%d] has no name; return one from its Name method", i))
 		case seen[a.Name()]:
 			errs = append(errs, fmt.Errorf("consumer: two assignors have the name %q; remove or rename one", a.Name()))
 		default:

@@ -16,10 +16,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-type unnamedAssignor struct{ sticky.Assignor }
-
-func (unnamedAssignor) Name() string { return "" }
-
 func TestSpacesAroundBrokersAreIgnored(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cfg := config(startCluster(t, embedded.Topic{Name: "orders", Partitions: 1}).Addrs(), "g", "orders")
@@ -66,7 +62,6 @@ func TestFirstMistakes(t *testing.T) {
 		},
 		"no assignors":         {assignors([]strategy.Assignor{}...), "list one, or leave it nil"},
 		"wrapped nil assignor": {assignors(strategy.Cooperative(nil)), "Assignors[0] is nil"},
-		"unnamed assignor":     {assignors(unnamedAssignor{}), "return one from its Name method"},
 		"one assignor twice":   {assignors(sticky.Assignor{}, sticky.Assignor{}), "remove or rename one"},
 		"capacity with eager sticky": {
 			func(c *consumer.Config) { c.Assignors, c.Capacity = []strategy.Assignor{sticky.Assignor{}}, 2 },

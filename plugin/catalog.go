@@ -48,10 +48,6 @@ type hosted struct {
 // plugin.
 func Open(cfg Config) (*Catalog, error) {
 	cfg = cfg.withDefaults()
-	err := cfg.checkUnits()
-	if err != nil {
-		return nil, err
-	}
 	lock, err := ReadLock(cfg.Lock)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: lock file %s does not exist; create it with \"assignctl plugin lock PATH...\"",

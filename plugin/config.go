@@ -2,13 +2,9 @@ package plugin
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"log/slog"
 	"path/filepath"
 	"time"
-
-	"github.com/assignkit/assignkit/internal/suggest"
 )
 
 // Config selects the plugins that may run and sets their limits. The zero value
@@ -56,21 +52,4 @@ func (c Config) withDefaults() Config {
 	c.Memory = max(0, cmp.Or(c.Memory, 2<<30))
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return c
-}
-
-// checkUnits refuses timeouts that were written without a unit. No plugin
-// responds that fast.
-func (c Config) checkUnits() error {
-	check := func(field string, timeout time.Duration) error {
-		fix := suggest.Unit(timeout)
-		if fix == "" {
-			return nil
-		}
-		return fmt.Errorf("plugin: %s is %v%s", field, timeout, fix)
-	}
-	return errors.Join(
-		check("StartTimeout", c.StartTimeout),
-		check("CallTimeout", c.CallTimeout),
-		check("NoticeTimeout", c.NoticeTimeout),
-	)
 }

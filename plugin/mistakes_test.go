@@ -27,9 +27,6 @@ func TestFirstMistakes(t *testing.T) {
 		"folder as the lock": {Config{Lock: dir}, "team", "name the lock file in it, such as " + path},
 		"file name":          {Config{Lock: path}, "assignor-team", `did you mean "team"?`},
 		"typo":               {Config{Lock: path}, "taem", `did you mean "team"?`},
-		"timeout without a unit": {
-			Config{Lock: path, CallTimeout: 5}, "team", "CallTimeout is 5ns; write a unit, as in 5 * time.Second",
-		},
 	} {
 		catalog, err := Open(c.cfg)
 		if err == nil {

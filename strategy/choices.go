@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"unsafe"
 )
 
 // maxPasses limits each of the loops that wait for a function to settle.
@@ -45,6 +46,24 @@ func newChoices(t *Table, choose func(Choice) *Member) *choices {
 		}
 	}
 	return c
+}
+
+// count implements [Choice.Count]. Functions call it for each pair of member and
+// partition, so it finds a member by its address where it can.
+func (c *choices) count(m *Member) int {
+	if c == nil || m == nil {
+		return 0
+	}
+	members := c.table.Group.Members
+	at := (uintptr(unsafe.Pointer(m)) - uintptr(unsafe.Pointer(unsafe.SliceData(members)))) / unsafe.Sizeof(*m)
+	if at < uintptr(len(members)) && &members[at] == m {
+		return c.counts[at]
+	}
+	index, found := c.indexes[m.ID] // a copy of a member
+	if !found {
+		return 0
+	}
+	return c.counts[index]
 }
 
 func (c *choices) reads(member int32, topic int) bool {

@@ -54,14 +54,7 @@ type Choice struct {
 // That is those it was chosen for, and those it owns that are still to be
 // decided. The count of nil is 0.
 func (c Choice) Count(m *Member) int {
-	if c.choices == nil || m == nil {
-		return 0
-	}
-	index, found := c.choices.indexes[m.ID]
-	if !found {
-		return 0
-	}
-	return c.choices.counts[index]
+	return c.choices.count(m)
 }
 
 // stoppedUnsettled is the [Assignment.Stopped] of a function that never settles.

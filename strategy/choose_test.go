@@ -190,6 +190,21 @@ func TestChooseRejectsOtherMembers(t *testing.T) {
 	}
 }
 
+func TestChooseCountsCopiesOfMembers(t *testing.T) {
+	round(t, strategy.Choose("x", func(c strategy.Choice) *strategy.Member {
+		for _, m := range c.Members {
+			same := *m
+			if c.Count(&same) != c.Count(m) {
+				t.Errorf("Count of a copy of %s = %d, want %d", m.ID, c.Count(&same), c.Count(m))
+			}
+		}
+		if n := c.Count(nil) + c.Count(&strategy.Member{ID: "stranger"}); n != 0 {
+			t.Errorf("Count of nil and of a stranger = %d, want 0", n)
+		}
+		return fewest(c)
+	}), billing())
+}
+
 func TestChooseStopsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	calls := 0

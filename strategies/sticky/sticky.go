@@ -90,8 +90,6 @@ func init() {
 		Parameters: []strategy.Parameter{
 			{Name: "tolerance", Kind: strategy.KindInt, Default: "0", Summary: "saves moves by letting a member's " +
 				"load differ from the optimum by this many partitions"},
-			{Name: "per_topic", Kind: strategy.KindBool, Default: "false", Summary: "spreads each topic evenly " +
-				"first, then evens out the totals, then avoids moves"},
 			{Name: "host", Kind: strategy.KindText, Default: "none", Summary: "the member label that holds the host " +
 				"name; if set, load is also balanced across hosts"},
 			{Name: "budget", Kind: strategy.KindInt, Default: strconv.Itoa(balance.DefaultBudget),
@@ -102,6 +100,8 @@ func init() {
 				Summary: "limit on the moves that locality adds to a rebalance, at least 1"},
 			{Name: "racks", Kind: strategy.KindChoice, Values: []string{"replicas", "leader"}, Default: "replicas",
 				Summary: "which racks of a partition count as local; use leader if members fetch from leaders"},
+			{Name: "per_topic", Kind: strategy.KindBool, Default: "false", Summary: "spreads each topic evenly " +
+				"first, then evens out the totals, then avoids moves"},
 		},
 		New: func(s strategy.Spec) (strategy.Assignor, error) {
 			if s.Int("locality_moves", 1) == 0 {
