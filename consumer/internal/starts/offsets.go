@@ -70,22 +70,33 @@ func (t *Tracker) partitionsOf(names []string) (parts []strategy.TopicPartition)
 }
 
 // survey is like fetch, but costs almost nothing in a large new group. It may miss
-// a transaction's pending offset, so no start may be stored on its result.
-func (t *Tracker) survey(ctx context.Context, names []string) (fetched, error) {
+// a transaction's pending offset, so it only notes what it finds.
+func (t *Tracker) survey(ctx context.Context, names []string) (refused map[strategy.TopicPartition]error, err error) {
 	parts := t.partitionsOf(names)
-	if len(parts) <= topics.Many {
-		return t.fetchPartitions(ctx, parts)
+	request := func() (map[strategy.TopicPartition]groupclient.Offset, error) {
+		if len(parts) > topics.Many {
+			return t.opts.Group.AllStored(ctx)
+		}
+		return t.opts.Group.Stored(ctx, parts)
 	}
-	return t.fetchWith(parts, func() (map[strategy.TopicPartition]groupclient.Offset, error) {
-		return t.opts.Group.AllStored(ctx)
-	})
+	f, err := t.fetchWith(parts, request)
+	return f.refused, err
 }
 
 // fetchPartitions is like fetch, for partitions that are grouped by topic.
 func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPartition) (fetched, error) {
-	return t.fetchWith(parts, func() (map[strategy.TopicPartition]groupclient.Offset, error) {
+	f, err := t.fetchWith(parts, func() (map[strategy.TopicPartition]groupclient.Offset, error) {
 		return t.opts.Group.Stored(ctx, parts)
 	})
+	if err != nil {
+		return f, err
+	}
+	f.vacant = make(map[strategy.TopicPartition]bool, len(parts))
+	for _, p := range parts {
+		_, found := f.offsets[p]
+		f.vacant[p] = !found && f.refused[p] == nil
+	}
+	return f, nil
 }
 
 func (t *Tracker) fetchWith(
@@ -103,7 +114,7 @@ func (t *Tracker) fetchWith(
 	if err != nil {
 		return fetched{}, err
 	}
-	f := fetched{after, offsets, refused, map[strategy.TopicPartition]bool{}}
+	f := fetched{after: after, offsets: offsets, refused: refused}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, tp := range strategy.ByTopic(parts) {
@@ -117,8 +128,9 @@ func (t *Tracker) fetchWith(
 	return f, nil
 }
 
-// note updates a topic's state from the group's offsets, and completes f. It
-// returns false if the coordinator has refused all partitions.
+// note updates a topic's state from the group's offsets, and drops those from f
+// that are not to be kept. It returns false if the coordinator has refused all
+// partitions.
 func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
 	for _, n := range tp.Partitions {
 		p := strategy.TopicPartition{Topic: tp.Topic, Partition: n}
@@ -136,11 +148,13 @@ func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
 			s.firstKnown = min(s.firstKnown, firstAdded)
 		}
 		outdated := tagged && s.resolved[n].chosen
-		s.stored[n] = found && o.Offset >= 0 && !outdated
-		if !s.stored[n] {
-			f.vacant[p] = true
+		switch {
+		case !found || o.Offset < 0 || outdated:
+			delete(s.stored, n)
 			delete(f.offsets, p)
-		} else if !tagged {
+		case tagged:
+			s.stored[n] = true
+		default:
 			s.noteCommit(n)
 		}
 	}

@@ -92,10 +92,10 @@ func (t *Tracker) forgetOthers(names []string) {
 	})
 }
 
-// check fetches the group's offsets of the topics that it has not checked yet, and
-// returns their partitions that have none. If again is true, it also fetches
-// those that had such partitions before. After a failure, the next call tries
-// again.
+// check fetches the group's offsets of the topics that it has not checked yet. If
+// again is true, it also fetches those that had partitions without an offset, and
+// returns the partitions that still have none. After a failure, the next call
+// tries again.
 func (t *Tracker) check(ctx context.Context, names []string, again bool) []strategy.TopicPartition {
 	if !t.Active() {
 		return nil
@@ -114,7 +114,7 @@ func (t *Tracker) check(ctx context.Context, names []string, again bool) []strat
 		}
 	}
 	t.mu.Unlock()
-	f, err := t.survey(ctx, open)
+	refused, err := t.survey(ctx, open)
 	if errors.Is(err, groupclient.ErrUnanswered) {
 		if len(t.Unchecked(open)) > 0 && !errors.Is(err, context.Canceled) {
 			t.failures.Warn(t.opts.Log, "fetching committed offsets failed; subscribing once that succeeds",
@@ -127,7 +127,14 @@ func (t *Tracker) check(ctx context.Context, names []string, again bool) []strat
 	for _, s := range unasked {
 		s.asked = true // an assignment reports a refusal, and other topics need not wait for its end
 	}
-	return slices.SortedFunc(maps.Keys(f.vacant), strategy.TopicPartition.Compare)
+	if err != nil || !again {
+		return nil
+	}
+	var vacant []strategy.TopicPartition
+	for _, name := range open {
+		vacant = append(vacant, t.topicLocked(name).unstored()...)
+	}
+	return slices.DeleteFunc(vacant, func(p strategy.TopicPartition) bool { return refused[p] != nil })
 }
 
 // Unchecked returns the topics to which the member must not subscribe yet,
@@ -154,9 +161,9 @@ type Unstarted struct {
 }
 
 // Unstarted returns the partitions whose start a running member may know better
-// than this one.
+// than this one. It returns none if a leader passes that knowledge on.
 func (t *Tracker) Unstarted() (list []Unstarted) {
-	if !t.Active() {
+	if !t.Active() || t.opts.LeaderShares {
 		return nil
 	}
 	t.mu.Lock()
