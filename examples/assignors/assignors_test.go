@@ -31,7 +31,7 @@ func TestGoldOnly(t *testing.T) {
 }
 
 func TestContract(t *testing.T) {
-	for _, a := range []strategy.Assignor{WholeTopics{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}} {
+	for _, a := range []strategy.Assignor{WholeTopics{}, PerTopic{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}} {
 		strategytest.Run(t, func() strategy.Assignor { return strategy.Cooperative(a) })
 	}
 }
@@ -96,6 +96,24 @@ func TestManualShowsThisCode(t *testing.T) {
 	for _, block := range blocks {
 		if !strings.Contains(source.String(), block[1]) {
 			t.Errorf("not in this package:\n%s", block[1])
+		}
+	}
+}
+
+func TestPerTopicStaysEven(t *testing.T) {
+	const text = "topics: {a: 12, b: 7, c: 2}\nmembers: [x, y, z]\nevents: [{join: w}, {leave: x}, {grow: {c: 9}}]"
+	s, err := simulation.Read("scenario.yaml", strings.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := simulation.Run(t.Context(), s, "per-topic", strategy.Cooperative(PerTopic{}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, moves := range []int{0, 4, 0, 0} {
+		if m := r.Steps[i].Metrics; m.TopicSkew > 1 || m.Voluntary != moves {
+			t.Errorf("%s: topic skew %v, %d moves; want at most 1, and %d",
+				r.Steps[i].Event, m.TopicSkew, m.Voluntary, moves)
 		}
 	}
 }
