@@ -113,7 +113,7 @@ func TestBrokenPeersAreReported(t *testing.T) {
 		"panics":    {Panicked, "no members today"},
 		"crashes":   {Panicked, "panic: elsewhere"},
 		"fails":     {Failed, "cannot do it"},
-		"forgets":   {Invalid, "invalid assignment (12 violations); complete: topic-00000-0: is not assigned"},
+		"forgets":   {Invalid, "invalid assignment (12 violations); complete: topic-00000-0: has no owner"},
 		"doubles":   {Invalid, "once: topic-00000-0"},
 		"grabs":     {Invalid, "owned: topic-0000"},
 		"withholds": {Unsettled, "6 partitions are still withheld after 5 rounds"},
