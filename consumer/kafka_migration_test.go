@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
@@ -31,11 +32,13 @@ func TestKafkaMigration(t *testing.T) {
 		"closing": func(g *migration) { g.lagsAtDowngrade(nil, true) },
 		"restart": (*migration).restarts,
 		"drain":   (*migration).drains,
+		"large":   (*migration).convertsInLargeCluster,
 	}
 	for name := range cases {
 		c.Create(t, name, migrationPartitions)
 	}
 	c.Create(t, "idle", 1) // all static members but one get an empty assignment for this topic
+	c.Create(t, "wide", int32(topics.Many))
 	// A broker serves a new topic before its group coordinator knows the topic.
 	// Converting a group at that moment drops the topic's assignments. The
 	// broker applies changes in order, so once it serves this extra topic, the
@@ -170,6 +173,18 @@ func (g *migration) refuses() {
 	}
 	follower.closes()
 	g.settle(leader, g.start(consumer.GroupProtocolConsumer, nil))
+}
+
+// convertsInLargeCluster has members whose pattern makes them list so many
+// partitions that their leader could watch the topics for them.
+func (g *migration) convertsInLargeCluster() {
+	byPattern := func(cfg *consumer.Config) { cfg.Pattern.Match = []string{g.name} }
+	leader := g.start(consumer.GroupProtocolClassic, byPattern)
+	g.settle(leader)
+	follower := g.start(consumer.GroupProtocolClassic, byPattern)
+	g.settle(leader, follower)
+	g.settle(leader, follower, g.start(consumer.GroupProtocolConsumer, nil))
+	g.awaitAssigner(follower, true)
 }
 
 // lagsAtDowngrade makes the broker convert the group back to the classic

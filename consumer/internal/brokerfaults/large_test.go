@@ -87,6 +87,18 @@ func (g *largeGroup) listed() (partitions int) {
 	return partitions
 }
 
+// expectRareListings watches an idle group of four members.
+func (g *largeGroup) expectRareListings() {
+	before := g.listed()
+	time.Sleep(100 * time.Second)
+	// Alone, each member would list all topics ten times. The samples of the
+	// fetchers add less than one listing each.
+	const want = 10 + 4*(2+1)
+	if got := (g.listed() - before) / (tenants * tenantPartitions); got > want {
+		g.t.Errorf("the group listed all partitions %d times, want at most %d", got, want)
+	}
+}
+
 func (g *largeGroup) generation() int32 {
 	ended := eventsOf[consumer.RebalanceEnded](g.apps[len(g.apps)-1])
 	return ended[len(ended)-1].Generation
@@ -133,15 +145,22 @@ func TestLargeIdleGroupListsTopicsRarely(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		withLargeGroup(t, protocol, func(g *largeGroup) {
 			g.startMembers(4)
-			before := g.listed()
-			time.Sleep(100 * time.Second)
-			// Alone, each member would list all topics ten times. The samples of the
-			// fetchers add less than one listing each.
-			const want = 10 + 4*(2+1)
-			if got := (g.listed() - before) / (tenants * tenantPartitions); got > want {
-				g.t.Errorf("the group listed all partitions %d times, want at most %d", got, want)
-			}
+			g.expectRareListings()
 		})
+	})
+}
+
+// With the default start, assignments have no user data unless a member asks.
+func TestLargeGroupThatRefusesConversionListsTopicsRarely(t *testing.T) {
+	simulate(t, sim.Options{}, func(w *world) {
+		w.CreateTopic("wide", tenants*tenantPartitions)
+		g := &largeGroup{world: w, setup: setup{maxWait: 5 * time.Second, config: consumer.Config{
+			Conversion: consumer.ConversionRefuse,
+			Topics:     []string{}, Pattern: consumer.Pattern{Match: []string{"tenant-.*"}},
+		}}}
+		w.CreateTopic(tenant(0, 0).Topic, tenantPartitions)
+		g.startMembers(4)
+		g.expectRareListings()
 	})
 }
 

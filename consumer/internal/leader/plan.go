@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
@@ -136,7 +137,6 @@ func (p *Planner) arrange(
 	shared := maps.Clone(hints)
 	needed := p.opts.Starts.Share(sent, shared)
 	addPeers(join, sent, shared)
-	p.addWatched(plan.Group.Leader, sent, shared)
 	for i, c := range join.Conversions {
 		// The data about added partitions and peer addresses goes into every
 		// assignment. Such user data would permanently stop the broker from
@@ -147,16 +147,23 @@ func (p *Planner) arrange(
 			hints[id] = u
 		}
 	}
+	if len(hints) > 0 || slices.Contains(join.Conversions, protocol.ConversionRefused) {
+		p.addWatched(join, plan.Group.Leader, sent, hints)
+	}
 	return sent, hints
 }
 
-// addWatched offers to watch the topics for the other members.
-func (p *Planner) addWatched(leader string, a *strategy.Assignment, hints map[string]protocol.UserData) {
+// addWatched offers to watch the topics for the other members. The offer is user
+// data, so it is only for a group that the broker cannot convert anyway.
+func (p *Planner) addWatched(
+	join *protocol.Join, leader string, a *strategy.Assignment, hints map[string]protocol.UserData,
+) {
 	digest := p.opts.Topics.Digest()
-	for id := range a.Members {
+	for i, c := range join.Conversions {
+		id := join.Members[i].ID
 		u := hints[id]
 		u.Watched = digest
-		if digest != 0 && id != leader && u.Fits(a.UserData[id]) {
+		if digest != 0 && id != leader && c != protocol.ConversionAllowed && u.Fits(a.UserData[id]) {
 			hints[id] = u
 		}
 	}
