@@ -1,6 +1,8 @@
 package loadreport
 
 import (
+	"hash/fnv"
+
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -23,14 +25,11 @@ func isIdle(r *workload.Report, partitions int) bool {
 // checksumOf returns a partition's term in a [workload.Report.IdleSum]. All
 // releases must compute the same.
 func checksumOf(p strategy.TopicPartition) uint64 {
-	const fnvOffset, fnvPrime = 14695981039346656037, 1099511628211
-	x := uint64(fnvOffset)
-	for i := range len(p.Topic) {
-		x = (x ^ uint64(p.Topic[i])) * fnvPrime
-	}
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(p.Topic)) // a hash never fails
 	// This is SplitMix64's finaliser. Without it, partitions 1 and 4 would have
 	// the same sum as 2 and 3.
-	x += uint64(p.Partition)
+	x := h.Sum64() + uint64(p.Partition)
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
