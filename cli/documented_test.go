@@ -14,11 +14,11 @@ import (
 
 // documented runs the commands in documentation pages, as a reader would. Each
 // page runs from top to bottom in one shell, so the directory, variables and
-// background jobs carry over.
+// background jobs carry over. Pages of the guide share their shell.
 //
 //   - A yaml or go block is saved as a file if its first line is a comment that
 //     holds only the file name.
-//   - An sh block must succeed. Outside tutorials it runs only if it calls
+//   - An sh block must succeed. Outside the guide it runs only if it calls
 //     assignctl.
 //   - In a console block, a command starts with "$ " and continues with "> ".
 //     Its stdout and stderr must match the text below it, where "..." matches
@@ -32,25 +32,42 @@ func documented(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) == 0 {
 		ts.Fatalf("usage: documented PAGE...")
 	}
+	if strings.HasPrefix(args[0], guide) {
+		readInOneShell(ts, args...)
+		return
+	}
 	for _, name := range args {
-		file := filepath.Join(ts.Getenv("PROJECT"), name)
-		text := ts.ReadFile(file)
-		w := walkThrough(text, strings.HasPrefix(name, "docs/tutorials/"))
-		if w.commands == 0 {
+		readInOneShell(ts, name)
+	}
+}
+
+const guide = "docs/guide/"
+
+func readInOneShell(ts *testscript.TestScript, pages ...string) {
+	w := &walkthrough{}
+	texts := map[string]string{}
+	for _, name := range pages {
+		texts[name] = ts.ReadFile(filepath.Join(ts.Getenv("PROJECT"), name))
+		before := w.commands
+		w.page(name, texts[name])
+		if w.commands == before {
 			ts.Fatalf("%s shows no commands", name)
 		}
-		if err := ts.Exec("sh", "-ec", endJobs+w.script.String()); err != nil {
-			ts.Fatalf("%s: %v, at the last line named above", name, err)
-		}
-		for i, o := range slices.Backward(w.outputs) { // backwards, so that updates keep earlier offsets valid
-			switch got := ts.ReadFile(fmt.Sprintf("%s/.output%d", ts.Getenv("WORK"), i)); {
-			case shows(text[o.from:o.to], got):
-			case *update:
-				text = text[:o.from] + got + text[o.to:]
-				ts.Check(os.WriteFile(file, []byte(text), 0o644))
-			default:
-				ts.Fatalf("%s:%d: the output differs; -update writes it into the page:\n%s", name, lineAt(text, o.from), got)
-			}
+	}
+	if err := ts.Exec("sh", "-ec", endJobs+w.script.String()); err != nil {
+		ts.Fatalf("%v, at the last line named above", err)
+	}
+	for i, o := range slices.Backward(w.outputs) { // backwards, so that updates keep earlier offsets valid
+		text := texts[o.page]
+		got := ts.ReadFile(fmt.Sprintf("%s/.output%d", ts.Getenv("WORK"), i))
+		switch {
+		case shows(text[o.from:o.to], got):
+		case *update:
+			texts[o.page] = text[:o.from] + got + text[o.to:]
+			ts.Check(os.WriteFile(filepath.Join(ts.Getenv("PROJECT"), o.page), []byte(texts[o.page]), 0o644))
+		default:
+			ts.Fatalf("%s:%d: the output differs; -update writes it into the page:\n%s",
+				o.page, lineAt(text, o.from), got)
 		}
 	}
 }
@@ -68,7 +85,7 @@ var (
 	inThisClone = strings.NewReplacer("go run ./cmd/assignctl", "assignctl", "--replace .", `--replace "$PROJECT"`)
 )
 
-// A walkthrough is a documentation page converted to a shell script. The script
+// A walkthrough is documentation pages converted to a shell script. The script
 // writes the output of console command N to $WORK/.outputN.
 type walkthrough struct {
 	script   strings.Builder
@@ -77,37 +94,39 @@ type walkthrough struct {
 }
 
 // A shownOutput is the position of a command's output in a page.
-type shownOutput struct{ from, to int }
+type shownOutput struct {
+	page     string
+	from, to int
+}
 
-func walkThrough(text string, tutorial bool) *walkthrough {
-	w := &walkthrough{}
+// page adds the files and commands of a page.
+func (w *walkthrough) page(name, text string) {
 	for _, at := range fencedBlock.FindAllStringSubmatchIndex(text, -1) {
 		language, block := text[at[2]:at[3]], text[at[4]:at[5]]
 		if strings.Contains(block, " ./examples/") {
 			continue
 		}
-		fmt.Fprintf(&w.script, "echo line %d >&2\n", lineAt(text, at[0]))
+		fmt.Fprintf(&w.script, "echo %s:%d >&2\n", name, lineAt(text, at[0]))
 		switch language {
 		case "go", "yaml":
-			if name := fileComment.FindStringSubmatch(block); name != nil {
-				fmt.Fprintf(&w.script, "cat >%s <<'END_OF_BLOCK'\n%sEND_OF_BLOCK\n", name[1], block)
+			if file := fileComment.FindStringSubmatch(block); file != nil {
+				fmt.Fprintf(&w.script, "cat >%s <<'END_OF_BLOCK'\n%sEND_OF_BLOCK\n", file[1], block)
 			}
 		case "sh":
-			if tutorial || strings.Contains(block, "assignctl ") {
+			if strings.HasPrefix(name, guide) || strings.Contains(block, "assignctl ") {
 				w.commands++
 				// Check the status explicitly, because sh -e can ignore
 				// failures of "! command" and "a && b".
 				fmt.Fprintf(&w.script, "%s[ $? = 0 ]\n", ownBrokers.ReplaceAllString(inThisClone.Replace(block), ""))
 			}
 		case "console":
-			w.console(block, at[4])
+			w.console(name, block, at[4])
 		}
 	}
-	return w
 }
 
 // console adds the commands of a block that begins at an offset of the page.
-func (w *walkthrough) console(block string, offset int) {
+func (w *walkthrough) console(page, block string, offset int) {
 	const askStatus = "$ echo $?\n"
 	found := prompted.FindAllStringIndex(block, -1)
 	for i, at := range found {
@@ -122,7 +141,7 @@ func (w *walkthrough) console(block string, offset int) {
 			fmt.Fprintf(&w.script, "[ $status = 0 ] || { cat %s >&2; exit $status; }\n", file)
 		}
 		w.commands++
-		w.outputs = append(w.outputs, shownOutput{offset + at[1], offset + end})
+		w.outputs = append(w.outputs, shownOutput{page, offset + at[1], offset + end})
 	}
 }
 

@@ -85,7 +85,7 @@ func scripts(t *testing.T, e2e bool) []string {
 	if err != nil || len(all) == 0 {
 		t.Fatalf("no scripts in testdata: %v", err)
 	}
-	slow := regexp.MustCompile(`^(root_examples|demo|consume|tutorial|plugin)`)
+	slow := regexp.MustCompile(`^(root_examples|demo|consume|guide|plugin)`)
 	var first, rest []string
 	for _, file := range slices.Backward(all) {
 		script, err := os.ReadFile(file)

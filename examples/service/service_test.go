@@ -171,7 +171,12 @@ func lastRecord(t *testing.T, brokers []string, topic string) (last *consumer.Me
 
 func TestPageShowsThisProgram(t *testing.T) {
 	source := strings.Join(strings.Fields(readFile(t, "main.go")+readFile(t, "retry.go")), " ")
-	page := readFile(t, "../../docs/kubernetes.md")
+	_, recipe, found := strings.Cut(readFile(t, "../../docs/failures.md"), "## Retry topics")
+	if !found {
+		t.Fatal("docs/failures.md has no section on retry topics, want one")
+	}
+	recipe, _, _ = strings.Cut(recipe, "\n## ")
+	page := readFile(t, "../../docs/kubernetes.md") + recipe
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(page, -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no code")

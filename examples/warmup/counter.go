@@ -56,17 +56,13 @@ func newCounter(brokers []string, logger *log.Logger) (*counter, error) {
 
 func (c *counter) close() { _ = c.producer.Close() } // every change was acknowledged
 
-func (c *counter) config() consumer.Config {
-	return consumer.Config{Brokers: c.brokers, Group: "warmup", Topics: []string{orders}, Callbacks: c.state}
-}
-
 // prepare restores the counts from the changelog before the partition moves to
 // this member.
 func (c *counter) prepare(ctx context.Context, p *callbacks.Preparation) (*tally, error) {
 	t := &tally{counts: map[string]int{}}
 	err := c.restore(ctx, "OnPrepare", p.Partition, t)
 	if errors.Is(err, consumer.ErrIncomplete) {
-		return t, nil // the catchUp method finishes an interrupted restore
+		return t, nil // catchUp finishes an interrupted restore
 	}
 	return t, err
 }
@@ -107,7 +103,10 @@ func (c *counter) restore(ctx context.Context, callback string, p strategy.Topic
 		if err := json.Unmarshal(m.Value, &ch); err != nil {
 			return err
 		}
-		t.counts[string(m.Key)], t.nextOrder, t.nextChange = ch.Count, ch.Order+1, m.Offset+1
+		// A member that was frozen may have written an old change late.
+		t.counts[string(m.Key)] = max(t.counts[string(m.Key)], ch.Count)
+		t.nextOrder = max(t.nextOrder, ch.Order+1)
+		t.nextChange = m.Offset + 1
 		read++
 		return nil
 	})
@@ -116,8 +115,7 @@ func (c *counter) restore(ctx context.Context, callback string, p strategy.Topic
 }
 
 // handle counts an order. It writes the new count to the changelog first, so
-// there is nothing to save on revocation. A member whose session has expired
-// can still write to the changelog; use package transact to fence such writes.
+// there is nothing to save on revocation.
 func (c *counter) handle(_ context.Context, m *consumer.Message) error {
 	t, ok := c.state.Get(m.At())
 	if !ok {
@@ -131,8 +129,9 @@ func (c *counter) handle(_ context.Context, m *consumer.Message) error {
 	_, _, err = c.producer.SendMessage(&sarama.ProducerMessage{
 		Topic: changelog, Partition: m.Partition, Key: sarama.ByteEncoder(m.Key), Value: sarama.ByteEncoder(value),
 	})
-	if err == nil {
-		t.counts[string(m.Key)] = ch.Count
+	if err != nil {
+		return err
 	}
-	return err
+	t.counts[string(m.Key)] = ch.Count
+	return nil
 }

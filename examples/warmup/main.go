@@ -43,3 +43,7 @@ func run(ctx context.Context, brokers string) error {
 	}
 	return c.Run(c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)), app.handle)
 }
+
+func (c *counter) config() consumer.Config {
+	return consumer.Config{Brokers: c.brokers, Group: "warmup", Topics: []string{orders}, Callbacks: c.state}
+}
