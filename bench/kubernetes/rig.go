@@ -67,20 +67,25 @@ func runAll(ctx context.Context, o options, setups []setup, progress io.Writer) 
 	return results, err
 }
 
-// readPage reads the manual, and checks that each setup's changes fit it.
-func readPage(path string, setups []setup) (*manual.Page, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("%w; run this at the top of the repository, or set -manual", err)
+// readPage reads the manual from pages that are separated by commas, and checks
+// that each setup's changes fit it.
+func readPage(paths string, setups []setup) (*manual.Page, error) {
+	var text []byte
+	for path := range strings.SplitSeq(paths, ",") {
+		part, err := os.ReadFile(path)
+		if err != nil {
+			return nil, fmt.Errorf("%w; run this at the top of the repository, or set -manual", err)
+		}
+		text = append(append(text, part...), '\n')
 	}
 	page, err := manual.Parse(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", paths, err)
 	}
 	for _, s := range setups {
 		_, err = s.manifest(page)
 		if err != nil {
-			return nil, fmt.Errorf("%s does not fit %s: %w", s, path, err)
+			return nil, fmt.Errorf("%s does not fit %s: %w", s, paths, err)
 		}
 	}
 	return page, nil

@@ -102,8 +102,12 @@ func described(t *testing.T) (labels map[string][]string, metric map[string]stri
 			continue
 		}
 		name := f.GetName()
-		labels[name+"_sum"], labels[name+"_count"], labels[name+"_bucket"] = labels[name], labels[name], append(slices.Clone(labels[name]), "le")
-		metric[name+"_sum"], metric[name+"_count"], metric[name+"_bucket"] = name, name, name
+		labels[name+"_sum"] = labels[name]
+		labels[name+"_count"] = labels[name]
+		labels[name+"_bucket"] = append(slices.Clone(labels[name]), "le")
+		metric[name+"_sum"] = name
+		metric[name+"_count"] = name
+		metric[name+"_bucket"] = name
 		delete(labels, name) // a histogram has no series without a suffix
 	}
 	describePlugins(t, labels, metric)

@@ -25,7 +25,8 @@ func TestReadmeShowsThisProgram(t *testing.T) {
 	}
 	_, section, _ := strings.Cut(string(readme), "## Consume with your own assignor")
 	_, block, _ := strings.Cut(section, "```go\n")
-	if block, _, _ = strings.Cut(block, "```"); block == "" || !strings.Contains(string(source), block) {
+	block, _, _ = strings.Cut(block, "```")
+	if block == "" || !strings.Contains(string(source), block) {
 		t.Errorf("main.go lacks the README's code:\n%s", block)
 	}
 }
@@ -52,7 +53,8 @@ func TestConsume(t *testing.T) {
 	}()
 	var lines []string
 	for s := bufio.NewScanner(r); s.Scan(); {
-		if lines = append(lines, s.Text()); len(lines) == 2 {
+		lines = append(lines, s.Text())
+		if len(lines) == 2 {
 			cancel()
 		}
 	}

@@ -107,7 +107,8 @@ func (r *record) against(other *record) (better, worse, most float64) {
 // ratio returns the largest member lag divided by the mean. Without any lag, it
 // uses partition counts.
 func ratio(g *strategy.Group, a *strategy.Assignment) float64 {
-	most, all, count, partitions := 0.0, 0.0, 0, 0
+	var most, all float64
+	var count, partitions int
 	for _, m := range g.Members {
 		lag := weight(g, a.Members[m.ID])
 		most, all = max(most, lag), all+lag

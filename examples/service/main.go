@@ -46,7 +46,8 @@ func main() {
 	}
 	fmt.Printf("status: http://%s/status\n", listener.Addr())
 	err = serve(context.Background(), addrs, listener, *delay, os.Stdout)
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		log.Fatal(err)
 	}
 }

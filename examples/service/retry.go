@@ -12,7 +12,11 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-const ordersTopic, retryTopic, deadTopic = "orders", "orders-retry", "orders-dead"
+const (
+	ordersTopic = "orders"
+	retryTopic  = "orders-retry"
+	deadTopic   = "orders-dead"
+)
 
 // A service bills orders, and moves failed orders to the retry or dead-letter
 // topic.

@@ -45,7 +45,8 @@ func (l lines) expectOrders(t *testing.T) {
 			t.Fatalf("the service printed only %q", got)
 		}
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("the service printed %q", got)
 	}
 }
@@ -73,7 +74,9 @@ func TestService(t *testing.T) {
 	const delay = time.Second / 2
 	brokers, stop := embeddedCluster()
 	defer stop()
-	listener, out, result := embeddedtest.Listen(t), make(lines, 100), make(chan error, 1)
+	listener := embeddedtest.Listen(t)
+	out := make(lines, 100)
+	result := make(chan error, 1)
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	go func() { result <- serve(ctx, brokers, listener, delay, out) }()

@@ -24,7 +24,9 @@ type price struct {
 func main() {
 	brokers := flag.String("brokers", "", "comma-separated host:port addresses (default: an in-process cluster)")
 	flag.Parse()
-	addrs, change, stop := strings.Split(*brokers, ","), func(...string) {}, func() {}
+	addrs := strings.Split(*brokers, ",")
+	change := func(...string) {}
+	stop := func() {}
 	if *brokers == "" {
 		addrs, change, stop = embeddedCluster()
 	}

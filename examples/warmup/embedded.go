@@ -27,7 +27,8 @@ type demo struct {
 // show moves the only partition from member a to member b.
 func show(ctx context.Context, out io.Writer) (err error) {
 	d := &demo{}
-	if d.cluster, err = embedded.Start(ctx, embedded.Options{}); err != nil {
+	d.cluster, err = embedded.Start(ctx, embedded.Options{})
+	if err != nil {
 		return err
 	}
 	defer d.cluster.Close()

@@ -81,7 +81,8 @@ func build(t *testing.T, version string) []byte {
 		if err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
-		if builds[version], err = os.ReadFile(path); err != nil {
+		builds[version], err = os.ReadFile(path)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -33,7 +33,8 @@ func newMember(catalog *plugin.Catalog, plugin, name string, cfg consumer.Config
 	m := &member{assignor: assignor, name: name, out: out}
 	cfg.Assignors = []strategy.Assignor{strategy.Fallback(assignor, sticky.Assignor{})}
 	cfg.Callbacks = callbacks.Funcs{OnAssign: m.assigned, OnRevoke: m.revoked}
-	if m.Consumer, err = consumer.New(cfg); err != nil {
+	m.Consumer, err = consumer.New(cfg)
+	if err != nil {
 		return nil, errors.Join(err, assignor.Close())
 	}
 	return m, nil

@@ -44,7 +44,8 @@ func TestConsumers(t *testing.T) {
 			total := 0
 			for _, c := range members {
 				have := strategy.Count(c.Owned())
-				if total += have; have != partitions/n {
+				total += have
+				if have != partitions/n {
 					return false
 				}
 			}
