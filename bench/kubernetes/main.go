@@ -1,4 +1,4 @@
-// Command kubernetes runs the manifests of docs/kubernetes.md under Kubernetes'
+// Command kubernetes runs the manifests of the manual under Kubernetes'
 // own controllers, with a real broker, and checks deploys against limits. The
 // kubelet is a stand-in that runs pods as local processes. See README.md.
 package main
@@ -81,7 +81,8 @@ func (o *options) flags(output io.Writer) *flag.FlagSet {
 	flags.BoolVar(&o.list, "list", false, "list the scenarios and their controls")
 	flags.BoolVar(&o.controls, "controls", true, "run all controls, and not only those that a limit needs")
 	flags.BoolVar(&o.markdown, "markdown", false, "print the results as a Markdown table")
-	flags.StringVar(&o.manual, "manual", "docs/kubernetes.md", "the `page` that has the manifests")
+	flags.StringVar(&o.manual, "manual", "docs/guide/production.md,docs/kubernetes.md",
+		"the `pages` that have the manifests, separated by commas")
 	flags.StringVar(&o.keep, "keep", "", "keep timelines, journals and logs below this `directory`")
 	flags.IntVar(&o.parallel, "parallel", 8, "how many trials run side by side")
 	flags.Uint64Var(&o.seed, "seed", 1, "the seed for the pods' start-up times")

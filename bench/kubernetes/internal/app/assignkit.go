@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// runAssignkit runs the consumer that docs/kubernetes.md describes.
+// runAssignkit runs the consumer that docs/guide/production.md shows.
 func (a *app) runAssignkit(ctx context.Context) error {
 	collector := metrics.New(metrics.Config{Group: a.Group})
 	history := health.NewHistory(collector)

@@ -1,4 +1,4 @@
-// Package manual reads the manifests that docs/kubernetes.md prints, and
+// Package manual reads the manifests that the manual prints, and
 // changes them for a scenario.
 package manual
 
