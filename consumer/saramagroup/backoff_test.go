@@ -18,7 +18,7 @@ func TestBackoffFuncGetsSaramasCounts(t *testing.T) {
 	translate(&c, config)
 	for retries, want := range map[int]time.Duration{0: time.Second, 2: 3 * time.Second, 50: 3 * time.Second} {
 		if got := c.Sarama.Metadata.Retry.BackoffFunc(retries, len(table)); got != want {
-			t.Errorf("after %d retries: got %v, want %v", retries, got, want)
+			t.Errorf("backoff after %d retries = %v, want %v", retries, got, want)
 		}
 	}
 }

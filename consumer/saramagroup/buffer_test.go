@@ -35,7 +35,7 @@ func (t *tally) selecting(r *simulation, cost time.Duration, hoisted bool) *hand
 			select {
 			case m := <-messages:
 				if m == nil {
-					r.Error("the handler received nil")
+					r.Error("message = nil, want a record")
 					return nil
 				}
 				time.Sleep(cost)
@@ -60,7 +60,7 @@ func (r *simulation) rebalanceWhileBusy(seen *tally, records int, newHandler fun
 	r.start("b", newHandler())
 	r.await(first, "setup", 2)
 	if len(seen.sorted()) == len(ids) {
-		r.Error("the backlog was gone before the rebalance")
+		r.Errorf("records processed before the rebalance = %d, want a backlog left", len(ids))
 	}
 	r.start("c", newHandler())
 	r.expectOnce(seen, ids)

@@ -336,7 +336,7 @@ func compare(t *testing.T, run func(t *testing.T, kind string, test func(*testin
 					r.adjust = test.config
 					r.produce(0, 10)
 					if test.play(r, h); h.String() != test.want {
-						t.Errorf("got  %s\nwant %s", h, test.want)
+						t.Errorf("calls = %s\nwant    %s", h, test.want)
 					}
 				})
 			})

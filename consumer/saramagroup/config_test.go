@@ -54,7 +54,7 @@ func (r *rig) expectRecords(n int) {
 	}
 	want := "setup [0]; " + got.String() + "cleanup [0]; returned <nil>; closed <nil>"
 	if got := h.String(); got != want {
-		r.Errorf("got  %s\nwant %s", got, want)
+		r.Errorf("calls = %s\nwant    %s", got, want)
 	}
 }
 
@@ -90,7 +90,7 @@ func TestUnusualSettings(t *testing.T) {
 			r.adjust = adjust
 			r.expectRecords(3)
 			if got := r.committed(); got != 3 {
-				t.Errorf("committed %d, want 3", got)
+				t.Errorf("committed offset = %d, want 3", got)
 			}
 		})
 	}

@@ -39,7 +39,7 @@ func (c *counter) load(p int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.owners[p] != nil {
-		c.rig.Errorf("partition %d has two owners", p)
+		c.rig.Errorf("owners of partition %d = 2, want 1", p)
 	}
 	c.own[p], c.owners[p] = c.counts[p], c
 }
@@ -71,7 +71,7 @@ func (c *counter) ConsumeClaim(s session, cl claim) error {
 	for m := range cl.Messages() {
 		c.mu.Lock()
 		if c.own[p] < m.Offset { // Sarama itself may repeat a record
-			c.rig.Errorf("partition %d: record %d meets the count %d", p, m.Offset, c.own[p])
+			c.rig.Errorf("count of partition %d = %d, want at least the record's offset %d", p, c.own[p], m.Offset)
 		}
 		c.own[p] = max(c.own[p], m.Offset+1)
 		c.counts[p] = c.own[p]
@@ -105,7 +105,7 @@ func (b byName) Plan(
 	plan, ids := sarama.BalanceStrategyPlan{}, slices.Sorted(maps.Keys(members))
 	for id, m := range members {
 		if data := string(m.UserData); data != "static" && data != "for "+id {
-			b.t.Errorf("member %s has the user data %q", id, data)
+			b.t.Errorf("user data of member %s = %q, want %q or %q", id, data, "static", "for "+id)
 		}
 	}
 	for topic, list := range topics {
@@ -176,7 +176,7 @@ func deploys(t *testing.T, c cluster) {
 				}
 			}
 			if log := r.log.String(); strings.Contains(log, "level=ERROR") {
-				t.Error("an error was logged")
+				t.Errorf("errors logged = %d, want 0", strings.Count(log, "level=ERROR"))
 			}
 		})
 	}

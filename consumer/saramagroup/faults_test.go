@@ -63,7 +63,7 @@ func TestConsumeOutlastsAnUnavailableCoordinator(t *testing.T) {
 			began := time.Now()
 			err := r.group("a").Consume(r.Context(), []string{r.name}, &handler{consume: returnAtOnce})
 			if took := time.Since(began); !errors.Is(err, want) || took > 90*time.Second {
-				r.Errorf("an outage of %v: Consume returned %v after %v, want %v within 90 s", outage, err, took, want)
+				r.Errorf("an outage of %v: Consume = %v after %v, want %v within 90 s", outage, err, took, want)
 			}
 		})
 	}
@@ -155,7 +155,7 @@ func TestCancellationDuringAHungRequest(t *testing.T) {
 			began := time.Now()
 			err := g.Consume(ctx, []string{r.name}, &handler{})
 			if took := time.Since(began); !errors.Is(err, context.Canceled) || took > limit+5*time.Second {
-				r.Errorf("%s hangs: Consume returned %v after %v, want the context's error", key.Name(), err, took)
+				r.Errorf("%s hangs: Consume = %v after %v, want the context's error", key.Name(), err, took)
 			}
 			r.proxy.SetEdit(nil)
 			r.proxy.Disconnect()
@@ -198,7 +198,7 @@ func TestCloseWithUnansweredCommits(t *testing.T) {
 			err := g.Close()
 			limit := time.Duration(retries+1)*(readTimeout+250*time.Millisecond+3*latency) + time.Second + 10*latency
 			if took := time.Since(began); took > limit || err != nil {
-				r.Errorf("%+v: Close returned %v after %v, want nil within %v", c, err, took, limit)
+				r.Errorf("%+v: Close = %v after %v, want nil within %v", c, err, took, limit)
 			}
 			r.proxy.SetEdit(nil)
 			groups, err := r.admin().DescribeConsumerGroups([]string{r.name})
@@ -236,7 +236,7 @@ func TestSmallFetchesBoundTheReadAhead(t *testing.T) {
 		r.await(h, "claim", 1)
 		time.Sleep(5 * time.Second)
 		if got := r.proxy.Bytes(r.addrs[0]); got > 5*fetchSize/2 {
-			r.Errorf("read %d bytes, want at most two fetches of %d", got, fetchSize)
+			r.Errorf("bytes read = %d, want at most two fetches of %d", got, fetchSize)
 		}
 	})
 }

@@ -171,7 +171,7 @@ func TestRequestVersionsAreSaramas(t *testing.T) {
 				delete(want, "HeartbeatRequest")
 			}
 			if !maps.Equal(got, want) {
-				t.Errorf("got  %v\nwant %v", got, want)
+				t.Errorf("versions = %v\nwant       %v", got, want)
 			}
 		})
 	}

@@ -52,7 +52,7 @@ func TestOutageWithoutBackoff(t *testing.T) {
 			time.Sleep(2 * time.Second)
 			dials := dialer.dials.Load()
 			if dials > 500 {
-				t.Errorf("%d connection attempts in an outage of 2 s", dials)
+				t.Errorf("connection attempts in an outage of 2 s = %d, want at most 500", dials)
 			}
 			_ = g.Close() // the brokers are down
 			<-done

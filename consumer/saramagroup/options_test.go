@@ -30,14 +30,14 @@ func testRefusedOptions(t *testing.T) {
 	} {
 		g, err := options.NewConsumerGroup(c.addrs, "g", c.config())
 		if g != nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
+			t.Errorf("NewConsumerGroup = %v, want an error with %q", err, want)
 		}
 	}
 	config := c.config()
 	config.Metadata.Retry.Max = 0
 	_, err := saramagroup.NewConsumerGroup([]string{embeddedtest.Nobody(t)}, "g", config)
 	if !errors.Is(err, sarama.ErrOutOfBrokers) {
-		t.Errorf("without brokers: %v", err)
+		t.Errorf("NewConsumerGroup without brokers = %v, want %v", err, sarama.ErrOutOfBrokers)
 	}
 }
 
@@ -51,7 +51,7 @@ func testOneWarning(t *testing.T) {
 	twice(r, &handler{consume: func(session, claim) error { return nil }})
 	if log := r.log.String(); strings.Count(log, "level=WARN") != 1 ||
 		!strings.Contains(log, "[Consumer.Fetch.Max Consumer.Offsets.Retention]") {
-		t.Error("there is not one warning with both settings")
+		t.Errorf("log = %q, want one warning with both settings", log)
 	}
 }
 
@@ -67,7 +67,7 @@ func testTheClientStaysOpen(t *testing.T) {
 	r.consume(r.Context(), g, h)
 	r.must(errors.Join(g.Close(), client.Close()))
 	if want := "setup [0]; claim from -1; cleanup [0]; returned <nil>"; h.String() != want {
-		t.Errorf("got %s", h)
+		t.Errorf("calls = %s, want %s", h, want)
 	}
 }
 
@@ -109,7 +109,7 @@ func testAPanicIsReturned(t *testing.T) {
 	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 1)
 	h := &handler{consume: func(session, claim) error { panic(errBroken) }}
 	if err := r.group("a").Consume(t.Context(), []string{r.name}, h); !errors.Is(err, errBroken) {
-		t.Errorf("Consume returned %v", err)
+		t.Errorf("Consume = %v, want %v", err, errBroken)
 	}
 }
 
@@ -149,7 +149,7 @@ func testOddPlans(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			h := &handler{setup: func(session) error { cancel(); return nil }}
 			if r.consume(ctx, r.group("a"), h); !strings.Contains(h.String(), want) {
-				t.Errorf("%s: got %s, want %s", kind, h, want)
+				t.Errorf("%s: calls = %s, want %s", kind, h, want)
 			}
 			cancel()
 		}
@@ -189,6 +189,6 @@ func testAFailedMemberKeepsTheSessionsError(t *testing.T) {
 	go r.consume(r.Context(), r.group("b"), &handler{})
 	r.await(first, "returned", 1)
 	if !strings.Contains(first.String(), "state not loaded") {
-		t.Errorf("got %s", first)
+		t.Errorf("calls = %s, want the error %q", first, "state not loaded")
 	}
 }

@@ -27,10 +27,10 @@ func (r *simulation) expectPanic(g sarama.ConsumerGroup, h *handler) {
 	r.Helper()
 	err := g.Consume(r.Context(), []string{r.name}, h)
 	if !errors.Is(err, errBroken) {
-		r.Errorf("Consume returned %v, want the panic", err)
+		r.Errorf("Consume = %v, want the panic", err)
 	}
 	if !strings.Contains(r.log.String(), "panic_test.go") {
-		r.Error("the panic's stack was not logged")
+		r.Errorf("log = %q, want the panic's stack", r.log.String())
 	}
 }
 
@@ -128,11 +128,11 @@ func TestAPanicUnderALock(t *testing.T) {
 				r.expectPanic(g, h)
 				took := time.Since(locked)
 				if took > 1100*time.Millisecond {
-					r.Errorf("Consume returned %v after the panic", took)
+					r.Errorf("time from the panic until Consume returned = %v, want at most 1.1s", took)
 				}
 				next := r.nextOffset(g)
 				if next > 7 {
-					r.Errorf("the next session began at %d, after the record that panicked", next)
+					r.Errorf("start of the next session = %d, want at most 7, the record that panicked", next)
 				}
 				r.within(time.Second, "Close", func() { _ = g.Close() })
 			})

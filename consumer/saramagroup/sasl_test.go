@@ -75,7 +75,7 @@ func (g saslGateway) expect(c net.Conn, prefix string) (frame []byte, ok bool) {
 	}
 	ok = len(frame) >= len(prefix) && string(frame[:len(prefix)]) == prefix
 	if !ok {
-		g.t.Errorf("the client sent %q, want %q first", frame, prefix)
+		g.t.Errorf("frame = %q, want the prefix %q", frame, prefix)
 	}
 	return frame, ok
 }
@@ -120,7 +120,7 @@ func TestSASLFollowsThePinnedVersion(t *testing.T) {
 		})
 		r.expectRecords(3)
 		if got := r.versions()["SaslAuthenticateRequest"]; got != 0 {
-			t.Errorf("SaslAuthenticate has version %d, want 0", got)
+			t.Errorf("version of SaslAuthenticate = %d, want 0", got)
 		}
 	})
 }

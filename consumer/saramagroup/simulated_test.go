@@ -98,7 +98,7 @@ func (r *simulation) within(limit time.Duration, what string, f func()) {
 	f()
 	took := time.Since(began)
 	if took > limit {
-		r.Errorf("%s took %v, want at most %v", what, took, limit)
+		r.Errorf("time for %s = %v, want at most %v", what, took, limit)
 	}
 }
 
@@ -106,7 +106,7 @@ func (r *simulation) within(limit time.Duration, what string, f func()) {
 func (r *rig) equal(what string, got, want any) {
 	r.Helper()
 	if fmt.Sprint(got) != fmt.Sprint(want) {
-		r.Errorf("%s: got %v, want %v", what, got, want)
+		r.Errorf("%s = %v, want %v", what, got, want)
 	}
 }
 

@@ -33,7 +33,7 @@ func (r *simulation) expectState(when string, g saramagroup.Group, state string)
 	running := state == "stable"
 	err := g.Ready()
 	if running && err != nil || !running && !errors.Is(err, consumer.ErrNotRunning) {
-		r.Errorf("Ready %s returned %v", when, err)
+		r.Errorf("Ready %s = %v, want nil if stable, and else %v", when, err, consumer.ErrNotRunning)
 	}
 	r.equal("ready "+when, statusOf(health.Ready(g)) == http.StatusOK, running)
 	r.equal("live "+when, statusOf(health.Live(g)) == http.StatusOK, state != "ended")
@@ -121,7 +121,7 @@ func TestUtilisation(t *testing.T) {
 			}
 			got := g.Stats().Load
 			if got == nil || math.Abs(got.Utilisation-0.7) > 0.1 {
-				t.Errorf("the load is %+v, want a utilisation of 0.7", got)
+				t.Errorf("load = %+v, want a utilisation of 0.7", got)
 			}
 		})
 	}

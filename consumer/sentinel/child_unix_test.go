@@ -33,13 +33,13 @@ func TestTheStreamsDescriptorIsClosedOnce(t *testing.T) {
 	defer func() { _ = conn.Close() }()
 	second := duplicate()
 	if second != first {
-		t.Errorf("descriptor %d is still open", first)
+		t.Errorf("next free descriptor = %d, want %d, which openStream should have closed", second, first)
 	}
 	for range 5 {
 		runtime.GC()
 	}
 	err = unix.Close(int(second))
 	if err != nil {
-		t.Errorf("the descriptor's next user: %v", err)
+		t.Errorf("Close by the descriptor's next user = %v, want nil", err)
 	}
 }

@@ -32,19 +32,19 @@ func TestStuckUntilTheMemberIsWritten(t *testing.T) {
 		g.Tell(consumer.Will{MemberID: "m-1"})
 		err := <-reports
 		if !errors.Is(err, ErrStuck) {
-			t.Fatalf("reported %v, want ErrStuck", err)
+			t.Fatalf("report = %v, want ErrStuck", err)
 		}
 
 		_, _ = io.WriteString(far, `{"Ready":true}`+"\n")
 		synctest.Wait()
 		if len(reports) > 0 {
-			t.Fatalf("reported %v before the member's id was written", <-reports)
+			t.Fatalf("report before the member's id was written = %v, want none", <-reports)
 		}
 
 		_, _ = in.ReadString('\n')
 		err = <-reports
 		if err != nil {
-			t.Errorf("reported %v, want the recovery", err)
+			t.Errorf("report = %v, want nil for the recovery", err)
 		}
 	})
 }

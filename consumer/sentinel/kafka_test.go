@@ -102,7 +102,7 @@ func (g *realGroup) members() []string {
 	}
 	list, err := g.client.Admin.DescribeConsumerGroups([]string{g.name})
 	if err != nil || len(list) != 1 {
-		g.t.Fatalf("%v, %v", list, err)
+		g.t.Fatalf("DescribeConsumerGroups = %v, %v, want one group", list, err)
 	}
 	return slices.Sorted(maps.Keys(list[0].Members))
 }
@@ -117,7 +117,7 @@ func (g *realGroup) killed() {
 	g.owns(4)
 	awaitEnd(g.t, pid)
 	if left := g.members(); len(left) != 1 {
-		g.t.Errorf("members: %q", left)
+		g.t.Errorf("members = %q, want one", left)
 	}
 }
 
@@ -137,7 +137,7 @@ func (g *realGroup) static() {
 	duplicate.kill()
 	awaitEnd(g.t, pid)
 	if after := g.members(); len(before) != 2 || !slices.Equal(before, after) {
-		g.t.Errorf("members were %q and are %q", before, after)
+		g.t.Errorf("members = %q, want the two from before, %q", after, before)
 	}
 
 	p.kill()
@@ -156,13 +156,13 @@ func (g *realGroup) stopped() {
 	time.Sleep(time.Second) // twenty heartbeat intervals
 	p.signal(syscall.SIGCONT)
 	if after := g.members(); len(before) != 2 || !slices.Equal(before, after) {
-		g.t.Errorf("members were %q and are %q", before, after)
+		g.t.Errorf("members = %q, want the two from before, %q", after, before)
 	}
 	if n := strategy.Count(g.here.Owned()); n != 2 {
-		g.t.Errorf("this process has %d partitions", n)
+		g.t.Errorf("partitions of this process = %d, want 2", n)
 	}
 	if now := sentinels(g.t, p.cmd.Process.Pid, 1)[0]; now != pid {
-		g.t.Errorf("its sentinel was %d and is %d", pid, now)
+		g.t.Errorf("sentinel's pid = %d, want %d as before", now, pid)
 	}
 	p.kill() // the sentinel must still remove the member
 	g.owns(4)

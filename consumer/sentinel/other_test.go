@@ -15,6 +15,6 @@ func play(string) {}
 
 func TestUnsupported(t *testing.T) {
 	if err := new(sentinel.Sentinel).Check(sarama.NewConfig()); !errors.Is(err, sentinel.ErrUnsupported) {
-		t.Error(err)
+		t.Errorf("Check = %v, want %v", err, sentinel.ErrUnsupported)
 	}
 }

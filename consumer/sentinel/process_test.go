@@ -312,7 +312,7 @@ func (s *process) gone() {
 	select {
 	case <-s.ended:
 	case <-time.After(embeddedtest.Patience):
-		s.t.Fatal("somebody still has the output of the process")
+		s.t.Fatalf("output of the process = open after %v, want closed", embeddedtest.Patience)
 	}
 }
 

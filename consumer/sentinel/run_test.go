@@ -44,16 +44,16 @@ func TestRunTakesOver(t *testing.T) {
 	g.owns(here, 2)
 	member := p.pid()
 	if own := childrenOf(member); len(own) > 0 {
-		t.Errorf("it has sentinels of its own: %v", own)
+		t.Errorf("member's own sentinels = %v, want none", own)
 	}
 	_ = syscall.Kill(member, syscall.SIGKILL)
 	g.owns(here, 4)
 	p.gone()
 	if code := p.cmd.ProcessState.ExitCode(); code != 128+9 {
-		t.Errorf("exit code %d", code)
+		t.Errorf("exit code = %d, want 137", code)
 	}
 	if text := p.stderr.String(); !strings.Contains(text, "of group g died and was removed from the group\n") {
-		t.Errorf("it says %q", text)
+		t.Errorf("stderr = %q, want the member's removal", text)
 	}
 }
 
@@ -98,12 +98,12 @@ func TestRunLeavesLiveMembers(t *testing.T) {
 		return state == "" || state == "Z"
 	})
 	if _, state := statOf(member); state == "" || state == "Z" {
-		t.Fatal("the member is dead")
+		t.Fatalf("member's state = %q, want it running", state)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if len(g.joins) == 0 || len(g.left) > 0 {
-		t.Errorf("%d joins, taken out: %q", len(g.joins), g.left)
+		t.Errorf("joins = %d, removed members = %q, want some joins and no removal", len(g.joins), g.left)
 	}
 }
 
@@ -117,7 +117,7 @@ func TestRunGoodbye(t *testing.T) {
 	_ = p.stdin.Close()
 	p.gone()
 	if code, left := p.cmd.ProcessState.ExitCode(), g.taken(); code != 0 || len(left) > 0 {
-		t.Errorf("exit code %d, taken out: %q", code, left)
+		t.Errorf("exit code = %d, removed members = %q, want 0 and none", code, left)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestRunIsKilled(t *testing.T) {
 	p.says("trouble sentinel: process exited")
 	p.says("trouble sentinel: failed to start: sending the socket to assignctl run failed")
 	if left := g.taken(); len(left) > 0 {
-		t.Errorf("taken out: %q", left)
+		t.Errorf("removed members = %q, want none", left)
 	}
 	_ = p.stdin.Close()
 	p.says("closed")
@@ -164,14 +164,14 @@ func TestRunPassesOn(t *testing.T) {
 		}
 		p.gone()
 		if code := p.cmd.ProcessState.ExitCode(); code != test.code {
-			t.Errorf("%s, %v: exit code %d", test.script, test.signal, code)
+			t.Errorf("%s, %v: exit code = %d, want %d", test.script, test.signal, code, test.code)
 		}
 	}
 	for command, code := range map[string]int{"/dev/null": 126, "no-such-program": 127} {
 		p := spawn(t, "run", plan{Command: []string{command}})
 		p.gone()
 		if got := p.cmd.ProcessState.ExitCode(); got != code || !strings.Contains(p.stderr.String(), command) {
-			t.Errorf("%s: exit code %d, %q", command, got, &p.stderr)
+			t.Errorf("%s: exit code = %d, stderr = %q, want %d and the command's name", command, got, &p.stderr, code)
 		}
 	}
 }

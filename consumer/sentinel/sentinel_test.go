@@ -125,7 +125,7 @@ func TestTakeOver(t *testing.T) {
 	g.owns(here, 4)
 	awaitEnd(t, pid)
 	if left := g.taken(); len(left) != 1 {
-		t.Errorf("taken out: %q", left)
+		t.Errorf("removed members = %q, want one", left)
 	}
 }
 
@@ -160,7 +160,7 @@ func TestGoodbye(t *testing.T) {
 			p.gone()
 			awaitEnd(t, pid)
 			if left := g.taken(); len(left) > 0 {
-				t.Errorf("taken out: %q", left)
+				t.Errorf("removed members = %q, want none", left)
 			}
 		})
 	}
@@ -180,7 +180,7 @@ func TestStoppedIsNotDead(t *testing.T) {
 	_ = p.stdin.Close()
 	p.says("closed")
 	if left := g.taken(); len(left) > 0 {
-		t.Errorf("taken out: %q", left)
+		t.Errorf("removed members = %q, want none", left)
 	}
 }
 
@@ -248,7 +248,7 @@ func TestChildLivesOn(t *testing.T) {
 	p.kill()
 	g.owns(here, 4)
 	if _, state := statOf(child); state == "" || state == "Z" {
-		t.Error("the child has ended as well")
+		t.Errorf("child's state = %q, want it running", state)
 	}
 }
 
@@ -298,22 +298,22 @@ func TestWhatASentinelHas(t *testing.T) {
 		case strings.HasPrefix(to, "socket:"):
 		// The Go runtime opens anonymous inodes and cgroup files itself.
 		case to != "/dev/null" && !strings.HasPrefix(to, "anon_inode:") && !strings.HasPrefix(to, "/sys/fs/cgroup/"):
-			t.Errorf("file %s is %s", fd, to)
+			t.Errorf("descriptor %s = %s, want a socket, /dev/null or a file of the runtime", fd, to)
 		}
 	}
 	if cwd, _ := os.Readlink(proc + "cwd"); cwd != "/" {
-		t.Errorf("it is in %s", cwd)
+		t.Errorf("working directory = %s, want /", cwd)
 	}
 	env, err := os.ReadFile(proc + "environ")
 	if err != nil || strings.Contains(string(env), "swordfish") || strings.Contains(string(env), "PATH=") {
-		t.Errorf("environment %q, %v", env, err)
+		t.Errorf("environment = %q, %v, want neither SECRET nor PATH", env, err)
 	}
 	if sid, err := syscall.Getpgid(pid); err != nil || sid != pid {
-		t.Errorf("its process group is %d, %v", sid, err)
+		t.Errorf("process group = %d, %v, want %d", sid, err, pid)
 	}
 	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP} {
 		if err := syscall.Kill(pid, sig); err != nil {
-			t.Error(err)
+			t.Errorf("sending %v = %v, want nil", sig, err)
 		}
 	}
 	status, err := os.ReadFile(proc + "status")
@@ -359,7 +359,7 @@ func TestSentinelKilled(t *testing.T) {
 	p.says("trouble sentinel: process exited: signal: killed")
 	p.says("trouble <nil>")
 	if left := g.taken(); len(left) > 0 {
-		t.Fatalf("taken out: %q", left)
+		t.Fatalf("removed members = %q, want none", left)
 	}
 	p.kill()
 	g.owns(here, 4)
@@ -379,7 +379,7 @@ func TestSentinelStopped(t *testing.T) {
 	p.gone()
 	awaitEnd(t, pid)
 	if left := g.taken(); len(left) > 0 {
-		t.Errorf("taken out: %q", left)
+		t.Errorf("removed members = %q, want none", left)
 	}
 }
 
@@ -419,10 +419,10 @@ func TestCoordinatorAway(t *testing.T) {
 			select {
 			case id := <-came:
 				if id != "m-1" {
-					t.Errorf("%q was taken out", id)
+					t.Errorf("removed member = %q, want m-1", id)
 				}
 			case <-time.After(embeddedtest.Patience):
-				t.Error("nobody was taken out")
+				t.Error("removed member = none, want m-1")
 			}
 		})
 	}
@@ -440,20 +440,20 @@ func TestGivesUp(t *testing.T) {
 // Setup errors are reported before the consumer is created.
 func TestCheck(t *testing.T) {
 	if out := output(t, "unhooked"); !strings.Contains(out, sentinel.ErrNotHooked.Error()) {
-		t.Errorf("without Main: %s", out)
+		t.Errorf("output without Main = %q, want %q", out, sentinel.ErrNotHooked)
 	}
 	if out := output(t, "checks"); strings.TrimSpace(out) != "<nil>" {
-		t.Errorf("with it: %s", out)
+		t.Errorf("output with Main = %q, want <nil>", out)
 	}
 	if _, err := exec.LookPath("unshare"); err == nil && exec.Command("unshare", "--pid", "--fork", "true").Run() == nil {
 		if out := output(t, "checks", "unshare", "--pid", "--fork", "--kill-child"); !strings.Contains(out, sentinel.ErrInit.Error()) {
-			t.Errorf("as process 1: %s", out)
+			t.Errorf("output as process 1 = %q, want %q", out, sentinel.ErrInit)
 		}
 	}
 	for _, value := range []string{"x", "-1", "0", "971"} {
 		t.Setenv(sentinel.Variable, value)
 		if err := new(sentinel.Sentinel).Check(saramaConfig()); !errors.Is(err, sentinel.ErrRun) {
-			t.Errorf("%s=%s: %v", sentinel.Variable, value, err)
+			t.Errorf("Check with %s=%s = %v, want %v", sentinel.Variable, value, err, sentinel.ErrRun)
 		}
 	}
 	t.Setenv(sentinel.Variable, "")
@@ -462,10 +462,10 @@ func TestCheck(t *testing.T) {
 	conf.Net.Proxy.Enable = true
 	err := new(sentinel.Sentinel).Check(conf)
 	if e, ok := errors.AsType[*sentinel.SettingsError](err); !ok || len(e.Fields) != 2 || !strings.Contains(err.Error(), "Net.Proxy (") {
-		t.Errorf("what cannot be told: %v", err)
+		t.Errorf("Check with GSSAPI and a proxy = %v, want a SettingsError for both", err)
 	}
 	if err := new(sentinel.Sentinel).Check(saramaConfig()); err != nil {
-		t.Errorf("in this process: %v", err)
+		t.Errorf("Check in this process = %v, want nil", err)
 	}
 }
 
@@ -482,7 +482,7 @@ func TestByHand(t *testing.T) {
 	binary := os.Args[0]
 	out, err := exec.Command(binary, "--assignkit-sentinel").CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 2 || !strings.Contains(string(out), "started by the program itself") {
-		t.Errorf("%v, %s", err, out)
+		t.Errorf("result = %v, output = %q, want exit code 2 and an explanation", err, out)
 	}
 }
 
@@ -503,7 +503,7 @@ func TestStartFailureShowsStderr(t *testing.T) {
 	err := <-reports
 	text := err.Error()
 	if !errors.Is(err, sentinel.ErrStart) || !strings.HasSuffix(text, "DATABASE_URL is not set") || len(text) > 5000 {
-		t.Errorf("reported %v", err)
+		t.Errorf("report = %v, want ErrStart with the end of stderr, within 5000 bytes", err)
 	}
 }
 
@@ -513,7 +513,7 @@ func TestNotStartable(t *testing.T) {
 	reports := make(chan error, 100)
 	g := new(sentinel.Sentinel).Guard(consumer.Guarded{Group: "g", Sarama: saramaConfig(), SessionTimeout: time.Second, Report: func(err error) { reports <- err }})
 	if err := <-reports; !errors.Is(err, sentinel.ErrStart) {
-		t.Errorf("reported %v", err)
+		t.Errorf("first report = %v, want ErrStart", err)
 	}
 	works()
 	for err := range reports {
@@ -521,12 +521,12 @@ func TestNotStartable(t *testing.T) {
 			break
 		}
 		if !errors.Is(err, sentinel.ErrStart) {
-			t.Errorf("reported %v", err)
+			t.Errorf("later report = %v, want ErrStart or nil", err)
 		}
 	}
 	g.Goodbye()
 	if left := childrenOf(os.Getpid()); len(left) > 0 {
-		t.Errorf("left behind: %v", left)
+		t.Errorf("sentinels after Goodbye = %v, want none", left)
 	}
 }
 
@@ -550,14 +550,14 @@ func TestStuck(t *testing.T) {
 		break
 	}
 	if !errors.Is(err, sentinel.ErrStuck) {
-		t.Errorf("reported %v", err)
+		t.Errorf("report after SIGSTOP = %v, want ErrStuck", err)
 	}
 	_ = syscall.Kill(pid, syscall.SIGCONT)
 	if err := <-reports; err != nil {
-		t.Errorf("then %v", err)
+		t.Errorf("report after SIGCONT = %v, want nil", err)
 	}
 	_ = syscall.Kill(pid, syscall.SIGKILL)
 	if err := <-reports; !errors.Is(err, sentinel.ErrEnded) {
-		t.Errorf("killed: %v", err)
+		t.Errorf("report after SIGKILL = %v, want ErrEnded", err)
 	}
 }

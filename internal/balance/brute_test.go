@@ -24,15 +24,16 @@ func testBrute(t *testing.T, seed uint64, cases, ways, objectives int, c recipe)
 		check(t, p, got)
 		want, is := p.bestScore(), p.scoreOf(got.Owner)
 		if !slices.Equal(is[:objectives], want[:objectives]) {
-			t.Fatalf("case %d: score %v, best %v\n%sgot %v", n, is, want, p.describe(), got.Owner)
+			t.Fatalf("case %d: score = %v, want %v\n%sowners %v", n, is, want, p.describe(), got.Owner)
 		}
 		best, err := Optimum(p, Options{})
 		if err != nil || best.Voluntary != want[scoreMoves] {
-			t.Fatalf("case %d: optimum says %d moves, are %d (%v)\n%s", n, best.Voluntary, want[scoreMoves], err, p.describe())
+			t.Fatalf("case %d: moves of Optimum = %d, %v, want %d\n%s",
+				n, best.Voluntary, err, want[scoreMoves], p.describe())
 		}
 		var s score
 		if p.loadScore(best.Loads, &s); !slices.Equal(s[:scoreMoves], want[:scoreMoves]) {
-			t.Fatalf("case %d: optimum loads %v score %v, best %v\n%s", n, best.Loads, s, want, p.describe())
+			t.Fatalf("case %d: score of Optimum's loads %v = %v, want %v\n%s", n, best.Loads, s, want, p.describe())
 		}
 	}
 }
@@ -119,11 +120,12 @@ func TestBruteTolerance(t *testing.T) {
 		}
 		check(t, p, got)
 		if is := order(p.scoreOf(got.Owner)); is != want || !within(got.Loads) {
-			t.Fatalf("case %d, tolerance %d: score %v, best %v, low %v high %v\n%sgot %v loads %v",
-				n, tolerance, is, want, low, high, p.describe(), got.Owner, got.Loads)
+			t.Fatalf("case %d, tolerance %d: score = %v, loads = %v, want %v within %v to %v\n%sowners %v",
+				n, tolerance, is, got.Loads, want, low, high, p.describe(), got.Owner)
 		}
 		if o, err := Optimum(p, Options{Tolerance: tolerance}); err != nil || o.Voluntary != want[1] || !within(o.Loads) {
-			t.Fatalf("case %d: optimum %v", n, o)
+			t.Fatalf("case %d: Optimum = %+v, %v, want %d moves and loads within %v to %v",
+				n, o, err, want[1], low, high)
 		}
 	}
 }

@@ -67,26 +67,28 @@ func TestBudget(t *testing.T) {
 			check(t, p, got)
 			is := p.scoreOf(got.Owner)
 			if slices.Compare(is[:scoreHosts], greedy[:scoreHosts]) > 0 {
-				t.Fatalf("case %d, budget %d: score %v, greedy %v\n%s", n, budget, is, greedy, p.describe())
+				t.Fatalf("case %d, budget %d: score = %v, want at most the greedy %v\n%s",
+					n, budget, is, greedy, p.describe())
 			}
 			again, _ := Solve(p, Options{Budget: budget})
 			if !slices.Equal(again.Owner, got.Owner) {
-				t.Fatalf("case %d, budget %d: not deterministic", n, budget)
+				t.Fatalf("case %d, budget %d: owners of a second call = %v, want %v", n, budget, again.Owner, got.Owner)
 			}
 			at := slices.Index(progress, got.Stopped)
 			if at < last {
-				t.Fatalf("case %d: %v with budget %d, but %v with less", n, got.Stopped, budget, progress[last])
+				t.Fatalf("case %d, budget %d: Stopped = %v, want at least %v, as with less",
+					n, budget, got.Stopped, progress[last])
 			}
 			last = at
 			ended[got.Stopped]++
 		}
 		if progress[last] != Complete {
-			t.Fatalf("case %d: not complete but %v", n, progress[last])
+			t.Fatalf("case %d: Stopped with the largest budget = %v, want %v", n, progress[last], Complete)
 		}
 	}
 	for _, s := range progress {
 		if ended[s] == 0 {
-			t.Errorf("never stopped at %v", s)
+			t.Errorf("cases that stopped at %v = 0, want some", s)
 		}
 	}
 }
@@ -109,12 +111,12 @@ func chain(length int) *Problem {
 func TestChain(t *testing.T) {
 	got, err := Solve(chain(60), Options{Budget: -1})
 	if err != nil || got.Stopped != Complete || slices.Max(got.Loads)-slices.Min(got.Loads) > 1 {
-		t.Fatal(got.Stopped, got.Loads, err)
+		t.Fatalf("Stopped = %v, loads = %v, error = %v, want complete and even loads", got.Stopped, got.Loads, err)
 	}
 	p := chain(700)
 	got, err = Solve(p, Options{Budget: 1_000_000})
 	if err != nil || got.Stopped != Balance {
-		t.Fatal(got.Stopped, err)
+		t.Fatalf("Stopped = %v, error = %v, want %v", got.Stopped, err, Balance)
 	}
 	check(t, p, got)
 }

@@ -123,10 +123,11 @@ func TestCertificate(t *testing.T) {
 	prove := func(p *Problem, name string) Result {
 		got := mustSolve(t, p, Options{})
 		if got.Stopped != Complete || !certified(p, got.Owner) {
-			t.Fatalf("%s: not optimal, stopped at %v", name, got.Stopped)
+			t.Fatalf("%s: Stopped = %v, certified = %v, want complete and true",
+				name, got.Stopped, certified(p, got.Owner))
 		}
 		if again := mustSolve(t, p.ownedBy(got.Owner), Options{}); !slices.Equal(again.Owner, got.Owner) {
-			t.Fatalf("%s: not a fixed point", name)
+			t.Fatalf("%s: moves from its own result = %d, want the same owners", name, again.Voluntary)
 		}
 		count++
 		return got
@@ -156,7 +157,7 @@ func TestCertificateRejects(t *testing.T) {
 		owner := []int32{1, 1, 1, 1}
 		fill(owner[:x], 0)
 		if certified(p, owner) != (x == 1) {
-			t.Error("certificate wrong at", x)
+			t.Errorf("certified at %d = %v, want %v", x, x != 1, x == 1)
 		}
 	}
 }
@@ -257,7 +258,7 @@ func TestReference(t *testing.T) {
 		got := mustSolve(t, p, Options{})
 		balance, moves := reference(p)
 		if is := p.scoreOf(got.Owner); is[scoreBalance] != balance || is[scoreMoves] != moves {
-			t.Fatalf("case %d: %v, reference %d and %d\n%s", n, is, balance, moves, p.describe())
+			t.Fatalf("case %d: score = %v, want balance %d and %d moves\n%s", n, is, balance, moves, p.describe())
 		}
 	}
 }

@@ -28,7 +28,8 @@ func TestShortcuts(t *testing.T) {
 			}
 			compared++
 			if a, b := p.scoreOf(got.Owner), p.scoreOf(want.Owner); a != b {
-				t.Fatalf("case %d, %d passes, %d phases: score %v, %v without them\n%s", n, way.passes, way.phases, a, b, p.describe())
+				t.Fatalf("case %d, %d passes, %d phases: score = %v, want %v as without them\n%s",
+					n, way.passes, way.phases, a, b, p.describe())
 			}
 			if !slices.Equal(got.Owner, want.Owner) {
 				way.other++
@@ -36,7 +37,8 @@ func TestShortcuts(t *testing.T) {
 		}
 	}
 	if compared < 1500 || ways[0].other == 0 || ways[2].other <= ways[0].other {
-		t.Errorf("only %d compared; passes, phases and how often they led elsewhere: %v", compared, ways)
+		t.Errorf("compared = %d, ways = %+v, want at least 1500, and other owners in more cases with each shortcut",
+			compared, ways)
 	}
 }
 
@@ -55,7 +57,7 @@ func TestNoMovesIsProven(t *testing.T) {
 	}
 	got := mustSolve(t, p, Options{})
 	if check(t, p, got); got.Voluntary != 0 || !got.Proven {
-		t.Errorf("%d moves, proven: %v", got.Voluntary, got.Proven)
+		t.Errorf("moves = %d, Proven = %v, want 0 and true", got.Voluntary, got.Proven)
 	}
 }
 

@@ -84,17 +84,17 @@ func FuzzSolve(f *testing.F) {
 		got, err := Solve(p, o)
 		best, errBest := Optimum(p, o)
 		if (err != nil) != (errBest != nil) {
-			t.Fatal(err, errBest)
+			t.Fatalf("error of Solve = %v, of Optimum = %v, want both or neither", err, errBest)
 		}
 		if err != nil {
 			return
 		}
 		check(t, p, got)
 		if got.Stopped == Complete && best.Stopped == Complete && best.Voluntary != got.Voluntary {
-			t.Fatalf("optimum %d moves, solved %d\n%s", best.Voluntary, got.Voluntary, p.describe())
+			t.Fatalf("moves of Solve = %d, want Optimum's %d\n%s", got.Voluntary, best.Voluntary, p.describe())
 		}
 		if again, _ := Solve(p, o); !slices.Equal(again.Owner, got.Owner) {
-			t.Fatal("not deterministic")
+			t.Fatalf("owners of a second call = %v, want %v", again.Owner, got.Owner)
 		}
 	})
 }

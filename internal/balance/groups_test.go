@@ -30,13 +30,13 @@ func TestGrouped(t *testing.T) {
 		compared++
 		a, b := p.scoreOf(got.Owner), p.scoreOf(want.Owner)
 		if a != b {
-			t.Fatalf("case %d: score %v, %v without groups\n%s", n, a, b, p.describe())
+			t.Fatalf("case %d: score = %v, want %v as without groups\n%s", n, a, b, p.describe())
 		}
 		if a[scoreSpread] > 0 {
 			smaller++
 		}
 	}
 	if compared < 300 || smaller < 50 {
-		t.Errorf("only %d compared, %d of them with something spread", compared, smaller)
+		t.Errorf("compared = %d, with something spread = %d, want at least 300 and 50", compared, smaller)
 	}
 }

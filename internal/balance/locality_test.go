@@ -13,7 +13,7 @@ func solveFully(t testing.TB, p *Problem, o Options) Result {
 	t.Helper()
 	r, err := Solve(p, o)
 	if err != nil || r.Stopped != Complete {
-		t.Fatalf("stopped at %v, error %v", r.Stopped, err)
+		t.Fatalf("Stopped = %v, error = %v, want complete", r.Stopped, err)
 	}
 	return r
 }
@@ -65,7 +65,7 @@ func TestBruteLocality(t *testing.T) {
 		check(t, p, got)
 		want, allowed := p.bestLocality(o.Tolerance)
 		if s := p.scoreOf(got.Owner); !allowed(got.Loads, s) || s[scoreRacks] != want[0] || s[scoreMoves] != want[1] {
-			t.Fatalf("case %d, %+v: score %v, want %v\n%sgot %v", n, o, s, want, p.describe(), got.Owner)
+			t.Fatalf("case %d, %+v: score = %v, want %v\n%sowners %v", n, o, s, want, p.describe(), got.Owner)
 		}
 	}
 }
@@ -100,14 +100,16 @@ func TestLocalityRounds(t *testing.T) {
 			s, extra := p.scoreOf(got.Owner), got.Voluntary-plain.Voluntary
 			switch {
 			case !slices.Equal(s[:scoreMoves], best[:scoreMoves]):
-				t.Fatalf("case %d, round %d: balance %v, want %v", n, round, s, best)
+				t.Fatalf("case %d, round %d: balance = %v, want %v", n, round, s, best)
 			case o.LocalityMoves > 0 && extra > int64(o.LocalityMoves), extra > int64(len(got.Localized)):
-				t.Fatalf("case %d, round %d: %d more moves, listed %v, %+v", n, round, extra, got.Localized, o)
+				t.Fatalf("case %d, round %d: added moves = %d, want at most those in %v, and the limit of %+v",
+					n, round, extra, got.Localized, o)
 			case s[scoreRacks] > last, got.Voluntary > 0 && s[scoreRacks] == last:
-				t.Fatalf("case %d/%d: %d moves, %d misses after %d", n, round, got.Voluntary, s[scoreRacks], last)
+				t.Fatalf("case %d, round %d: misses = %d after %d moves, want fewer than %d, or as many without moves",
+					n, round, s[scoreRacks], got.Voluntary, last)
 			}
 			if round > 1 && (o.LocalityMoves == 0 || got.Placed > 0) && got.Voluntary > 0 {
-				t.Fatalf("case %d: round %d moves %d partitions", n, round, got.Voluntary)
+				t.Fatalf("case %d, round %d: moves = %d, want 0", n, round, got.Voluntary)
 			}
 			last = s[scoreRacks]
 			if slices.Equal(p.Owner, got.Owner) {
@@ -122,7 +124,7 @@ func TestLocalityRounds(t *testing.T) {
 		// With equal subscriptions, an improving cycle visits each of the 4
 		// racks at most once. A limit of 4 moves is therefore enough.
 		if (o.LocalityMoves == 0 || c.equal && o.LocalityMoves >= 4) && last != best[scoreRacks] {
-			t.Fatalf("case %d, %+v: ends with %d misses, want %d", n, o, last, best[scoreRacks])
+			t.Fatalf("case %d, %+v: misses at the end = %d, want %d", n, o, last, best[scoreRacks])
 		}
 	}
 }
@@ -172,11 +174,12 @@ func TestLocalityBudget(t *testing.T) {
 		}
 	}
 	if misses := p.scoreOf(got.Owner)[scoreRacks]; misses != want {
-		t.Errorf("%d misses, want %d", misses, want)
+		t.Errorf("misses = %d, want %d", misses, want)
 	}
 	got, err := Solve(p, Options{Locality: true, Budget: 1000})
 	if err != nil || got.Stopped != Racks || !slices.Equal(got.Owner, p.Owner) {
-		t.Errorf("stopped at %v with %d moves, error %v", got.Stopped, got.Voluntary, err)
+		t.Errorf("Stopped = %v, moves = %d, error = %v, want racks and the same owners",
+			got.Stopped, got.Voluntary, err)
 	}
 }
 

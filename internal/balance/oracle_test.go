@@ -135,7 +135,8 @@ func check(t testing.TB, p *Problem, r Result) {
 		for range n {
 			m := r.Owner[i]
 			if len(subscribers) == 0 && m != None || len(subscribers) > 0 && !takes[m] {
-				t.Fatalf("topic %d: a partition went to %d\n%s", topic, m, p.describe())
+				t.Fatalf("topic %d: owner = %d, want one of %v, or None if there is none\n%s",
+					topic, m, subscribers, p.describe())
 			}
 			if m >= 0 {
 				load[m]++
@@ -147,10 +148,11 @@ func check(t testing.TB, p *Problem, r Result) {
 		}
 	}
 	if i != len(r.Owner) || !slices.Equal(load, r.Loads) || placed != r.Placed {
-		t.Fatalf("misreported: loads %v, are %v; placed %d, are %d\n%s", r.Loads, load, r.Placed, placed, p.describe())
+		t.Fatalf("Loads = %v, Placed = %d, owners = %d, want %v, %d and %d\n%s",
+			r.Loads, r.Placed, len(r.Owner), load, placed, i, p.describe())
 	}
 	if moves := p.movesOf(r.Owner); moves != r.Voluntary {
-		t.Fatalf("misreported: %d moves, are %d\n%s", r.Voluntary, moves, p.describe())
+		t.Fatalf("Voluntary = %d, want %d\n%s", r.Voluntary, moves, p.describe())
 	}
 }
 

@@ -75,13 +75,13 @@ func TestParts(t *testing.T) {
 		compared++
 		a, b := p.scoreOf(got.Owner), p.scoreOf(want.Owner)
 		if a != b {
-			t.Fatalf("case %d: score %v, %v undivided\n%s", n, a, b, p.describe())
+			t.Fatalf("case %d: score = %v, want %v as undivided\n%s", n, a, b, p.describe())
 		}
 		if !slices.Equal(got.Owner, want.Owner) {
 			several++
 		}
 	}
 	if compared < 300 || several < 20 {
-		t.Errorf("only %d compared, %d of them with different results", compared, several)
+		t.Errorf("compared = %d, with other owners = %d, want at least 300 and 20", compared, several)
 	}
 }

@@ -28,12 +28,13 @@ func TestRackMasks(t *testing.T) {
 			for j := range int32(partitions) {
 				same := h.sameRacks(i, j)
 				if same != (h.compareRacks(i, j) == 0) || h.compareRacks(i, j) != -h.compareRacks(j, i) {
-					t.Fatalf("case %d: partitions %d and %d are the same: %v, and compare as %d",
-						n, i, j, same, h.compareRacks(i, j))
+					t.Fatalf("case %d, partitions %d and %d: sameRacks = %v, compareRacks = %d and %d, want agreement",
+						n, i, j, same, h.compareRacks(i, j), h.compareRacks(j, i))
 				}
 				for m := range int32(members) {
 					if h.misses(i, m) != p.misses(i, m) || same && p.misses(i, m) != p.misses(j, m) {
-						t.Fatalf("case %d: partitions %d and %d, member %d of %+v", n, i, j, m, p)
+						t.Fatalf("case %d, member %d: misses of partitions %d and %d = %v and %v, want both %v\n%+v",
+							n, m, i, j, h.misses(i, m), p.misses(j, m), p.misses(i, m), p)
 					}
 				}
 			}
@@ -48,6 +49,6 @@ func TestRackMasksInAnyOrder(t *testing.T) {
 		RackStart: []int32{0, 2, 5}, PartitionRacks: []int32{0, 1, 1, 0, 1}, memory: new(memory),
 	})
 	if !h.sameRacks(0, 1) {
-		t.Error("racks 0, 1 are not 1, 0, 1")
+		t.Error("sameRacks of [0 1] and [1 0 1] = false, want true")
 	}
 }

@@ -28,15 +28,15 @@ func TestTwoRounds(t *testing.T) {
 		}
 		second := mustSolve(t, p.ownedBy(withheld), o)
 		if second.Voluntary != 0 {
-			t.Fatalf("case %d: the second round revokes %d\n%s", n, second.Voluntary, p.describe())
+			t.Fatalf("case %d: moves in the second round = %d, want 0\n%s", n, second.Voluntary, p.describe())
 		}
 		third := mustSolve(t, p.ownedBy(first.Owner), o)
 		if !slices.Equal(third.Owner, first.Owner) {
-			t.Fatalf("case %d: not a fixed point: %v, %v\n%s", n, first.Owner, third.Owner, p.describe())
+			t.Fatalf("case %d: owners from its own result = %v, want %v\n%s", n, third.Owner, first.Owner, p.describe())
 		}
 		again := mustSolve(t, p, o)
 		if !slices.Equal(again.Owner, first.Owner) {
-			t.Fatalf("case %d: not deterministic", n)
+			t.Fatalf("case %d: owners of a second call = %v, want %v", n, again.Owner, first.Owner)
 		}
 	}
 }
@@ -58,7 +58,8 @@ func TestChurn(t *testing.T) {
 				q.Members++
 				got := mustSolve(t, &q, Options{})
 				if int(got.Voluntary) != total/q.Members || got.Placed != 0 {
-					t.Fatalf("%d partitions: member %d joins, %d move", total, q.Members, got.Voluntary)
+					t.Fatalf("%d partitions, member %d joins: moves = %d, placed = %d, want %d and 0",
+						total, q.Members, got.Voluntary, got.Placed, total/q.Members)
 				}
 				p = q.ownedBy(got.Owner)
 				joins++
@@ -66,7 +67,7 @@ func TestChurn(t *testing.T) {
 				q := p.without(int32(r.IntN(p.Members)))
 				got := mustSolve(t, q, Options{})
 				if got.Voluntary != 0 {
-					t.Fatalf("%d partitions: one of %d leaves, %d move", total, p.Members, got.Voluntary)
+					t.Fatalf("%d partitions, one of %d leaves: moves = %d, want 0", total, p.Members, got.Voluntary)
 				}
 				p = q.ownedBy(got.Owner)
 				leaves++
@@ -92,14 +93,14 @@ func TestNewcomerGetsOfEveryTopic(t *testing.T) {
 	got := mustSolve(t, p, Options{})
 	for topic := range 2 {
 		if parts := topicParts(p, got, topic); !slices.Equal(parts, []int{2, 2}) {
-			t.Error(parts)
+			t.Errorf("counts of topic %d = %v, want [2 2]", topic, parts)
 		}
 	}
 	p = uniform(2, 18, 9).joined()
 	got = mustSolve(t, p, Options{})
 	for topic := range 2 {
 		if parts := topicParts(p, got, topic); slices.Max(parts) > 3 || parts[8] != 2 {
-			t.Error(parts)
+			t.Errorf("counts of topic %d = %v, want at most 3, and 2 for the new member", topic, parts)
 		}
 	}
 }
@@ -113,7 +114,7 @@ func TestLargeSpread(t *testing.T) {
 	for name, got := range map[string]Result{"fresh": fresh, "join": mustSolve(t, join, Options{})} {
 		for topic := range p.Partitions {
 			if parts := topicParts(p, got, topic); slices.Max(parts) > 1 {
-				t.Fatalf("%s: topic %d: %v", name, topic, parts)
+				t.Fatalf("%s: counts of topic %d = %v, want at most 1", name, topic, parts)
 			}
 		}
 	}
@@ -121,16 +122,16 @@ func TestLargeSpread(t *testing.T) {
 	leave := p.ownedBy(mustSolve(t, p, Options{}).Owner).without(33)
 	// No assignment can score below 10000.
 	if s := leave.scoreOf(mustSolve(t, leave, Options{}).Owner)[scoreSpread]; s > 10080 {
-		t.Errorf("spread %d after a leave", s)
+		t.Errorf("spread after a leave = %d, want at most 10080", s)
 	}
 	half := shaped(rand.New(rand.NewPCG(1, 2)), 100, 100, 100, "half", 0)
 	// No assignment can score below 20888.
 	if s := half.scoreOf(mustSolve(t, half, Options{}).Owner); s[scoreSpread] > 22500 {
-		t.Errorf("spread %d", s[scoreSpread])
+		t.Errorf("spread = %d, want at most 22500", s[scoreSpread])
 	}
 	joined := half.joined()
 	if s := joined.scoreOf(mustSolve(t, joined, Options{}).Owner); s[scoreSpread] > 24000 {
-		t.Errorf("spread %d after a join", s[scoreSpread])
+		t.Errorf("spread after a join = %d, want at most 24000", s[scoreSpread])
 	}
 }
 
@@ -145,7 +146,7 @@ func TestToleranceStartsFromRanges(t *testing.T) {
 	}
 	got := mustSolve(t, p, Options{Tolerance: 1})
 	if got.Voluntary != 1 || got.Loads[2] != 1 {
-		t.Error(got.Voluntary, got.Loads)
+		t.Errorf("moves = %d, loads = %v, want 1 move, to member 2", got.Voluntary, got.Loads)
 	}
 }
 
@@ -177,7 +178,7 @@ func TestLargeRacks(t *testing.T) {
 		for step, q := range map[string]*Problem{"fresh": p, "join": p.joined()} {
 			got := mustSolve(t, q, Options{})
 			if misses := q.scoreOf(got.Owner)[scoreRacks]; misses > int64(p.total()/200) {
-				t.Errorf("%s, %s: %d misses", name, step, misses)
+				t.Errorf("%s, %s: misses = %d, want at most %d", name, step, misses, p.total()/200)
 			}
 		}
 	}
@@ -189,7 +190,7 @@ func TestToleranceFillsEvenly(t *testing.T) {
 	p := shaped(rand.New(rand.NewPCG(1, 2)), 100, 50, 60, "half", 0)
 	best, got := mustSolve(t, p, Options{}), mustSolve(t, p, Options{Tolerance: 20})
 	if a, b := p.scoreOf(best.Owner), p.scoreOf(got.Owner); a[scoreBalance] != b[scoreBalance] {
-		t.Errorf("balance %d, without tolerance %d", b[scoreBalance], a[scoreBalance])
+		t.Errorf("balance = %d, want %d as without a tolerance", b[scoreBalance], a[scoreBalance])
 	}
 }
 
@@ -217,10 +218,10 @@ func TestWithoutRefinement(t *testing.T) {
 		got := mustSolve(t, p, Options{})
 		is, want := p.scoreOf(got.Owner), p.bestScore()
 		if !slices.Equal(is[:exact], want[:exact]) {
-			t.Fatalf("case %d: score %v, best %v\n%s", n, is, want, p.describe())
+			t.Fatalf("case %d: score = %v, want %v\n%s", n, is, want, p.describe())
 		}
 		if got = mustSolve(t, p, Options{Budget: -1}); !got.Proven || p.scoreOf(got.Owner) != want {
-			t.Fatalf("case %d without limit: score %v, best %v\n%s", n, p.scoreOf(got.Owner), want, p.describe())
+			t.Fatalf("case %d: score without a limit = %v, want %v\n%s", n, p.scoreOf(got.Owner), want, p.describe())
 		}
 	}
 }
@@ -235,7 +236,7 @@ func TestHashCollisions(t *testing.T) {
 		want := mustSolve(t, p, Options{})
 		hashMask = 0
 		if got := mustSolve(t, p, Options{}); !slices.Equal(got.Owner, want.Owner) {
-			t.Fatal("depends on the hash")
+			t.Fatalf("owners with colliding hashes = %v, want %v", got.Owner, want.Owner)
 		}
 	}
 }
@@ -255,11 +256,11 @@ func TestEqualWrittenOut(t *testing.T) {
 		q.Capacity = make([]int32, q.Members)
 		fill(q.Capacity, 1)
 		if a, b := mustSolve(t, p, Options{}), mustSolve(t, &q, Options{}); !slices.Equal(a.Owner, b.Owner) {
-			t.Fatal(a.Owner, b.Owner)
+			t.Fatalf("owners with capacities of 1 = %v, want %v", b.Owner, a.Owner)
 		}
 		fill(q.Capacity, 3) // forces the flow solver, which must reach the same loads and moves
 		if a, b := p.scoreOf(mustSolve(t, p, Options{}).Owner), p.scoreOf(mustSolve(t, &q, Options{}).Owner); a != b {
-			t.Fatal(a, b)
+			t.Fatalf("score with capacities of 3 = %v, want %v", b, a)
 		}
 	}
 }
@@ -276,12 +277,13 @@ func TestToleranceLarge(t *testing.T) {
 		for tolerance := int32(1); tolerance < 6; tolerance++ {
 			got := mustSolve(t, p, Options{Tolerance: tolerance})
 			if got.Voluntary > last {
-				t.Errorf("tolerance %d: %d moves, %d with less", tolerance, got.Voluntary, last)
+				t.Errorf("tolerance %d: moves = %d, want at most %d, as with less", tolerance, got.Voluntary, last)
 			}
 			last = got.Voluntary
 			for m, l := range got.Loads {
 				if d := l - best.Loads[m]; d > tolerance+1 || d < -tolerance-1 {
-					t.Errorf("tolerance %d: member %d has %d instead of %d", tolerance, m, l, best.Loads[m])
+					t.Errorf("tolerance %d: load of member %d = %d, want within %d of %d",
+						tolerance, m, l, tolerance+1, best.Loads[m])
 				}
 			}
 		}
@@ -320,10 +322,10 @@ func TestMalformed(t *testing.T) {
 		p, o := good(), Options{}
 		spoil(p, &o)
 		if _, err := Solve(p, o); !errors.Is(err, errProblem) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error of Solve = %v, want %v", name, err, errProblem)
 		}
 		if _, err := Optimum(p, o); !errors.Is(err, errProblem) {
-			t.Errorf("optimum, %s: %v", name, err)
+			t.Errorf("%s: error of Optimum = %v, want %v", name, err, errProblem)
 		}
 	}
 }
@@ -343,10 +345,10 @@ func TestEdges(t *testing.T) {
 	} {
 		got := mustSolve(t, p, Options{Tolerance: int32(n % 2 * 1 << 30)})
 		if got.Stopped != Complete {
-			t.Error(n, got.Stopped)
+			t.Errorf("case %d: Stopped = %v, want %v", n, got.Stopped, Complete)
 		}
 	}
 	if Stage(9).String() != "unknown stage" || Complete.String() != "complete" {
-		t.Error("stage names")
+		t.Errorf("stage names = %q and %q, want unknown stage and complete", Stage(9), Complete)
 	}
 }

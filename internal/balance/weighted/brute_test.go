@@ -59,7 +59,7 @@ func TestBrute(t *testing.T) {
 			t.Logf("%d cases: median %.3f, p99 %.3f, worst %.3f:\n%s", len(above), median, p99, worst,
 				worstCase.describe())
 			if median > shape.median+1e-9 || p99 > shape.p99 {
-				t.Errorf("median %.3f, p99 %.3f", median, p99)
+				t.Errorf("median = %.3f, p99 = %.3f, want at most %.3f and %.3f", median, p99, shape.median, shape.p99)
 			}
 		})
 	}

@@ -37,15 +37,17 @@ func TestCancel(t *testing.T) {
 			want := mustSolve(t, p, o)
 			all := &ending{Context: t.Context(), after: 1 << 40}
 			if got, err := Solve(all, p, o); err != nil || !reflect.DeepEqual(got, want) {
-				t.Fatalf("%s: another answer with a context that is looked at, or %v", name, err)
+				t.Fatalf("%s: with a context that never ends, loads = %v, error = %v, want the usual result, with %v",
+					name, got.Loads, err, want.Loads)
 			}
 			if all.looks < 100 {
-				t.Errorf("%s: only %d looks at the context", name, all.looks)
+				t.Errorf("%s: checks of the context = %d, want at least 100", name, all.looks)
 			}
 			for after := 0; after < all.looks; after += 1 + all.looks/50 {
 				e := &ending{Context: t.Context(), after: after}
 				if _, err := Solve(e, p, o); !errors.Is(err, context.Canceled) || e.looks > after+2 {
-					t.Errorf("%s: %v, after %d looks of %d", name, err, e.looks, after)
+					t.Errorf("%s: error = %v after %d checks, want context.Canceled after at most %d",
+						name, err, e.looks, after+2)
 				}
 			}
 		}

@@ -80,7 +80,7 @@ func FuzzSolve(f *testing.F) {
 		}
 		check(t, p, o, got)
 		if again, _ := Solve(t.Context(), p, o); !reflect.DeepEqual(again, got) {
-			t.Fatal("not deterministic")
+			t.Fatalf("result of a second call = %+v, want %+v", again, got)
 		}
 		s := newSolver(t.Context(), p, o)
 		s.run()

@@ -168,7 +168,7 @@ func check(t tester, p *Problem, o Options, r Result) {
 	}
 	units, split := p.units()
 	if len(r.Owner) != p.total() || !slices.Equal(split, r.Split) {
-		fail("%d owners, split %v, should be %v", len(r.Owner), r.Split, split)
+		fail("owners = %d, Split = %v, want %d and %v", len(r.Owner), r.Split, p.total(), split)
 	}
 	load, count := make([]int64, p.Members), make([]int32, p.Members)
 	lacking := map[int]Lack{}
@@ -176,7 +176,7 @@ func check(t tester, p *Problem, o Options, r Result) {
 		to := r.Owner[u.parts[0]]
 		for _, i := range u.parts {
 			if r.Owner[i] != to {
-				fail("%v are not together", u.parts)
+				fail("owner of partition %d = %d, want %d for all of %v", i, r.Owner[i], to, u.parts)
 			}
 			if to != None {
 				load[to] += p.weight(int32(i))
@@ -193,32 +193,32 @@ func check(t tester, p *Problem, o Options, r Result) {
 				lacking[i] = Full
 			}
 		case !u.may[to]:
-			fail("%v went to %d", u.parts, to)
+			fail("owner of %v = %d, want an eligible member", u.parts, to)
 		case !u.live[to] && p.Limit == 0 && p.Limits == nil:
-			fail("%v went to %d, which drains", u.parts, to)
+			fail("owner of %v = %d, want a member that does not drain", u.parts, to)
 		}
 	}
 	if !slices.Equal(load, r.Loads) || !slices.Equal(count, r.Counts) {
-		fail("loads are %v, counts %v", load, count)
+		fail("Loads = %v, Counts = %v, want %v and %v", r.Loads, r.Counts, load, count)
 	}
 	for _, u := range units { // a partition may be unassigned only if no eligible member has room
 		for m, n := range count {
 			if r.Owner[u.parts[0]] == None && u.may[m] && int(n)+len(u.parts) <= p.most(m) {
-				fail("%v are with nobody, %d has room", u.parts, m)
+				fail("owner of %v = None, want one, as member %d has room", u.parts, m)
 			}
 		}
 	}
 	for m, n := range count {
 		if int(n) > p.most(m) {
-			fail("%d has %d partitions", m, n)
+			fail("partitions of member %d = %d, want at most %d", m, n, p.most(m))
 		}
 	}
 	if len(lacking) != len(r.Unassigned) {
-		fail("lacking %v", lacking)
+		fail("Unassigned = %v, want %v", r.Unassigned, lacking)
 	}
 	for _, u := range r.Unassigned {
 		if lacking[int(u.Partition)] != u.Lack {
-			fail("lacking %v", lacking)
+			fail("Lack of partition %d = %v, want %v", u.Partition, u.Lack, lacking[int(u.Partition)])
 		}
 	}
 	checkMoves(p, o, r, fail)
@@ -240,29 +240,31 @@ func checkMoves(p *Problem, o Options, r Result, fail func(string, ...any)) {
 			continue
 		}
 		if len(moves) == 0 {
-			fail("move of %d is missing", i)
+			fail("move of partition %d = none, want one from %d to %d", i, from, to)
 		}
 		m := moves[0]
 		moves = moves[1:]
 		if int(m.Partition) != i || m.From != from || m.To != to || m.Reason == 0 || m.Partition <= last {
-			fail("wrong move %+v", m)
+			fail("move = %+v, want partition %d from %d to %d, with a reason", m, i, from, to)
 		}
 		last = m.Partition
 		if !m.Forced {
 			if from == None || !may[i][from] {
-				fail("forced move %+v", m)
+				fail("move = %+v, want it forced", m)
 			}
 			voluntary++
 			weight += p.weight(int32(i))
 		} else if from != None && may[i][from] && p.Together == nil && p.Limit == 0 && p.Limits == nil {
-			fail("nothing forced %+v", m)
+			fail("move = %+v, want it voluntary", m)
 		}
 	}
 	if len(moves) > 0 || voluntary != r.Voluntary || weight != r.VoluntaryWeight {
-		fail("moves %v, voluntary %d, weight %d", moves, voluntary, weight)
+		fail("Voluntary = %d of weight %d, further moves = %v, want %d of weight %d and none",
+			r.Voluntary, r.VoluntaryWeight, moves, voluntary, weight)
 	}
 	if o.MaxMoves != 0 && voluntary > int64(max(0, o.MaxMoves)) || o.MaxWeight != 0 && weight > max(0, o.MaxWeight) {
-		fail("%d of weight %d moved", voluntary, weight)
+		fail("moves = %d of weight %d, want within MaxMoves %d and MaxWeight %d",
+			voluntary, weight, o.MaxMoves, o.MaxWeight)
 	}
 }
 

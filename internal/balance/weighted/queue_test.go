@@ -28,7 +28,8 @@ func TestQueuesPlaceAsChooseDoes(t *testing.T) {
 				return s.item
 			}
 			if !slices.EqualFunc(place(true), place(false), func(x, y item) bool { return x.owner == y.owner }) {
-				t.Errorf("shape %s with %d weights: the owners differ", shape, weights+1)
+				t.Errorf("shape %s, %d weights: items with queues = %v, want the owners of %v",
+					shape, weights+1, place(true), place(false))
 			}
 		}
 	}

@@ -70,14 +70,14 @@ func TestInvariants(t *testing.T) {
 		before := p.describe()
 		got, err := Solve(t.Context(), p, o)
 		if err != nil {
-			t.Fatalf("%v\n%s", err, before)
+			t.Fatalf("error = %v, want nil\n%s", err, before)
 		}
 		check(t, p, o, got)
 		if p.describe() != before {
-			t.Fatal("the problem was changed")
+			t.Fatalf("problem after Solve = %s, want %s", p.describe(), before)
 		}
 		if again, _ := Solve(t.Context(), p, o); !reflect.DeepEqual(again, got) {
-			t.Fatal("not deterministic")
+			t.Fatalf("result of a second call = %+v, want %+v", again, got)
 		}
 	})
 }
@@ -94,7 +94,8 @@ func TestTopicsInAnotherOrder(t *testing.T) {
 		a, errA := Solve(t.Context(), p, Options{})
 		b, errB := Solve(t.Context(), &q, Options{})
 		if errA != nil || errB != nil || !slices.Equal(a.Loads, b.Loads) {
-			t.Fatal(a.Loads, b.Loads, errA, errB)
+			t.Fatalf("loads = %v and %v, errors = %v and %v, want equal loads and no error",
+				a.Loads, b.Loads, errA, errB)
 		}
 	})
 }

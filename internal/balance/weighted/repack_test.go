@@ -121,7 +121,7 @@ func TestSmallTopicsMakeRoom(t *testing.T) {
 	for _, o := range []Options{{}, {Strict: true}, {MaxMoves: -1}, {Budget: 1}} {
 		got := mustSolve(t, p, o)
 		if len(got.Unassigned) > 0 || p.revoked(got) != 2 || got.Voluntary > 0 {
-			t.Errorf("%+v: got owners %v and %d voluntary moves, want all assigned by 2 forced moves",
+			t.Errorf("%+v: owners = %v, voluntary moves = %d, want all assigned by 2 forced moves",
 				o, got.Owner, got.Voluntary)
 		}
 	}
@@ -130,7 +130,7 @@ func TestSmallTopicsMakeRoom(t *testing.T) {
 func TestTopicsFitExactly(t *testing.T) {
 	got := mustSolve(t, wholeTopics(2, 12, 6, 6, 4, 4, 4), Options{})
 	if !slices.Equal(got.Counts, []int32{12, 12}) {
-		t.Errorf("got counts %v, want [12 12]", got.Counts)
+		t.Errorf("Counts = %v, want [12 12]", got.Counts)
 	}
 }
 
@@ -144,18 +144,18 @@ func TestRepackMatchesBruteForce(t *testing.T) {
 		assigned, left := p.byOutcome(got)
 		for _, u := range left {
 			if p.fewestMoves(append(assigned, u), make([]int, p.Members)) >= 0 {
-				t.Errorf("seed %d: got %v unassigned, want it assigned; %d units are left", seed, u.parts, len(left))
+				t.Errorf("seed %d: owner of %v = None, want one; %d units are left", seed, u.parts, len(left))
 				break
 			}
 		}
 		for _, u := range left {
 			from := p.owner(int32(u.parts[0]))
 			if from != None && u.live[from] && !p.drained(int(from)) {
-				t.Errorf("seed %d: got %v dropped by member %d, want it assigned", seed, u.parts, from)
+				t.Errorf("seed %d: owner of %v = None, want one, as member %d had it", seed, u.parts, from)
 			}
 		}
 		if got.Stopped != "" {
-			t.Errorf("seed %d: got a stop at %q, want none", seed, got.Stopped)
+			t.Errorf("seed %d: Stopped = %q, want none", seed, got.Stopped)
 		}
 	}
 }
@@ -189,7 +189,7 @@ func TestRepackMovesFewest(t *testing.T) {
 		}
 		want := p.fewestMoves(assigned, make([]int, p.Members))
 		if moves != want {
-			t.Errorf("seed %d: got %d moves, want %d", seed, moves, want)
+			t.Errorf("seed %d: moves = %d, want %d", seed, moves, want)
 		}
 	})
 }
@@ -199,12 +199,12 @@ func TestRepackIsStable(t *testing.T) {
 	eachRepacked(t, func(seed uint64, p *Problem, o Options, got Result) {
 		again := mustSolve(t, p.ownedBy(got.Owner), o)
 		if !slices.Equal(again.Owner, got.Owner) {
-			t.Errorf("seed %d: got owners %v when solved again, want %v", seed, again.Owner, got.Owner)
+			t.Errorf("seed %d: owners when solved again = %v, want %v", seed, again.Owner, got.Owner)
 		}
 		next := p.withheld(got)
 		second := mustSolve(t, next, o)
 		if len(got.Unassigned) == 0 && len(second.Unassigned) > 0 {
-			t.Errorf("seed %d: got %d unassigned in the second round, want 0", seed, len(second.Unassigned))
+			t.Errorf("seed %d: unassigned in the second round = %d, want 0", seed, len(second.Unassigned))
 		}
 		// A draining member's item may take the room of a revoked one, which
 		// costs further rounds.
@@ -213,7 +213,7 @@ func TestRepackIsStable(t *testing.T) {
 			second = mustSolve(t, next, o)
 		}
 		if next.revoked(second) > 0 {
-			t.Errorf("seed %d: got %d partitions revoked in the last round, want 0", seed, next.revoked(second))
+			t.Errorf("seed %d: partitions revoked in the last round = %d, want 0", seed, next.revoked(second))
 		}
 	})
 }
@@ -224,7 +224,7 @@ func TestDrainingMemberKeepsWhatFitsNowhereElse(t *testing.T) {
 	copy(p.Owner, []int32{0, 0, 0, 0, 1, 1, 1})
 	got := mustSolve(t, p, Options{})
 	if !slices.Equal(got.Owner, p.Owner) {
-		t.Errorf("got owners %v, want %v", got.Owner, p.Owner)
+		t.Errorf("owners = %v, want %v", got.Owner, p.Owner)
 	}
 }
 
@@ -242,7 +242,7 @@ func TestRepackLargeGroups(t *testing.T) {
 	} {
 		got := mustSolve(t, c.p, Options{MaxMoves: -1})
 		if len(got.Unassigned) != c.unassigned || c.p.revoked(got) > c.revoked || got.Stopped != c.stopped {
-			t.Errorf("%s: got %d unassigned, %d revoked and stop %q, want %d, at most %d and %q",
+			t.Errorf("%s: unassigned = %d, revoked = %d, Stopped = %q, want %d, at most %d and %q",
 				name, len(got.Unassigned), c.p.revoked(got), got.Stopped, c.unassigned, c.revoked, c.stopped)
 		}
 	}

@@ -48,7 +48,7 @@ func (r *replay) noise(items []int32) float64 {
 
 func (r *replay) moveItem(e *entry) {
 	if r.owner[e.item] != e.from {
-		r.t.Fatalf("item %d is at %d: %+v", e.item, r.owner[e.item], e)
+		r.t.Fatalf("owner of item %d = %d, want the giver of %+v", e.item, r.owner[e.item], e)
 	}
 	w := float64(r.s.item[e.item].weight)
 	if e.from != None {
@@ -84,7 +84,8 @@ func (r *replay) run() {
 		fall := now.before - r.load[now.member]
 		least := s.o.gain*math.Min(now.before, s.target[now.member]) + r.noise(now.given)
 		if !s.o.strict && fall < least*(1-rounding) {
-			r.t.Fatalf("member %d gave up %v, from %v to %v: less than %v", now.member, now.given, now.before, r.load[now.member], least)
+			r.t.Fatalf("member %d gave up %v, from %v to %v: fall = %v, want at least %v",
+				now.member, now.given, now.before, r.load[now.member], fall, least)
 		}
 		now = relief{member: None}
 	}
@@ -104,7 +105,7 @@ func (r *replay) run() {
 				now = relief{member: a, before: r.load[a]}
 				trigger := s.target[a]*(1+math.Max(s.o.tolerance, s.o.gain)) + r.noise(r.byItem[a])
 				if !s.o.strict && r.load[a] <= trigger*(1-rounding) {
-					r.t.Fatalf("member %d has %v, its trigger is %v", a, r.load[a], trigger)
+					r.t.Fatalf("load of member %d = %v, want above its trigger %v", a, r.load[a], trigger)
 				}
 			}
 			for i := range step {
@@ -117,7 +118,7 @@ func (r *replay) run() {
 	finish()
 	for m := range r.load {
 		if r.load[m] != float64(s.load[m]) {
-			r.t.Fatalf("member %d: replayed %v, is %d", m, r.load[m], s.load[m])
+			r.t.Fatalf("load of member %d = %d, want the replayed %v", m, s.load[m], r.load[m])
 		}
 	}
 }
@@ -130,17 +131,17 @@ func (r *replay) step(step []entry, reason Reason, a int32) {
 	case Pulled:
 		before = r.ratio(step[0].from)
 		if len(step) != 1 || step[0].to != a || r.load[a]+float64(s.item[step[0].item].weight) > s.target[a]*(1+rounding) {
-			r.t.Fatalf("pulled too much: %+v, target %v", step, s.target[a])
+			r.t.Fatalf("pull = %+v, want one transfer to member %d, within its target %v", step, a, s.target[a])
 		}
 	case Shed, Swapped, Chained, Divided:
 		before = r.ratio(a)
 		if r.load[a] <= s.target[a]*(1+s.o.tolerance)*(1-rounding) && !s.o.strict {
-			r.t.Fatalf("member %d was content with %v: target %v", a, r.load[a], s.target[a])
+			r.t.Fatalf("load of member %d = %v, want above the tolerance of its target %v", a, r.load[a], s.target[a])
 		}
 	}
 	for i := range step {
 		if e := &step[i]; e.cause.toLoad[0] != int64(r.load[e.to]) {
-			r.t.Fatalf("load before is %v: %+v", r.load[e.to], e)
+			r.t.Fatalf("transfer = %+v, want the load %v before it", e, r.load[e.to])
 		}
 	}
 	was := map[int32]float64{} // load/capacity of each receiver before the step
@@ -150,18 +151,18 @@ func (r *replay) step(step []entry, reason Reason, a int32) {
 	for i := range step {
 		e := &step[i]
 		if step[i].free && s.item[e.item].home == e.from {
-			r.t.Fatalf("not free: %+v", e)
+			r.t.Fatalf("transfer from the item's home = %+v, want it not free", e)
 		}
 		r.moveItem(e)
 	}
 	for i := range step {
 		e := &step[i]
 		if e.cause.toLoad[1] != int64(r.load[e.to]) || e.from != None && e.cause.giverLoad[1] != int64(r.load[e.from]) {
-			r.t.Fatalf("load after is %v: %+v", r.load[e.to], e)
+			r.t.Fatalf("transfer = %+v, want the loads after it to match %v", e, r.load)
 		}
 		rises := r.ratio(e.to) > was[e.to] || e.to == a
 		if before > 0 && (r.ratio(a) >= before && reason != Pulled || rises && r.ratio(e.to) >= before) {
-			r.t.Fatalf("%s lowers nothing: %v, %v from %v: %+v", reason, r.ratio(e.to), r.ratio(a), before, e)
+			r.t.Fatalf("%s: ratios = %v and %v, want below %v: %+v", reason, r.ratio(e.to), r.ratio(a), before, e)
 		}
 	}
 	r.shape(step, reason, a)
@@ -191,7 +192,7 @@ func (r *replay) shape(step []entry, reason Reason, a int32) {
 		ok = len(step) == 1 && r.s.item[step[0].item].home == a
 	}
 	if !ok {
-		r.t.Fatalf("%s by %d: %+v", reason, a, step)
+		r.t.Fatalf("step of member %d = %+v, want the shape of %s", a, step, reason)
 	}
 }
 
@@ -200,7 +201,7 @@ func (r *replay) shape(step []entry, reason Reason, a int32) {
 func (r *replay) placed(e *entry) {
 	s := r.s
 	if e.from != None {
-		r.t.Fatalf("it had an owner: %+v", e)
+		r.t.Fatalf("placement = %+v, want no giver", e)
 	}
 	if s.limited || s.p.Prefer != nil {
 		return
@@ -208,7 +209,7 @@ func (r *replay) placed(e *entry) {
 	w := float64(s.item[e.item].weight)
 	for _, m := range s.classes.list(s.item[e.item].class) {
 		if (r.load[m]+w)/s.capacity[m] < (r.load[e.to]+w)/s.capacity[e.to] {
-			r.t.Fatalf("member %d would have had less: %+v", m, e)
+			r.t.Fatalf("placement = %+v, want it on member %d, which would have less", e, m)
 		}
 	}
 }
@@ -234,7 +235,7 @@ func TestReasons(t *testing.T) {
 	t.Log(seen)
 	for why := Placed; why < Evened; why++ {
 		if seen[why] == 0 && why != Joined {
-			t.Errorf("nothing was %s", why)
+			t.Errorf("steps with the reason %s = 0, want some", why)
 		}
 	}
 }

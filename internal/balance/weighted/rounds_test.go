@@ -31,7 +31,8 @@ func TestSecondRound(t *testing.T) {
 				second := mustSolve(t, q.withheld(mustSolve(t, q, Options{})), Options{})
 				third := mustSolve(t, q.ownedBy(second.Owner), Options{})
 				if second.Voluntary > 0 || len(third.Moves) > 0 {
-					t.Errorf("%s, %s: second round %d, third %v", shape, kind, second.Voluntary, third.Moves)
+					t.Errorf("%s, %s: moves in the second round = %d, in the third = %v, want none",
+						shape, kind, second.Voluntary, third.Moves)
 				}
 			}
 		}
@@ -61,7 +62,7 @@ func TestSecondRoundOfSmallGroups(t *testing.T) {
 	}
 	t.Logf("of %d groups %d move something in the second round, %d when asked again", cases, second, again)
 	if second > cases/80 || again > cases/200 {
-		t.Error("more than usual")
+		t.Errorf("groups that move again = %d and %d, want at most %d and %d", second, again, cases/80, cases/200)
 	}
 }
 
@@ -73,6 +74,6 @@ func TestNoWeight(t *testing.T) {
 	p.Owner = make([]int32, 100)
 	got := mustSolve(t, p, Options{})
 	if slices.Max(got.Counts) > 11 || slices.Min(got.Counts) < 9 {
-		t.Error(got.Counts)
+		t.Errorf("Counts = %v, want 9 to 11", got.Counts)
 	}
 }

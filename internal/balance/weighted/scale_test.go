@@ -20,7 +20,7 @@ func TestScale(t *testing.T) {
 		{[]float64{1e100, 1}, []int64{20107646833859, 1}},
 	} {
 		if got := weighted.ScaleWeights(c.weights); !slices.Equal(got, c.want) {
-			t.Errorf("%v become %v, want %v", c.weights, got, c.want)
+			t.Errorf("%v scaled = %v, want %v", c.weights, got, c.want)
 		}
 	}
 	for _, c := range []struct {
@@ -31,7 +31,7 @@ func TestScale(t *testing.T) {
 		{[]float64{1e300, 1}, []int32{391439, 1}},
 	} {
 		if got := weighted.ScaleCapacities(c.capacities); !slices.Equal(got, c.want) {
-			t.Errorf("%v become %v, want %v", c.capacities, got, c.want)
+			t.Errorf("%v as capacities = %v, want %v", c.capacities, got, c.want)
 		}
 	}
 }
@@ -49,14 +49,15 @@ func TestScaleBounds(t *testing.T) {
 		for i, w := range scaled {
 			sum += w
 			if w < 0 || (w == 0) != (weights[i] == 0) || sum >= weighted.MaxWeight {
-				t.Fatalf("%v become %v", weights, scaled)
+				t.Fatalf("%v scaled = %v, want none negative, the same zeros and a sum below MaxWeight",
+					weights, scaled)
 			}
 			if capacities != nil && (capacities[i] < 0 || capacities[i] >= 1<<20 || (capacities[i] == 0) != (weights[i] == 0)) {
-				t.Fatalf("%v become %v", weights, capacities)
+				t.Fatalf("%v as capacities = %v, want 0 to 1<<20-1, with the same zeros", weights, capacities)
 			}
 			for k := range i {
 				if (weights[k] < weights[i]) && scaled[k] > w {
-					t.Fatalf("%v become %v", weights, scaled)
+					t.Fatalf("%v scaled = %v, want the same order", weights, scaled)
 				}
 			}
 		}

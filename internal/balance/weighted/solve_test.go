@@ -42,7 +42,7 @@ func TestEvenWeights(t *testing.T) {
 		}
 		got := mustSolve(t, p, o)
 		if !slices.Equal(got.Owner, want.Owner) || got.Targets != nil {
-			t.Fatalf("%v, not %v\n%s", got.Owner, want.Owner, p.describe())
+			t.Fatalf("owners = %v, want %v\n%s", got.Owner, want.Owner, p.describe())
 		}
 		o.MaxMoves = 1
 		mustSolve(t, p, o)
@@ -62,7 +62,8 @@ func TestEvenWeightsWithoutHelp(t *testing.T) {
 		}
 		got := mustSolve(t, p, Options{Strict: true})
 		if slices.Max(got.Counts)-slices.Min(got.Counts) > 1 || got.Voluntary != best.Voluntary {
-			t.Fatalf("counts %v, %d moves, best %d\n%s", got.Counts, got.Voluntary, best.Voluntary, p.describe())
+			t.Fatalf("Counts = %v, moves = %d, want even counts and %d\n%s",
+				got.Counts, got.Voluntary, best.Voluntary, p.describe())
 		}
 	}
 }
@@ -111,7 +112,7 @@ func TestTargets(t *testing.T) {
 			giant = giant || float64(s.item[i].weight) > want
 		}
 		if !giant && (got < want*0.99 || got > want*1.01) {
-			t.Fatalf("largest target %v, should be %v\n%s", got, want, p.describe())
+			t.Fatalf("largest target = %v, want %v\n%s", got, want, p.describe())
 		}
 	}
 }
@@ -140,7 +141,7 @@ func TestJitter(t *testing.T) {
 				for n := range tune.Cases(100) {
 					q := p.jittered(r)
 					if got, err := Solve(t.Context(), q, Options{}); err != nil || len(got.Moves) > 0 {
-						t.Fatalf("rebalance %d moved %+v, %v", n, got.Moves, err)
+						t.Fatalf("rebalance %d: moves = %+v, error = %v, want none", n, got.Moves, err)
 					}
 					if n < 5 {
 						without += len(mustSolve(t, q, Options{Noise: -1}).Moves)
@@ -164,10 +165,11 @@ func TestJoin(t *testing.T) {
 			got := mustSolve(t, q, Options{})
 			load, target := float64(got.Loads[50]), got.Targets[50]
 			if load < 0.9*target || load > 1.03*target || float64(got.VoluntaryWeight) > 1.25*target {
-				t.Errorf("%s, %s: %v of %v, %d moved", shape, kind, load, target, got.VoluntaryWeight)
+				t.Errorf("%s, %s: load = %v, moved weight = %d, want both near %v",
+					shape, kind, load, got.VoluntaryWeight, target)
 			}
 			if again := mustSolve(t, q.ownedBy(got.Owner), Options{}); len(again.Moves) > 0 {
-				t.Errorf("%s, %s: then %v", shape, kind, again.Moves)
+				t.Errorf("%s, %s: moves from its own result = %v, want none", shape, kind, again.Moves)
 			}
 		}
 	}
@@ -188,7 +190,7 @@ func TestQueue(t *testing.T) {
 			s.place()
 		}
 		if !reflect.DeepEqual(with.item, without.item) {
-			t.Fatal(p.describe())
+			t.Fatalf("items with the queue = %v, want %v\n%s", with.item, without.item, p.describe())
 		}
 	}
 }
@@ -201,15 +203,16 @@ func TestHotPartition(t *testing.T) {
 	got := mustSolve(t, p, Options{})
 	hot := p.Owner[17]
 	if got.Owner[17] != hot || got.Counts[hot] != 1 {
-		t.Errorf("its owner has %d partitions", got.Counts[hot])
+		t.Errorf("owner of the hot partition = %d, count of member %d = %d, want it there alone",
+			got.Owner[17], hot, got.Counts[hot])
 	}
 	for _, m := range got.Moves {
 		if m.From != hot || m.Member != hot || m.Reason != Shed {
-			t.Errorf("moved %+v", m)
+			t.Errorf("move = %+v, want one that member %d sheds", m, hot)
 		}
 	}
 	if again := mustSolve(t, p.ownedBy(got.Owner), Options{}); len(again.Moves) > 0 {
-		t.Error(again.Moves)
+		t.Errorf("moves from its own result = %v, want none", again.Moves)
 	}
 }
 
@@ -224,12 +227,13 @@ func TestDraining(t *testing.T) {
 	p.Eligible[5] = 1 << 3
 	got := mustSolve(t, p, Options{MaxMoves: -1})
 	if got.Counts[3] != 1 || got.Owner[5] != 3 || got.Voluntary != 0 {
-		t.Errorf("it has %d, %d moved", got.Counts[3], got.Voluntary)
+		t.Errorf("count of member 3 = %d, owner of partition 5 = %d, moves = %d, want 1, 3 and 0",
+			got.Counts[3], got.Owner[5], got.Voluntary)
 	}
 	clear(p.Capacity) // if all members are draining, they share the load evenly
 	got = mustSolve(t, p, Options{})
 	if float64(slices.Max(got.Loads)) > 1.1*float64(slices.Min(got.Loads)) {
-		t.Errorf("loads %v", got.Loads)
+		t.Errorf("loads = %v, want within 10 %%", got.Loads)
 	}
 }
 
@@ -247,7 +251,7 @@ func TestLimit(t *testing.T) {
 		got := mustSolve(t, p, Options{})
 		lost := len(got.Unassigned)
 		if want := p.total() - p.matching(); lost != want {
-			t.Fatalf("%d have no owner, %d need not\n%s", lost, want, p.describe())
+			t.Fatalf("partitions without an owner = %d, want %d\n%s", lost, want, p.describe())
 		}
 	}
 }
@@ -289,16 +293,16 @@ func TestPreference(t *testing.T) {
 	}
 	got := mustSolve(t, p, Options{})
 	if want := append(slices.Repeat([]int32{0}, 10), slices.Repeat([]int32{1}, 10)...); !slices.Equal(got.Owner, want) {
-		t.Errorf("placed %v", got.Owner)
+		t.Errorf("owners = %v, want %v", got.Owner, want)
 	}
 	p.Prefer = []int32{0, 1, 1, 0}
 	slices.Reverse(got.Owner)
 	if again := mustSolve(t, p, Options{}); !slices.Equal(again.Owner, got.Owner) {
-		t.Errorf("placed %v the other way round", again.Owner)
+		t.Errorf("owners the other way round = %v, want %v", again.Owner, got.Owner)
 	}
 	p.Owner = append(slices.Repeat([]int32{0}, 10), slices.Repeat([]int32{1}, 10)...)
 	if got := mustSolve(t, p, Options{}); len(got.Moves) > 0 {
-		t.Errorf("moved %v", got.Moves)
+		t.Errorf("moves = %v, want none", got.Moves)
 	}
 }
 
@@ -310,10 +314,10 @@ func TestBudget(t *testing.T) {
 	for _, o := range []Options{{Budget: 1}, {Budget: 100_000}, {Budget: 1_000_000, Strict: true}} {
 		got := mustSolve(t, p, o)
 		if got.Stopped == "" {
-			t.Errorf("budget %d was enough", o.Budget)
+			t.Errorf("budget %d: Stopped = %q, want a stage", o.Budget, got.Stopped)
 		}
 		if again := mustSolve(t, p, o); !reflect.DeepEqual(got, again) {
-			t.Errorf("budget %d: not deterministic", o.Budget)
+			t.Errorf("budget %d: result of a second call = %+v, want %+v", o.Budget, again, got)
 		}
 	}
 }
@@ -334,12 +338,13 @@ func TestEdges(t *testing.T) {
 	} {
 		for _, o := range []Options{{}, {Strict: true}, {MaxMoves: -1, MaxWeight: -1}} {
 			if got := mustSolve(t, p, o); got.Stopped != "" {
-				t.Error(n, got.Stopped)
+				t.Errorf("case %d: Stopped = %q, want none", n, got.Stopped)
 			}
 		}
 	}
 	if Lack(9).String() != "unknown" || Full.String() != "limit" || Reason(99).String() != "unknown" || Evened.String() != "evened" {
-		t.Error("names")
+		t.Errorf("names = %q, %q, %q and %q, want unknown, limit, unknown and evened",
+			Lack(9), Full, Reason(99), Evened)
 	}
 }
 
@@ -367,13 +372,13 @@ func TestMalformed(t *testing.T) {
 		p := good()
 		spoil(p)
 		if _, err := Solve(t.Context(), p, Options{}); !errors.Is(err, errProblem) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: error = %v, want %v", name, err, errProblem)
 		}
 	}
 	p := good()
 	p.Members = -1
 	if _, err := Solve(t.Context(), p, Options{}); err == nil {
-		t.Error("internal/balance does not check")
+		t.Error("error for -1 members = nil, want one from package balance")
 	}
 }
 
@@ -400,7 +405,8 @@ func TestHotOrphans(t *testing.T) {
 			}
 			for m, l := range got.Loads {
 				if rest := float64(l - heaviest[m]); float64(heaviest[m]) > 2*got.Targets[m] && rest > 0.4*got.Targets[m] {
-					t.Errorf("%s: member %d has %d, and %v besides: target %v", shape, m, heaviest[m], rest, got.Targets[m])
+					t.Errorf("%s: load of member %d beside its heaviest %d = %v, want at most %v",
+						shape, m, heaviest[m], rest, 0.4*got.Targets[m])
 				}
 			}
 		}
@@ -425,7 +431,7 @@ func TestChains(t *testing.T) {
 		}
 	}
 	if above > 0 {
-		t.Errorf("%d of 1000 are not as even as they could be", above)
+		t.Errorf("groups above the best maximum count = %d of 1000, want 0", above)
 	}
 }
 
@@ -436,11 +442,11 @@ func TestTogether(t *testing.T) {
 	p.Weight = []int64{0, 0, 0, 5, 2, 2}
 	got := mustSolve(t, p, Options{})
 	if !slices.Equal(got.Owner, []int32{1, 1, 1, 2, 2, 2}) || got.Voluntary != 0 {
-		t.Errorf("owners %v, %d moved", got.Owner, got.Voluntary)
+		t.Errorf("owners = %v, moves = %d, want [1 1 1 2 2 2] and 0", got.Owner, got.Voluntary)
 	}
 	for _, m := range got.Moves {
 		if m.Reason != Joined || !m.Forced {
-			t.Errorf("%+v", m)
+			t.Errorf("move = %+v, want a forced one with the reason %s", m, Joined)
 		}
 	}
 }
@@ -454,7 +460,8 @@ func TestRoomBehindAGroup(t *testing.T) {
 	}
 	got := mustSolve(t, p, Options{MaxMoves: -1})
 	if !slices.Equal(got.Owner, []int32{1, 0, 1, None, None, 0}) || len(got.Moves) != 2 || got.Moves[0].Reason != Made {
-		t.Errorf("owners %v, moves %+v", got.Owner, got.Moves)
+		t.Errorf("owners = %v, moves = %+v, want [1 0 1 -1 -1 0] and two moves, the first with the reason %s",
+			got.Owner, got.Moves, Made)
 	}
 }
 
@@ -477,6 +484,6 @@ func TestJitterOfSmallGroups(t *testing.T) {
 	}
 	t.Logf("%d of %d rebalances move something", moving, rebalances)
 	if moving > rebalances/1000 {
-		t.Error("more than usual")
+		t.Errorf("rebalances that move something = %d, want at most %d", moving, rebalances/1000)
 	}
 }
