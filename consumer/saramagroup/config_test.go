@@ -10,13 +10,32 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/saramagroup"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // inClassicGroups runs a test with Sarama's group as the control, for which
-// options is nil, and with each mode that uses the classic protocol.
+// options is nil, and with each mode that uses the classic protocol. Those modes
+// run on virtual time.
 func inClassicGroups(t *testing.T, name string, test func(t *testing.T, options *saramagroup.Options)) {
+	inRealClassicGroups(t, name, func(t *testing.T, options *saramagroup.Options) {
+		virtualUnlessSarama(t, options, func(t *testing.T) { test(t, options) })
+	})
+}
+
+// virtualUnlessSarama runs a test on virtual time, unless options is nil.
+// Sarama's own group needs real time.
+func virtualUnlessSarama(t *testing.T, options *saramagroup.Options, test func(*testing.T)) {
+	if options == nil {
+		test(t)
+		return
+	}
+	embeddedtest.Virtual(t, test)
+}
+
+// inRealClassicGroups is like inClassicGroups, with real time and real sockets.
+func inRealClassicGroups(t *testing.T, name string, test func(t *testing.T, options *saramagroup.Options)) {
 	for kind, options := range map[string]*saramagroup.Options{
 		"sarama": nil, "default": {}, "hand-over": {HandOver: true},
 		"assignors": {Assignors: []strategy.Assignor{sticky.Assignor{}}},
@@ -58,9 +77,10 @@ func (r *rig) expectRecords(n int) {
 	}
 }
 
+// The errors must be those of the real dialer.
 func TestUnusableBrokerAddresses(t *testing.T) {
 	for name, entry := range map[string]string{"empty": "", "no port": "127.0.0.1", "scheme": "tcp://127.0.0.1:1"} {
-		inClassicGroups(t, name, func(t *testing.T, options *saramagroup.Options) {
+		inRealClassicGroups(t, name, func(t *testing.T, options *saramagroup.Options) {
 			r := newRig(t, embeddedCluster(t), options, 1)
 			r.produce(0, 3)
 			r.addrs = strings.Split(r.addrs[0]+","+entry, ",")
@@ -84,7 +104,11 @@ func TestUnusualSettings(t *testing.T) {
 		"one-byte fetches":  func(c *sarama.Config) { c.Consumer.Fetch.Default, c.Consumer.Fetch.MaxBytes = 1, 1 },
 		"nil interceptor":   func(c *sarama.Config) { c.Consumer.Interceptors = []sarama.ConsumerInterceptor{nil} },
 	} {
-		inClassicGroups(t, name, func(t *testing.T, options *saramagroup.Options) {
+		run := inClassicGroups
+		if name == "refresh frequency" { // virtual time would advance by 3 ns for each refresh
+			run = inRealClassicGroups
+		}
+		run(t, name, func(t *testing.T, options *saramagroup.Options) {
 			r := newRig(t, embeddedCluster(t), options, 1)
 			r.produce(0, 3)
 			r.adjust = adjust

@@ -42,21 +42,15 @@ var fetchSizeCases = map[string]fetchSizeCase{
 // Only TestKafkaFetchSizes shows a wait for Fetch.Min.
 func TestFetchSizes(t *testing.T) {
 	t.Parallel()
-	checkFetchSizes(t, embeddedCluster(t))
+	for name, fc := range fetchSizeCases {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) { fc.run(t, embeddedCluster(t)) })
+	}
 }
 
 // Sarama is no control here: a long poll can hold up its other claims, whose
 // offset lookups use the same connection.
-func checkFetchSizes(t *testing.T, c cluster) {
-	for name, fc := range fetchSizeCases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			fc.run(newRig(t, c, kinds["default"], fc.partitions))
-		})
-	}
-}
-
-func (fc fetchSizeCase) run(r *rig) {
+func (fc fetchSizeCase) run(t *testing.T, c cluster) {
+	r := newRig(t, c, kinds["default"], fc.partitions)
 	const maxWait = time.Hour // a single wait makes the test fail
 	var messages []*sarama.ProducerMessage
 	value := make(sarama.ByteEncoder, fc.size)

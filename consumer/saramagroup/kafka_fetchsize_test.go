@@ -11,8 +11,14 @@ import (
 func TestKafkaFetchSizes(t *testing.T) {
 	k := kafkatest.Start(t, kafkatest.Config{})
 	client := k.Client()
-	checkFetchSizes(t, cluster{
+	c := cluster{
 		addrs: k.Addrs(), config: kafkatest.ClientConfig,
 		create: func(t *testing.T, topic string, partitions int32) { client.Create(t, topic, partitions) },
-	})
+	}
+	for name, fc := range fetchSizeCases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			fc.run(t, c)
+		})
+	}
 }

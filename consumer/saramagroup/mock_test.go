@@ -9,6 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/saramagroup"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 type mockHandlers = map[string]sarama.MockResponse
@@ -26,10 +27,14 @@ type mockCase struct {
 }
 
 func newMockRig(t *testing.T, options *saramagroup.Options, c mockCase) mockRig {
-	broker := sarama.NewMockBrokerAddr(t, 1, "127.0.0.1:0")
+	broker := sarama.NewMockBrokerListener(t, 1, embeddedtest.Listen(t))
 	t.Cleanup(broker.Close)
+	newConfig := sarama.NewConfig
+	if embeddedtest.InMemory(broker.Addr()) {
+		newConfig = embeddedtest.NewConfig
+	}
 	r := newRig(t, cluster{
-		addrs: []string{broker.Addr()}, config: sarama.NewConfig, create: func(*testing.T, string, int32) {},
+		addrs: []string{broker.Addr()}, config: newConfig, create: func(*testing.T, string, int32) {},
 	}, options, 1)
 	r.adjust = func(config *sarama.Config) {
 		config.ApiVersionsRequest = false
@@ -147,19 +152,24 @@ func TestMockBroker(t *testing.T) {
 			h["FetchRequest"] = sarama.NewMockSequence(fetches...)
 		}},
 	} {
-		inClassicGroups(t, name, func(t *testing.T, options *saramagroup.Options) {
+		run := inClassicGroups
+		if name == "ApiVersions is ignored" { // Sarama's client waits under a mutex, which stops virtual time
+			run = inRealClassicGroups
+		}
+		run(t, name, func(t *testing.T, options *saramagroup.Options) {
 			newMockRig(t, options, c).expectRecords(3)
 		})
 	}
 }
 
+// Each case also runs Sarama's group, and so needs real time.
 func TestRequestVersionsAreSaramas(t *testing.T) {
 	for _, version := range []sarama.KafkaVersion{
 		sarama.V0_10_2_0, sarama.V0_11_0_0, sarama.V1_0_0_0, sarama.V1_1_0_0, sarama.V2_0_0_0, sarama.V2_1_0_0,
 		sarama.V2_2_0_0, sarama.V2_3_0_0, sarama.V2_4_0_0, sarama.V2_5_0_0, sarama.V2_7_0_0, sarama.V2_8_0_0,
 		sarama.V3_0_0_0, sarama.V3_1_0_0, sarama.V3_2_0_0, sarama.MaxVersion,
 	} {
-		inClassicGroups(t, version.String(), func(t *testing.T, options *saramagroup.Options) {
+		inRealClassicGroups(t, version.String(), func(t *testing.T, options *saramagroup.Options) {
 			c := mockCase{config: func(c *sarama.Config) { c.Version = version }, handlers: withoutOffset}
 			control, r := newMockRig(t, nil, c), newMockRig(t, options, c)
 			control.expectRecords(3)

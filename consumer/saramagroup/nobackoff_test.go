@@ -14,11 +14,18 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// A dialCounter counts connection attempts.
+// maxDials is more connection attempts than a short outage needs.
+const maxDials = 500
+
+// A dialCounter counts connection attempts. Beyond maxDials they take time, so
+// that a busy loop does not stop the virtual clock.
 type dialCounter struct{ dials atomic.Int64 }
 
 func (d *dialCounter) Dial(network, addr string) (net.Conn, error) {
-	d.dials.Add(1)
+	dials := d.dials.Add(1)
+	if dials > maxDials {
+		time.Sleep(time.Second)
+	}
 	return embeddedtest.Dialer{}.Dial(network, addr)
 }
 
@@ -32,8 +39,7 @@ func TestOutageWithoutBackoff(t *testing.T) {
 			c.Metadata.Retry.BackoffFunc = func(int, int) time.Duration { return 0 }
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			broker := embeddedtest.Start(t, embedded.Options{Brokers: 1}, embedded.Topic{Name: "orders", Partitions: 1})
 			dialer := &dialCounter{}
 			r := &rig{T: t, name: "orders", options: &saramagroup.Options{
@@ -51,8 +57,8 @@ func TestOutageWithoutBackoff(t *testing.T) {
 			broker.Close()
 			time.Sleep(2 * time.Second)
 			dials := dialer.dials.Load()
-			if dials > 500 {
-				t.Errorf("connection attempts in an outage of 2 s = %d, want at most 500", dials)
+			if dials > maxDials {
+				t.Errorf("connection attempts in an outage of 2 s = %d, want at most %d", dials, maxDials)
 			}
 			_ = g.Close() // the brokers are down
 			<-done

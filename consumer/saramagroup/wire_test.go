@@ -18,7 +18,9 @@ import (
 func inDefaultMode(t *testing.T, test func(t *testing.T, kind string)) {
 	t.Parallel()
 	for _, kind := range []string{"sarama", "default"} {
-		t.Run(kind, func(t *testing.T) { test(t, kind) })
+		t.Run(kind, func(t *testing.T) {
+			virtualUnlessSarama(t, kinds[kind], func(t *testing.T) { test(t, kind) })
+		})
 	}
 }
 
