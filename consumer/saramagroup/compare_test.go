@@ -114,7 +114,9 @@ var comparisons = map[string]comparison{
 	},
 	"what real programs set": {
 		config: func(c *sarama.Config) {
-			c.Version, c.ChannelBufferSize, c.Consumer.MaxProcessingTime = sarama.V2_1_0_0, 1, time.Minute
+			c.Version = sarama.V2_1_0_0
+			c.ChannelBufferSize = 1
+			c.Consumer.MaxProcessingTime = time.Minute
 			c.Consumer.Offsets.Retention, c.Consumer.Offsets.Retry.Max = time.Hour, 5
 		},
 		play: func(r *rig, h *handler) {
@@ -335,7 +337,8 @@ func compare(t *testing.T, run func(t *testing.T, kind string, test func(*testin
 					r, h := newRig(t, c, options, 1+test.more), &handler{}
 					r.adjust = test.config
 					r.produce(0, 10)
-					if test.play(r, h); h.String() != test.want {
+					test.play(r, h)
+					if h.String() != test.want {
 						t.Errorf("calls = %s\nwant    %s", h, test.want)
 					}
 				})

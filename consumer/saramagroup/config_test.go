@@ -16,8 +16,8 @@ import (
 )
 
 // inClassicGroups runs a test with Sarama's group as the control, for which
-// options is nil, and with each mode that uses the classic protocol. Those modes
-// run on virtual time.
+// options is nil, and with each mode that uses the classic protocol. Those
+// modes run on virtual time.
 func inClassicGroups(t *testing.T, name string, test func(t *testing.T, options *saramagroup.Options)) {
 	inRealClassicGroups(t, name, func(t *testing.T, options *saramagroup.Options) {
 		virtualUnlessSarama(t, options, func(t *testing.T) { test(t, options) })

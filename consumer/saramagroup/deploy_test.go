@@ -141,7 +141,9 @@ func deploys(t *testing.T, c cluster) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r, counts, bridge := newRig(t, c, nil, partitions), &store{}, test.options
+			r := newRig(t, c, nil, partitions)
+			counts := &store{}
+			bridge := test.options
 			bridge.Bridge = true
 			r.adjust = func(c *sarama.Config) {
 				c.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{test.strategy()}

@@ -46,7 +46,9 @@ var hangComparisons = map[string]comparison{
 	"a stuck Cleanup without partitions": {
 		config: shortRebalances,
 		play: func(r *rig, h *handler) {
-			owner, stuck, other := &handler{}, &handler{cleanup: r.stick}, &handler{}
+			owner := &handler{}
+			stuck := &handler{cleanup: r.stick}
+			other := &handler{}
 			leave := r.loop(r.group("a"), owner)
 			r.await(owner, "claim", 1)
 			go r.consume(r.Context(), r.group("b"), stuck)

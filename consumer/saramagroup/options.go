@@ -131,7 +131,9 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	}
 	ignored := translate(&c, config)
 	if o.brokerAssigns() {
-		c.SessionTimeout, c.AssignTimeout, c.Sarama.Version = 0, 0, sarama.MaxVersion
+		c.SessionTimeout = 0
+		c.AssignTimeout = 0
+		c.Sarama.Version = sarama.MaxVersion
 	}
 	if o.Configure != nil {
 		o.Configure(&c)

@@ -46,7 +46,9 @@ func TestOneWarning(t *testing.T) { embeddedtest.Virtual(t, testOneWarning) }
 func testOneWarning(t *testing.T) {
 	r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, 1)
 	r.adjust = func(c *sarama.Config) {
-		c.Version, c.Consumer.Offsets.Retention, c.Consumer.Fetch.Max = sarama.V2_0_0_0, 1e9, 1<<24
+		c.Version = sarama.V2_0_0_0
+		c.Consumer.Offsets.Retention = 1e9
+		c.Consumer.Fetch.Max = 1 << 24
 	}
 	twice(r, &handler{consume: func(session, claim) error { return nil }})
 	if log := r.log.String(); strings.Count(log, "level=WARN") != 1 ||
@@ -148,7 +150,8 @@ func testOddPlans(t *testing.T) {
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			h := &handler{setup: func(session) error { cancel(); return nil }}
-			if r.consume(ctx, r.group("a"), h); !strings.Contains(h.String(), want) {
+			r.consume(ctx, r.group("a"), h)
+			if !strings.Contains(h.String(), want) {
 				t.Errorf("%s: calls = %s, want %s", kind, h, want)
 			}
 			cancel()

@@ -217,14 +217,16 @@ func partitionsOf(s session) (list []int32) {
 }
 
 func (h *handler) Setup(s session) error {
-	if h.note("setup %v", partitionsOf(s)); h.setup != nil {
+	h.note("setup %v", partitionsOf(s))
+	if h.setup != nil {
 		return h.setup(s)
 	}
 	return nil
 }
 
 func (h *handler) Cleanup(s session) error {
-	if h.note("cleanup %v", partitionsOf(s)); h.cleanup != nil {
+	h.note("cleanup %v", partitionsOf(s))
+	if h.cleanup != nil {
 		return h.cleanup(s)
 	}
 	return nil

@@ -87,7 +87,10 @@ func writeFrame(c net.Conn, body []byte) {
 
 func useSASL(c *sarama.Config, version int16) {
 	login := &c.Net.SASL
-	login.Enable, login.Version, login.User, login.Password = true, version, "user", "secret"
+	login.Enable = true
+	login.Version = version
+	login.User = "user"
+	login.Password = "secret"
 	c.ApiVersionsRequest = false // Sarama requires this for version 0
 }
 
@@ -99,7 +102,9 @@ func TestSASLVersion0(t *testing.T) {
 			r.adjust = func(c *sarama.Config) {
 				useSASL(c, sarama.SASLHandshakeV0)
 				gateway := saslGateway{t, conn.DialerOf(c), handshake}
-				c.Net.SASL.Handshake, c.Net.Proxy.Enable, c.Net.Proxy.Dialer = handshake, true, gateway
+				c.Net.SASL.Handshake = handshake
+				c.Net.Proxy.Enable = true
+				c.Net.Proxy.Dialer = gateway
 			}
 			r.expectRecords(3)
 		})

@@ -184,7 +184,11 @@ func (r *seededRun) relay(x *faultnet.Exchange) {
 }
 
 func (r *seededRun) arm(f seededFault) {
-	r.update(func() { r.fault, r.injected, r.until = f, false, time.Time{} })
+	r.update(func() {
+		r.fault = f
+		r.injected = false
+		r.until = time.Time{}
+	})
 }
 
 func (r *seededRun) handler(round seededRound) *seededHandler {

@@ -158,7 +158,8 @@ func (g *guard) watch(s *session) error {
 	for {
 		select {
 		case err := <-ready:
-			if ready = nil; err != nil {
+			ready = nil
+			if err != nil {
 				return errors.Join(fmt.Errorf("%w: %w", ErrStart, err), s.abandon())
 			}
 			g.mu.Lock()

@@ -63,7 +63,8 @@ func (g *realGroup) join() {
 	cfg := config(g.cluster.Addrs(), g.name)
 	cfg.GroupProtocol = g.protocol
 	var err error
-	if g.here, err = consumer.New(cfg); err != nil {
+	g.here, err = consumer.New(cfg)
+	if err != nil {
 		g.t.Fatal(err)
 	}
 	ended := make(chan error, 1)

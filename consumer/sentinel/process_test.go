@@ -100,7 +100,9 @@ func (p *plan) run() error {
 	var running sync.WaitGroup
 	for range max(1, p.Members) {
 		conf := config(p.Brokers, p.Group)
-		conf.InstanceID, conf.Sentinel, conf.GroupProtocol = p.Instance, &sentinel.Sentinel{}, p.Protocol
+		conf.InstanceID = p.Instance
+		conf.Sentinel = &sentinel.Sentinel{}
+		conf.GroupProtocol = p.Protocol
 		late := &lateSentinel{}
 		if p.Late {
 			conf.Sentinel = late
@@ -227,7 +229,8 @@ func spawn(t *testing.T, role string, p plan, before ...string) *process {
 	s := &process{t: t, cmd: exec.Command(args[0], args[1:]...), ended: make(chan struct{})}
 	s.cmd.Env = append(os.Environ(), roleVariable+"="+role, planVariable+"="+string(text), "SECRET=swordfish")
 	s.cmd.Stderr = &s.stderr
-	if s.stdin, err = s.cmd.StdinPipe(); err != nil {
+	s.stdin, err = s.cmd.StdinPipe()
+	if err != nil {
 		t.Fatal(err)
 	}
 	out, w, err := os.Pipe()

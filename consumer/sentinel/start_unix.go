@@ -51,7 +51,8 @@ func init() { self.Store(new("/proc/self/exe")) }
 
 func remember() {
 	e := &executable
-	if e.path, e.err = os.Executable(); e.err == nil {
+	e.path, e.err = os.Executable()
+	if e.err == nil {
 		e.info, e.err = os.Stat(e.path)
 	}
 }
@@ -90,7 +91,9 @@ func startChild() (*session, error) {
 	defer func() { _ = far.Close() }() // the child has its own copy of the descriptor
 	cmd := exec.Command(path, marker)
 	cmd.Args[0] = os.Args[0]
-	cmd.Dir, cmd.Env, cmd.ExtraFiles = "/", environment(), []*os.File{far}
+	cmd.Dir = "/"
+	cmd.Env = environment()
+	cmd.ExtraFiles = []*os.File{far}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	var stderr tail
 	cmd.Stderr, cmd.WaitDelay = &stderr, tellTime // a child of the sentinel may hold the pipe open

@@ -24,7 +24,9 @@ func (b *exchangeBuilder) makeArcs() {
 	for i := int32(0); i < member; {
 		t, first := x.lots[i].topic, len(x.arcs)
 		for _, m := range b.takers[t] {
-			c.topic[m], c.ways[m], c.pair[m] = 0, 0, 0
+			c.topic[m] = 0
+			c.ways[m] = 0
+			c.pair[m] = 0
 		}
 		tally(c.topic, b.owner[b.bases[t]:b.bases[t+1]])
 		for ; i < member && x.lots[i].topic == t; i++ {
@@ -40,7 +42,10 @@ func (b *exchangeBuilder) makeArcs() {
 func (b *exchangeBuilder) makeLanes(i int32, c *laneCounts) {
 	x := b.x
 	l, member := &x.lots[i], int32(len(x.lots))
-	takers, given, have, mine := b.takers[l.topic], b.problem.Owner, c.have, c.mine
+	takers := b.takers[l.topic]
+	given := b.problem.Owner
+	have := c.have
+	mine := c.mine
 	clear(have)
 	clear(mine)
 	for _, at := range l.partitions {
@@ -53,14 +58,18 @@ func (b *exchangeBuilder) makeLanes(i int32, c *laneCounts) {
 	for _, m := range takers {
 		high := int32(len(l.partitions))
 		if !b.prices.gains(l.topic, m) {
-			if high = mine[m]; high == 0 || !b.prices.gives(l.topic, m) {
+			high = mine[m]
+			if high == 0 || !b.prices.gives(l.topic, m) {
 				continue
 			}
 		}
 		n := len(x.arcs)
 		x.arcs, lanes = x.arcs[:n+1], append(lanes, lane{m, int32(n)})
 		a := &x.arcs[n]
-		a.from, a.to, a.flow, a.high = i, member+m, have[m], high
+		a.from = i
+		a.to = member + m
+		a.flow = have[m]
+		a.high = high
 		if b.prices == nil {
 			a.owned, a.moving = mine[m], b.weight.moves
 		}

@@ -193,7 +193,8 @@ func (n *network) trim(m int32) {
 				off = min(off, n.load[m]-n.limit[m])
 				n.add(c, m, w, pair, -off)
 				n.left[c] += off
-				if n.load[m] -= off; n.load[m] == n.limit[m] {
+				n.load[m] -= off
+				if n.load[m] == n.limit[m] {
 					return
 				}
 			}
@@ -226,7 +227,8 @@ func (n *network) keep(classes []int32) {
 func (n *network) give(c, m int32, w *classWord, pair, sent int32) {
 	n.add(c, m, w, pair, sent)
 	n.left[c] -= sent
-	if n.load[m] += sent; n.load[m] == n.limit[m] {
+	n.load[m] += sent
+	if n.load[m] == n.limit[m] {
 		n.room[w.place] &^= bit(m)
 		n.target[w.place] &^= bit(m)
 	}

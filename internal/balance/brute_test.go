@@ -32,7 +32,8 @@ func testBrute(t *testing.T, seed uint64, cases, ways, objectives int, c recipe)
 				n, best.Voluntary, err, want[scoreMoves], p.describe())
 		}
 		var s score
-		if p.loadScore(best.Loads, &s); !slices.Equal(s[:scoreMoves], want[:scoreMoves]) {
+		p.loadScore(best.Loads, &s)
+		if !slices.Equal(s[:scoreMoves], want[:scoreMoves]) {
 			t.Fatalf("case %d: score of Optimum's loads %v = %v, want %v\n%s", n, best.Loads, s, want, p.describe())
 		}
 	}
@@ -87,7 +88,8 @@ func TestBruteTolerance(t *testing.T) {
 		low, high := make([]int32, p.Members), make([]int32, p.Members)
 		fill(low, 1<<20)
 		p.enumerate(func(_, load []int32, s *score) {
-			if p.loadScore(load, s); slices.Equal(s[:scoreHosts], best[:scoreHosts]) {
+			p.loadScore(load, s)
+			if slices.Equal(s[:scoreHosts], best[:scoreHosts]) {
 				for m, l := range load {
 					low[m], high[m] = min(low[m], l), max(high[m], l)
 				}

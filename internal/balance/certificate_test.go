@@ -150,7 +150,8 @@ func TestCertificate(t *testing.T) {
 	t.Logf("%d optima certified", count)
 }
 
-// The certified function must reject every assignment that is not optimal.
+// TestCertificateRejects checks that certified rejects every assignment that is
+// not optimal.
 func TestCertificateRejects(t *testing.T) {
 	p := &Problem{Members: 2, Partitions: []int32{4}, Capacity: []int32{1, 3}, Owner: []int32{0, 1, 1, 1}}
 	for x := range 5 {
@@ -197,13 +198,18 @@ func reference(p *Problem) (balance int64, moves int64) {
 						cost = 0
 					}
 					if distance[t] < far && distance[t]+cost < distance[v] {
-						distance[v], before[v], changed = distance[t]+cost, int32(e), true
+						distance[v] = distance[t] + cost
+						before[v] = int32(e)
+						changed = true
 					}
-					if cost = 0; l.held[e] > l.owned[e] {
+					cost = 0
+					if l.held[e] > l.owned[e] {
 						cost = -1
 					}
 					if l.held[e] > 0 && distance[v] < far && distance[v]+cost < distance[t] {
-						distance[t], before[t], changed = distance[v]+cost, int32(e), true
+						distance[t] = distance[v] + cost
+						before[t] = int32(e)
+						changed = true
 					}
 				}
 			}

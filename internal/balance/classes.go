@@ -25,7 +25,9 @@ func newClasses(p *Problem) *classes {
 		return k
 	}
 	if p.Start == nil {
-		k.count, k.start, k.topics = 1, []int32{0, int32(len(topics))}, topics
+		k.count = 1
+		k.start = []int32{0, int32(len(topics))}
+		k.topics = topics
 		k.sets = rows{start: []int32{0, int32(k.full)}, words: appendRow(nil, p.memory.numbers(p.Members))}
 		return k
 	}

@@ -90,7 +90,8 @@ func (d *dealer) dealAll(owner []int32) {
 	for i := range owner {
 		m := ring[before]
 		owner[i] = m
-		if owned[m]++; owned[m] == quota[m] {
+		owned[m]++
+		if owned[m] == quota[m] {
 			ring[before] = ring[m]
 			d.receivers--
 		} else {
@@ -116,7 +117,8 @@ func (d *dealer) dealSome(from, to, pooled int32) {
 		owner[i], d.before = m, m
 		seen[m]++
 		pooled--
-		if d.owned[m]++; d.owned[m] == d.quota[m] {
+		d.owned[m]++
+		if d.owned[m] == d.quota[m] {
 			d.ring[best], d.before = d.ring[m], best
 			d.receivers--
 		}

@@ -166,7 +166,8 @@ func hostQuotas(members, owned, host []int32, total int64, quota []int32) (low, 
 	extra := make([]int32, len(groups))
 	for g, group := range groups {
 		for _, m := range group {
-			if quota[m] = low; owned[m] > low {
+			quota[m] = low
+			if owned[m] > low {
 				over[g]++
 			}
 		}

@@ -105,7 +105,8 @@ func (x *exchange) optimize(work *meter) bool {
 	// better spent on cancelling cycles, because each cancelled cycle improves
 	// the flow.
 	if x.near && work.left > routeWork*int64(len(x.arcs)+x.nodes) {
-		if x.guess(); x.route(work, maxPhases) {
+		x.guess()
+		if x.route(work, maxPhases) {
 			return true
 		}
 	}
@@ -138,7 +139,8 @@ func (x *exchange) send(v int32, work *meter) {
 			}
 		}
 		work.spend(8)
-		if u = x.up[u]; u == v {
+		u = x.up[u]
+		if u == v {
 			break
 		}
 	}
@@ -154,7 +156,8 @@ func (x *exchange) send(v int32, work *meter) {
 			x.arcs[e>>1].flow -= int32(most)
 		}
 		x.update(e >> 1)
-		if u = before; u == v {
+		u = before
+		if u == v {
 			break
 		}
 	}

@@ -56,7 +56,8 @@ func TestNoMovesIsProven(t *testing.T) {
 		p.Owner[i] = None
 	}
 	got := mustSolve(t, p, Options{})
-	if check(t, p, got); got.Voluntary != 0 || !got.Proven {
+	check(t, p, got)
+	if got.Voluntary != 0 || !got.Proven {
 		t.Errorf("moves = %d, Proven = %v, want 0 and true", got.Voluntary, got.Proven)
 	}
 }
@@ -71,7 +72,9 @@ func shortcutCase(t *testing.T, r *rand.Rand, n int) *Problem {
 		}
 		return randomProblem(r, c)
 	}
-	topics, partitions, members := 5+r.IntN(30), 1+r.IntN(40), 2+r.IntN(20)
+	topics := 5 + r.IntN(30)
+	partitions := 1 + r.IntN(40)
+	members := 2 + r.IntN(20)
 	p := written(topics, partitions, members)
 	if r.IntN(2) == 0 {
 		p = shaped(r, topics, partitions, members, shapes[r.IntN(len(shapes))], 0)

@@ -86,7 +86,8 @@ func (n *network) finishGreedily() {
 	h.load = make([]int32, n.memberN)
 	held := make([]int32, len(n.held))
 	for t, c := range class {
-		if c--; c < 0 {
+		c--
+		if c < 0 {
 			continue
 		}
 		h.open(c)

@@ -68,7 +68,9 @@ func (s *placement) anyMiss() bool {
 func (s *placement) newLocality(bounds *limits) *locality {
 	p := s.problem
 	l := &locality{node: p.memory.int32s(len(s.owner))}
-	l.memory, l.sink, l.nodes = p.memory, int32(p.Members), p.Members+1
+	l.memory = p.memory
+	l.sink = int32(p.Members)
+	l.nodes = p.Members + 1
 	for m, load := range s.loads {
 		l.add(arc{from: int32(m), to: l.sink, flow: load, low: bounds.low[m], high: bounds.high[m]}, arcCost{})
 	}
@@ -171,13 +173,15 @@ func (s *placement) relocate(l *locality, r *Result) {
 			for v > l.sink {
 				a := out[v][0]
 				out[v] = out[v][1:]
-				if a.flow--; a.flow > 0 {
+				a.flow--
+				if a.flow > 0 {
 					out[v] = append(out[v], a)
 				}
 				v = a.to
 			}
 			extra := s.moved(t, i, v) - s.moved(t, i, s.owner[i])
-			if r.Voluntary += extra; extra > 0 {
+			r.Voluntary += extra
+			if extra > 0 {
 				r.Localized = append(r.Localized, i)
 			}
 			r.Loads[s.owner[i]]--
@@ -232,7 +236,8 @@ func (l *locality) unwind(start []arc) (rotations []rotation) {
 			side := out[v][0]
 			out[v], path = out[v][1:], append(path, side)
 			place[v] = len(path)
-			if v = l.tails[side^1]; place[v] == 0 {
+			v = l.tails[side^1]
+			if place[v] == 0 {
 				continue
 			}
 			r := rotation{sides: slices.Clone(path[place[v]-1:])}

@@ -25,7 +25,8 @@ func (p *Problem) bestLocality(tolerance int32) (want []int64, allowed func([]in
 	best := p.bestScore()
 	low, high := slices.Repeat([]int32{1 << 20}, p.Members), make([]int32, p.Members)
 	p.enumerate(func(_, load []int32, s *score) {
-		if p.loadScore(load, s); slices.Equal(s[:scoreHosts], best[:scoreHosts]) {
+		p.loadScore(load, s)
+		if slices.Equal(s[:scoreHosts], best[:scoreHosts]) {
 			for m, l := range load {
 				low[m], high[m] = min(low[m], l), max(high[m], l)
 			}
@@ -169,7 +170,8 @@ func TestLocalityBudget(t *testing.T) {
 	// the members in its own rack are full.
 	excess, want := [3]int64{-3340, -3330, -3330}, int64(0)
 	for _, rack := range p.PartitionRacks {
-		if excess[rack]++; excess[rack] > 0 {
+		excess[rack]++
+		if excess[rack] > 0 {
 			want++
 		}
 	}

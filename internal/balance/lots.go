@@ -106,7 +106,9 @@ func (b *exchangeBuilder) addLots(t int32, list []int32) {
 		return
 	}
 	b.anyMixed = b.anyMixed || b.isMixed(t)
-	takers, gainers, lots, lanes := len(b.takers[t]), b.gainers(t), 0, 0
+	takers := len(b.takers[t])
+	gainers := b.gainers(t)
+	var lots, lanes int
 	for ; len(list) > 0; lots++ {
 		n := len(list)
 		if b.racks {
@@ -117,7 +119,8 @@ func (b *exchangeBuilder) addLots(t int32, list []int32) {
 		b.x.lots = append(b.x.lots, lot{topic: t, partitions: list[:n], takers: int32(takers)})
 		list, lanes = list[n:], lanes+min(takers, gainers+n)
 	}
-	if b.lanes += lanes; lots > 1 {
+	b.lanes += lanes
+	if lots > 1 {
 		b.pairs += min(takers, lanes/2)
 	}
 }

@@ -43,7 +43,9 @@ func (p *Problem) borrow() *Problem {
 // release drops references to the caller's slices and returns m to the pool.
 func (m *memory) release() {
 	clear(m.lists.block)
-	m.problem, m.placement, m.network = Problem{}, placement{}, network{}
+	m.problem = Problem{}
+	m.placement = placement{}
+	m.network = network{}
 	for _, a := range [...]interface{ free() }{
 		&m.ints, &m.longs, &m.masks, &m.bools, &m.words, &m.classWords, &m.memberWords, &m.lists, &m.levels, &m.blocks, &m.lots, &m.lanes, &m.arcs,
 		&m.links, &m.items, &m.runs, &m.holdings, &m.reached,

@@ -29,7 +29,8 @@ func (n *network) minimizeMoves(classes, members []int32) {
 	n.costs = true
 	n.sinkPrice = 0
 	ok := n.ship(classes, members, need, toLow)
-	if left -= need; ok && left > 0 {
+	left -= need
+	if ok && left > 0 {
 		n.sinkPrice = int32(n.prices)
 		for _, m := range members {
 			if n.load[m] < n.high[m] {
@@ -137,7 +138,8 @@ func (n *network) ship(classes, members []int32, need int64, steps []int32) bool
 	for need > 0 {
 		for _, step := range steps {
 			n.allow(members, step)
-			if need -= n.atThisPrice(classes, members, need); need == 0 {
+			need -= n.atThisPrice(classes, members, need)
+			if need == 0 {
 				return true
 			}
 			if n.work.empty() {
@@ -162,7 +164,8 @@ func (n *network) atThisPrice(classes, members []int32, need int64) (got int64) 
 				n.target[place] = x & n.room[place]
 			}
 		}
-		if got += n.deal(classes); got == need || !n.search(classes, need-got) {
+		got += n.deal(classes)
+		if got == need || !n.search(classes, need-got) {
 			break
 		}
 		got += n.blockingFlow(classes, members)

@@ -94,23 +94,47 @@ func newNetwork(p *Problem, k *classes, work *meter) *network {
 	n.memWords, n.claWords = (M+63)/64, (C+63)/64
 	buffer := p.memory.int32s(8*C + 13*M + 3 + 3*(C+M+1))
 	cut := func(size int) []int32 { part := buffer[:size:size]; buffer = buffer[size:]; return part }
-	n.units, n.left, n.nextRow, n.priceClass, n.rowStart = cut(C), cut(C), cut(C), cut(C), cut(C+1)
-	n.load, n.limit, n.low, n.high, n.nextColumn, n.priceMember = cut(M), cut(M), cut(M), cut(M), cut(M), cut(M)
-	n.capacity, n.ownedBy, n.number, n.caller, n.columnStart = cut(M), cut(M), cut(M), cut(M), cut(M+1)
+	n.units = cut(C)
+	n.left = cut(C)
+	n.nextRow = cut(C)
+	n.priceClass = cut(C)
+	n.rowStart = cut(C + 1)
+	n.load = cut(M)
+	n.limit = cut(M)
+	n.low = cut(M)
+	n.high = cut(M)
+	n.nextColumn = cut(M)
+	n.priceMember = cut(M)
+	n.capacity = cut(M)
+	n.ownedBy = cut(M)
+	n.number = cut(M)
+	n.caller = cut(M)
+	n.columnStart = cut(M + 1)
 	n.blockOf = cut(M)
-	n.component, n.order, n.stack = cut(C+M+1), cut(C + M + 1)[:0], cut(C + M + 1)[:0]
-	n.classBuffer, n.queue, n.sources = cut(C), cut(C)[:0], cut(C)[:0]
+	n.component = cut(C + M + 1)
+	n.order = cut(C + M + 1)[:0]
+	n.stack = cut(C + M + 1)[:0]
+	n.classBuffer = cut(C)
+	n.queue = cut(C)[:0]
+	n.sources = cut(C)[:0]
 	n.memberBuffer = cut(M)
 
 	masks := p.memory.uint64s(4*n.memWords + 2*n.claWords + max(n.memWords, n.claWords))
 	cutMask := func(size int) []uint64 { part := masks[:size:size]; masks = masks[size:]; return part }
-	n.inMembers, n.room, n.newMembers, n.target = cutMask(n.memWords), cutMask(n.memWords), cutMask(n.memWords), cutMask(n.memWords)
+	n.inMembers = cutMask(n.memWords)
+	n.room = cutMask(n.memWords)
+	n.newMembers = cutMask(n.memWords)
+	n.target = cutMask(n.memWords)
 	n.inClasses, n.newClasses = cutMask(n.claWords), cutMask(n.claWords)
 	n.nothing = masks
 
 	const few = 8 // initial capacity, usually enough
 	levels := func() [][]uint64 { return p.memory.levels.take(few)[:0] }
-	n.memberLvl, n.classLvl, n.membersAt, n.classesAt, n.blocks = levels(), levels(), levels(), levels(), p.memory.blocks.take(few)[:0]
+	n.memberLvl = levels()
+	n.classLvl = levels()
+	n.membersAt = levels()
+	n.classesAt = levels()
+	n.blocks = p.memory.blocks.take(few)[:0]
 
 	n.arrange()
 	n.setCapacities()
@@ -237,8 +261,11 @@ func (n *network) countOwnersSparse(c int32, bases []int32) {
 			var w *classWord
 			if dense {
 				w = &row[m>>6]
-			} else if w = n.wordOf(c, m>>6); w == nil {
-				continue
+			} else {
+				w = n.wordOf(c, m>>6)
+				if w == nil {
+					continue
+				}
 			}
 			if b := bit(m); w.row&b != 0 {
 				w.free |= b

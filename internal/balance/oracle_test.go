@@ -64,7 +64,10 @@ func (p *Problem) subscribes(t int, m int32) bool {
 
 // loadScore fills in the parts of s that depend only on loads.
 func (p *Problem) loadScore(load []int32, s *score) {
-	s[scoreBalance], s[scoreDrained], s[scoreHosts], s[scoreDraining] = 0, 0, 0, 0
+	s[scoreBalance] = 0
+	s[scoreDrained] = 0
+	s[scoreHosts] = 0
+	s[scoreDraining] = 0
 	for m, l := range load {
 		v := int64(l) * int64(l)
 		switch {
@@ -245,7 +248,8 @@ func (p *Problem) ways(limit int) int {
 	for t, count := range p.Partitions {
 		k := max(1, len(p.subscribers(int32(t), numbers(p.Members))))
 		for range count {
-			if n *= k; n > limit {
+			n *= k
+			if n > limit {
 				return limit + 1
 			}
 		}

@@ -6,7 +6,9 @@ var undivided bool
 
 // A division splits the members into independent parts with a union-find
 // structure. All members that may get partitions of a topic are in the same
-// part, so each part can be optimized on its own.
+// part, so each part can be optimized on its own. Parts that are already
+// optimal are skipped, which saves up to two thirds of the time for a join with
+// equal subscriptions.
 type division struct {
 	*placement
 	takers [][]int32 // per topic, the members that may get its partitions
@@ -42,7 +44,8 @@ func (s *placement) findParts(bounds *limits) *division {
 		if bounds.block != nil {
 			list = d.inBlock(list, bounds.block, bounds.block[s.owner[s.bases[t]]])
 		}
-		if d.takers[t] = list; !sameMembers(list, last) { // consecutive topics often have the same members
+		d.takers[t] = list
+		if !sameMembers(list, last) { // consecutive topics often have the same members
 			d.join(list)
 			last = list
 		}

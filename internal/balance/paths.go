@@ -64,7 +64,9 @@ func (x *exchange) route(work *meter, phases int) bool {
 // unbalance changes each arc's flow until neither direction has a negative
 // reduced cost. It records the resulting excess at each node.
 func (r *router) unbalance() {
-	label, costs, tails := r.label, r.costs, r.tails
+	label := r.label
+	costs := r.costs
+	tails := r.tails
 	for side := range costs {
 		from, to := tails[side], tails[side^1]
 		for label[from]+costs[side] < label[to] && !r.work.empty() {
@@ -106,7 +108,8 @@ func (r *router) relabel() bool {
 	lacking := 0
 	r.ties, r.far = r.ties[:0], r.far[:0]
 	for v, excess := range r.excess {
-		if r.distance[v] = infinite / 2; excess > 0 {
+		r.distance[v] = infinite / 2
+		if excess > 0 {
 			r.distance[v], r.ties = 0, append(r.ties, int32(v))
 		} else if excess < 0 {
 			lacking++
@@ -119,7 +122,8 @@ func (r *router) relabel() bool {
 	var farthest int64
 	for lacking > 0 {
 		u := r.nearest()
-		if farthest = r.distance[u]; r.excess[u] < 0 {
+		farthest = r.distance[u]
+		if r.excess[u] < 0 {
 			lacking--
 		}
 		r.reach(u)
@@ -148,7 +152,10 @@ func (r *router) nearest() int32 {
 
 // reach relaxes the arcs that leave node u.
 func (r *router) reach(u int32) {
-	links, label, costs, distance := r.links[r.start[u]:r.start[u+1]], r.label, r.costs, r.distance
+	links := r.links[r.start[u]:r.start[u+1]]
+	label := r.label
+	costs := r.costs
+	distance := r.distance
 	r.work.spend(2*len(links) + 4)
 	here := distance[u]
 	from := here + label[u]
@@ -157,7 +164,8 @@ func (r *router) reach(u int32) {
 		if d >= distance[l.to] {
 			continue
 		}
-		if distance[l.to] = d; d == here {
+		distance[l.to] = d
+		if d == here {
 			r.ties = append(r.ties, l.to)
 		} else {
 			r.far.push(reached{d, l.to})
@@ -172,7 +180,9 @@ func (r *router) carry(u, units int32) (carried int32) {
 		carried = min(units, -r.excess[u])
 		r.excess[u] += carried
 	}
-	first, end, from := r.resume[u], r.start[u+1], r.label[u]
+	first := r.resume[u]
+	end := r.start[u+1]
+	from := r.label[u]
 	r.resume[u] = closed
 	k := first
 	for ; k < end && carried < units; k++ {
@@ -185,7 +195,8 @@ func (r *router) carry(u, units int32) (carried int32) {
 			carried += n
 		}
 	}
-	if r.work.spend(2*int(k-first) + 8); carried == units {
+	r.work.spend(2*int(k-first) + 8)
+	if carried == units {
 		r.resume[u] = max(first, k-1)
 	}
 	return carried
@@ -211,7 +222,9 @@ func (f *frontier) push(r reached) {
 
 func (f *frontier) pop() reached {
 	heap := *f
-	first, last, n := heap[0], heap[len(heap)-1], len(heap)-1
+	first := heap[0]
+	last := heap[len(heap)-1]
+	n := len(heap) - 1
 	i := 0
 	for child := 1; child < n; child = 2*i + 1 {
 		if child+1 < n && heap[child+1].distance < heap[child].distance {

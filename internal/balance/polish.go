@@ -7,7 +7,9 @@ const polishWork = 300_000
 // A polisher improves rack locality and topic spread with transfers and swaps
 // between two members. Loads stay within their bounds, and no moves are added.
 // The result is often provably optimal, so that the slower exact optimization
-// can be skipped.
+// can be skipped. That saves up to two thirds of the time for a new group with
+// racks. It also lets some groups reach an optimum for which [refineWork] alone
+// is too little.
 type polisher struct {
 	*division
 	bounds *limits
@@ -45,7 +47,9 @@ func (s *division) polish(bounds *limits, work *meter) (begun bool) {
 	}
 	p := &polisher{division: s, bounds: bounds, share: &meter{left: min(work.left, polishWork)}, done: s.problem.memory.bools.take(topics)}
 	allowed := p.share.left
-	p.count, p.topic, p.lists = s.problem.memory.int32s(topics*members), s.problem.memory.int32s(len(s.owner)), make([][]int32, members)
+	p.count = s.problem.memory.int32s(topics * members)
+	p.topic = s.problem.memory.int32s(len(s.owner))
+	p.lists = make([][]int32, members)
 	all := s.problem.memory.int32s(len(s.owner))
 	for m, load := range s.loads {
 		p.lists[m], all = all[:0:load], all[load:]
@@ -77,7 +81,8 @@ func (p *polisher) polishTopic(t int32) (some bool) {
 	p.done[t] = true
 	for i := p.bases[t]; i < p.bases[t+1] && !p.share.empty(); i++ {
 		for !p.kept(i) && !p.settled(i, least) {
-			if p.done[t] = false; !p.improve(i, takers) {
+			p.done[t] = false
+			if !p.improve(i, takers) {
 				break
 			}
 			some, least = true, p.fewest(t, takers)
@@ -172,11 +177,15 @@ func (p *polisher) swap(i, other int32, gain int64) bool {
 		}
 		sum := gain
 		if u := p.topic[j]; u != t {
-			if sum += p.gain(j, other, mine); sum <= 0 || p.problem.Start != nil && !p.subscribes(u, mine) {
+			sum += p.gain(j, other, mine)
+			if sum <= 0 || p.problem.Start != nil && !p.subscribes(u, mine) {
 				continue
 			}
-		} else if sum = p.racksGain(i, mine, other) + p.racksGain(j, other, mine); sum <= 0 {
-			continue
+		} else {
+			sum = p.racksGain(i, mine, other) + p.racksGain(j, other, mine)
+			if sum <= 0 {
+				continue
+			}
 		}
 		p.pass(i, other)
 		p.pass(j, mine)

@@ -32,7 +32,8 @@ func (x *exchange) cancelCycles(work *meter) bool {
 			return false
 		}
 		x.scan(x.next(), work)
-		if scans++; scans == x.nodes {
+		scans++
+		if scans == x.nodes {
 			scans = 0
 			x.sweep(work)
 		}
@@ -47,7 +48,9 @@ func (x *exchange) cancelCycles(work *meter) bool {
 // cost.
 func (x *exchange) begin() {
 	x.ring, x.queued = x.memory.int32s(x.nodes), x.memory.bools.take(x.nodes)
-	x.parent, x.up, x.mark = x.memory.int32s(x.nodes), x.memory.int32s(x.nodes), x.memory.int32s(x.nodes)
+	x.parent = x.memory.int32s(x.nodes)
+	x.up = x.memory.int32s(x.nodes)
+	x.mark = x.memory.int32s(x.nodes)
 	x.clearParents()
 	for side, cost := range x.costs {
 		if from, to := x.tails[side], x.tails[side^1]; x.label[from]+cost < x.label[to] {
@@ -89,7 +92,8 @@ func (x *exchange) next() int32 {
 	v := x.ring[x.head]
 	x.queued[v] = false
 	x.count--
-	if x.head++; x.head == len(x.ring) {
+	x.head++
+	if x.head == len(x.ring) {
 		x.head = 0
 	}
 	return v
@@ -120,14 +124,17 @@ func (x *exchange) link() {
 func (x *exchange) scan(u int32, work *meter) {
 	links := x.links[x.start[u]:x.start[u+1]]
 	work.spend(4*len(links) + 2)
-	label, costs, at := x.label, x.costs, x.label[u]
+	label := x.label
+	costs := x.costs
+	at := x.label[u]
 	for _, l := range links {
 		lower := at + costs[l.side]
 		if lower >= label[l.to] {
 			continue
 		}
 		closes := x.hasManyLinks(l.to) && x.hasAncestor(u, l.to, work)
-		if x.parent[l.to], x.up[l.to] = l.side, u; closes {
+		x.parent[l.to], x.up[l.to] = l.side, u
+		if closes {
 			x.cancelCycle(l.to, work)
 			return
 		}

@@ -21,7 +21,8 @@ func newRackMasks(p *Problem) rackMasks {
 	}
 	all := int32(0)
 	for m, rack := range p.MemberRack {
-		if h.ofMember[m] = anywhere; rack >= 0 {
+		h.ofMember[m] = anywhere
+		if rack >= 0 {
 			h.ofMember[m], all = bit(rack), all|rack
 		}
 	}

@@ -24,7 +24,8 @@ func (s *placement) swapRacks(work *meter, r *Result) {
 	if missed && s.problem.Owner != nil {
 		s.replaceRacks(share)
 	}
-	if work.spend(int(allowed - share.left)); work.empty() {
+	work.spend(int(allowed - share.left))
+	if work.empty() {
 		r.Stopped = Racks
 	}
 }

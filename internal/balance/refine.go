@@ -51,7 +51,8 @@ func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
 	r.Proven = x.optimize(share)
 	work.spend(int(allowed - share.left))
 	if work.empty() {
-		if r.Stopped = Spread; s.racks {
+		r.Stopped = Spread
+		if s.racks {
 			r.Stopped = Racks
 		}
 	}
@@ -93,7 +94,8 @@ func (s *placement) apply(x *exchange, r *Result) {
 				o = s.problem.Owner[at]
 			}
 			if uint32(o) < uint32(len(quota)) && quota[o] > 0 {
-				if quota[o]--; s.owner[at] != o {
+				quota[o]--
+				if s.owner[at] != o {
 					s.owner[at] = o
 					r.Voluntary--
 				}

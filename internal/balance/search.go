@@ -192,7 +192,8 @@ func (n *network) push(c int32, k int, want int32) (got int32) {
 			}
 			if sent > 0 {
 				n.add(c, m, w, pair, sent)
-				if got += sent; got == want {
+				got += sent
+				if got == want {
 					n.nextRow[c] = i
 					return got
 				}
@@ -236,7 +237,8 @@ func (n *network) pushOn(m int32, k int, want int32) (got int32) {
 			}
 			if sent := n.push(c, k+1, min(most, want-got)); sent > 0 {
 				n.add(c, m, row, pair, -sent)
-				if got += sent; got == want {
+				got += sent
+				if got == want {
 					n.nextColumn[m] = i
 					return got
 				}

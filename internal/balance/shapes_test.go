@@ -115,7 +115,8 @@ func (p *Problem) without(x int32) *Problem {
 		q.Start, q.Subscribers = []int32{0}, nil
 		for t := range p.Partitions {
 			for _, m := range p.Subscribers[p.Start[t]:p.Start[t+1]] {
-				if m = shift(m); m != None {
+				m = shift(m)
+				if m != None {
 					q.Subscribers = append(q.Subscribers, m)
 				}
 			}
@@ -132,7 +133,9 @@ func (p *Problem) without(x int32) *Problem {
 		}
 		return slices.Delete(slices.Clone(list), int(x), int(x)+1)
 	}
-	q.Capacity, q.MemberRack, q.Host = cut(p.Capacity), cut(p.MemberRack), cut(p.Host)
+	q.Capacity = cut(p.Capacity)
+	q.MemberRack = cut(p.MemberRack)
+	q.Host = cut(p.Host)
 	return &q
 }
 

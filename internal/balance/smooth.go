@@ -35,7 +35,8 @@ func (n *network) smooth(partitions int) {
 			}
 		}
 	}
-	if n.work.spend(int(share - s.share.left)); n.work.empty() {
+	n.work.spend(int(share - s.share.left))
+	if n.work.empty() {
 		n.stopped = Spread
 	}
 }

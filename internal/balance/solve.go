@@ -29,7 +29,8 @@ func Solve(p *Problem, o Options) (Result, error) {
 			if !n.unchanged() {
 				n.smooth(len(s.owner))
 			}
-			if stopped = n.stopped; stopped == Spread && s.racks {
+			stopped = n.stopped
+			if stopped == Spread && s.racks {
 				stopped = Racks // the Racks stage comes before Spread, and has not run yet
 			}
 		}

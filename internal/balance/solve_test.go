@@ -154,7 +154,9 @@ func TestToleranceStartsFromRanges(t *testing.T) {
 // replicas in two racks.
 func (p *Problem) withRacks(r *rand.Rand) *Problem {
 	q := *p
-	q.RackStart, q.MemberRack, q.PartitionRacks = []int32{0}, make([]int32, p.Members), nil
+	q.RackStart = []int32{0}
+	q.MemberRack = make([]int32, p.Members)
+	q.PartitionRacks = nil
 	for m := range q.MemberRack {
 		q.MemberRack[m] = r.Int32N(3)
 	}
@@ -220,7 +222,8 @@ func TestWithoutRefinement(t *testing.T) {
 		if !slices.Equal(is[:exact], want[:exact]) {
 			t.Fatalf("case %d: score = %v, want %v\n%s", n, is, want, p.describe())
 		}
-		if got = mustSolve(t, p, Options{Budget: -1}); !got.Proven || p.scoreOf(got.Owner) != want {
+		got = mustSolve(t, p, Options{Budget: -1})
+		if !got.Proven || p.scoreOf(got.Owner) != want {
 			t.Fatalf("case %d: score without a limit = %v, want %v\n%s", n, p.scoreOf(got.Owner), want, p.describe())
 		}
 	}
@@ -311,7 +314,9 @@ func TestMalformed(t *testing.T) {
 		"racks missing":        func(p *Problem, _ *Options) { p.MemberRack = []int32{0} },
 		"rack offsets missing": func(p *Problem, _ *Options) { p.MemberRack, p.RackStart = []int32{0, 0}, []int32{0} },
 		"rack offsets fall": func(p *Problem, _ *Options) {
-			p.MemberRack, p.RackStart, p.PartitionRacks = []int32{0, 0}, []int32{0, 1, 0, 1}, []int32{0}
+			p.MemberRack = []int32{0, 0}
+			p.RackStart = []int32{0, 1, 0, 1}
+			p.PartitionRacks = []int32{0}
 		},
 		"offsets missing":        func(p *Problem, _ *Options) { p.Start = []int32{0, 2} },
 		"offsets fall":           func(p *Problem, _ *Options) { p.Start = []int32{0, 3, 2} },

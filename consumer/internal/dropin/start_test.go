@@ -61,7 +61,7 @@ func (s *starter) assign() {
 	s.Table.Start(parts)
 }
 
-// consume runs one session, which marks nothing, and then revokes the partition.
+// consume runs one session that marks nothing, and then revokes the partition.
 // It returns the offsets that the handler received.
 func (s *starter) consume() (offsets []int64) {
 	r := s.rig

@@ -12,7 +12,8 @@ func benchmark(b *testing.B, name string, p *Problem, o Options) {
 		var got Result
 		for b.Loop() {
 			var err error
-			if got, err = Solve(b.Context(), p, o); err != nil {
+			got, err = Solve(b.Context(), p, o)
+			if err != nil {
 				b.Fatal(err)
 			}
 		}

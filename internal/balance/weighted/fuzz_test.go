@@ -61,7 +61,9 @@ func problemFrom(data []byte) (*Problem, Options) {
 	case 2:
 		o.MaxMoves, o.MaxWeight = int32(next()%6)-1, int64(next())-1
 	case 3:
-		o.Tolerance, o.Gain, o.Noise = int32(next()-1), int32(next()-1), int32(next()-1)
+		o.Tolerance = int32(next() - 1)
+		o.Gain = int32(next() - 1)
+		o.Noise = int32(next() - 1)
 		o.Budget = int64(next()) * int64(next())
 	}
 	return p, o

@@ -179,7 +179,11 @@ func (s *solver) try(best *proposal, why Reason, a, b int32, w int64, hops []hop
 	}
 	preference := s.preferenceGain(hops)
 	if score < best.score || cost < best.cost || cost == best.cost && preference > best.preference {
-		best.reason, best.score, best.cost, best.preference, best.found = why, score, cost, preference, true
+		best.reason = why
+		best.score = score
+		best.cost = cost
+		best.preference = preference
+		best.found = true
 		s.best = append(s.best[:0], hops...)
 	}
 }

@@ -130,7 +130,9 @@ func (s *solver) findHomes() {
 				}
 			}
 			if x.home == None || weight > x.homeWeight || weight == x.homeWeight && own > x.own {
-				x.home, x.homeWeight, x.own = o, weight, own
+				x.home = o
+				x.homeWeight = weight
+				x.own = own
 			}
 		}
 		x.owner = None

@@ -119,7 +119,9 @@ func (s *solver) placeLate() {
 // the lowest resulting load/capacity, and then to the fewest partitions.
 func (s *solver) choose(i int32) int32 {
 	x := &s.item[i]
-	best, ratio, preference := int32(None), 0.0, int64(0)
+	best := int32(None)
+	ratio := 0.0
+	var preference int64
 	for _, m := range s.classes.list(x.class) {
 		if s.count[m] > s.limit[m]-x.size {
 			continue
@@ -129,7 +131,9 @@ func (s *solver) choose(i int32) int32 {
 			l = s.preference(i, m)
 		}
 		if best == None || l > preference || l == preference && (r < ratio || r == ratio && s.fewer(m, best)) {
-			best, ratio, preference = m, r, l
+			best = m
+			ratio = r
+			preference = l
 		}
 	}
 	return best

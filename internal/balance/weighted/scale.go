@@ -32,7 +32,9 @@ func ScaleWeights(weights []float64) []int64 {
 
 // ScaleCapacities converts capacities to integers. It returns nil if all are 1.
 func ScaleCapacities(capacities []float64) []int32 {
-	ones, whole, most := true, true, 0.0
+	ones := true
+	whole := true
+	most := 0.0
 	for _, c := range capacities {
 		ones = ones && c == 1
 		whole = whole && c == math.Trunc(c)

@@ -45,7 +45,9 @@ func TestScaleBounds(t *testing.T) {
 				weights[i] = math.Trunc(weights[i])
 			}
 		}
-		sum, scaled, capacities := int64(0), weighted.ScaleWeights(weights), weighted.ScaleCapacities(weights)
+		var sum int64
+		scaled := weighted.ScaleWeights(weights)
+		capacities := weighted.ScaleCapacities(weights)
 		for i, w := range scaled {
 			sum += w
 			if w < 0 || (w == 0) != (weights[i] == 0) || sum >= weighted.MaxWeight {

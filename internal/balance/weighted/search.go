@@ -31,7 +31,8 @@ func (r *search) makeRoom(i int32) bool {
 			if s.count[m]+s.item[r.via[m].item].size-s.item[j].size > s.limit[m] {
 				continue
 			}
-			if end = r.reach(j); end != None {
+			end = r.reach(j)
+			if end != None {
 				break
 			}
 		}

@@ -98,7 +98,9 @@ func (p *Problem) subscriptions() *balance.Problem {
 		return &p.Problem
 	}
 	q := p.Problem
-	q.Partitions, q.Start, q.Subscribers = nil, []int32{0}, nil
+	q.Partitions = nil
+	q.Start = []int32{0}
+	q.Subscribers = nil
 	candidates := p.Candidates()
 	for _, n := range p.Partitions {
 		for i, members := range candidates[:n] {
@@ -164,7 +166,9 @@ func solveEven(p *Problem, o Options) (r Result, decided bool, err error) {
 				m.GiverLoad = [2]int64{before[from], r.Loads[from]}
 			}
 			if m.Forced {
-				m.Reason, m.Giver, m.GiverLoad = Placed, None, [2]int64{}
+				m.Reason = Placed
+				m.Giver = None
+				m.GiverLoad = [2]int64{}
 			} else {
 				if _, is := slices.BinarySearch(got.Localized, int32(i)); is {
 					m.Reason = Localized

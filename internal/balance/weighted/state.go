@@ -95,7 +95,8 @@ func newSolver(ctx context.Context, p *Problem, o Options) *solver {
 		takers: make([]uint64, max(1, p.Words())),
 	}
 	s.limit, s.limited = p.limits()
-	switch s.left = o.Budget; {
+	s.left = o.Budget
+	switch {
 	case o.Budget == 0:
 		s.left = DefaultBudget
 	case o.Budget < 0:
@@ -110,7 +111,8 @@ func newSolver(ctx context.Context, p *Problem, o Options) *solver {
 	for m := range s.capacity {
 		c := int32(1)
 		if shares != nil {
-			if c = shares[m]; c == 0 {
+			c = shares[m]
+			if c == 0 {
 				s.drains[m], c = true, largest
 			}
 		}
