@@ -75,7 +75,7 @@ func (g saslGateway) expect(c net.Conn, prefix string) (frame []byte, ok bool) {
 	}
 	ok = len(frame) >= len(prefix) && string(frame[:len(prefix)]) == prefix
 	if !ok {
-		g.t.Errorf("the client sent %q, want %q first", frame, prefix)
+		g.t.Errorf("frame = %q, want the prefix %q", frame, prefix)
 	}
 	return frame, ok
 }
@@ -87,7 +87,10 @@ func writeFrame(c net.Conn, body []byte) {
 
 func useSASL(c *sarama.Config, version int16) {
 	login := &c.Net.SASL
-	login.Enable, login.Version, login.User, login.Password = true, version, "user", "secret"
+	login.Enable = true
+	login.Version = version
+	login.User = "user"
+	login.Password = "secret"
 	c.ApiVersionsRequest = false // Sarama requires this for version 0
 }
 
@@ -99,7 +102,9 @@ func TestSASLVersion0(t *testing.T) {
 			r.adjust = func(c *sarama.Config) {
 				useSASL(c, sarama.SASLHandshakeV0)
 				gateway := saslGateway{t, conn.DialerOf(c), handshake}
-				c.Net.SASL.Handshake, c.Net.Proxy.Enable, c.Net.Proxy.Dialer = handshake, true, gateway
+				c.Net.SASL.Handshake = handshake
+				c.Net.Proxy.Enable = true
+				c.Net.Proxy.Dialer = gateway
 			}
 			r.expectRecords(3)
 		})
@@ -120,7 +125,7 @@ func TestSASLFollowsThePinnedVersion(t *testing.T) {
 		})
 		r.expectRecords(3)
 		if got := r.versions()["SaslAuthenticateRequest"]; got != 0 {
-			t.Errorf("SaslAuthenticate has version %d, want 0", got)
+			t.Errorf("version of SaslAuthenticate = %d, want 0", got)
 		}
 	})
 }

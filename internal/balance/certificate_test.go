@@ -123,10 +123,11 @@ func TestCertificate(t *testing.T) {
 	prove := func(p *Problem, name string) Result {
 		got := mustSolve(t, p, Options{})
 		if got.Stopped != Complete || !certified(p, got.Owner) {
-			t.Fatalf("%s: not optimal, stopped at %v", name, got.Stopped)
+			t.Fatalf("%s: Stopped = %v, certified = %v, want complete and true",
+				name, got.Stopped, certified(p, got.Owner))
 		}
 		if again := mustSolve(t, p.ownedBy(got.Owner), Options{}); !slices.Equal(again.Owner, got.Owner) {
-			t.Fatalf("%s: not a fixed point", name)
+			t.Fatalf("%s: moves from its own result = %d, want the same owners", name, again.Voluntary)
 		}
 		count++
 		return got
@@ -149,14 +150,15 @@ func TestCertificate(t *testing.T) {
 	t.Logf("%d optima certified", count)
 }
 
-// The certified function must reject every assignment that is not optimal.
+// TestCertificateRejects checks that certified rejects every assignment that is
+// not optimal.
 func TestCertificateRejects(t *testing.T) {
 	p := &Problem{Members: 2, Partitions: []int32{4}, Capacity: []int32{1, 3}, Owner: []int32{0, 1, 1, 1}}
 	for x := range 5 {
 		owner := []int32{1, 1, 1, 1}
 		fill(owner[:x], 0)
 		if certified(p, owner) != (x == 1) {
-			t.Error("certificate wrong at", x)
+			t.Errorf("certified at %d = %v, want %v", x, x != 1, x == 1)
 		}
 	}
 }
@@ -196,13 +198,18 @@ func reference(p *Problem) (balance int64, moves int64) {
 						cost = 0
 					}
 					if distance[t] < far && distance[t]+cost < distance[v] {
-						distance[v], before[v], changed = distance[t]+cost, int32(e), true
+						distance[v] = distance[t] + cost
+						before[v] = int32(e)
+						changed = true
 					}
-					if cost = 0; l.held[e] > l.owned[e] {
+					cost = 0
+					if l.held[e] > l.owned[e] {
 						cost = -1
 					}
 					if l.held[e] > 0 && distance[v] < far && distance[v]+cost < distance[t] {
-						distance[t], before[t], changed = distance[v]+cost, int32(e), true
+						distance[t] = distance[v] + cost
+						before[t] = int32(e)
+						changed = true
 					}
 				}
 			}
@@ -257,7 +264,7 @@ func TestReference(t *testing.T) {
 		got := mustSolve(t, p, Options{})
 		balance, moves := reference(p)
 		if is := p.scoreOf(got.Owner); is[scoreBalance] != balance || is[scoreMoves] != moves {
-			t.Fatalf("case %d: %v, reference %d and %d\n%s", n, is, balance, moves, p.describe())
+			t.Fatalf("case %d: score = %v, want balance %d and %d moves\n%s", n, is, balance, moves, p.describe())
 		}
 	}
 }

@@ -28,7 +28,8 @@ func TestShortcuts(t *testing.T) {
 			}
 			compared++
 			if a, b := p.scoreOf(got.Owner), p.scoreOf(want.Owner); a != b {
-				t.Fatalf("case %d, %d passes, %d phases: score %v, %v without them\n%s", n, way.passes, way.phases, a, b, p.describe())
+				t.Fatalf("case %d, %d passes, %d phases: score = %v, want %v as without them\n%s",
+					n, way.passes, way.phases, a, b, p.describe())
 			}
 			if !slices.Equal(got.Owner, want.Owner) {
 				way.other++
@@ -36,7 +37,8 @@ func TestShortcuts(t *testing.T) {
 		}
 	}
 	if compared < 1500 || ways[0].other == 0 || ways[2].other <= ways[0].other {
-		t.Errorf("only %d compared; passes, phases and how often they led elsewhere: %v", compared, ways)
+		t.Errorf("compared = %d, ways = %+v, want at least 1500, and other owners in more cases with each shortcut",
+			compared, ways)
 	}
 }
 
@@ -54,8 +56,9 @@ func TestNoMovesIsProven(t *testing.T) {
 		p.Owner[i] = None
 	}
 	got := mustSolve(t, p, Options{})
-	if check(t, p, got); got.Voluntary != 0 || !got.Proven {
-		t.Errorf("%d moves, proven: %v", got.Voluntary, got.Proven)
+	check(t, p, got)
+	if got.Voluntary != 0 || !got.Proven {
+		t.Errorf("moves = %d, Proven = %v, want 0 and true", got.Voluntary, got.Proven)
 	}
 }
 
@@ -69,7 +72,9 @@ func shortcutCase(t *testing.T, r *rand.Rand, n int) *Problem {
 		}
 		return randomProblem(r, c)
 	}
-	topics, partitions, members := 5+r.IntN(30), 1+r.IntN(40), 2+r.IntN(20)
+	topics := 5 + r.IntN(30)
+	partitions := 1 + r.IntN(40)
+	members := 2 + r.IntN(20)
 	p := written(topics, partitions, members)
 	if r.IntN(2) == 0 {
 		p = shaped(r, topics, partitions, members, shapes[r.IntN(len(shapes))], 0)

@@ -64,7 +64,10 @@ func (p *Problem) subscribes(t int, m int32) bool {
 
 // loadScore fills in the parts of s that depend only on loads.
 func (p *Problem) loadScore(load []int32, s *score) {
-	s[scoreBalance], s[scoreDrained], s[scoreHosts], s[scoreDraining] = 0, 0, 0, 0
+	s[scoreBalance] = 0
+	s[scoreDrained] = 0
+	s[scoreHosts] = 0
+	s[scoreDraining] = 0
 	for m, l := range load {
 		v := int64(l) * int64(l)
 		switch {
@@ -135,7 +138,8 @@ func check(t testing.TB, p *Problem, r Result) {
 		for range n {
 			m := r.Owner[i]
 			if len(subscribers) == 0 && m != None || len(subscribers) > 0 && !takes[m] {
-				t.Fatalf("topic %d: a partition went to %d\n%s", topic, m, p.describe())
+				t.Fatalf("topic %d: owner = %d, want one of %v, or None if there is none\n%s",
+					topic, m, subscribers, p.describe())
 			}
 			if m >= 0 {
 				load[m]++
@@ -147,10 +151,11 @@ func check(t testing.TB, p *Problem, r Result) {
 		}
 	}
 	if i != len(r.Owner) || !slices.Equal(load, r.Loads) || placed != r.Placed {
-		t.Fatalf("misreported: loads %v, are %v; placed %d, are %d\n%s", r.Loads, load, r.Placed, placed, p.describe())
+		t.Fatalf("Loads = %v, Placed = %d, owners = %d, want %v, %d and %d\n%s",
+			r.Loads, r.Placed, len(r.Owner), load, placed, i, p.describe())
 	}
 	if moves := p.movesOf(r.Owner); moves != r.Voluntary {
-		t.Fatalf("misreported: %d moves, are %d\n%s", r.Voluntary, moves, p.describe())
+		t.Fatalf("Voluntary = %d, want %d\n%s", r.Voluntary, moves, p.describe())
 	}
 }
 
@@ -243,7 +248,8 @@ func (p *Problem) ways(limit int) int {
 	for t, count := range p.Partitions {
 		k := max(1, len(p.subscribers(int32(t), numbers(p.Members))))
 		for range count {
-			if n *= k; n > limit {
+			n *= k
+			if n > limit {
 				return limit + 1
 			}
 		}
