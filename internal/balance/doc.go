@@ -60,7 +60,7 @@
 //     (racks.go). Small groups get a second network, the exchange, in which
 //     every objective is a convex arc cost (exchange.go). It is solved by
 //     shortest paths (paths.go) or by cancelling negative cycles (queue.go).
-//     parts.go, polish.go, prices.go and groups.go shrink or skip this network.
+//     parts.go, polish.go and prices.go shrink or skip this network.
 //     Each also affects which of several equally good assignments is returned.
 //  6. With Locality, trade moves for fewer rack misses (locality.go).
 //

@@ -31,9 +31,6 @@ func (s *placement) refine(o Options, work *meter, bounds *limits, r *Result) {
 		r.Proven = true
 		return
 	}
-	if s.grouped(o, work, bounds, r) {
-		return
-	}
 	b := &exchangeBuilder{division: d, bounds: bounds, tolerant: o.Tolerance > 0}
 	if o.Budget >= 0 {
 		b.most = 4 * refineArcs
