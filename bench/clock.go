@@ -60,7 +60,9 @@ func (c *clock) flush() {
 	if p := &c.pending; len(p.Leave)+len(p.Set)+len(p.Join) > 0 || p.Topics != nil {
 		c.emit(*p)
 	}
-	c.open, c.pending, c.back = false, simulation.Change{}, nil
+	c.open = false
+	c.pending = simulation.Change{}
+	c.back = nil
 }
 
 func (c *clock) emit(e simulation.Event) {

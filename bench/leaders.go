@@ -22,7 +22,13 @@ func Leaders() Workload {
 }
 
 func leaders(seed uint64) *Sequence {
-	const members, topicCount, partitions, racks, rounds = 12, 12, 30, 3, 25
+	const (
+		members    = 12
+		topicCount = 12
+		partitions = 30
+		racks      = 3
+		rounds     = 25
+	)
 	p := newPods(seed, 11, members)
 	for i := range p.members {
 		p.members[i].Rack = rack(i % racks)

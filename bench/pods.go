@@ -55,7 +55,11 @@ func (p *pods) static() {
 // down returns a random downtime for a restarting pod. The distribution is
 // log-normal, with a median of 15 s and a 95th percentile of 35 s.
 func (p *pods) down() time.Duration {
-	const median, high, quantile = 15, 35, 1.6448536269514722
+	const (
+		median   = 15
+		high     = 35
+		quantile = 1.6448536269514722
+	)
 	spread := math.Log(float64(high)/median) / quantile
 	seconds := median * math.Exp(spread*p.random.NormFloat64())
 	// rounding hides floating-point differences between CPUs
@@ -125,7 +129,8 @@ func (p *pods) roll(atOnce int, then func()) {
 		next++
 		p.stop(i, func() {
 			p.after(ready, more)
-			if left--; left == 0 && then != nil {
+			left--
+			if left == 0 && then != nil {
 				p.after(ready, then)
 			}
 		})

@@ -100,7 +100,8 @@ func crashes(seed uint64) *Sequence {
 	at, dead := time.Duration(0), map[string]bool{}
 	for {
 		wait := p.random.ExpFloat64() / weekly * 7 * 24 * 3600
-		if at += time.Duration(wait) * time.Second; at > year {
+		at += time.Duration(wait) * time.Second
+		if at > year {
 			break
 		}
 		p.after(at, func() {
@@ -125,7 +126,8 @@ func flapper(seed uint64) *Sequence {
 	left := turns
 	var turn func()
 	turn = func() {
-		if left--; left < 0 {
+		left--
+		if left < 0 {
 			return
 		}
 		half := 4*time.Second + p.within(500*time.Millisecond)
@@ -206,7 +208,11 @@ func mixed(seed uint64) *Sequence {
 // Each partition in that subset is modeled as a separate topic, so that the
 // other partitions are not assigned.
 func active(seed uint64) *Sequence {
-	const all, most, day = 1000, 60, 24 * time.Hour
+	const (
+		all  = 1000
+		most = 60
+		day  = 24 * time.Hour
+	)
 	p := newPods(seed, 8, 20)
 	partition := func(i int) strategy.Topic {
 		return strategy.Topic{Name: fmt.Sprintf("partition-%03d", i), Partitions: 1}

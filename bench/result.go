@@ -190,7 +190,10 @@ func total(steps []Step) Total {
 		if first {
 			t.Min, first = m.Min, false
 		}
-		t.Max, t.Min, t.Skew, t.CV = max(t.Max, m.Max), min(t.Min, m.Min), max(t.Skew, m.Skew), max(t.CV, m.CV)
+		t.Max = max(t.Max, m.Max)
+		t.Min = min(t.Min, m.Min)
+		t.Skew = max(t.Skew, m.Skew)
+		t.CV = max(t.CV, m.CV)
 		t.Regret, t.RegretRatio = max(t.Regret, m.Regret), max(t.RegretRatio, m.RegretRatio)
 		t.Bound = t.Bound || m.Bound
 		t.TopicSkew, t.Unassigned = max(t.TopicSkew, m.TopicSkew), max(t.Unassigned, m.Unassigned)

@@ -269,9 +269,16 @@ func TestTotal(t *testing.T) {
 		want.Steps++
 		want.Rounds += at.Rounds
 		want.Most = 1
-		want.Voluntary, want.VoluntaryMinimum, want.Excess = want.Voluntary+m.Voluntary, want.VoluntaryMinimum+m.VoluntaryMinimum, want.Excess+m.Excess
-		want.Forced, want.Placed, want.Disturbed = want.Forced+m.Forced, want.Placed+m.Placed, want.Disturbed+at.Disturbed
-		want.Max, want.Min, want.Skew, want.CV = max(want.Max, m.Max), min(want.Min, m.Min), max(want.Skew, m.Skew), max(want.CV, m.CV)
+		want.Voluntary = want.Voluntary + m.Voluntary
+		want.VoluntaryMinimum = want.VoluntaryMinimum + m.VoluntaryMinimum
+		want.Excess = want.Excess + m.Excess
+		want.Forced = want.Forced + m.Forced
+		want.Placed = want.Placed + m.Placed
+		want.Disturbed = want.Disturbed + at.Disturbed
+		want.Max = max(want.Max, m.Max)
+		want.Min = min(want.Min, m.Min)
+		want.Skew = max(want.Skew, m.Skew)
+		want.CV = max(want.CV, m.CV)
 		want.Regret, want.RegretRatio = max(want.Regret, m.Regret), max(want.RegretRatio, m.RegretRatio)
 		want.TopicSkew = max(want.TopicSkew, m.TopicSkew)
 		if at.Moved != len(r.Simulation.Steps[i].Moved) || at.Moved != m.Voluntary+m.Forced {
@@ -317,7 +324,9 @@ func TestCosts(t *testing.T) {
 		if (at.Rounds > 0) != (at.Allocs > 0) {
 			t.Errorf("%s: %+v in %d rounds", at.Event, at.Cost, at.Rounds)
 		}
-		sum.Nanoseconds, sum.Allocs, sum.Bytes = sum.Nanoseconds+at.Nanoseconds, sum.Allocs+at.Allocs, sum.Bytes+at.Bytes
+		sum.Nanoseconds = sum.Nanoseconds + at.Nanoseconds
+		sum.Allocs = sum.Allocs + at.Allocs
+		sum.Bytes = sum.Bytes + at.Bytes
 	}
 	if sum != r.Total.Cost || sum.Allocs == 0 || sum.Bytes == 0 {
 		t.Errorf("%+v, %+v", sum, r.Total.Cost)
@@ -357,7 +366,8 @@ func TestCostsOfSteps(t *testing.T) {
 			if at.Rounds == 0 {
 				continue
 			}
-			if call++; at.Bytes < call<<20 || at.Bytes >= (call+1)<<20 {
+			call++
+			if at.Bytes < call<<20 || at.Bytes >= (call+1)<<20 {
 				t.Errorf("seed %d, %s: %d bytes in call %d", r.Seed, at.Event, at.Bytes, call)
 			}
 		}
@@ -404,7 +414,8 @@ func TestSuiteFails(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	n = 0
 	err = s.Run(ctx, func(*bench.Result) error {
-		if n++; n == 3 {
+		n++
+		if n == 3 {
 			cancel()
 		}
 		return nil

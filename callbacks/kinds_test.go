@@ -122,7 +122,9 @@ func stateful(cfg consumer.Config, read func(strategy.TopicPartition) (*buffer, 
 
 func exactlyOnce(ctx context.Context, cfg consumer.Config, store *sqlstate.Store, write func(*sql.Tx, []consumer.Message) error) error {
 	member := store.Member()
-	cfg.Callbacks, cfg.RetryAssign, cfg.Failure.Retries = member, true, -1
+	cfg.Callbacks = member
+	cfg.RetryAssign = true
+	cfg.Failure.Retries = -1
 	c, err := consumer.New(cfg)
 	if err != nil {
 		return err

@@ -159,7 +159,8 @@ func TestPartitionStatePrepares(t *testing.T) {
 						t.Errorf("Preparing returned %v", err)
 					}
 				})
-				if synctest.Wait(); !c.late {
+				synctest.Wait()
+				if !c.late {
 					preparing.Wait()
 				}
 				if _, ok := s.Get(incoming); ok {

@@ -103,7 +103,8 @@ func (s *slots) watch(returned <-chan struct{}) {
 	case <-time.After(prepareGrace):
 	}
 	s.mu.Lock()
-	if s.overdue++; s.overdue == cap(s.taken) {
+	s.overdue++
+	if s.overdue == cap(s.taken) {
 		close(s.stalled)
 	}
 	s.mu.Unlock()

@@ -95,7 +95,9 @@ func TestConsumeExplain(t *testing.T) {
 		!strings.Contains(text, "  generation 2\n") {
 		t.Errorf("the second member says:\n%s", text)
 	}
-	asked, moved, withheld := 0, map[int32]int{}, 0
+	asked := 0
+	moved := map[int32]int{}
+	withheld := 0
 	for _, x := range allTold(t, leads.String()) {
 		if x.Leader != "" {
 			t.Errorf("the leader says that %s leads", x.Leader)

@@ -19,7 +19,11 @@ import (
 // kafka-consumer-groups, each run as a process. There are 500 groups, each with
 // one member and 12 lagging partitions. The newest record is a minute old.
 func BenchmarkKafkaCheck(b *testing.B) {
-	const groups, topics, partitions = 500, 20, 12
+	const (
+		groups     = 500
+		topics     = 20
+		partitions = 12
+	)
 	program := filepath.Join(b.TempDir(), "assignctl")
 	if out, err := exec.CommandContext(b.Context(), "go", "build", "-o", program,
 		"../cmd/assignctl").CombinedOutput(); err != nil {

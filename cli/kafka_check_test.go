@@ -148,7 +148,8 @@ func (s *suite) testCheck(t *testing.T) {
 	}
 	t.Setenv("ASSIGNKIT_BROKERS", "")
 	a = s.run(t, "group", "check", "idle", "-g", "scaled", "standalone", "-o", "json")
-	if c = decoded[checked](t, a.out); c.Checked+len(c.NotChecked) != 3 || len(c.Findings)+len(c.unreadable()) > 0 ||
+	c = decoded[checked](t, a.out)
+	if c.Checked+len(c.NotChecked) != 3 || len(c.Findings)+len(c.unreadable()) > 0 ||
 		(a.code == exitOK) != (c.Checked == 3) {
 		t.Errorf("%+v", a)
 	}

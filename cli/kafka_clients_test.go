@@ -127,7 +127,10 @@ func (s *suite) beater(t *testing.T, group, member string) *beater {
 func (b *beater) beat(t *testing.T) {
 	t.Helper()
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	req.Group, req.MemberID, req.MemberEpoch, req.RebalanceTimeoutMillis = b.group, b.member, b.epoch, int32((5 * time.Minute).Milliseconds())
+	req.Group = b.group
+	req.MemberID = b.member
+	req.MemberEpoch = b.epoch
+	req.RebalanceTimeoutMillis = int32((5 * time.Minute).Milliseconds())
 	req.SubscribedTopicNames = b.topics
 	if b.pattern != "" {
 		req.SubscribedTopicRegex = &b.pattern

@@ -155,7 +155,8 @@ func (s *suite) places(t *testing.T) map[string][]int32 {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if from[p] = kgo.NewOffset().AtStart(); end > 0 {
+		from[p] = kgo.NewOffset().AtStart()
+		if end > 0 {
 			ends[p] = end
 		}
 	}

@@ -149,7 +149,8 @@ func (g *clientGroup) check(t *testing.T, s *suite, d *described) {
 			t.Errorf("instance id %q, wanted %q", m.Instance, instance)
 		}
 	}
-	if slices.Sort(clients); !slices.Equal(clients, g.clients) {
+	slices.Sort(clients)
+	if !slices.Equal(clients, g.clients) {
 		t.Errorf("members %q, wanted %q", clients, g.clients)
 	}
 	if lag != d.Lag {

@@ -71,7 +71,8 @@ func (s *suite) testLag(t *testing.T) {
 			commit("fast", "flow", 100*n)
 			commit("manual", "flow", 100*n)
 			commit("paused", "quiet", 5)
-			if commit("marked", "marked", 1); n < 4 {
+			commit("marked", "marked", 1)
+			if n < 4 {
 				commit("dead", "flow", 100*n)
 			}
 			<-tick

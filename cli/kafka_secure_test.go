@@ -21,7 +21,11 @@ import (
 // TestKafkaSecure runs the commands over TLS and SASL, against a group whose
 // member also uses both.
 func TestKafkaSecure(t *testing.T) {
-	const user, password, wrong = "alice", "right-pw", "wr0ng-pw"
+	const (
+		user     = "alice"
+		password = "right-pw"
+		wrong    = "wr0ng-pw"
+	)
 	s := startSuite(t, kafkatest.Config{
 		Users: map[string]string{user: password, unicodeUser: unicodePassword},
 		Properties: map[string]string{

@@ -274,7 +274,8 @@ func (s *suite) commit(t *testing.T, group string, names ...string) {
 	var failed error
 	eventually(t, func() bool {
 		var resp *sarama.OffsetCommitResponse
-		if resp, failed = s.outside.Admin.AlterConsumerGroupOffsets(group, offsets, nil); failed != nil {
+		resp, failed = s.outside.Admin.AlterConsumerGroupOffsets(group, offsets, nil)
+		if failed != nil {
 			return false
 		}
 		for _, partitions := range resp.Errors {

@@ -42,7 +42,10 @@ type namedLoad struct{ strategy.Assignor }
 func startReportingGroup(t *testing.T, cfg consumer.Config) *reportingGroup {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{Brokers: 3}, embedded.Topic{Name: "t", Partitions: 4})
-	cfg.Brokers, cfg.Group, cfg.Topics, cfg.Sarama = c.Addrs(), "g", []string{"t"}, c.Config("a")
+	cfg.Brokers = c.Addrs()
+	cfg.Group = "g"
+	cfg.Topics = []string{"t"}
+	cfg.Sarama = c.Config("a")
 	cfg.Logger, cfg.HeartbeatInterval = slog.New(slog.DiscardHandler), 100*time.Millisecond
 	cfg.CommitInterval = time.Hour // a commit would change the description
 	m, err := consumer.New(cfg)
@@ -62,7 +65,8 @@ func startReportingGroup(t *testing.T, cfg consumer.Config) *reportingGroup {
 		if len(req.Groups) != 1 || req.Groups[0].Group != reportGroup {
 			return nil, nil, false
 		}
-		if g.asked.Add(1); !g.denied.Load() {
+		g.asked.Add(1)
+		if !g.denied.Load() {
 			return nil, nil, false
 		}
 		resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
@@ -83,7 +87,9 @@ func (g *reportingGroup) describe(r kmsg.Request) (kmsg.Response, error, bool) {
 	for _, name := range r.(*kmsg.ConsumerGroupDescribeRequest).Groups {
 		d := kmsg.ConsumerGroupDescribeResponseGroup{Group: name, ErrorCode: kerr.GroupIDNotFound.Code}
 		if name == "g" {
-			d.ErrorCode, d.State, d.AssignorName = 0, "Stable", "uniform"
+			d.ErrorCode = 0
+			d.State = "Stable"
+			d.AssignorName = "uniform"
 			d.Members = []kmsg.ConsumerGroupDescribeResponseGroupMember{{
 				MemberID: g.member, SubscribedTopics: []string{"t"}, MemberType: 1,
 				Assignment: kmsg.Assignment{TopicPartitions: owned},
@@ -155,7 +161,8 @@ func testCommandsShowLoadReports(t *testing.T, g *reportingGroup) {
 		t.Error("a missing ACL changes the description")
 	}
 	g.denied.Store(false)
-	if g.store(reportOf("gone", 0.5)); g.prints(describe) != plain {
+	g.store(reportOf("gone", 0.5))
+	if g.prints(describe) != plain {
 		t.Error("the report of a former member changes the description")
 	}
 
@@ -178,7 +185,8 @@ func testCommandsShowLoadReports(t *testing.T, g *reportingGroup) {
 	g.prints("group describe "+reportGroup, `only stores the load reports of group "g"`)
 	g.prints("group check", "1 group checked, 0 findings")
 	before := g.asked.Load()
-	if g.prints("group check g"); g.asked.Load() != before {
+	g.prints("group check g")
+	if g.asked.Load() != before {
 		t.Error("group check reads load reports")
 	}
 }

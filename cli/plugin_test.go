@@ -59,7 +59,9 @@ func executable(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 || len(args) > 3 {
 		ts.Fatalf("usage: executable FOLDER NAME [BUILD]")
 	}
-	folder, name, build := ts.MkAbs(args[0]), args[1], strings.Join(args[2:], "")
+	folder := ts.MkAbs(args[0])
+	name := args[1]
+	build := strings.Join(args[2:], "")
 	ts.Check(putPlugin(folder, name, build))
 	if build == foreign {
 		const machine = 18 // offset of e_machine in the ELF header

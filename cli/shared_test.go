@@ -38,7 +38,8 @@ func TestSharedFlagsAndVariables(t *testing.T) {
 	connect.AddFlags(shared, &connect.Options{})
 	for todo := root.NewCommand(&iostreams.Streams{Name: "assignctl"}).Commands(); len(todo) > 0; {
 		cmd := todo[0]
-		if todo = slices.Concat(todo[1:], cmd.Commands()); cmd.Flags().Lookup("brokers") == nil {
+		todo = slices.Concat(todo[1:], cmd.Commands())
+		if cmd.Flags().Lookup("brokers") == nil {
 			continue
 		}
 		name := strings.TrimPrefix(cmd.CommandPath(), "assignctl ")

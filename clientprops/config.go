@@ -29,7 +29,8 @@ func Load(path string) (brokers []string, config *sarama.Config, err error) {
 	for _, warning := range p.Warnings() {
 		slog.Warn("client properties have a doubtful setting", "file", path, "warning", warning)
 	}
-	if config, err = p.Config(); err != nil {
+	config, err = p.Config()
+	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return p.Brokers(), config, nil

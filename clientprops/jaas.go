@@ -73,7 +73,9 @@ func cleanJAAS(text string) string {
 func parseLoginModule(text string) (module string, options Properties, err error) {
 	whole := text
 	if m := jaasModule().FindStringSubmatch(text); m != nil {
-		module, options, text = m[1], Properties{}, text[len(m[0]):]
+		module = m[1]
+		options = Properties{}
+		text = text[len(m[0]):]
 		for m = jaasOption().FindStringSubmatch(text); m != nil; m = jaasOption().FindStringSubmatch(text) {
 			if openingQuote().MatchString(m[2]) {
 				return "", nil, errJAASQuotes

@@ -165,7 +165,8 @@ func readPEM(path string) ([]byte, error) {
 			if err != nil {
 				return nil, err
 			}
-			if all = append(all, decode(text)...); len(all) > maxFile {
+			all = append(all, decode(text)...)
+			if len(all) > maxFile {
 				return nil, errors.New(path + " is larger than 16 MiB")
 			}
 		}

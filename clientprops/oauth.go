@@ -88,7 +88,8 @@ func (t *tokenProvider) Token() (*sarama.AccessToken, error) {
 		token = string(decode(text))
 	default:
 		var err error
-		if token, err = t.cache.get(t.fetch); err != nil {
+		token, err = t.cache.get(t.fetch)
+		if err != nil {
 			return nil, fmt.Errorf("getting an OAuth token from %s: %w", t.endpoint.Host, err)
 		}
 	}

@@ -31,7 +31,9 @@ var secretSetting = lazy.Regexp(`(?i)(password|secret|jaas\.config|keystore\.key
 // format from the content, because Java also opens JKS and PKCS12 files
 // regardless of the configured type.
 func (p Properties) openStore(prefix, inline string, withKeys bool) (*store, error) {
-	path, password, keyPassword := p[prefix+".location"], p[prefix+".password"], p["ssl.key.password"]
+	path := p[prefix+".location"]
+	password := p[prefix+".password"]
+	keyPassword := p["ssl.key.password"]
 	data, name := []byte(inline), prefix
 	switch kind := strings.ToUpper(p[prefix+".type"]); {
 	case !slices.Contains([]string{"", "JKS", "PKCS12", "PEM"}, kind):
@@ -49,7 +51,8 @@ func (p Properties) openStore(prefix, inline string, withKeys bool) (*store, err
 			return nil, fmt.Errorf("%s.location runs into the next setting; put each on its own line", prefix)
 		}
 		var err error
-		if data, err = readFile(path); err != nil {
+		data, err = readFile(path)
+		if err != nil {
 			return nil, fmt.Errorf("%s.location: %w", prefix, err)
 		}
 		name += " " + path
@@ -113,7 +116,8 @@ func (s *store) addJKS(data []byte, password, keyPassword string, withKeys bool)
 }
 
 func (s *store) addPKCS12(data []byte, password string) (err error) {
-	if s.certs, err = pkcs12.DecodeTrustStore(data, password); err == nil {
+	s.certs, err = pkcs12.DecodeTrustStore(data, password)
+	if err == nil {
 		return nil
 	}
 	key, first, rest, keyErr := pkcs12.DecodeChain(data, password)

@@ -37,7 +37,8 @@ func strimziProvider(o Properties) (*tokenProvider, error) {
 		return t, nil
 	}
 	var err error
-	if t.endpoint, err = url.Parse(o["token.endpoint.uri"]); err != nil || o["client.id"] == "" ||
+	t.endpoint, err = url.Parse(o["token.endpoint.uri"])
+	if err != nil || o["client.id"] == "" ||
 		t.endpoint.Scheme != "https" && t.endpoint.Scheme != "http" {
 		return nil, errors.New("sasl.jaas.config needs oauth.client.id and an https: or http: " +
 			"oauth.token.endpoint.uri, or oauth.access.token (OAUTH_* variables are not read)")

@@ -57,7 +57,10 @@ func TestPersistentErrorsBackOff(t *testing.T) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster, cfg := heldGroup(t)
 			log := &lineCounter{lines: map[string]int{}}
-			cfg.Logger, cfg.TopicInterval, cfg.CommitInterval, cfg.HeartbeatInterval = slog.New(log), 0, 0, 0
+			cfg.Logger = slog.New(log)
+			cfg.TopicInterval = 0
+			cfg.CommitInterval = 0
+			cfg.HeartbeatInterval = 0
 			var mu sync.Mutex
 			sent := map[kmsg.Key]int{}
 			cluster.Fake().Control(func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -65,7 +68,8 @@ func TestPersistentErrorsBackOff(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				key := kmsg.Key(r.Key())
-				if sent[key]++; key == c.key && c.err == nil && sent[key] > 3 {
+				sent[key]++
+				if key == c.key && c.err == nil && sent[key] > 3 {
 					return nil, errors.New("closed"), true
 				}
 				return nil, nil, false

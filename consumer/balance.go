@@ -237,7 +237,8 @@ func listTopics(topics map[string][]int32) (list []strategy.Topic, sparse map[st
 		known = slices.Compact(known)
 		count := int32(0)
 		if n := len(known); n > 0 {
-			if count = known[n-1] + 1; int(count) != n {
+			count = known[n-1] + 1
+			if int(count) != n {
 				sparse[name] = known
 			}
 		}

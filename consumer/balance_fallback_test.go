@@ -26,7 +26,9 @@ func balanceLog(t *testing.T) (text func() string) {
 	t.Helper()
 	var mu sync.Mutex
 	var kept strings.Builder
-	logger, writer, flags := slog.Default(), log.Writer(), log.Flags()
+	logger := slog.Default()
+	writer := log.Writer()
+	flags := log.Flags()
 	slog.SetDefault(slog.New(slog.NewTextHandler(balanceWriter(func(line []byte) (int, error) {
 		mu.Lock()
 		defer mu.Unlock()

@@ -325,7 +325,9 @@ func TestBalanceStrategyUserData(t *testing.T) {
 
 // Members send the same user data as Kafka's Java client.
 func TestBalanceStrategyHistory(t *testing.T) {
-	eager, cooperative, other := consumer.BalanceStrategy(sticky.Assignor{}), consumer.BalanceStrategy(strategy.Cooperative(sticky.Assignor{})), consumer.BalanceStrategy(roundrobin.Assignor{})
+	eager := consumer.BalanceStrategy(sticky.Assignor{})
+	cooperative := consumer.BalanceStrategy(strategy.Cooperative(sticky.Assignor{}))
+	other := consumer.BalanceStrategy(roundrobin.Assignor{})
 	if data := balanceUserData(t, eager, "t"); data != nil {
 		t.Errorf("sticky, new: %x", data)
 	}

@@ -63,7 +63,8 @@ func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
 	defer d.Progress.Idle()
 	limits := &d.cfg.Batch
 	if limits.set() {
-		if d.fill(b, limits.records(), limits.MaxWait); !d.reading() || d.Repositioned() {
+		d.fill(b, limits.records(), limits.MaxWait)
+		if !d.reading() || d.Repositioned() {
 			return d.reading()
 		}
 	}

@@ -116,7 +116,8 @@ func TestWaitingRecordsAreNotProcessed(t *testing.T) {
 			t.Errorf("position %d, committed %d, lag %d, ready: %v", position, s.Committed, lag, r.Ready())
 		}
 		began := time.Now()
-		if r.closes(); time.Since(began) > time.Second {
+		r.closes()
+		if time.Since(began) > time.Second {
 			t.Errorf("Close took %v", time.Since(began))
 		}
 		r.expect("0-10")

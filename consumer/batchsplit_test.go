@@ -92,7 +92,8 @@ func TestOnlyFailingRecordsOfABatchAreGivenUp(t *testing.T) {
 				if how == "dead letter" {
 					policy.Then, givenUp = consumer.ThenStop, &f.buried
 					policy.DeadLetter = func(_ context.Context, m *consumer.Message, err error) error {
-						if f.buried = append(f.buried, m.Offset); !errors.Is(err, errBadRecord) {
+						f.buried = append(f.buried, m.Offset)
+						if !errors.Is(err, errBadRecord) {
 							t.Errorf("dead letter with %v", err)
 						}
 						return nil

@@ -32,7 +32,9 @@ func TestHandlerContextCauses(t *testing.T) {
 		"revoked": {func(m *member, _ *kfake.Cluster) { m.Stop() }, partition.ErrUndrained},
 	} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			cluster, entered, causes := startCluster(t, oneRecord), make(chan struct{}, 2), make(chan error, 2)
+			cluster := startCluster(t, oneRecord)
+			entered := make(chan struct{}, 2)
+			causes := make(chan error, 2)
 			a := start(t, "a", config(cluster.Addrs(), "g", "orders"),
 				func(ctx context.Context, _ *consumer.Message) error {
 					entered <- struct{}{}

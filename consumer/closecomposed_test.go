@@ -25,7 +25,8 @@ func TestCloseInComposedCallback(t *testing.T) {
 			},
 		}, 0))
 		m = newMember(t, "a", cfg)
-		if m.run(nil); m.Result() != nil {
+		m.run(nil)
+		if m.Result() != nil {
 			t.Errorf("Run returned %v", m.Result())
 		}
 	})

@@ -44,7 +44,8 @@ func TestCloseOnLetsHandlersFinish(t *testing.T) {
 		},
 		"Poll": func(ctx context.Context, c *consumer.Consumer, f claimFunc) (err error) {
 			for err == nil {
-				if _, err = c.Poll(ctx, 1); err == nil {
+				_, err = c.Poll(ctx, 1)
+				if err == nil {
 					err = f(ctx)
 				}
 			}

@@ -376,7 +376,8 @@ func (c *Config) validate() error {
 	errs = append(errs, c.checkProtocol())
 	c.RebalanceTimeout = cmp.Or(c.RebalanceTimeout, defaultRebalanceTimeout)
 	heartbeat := 3 * time.Second
-	if c.checkLoad(); c.usesLoad { // send heartbeats more often, so that members notice a rebalance sooner
+	c.checkLoad()
+	if c.usesLoad { // send heartbeats more often, so that members notice a rebalance sooner
 		heartbeat = min(time.Second, max(cmp.Or(c.SessionTimeout, defaultSessionTimeout)/3, time.Millisecond))
 	}
 	if c.brokerAssigns() { // with KIP-848, this value only caps the interval that the broker sets
@@ -401,7 +402,8 @@ func (c *Config) validate() error {
 }
 
 func (c *Config) checkAssignors() error {
-	if c.defaultAssignors = c.Assignors == nil; c.defaultAssignors {
+	c.defaultAssignors = c.Assignors == nil
+	if c.defaultAssignors {
 		c.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{})}
 	}
 	var errs []error

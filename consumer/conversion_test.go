@@ -28,7 +28,9 @@ func TestConversionSetting(t *testing.T) {
 		"unknown":          {Config{Conversion: "no"}, 0, `invalid Conversion "no"`},
 		"refused too late": {Config{Conversion: ConversionRefuse, GroupProtocol: GroupProtocolConsumer}, 0, "classic"},
 	} {
-		test.cfg.Brokers, test.cfg.Group, test.cfg.Topics = []string{"localhost:9092"}, "g", []string{"t"}
+		test.cfg.Brokers = []string{"localhost:9092"}
+		test.cfg.Group = "g"
+		test.cfg.Topics = []string{"t"}
 		c, err := New(test.cfg)
 		switch {
 		case err != nil && (test.err == "" || !strings.Contains(err.Error(), test.err)), err == nil && test.err != "":

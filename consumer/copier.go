@@ -33,10 +33,15 @@ func (c *copier) copy(messages []Message) []Message {
 		size += messages[i].size()
 	}
 	c.messages, c.data = append(c.messages[:0], messages...), slices.Grow(c.data[:0], size)
-	c.headers, c.pointers, c.lists = c.headers[:0], c.pointers[:0], c.lists[:0]
+	c.headers = c.headers[:0]
+	c.pointers = c.pointers[:0]
+	c.lists = c.lists[:0]
 	for i := range c.messages {
 		m := &c.messages[i]
-		if m.Place, m.Key, m.Value = nil, c.copyBytes(m.Key), c.copyBytes(m.Value); m.headers != nil {
+		m.Place = nil
+		m.Key = c.copyBytes(m.Key)
+		m.Value = c.copyBytes(m.Value)
+		if m.headers != nil {
 			m.headers = c.copyHeaders(*m.headers)
 		}
 	}
@@ -57,7 +62,9 @@ func (c *copier) save(m *Message) {
 	}
 	copy(c.data[len(m.Key):], m.Value)
 	if m.headers != nil {
-		c.headers, c.pointers, c.lists = c.headers[:0], c.pointers[:0], c.lists[:0]
+		c.headers = c.headers[:0]
+		c.pointers = c.pointers[:0]
+		c.lists = c.lists[:0]
 		m.headers = c.copyHeaders(*m.headers)
 	}
 }

@@ -78,7 +78,8 @@ func TestDeadLetterTellsRefusalsApart(t *testing.T) {
 		tune.Bubble(t, func(t *testing.T) {
 			calls := 0
 			err := deadLetter(t.Context(), &sarama.ConsumerMessage{}, func(*sarama.ProducerMessage) error {
-				if calls++; calls == 5 {
+				calls++
+				if calls == 5 {
 					return nil
 				}
 				return test.refusal

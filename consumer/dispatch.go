@@ -92,7 +92,8 @@ func (s *sink) read(b *fetch.Batch, n int) []Message {
 	place, messages := s.sharedPlace(), make([]Message, n)
 	var r fetch.Record
 	for i := range messages {
-		if b.Read(&r); s.Limit != nil && s.Limit.Passed(&r, b) {
+		b.Read(&r)
+		if s.Limit != nil && s.Limit.Passed(&r, b) {
 			messages = messages[:i]
 			break
 		}
@@ -176,8 +177,10 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 			return false
 		}
 		m, offset := &messages[i], messages[i].offset
-		if p.Progress.Begin(offset); p.Interrupted() {
-			if d.watch.Stop(0); !d.resume(p.Reading, offset) {
+		p.Progress.Begin(offset)
+		if p.Interrupted() {
+			d.watch.Stop(0)
+			if !d.resume(p.Reading, offset) {
 				return d.reading()
 			}
 		}
@@ -189,8 +192,12 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 		d.watch.Start()
 		if err := enterRecord(d.sink, d.handle, m); err == nil {
 			d.watch.Lap()
-		} else if d.watch.Stop(1); !d.settle(err, spare.restore(saved), d.call) {
-			return false
+		} else {
+			d.watch.Stop(1)
+			settled := d.settle(err, spare.restore(saved), d.call)
+			if !settled {
+				return false
+			}
 		}
 		p.Progress.Advance(offset + 1)
 	}

@@ -51,7 +51,8 @@ func FromEnvironment(cfg *Config) error {
 	}
 	if text := os.Getenv(labelsVariable); text != "" {
 		var err error
-		if own.Labels, err = parseLabels(text); err != nil {
+		own.Labels, err = parseLabels(text)
+		if err != nil {
 			errs = append(errs, fmt.Errorf("consumer: %s is %q: %w", labelsVariable, text, err))
 		}
 	}

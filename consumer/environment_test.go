@@ -61,7 +61,9 @@ func testRack(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	l := &listener{Assignor: strategy.Cooperative(sticky.Assignor{})}
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Assignors, cfg.Rack, cfg.Sarama = []strategy.Assignor{l}, "north", cluster.Config("a")
+	cfg.Assignors = []strategy.Assignor{l}
+	cfg.Rack = "north"
+	cfg.Sarama = cluster.Config("a")
 	cfg.Sarama.RackID = "south"
 	a := start(t, "a", cfg, nil)
 	a.WaitOwned(1)

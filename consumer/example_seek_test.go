@@ -73,7 +73,8 @@ func ExampleConsumer_SetCapacity() {
 	if err != nil {
 		panic(err)
 	}
-	if c, err = consumer.New(cfg); err != nil {
+	c, err = consumer.New(cfg)
+	if err != nil {
 		panic(err)
 	}
 	if err := c.Run(context.Background(), func(context.Context, *consumer.Message) error { return c.SetCapacity(4) }); err != nil {

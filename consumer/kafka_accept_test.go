@@ -101,7 +101,8 @@ func unicastBroadcast(t *testing.T, c *realCluster) {
 	for i := range shares {
 		got = append(got, shares[i].text()...)
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("group2 got %q, want %q", got, want)
 	}
 	c.waitCommitted(t, "accept-group1", "accept", 3)
@@ -156,7 +157,11 @@ func rangeSteps(t *testing.T, c *realCluster, topic string, assignor strategy.As
 
 // compacted reads a compacted topic from offset 0.
 func compacted(t *testing.T, c *realCluster) {
-	const topic, keys, rounds = "compacted", 50, 20
+	const (
+		topic  = "compacted"
+		keys   = 50
+		rounds = 20
+	)
 	c.Create(t, topic, 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01", "max.compaction.lag.ms=100")
 	put := func(key, value string) {
 		t.Helper()

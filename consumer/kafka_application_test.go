@@ -67,7 +67,9 @@ func kafkaDeadLetters(t *testing.T, c *realCluster) {
 	c.Create(t, "letters-dead", 1)
 	conf := sarama.NewConfig()
 	conf.Producer.Return.Successes, conf.Producer.RequiredAcks = true, sarama.WaitForAll
-	conf.Producer.MaxMessageBytes, conf.Metadata.Retry.Max, conf.Producer.Retry.Max = 2000, 0, 0
+	conf.Producer.MaxMessageBytes = 2000
+	conf.Metadata.Retry.Max = 0
+	conf.Producer.Retry.Max = 0
 	producer, err := sarama.NewSyncProducer(c.Addrs(), conf)
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +134,8 @@ func kafkaRejectedBatch(t *testing.T, c *realCluster) {
 	cfg.Failure.Then, cfg.Failure.DeadLetter = consumer.ThenSkip, consumer.DeadLetterTo(producer, "batched-dead")
 	a := start(t, "a", cfg, func(context.Context, *consumer.Message) error { return errors.New("malformed") })
 	c.waitCommitted(t, topic, topic, 1)
-	if a.closes(); c.ends(t, "batched-dead", 1)[0] != 1+records {
+	a.closes()
+	if c.ends(t, "batched-dead", 1)[0] != 1+records {
 		t.Errorf("the dead-letter topic ends at %v, want %d", c.ends(t, "batched-dead", 1), 1+records)
 	}
 }

@@ -25,7 +25,10 @@ func kafkaConverted(t *testing.T, c *realCluster) {
 	defer client.Close()
 	for _, epoch := range []int32{0, -1} {
 		req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-		req.Group, req.MemberID, req.MemberEpoch, req.RebalanceTimeoutMillis = "converted", "new", epoch, 60_000
+		req.Group = "converted"
+		req.MemberID = "new"
+		req.MemberEpoch = epoch
+		req.RebalanceTimeoutMillis = 60_000
 		req.SubscribedTopicNames, req.Topics = []string{"converted"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		resp, err := req.RequestWith(t.Context(), client)
 		if err != nil || resp.ErrorCode != 0 {

@@ -53,7 +53,10 @@ func secure(t *testing.T, c *realCluster, user, password string) *sarama.Config 
 	roots.AppendCertsFromPEM(pem)
 	conf := sarama.NewConfig()
 	conf.Net.TLS.Enable, conf.Net.TLS.Config = true, &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
-	conf.Net.SASL.Enable, conf.Net.SASL.Mechanism, conf.Net.SASL.User, conf.Net.SASL.Password = true, sarama.SASLTypeSCRAMSHA512, user, password
+	conf.Net.SASL.Enable = true
+	conf.Net.SASL.Mechanism = sarama.SASLTypeSCRAMSHA512
+	conf.Net.SASL.User = user
+	conf.Net.SASL.Password = password
 	conf.Net.SASL.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &scramLogin{} }
 	return conf
 }

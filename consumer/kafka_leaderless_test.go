@@ -57,7 +57,9 @@ func inheritedFields(t *testing.T, c *realCluster) {
 	static := func(r *kmsg.ConsumerGroupHeartbeatRequest) { r.InstanceID = new("one") }
 	g.heartbeat("former", 0, func(r *kmsg.ConsumerGroupHeartbeatRequest) {
 		static(r)
-		r.SubscribedTopicRegex, r.RackID, r.RebalanceTimeoutMillis = new("inherited-.*"), new("old"), 60_000
+		r.SubscribedTopicRegex = new("inherited-.*")
+		r.RackID = new("old")
+		r.RebalanceTimeoutMillis = 60_000
 		r.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	})
 	g.heartbeat("former", -2, static)
@@ -101,7 +103,8 @@ func newTopicMovesNothing(t *testing.T, c *realCluster) {
 	c.Create(t, name+"-b", 8)
 	c.waitShared(t, name, 4, 16)
 	for i, m := range members {
-		if m.WaitOwned(4); len(m.Noted()) != calls[i]+1 {
+		m.WaitOwned(4)
+		if len(m.Noted()) != calls[i]+1 {
 			t.Errorf("%s: %q", m.Name, m.Noted()[calls[i]:])
 		}
 	}

@@ -170,7 +170,8 @@ func addedForAnother(t *testing.T, c *realCluster) {
 	b.closes()
 	a.closes()
 	got, want := log.all(), slices.Concat(labelled("three", 0, 10), labelled("two", 0, 10))
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("handled %v, want %v", got, want)
 	}
 	eventually(t, "commits of the added partitions", func() (string, bool) {

@@ -144,7 +144,8 @@ func (g *migration) rollsBothWays(static, surge bool) {
 				running[i] = begin(i, protocol)
 				g.settle(append(slices.Clone(running), old)...)
 			}
-			if old.closes(); !surge {
+			old.closes()
+			if !surge {
 				running[i] = begin(i, protocol)
 			}
 			g.settle(running...)
@@ -192,7 +193,9 @@ func (g *migration) convertsInLargeCluster() {
 // is true, that member then shuts down immediately.
 func (g *migration) lagsAtDowngrade(assignors []strategy.Assignor, closes bool) {
 	classic := g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) {
-		cfg.Assignors, cfg.Conversion, cfg.HandOver.Off = assignors, consumer.ConversionAllow, closes
+		cfg.Assignors = assignors
+		cfg.Conversion = consumer.ConversionAllow
+		cfg.HandOver.Off = closes
 		cfg.HeartbeatInterval, cfg.CommitInterval = 2*time.Second, 2*time.Second
 	})
 	g.settle(classic)
@@ -232,7 +235,8 @@ func (g *migration) restarts() {
 		{"iron", consumer.ConversionRefuse, false},
 	} {
 		m := g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) {
-			if cfg.InstanceID, cfg.Conversion = "i", next.conversion; next.tier != "" {
+			cfg.InstanceID, cfg.Conversion = "i", next.conversion
+			if next.tier != "" {
 				cfg.Labels = map[string]string{"tier": next.tier}
 			}
 		})

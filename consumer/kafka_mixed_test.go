@@ -131,7 +131,9 @@ func upgrade(t *testing.T, c *realCluster) {
 	const topic, partitions = "upgrade", 6
 	c.Create(t, topic, partitions)
 	w := c.write(t, topic, partitions, 40*time.Millisecond)
-	records, eager, cooperative := newTally(), commons()[0], commons()[1]
+	records := newTally()
+	eager := commons()[0]
+	cooperative := commons()[1]
 	ours := map[string]*member{}
 	var franz func()
 	join := func(id string, list []common) {

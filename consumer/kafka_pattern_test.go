@@ -259,7 +259,12 @@ func patternRights(t *testing.T, c *realCluster) {
 			t.Fatal(err)
 		}
 	}
-	const open, closing, seen, hidden = "tenants-open", "tenants-closing", "tenants-seen", "tenants-hidden"
+	const (
+		open    = "tenants-open"
+		closing = "tenants-closing"
+		seen    = "tenants-seen"
+		hidden  = "tenants-hidden"
+	)
 	for _, topic := range []string{open, closing, seen, hidden} {
 		c.Create(t, topic, 1)
 		c.produce(t, topic, 0, 2)

@@ -14,7 +14,11 @@ import (
 // kafkaPoll runs two polling members, one of which seeks back. The committed
 // offset must decrease, and the next owner must resume there.
 func kafkaPoll(t *testing.T, c *realCluster) {
-	const topic, partitions, records = "orders", 4, 500
+	const (
+		topic      = "orders"
+		partitions = 4
+		records    = 500
+	)
 	c.Create(t, topic, partitions)
 	c.fill(t, topic, partitions, records)
 	a, b := newMember(t, "a", named(c, "a", "poll", topic)), newMember(t, "b", named(c, "b", "poll", topic))

@@ -175,7 +175,8 @@ func staticRestartKeepsEpoch(t *testing.T, c *realCluster) {
 	b.closes()
 	a.flows(t, a.has())
 	b = g.join("b2", withInstance("two"))
-	if g.share(a, b); !slices.Equal(b.has(), had) {
+	g.share(a, b)
+	if !slices.Equal(b.has(), had) {
 		t.Errorf("the member had %q and has %q", had, b.has())
 	}
 	check()

@@ -137,7 +137,9 @@ func (g *liveGroup) heartbeat(
 ) *kmsg.ConsumerGroupHeartbeatResponse {
 	g.t.Helper()
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	r.Group, r.MemberID, r.MemberEpoch = g.name, id, epoch
+	r.Group = g.name
+	r.MemberID = id
+	r.MemberEpoch = epoch
 	if change != nil {
 		change(r)
 	}
@@ -154,7 +156,9 @@ func (g *liveGroup) heartbeat(
 func besideOtherClients(t *testing.T, c *realCluster) {
 	g := c.live(t)
 	patient := func(cfg *consumer.Config) {
-		cfg.HandOver.After, cfg.RebalanceTimeout, cfg.CloseTimeout = 5*time.Minute, time.Hour, time.Hour
+		cfg.HandOver.After = 5 * time.Minute
+		cfg.RebalanceTimeout = time.Hour
+		cfg.CloseTimeout = time.Hour
 	}
 	settled := func(m *member, members int) {
 		t.Helper()

@@ -13,7 +13,11 @@ import (
 // are written. A replacement starts alternately before and after the old member
 // stops. Static members drain first. No record may be lost or repeated.
 func kafkaRolling(t *testing.T, c *realCluster) {
-	const topic, partitions, size = "rolling", 12, 4
+	const (
+		topic      = "rolling"
+		partitions = 12
+		size       = 4
+	)
 	c.Create(t, topic, partitions)
 	begin := func(n, life int) *member {
 		cfg := named(c, fmt.Sprintf("m%d-%d", n, life), topic, topic)

@@ -310,7 +310,8 @@ func (y *tally) once(t *testing.T, topic string, ends map[int32]int64, repeats .
 			}
 		}
 	}
-	if slices.Sort(wrong); len(wrong) > 0 {
+	slices.Sort(wrong)
+	if len(wrong) > 0 {
 		t.Errorf("%d records not once: %s", len(wrong), strings.Join(wrong[:min(20, len(wrong))], "; "))
 	}
 }

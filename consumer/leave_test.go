@@ -30,7 +30,9 @@ func TestLeaveOnClose(t *testing.T) {
 			cfg := config(cluster.Addrs(), "g", "orders")
 			b := start(t, "b", cfg, nil)
 			b.WaitOwned(2)
-			cfg.InstanceID, cfg.LeaveOnClose, cfg.SessionTimeout = test.instance, test.leave, 8*time.Second
+			cfg.InstanceID = test.instance
+			cfg.LeaveOnClose = test.leave
+			cfg.SessionTimeout = 8 * time.Second
 			a := start(t, "a", cfg, nil)
 			a.WaitOwned(1)
 			b.WaitOwned(1)

@@ -195,7 +195,8 @@ func (m *member) wirePartitions() {
 	}
 	m.watchdog.Stuck = func(p strategy.TopicPartition, offset int64, since time.Duration) {
 		stuck := m.stuckError(p, offset, since)
-		if m.observe(HandlerStuck{Err: stuck}); m.cfg.LeaveWhenStuck {
+		m.observe(HandlerStuck{Err: stuck})
+		if m.cfg.LeaveWhenStuck {
 			go m.fail(stuck) // m.fail may block while it waits for the event loop
 		}
 	}
@@ -218,7 +219,8 @@ func (m *member) wireAssignments() {
 			CallbackBlocked:  func(e assignment.Blocked) { m.observe(CallbackBlocked(e)) },
 			CallbackReturned: func(e assignment.Returned) { m.rebalances.callbackReturned(CallbackReturned(e)) },
 			PreparerReturned: func(e assignment.Returned) {
-				if m.observe(CallbackReturned(e)); e.Callback == "discard" && e.Err != nil {
+				m.observe(CallbackReturned(e))
+				if e.Callback == "discard" && e.Err != nil {
 					m.shutdown.Report(fmt.Errorf("consumer: OnDiscard of %s: %w", partition.Names(e.Partitions), e.Err))
 				}
 			},
@@ -260,7 +262,9 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 				"partitions; others take over after the group's consumer.session.timeout.ms, which must not be shorter",
 				cfg.SessionTimeout)})
 		}
-		c.ServerAssignor, c.HoldAfter, c.MaxHold = cfg.ServerAssignor, cfg.HandOver.After, cfg.maxHold()
+		c.ServerAssignor = cfg.ServerAssignor
+		c.HoldAfter = cfg.HandOver.After
+		c.MaxHold = cfg.maxHold()
 		return membership.NewConsumer(c)
 	}
 	if cfg.revisionObstacle() == "" {

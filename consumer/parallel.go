@@ -126,7 +126,9 @@ func (m *Message) Defer() (ack func(error)) {
 	if !m.leased() {
 		return func(error) {}
 	}
-	s, call, offset := m.lease.sink, m.lease.call, m.offset
+	s := m.lease.sink
+	call := m.lease.call
+	offset := m.offset
 	if call == nil {
 		panic(errDeferWithoutWorkers)
 	}

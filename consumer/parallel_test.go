@@ -80,7 +80,8 @@ func TestWorkersOrderByTheRecordKey(t *testing.T) {
 				return nil
 			})
 			a.polls("the first call", func() bool { return begun.Load() > 0 })
-			if time.Sleep(time.Second); begun.Load() != want {
+			time.Sleep(time.Second)
+			if begun.Load() != want {
 				t.Errorf("%d calls run at once, want %d", begun.Load(), want)
 			}
 			close(release)

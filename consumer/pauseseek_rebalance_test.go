@@ -135,7 +135,9 @@ func TestSeekWhileItGoes(t *testing.T) { embeddedtest.Virtual(t, testSeekWhileIt
 
 func testSeekWhileItGoes(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-	entered, stopping, release := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	entered := make(chan struct{})
+	stopping := make(chan struct{})
+	release := make(chan struct{})
 	a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 	a.run(func(_ context.Context, m *consumer.Message) error {
 		if m.Offset == 2 {

@@ -297,7 +297,8 @@ func TestRevocationOvertakesFailingAssignment(t *testing.T) {
 				m.polls("retries", func() bool { return attempts.Load() > 2 })
 				_ = m.Subscribe([]string{"held"}, consumer.Pattern{})
 				m.Wait("the revocation", func() bool { return slices.Contains(m.Log, "revoke other-0") })
-				if time.Sleep(2 * time.Minute); m.Ready() == nil ||
+				time.Sleep(2 * time.Minute)
+				if m.Ready() == nil ||
 					attempts.Load() > map[string]int32{"OnAssign": 25, "OffsetFetch": 400}[fault] {
 					t.Errorf("after %d attempts, Ready returns %v", attempts.Load(), m.Ready())
 				}
@@ -332,7 +333,8 @@ func TestPendingOffsetAmongRefusedOnes(t *testing.T) {
 		expectWaiting(t, m.Ready)
 		transaction.Remove()
 		m.WaitRecords(3)
-		if expectRecords(t, m, "held-0@3", "held-1@3", "other-0@3"); refused.Load() != 2 {
+		expectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
+		if refused.Load() != 2 {
 			t.Errorf("OnAssign was told of %d refused offsets, want 2", refused.Load())
 		}
 	})
@@ -361,7 +363,8 @@ func TestReaderWithPendingOffset(t *testing.T) {
 		expectWaiting(t, reader.Ready)
 		time.Sleep(time.Second)
 		renewals := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1})
-		if time.Sleep(time.Minute); renewals.Hits() < 3 {
+		time.Sleep(time.Minute)
+		if renewals.Hits() < 3 {
 			t.Errorf("the offset of held-1 was renewed %d times in a minute", renewals.Hits())
 		}
 		transaction.Remove()

@@ -50,7 +50,9 @@ func startRuled(t *testing.T, cooperative bool, configure func(*consumer.Config)
 			t.Fatal(err)
 		}
 		cfg := membertest.Config(g.cluster.Addrs(), "g", "orders")
-		cfg.HeartbeatInterval, cfg.CommitInterval, cfg.TopicInterval = 3*time.Second, time.Hour, time.Hour
+		cfg.HeartbeatInterval = 3 * time.Second
+		cfg.CommitInterval = time.Hour
+		cfg.TopicInterval = time.Hour
 		cfg.SessionTimeout = 45 * time.Second
 		cfg.Labels = map[string]string{"tier": tier}
 		cfg.Assignors = []strategy.Assignor{file}

@@ -79,7 +79,8 @@ func (g *pollGroup) join(name string, seed uint64) *pollMember {
 	if brokerAssigns(g.t) {
 		cfg.GroupProtocol, cfg.HandOver.Grace = consumer.GroupProtocolConsumer, 0
 	}
-	if m.Consumer, err = consumer.New(cfg); err != nil {
+	m.Consumer, err = consumer.New(cfg)
+	if err != nil {
 		g.t.Fatal(err)
 	}
 	go m.run()
@@ -201,7 +202,8 @@ func (m *pollMember) meddle() {
 		}
 	case n == 3:
 		to := g.next[p]
-		if to = max(0, to-int64(m.rng.IntN(10))); m.rng.IntN(4) == 0 {
+		to = max(0, to-int64(m.rng.IntN(10)))
+		if m.rng.IntN(4) == 0 {
 			to = g.next[p]
 		}
 		if m.check(p, m.Seek(p, callbacks.Start{From: callbacks.FromOffset, Offset: to})) {
@@ -289,7 +291,9 @@ func TestEverythingAtOnce(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{200}})
 	for n := range 4 {
 		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.CloseTimeout, cfg.StuckAfter, cfg.RevokeTimeout = 2*time.Second, 5*time.Millisecond, 20*time.Millisecond
+		cfg.CloseTimeout = 2 * time.Second
+		cfg.StuckAfter = 5 * time.Millisecond
+		cfg.RevokeTimeout = 20 * time.Millisecond
 		m, err := consumer.New(cfg)
 		if err != nil {
 			t.Fatal(err)

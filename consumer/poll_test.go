@@ -102,7 +102,8 @@ func readAhead(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config, tot
 	m.polls("everything to be read ahead", func() bool {
 		have := int64(0)
 		for _, s := range m.Stats().Partitions {
-			if have += s.End; s.Buffered == 0 && s.End > 0 || s.End < 0 {
+			have += s.End
+			if s.Buffered == 0 && s.End > 0 || s.End < 0 {
 				return false
 			}
 		}
@@ -376,7 +377,9 @@ func TestLeaveWhenNobodyPolls(t *testing.T) { embeddedtest.Virtual(t, testLeaveW
 func testLeaveWhenNobodyPolls(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.StuckAfter, cfg.RevokeTimeout, cfg.LeaveWhenStuck = 50*time.Millisecond, 50*time.Millisecond, true
+	cfg.StuckAfter = 50 * time.Millisecond
+	cfg.RevokeTimeout = 50 * time.Millisecond
+	cfg.LeaveWhenStuck = true
 	m := readAhead(t, cluster, cfg, 10)
 	m.pollOnce(2)
 	m.polls("the end", func() bool { return errors.Is(m.Ready(), consumer.ErrNotRunning) })

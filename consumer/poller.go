@@ -210,7 +210,8 @@ func (p *poller) pickLocked(limit int) (from []*offer) {
 		o := p.ready[0]
 		p.ready[0] = nil
 		p.ready = p.ready[1:]
-		if o.listed = false; !o.Stopped() { // skip a stopped partition; its worker is about to call withdraw
+		o.listed = false
+		if !o.Stopped() { // skip a stopped partition; its worker is about to call withdraw
 			from = append(from, o)
 		}
 	}
@@ -228,7 +229,8 @@ func shareOut(limit int, from []*offer) []int {
 		for i, o := range from {
 			n := min(each, limit, o.available()-counts[i])
 			counts[i] += n
-			if limit -= n; counts[i] < o.available() {
+			limit -= n
+			if counts[i] < o.available() {
 				open++
 			}
 		}
@@ -353,7 +355,8 @@ func (o *offer) Oldest() partition.Call {
 	waits := p.polls%2 == 0 && (len(o.held) > 0 || o.listed)
 	p.mu.Unlock()
 	if waits {
-		if call.Offset = o.Progress.InFlight(); call.Offset == none {
+		call.Offset = o.Progress.InFlight()
+		if call.Offset == none {
 			call.Offset = max(0, o.worker.Stats().Position)
 		}
 	}

@@ -101,7 +101,9 @@ func takes(d time.Duration) func(context.Context, *callbacks.Preparation) error 
 func prepareGroup(t *testing.T) (*embedded.Cluster, consumer.Config, *member) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.HeartbeatInterval, cfg.CommitInterval, cfg.TopicInterval = 0, 0, 0
+	cfg.HeartbeatInterval = 0
+	cfg.CommitInterval = 0
+	cfg.TopicInterval = 0
 	if brokerAssigns(t) {
 		cfg.HandOver.After = 5 * time.Second // under the consumer protocol, moves do not wait for OnPrepare
 	}

@@ -63,7 +63,8 @@ func TestMoveIsBoundedWhenPrepareHangs(t *testing.T) {
 				moveFour(t, wrapper, func(ctx context.Context) error {
 					derived, cancel := context.WithCancel(ctx)
 					defer cancel()
-					if <-derived.Done(); !errors.Is(derived.Err(), context.DeadlineExceeded) {
+					<-derived.Done()
+					if !errors.Is(derived.Err(), context.DeadlineExceeded) {
 						t.Errorf("the context ended with %v", derived.Err())
 					}
 					return ctx.Err()
@@ -84,7 +85,8 @@ func TestMoveIsBoundedWhenPrepareHangs(t *testing.T) {
 func takesAtMost(t *testing.T, limit time.Duration, what string, f func()) {
 	t.Helper()
 	began := time.Now()
-	if f(); time.Since(began) > limit {
+	f()
+	if time.Since(began) > limit {
 		t.Errorf("%s took %v, want at most %v", what, time.Since(began), limit)
 	}
 }

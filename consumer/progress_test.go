@@ -104,7 +104,9 @@ func TestNotReadyWithoutProgress(t *testing.T) {
 			o := newObstacle(t)
 			c.place(t, o)
 			cfg := config(o.cluster.Addrs(), "g", o.topic)
-			cfg.Failure, cfg.StuckAfter, cfg.StalledAfter = policy, stuck, stalled
+			cfg.Failure = policy
+			cfg.StuckAfter = stuck
+			cfg.StalledAfter = stalled
 			o.overcome(t, start(t, "a", cfg, o.handle).Ready, c.words...)
 		})
 		embeddedtest.RunVirtual(t, name+", reader", func(t *testing.T) {

@@ -92,7 +92,9 @@ func (r *Reader) start(ctx context.Context, deliver handlerDelivery) error {
 		return ErrRan
 	}
 	run, err := newReaderRun(ctx, r, deliver, origin{})
-	r.ran, r.run, r.running = true, run, err == nil
+	r.ran = true
+	r.run = run
+	r.running = err == nil
 	if r.running && r.closing {
 		run.stop()
 	}

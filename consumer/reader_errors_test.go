@@ -48,7 +48,12 @@ func TestReaderConfig(t *testing.T) {
 		{"latest to now", readerConfig([]string{"a:1"}, consumer.Range{Topic: "t", From: latest, To: now}), "nothing is between"},
 		{"out of range", func() consumer.ReaderConfig {
 			c := readerConfig([]string{"a:1"}, consumer.Range{Topic: "t"})
-			c.OutOfRange, c.Commits, c.Buffer, c.CloseTimeout, c.StalledAfter, c.Failure.Then = 9, 9, -1, -1, time.Millisecond, 9
+			c.OutOfRange = 9
+			c.Commits = 9
+			c.Buffer = -1
+			c.CloseTimeout = -1
+			c.StalledAfter = time.Millisecond
+			c.Failure.Then = 9
 			return c
 		}(), "OutOfRange value 9"},
 	} {
@@ -195,7 +200,8 @@ func testReaderFailures(t *testing.T) {
 	broken := errors.New("broken")
 	tries := 0
 	fails := func(_ context.Context, m *consumer.Message) error {
-		if tries++; m.Offset == 2 {
+		tries++
+		if m.Offset == 2 {
 			return broken
 		}
 		return nil
@@ -240,7 +246,8 @@ func TestReaderIncomplete(t *testing.T) {
 			ctx, cancel := context.WithCancelCause(t.Context())
 			defer cancel(nil)
 			err := r.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
-				if r.note(m); m.Offset == 3 {
+				r.note(m)
+				if m.Offset == 3 {
 					test.stop(r, cancel)
 				}
 				return ctx.Err()

@@ -68,7 +68,8 @@ func newReading(t *testing.T, cfg consumer.ReaderConfig) *reading {
 	cfg.OnCaughtUp, cfg.OnDeleted = note("caught up"), note("deleted")
 	cfg.Observer = r.Watch(consumer.Config{}).Observer
 	var err error
-	if r.Reader, err = consumer.NewReader(cfg); err != nil {
+	r.Reader, err = consumer.NewReader(cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -288,7 +289,9 @@ func TestReaderAskedMeanwhile(t *testing.T) {
 		for range 3 {
 			asking.Go(func() {
 				for {
-					_, _, _ = r.Progress(), r.CaughtUp(), r.Commit(context.Background(), offsets)
+					_ = r.Progress()
+					_ = r.CaughtUp()
+					_ = r.Commit(context.Background(), offsets)
 					select {
 					case <-over:
 						return

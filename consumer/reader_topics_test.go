@@ -207,7 +207,10 @@ func testReaderPassesOverWhatIsGone(t *testing.T) {
 			t.Topic, t.TopicID = topic.Topic, topic.TopicID
 			for _, p := range topic.Partitions {
 				is := kmsg.NewFetchResponseTopicPartition()
-				is.Partition, is.HighWatermark, is.LastStableOffset, is.RecordBatches = p.Partition, 9, 9, []byte{}
+				is.Partition = p.Partition
+				is.HighWatermark = 9
+				is.LastStableOffset = 9
+				is.RecordBatches = []byte{}
 				t.Partitions = append(t.Partitions, is)
 			}
 			resp.Topics = append(resp.Topics, t)

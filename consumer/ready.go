@@ -53,7 +53,9 @@ func (m *member) ready() error {
 // [ErrNotRunning], together with any error that ended Run.
 func (r *Reader) Ready() error {
 	r.mu.Lock()
-	run, running, ended := r.run, r.running, r.endErr
+	run := r.run
+	running := r.running
+	ended := r.endErr
 	r.mu.Unlock()
 	switch {
 	case !running:

@@ -30,7 +30,8 @@ type rebalanceReporter struct {
 }
 
 func (r *rebalanceReporter) init(m *member) {
-	if r.member = m; m.cfg.Trace != nil {
+	r.member = m
+	if m.cfg.Trace != nil {
 		r.trace = trace.NewWriter(m.cfg.Trace)
 	}
 }

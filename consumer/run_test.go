@@ -48,7 +48,9 @@ func TestAskedWhileItBegins(t *testing.T) {
 			case <-stop:
 				return
 			default:
-				_, _, _ = m.Ready(), m.Owned(), m.Rejoin("asked")
+				_ = m.Ready()
+				_ = m.Owned()
+				_ = m.Rejoin("asked")
 				m.CommitAsync(map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: 0}}, nil)
 			}
 		}

@@ -66,18 +66,23 @@ type runner struct {
 // init sets up the runner without connecting to a broker. If it succeeds, the
 // caller must call close.
 func (r *runner) init(cfg *Config, from origin, report func(fetch.Report)) (err error) {
-	r.cfg, r.log, r.conf = cfg, cfg.Logger, cfg.saramaConfig()
+	r.cfg = cfg
+	r.log = cfg.Logger
+	r.conf = cfg.saramaConfig()
 	if cfg.Group != "" {
 		r.log = r.log.With("group", cfg.Group)
 	}
 	r.gate, r.registry = conn.NewGate(conn.DialerOf(r.conf)), &conn.Registry{Registry: r.conf.MetricRegistry}
 	r.origin, r.pin = from, transport.NewPin(r.gate, from.cluster, r.logForeign)
 	r.pin.LenientVersions = cfg.dropIn
-	r.conf.Net.Proxy.Enable, r.conf.Net.Proxy.Dialer, r.conf.MetricRegistry = true, r.pin, r.registry
+	r.conf.Net.Proxy.Enable = true
+	r.conf.Net.Proxy.Dialer = r.pin
+	r.conf.MetricRegistry = r.registry
 	r.brokers = conn.NewDirectory(nil)
 	r.brokers.OnReset = r.gate.Break
 	r.metadata = topics.NewCache(r.conf, r.brokers, r.connectFailed)
-	if r.fetcher, err = fetch.New(r.fetchConfig(report)); err != nil {
+	r.fetcher, err = fetch.New(r.fetchConfig(report))
+	if err != nil {
 		return err
 	}
 	r.events = newQueue()

@@ -104,7 +104,9 @@ func (b *bench) join(id string, h *scripted) (leave func()) {
 	var stop func() error
 	if b.ours {
 		cfg := config(b.cluster.Addrs(), "g", "orders")
-		cfg.Sarama, cfg.CommitInterval, cfg.Assignors = conf, time.Hour, []strategy.Assignor{b.assignor()}
+		cfg.Sarama = conf
+		cfg.CommitInterval = time.Hour
+		cfg.Assignors = []strategy.Assignor{b.assignor()}
 		c, err := consumer.New(cfg)
 		if err != nil {
 			b.t.Fatal(err)
@@ -300,7 +302,8 @@ func TestSaramaSessionsAgree(t *testing.T) {
 		h.setup = func(s session) {
 			close(ready)
 			for _, old := range sessions {
-				if old.MarkOffset("orders", 0, 9, ""); old.GenerationID() >= s.GenerationID() {
+				old.MarkOffset("orders", 0, 9, "")
+				if old.GenerationID() >= s.GenerationID() {
 					h.note("an old session has generation %d", old.GenerationID())
 				}
 			}

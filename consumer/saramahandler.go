@@ -110,7 +110,8 @@ func SaramaHandler(h sarama.ConsumerGroupHandler) *SaramaGroup { return &SaramaG
 //	group := consumer.SaramaHandler(h).BetweenSessions(func() { h.ready = make(chan bool) })
 func (g *SaramaGroup) BetweenSessions(f func()) *SaramaGroup {
 	own := *g
-	if own.between = nil; f != nil {
+	own.between = nil
+	if f != nil {
 		own.between = &f
 	}
 	return &own

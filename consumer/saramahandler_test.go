@@ -392,7 +392,8 @@ func testSaramaHandlerRetries(t *testing.T) {
 		defer mu.Unlock()
 		if r.Partition == 0 {
 			// Offset 3 is handled, but not marked, when 4 fails for the first time.
-			if tries[r.Offset]++; tries[r.Offset] <= 2 && (r.Offset == 0 || r.Offset == 4 || r.Offset == 5) {
+			tries[r.Offset]++
+			if tries[r.Offset] <= 2 && (r.Offset == 0 || r.Offset == 4 || r.Offset == 5) {
 				return errors.New("not yet")
 			}
 			if r.Offset == 3 {

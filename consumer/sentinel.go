@@ -76,7 +76,8 @@ type guardian struct {
 }
 
 func (g *guardian) begin(r *runner) {
-	if g.runner = r; r.cfg.Sentinel == nil {
+	g.runner = r
+	if r.cfg.Sentinel == nil {
 		return
 	}
 	member := Guarded{

@@ -87,7 +87,11 @@ type Signal struct {
 // These defaults apply if an assignor uses load signals. They are shorter than
 // the usual defaults, because measured load shows whether a partition really
 // needs to move.
-const loadInterval, loadMaxAge, loadHoldDown = time.Second, 10 * time.Second, 3 * time.Second
+const (
+	loadInterval = time.Second
+	loadMaxAge   = 10 * time.Second
+	loadHoldDown = 3 * time.Second
+)
 
 // validate fills in the defaults, which depend on the rebalance timeout and on
 // whether an assignor uses load signals.

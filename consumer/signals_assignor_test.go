@@ -152,7 +152,8 @@ func (m *member) missing(signal string) (found consumer.SignalMissing) {
 	m.T.Helper()
 	m.Sees("a plan without "+signal, func(e consumer.Event) bool {
 		x, ok := e.(consumer.SignalMissing)
-		if ok = ok && x.Signal == signal; ok {
+		ok = ok && x.Signal == signal
+		if ok {
 			found = x
 		}
 		return ok

@@ -20,7 +20,8 @@ func TestStartTimeKeepsARecordWrittenMeanwhile(t *testing.T) {
 		fake, requests := cluster.Fake(), 0
 		second, written := make(chan struct{}), make(chan struct{})
 		fake.ControlKey(kmsg.ListOffsets.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-			if requests++; requests == 2 {
+			requests++
+			if requests == 2 {
 				close(second)
 				fake.SleepControl(func() { <-written })
 			}

@@ -101,7 +101,9 @@ func (c *Consumer) Stats() Stats {
 		return s
 	}
 	status := m.loop.Status()
-	s.Topics, s.Member, s.Generation = m.topics.Subscribed(), status.MemberID, status.Generation
+	s.Topics = m.topics.Subscribed()
+	s.Member = status.MemberID
+	s.Generation = status.Generation
 	s.State, s.Owned = m.loop.State(), m.table.Owned()
 	s.Deploy = status.Succession.String()
 	s.Load = m.load.stats()

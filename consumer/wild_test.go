@@ -346,7 +346,8 @@ func testWild25CallbacksTellTheWholeToo(t *testing.T) {
 	mine := map[strategy.TopicPartition]bool{}
 	check := func(e callbacks.Event, changed []strategy.TopicPartitions, owned bool) {
 		for p := range callbacks.Each(changed) {
-			if mine[p] = owned; !owned {
+			mine[p] = owned
+			if !owned {
 				delete(mine, p)
 			}
 		}

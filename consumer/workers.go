@@ -251,7 +251,8 @@ func (j *job) Finished() {
 	j.ledger.Finish(j.ticket)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.finished = true; j.failing[j] {
+	j.finished = true
+	if j.failing[j] {
 		delete(j.failing, j)
 		j.problems.Clear(j)
 	}

@@ -38,7 +38,10 @@ func BenchmarkIdlePartitions(b *testing.B) {
 func workersCPU(b *testing.B, cfg consumer.Config, records int64) time.Duration {
 	b.Helper()
 	cfg.Workers, cfg.Logger = 64, slog.New(slog.DiscardHandler)
-	cfg.Buffer, cfg.PartitionBuffer, cfg.CommitInterval, cfg.TopicInterval = 1<<32, 1<<30, 0, 0
+	cfg.Buffer = 1 << 32
+	cfg.PartitionBuffer = 1 << 30
+	cfg.CommitInterval = 0
+	cfg.TopicInterval = 0
 	c, err := consumer.New(cfg)
 	if err != nil {
 		b.Fatal(err)
@@ -47,7 +50,8 @@ func workersCPU(b *testing.B, cfg consumer.Config, records int64) time.Duration 
 	var handled atomic.Int64
 	begin, done := make(chan struct{}), make(chan struct{})
 	go c.Run(b.Context(), func(context.Context, *consumer.Message) error {
-		if <-begin; handled.Add(1) == records {
+		<-begin
+		if handled.Add(1) == records {
 			close(done)
 		}
 		return nil

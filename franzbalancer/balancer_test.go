@@ -59,7 +59,8 @@ func joining(t *testing.T, id string, u protocol.UserData, owned ...int32) kmsg.
 	t.Helper()
 	s := protocol.Subscription{Version: protocol.Newest, Topics: []string{"t"}, Owned: ofT(owned...), Generation: 1}
 	var err error
-	if s.UserData, err = u.AppendBinary(nil); err != nil {
+	s.UserData, err = u.AppendBinary(nil)
+	if err != nil {
 		t.Fatal(err)
 	}
 	data, err := s.AppendBinary(nil)
@@ -89,7 +90,8 @@ func lead(
 	}
 	got := map[string]protocol.Assignment{}
 	for _, m := range plan.IntoSyncAssignment() {
-		if got[m.MemberID], err = protocol.DecodeAssignment(m.MemberAssignment); err != nil {
+		got[m.MemberID], err = protocol.DecodeAssignment(m.MemberAssignment)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

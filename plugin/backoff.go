@@ -38,7 +38,8 @@ func pause(failures int) time.Duration {
 	}
 	p := backoffFirst
 	for range failures - 2 {
-		if p *= 2; p >= backoffMost {
+		p *= 2
+		if p >= backoffMost {
 			return backoffMost
 		}
 	}

@@ -249,7 +249,9 @@ func (h *hosted) upgrade(ctx context.Context) error {
 	c := h.catalog
 	c.mu.Lock()
 	entry, path, err := c.resolve(h.name)
-	old, oldPath, gone := h.entry, h.path, h.gone
+	old := h.entry
+	oldPath := h.path
+	gone := h.gone
 	if errors.Is(err, ErrNotLocked) {
 		h.gone = err
 	}
@@ -281,7 +283,9 @@ func (h *hosted) upgrade(ctx context.Context) error {
 	h.verified = nil
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	h.entry, h.path, h.gone = entry, path, nil
+	h.entry = entry
+	h.path = path
+	h.gone = nil
 	return nil
 }
 

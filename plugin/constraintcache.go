@@ -45,7 +45,9 @@ func (a *Assignor) keyOf(t *strategy.Table) (groupKey, error) {
 	g.Members = slices.Clone(g.Members)
 	for i := range g.Members {
 		m := &g.Members[i]
-		m.Owned, m.Releasing, m.Expecting = nil, nil, nil
+		m.Owned = nil
+		m.Releasing = nil
+		m.Expecting = nil
 	}
 	unowned, err := strategy.Tabulate(&g)
 	if err != nil {

@@ -33,7 +33,8 @@ func (r *pipeReader) Read(p []byte) (int, error) {
 	if !errors.Is(err, os.ErrDeadlineExceeded) || r.late >= drainSize {
 		return n, err
 	}
-	if n = readBuffered(r.file, p); n == 0 {
+	n = readBuffered(r.file, p)
+	if n == 0 {
 		return 0, io.EOF
 	}
 	r.late += n

@@ -25,7 +25,8 @@ func (c collected) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	before := collectedAt()
 	much := make([]byte, 2*garbage)
 	for range 100 { // the setting is updated asynchronously
-		if runtime.GC(); collectedAt() != before {
+		runtime.GC()
+		if collectedAt() != before {
 			break
 		}
 		time.Sleep(10 * time.Millisecond)

@@ -85,7 +85,8 @@ func isFolder(path string) bool {
 func verify(cfg Config, lock *Lock, name string) (path string, err error) {
 	path, notFound := findExecutable(cfg.Folders, name)
 	entry, err := lock.entry(name, cfg.Lock)
-	if err = cmp.Or(err, notFound); err != nil {
+	err = cmp.Or(err, notFound)
+	if err != nil {
 		return path, err
 	}
 	return path, entry.compareFile(path)
@@ -149,7 +150,8 @@ func Sum(path string) (platform, sum string, err error) {
 		return "", "", err
 	}
 	defer f.Close() //nolint:errcheck // the file is only read
-	if platform, err = platformOf(f); err != nil {
+	platform, err = platformOf(f)
+	if err != nil {
 		return "", "", fmt.Errorf("%s: %w", path, err)
 	}
 	hash := sha256.New()

@@ -48,7 +48,9 @@ func selfEntry(t testing.TB, name string) Locked {
 		t.Fatal(err)
 	}
 	p := anEntry(name)
-	p.Assignor, p.Version, p.SHA256[Platform()] = "sticky", "0.0.0", sum
+	p.Assignor = "sticky"
+	p.Version = "0.0.0"
+	p.SHA256[Platform()] = sum
 	return p
 }
 
@@ -144,7 +146,9 @@ func TestSumKnowsPlatforms(t *testing.T) {
 	elfHead := func(class, data, abi byte, machine uint16) string {
 		head := make([]byte, 64)
 		copy(head, "\x7fELF")
-		head[4], head[5], head[7] = class, data, abi
+		head[4] = class
+		head[5] = data
+		head[7] = abi
 		order := binary.ByteOrder(binary.LittleEndian)
 		if data == 2 {
 			order = binary.BigEndian

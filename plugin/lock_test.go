@@ -146,7 +146,11 @@ func TestLockIsWrittenTheSame(t *testing.T) {
 	onMac.SHA256 = map[string]string{"darwin/arm64": sumOf("2")}
 	script, number := anEntry("tenants"), anEntry("labels")
 	script.SHA256 = map[string]string{AnyPlatform: sumOf("3")}
-	script.Rebalance, script.OnAssignment, script.UserData, script.Environment, script.Signals = "cooperative", true, true, []string{"TZ", "LANG"}, []string{"heat", "lag"}
+	script.Rebalance = "cooperative"
+	script.OnAssignment = true
+	script.UserData = true
+	script.Environment = []string{"TZ", "LANG"}
+	script.Signals = []string{"heat", "lag"}
 	number.SHA256 = map[string]string{"linux/arm64": sumOf("4")}
 	number.Version = "1.10" // YAML must not turn this version into a number
 	all := []Locked{onLinux, onMac, script, number}
@@ -250,7 +254,8 @@ func FuzzLock(f *testing.F) {
 		}
 		for _, p := range lock.Plugins {
 			same, _ := again.Find(p.Name)
-			if p.Environment = append([]string(nil), p.Environment...); !reflect.DeepEqual(p, same) {
+			p.Environment = append([]string(nil), p.Environment...)
+			if !reflect.DeepEqual(p, same) {
 				t.Fatalf("%+v was read again as %+v", p, same)
 			}
 		}

@@ -88,7 +88,8 @@ func parseLock(data []byte) (*Lock, error) {
 	if len(data) > maxLock {
 		return nil, fmt.Errorf("it is larger than %d bytes", maxLock)
 	}
-	if data = plaintext.Decode(data); !utf8.Valid(data) {
+	data = plaintext.Decode(data)
+	if !utf8.Valid(data) {
 		return nil, errors.New("it is not in UTF-8")
 	}
 	if err := checkDocument(data); err != nil {
@@ -201,7 +202,8 @@ func (l *Lock) Write(path string) error {
 	}
 	defer os.Remove(f.Name()) //nolint:errcheck // after a successful rename, the file no longer exists
 	_, err = f.Write(data)
-	if err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close()); err != nil {
+	err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close())
+	if err != nil {
 		return err
 	}
 	return os.Rename(f.Name(), path)

@@ -111,7 +111,8 @@ func (o *output) read(r io.Reader, see func(line string) bool) {
 		end := begin
 		for more && err == nil {
 			before := end[max(0, len(end)-lineSize):]
-			if part, more, err = lines.ReadLine(); err == nil {
+			part, more, err = lines.ReadLine()
+			if err == nil {
 				end = before + string(part)
 			}
 		}
@@ -149,7 +150,8 @@ func (s *spell) line(now time.Time, stack bool) (logged bool, dropped int) {
 	if now.Sub(s.began) >= time.Second {
 		s.began, s.lines = now, 0
 	}
-	if s.lines++; s.lines > linesASpell {
+	s.lines++
+	if s.lines > linesASpell {
 		if !stack {
 			s.dropped++
 		}

@@ -52,7 +52,9 @@ func (a *Assignor) Balance(ctx context.Context, t *strategy.Table) (strategy.Bal
 	err := a.supervisor.call(ctx, "balance", func(ctx context.Context, c client) error {
 		r, err := c.Balance(ctx, request)
 		if err == nil {
-			b.Of, b.Weights, b.Capacities = printable(r.Of, nameSize), r.Weights, r.Capacities
+			b.Of = printable(r.Of, nameSize)
+			b.Weights = r.Weights
+			b.Capacities = r.Capacities
 		}
 		return err
 	})

@@ -90,7 +90,8 @@ func (p *private) copy(ctx context.Context, path string, entry *Locked) (copied 
 	if err != nil {
 		return "", nil, err
 	}
-	if dir, err = os.MkdirTemp(dir, "run-"); err != nil {
+	dir, err = os.MkdirTemp(dir, "run-")
+	if err != nil {
 		return "", nil, unusable(err)
 	}
 	defer func() {
@@ -105,7 +106,8 @@ func (p *private) copy(ctx context.Context, path string, entry *Locked) (copied 
 	}
 	hash := sha256.New()
 	_, err = io.Copy(io.MultiWriter(to, hash), io.LimitReader(untilDone{ctx, from}, maxExecutable))
-	if err = errors.Join(err, to.Chmod(0o500), to.Close()); err != nil {
+	err = errors.Join(err, to.Chmod(0o500), to.Close())
+	if err != nil {
 		return "", nil, fmt.Errorf("copying %s: %w", path, notCopied(copied, err))
 	}
 	sum = hash.Sum(nil)
@@ -205,7 +207,8 @@ func removeMarked(path string) error {
 			err = errors.Join(err, root.RemoveAll(e.Name()))
 		}
 	}
-	if err = errors.Join(err, root.Close()); err != nil {
+	err = errors.Join(err, root.Close())
+	if err != nil {
 		return err
 	}
 	return os.RemoveAll(path)

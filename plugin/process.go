@@ -111,7 +111,8 @@ func (l *launch) awaitReady(ctx context.Context, p *process, connect func(contex
 	}()
 	select {
 	case <-ready:
-		if err = connected; err != nil && ctx.Err() != nil {
+		err = connected
+		if err != nil && ctx.Err() != nil {
 			err = ctx.Err()
 		}
 	case <-ctx.Done():
@@ -159,7 +160,8 @@ func (p *process) connect(ctx context.Context) error {
 		return err
 	}
 	p.client = offered.(client)
-	if p.said, err = p.client.Describe(ctx, &pluginproto.DescribeRequest{}); err != nil {
+	p.said, err = p.client.Describe(ctx, &pluginproto.DescribeRequest{})
+	if err != nil {
 		return fmt.Errorf("describe: %w", cleanStatus(err))
 	}
 	// Removing the socket prevents further connections, and leaves nothing

@@ -87,7 +87,9 @@ func (r *runner) run(started chan<- error) {
 		started <- err
 		return
 	}
-	r.cmd.Stdin, r.cmd.Stdout, r.cmd.Stderr = pipes.stdin, pipes.stdoutIn, pipes.stderrIn
+	r.cmd.Stdin = pipes.stdin
+	r.cmd.Stdout = pipes.stdoutIn
+	r.cmd.Stderr = pipes.stderrIn
 	confine(r.cmd)
 	err = startFresh(r.cmd)
 	pipes.closeChilds()
@@ -152,8 +154,12 @@ func startFresh(cmd *exec.Cmd) error {
 		}
 		time.Sleep(wait)
 		fresh := exec.Command(cmd.Path)
-		fresh.Env, fresh.Dir, fresh.SysProcAttr = cmd.Env, cmd.Dir, cmd.SysProcAttr
-		fresh.Stdin, fresh.Stdout, fresh.Stderr = cmd.Stdin, cmd.Stdout, cmd.Stderr
+		fresh.Env = cmd.Env
+		fresh.Dir = cmd.Dir
+		fresh.SysProcAttr = cmd.SysProcAttr
+		fresh.Stdin = cmd.Stdin
+		fresh.Stdout = cmd.Stdout
+		fresh.Stderr = cmd.Stderr
 		*cmd = *fresh
 	}
 }
@@ -324,7 +330,8 @@ type pipes struct{ stdin, stdinIn, stdout, stdoutIn, stderr, stderrIn *os.File }
 
 func newPipes() (p pipes, err error) {
 	for _, ends := range [][2]**os.File{{&p.stdin, &p.stdinIn}, {&p.stdout, &p.stdoutIn}, {&p.stderr, &p.stderrIn}} {
-		if *ends[0], *ends[1], err = os.Pipe(); err != nil {
+		*ends[0], *ends[1], err = os.Pipe()
+		if err != nil {
 			p.closeChilds()
 			p.closeOurs()
 			return p, err

@@ -19,7 +19,8 @@ func TestStderrEndsAfterStdoutIsTaken(t *testing.T) {
 			_, err := io.ReadAll(r.Stderr())
 			ended <- err
 		}()
-		if synctest.Wait(); len(ended) > 0 {
+		synctest.Wait()
+		if len(ended) > 0 {
 			t.Error("standard error ended before Stdout was called")
 		}
 		r.Stdout()

@@ -54,7 +54,9 @@ func (s script) put(t testing.TB, dir, name string) Locked {
 		t.Fatal(err)
 	}
 	p := anEntry(name)
-	p.Version, p.Assignor, p.SHA256 = s.version, s.name, map[string]string{AnyPlatform: sum}
+	p.Version = s.version
+	p.Assignor = s.name
+	p.SHA256 = map[string]string{AnyPlatform: sum}
 	return p
 }
 
@@ -104,7 +106,8 @@ func playHost() {
 	if err == nil {
 		defer c.Close()
 		var a *Assignor
-		if a, err = c.Load("sticky"); err == nil {
+		a, err = c.Load("sticky")
+		if err == nil {
 			_, err = a.Assign(context.Background(), testGroups()[0])
 		}
 	}

@@ -91,7 +91,8 @@ func TestOtherSignals(t *testing.T) {
 		t.Error(err)
 	}
 	entry.Signals = nil
-	if lock.Add(entry); lock.Plugins[0].Signals != nil {
+	lock.Add(entry)
+	if lock.Plugins[0].Signals != nil {
 		t.Errorf("the entry was not replaced: %+v", lock.Plugins[0])
 	}
 }

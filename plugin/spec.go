@@ -126,7 +126,8 @@ func (o *openCatalogs) open(by *sharing, cfg Config) (*sharedCatalog, error) {
 	}
 	var folders []string
 	for _, folder := range cfg.Folders {
-		if folder, err = filepath.Abs(folder); err != nil {
+		folder, err = filepath.Abs(folder)
+		if err != nil {
 			return nil, err
 		}
 		folders = append(folders, folder)

@@ -112,7 +112,8 @@ func (s *supervisor) start(ctx context.Context, op string, i *image, out *output
 	l.timeout = max(l.timeout, time.Duration(s.longestCall.Load()))
 	p, err := s.startProcess(l, ctx)
 	if err == nil {
-		if err = i.check(p.said); err == nil {
+		err = i.check(p.said)
+		if err == nil {
 			p.image = i
 			s.log.Info("plugin started", "version", p.said.GetVersion(), "pid", p.runner.ID())
 			return p, nil

@@ -73,6 +73,8 @@ func (s *supervisor) snapshot() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := s.stats
-	out.Plugin, out.Running, out.Retry = s.name, s.current != nil, s.backoff.until
+	out.Plugin = s.name
+	out.Running = s.current != nil
+	out.Retry = s.backoff.until
 	return out
 }

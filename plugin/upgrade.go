@@ -17,7 +17,8 @@ func (s *supervisor) replace(ctx context.Context, next *image, timeout time.Dura
 	defer context.AfterFunc(s.closed, cancel)()
 	p, err := s.start(ctx, "upgrade", next, newOutput(s.log, &s.spell))
 	if err == nil {
-		if err = s.tested(ctx, p, timeout); err != nil {
+		err = s.tested(ctx, p, timeout)
+		if err != nil {
 			s.discard(p)
 		}
 	}

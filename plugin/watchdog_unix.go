@@ -27,7 +27,8 @@ func startWatchdog(pid int, id string) (stop func(), err error) {
 	cmd := exec.Command("/bin/sh", "-c", watchdogScript, "plugin-watchdog", instanceVariable+"="+id)
 	cmd.Dir, cmd.Env = "/", []string{"PATH=/usr/bin:/bin"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: pid}
-	if _, err = cmd.StdinPipe(); err == nil { // cmd.Wait closes the pipe
+	_, err = cmd.StdinPipe() // cmd.Wait closes the pipe
+	if err == nil {
 		err = cmd.Start()
 	}
 	if err != nil {

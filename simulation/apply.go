@@ -34,7 +34,8 @@ func (t *state) changes(number int, e Event) ([]change, error) {
 
 // apply applies a change and returns the members that left.
 func (t *state) apply(number int, e Event, c *change) (gone []strategy.Member, err error) {
-	if gone, err = t.update(c); err != nil {
+	gone, err = t.update(c)
+	if err != nil {
 		return nil, inEvent(number, e.String(), err)
 	}
 	if err := t.countStep(); err != nil {
@@ -201,7 +202,9 @@ func (t *state) setTopics(topics []strategy.Topic) error {
 		names[i] = topics[i].Name
 		total += int64(topics[i].Partitions)
 	}
-	t.topics, t.topicNames, t.partitions = topics, names, total
+	t.topics = topics
+	t.topicNames = names
+	t.partitions = total
 	return nil
 }
 
@@ -218,7 +221,8 @@ func (t *state) create(list []strategy.Topic) error {
 			return fail(n.Name, "topic %q already exists", n.Name)
 		}
 		seen[n.Name] = true
-		if total += int64(n.Partitions); total > strategy.MaxPartitions {
+		total += int64(n.Partitions)
+		if total > strategy.MaxPartitions {
 			return fail(n.Name, "topic %q: more than %d partitions in all", n.Name, strategy.MaxPartitions)
 		}
 	}
@@ -269,7 +273,8 @@ func (t *state) grow(to map[string]int32) error {
 			return fail(name, "topic %q has %d partitions; the new count must be larger, not %d", name,
 				topic.Partitions, n)
 		}
-		if total += int64(n - topic.Partitions); n > strategy.MaxPartitions || total > strategy.MaxPartitions {
+		total += int64(n - topic.Partitions)
+		if n > strategy.MaxPartitions || total > strategy.MaxPartitions {
 			return fail(name, "topic %q: more than %d partitions in all", name, strategy.MaxPartitions)
 		}
 		if err := t.spend(int(n) * listsOf(topic)); err != nil {
@@ -292,7 +297,11 @@ func (t *state) replacement(m *strategy.Member, taken map[string]bool) strategy.
 		}
 		taken[id] = true
 		r := t.raw(m)
-		r.ID, r.Owned, r.Generation, r.UserData, r.Uptime = id, nil, strategy.NoGeneration, nil, 0
+		r.ID = id
+		r.Owned = nil
+		r.Generation = strategy.NoGeneration
+		r.UserData = nil
+		r.Uptime = 0
 		return r
 	}
 }

@@ -15,7 +15,9 @@ import (
 var ownerFunction = expression.Function{
 	Name: "owner", Usage: `owner("topic", number)`,
 	Call: func(env any, a ...any) (any, error) {
-		v, topic, number := env.(*variables), a[0].(string), a[1].(int)
+		v := env.(*variables)
+		topic := a[0].(string)
+		number := a[1].(int)
 		id, words, err := v.owner(topic, number)
 		if len(v.asked) < maxShown && err == nil {
 			v.asked = append(v.asked, fmt.Sprintf("owner(%q, %d) is %s", clip(topic), number, words))
@@ -38,7 +40,8 @@ func (v *variables) owner(topic string, number int) (id, words string, err error
 	if number < 0 || number >= int(v.table.Group.Topics[n].Partitions) {
 		return "", "nobody, because the partition does not exist", nil
 	}
-	if id = v.idOf(int(v.owners[v.table.Base(n)+number])); id == "" {
+	id = v.idOf(int(v.owners[v.table.Base(n)+number]))
+	if id == "" {
 		return "", "nobody", nil
 	}
 	return id, fmt.Sprintf("%q", clip(id)), nil

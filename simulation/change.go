@@ -97,7 +97,10 @@ func (e Change) changes(s *state) ([]change, error) {
 			return nil, err
 		}
 		old := s.find(m.ID, s.known[m.ID].instance)
-		m.InstanceID, m.Owned, m.Generation, m.UserData = old.InstanceID, old.Owned, old.Generation, old.UserData
+		m.InstanceID = old.InstanceID
+		m.Owned = old.Owned
+		m.Generation = old.Generation
+		m.UserData = old.UserData
 		c.replace[i] = m
 	}
 	for _, id := range slices.Sorted(maps.Keys(e.Uptimes)) {
@@ -120,10 +123,16 @@ func (e Change) changes(s *state) ([]change, error) {
 
 // replaceTopics replaces all topics.
 func (t *state) replaceTopics(list []strategy.Topic) error {
-	before, names, partitions := t.topics, t.topicNames, t.partitions
-	t.topics, t.topicNames, t.partitions = nil, nil, 0
+	before := t.topics
+	names := t.topicNames
+	partitions := t.partitions
+	t.topics = nil
+	t.topicNames = nil
+	t.partitions = 0
 	if err := t.create(list); err != nil {
-		t.topics, t.topicNames, t.partitions = before, names, partitions
+		t.topics = before
+		t.topicNames = names
+		t.partitions = partitions
 		return err
 	}
 	return nil

@@ -13,7 +13,9 @@ import (
 func changed() *Scenario {
 	static := strategy.Member{ID: "s", InstanceID: "s", Topics: []string{"t"}, Generation: strategy.NoGeneration}
 	set := static
-	set.InstanceID, set.Rack, set.Topics = "", "r", []string{"u", "t"} // Set ignores the instance id
+	set.InstanceID = "" // Set ignores the instance id
+	set.Rack = "r"
+	set.Topics = []string{"u", "t"}
 	return &Scenario{
 		Group: strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 4}, {Name: "v", Partitions: 1}}, Members: append(NewMembers(nil, 2), static)},
 		Events: []Event{Change{

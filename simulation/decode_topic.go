@@ -31,17 +31,20 @@ func (d *decoder) topic(name string, n *node) (strategy.Topic, error) {
 		return t, d.at(n, "topic %q needs the field partitions", name)
 	}
 	if racks != nil {
-		if t.Racks, err = facts(d, racks, "racks", &t, (*decoder).racks); err != nil {
+		t.Racks, err = facts(d, racks, "racks", &t, (*decoder).racks)
+		if err != nil {
 			return t, err
 		}
 	}
 	if weights != nil {
-		if t.Weights, err = facts(d, weights, "weights", &t, (*decoder).weight); err != nil {
+		t.Weights, err = facts(d, weights, "weights", &t, (*decoder).weight)
+		if err != nil {
 			return t, err
 		}
 	}
 	if leaders != nil {
-		if t.LeaderRacks, err = facts(d, leaders, "leader_racks", &t, (*decoder).leaderRack); err != nil {
+		t.LeaderRacks, err = facts(d, leaders, "leader_racks", &t, (*decoder).leaderRack)
+		if err != nil {
 			return t, err
 		}
 	}
@@ -62,7 +65,8 @@ func facts[T any](d *decoder, n *node, what string, t *strategy.Topic, decode fu
 	case len(n.items) > int(t.Partitions):
 		return nil, d.at(n, "%s has %d items for %d partitions", what, len(n.items), t.Partitions)
 	}
-	if d.facts += int(t.Partitions); d.facts > maxFacts {
+	d.facts += int(t.Partitions)
+	if d.facts > maxFacts {
 		return nil, d.at(n, "racks, weights and signals of more than %d partitions in all", maxFacts)
 	}
 	out := make([]T, t.Partitions)
@@ -193,7 +197,8 @@ func (d *decoder) numbers(n *node, what string, decode func(*decoder, *node) (fl
 			if err != nil {
 				return Numbers{}, err
 			}
-			if some[int32(partition)], err = decode(d, p.value); err != nil {
+			some[int32(partition)], err = decode(d, p.value)
+			if err != nil {
 				return Numbers{}, err
 			}
 		}
@@ -221,7 +226,8 @@ func (d *decoder) relocate(n *node) (Event, error) {
 			if err != nil {
 				return nil, err
 			}
-			if racks[int32(partition)], err = d.racks(p.value); err != nil {
+			racks[int32(partition)], err = d.racks(p.value)
+			if err != nil {
 				return nil, err
 			}
 		}

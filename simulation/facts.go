@@ -65,7 +65,8 @@ func extend(t *strategy.Topic, n int32) {
 	t.LeaderRacks = repeat(t.LeaderRacks, int(n), func(a, b string) bool { return a == b })
 	t.Signals = maps.Clone(t.Signals)
 	for name, list := range t.Signals {
-		if t.Signals[name] = repeat(list, int(n), equal); len(list) == 0 { // no values to repeat
+		t.Signals[name] = repeat(list, int(n), equal)
+		if len(list) == 0 { // no values to repeat
 			delete(t.Signals, name)
 		}
 	}

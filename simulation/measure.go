@@ -84,7 +84,8 @@ func (t *state) enter(topic *strategy.Topic, m Measured) (err error) {
 		if len(before) == 0 && m.Weights.All == nil {
 			before = slices.Repeat([]float64{1}, int(topic.Partitions)) // the default weight
 		}
-		if topic.Weights, err = t.numbers(topic, "weights", m.Weights, before); err != nil {
+		topic.Weights, err = t.numbers(topic, "weights", m.Weights, before)
+		if err != nil {
 			return err
 		}
 	}
@@ -102,7 +103,8 @@ func (t *state) enter(topic *strategy.Topic, m Measured) (err error) {
 		if err != nil {
 			return err
 		}
-		if signals[name] = list; len(list) == 0 {
+		signals[name] = list
+		if len(list) == 0 {
 			delete(signals, name)
 		}
 	}

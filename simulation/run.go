@@ -135,7 +135,8 @@ func (r *runner) step(ctx context.Context, c *change, gone []strategy.Member) er
 	}
 	table := r.table // valid for step.Group only if the step had a rebalance
 	if step.Rounds == 0 {
-		if table, err = strategy.Tabulate(step.Group); err != nil {
+		table, err = strategy.Tabulate(step.Group)
+		if err != nil {
 			return fail(err)
 		}
 	}
@@ -198,8 +199,11 @@ func (r *runner) round(
 			withheld++
 		}
 	}
-	if step.Rounds++; step.Rounds == 1 {
-		step.Group, step.WithheldFirst, r.table = g, withheld, table
+	step.Rounds++
+	if step.Rounds == 1 {
+		step.Group = g
+		step.WithheldFirst = withheld
+		r.table = table
 	}
 	step.Assignment = *a
 	return withheld

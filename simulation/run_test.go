@@ -120,7 +120,8 @@ func TestContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	steps := 0
 	_, err := Run(ctx, small(), "spec", broken{assign: func(g *strategy.Group) (strategy.Assignment, error) {
-		if steps++; steps == 2 {
+		steps++
+		if steps == 2 {
 			cancel()
 		}
 		return deal(g, true)
@@ -216,7 +217,8 @@ func TestRunLeavesTheScenarioAlone(t *testing.T) {
 	for i := range results {
 		wait.Go(func() {
 			var err error
-			if results[i], err = Run(context.Background(), s, "spec", strategy.Cooperative(keep{})); err != nil {
+			results[i], err = Run(context.Background(), s, "spec", strategy.Cooperative(keep{}))
+			if err != nil {
 				t.Error(err)
 			}
 		})

@@ -100,7 +100,8 @@ func (s *Scenario) dryRun() (steps int, size int64, err error) {
 		if err != nil {
 			return 0, 0, err
 		}
-		if steps += len(changes); steps > MaxSteps {
+		steps += len(changes)
+		if steps > MaxSteps {
 			return 0, 0, &EventError{Event: i + 1, Text: e.String(), Problem: fmt.Sprintf("more than %d steps in all", MaxSteps)}
 		}
 		for k := range changes {

@@ -137,7 +137,8 @@ func (t *state) settle(a *strategy.Assignment, hints map[string]protocol.UserDat
 // maxEffort. The limit is needed because a short scenario can request thousands
 // of steps with 100,000 members each.
 func (t *state) spend(n int) error {
-	if t.effort += int64(n) + 1; t.effort > maxEffort {
+	t.effort += int64(n) + 1
+	if t.effort > maxEffort {
 		return tooManyMembers()
 	}
 	return nil
@@ -160,7 +161,8 @@ func tooManyMembers() error {
 // countStep adds one step's partitions to the scenario's size, and fails if the
 // size exceeds MaxSize.
 func (t *state) countStep() error {
-	if t.size += t.partitions; t.size > MaxSize {
+	t.size += t.partitions
+	if t.size > MaxSize {
 		return fail("",
 			"scenario too large: steps times partitions exceed %d at this point; use fewer steps or partitions",
 			MaxSize)

@@ -46,7 +46,9 @@ func (e Join) generate(existing []strategy.Member) []strategy.Member {
 	}
 	for i := range members {
 		m := &members[i]
-		m.Rack, m.Topics, m.Labels = e.Like.Rack, e.Like.Topics, e.Like.Labels
+		m.Rack = e.Like.Rack
+		m.Topics = e.Like.Topics
+		m.Labels = e.Like.Labels
 		m.Capacity, m.Draining = e.Like.Capacity, e.Like.Draining
 		m.Uptime, m.Signals = e.Like.Uptime, e.Like.Signals
 	}

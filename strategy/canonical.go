@@ -47,7 +47,8 @@ func (g *Group) Check() error {
 			}
 			seen[t.Name] = i
 		}
-		if total += int64(t.Partitions); total > MaxPartitions {
+		total += int64(t.Partitions)
+		if total > MaxPartitions {
 			return &GroupError{Subject: fmt.Sprintf("topic %q", t.Name), Problem: fmt.Sprintf("the group has more "+
 				"than %d partitions in total", MaxPartitions)}
 		}

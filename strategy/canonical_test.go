@@ -21,7 +21,9 @@ func TestCanonicalIsOneForAllOrders(t *testing.T) {
 		if len(shuffled.Members) > 0 { // duplicate a member, with another rack and other signals
 			shuffled.Members[0].Rack, shuffled.Members[0].Signals = "here", map[string]float64{"cpu": 2, "heap": 3}
 			twice := shuffled.Members[0]
-			twice.Rack, twice.Uptime, twice.Signals = "elsewhere", time.Minute, map[string]float64{"cpu": 1}
+			twice.Rack = "elsewhere"
+			twice.Uptime = time.Minute
+			twice.Signals = map[string]float64{"cpu": 1}
 			shuffled.Members = append(shuffled.Members, twice)
 			c = shuffled.Canonical()
 			shuffled.Members = rapid.Permutation(shuffled.Members).Draw(t, "members")
@@ -86,7 +88,9 @@ func TestCanonicalMerges(t *testing.T) {
 		{"user data", Member{UserData: []byte("d")}, Member{}, Member{UserData: []byte("d")}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			c.one.ID, c.other.ID, c.want.ID = "m", "m", "m"
+			c.one.ID = "m"
+			c.other.ID = "m"
+			c.want.ID = "m"
 			for _, members := range [][]Member{{c.one, c.other}, {c.other, {ID: "n", InstanceID: "z"}, c.one}} {
 				got := (&Group{Members: members}).Canonical().Members
 				merged := got[len(got)-1]
@@ -146,7 +150,8 @@ func TestClone(t *testing.T) {
 	if g.Members[0].Signals["cpu"] != 1 || len(g.Topics[0].Signals) != 1 {
 		t.Error("signals are shared")
 	}
-	if _ = append(m.Owned[0].Partitions, 9); m.Owned[1].Partitions[0] != 1 {
+	_ = append(m.Owned[0].Partitions, 9)
+	if m.Owned[1].Partitions[0] != 1 {
 		t.Error("appending to one list writes into the next")
 	}
 }

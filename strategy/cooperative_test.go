@@ -189,12 +189,14 @@ func TestCooperativeWithholdsStaleClaims(t *testing.T) {
 	}
 	g.Members[1].Generation = 5 // now both members keep their partitions
 	plan = map[string][]TopicPartitions{"a": {list("t", 1)}, "b": g.Members[1].Owned}
-	if got, err = Cooperative(answers{Assignment{Members: plan}}).Assign(t.Context(), g); err != nil || got.Count("a") != 1 || got.Count("b") != 1 || got.Unassigned != nil {
+	got, err = Cooperative(answers{Assignment{Members: plan}}).Assign(t.Context(), g)
+	if err != nil || got.Count("a") != 1 || got.Count("b") != 1 || got.Unassigned != nil {
 		t.Errorf("%+v, %v", got, err)
 	}
 	g.Members[0], g.Members[1] = claim("a", 5, reads, 0), claim("b", 5, reads, 1)
 	plan = map[string][]TopicPartitions{"a": {list("t", 0, 1)}, "b": g.Members[1].Owned}
-	if got, err = Cooperative(answers{Assignment{Members: plan}}).Assign(t.Context(), g); err != nil || got.Count("a") != 1 || len(got.Unassigned) != 1 {
+	got, err = Cooperative(answers{Assignment{Members: plan}}).Assign(t.Context(), g)
+	if err != nil || got.Count("a") != 1 || len(got.Unassigned) != 1 {
 		t.Errorf("%+v, %v", got, err)
 	}
 }

@@ -125,7 +125,8 @@ func (d *derivation) decideTie(e *Explanation) Objective {
 				equal = append(equal, c)
 			}
 		}
-		if rivals = equal; len(rivals) == 0 {
+		rivals = equal
+		if len(rivals) == 0 {
 			return o
 		}
 	}

@@ -89,7 +89,11 @@ type derivation struct {
 // previous and new owners.
 func (d *derivation) setFate(e *Explanation) {
 	t := d.table
-	e.Before, e.Owner, e.For, e.With, e.Reason = "", "", "", nil, ""
+	e.Before = ""
+	e.Owner = ""
+	e.For = ""
+	e.With = nil
+	e.Reason = ""
 	before, now := t.Owner(d.number), t.Owners(d.answer)[d.number]
 	if before >= 0 {
 		e.Before = t.Group.Members[before].ID
@@ -159,7 +163,10 @@ func (d *derivation) setCandidates(e *Explanation) {
 	e.Members = make([]Candidate, len(members))
 	for m := range members {
 		c := &e.Members[m]
-		c.Member, c.Rack, c.Draining, c.Capacity = members[m].ID, members[m].Rack, members[m].Draining, float64(members[m].Share())
+		c.Member = members[m].ID
+		c.Rack = members[m].Rack
+		c.Draining = members[m].Draining
+		c.Capacity = float64(members[m].Share())
 		if d.Capacities != nil {
 			c.Capacity = d.Capacities[m]
 		}

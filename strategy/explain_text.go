@@ -24,7 +24,9 @@ func (e *Explanation) sentence(d *derivation) string {
 	if d.holder < 0 {
 		return e.unassignedSentence()
 	}
-	name, holder, before := e.name(), e.Members[d.holder].Member, d.table.Owner(d.number)
+	name := e.name()
+	holder := e.Members[d.holder].Member
+	before := d.table.Owner(d.number)
 	switch {
 	case before == d.holder:
 		return fmt.Sprintf("%s keeps %s%s.", holder, name, e.reasonClause(d))

@@ -211,7 +211,8 @@ func TestLastResort(t *testing.T) {
 		t.Errorf("got %v, want %v", a.Members, want)
 	}
 	g.Members = append(g.Members, claim("f", 1, nil, 4, 11))
-	if a, err = lastResort(g, ProtocolCooperative); err != nil {
+	a, err = lastResort(g, ProtocolCooperative)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if want := []Unassigned{{Topic: "t", Partition: 4, Reason: ReasonWithheld}, {Topic: "t", Partition: 11, Reason: ReasonWithheld}}; !reflect.DeepEqual(a.Unassigned, want) || a.Count("c")+a.Count("b") != 6 {

@@ -147,7 +147,9 @@ func (g *Group) Clone() *Group {
 	for i := range c.Members {
 		m := &c.Members[i]
 		m.Topics = slices.Clone(m.Topics)
-		m.Owned, m.Releasing, m.Expecting = clonePartitions(m.Owned), clonePartitions(m.Releasing), clonePartitions(m.Expecting)
+		m.Owned = clonePartitions(m.Owned)
+		m.Releasing = clonePartitions(m.Releasing)
+		m.Expecting = clonePartitions(m.Expecting)
 		m.Labels, m.Signals = maps.Clone(m.Labels), maps.Clone(m.Signals)
 		m.UserData = slices.Clone(m.UserData)
 	}

@@ -26,7 +26,8 @@ func (t *Table) newListWriter(owner []int32, drafts []draft) (w listWriter) {
 	entries, numbers := int32(0), int32(0)
 	for m := range drafts {
 		d := &drafts[m]
-		if d.topic = NoOwner; d.rebuild {
+		d.topic = NoOwner
+		if d.rebuild {
 			d.entry, entries = entries, entries+d.entry
 			d.number, numbers = numbers, numbers+d.number
 		}

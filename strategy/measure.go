@@ -102,7 +102,8 @@ func (m *measurement) count() {
 			if m.weighted {
 				m.largest = append(m.largest, w)
 			}
-			if inTopic[o]++; inTopic[o] == 1 {
+			inTopic[o]++
+			if inTopic[o] == 1 {
 				holders++
 			}
 			most = max(most, inTopic[o])
@@ -145,7 +146,8 @@ func (m *measurement) misses(topic, partition int, member *Member) {
 func (m *measurement) loads() {
 	g := m.table.Group
 	m.Members = len(g.Members)
-	n, sum, squares := 0, 0.0, 0.0
+	n := 0
+	var sum, squares float64
 	for i := range g.Members {
 		if g.Members[i].Draining {
 			continue
@@ -212,7 +214,8 @@ func (m *measurement) regret(best balance.Optimal) {
 			}
 		}
 		// Ignore differences that are only rounding errors.
-		if m.Regret = max(0, sum-bound); m.Regret <= 1e-12*bound {
+		m.Regret = max(0, sum-bound)
+		if m.Regret <= 1e-12*bound {
 			m.Regret = 0
 		}
 		if bound > 0 {
@@ -276,7 +279,9 @@ func (m *measurement) misplacement() float64 {
 // be split and given to any member. If capacities are equal, the bound is
 // tighter: a partition heavier than an even share takes up a whole member.
 func (m *measurement) bound() float64 {
-	capacity, n, equal := 0.0, 0, true
+	capacity := 0.0
+	n := 0
+	equal := true
 	for i := range m.table.Group.Members {
 		if c := m.table.Group.Members[i].Share(); c > 0 {
 			capacity += float64(c)

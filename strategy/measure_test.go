@@ -199,7 +199,8 @@ func TestMeasureSwap(t *testing.T) {
 	if err != nil || m.Voluntary != 2 || m.VoluntaryMinimum != 0 || m.Excess != 2 || m.Placed != 2 || m.Forced != 0 || m.Regret != 0 {
 		t.Errorf("%+v, %v", m, err)
 	}
-	if m, err = Measure(g, &Assignment{}); err != nil || m.Jain != 1 || m.Mean != 0 || m.Unassigned != 4 {
+	m, err = Measure(g, &Assignment{})
+	if err != nil || m.Jain != 1 || m.Mean != 0 || m.Unassigned != 4 {
 		t.Errorf("nobody has anything: %+v, %v", m, err)
 	}
 }

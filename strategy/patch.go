@@ -43,7 +43,9 @@ func (t *Table) newPatcher(owner []int32, drafts []draft, changed []int32) patch
 
 // next returns a member's new list, by applying its changes to its Owned list.
 func (w *patcher) next(d *draft, owned []TopicPartitions) []TopicPartitions {
-	changes, out, n := w.changes[d.change-d.gains-d.losses:d.change], w.entries, 0
+	changes := w.changes[d.change-d.gains-d.losses : d.change]
+	out := w.entries
+	n := 0
 	for len(changes) > 0 {
 		same := 1
 		for same < len(changes) && changes[same].topic == changes[0].topic {
@@ -55,7 +57,8 @@ func (w *patcher) next(d *draft, owned []TopicPartitions) []TopicPartitions {
 			n += copy(out[n:], owned[:k])
 		}
 		var had []int32
-		if owned = owned[k:]; found {
+		owned = owned[k:]
+		if found {
 			had, owned = owned[0].Partitions, owned[1:]
 		}
 		if list := merge(w.lists.empty(len(had)+same), had, changes[:same]); len(list) > 0 {
@@ -72,7 +75,8 @@ func (w *patcher) next(d *draft, owned []TopicPartitions) []TopicPartitions {
 // merge applies one topic's changes to a sorted list of partitions. It writes
 // to dst, whose capacity must be at least len(had)+len(changes).
 func merge(dst, had []int32, changes []change) []int32 {
-	list, n, k := dst[:cap(dst)], 0, 0
+	list := dst[:cap(dst)]
+	var n, k int
 	for _, c := range changes {
 		for ; k < len(had) && had[k] < c.partition; k, n = k+1, n+1 {
 			list[n] = had[k]

@@ -43,7 +43,9 @@ func (t *Table) promised() *Group {
 	for m := range g.Members {
 		member := &g.Members[m]
 		// These claims never conflict, so generations do not matter.
-		member.Owned, member.Releasing, member.Expecting = promised[member.ID], nil, nil
+		member.Owned = promised[member.ID]
+		member.Releasing = nil
+		member.Expecting = nil
 	}
 	return &g
 }

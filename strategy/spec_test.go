@@ -38,7 +38,8 @@ func TestParse(t *testing.T) {
 		s.Value("mode", "") != "slow" || s.Value("label", "") != "a&b=c+d" {
 		t.Errorf("%+v", s)
 	}
-	if a, err = Parse("test-spec:x"); err != nil {
+	a, err = Parse("test-spec:x")
+	if err != nil {
 		t.Fatal(err)
 	}
 	if s := a.(configured).spec; s.Int("number", 1) != 1 || s.Bool("flag") || s.Value("mode", "fast") != "fast" || s.Value("label", "none") != "none" {
@@ -64,10 +65,12 @@ func TestParseEmptyPairs(t *testing.T) {
 	if s := a.(configured).spec; s.Text != text || s.Int("number", 1) != 8 || !s.Bool("flag") {
 		t.Errorf("%+v", s)
 	}
-	if a, err = Parse("test-spec:x?number=2147483647&label=no+number"); err != nil || a.(configured).spec.Int("label", 5) != 5 {
+	a, err = Parse("test-spec:x?number=2147483647&label=no+number")
+	if err != nil || a.(configured).spec.Int("label", 5) != 5 {
 		t.Errorf("%+v, %v", a, err)
 	}
-	if _, err = Parse("test-spec:x?number=2147483648"); !errors.Is(err, ErrSpec) {
+	_, err = Parse("test-spec:x?number=2147483648")
+	if !errors.Is(err, ErrSpec) {
 		t.Error(err)
 	}
 }

@@ -90,7 +90,8 @@ func (t *Table) subscribe() (sorted bool) {
 			continue
 		}
 		var ok bool
-		if numbers[i], ok = search.all(list); !ok {
+		numbers[i], ok = search.all(list)
+		if !ok {
 			if !isSubscription(list) {
 				return false
 			}
@@ -211,7 +212,8 @@ func (r *topicCursor) lists(topic int32) bool {
 		at += skip
 	}
 	found := at < len(topics) && topics[at] == topic
-	if r.at = at; found {
+	r.at = at
+	if found {
 		r.at++
 	}
 	return found

@@ -197,7 +197,8 @@ func (t *Table) claim(member int32, disputes *disputes) {
 		claim := &owned[k]
 		n := cursor.next(topic, step)
 		if !t.names.is(n, claim.Topic) {
-			if n = t.names.find(claim.Topic); n < 0 {
+			n = t.names.find(claim.Topic)
+			if n < 0 {
 				tidy = false
 				continue
 			}

@@ -101,7 +101,9 @@ func drawGroup(t *rapid.T) *Group {
 
 // naiveOwner finds a partition's owner by brute force.
 func naiveOwner(g *Group, topic string, p int32) int {
-	best, generation, subscribed := NoOwner, int32(-2), false
+	best := NoOwner
+	generation := int32(-2)
+	subscribed := false
 	for m := range g.Members {
 		member := &g.Members[m]
 		claims := slices.ContainsFunc(member.Owned, func(tp TopicPartitions) bool {
@@ -113,7 +115,9 @@ func naiveOwner(g *Group, topic string, p int32) int {
 		reads := slices.Contains(member.Topics, topic)
 		switch {
 		case member.Generation > generation, member.Generation == generation && reads && !subscribed:
-			best, generation, subscribed = m, member.Generation, reads
+			best = m
+			generation = member.Generation
+			subscribed = reads
 		case member.Generation == generation && reads == subscribed:
 			best = Disputed
 		}
@@ -242,7 +246,8 @@ func TestTabulateAgain(t *testing.T) {
 		t.Errorf("shares are %v, and all are 1", table.Shares())
 	}
 	other.Members = []Member{{ID: "a", Capacity: 1}, {ID: "b", Capacity: 2}}
-	if table, err = Tabulate(&other); err != nil || !slices.Equal(table.Shares(), []int32{1, 2}) {
+	table, err = Tabulate(&other)
+	if err != nil || !slices.Equal(table.Shares(), []int32{1, 2}) {
 		t.Errorf("shares are %v, %v", table.Shares(), err)
 	}
 	for i, name := range []string{"t", "u"} {

@@ -129,7 +129,8 @@ func upTo(n int) []int32 {
 // names. If the list contains most of the group's topics, this is three times
 // as fast as separate lookups.
 func (s *nameSearch) all(names []string) (numbers []int32, ok bool) {
-	if numbers, ok = s.run(names); ok {
+	numbers, ok = s.run(names)
+	if ok {
 		return numbers, true
 	}
 	n := s.names

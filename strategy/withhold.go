@@ -84,7 +84,10 @@ func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicP
 	if !t.tidy[member] {
 		mine = nil
 	}
-	taken, at, step := 0, int32(NoOwner), int32(1) // the entries in list[:taken] have already been filtered
+	// The entries in list[:taken] have already been filtered.
+	taken := 0
+	at := int32(NoOwner)
+	step := int32(1)
 	for k := range list {
 		tp := &list[k]
 		if n := keptAt(mine, tp); n >= 0 {
@@ -96,7 +99,8 @@ func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicP
 		}
 		n := at + step
 		if !t.names.is(n, tp.Topic) {
-			if n = t.names.find(tp.Topic); n < 0 {
+			n = t.names.find(tp.Topic)
+			if n < 0 {
 				continue
 			}
 		}
@@ -160,7 +164,8 @@ func (w *withholder) partitions(member, topic int32, list []int32) []int32 {
 	for _, p := range list {
 		wait, with := false, int32(NoOwner)
 		if uint32(p) < uint32(count) {
-			if wait = w.ownedByOther(member, base+p); !wait && w.provider != nil {
+			wait = w.ownedByOther(member, base+p)
+			if !wait && w.provider != nil {
 				wait, with = w.waitsForUnit(member, base+p)
 			}
 		}

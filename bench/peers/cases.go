@@ -54,7 +54,9 @@ func gridCases() []Case {
 func (c Case) smaller(other Case) bool {
 	a, b := c.Shape, other.Shape
 	fits := a.Topics <= b.Topics && a.Topics*a.Partitions <= b.Topics*b.Partitions && a.Members <= b.Members
-	a.Topics, a.Partitions, a.Members = b.Topics, b.Partitions, b.Members
+	a.Topics = b.Topics
+	a.Partitions = b.Partitions
+	a.Members = b.Members
 	return fits && c != other && a == b && c.Phase == other.Phase
 }
 

@@ -5,8 +5,12 @@ import "testing"
 // results returns a table with our assignor's result and one other library's
 // result.
 func results(c Case, our Result, peer Result) table {
-	our.Library, our.Assignor, our.Calls = ours, "sticky", 1
-	peer.Library, peer.Assignor, peer.Calls = "franz-go", "sticky", 1
+	our.Library = ours
+	our.Assignor = "sticky"
+	our.Calls = 1
+	peer.Library = "franz-go"
+	peer.Assignor = "sticky"
+	peer.Calls = 1
 	return table{Case: c, Results: []Result{our, peer}}
 }
 

@@ -237,7 +237,12 @@ func (e *examination) score(t *strategy.Table, a *strategy.Assignment) error {
 	}
 	r, q := &e.result, Quality{m.Regret, m.Voluntary}
 	if !e.known {
-		r.Best, r.Worst, r.Min, r.Max, r.Minimum, e.known = q, q, m.Min, m.Max, m.VoluntaryMinimum, true
+		r.Best = q
+		r.Worst = q
+		r.Min = m.Min
+		r.Max = m.Max
+		r.Minimum = m.VoluntaryMinimum
+		e.known = true
 	}
 	if q.compare(r.Best) < 0 {
 		r.Best = q

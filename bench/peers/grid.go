@@ -58,7 +58,9 @@ func (t *table) repeatIfClose(peers []Peer, ask func(*Peer) (Result, error)) err
 // subscription, so that JIT compilation is not timed. A restarted JVM is not
 // warmed up again.
 func warmUp(ctx context.Context, cases []Case, peers []Peer, l limits) error {
-	l.Warm, l.Calls, l.Least = time.Second, 1, 0
+	l.Warm = time.Second
+	l.Calls = 1
+	l.Least = 0
 	seen := map[bench.Subscriptions]bool{}
 	for _, c := range cases {
 		if seen[c.Shape.Subscriptions] || c.Phase != "join" {
@@ -156,7 +158,8 @@ func (r *report) standing(library, assignor string) standing {
 			s.Slower++
 		}
 	}
-	if s.Timed = len(times); s.Timed > 0 {
+	s.Timed = len(times)
+	if s.Timed > 0 {
 		slices.Sort(times)
 		s.Median = times[len(times)/2]
 	}

@@ -21,7 +21,8 @@ func TestGridCasesAscend(t *testing.T) {
 	for i, c := range list {
 		for k, other := range list {
 			if c.smaller(other) {
-				if pairs++; k < i {
+				pairs++
+				if k < i {
 					t.Errorf("%s stands behind %s", c, other)
 				}
 			}
@@ -196,9 +197,13 @@ func TestRepeatIfClose(t *testing.T) {
 			asked += p.Library[:1]
 			return Result{Status: Valid, Fastest: 950 * us}, nil
 		})
-		want, our, peer := "", 1000*us, first
+		want := ""
+		our := 1000 * us
+		peer := first
 		if near {
-			want, our, peer = "afafaf", 950*us, min(first, 950*us)
+			want = "afafaf"
+			our = 950 * us
+			peer = min(first, 950*us)
 		}
 		if err != nil || asked != want || table.Results[0].Fastest != our || table.Results[1].Fastest != peer {
 			t.Errorf("a peer at %v: asked %q, %v, results %+v", first, asked, err, table.Results)

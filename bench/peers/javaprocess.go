@@ -50,7 +50,9 @@ func startJava(ctx context.Context, classpath string, megabytes int) (*javaProce
 	if err != nil {
 		return nil, err
 	}
-	p.stdin, p.out, p.in = stdin, bufio.NewWriterSize(stdin, 1<<16), bufio.NewReaderSize(stdout, 1<<16)
+	p.stdin = stdin
+	p.out = bufio.NewWriterSize(stdin, 1<<16)
+	p.in = bufio.NewReaderSize(stdout, 1<<16)
 	return p, p.cmd.Start()
 }
 

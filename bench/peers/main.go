@@ -119,10 +119,12 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	}
 	o.adjustLimits(f)
 	var err error
-	if o.shapes, err = regexp.Compile(*shapes); err != nil {
+	o.shapes, err = regexp.Compile(*shapes)
+	if err != nil {
 		return o, fmt.Errorf("-shapes: %w", err)
 	}
-	if o.peers, err = regexp.Compile(*peers); err != nil {
+	o.peers, err = regexp.Compile(*peers)
+	if err != nil {
 		return o, fmt.Errorf("-peers: %w", err)
 	}
 	return o, nil
@@ -256,7 +258,8 @@ func runPeer(ctx context.Context, p *Peer, c Case, l limits) (Result, error) {
 		result = examine(ctx, p, g, l, nil)
 	} else {
 		var err error
-		if result, err = isolate(ctx, p, c, l); err != nil {
+		result, err = isolate(ctx, p, c, l)
+		if err != nil {
 			return result, err
 		}
 	}

@@ -73,8 +73,12 @@ func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
 // drawScenario returns a seed's scenario, without a setup.
 func drawScenario(seed uint64) scenario {
 	r := rand.New(rand.NewPCG(seed, 3))
-	skew, producer, handler := pick(r, skews), pick(r, producers), pick(r, handlers)
-	moveCost, disturbance, m := pick(r, moveCosts), pick(r, disturbances), pick(r, modes)
+	skew := pick(r, skews)
+	producer := pick(r, producers)
+	handler := pick(r, handlers)
+	moveCost := pick(r, moveCosts)
+	disturbance := pick(r, disturbances)
+	m := pick(r, modes)
 	utilisation := pick(r, []float64{0.4, 0.5, 0.6, 0.7, 0.8})
 	for skew.name == "zipf" && strings.HasPrefix(producer.name, "keyless") { // skew needs keys
 		producer = pick(r, producers)

@@ -79,7 +79,9 @@ func (g *group) dueAt(partition int32, offset int64) time.Time {
 func (g *group) schedule(m *member, partition int32, offsets []int64) time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	now, cost, produced := g.now(), g.load.batchCost, 0.0
+	now := g.now()
+	cost := g.load.batchCost
+	produced := 0.0
 	for _, offset := range offsets {
 		r := g.logs[partition].records[offset]
 		cost, produced = cost+r.cost, max(produced, r.produced)

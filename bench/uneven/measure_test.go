@@ -62,10 +62,13 @@ func (g *group) sample(t float64) {
 }
 
 func (g *group) traceMember(t float64, m *member, value any) {
-	work, lag, owned := 0.0, 0, 0
+	work := 0.0
+	var lag, owned int
 	for _, l := range g.logs {
 		if l.owner == m {
-			work, lag, owned = work+g.load.work(t, l.number), lag+l.lag, owned+1
+			work = work + g.load.work(t, l.number)
+			lag = lag + l.lag
+			owned = owned + 1
 		}
 	}
 	role := "member"
@@ -109,7 +112,9 @@ func (g *group) finish() {
 			}
 		}
 	}
-	g.result.p99, g.result.p99Late, g.result.p99Last = quantile(all, 0.99), quantile(late, 0.99), quantile(last, 0.99)
+	g.result.p99 = quantile(all, 0.99)
+	g.result.p99Late = quantile(late, 0.99)
+	g.result.p99Last = quantile(last, 0.99)
 	g.result.timeline = g.timeline.String()
 }
 

@@ -124,7 +124,9 @@ func selectByName[T fmt.Stringer](t *testing.T, all []T, pattern string) (list [
 // time, it measures only two rows at once, so that the first results are
 // printed early.
 func measureRows(t *testing.T, list []scenario, measure func(*testing.T, scenario) row, show func(row)) []row {
-	rows, done, started := make([]row, len(list)), make([]chan struct{}, len(list)), 0
+	rows := make([]row, len(list))
+	done := make([]chan struct{}, len(list))
+	started := 0
 	for i := range list {
 		for ; started < len(list) && (list[i].cluster != nil || started <= i+1); started++ {
 			j := started

@@ -77,10 +77,14 @@ var skewedProfiles = []profile{
 	{"slow", func(w *workload, _ draw) { w.slowness = slowBetween(3, 20, 60) }},
 	{"shift", func(w *workload, d draw) { w.rate = d.shifted }},
 	{"scaleout", func(w *workload, d draw) {
-		w.rate, w.extra, w.changes = d.skewed, -2, []change{{at: 30, join: 2}}
+		w.rate = d.skewed
+		w.extra = -2
+		w.changes = []change{{at: 30, join: 2}}
 	}},
 	{"leader", func(w *workload, d draw) {
-		w.rate, w.extra, w.changes = d.skewed, 1, []change{{at: 45, leaderLeaves: true}}
+		w.rate = d.skewed
+		w.extra = 1
+		w.changes = []change{{at: 45, leaderLeaves: true}}
 	}},
 	{"noise", func(w *workload, d draw) { w.rate = d.noisy }},
 	{"slowstays", func(w *workload, _ draw) { w.slowness = slowBetween(3, 20, math.Inf(1)) }},
@@ -94,7 +98,11 @@ var skewedProfiles = []profile{
 		slow := slowBetween(2, 20, 50)
 		w.downstream = func(t float64) float64 { return slow(t, slowMember) }
 	}},
-	{"nolimit", func(w *workload, d draw) { w.rate, w.cost, w.unlimited = d.skewed, constant(0.015), true }},
+	{"nolimit", func(w *workload, d draw) {
+		w.rate = d.skewed
+		w.cost = constant(0.015)
+		w.unlimited = true
+	}},
 
 	// These profiles cover cases that the ones above do not.
 	{"bursts", func(w *workload, _ draw) { // five seconds' worth of records arrive within one second

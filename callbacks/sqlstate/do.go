@@ -63,7 +63,8 @@ func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.
 		return fmt.Errorf("sqlstate: beginning a transaction: %w", err)
 	}
 	defer func() { _ = tx.Rollback() }() // needed only if f panics
-	if w.state, err = f(tx, w.claim); err != nil {
+	w.state, err = f(tx, w.claim)
+	if err != nil {
 		return undo(tx, err)
 	}
 	run := running(tx, text)
@@ -80,7 +81,9 @@ func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	w.claim.Next, w.claim.State, w.claim.progress = w.Next, w.state, progress{floor: w.Next}
+	w.claim.Next = w.Next
+	w.claim.State = w.state
+	w.claim.progress = progress{floor: w.Next}
 	return nil
 }
 

@@ -63,7 +63,8 @@ func (m *Member) held(p strategy.TopicPartition) (group string, c *claim, err er
 		return "", nil, misconfigured("the member was never assigned a partition; pass it to Config.Callbacks: %w",
 			&FencedError{Partition: p})
 	}
-	if c = m.claims[p]; c == nil {
+	c = m.claims[p]
+	if c == nil {
 		return "", nil, &FencedError{Partition: p}
 	}
 	return m.group, c, nil

@@ -65,7 +65,8 @@ func (m *Member) prepare(done []Records, withState bool) ([]write, error) {
 		if withState {
 			_, w.inMemory = done[0].(Span)
 		}
-		if w.group, w.claim, err = m.held(span.Partition); err != nil {
+		w.group, w.claim, err = m.held(span.Partition)
+		if err != nil {
 			return nil, err
 		}
 		m.expect(w)
@@ -108,5 +109,7 @@ func (m *Member) written(w *write, tx *sql.Tx) {
 	} else {
 		c.floor = w.expected
 	}
-	c.tried, c.tx, c.recovered = w, tx, Span{}
+	c.tried = w
+	c.tx = tx
+	c.recovered = Span{}
 }

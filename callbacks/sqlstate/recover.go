@@ -99,12 +99,16 @@ func (m *Member) reload(ctx context.Context, w *write) error {
 	again := c.missing > 0 && r.next == c.floor
 	switch {
 	case behind:
-		c.Next, c.State, c.progress = r.next, r.state, progress{floor: r.next, reread: w.expected}
+		c.Next = r.next
+		c.State = r.state
+		c.progress = progress{floor: r.next, reread: w.expected}
 		if r.next < w.expected {
 			c.missing = w.expected
 		}
 	case c.tried != nil && r.next == c.tried.Next:
-		c.Next, c.State, c.progress = r.next, r.state, progress{floor: r.next, recovered: c.tried.Span}
+		c.Next = r.next
+		c.State = r.state
+		c.progress = progress{floor: r.next, recovered: c.tried.Span}
 	}
 	m.mu.Unlock()
 	if !behind {
@@ -141,7 +145,8 @@ func (s *Store) lockRow(ctx context.Context, w *write, origin int64) (r row, rec
 		}
 		n, err := affected(tx.ExecContext(ctx, s.sql.reclaim,
 			w.group, p.Topic, p.Partition, c.Epoch, r.next, c.member, c.generation))
-		if reclaimed = n == 1; reclaimed {
+		reclaimed = n == 1
+		if reclaimed {
 			r.epoch = c.Epoch
 		}
 		return err

@@ -119,7 +119,8 @@ func (m *Member) write(ctx context.Context, tx *sql.Tx, run runner, w *write) er
 			quick = context.WithoutCancel(ctx)
 		}
 		var n int64
-		if n, err = affected(run(quick, args...)); err == nil && n == 0 {
+		n, err = affected(run(quick, args...))
+		if err == nil && n == 0 {
 			return m.store.refused(ctx, tx, w)
 		}
 	}

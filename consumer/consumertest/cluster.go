@@ -101,10 +101,12 @@ func NewCluster(t testing.TB, cfg Config) *Cluster {
 	c.dialer = options.Dialer
 	t.Cleanup(c.close)
 	inside.Fake().ControlKey(int16(ConsumerGroupHeartbeat), c.noteProtocol)
-	if c.client, err = sarama.NewClient(c.Addrs(), inside.Config("consumertest")); err != nil {
+	c.client, err = sarama.NewClient(c.Addrs(), inside.Config("consumertest"))
+	if err != nil {
 		t.Fatalf("connecting to the cluster: %v", err)
 	}
-	if c.admin, err = sarama.NewClusterAdminFromClient(c.client); err != nil {
+	c.admin, err = sarama.NewClusterAdminFromClient(c.client)
+	if err != nil {
 		t.Fatalf("connecting to the cluster: %v", err)
 	}
 	var topics []embedded.Topic

@@ -86,7 +86,8 @@ func run(t *testing.T, cfg consumer.Config) *application {
 		}
 	})
 	var err error
-	if a.Consumer, err = consumer.New(cfg); err != nil {
+	a.Consumer, err = consumer.New(cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
 	result := make(chan error, 1)
@@ -214,7 +215,9 @@ func TestRebalance(t *testing.T) {
 			Topics: map[string]int32{"orders": 4}, Group: "billing", Patience: embeddedtest.Patience,
 		})
 		cfg := billing(t)
-		cfg.Brokers, cfg.HeartbeatInterval, cfg.Logger = c.Addrs(), 50*time.Millisecond, slog.New(slog.DiscardHandler)
+		cfg.Brokers = c.Addrs()
+		cfg.HeartbeatInterval = 50 * time.Millisecond
+		cfg.Logger = slog.New(slog.DiscardHandler)
 		cfg.Sarama = embeddedtest.NewConfig()
 		run(t, cfg)
 		c.Settle(t, 1)
@@ -360,7 +363,9 @@ func testPrepare(t *testing.T) {
 	c := cluster(t, 1)
 	var own syncBuffer
 	cfg := billing(t)
-	cfg.Brokers, cfg.HeartbeatInterval, cfg.Trace = []string{"kafka.example.com:9093"}, 70*time.Millisecond, &own
+	cfg.Brokers = []string{"kafka.example.com:9093"}
+	cfg.HeartbeatInterval = 70 * time.Millisecond
+	cfg.Trace = &own
 	cfg.Sarama = sarama.NewConfig()
 	cfg.Sarama.Net.TLS.Enable, cfg.Sarama.Net.SASL.Enable = true, true
 	cfg.Sarama.ClientID = "billing-7"

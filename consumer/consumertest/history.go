@@ -66,7 +66,8 @@ func (c *checker) playAll(all iter.Seq[[]step]) {
 			c.add(f)
 		}
 		if h.hangs() {
-			if c.hangs++; c.hangs == maxHangs {
+			c.hangs++
+			if c.hangs == maxHangs {
 				break
 			}
 		}
@@ -128,11 +129,13 @@ func (h *history) play(newSubject func(h *Host) Subject, steps []step) {
 	if h.bounded("newSubject", func() error { *made = newSubject(h.host); return nil }) != nil {
 		return
 	}
-	if h.subject = *made; h.subject.Callbacks == nil {
+	h.subject = *made
+	if h.subject.Callbacks == nil {
 		h.fault(ruleErrors, "the subject has no callbacks")
 		return
 	}
-	if h.preparer = callbacks.PreparerOf(h.subject.Callbacks); h.preparer != nil {
+	h.preparer = callbacks.PreparerOf(h.subject.Callbacks)
+	if h.preparer != nil {
 		h.checker.prepares = true
 	} else if h.checker.prepares {
 		h.fault(ruleErrors, "the subject has no OnPrepare, but an earlier one had")
@@ -278,7 +281,8 @@ func (h *history) call(s *step) error {
 		return err
 	default:
 		h.host.drop(s.parts)
-		if event.Current = strategy.ByTopic(h.host.current()); s.reason == callbacks.LossExpired {
+		event.Current = strategy.ByTopic(h.host.current())
+		if s.reason == callbacks.LossExpired {
 			event.Member = "" // the coordinator has invalidated the id
 		}
 		l := &callbacks.Loss{Event: event, Removed: strategy.ByTopic(s.parts), Reason: s.reason}

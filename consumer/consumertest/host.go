@@ -170,7 +170,9 @@ func (h *Host) deliver(parts []strategy.TopicPartition, starts map[strategy.Topi
 		case callbacks.FromCommitted:
 		}
 		s.floor = min(s.floor, s.start)
-		s.next, s.ceiling, s.delivers = s.start, s.start, true
+		s.next = s.start
+		s.ceiling = s.start
+		s.delivers = true
 	}
 }
 

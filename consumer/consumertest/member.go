@@ -39,14 +39,16 @@ func (c *Cluster) Join(t testing.TB) *Member {
 	cfg := consumer.Config{Group: c.theGroup(t), Topics: c.topics(t), CloseTimeout: c.cfg.Patience}
 	c.mu.Lock()
 	c.cfg.GroupProtocol = cmp.Or(c.cfg.GroupProtocol, consumer.GroupProtocolClassic)
-	if cfg.GroupProtocol = c.cfg.GroupProtocol; cfg.GroupProtocol == consumer.GroupProtocolConsumer {
+	cfg.GroupProtocol = c.cfg.GroupProtocol
+	if cfg.GroupProtocol == consumer.GroupProtocolConsumer {
 		cfg.ServerAssignor = c.cfg.ServerAssignor
 	} else {
 		cfg.Assignors = c.cfg.Assignors
 	}
 	c.mu.Unlock()
 	var err error
-	if m.consumer, err = consumer.New(c.tuned(cfg, m.diary)); err != nil {
+	m.consumer, err = consumer.New(c.tuned(cfg, m.diary))
+	if err != nil {
 		t.Fatalf("adding a member: %v", err)
 	}
 	c.mu.Lock()

@@ -151,7 +151,8 @@ func TestPrepareSequences(t *testing.T) {
 				},
 			}, Close: func() error {
 				for p, got := range calls {
-					if all.WriteString(got + "\n"); !legal.MatchString(got) {
+					all.WriteString(got + "\n")
+					if !legal.MatchString(got) {
 						return fmt.Errorf("%v: %s", p, got)
 					}
 				}

@@ -85,7 +85,9 @@ func (c *Cluster) evict(t testing.TB, group string, members []kfake.GroupMember)
 
 func heartbeat(group, member string, epoch int32) *kmsg.ConsumerGroupHeartbeatRequest {
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	r.Group, r.MemberID, r.MemberEpoch = group, member, epoch
+	r.Group = group
+	r.MemberID = member
+	r.MemberEpoch = epoch
 	return r
 }
 

@@ -43,7 +43,9 @@ func TestWithoutPrepare(t *testing.T) {
 		Topics: map[string]int32{"orders": 4}, Group: "billing", Patience: embeddedtest.Patience,
 	})
 	cfg := billing(t)
-	cfg.Brokers, cfg.HeartbeatInterval, cfg.Logger = c.Addrs(), 50*time.Millisecond, slog.New(slog.DiscardHandler)
+	cfg.Brokers = c.Addrs()
+	cfg.HeartbeatInterval = 50 * time.Millisecond
+	cfg.Logger = slog.New(slog.DiscardHandler)
 	cfg.HandOver.Off = true
 	run(t, cfg)
 	c.Settle(t, 1)

@@ -29,7 +29,8 @@ type shelf struct {
 func (s *shelf) use(f func()) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.calls++; s.faulty > 0 && s.calls%s.faulty == 0 {
+	s.calls++
+	if s.faulty > 0 && s.calls%s.faulty == 0 {
 		return io.ErrUnexpectedEOF
 	}
 	f()
@@ -170,7 +171,8 @@ func testLegal(t *testing.T) {
 				if has[p] == is {
 					t.Errorf("generation %d: %v is assigned twice, or goes and was not assigned", e.Generation, p)
 				}
-				if has[p] = is; !is {
+				has[p] = is
+				if !is {
 					delete(has, p)
 				}
 			}

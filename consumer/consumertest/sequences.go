@@ -167,8 +167,12 @@ func oddities(steps []step) iter.Seq[[]step] {
 }
 
 func odd(s step) []step {
-	before, meanwhile, refused := s, s, s
-	before.ends, meanwhile.ends, refused.refuse = endedBefore, endsInCall, true
+	before := s
+	meanwhile := s
+	refused := s
+	before.ends = endedBefore
+	meanwhile.ends = endsInCall
+	refused.refuse = true
 	if s.kind == revoke {
 		return []step{before, meanwhile, refused}
 	}

@@ -68,7 +68,10 @@ func TestPolicy(t *testing.T) {
 // partition.
 func TestGaugesText(t *testing.T) {
 	full := at(1, 7, 10)
-	full.Committed, full.Answered, full.Buffered, full.Err = 5, time.Unix(999, 500e6), 4096, errors.New("it is in trouble")
+	full.Committed = 5
+	full.Answered = time.Unix(999, 500e6)
+	full.Buffered = 4096
+	full.Err = errors.New("it is in trouble")
 	m, _ := shown(consumer.Stats{
 		Topics: []string{"orders", "payments"}, State: "stable", Owned: list("orders", 0, 1),
 		Partitions: []consumer.PartitionStats{at(0, -1, -1), full},

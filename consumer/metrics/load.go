@@ -49,7 +49,9 @@ func (g *loadGauges) collect(out chan<- prometheus.Metric, s *consumer.LoadStats
 		gauge(g.needed, s.MembersNeeded)
 	}
 	for _, p := range s.Partitions {
-		topic, partition, hot := label(p.Partition.Topic), strconv.Itoa(int(p.Partition.Partition)), 0.0
+		topic := label(p.Partition.Topic)
+		partition := strconv.Itoa(int(p.Partition.Partition))
+		hot := 0.0
 		if p.TooHot {
 			hot = 1
 		}

@@ -42,9 +42,13 @@ func (t *Table[K, V]) decode(m *consumer.Message) (s step[K, V], wanted bool, er
 	part := "key"
 	if m.Key == nil {
 		err = ErrNoKey
-	} else if s.key, err = call(t.cfg.Key, m.Key); err == nil && !s.delete {
+	} else {
+		s.key, err = call(t.cfg.Key, m.Key)
+	}
+	if err == nil && !s.delete {
 		part = "value"
-		if s.value, err = call(t.cfg.Value, m.Value); skips(err) {
+		s.value, err = call(t.cfg.Value, m.Value)
+		if skips(err) {
 			s.delete, err = true, nil
 		}
 	}

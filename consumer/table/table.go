@@ -38,7 +38,8 @@ func New[K comparable, V any](cfg Config[K, V]) (*Table[K, V], error) {
 	t := &Table[K, V]{cfg: cfg, ended: make(chan struct{}), values: map[K]entry[V]{}, next: map[int32]int64{}, done: make(chan struct{})}
 	err := t.cfg.validate()
 	reader, wrong := consumer.NewReader(t.cfg.reader(t))
-	if err = errors.Join(err, wrong); err != nil {
+	err = errors.Join(err, wrong)
+	if err != nil {
 		return nil, err
 	}
 	t.reader = reader
@@ -110,7 +111,8 @@ func (t *Table[K, V]) Ready() error {
 	left, unknown := int64(0), 0
 	for i := range list {
 		n, known := list[i].Left()
-		if left += n; !known {
+		left += n
+		if !known {
 			unknown++
 		}
 	}

@@ -58,7 +58,9 @@ func TestRetries(t *testing.T) { embeddedtest.Virtual(t, testRetries) }
 
 func testRetries(t *testing.T) {
 	r := newRig(t, order(traceparent(1)))
-	failures, calls, declined := make(chan error, 2), 0, errors.New("declined")
+	failures := make(chan error, 2)
+	calls := 0
+	declined := errors.New("declined")
 	c := r.consumer(consumer.Config{
 		Failure: consumer.FailurePolicy{Retries: 2, Backoff: time.Millisecond},
 		Observer: consumer.ObserverFunc(func(e consumer.Event) {
@@ -68,7 +70,8 @@ func testRetries(t *testing.T) {
 		}),
 	})
 	r.run(c, func(context.Context, *consumer.Message) error {
-		switch calls++; calls {
+		calls++
+		switch calls {
 		case 1:
 			return declined
 		case 2:

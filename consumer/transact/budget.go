@@ -22,7 +22,8 @@ func newBudget(timeout time.Duration) budget {
 func (b *budget) take(parts []*part) []*part {
 	var sum int64
 	for i, p := range parts {
-		if sum += p.bytes; sum > b.bytes && i > 0 {
+		sum += p.bytes
+		if sum > b.bytes && i > 0 {
 			return parts[:i]
 		}
 	}

@@ -107,7 +107,8 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 		if failures > 0 {
 			s.pause(ctx, wait.Backoff(leastWait, mostWait, failures+1))
 		}
-		if parts = s.gathered.living(parts); len(parts) == 0 || ctx.Err() != nil || s.gathered.failure() != nil {
+		parts = s.gathered.living(parts)
+		if len(parts) == 0 || ctx.Err() != nil || s.gathered.failure() != nil {
 			return nil //nolint:nilerr // cancellation is not a session failure
 		}
 		// The producer may have been disconnected just after its last
@@ -126,7 +127,8 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 		}
 		some := s.budget.take(parts)
 		var done bool
-		if done, failure = s.transact(ctx, some); done {
+		done, failure = s.transact(ctx, some)
+		if done {
 			parts, failures = parts[len(some):], -1
 			s.gathered.advance(parts)
 		} else if isLasting(failure) && !s.windows.narrow(failure) {

@@ -79,7 +79,9 @@ func runKind(b *testing.B, addrs []string, to string, interval time.Duration) (s
 	ended := make(chan error, 1)
 	if interval == 0 {
 		conf := sarama.NewConfig()
-		conf.Version, conf.Producer.RequiredAcks, conf.Producer.Return.Successes = sarama.MaxVersion, sarama.WaitForAll, true
+		conf.Version = sarama.MaxVersion
+		conf.Producer.RequiredAcks = sarama.WaitForAll
+		conf.Producer.Return.Successes = true
 		p, err := sarama.NewSyncProducer(addrs, conf)
 		if err != nil {
 			b.Fatal(err)
@@ -189,7 +191,10 @@ func producers(b *testing.B, addrs []string) {
 	var list []sarama.AsyncProducer
 	for n := range many {
 		conf := sarama.NewConfig()
-		conf.Version, conf.Producer.Idempotent, conf.Producer.RequiredAcks, conf.Net.MaxOpenRequests = sarama.MaxVersion, true, sarama.WaitForAll, 1
+		conf.Version = sarama.MaxVersion
+		conf.Producer.Idempotent = true
+		conf.Producer.RequiredAcks = sarama.WaitForAll
+		conf.Net.MaxOpenRequests = 1
 		conf.Producer.Transaction.ID = fmt.Sprint("one-of-many-", n)
 		conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, counting{dialled}
 		p, err := sarama.NewAsyncProducer(addrs, conf)

@@ -275,7 +275,9 @@ func putOut(t *testing.T, c *embedded.Cluster, member string) {
 		}
 		defer client.Close()
 		leave := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-		leave.Group, leave.MemberID, leave.MemberEpoch = "group", member, -1
+		leave.Group = "group"
+		leave.MemberID = member
+		leave.MemberEpoch = -1
 		if response, err := leave.RequestWith(t.Context(), client); err != nil || response.ErrorCode != 0 {
 			t.Fatal(response, err)
 		}

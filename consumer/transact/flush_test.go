@@ -75,7 +75,8 @@ func TestFlushWaitsForCommit(t *testing.T) {
 			t.Fatal("flush returned before the transaction began")
 		}
 		f.nextAfter(0)
-		if synctest.Wait(); len(done) != 0 {
+		synctest.Wait()
+		if len(done) != 0 {
 			t.Fatal("flush returned during the transaction")
 		}
 		f.addPart(1) // flush does not wait for other partitions
@@ -120,7 +121,8 @@ func TestFlushEndsWhenSessionFails(t *testing.T) {
 		f.addPart(0)
 		done := f.startReset(t.Context())
 		f.fail(io.EOF)
-		if synctest.Wait(); len(done) == 0 {
+		synctest.Wait()
+		if len(done) == 0 {
 			t.Error("flush still waits, although nothing will be committed")
 		}
 	})

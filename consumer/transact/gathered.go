@@ -185,7 +185,9 @@ func (g *gathered) next(ctx context.Context) []*part {
 		return nil
 	}
 	g.under, g.moved = g.waiting, time.Now()
-	g.waiting, g.held, g.size = nil, 0, 0
+	g.waiting = nil
+	g.held = 0
+	g.size = 0
 	g.tell()
 	return g.under
 }
@@ -195,7 +197,10 @@ func (g *gathered) next(ctx context.Context) []*part {
 func (g *gathered) advance(rest []*part) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.under, g.cut, g.moved, g.trouble = rest, nil, time.Now(), nil
+	g.under = rest
+	g.cut = nil
+	g.moved = time.Now()
+	g.trouble = nil
 	g.tell()
 }
 
@@ -203,7 +208,9 @@ func (g *gathered) advance(rest []*part) {
 func (g *gathered) settled() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.under, g.cut, g.trouble = nil, nil, nil
+	g.under = nil
+	g.cut = nil
+	g.trouble = nil
 	g.tell()
 }
 

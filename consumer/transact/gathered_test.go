@@ -52,7 +52,8 @@ func testTerms(t *testing.T) {
 	}
 	g.settled()
 	g.drop([]strategy.TopicPartition{at})
-	if failed, err = g.leave(t.Context(), list, true); err != nil || !failed[at] {
+	failed, err = g.leave(t.Context(), list, true)
+	if err != nil || !failed[at] {
 		t.Errorf("leaving when something was dropped: %v, %v", failed, err)
 	}
 }

@@ -301,7 +301,8 @@ func waitAll(t *testing.T, client *kafkatest.Client, records map[int32]int) {
 				missing = append(missing, fmt.Sprintf("%d: %d of %d", p, resp.GetBlock(in, p).Offset, n))
 			}
 		}
-		if left = strings.Join(missing, ", "); left == "" {
+		left = strings.Join(missing, ", ")
+		if left == "" {
 			return
 		}
 		if time.Now().After(deadline) {

@@ -42,7 +42,9 @@ func testLostInTransaction(t *testing.T) {
 			return nil, nil, false
 		}
 		resp := r.ResponseKind().(*kmsg.JoinGroupResponse)
-		resp.MemberID, resp.LeaderID, resp.Generation = join.MemberID, "another", last.Load().Generation
+		resp.MemberID = join.MemberID
+		resp.LeaderID = "another"
+		resp.Generation = last.Load().Generation
 		resp.ProtocolType, resp.Protocol = &join.ProtocolType, &join.Protocols[0].Name
 		return resp, nil, true
 	})

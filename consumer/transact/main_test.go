@@ -71,7 +71,8 @@ func startWith(t *testing.T, cfg transact.Config, h transact.Handler, before fun
 	r := &run{Member: membertest.New(t, "session")}
 	cfg.Consumer = r.Watch(cfg.Consumer)
 	var err error
-	if r.Session, err = transact.New(cfg); err != nil {
+	r.Session, err = transact.New(cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
 	before(r.Session)

@@ -77,10 +77,12 @@ func (o *Output) check(m *sarama.ProducerMessage) (*sarama.ProducerMessage, erro
 	}
 	own := &sarama.ProducerMessage{Topic: m.Topic, Headers: m.Headers, Partition: m.Partition, Timestamp: m.Timestamp}
 	var err error
-	if own.Key, err = encoded(m.Key); err != nil {
+	own.Key, err = encoded(m.Key)
+	if err != nil {
 		return nil, err
 	}
-	if own.Value, err = encoded(m.Value); err != nil {
+	own.Value, err = encoded(m.Value)
+	if err != nil {
 		return nil, err
 	}
 	if own.ByteSize(2) > o.most {

@@ -52,7 +52,9 @@ func open(ctx context.Context, cfg *Config, id, cluster string) (*producer, erro
 		}
 	}
 	always := func(d time.Duration) func(int) time.Duration { return func(int) time.Duration { return d } }
-	m, w, t := &conf.Metadata.Retry, &conf.Producer.Retry, &conf.Producer.Transaction.Retry
+	m := &conf.Metadata.Retry
+	w := &conf.Producer.Retry
+	t := &conf.Producer.Transaction.Retry
 	m.BackoffFunc = pausing(m.BackoffFunc, always(m.Backoff))
 	w.BackoffFunc = pausing(w.BackoffFunc, always(w.Backoff))
 	// Most transactions need a retry, because the coordinator is still
@@ -75,10 +77,12 @@ func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config
 	if err := knows(ctx, cfg.Consumer.Brokers, p.dialer.conf); err != nil {
 		return err
 	}
-	if p.client, err = conn.NewClient(cfg.Consumer.Brokers, conf); err != nil {
+	p.client, err = conn.NewClient(cfg.Consumer.Brokers, conf)
+	if err != nil {
 		return fmt.Errorf("transact: %w", err)
 	}
-	if p.AsyncProducer, err = sarama.NewAsyncProducerFromClient(&fencingClient{Client: p.client}); err != nil {
+	p.AsyncProducer, err = sarama.NewAsyncProducerFromClient(&fencingClient{Client: p.client})
+	if err != nil {
 		return fmt.Errorf("transact: initializing the producer for transactional ID %s: %w",
 			conf.Producer.Transaction.ID, err)
 	}

@@ -116,7 +116,8 @@ func finite(x any) (any, error) {
 
 // both returns two operands if they have the type T.
 func both[T any](left, right any) (a, b T, ok bool) {
-	if a, ok = left.(T); ok {
+	a, ok = left.(T)
+	if ok {
 		b, ok = right.(T)
 	}
 	return a, b, ok

@@ -205,7 +205,9 @@ func (p *Program) Optional(path string) bool { return p.optional[path] }
 
 // checkNesting limits the depth of brackets before the recursive parser runs.
 func checkNesting(source string, at Position) *Error {
-	depth, quote, escaped := 0, rune(0), false
+	depth := 0
+	var quote rune
+	escaped := false
 	for i, r := range source {
 		switch {
 		case escaped:
@@ -218,7 +220,8 @@ func checkNesting(source string, at Position) *Error {
 		case r == '"' || r == '\'' || r == '`':
 			quote = r
 		case r == '(' || r == '[' || r == '{':
-			if depth++; depth > MaxNesting {
+			depth++
+			if depth > MaxNesting {
 				line, column := place(source, utf8.RuneCountInString(source[:i]))
 				return fault(source, at, line, column, fmt.Sprintf("brackets are nested more than %d deep", MaxNesting), "")
 			}

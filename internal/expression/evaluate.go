@@ -64,7 +64,8 @@ func (e *Evaluator) Close() { e.stop() }
 // done.
 func (e *Evaluator) count() error {
 	e.left--
-	if e.taken++; e.left < 0 || e.taken > MaxSteps {
+	e.taken++
+	if e.left < 0 || e.taken > MaxSteps {
 		return ErrBudget
 	}
 	if e.ended.Load() {

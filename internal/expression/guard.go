@@ -133,7 +133,9 @@ func (g *guard) Visit(n *ast.Node) {
 
 func (g *guard) refuse(n ast.Node, problem, hint string) {
 	if g.problem == "" {
-		g.problem, g.hint, g.offset = problem, hint, n.Location().From
+		g.problem = problem
+		g.hint = hint
+		g.offset = n.Location().From
 	}
 }
 

@@ -92,7 +92,8 @@ func (l *limit) pause(by int) {
 			l.timer.Stop()
 			l.left = time.Until(l.deadline)
 		}
-		if l.pauses += by; l.pauses == 0 && l.Context.Err() == nil {
+		l.pauses += by
+		if l.pauses == 0 && l.Context.Err() == nil {
 			l.deadline = time.Now().Add(l.left)
 			l.timer.Reset(l.left)
 		}
@@ -114,7 +115,8 @@ func (l *limit) Err() error {
 	if err == nil {
 		return nil
 	}
-	if l.end(); errors.Is(context.Cause(l.Context), context.DeadlineExceeded) {
+	l.end()
+	if errors.Is(context.Cause(l.Context), context.DeadlineExceeded) {
 		return context.DeadlineExceeded
 	}
 	return err

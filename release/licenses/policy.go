@@ -54,7 +54,8 @@ func (d *dependency) notices() (list []notice, err error) {
 				continue
 			}
 			n := notice{file: filepath.Join(dir, e.Name())}
-			if n.text, err = os.ReadFile(n.file); err != nil {
+			n.text, err = os.ReadFile(n.file)
+			if err != nil {
 				return nil, err
 			}
 			list = append(list, n)

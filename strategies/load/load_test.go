@@ -384,7 +384,8 @@ func BenchmarkLarge(b *testing.B) {
 		"a fifth is slow": func(i int, m *member) { m.speed, m.backlog = step(i%5 == 0, 0.4, 1), step(i%5 == 0, 3, 0) },
 		"half drain":      func(i int, m *member) { m.draining = i%2 == 0 },
 		"a fifth joins": func(i int, m *member) {
-			if m.work = nil; i%5 > 0 {
+			m.work = nil
+			if i%5 > 0 {
 				m.work = times(63, 0.012)
 			}
 		},

@@ -13,7 +13,11 @@ import (
 // each. It includes labels, racks and weights.
 func benchGroup(b *testing.B) *strategy.Table {
 	b.Helper()
-	const topics, partitions, members = 20, 500, 500
+	const (
+		topics     = 20
+		partitions = 500
+		members    = 500
+	)
 	g := &strategy.Group{Name: "g"}
 	var names []string
 	for i := range topics {

@@ -42,7 +42,9 @@ func classes(p *expression.Program, t *strategy.Topic) [][]int32 {
 	if len(all) == 0 {
 		return nil
 	}
-	racks, leaders, numbers := len(t.Racks) > 0 && p.LooksAt("partition.racks"), len(t.LeaderRacks) > 0 && p.LooksAt("partition.leader_rack"), measured(p, t)
+	racks := len(t.Racks) > 0 && p.LooksAt("partition.racks")
+	leaders := len(t.LeaderRacks) > 0 && p.LooksAt("partition.leader_rack")
+	numbers := measured(p, t)
 	switch {
 	case p.LooksAt("partition.number"):
 		list := make([][]int32, len(all))

@@ -64,7 +64,8 @@ func (a *Assignor) explain(
 	x.notes()
 	x.eligibleSays()
 	if holder := e.Holder(); holder != nil {
-		if x.holder = x.member(holder.Member); x.got.Owner[x.number] == x.holder {
+		x.holder = x.member(holder.Member)
+		if x.got.Owner[x.number] == x.holder {
 			x.correct()
 			holder.Says = e.Why
 		} else {

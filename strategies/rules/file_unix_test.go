@@ -54,7 +54,11 @@ func TestFileCannotBeRead(t *testing.T) {
 	f, err := rules.Open(path, slog.New(slog.NewTextHandler(&told, nil)))
 	must(err)
 	g := group(map[string]string{"a": "1", "b": "2"}, 1, 1, 1)
-	const all, justA, justB = "a[0 1] b[2]", "a[0 1 2] b[]", "a[] b[0 1 2]"
+	const (
+		all   = "a[0 1] b[2]"
+		justA = "a[0 1 2] b[]"
+		justB = "a[] b[0 1 2]"
+	)
 	steps := []struct {
 		what      string
 		change    func()

@@ -161,7 +161,8 @@ func (p *parser) whole(field string, to *int) func(*yaml.Node) error {
 		if n.Kind != yaml.ScalarNode || err != nil || x < 0 {
 			return p.At(n, "%s: %.40q is not an integer from 0 to 2147483647", field, n.Value)
 		}
-		if *to = int(x); x == 0 {
+		*to = int(x)
+		if x == 0 {
 			*to = -1 // in a Config, 0 would select the default
 		}
 		return nil
@@ -187,7 +188,8 @@ func (p *parser) optionFields() map[string]func(*yaml.Node) error {
 				return p.At(n, "%s: %.40q is not a number from 0 to %d; 0.05 is five percent",
 					field, n.Value, maxOption)
 			}
-			if *to = x; x == 0 {
+			*to = x
+			if x == 0 {
 				*to = -1
 			}
 			return nil

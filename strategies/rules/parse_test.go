@@ -45,7 +45,8 @@ func TestParse(t *testing.T) {
 	if a.Name() != "gold.v1" {
 		t.Error(a.Name())
 	}
-	if a, err = rules.Parse("r.yaml", []byte("name: x\nweight: 2\neligible: true")); err != nil || a.Name() != "x" {
+	a, err = rules.Parse("r.yaml", []byte("name: x\nweight: 2\neligible: true"))
+	if err != nil || a.Name() != "x" {
 		t.Error(a, err)
 	}
 }

@@ -128,7 +128,8 @@ func (r *run) capacities(p *weighted.Problem) error {
 		if err != nil {
 			return err
 		}
-		if list[m] = x; members[m].Draining {
+		list[m] = x
+		if members[m].Draining {
 			list[m] = 0
 		}
 		some = some || list[m] > 0 || members[m].Draining

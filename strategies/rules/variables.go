@@ -106,7 +106,8 @@ func (v *partitionVariables) set(t *strategy.Topic, number int32, signals bool) 
 	if !signals {
 		return
 	}
-	if v.Signals = known; known == nil {
+	v.Signals = known
+	if known == nil {
 		v.Signals = make(map[string]float64, len(t.Signals))
 	}
 	clear(v.Signals)

@@ -250,7 +250,9 @@ func TestLocalityLimitHoldsPerRebalance(t *testing.T) {
 func adopt(g *strategy.Group, a strategy.Assignment, promises bool) {
 	for i := range g.Members {
 		m := &g.Members[i]
-		m.Owned, m.Generation, m.Expecting = a.Members[m.ID], m.Generation+1, nil
+		m.Owned = a.Members[m.ID]
+		m.Generation = m.Generation + 1
+		m.Expecting = nil
 		for _, u := range a.Unassigned {
 			if !promises || u.For != m.ID {
 				continue

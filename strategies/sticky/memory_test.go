@@ -17,8 +17,12 @@ func TestMemoryPerPartition(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	equal := bench.Shape{Topics: 100, Partitions: 100, Members: 200, Subscriptions: bench.Equal}
-	disjoint, nested, half := equal, equal, equal
-	disjoint.Subscriptions, nested.Subscriptions, half.Subscriptions = bench.Disjoint, bench.Nested, bench.Half
+	disjoint := equal
+	nested := equal
+	half := equal
+	disjoint.Subscriptions = bench.Disjoint
+	nested.Subscriptions = bench.Nested
+	half.Subscriptions = bench.Half
 	eager, cooperative := sticky.Assignor{}, strategy.Cooperative(sticky.Assignor{})
 	for _, c := range []struct {
 		shape    bench.Shape

@@ -83,7 +83,8 @@ func checkReasons(c *checker) {
 		}
 		for _, u := range a.Unassigned {
 			if u.Reason == strategy.ReasonIneligible && !c.Ineligible || u.Reason == strategy.ReasonLimit && !c.Limit {
-				if c.fix = fixIneligible; u.Reason == strategy.ReasonLimit {
+				c.fix = fixIneligible
+				if u.Reason == strategy.ReasonLimit {
 					c.fix = fixLimit
 				}
 				c.faultAt(g, "%s-%d is unassigned with reason %q, which the options do not allow",

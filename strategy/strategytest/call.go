@@ -65,7 +65,9 @@ func newChecker(o Options, newAssignor func() strategy.Assignor) *checker {
 
 // apply checks one rule, and returns the violations.
 func (c *checker) apply(r rule) []*Fault {
-	c.faults, c.more, c.fix = nil, 0, r.fix
+	c.faults = nil
+	c.more = 0
+	c.fix = r.fix
 	if c.shared == nil {
 		c.shared = c.make()
 	}
@@ -104,7 +106,8 @@ func (c *checker) fault(format string, args ...any) {
 // faultAt is like fault, and includes the group that caused the violation.
 func (c *checker) faultAt(g testGroup, format string, args ...any) {
 	n := len(c.faults)
-	if c.fault(format, args...); len(c.faults) > n {
+	c.fault(format, args...)
+	if len(c.faults) > n {
 		f := c.faults[n]
 		f.Detail = fmt.Sprintf("group %q: %s\n%s", g.name, f.Detail, groupjson.AppendGroup(nil, g.Group))
 	}

@@ -44,7 +44,8 @@ func (c *checker) settle(g testGroup, a strategy.Assignment) {
 		}
 		g = testGroup{fmt.Sprintf("%s, round %d", start.name, round+1), nextRound(g.Group, &a)}
 		var err error
-		if a, err = c.assign(context.Background(), c.shared, g); err != nil {
+		a, err = c.assign(context.Background(), c.shared, g)
+		if err != nil {
 			c.faultAt(g, "%s", describe(err))
 			return
 		}

@@ -34,7 +34,8 @@ func checkUserData(c *checker) {
 		if !ok || !c.notify(a, joined, &answer) {
 			return
 		}
-		if joined, ok = c.join(a, joined); !ok {
+		joined, ok = c.join(a, joined)
+		if !ok {
 			return
 		}
 		if _, ok := c.withData(a, joined, "with its own user data after an assignment"); !ok {

@@ -331,7 +331,8 @@ func TestAway(t *testing.T) {
 		if err := app.Assigned(t.Context(), assignment(orders(0))); err != nil {
 			t.Fatal(err)
 		}
-		if sum, _ = state.Get(orders(0)); sum.N != 5 || sum.next != 5 {
+		sum, _ = state.Get(orders(0))
+		if sum.N != 5 || sum.next != 5 {
 			t.Errorf("the state is %+v", sum)
 		}
 	})

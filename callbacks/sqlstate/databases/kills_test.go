@@ -111,7 +111,8 @@ func (k *kills) begin() {
 	w.cmd.Env = append(os.Environ(), worker+"="+string(spec))
 	w.cmd.Stderr = io.MultiWriter(os.Stderr, &w.stderr)
 	w.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if w.in, err = w.cmd.StdinPipe(); err != nil { // closed by Wait, or by the end of this process
+	w.in, err = w.cmd.StdinPipe() // closed by Wait, or by the end of this process
+	if err != nil {
 		k.Fatal(err)
 	}
 	out, err := w.cmd.StdoutPipe()

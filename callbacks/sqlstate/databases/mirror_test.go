@@ -62,7 +62,9 @@ func TestSourceOfAStoredOffset(t *testing.T) {
 			}
 			claim := func() (callbacks.Start, error) {
 				a := assignment(orders(0))
-				a.Group, a.ClusterID, a.TopicIDs = "o'hare", c.cluster, map[string][16]byte{"orders": {c.topic}}
+				a.Group = "o'hare"
+				a.ClusterID = c.cluster
+				a.TopicIDs = map[string][16]byte{"orders": {c.topic}}
 				if c.committed > 0 {
 					a.Committed[orders(0)] = callbacks.Offset{Offset: c.committed}
 				}

@@ -28,7 +28,8 @@ func TestFirstClaimWithRefusedOffset(t *testing.T) {
 			t.Errorf("the retry returned %v, and starts at %v", err, a.End())
 		}
 		err := m.Lost(t.Context(), loss(callbacks.LossExpired, orders(0)))
-		if err = errors.Join(err, m.Assigned(t.Context(), refused())); err != nil {
+		err = errors.Join(err, m.Assigned(t.Context(), refused()))
+		if err != nil {
 			t.Errorf("a later claim returned %v", err)
 		}
 	})

@@ -73,7 +73,8 @@ func (u *uniform) give(partition int, member int32) {
 	if old := u.owner[partition]; old >= 0 {
 		u.load[old]--
 	}
-	if u.owner[partition] = member; member >= 0 {
+	u.owner[partition] = member
+	if member >= 0 {
 		u.load[member]++
 	}
 }
@@ -164,7 +165,8 @@ func (u *uniform) level(ctx context.Context, t topic) (moved bool) {
 	givers := slices.Clone(members)
 	slices.Reverse(givers)
 	for ctx.Err() == nil {
-		if givers = slices.DeleteFunc(givers, func(m int32) bool { return len(owned[m]) == 0 }); len(givers) == 0 {
+		givers = slices.DeleteFunc(givers, func(m int32) bool { return len(owned[m]) == 0 })
+		if len(givers) == 0 {
 			break
 		}
 		from, to := slices.MaxFunc(givers, u.compareLoads), slices.MinFunc(members, u.compareLoads)

@@ -116,7 +116,9 @@ func (c *cell) readmit(q *kmsg.JoinGroupRequest) (kmsg.Response, error, bool) {
 	}
 	c.cluster.Fake().KeepControl()
 	r := q.ResponseKind().(*kmsg.JoinGroupResponse)
-	r.MemberID, r.LeaderID, r.Generation = c.member, "another", c.sent.generation
+	r.MemberID = c.member
+	r.LeaderID = "another"
+	r.Generation = c.sent.generation
 	r.ProtocolType, r.Protocol = &q.ProtocolType, &q.Protocols[0].Name
 	return r, nil, true
 }
@@ -175,7 +177,8 @@ func (c *cell) update(f func()) {
 func (c *cell) await(is func() bool) { embeddedtest.Eventually(c.T, "it works or warns", is) }
 
 func (c *cell) must(err error) {
-	if c.Helper(); err != nil {
+	c.Helper()
+	if err != nil {
 		c.Fatal(err)
 	}
 }

@@ -149,7 +149,8 @@ var features = []feature{
 	}},
 	{name: "A static member restarts with other labels", except: classicOnly, test: func(c *cell) string {
 		c.start(c.rules(`(member.labels.tier == "gold" || partition.number == 0)`))
-		if c.stop(); c.last().generation != 1 || c.logged("other labels") {
+		c.stop()
+		if c.last().generation != 1 || c.logged("other labels") {
 			c.Error("a first start counted as a change")
 		}
 		c.tier = "silver"

@@ -126,7 +126,9 @@ func startSarama(c *cell) {
 	conf := sarama.NewConfig()
 	conf.Version, conf.Consumer.MaxWaitTime = sarama.V3_2_0_0, time.Millisecond
 	g := &conf.Consumer.Group
-	g.InstanceId, g.Heartbeat.Interval, g.Rebalance.GroupStrategies = "i", heartbeat, []sarama.BalanceStrategy{s}
+	g.InstanceId = "i"
+	g.Heartbeat.Interval = heartbeat
+	g.Rebalance.GroupStrategies = []sarama.BalanceStrategy{s}
 	if c.besideEager {
 		g.Rebalance.GroupStrategies = append(g.Rebalance.GroupStrategies, sarama.NewBalanceStrategyRange())
 	}
@@ -255,7 +257,8 @@ func startSimulate(c *cell) {
 	}
 	var a protocol.Assignment
 	args := []string{"simulate", c.write("group.yaml", fmt.Sprintf(scenario, c.topic)), "-s", c.spec, "-o", "json"}
-	if c.refused = cli.Main(c.Context(), args, cli.Streams{Out: &out, Err: c}) != 0; !c.refused {
+	c.refused = cli.Main(c.Context(), args, cli.Streams{Out: &out, Err: c}) != 0
+	if !c.refused {
 		c.must(json.Unmarshal(out.Bytes(), &doc))
 		owned := doc.Results[0].Steps[0].Assignment["m"][c.topic]
 		a.Partitions = []strategy.TopicPartitions{{Topic: c.topic, Partitions: owned}}

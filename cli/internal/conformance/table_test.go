@@ -52,7 +52,8 @@ func TestTable(t *testing.T) {
 					rows[i][k] = e.outcome
 					continue
 				}
-				if rows[i][k] = f.except[h.name]; rows[i][k] != "" {
+				rows[i][k] = f.except[h.name]
+				if rows[i][k] != "" {
 					continue
 				}
 				t.Run(f.name+"/"+h.name, func(t *testing.T) {
@@ -85,7 +86,8 @@ func format(rows [][]string) string {
 	lines := []string{"\n| " + strings.Join(header, " | ") + " |", "|---|" + strings.Repeat("---|", len(hosts))}
 	var names []string
 	for i, row := range rows {
-		if names = append(names, features[i].name); i+1 == len(rows) || !slices.Equal(row, rows[i+1]) {
+		names = append(names, features[i].name)
+		if i+1 == len(rows) || !slices.Equal(row, rows[i+1]) {
 			lines, names = append(lines, "| "+strings.Join(names, ", ")+" | "+strings.Join(row, " | ")+" |"), nil
 		}
 	}

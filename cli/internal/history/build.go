@@ -270,7 +270,9 @@ func capacity(m *Member) string {
 // measure counts the moves, determines the cause and computes the metrics.
 func (b *builder) measure(group string, g *Generation) {
 	c := b.tracker.follow(g.Snapshot)
-	g.Placed, g.Withheld, g.Grown = c.placed, c.withheld, c.grown
+	g.Placed = c.placed
+	g.Withheld = c.withheld
+	g.Grown = c.grown
 	for i := range c.moves {
 		if c.moves[i].Forced {
 			g.Forced++

@@ -83,7 +83,9 @@ func (c *classic) decode(n *Member, m *grouplog.GroupMember, was *classicMember)
 		n.Problem = err.Error()
 	}
 	if data, ours, err := protocol.DecodeUserData(meta.UserData); ours && err == nil {
-		n.Capacity, n.Draining, n.Labels = data.Capacity, data.Draining, data.Labels
+		n.Capacity = data.Capacity
+		n.Draining = data.Draining
+		n.Labels = data.Labels
 		n.Started = data.Started
 		meta.Rack = cmp.Or(meta.Rack, data.Rack)
 	}

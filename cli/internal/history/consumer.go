@@ -54,7 +54,8 @@ func (c *consumer) add(rec *grouplog.Record, at time.Time, offset int64) *Snapsh
 		if m := c.members[rec.Member]; m != nil && v == nil {
 			m.target, m.current = nil, nil
 		} else if v != nil {
-			if m = c.member(rec.Member); m != nil {
+			m = c.member(rec.Member)
+			if m != nil {
 				m.target, m.current = c.partitions(v.Assigned), nil
 			}
 		}

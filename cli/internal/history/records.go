@@ -149,7 +149,8 @@ func (k *snapshotBuffer) add(s *Snapshot) {
 	}
 	cost, seen := snapshotCost+pointerCost*len(s.Members), make(map[*Member]bool, len(s.Members))
 	for _, m := range s.Members {
-		if seen[m] = true; !k.seen[m] {
+		seen[m] = true
+		if !k.seen[m] {
 			cost += memberCost
 			for i := range m.Assigned {
 				cost += 8 + len(m.Assigned[i].Partitions)
@@ -157,7 +158,10 @@ func (k *snapshotBuffer) add(s *Snapshot) {
 			cost += 4*len(m.Topics) + 32*len(m.Labels)
 		}
 	}
-	k.list, k.costs, k.seen, k.sum = append(k.list, s), append(k.costs, cost), seen, k.sum+cost
+	k.list = append(k.list, s)
+	k.costs = append(k.costs, cost)
+	k.seen = seen
+	k.sum = k.sum + cost
 	if k.sum <= k.limit {
 		return
 	}

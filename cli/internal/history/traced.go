@@ -74,14 +74,17 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 // traced converts a leader's trace line to a snapshot.
 func traced(r *trace.Rebalance) *Snapshot {
 	s := &Snapshot{Generation: r.Generation, Time: r.Time, Offset: -1, Protocol: Classic, Type: "consumer", Assignor: r.Assignor, Leader: r.Asked.Leader}
-	if s.Topics = r.Asked.Topics; s.Topics == nil {
+	s.Topics = r.Asked.Topics
+	if s.Topics == nil {
 		s.Topics = []strategy.Topic{}
 	}
 	for i := range r.Asked.Members {
 		m := &r.Asked.Members[i]
 		n := &Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(m.Topics)))}
 		n.Deploy = r.Deploy[m.ID]
-		n.Capacity, n.Draining, n.Labels = m.Capacity, n.Deploy.IsDraining(m.Draining), m.Labels
+		n.Capacity = m.Capacity
+		n.Draining = n.Deploy.IsDraining(m.Draining)
+		n.Labels = m.Labels
 		if m.Uptime > 0 {
 			n.Started = r.Time.Add(-m.Uptime)
 		}

@@ -98,7 +98,8 @@ func (t *tracker) setTopics(topics []strategy.Topic) {
 	t.topics = make(map[string]*trackedTopic, len(topics))
 	for i := range topics {
 		name := topics[i].Name
-		if t.topics[name] = gone[name]; gone[name] == nil {
+		t.topics[name] = gone[name]
+		if gone[name] == nil {
 			t.topics[name] = &trackedTopic{}
 		}
 		delete(gone, name)

@@ -149,7 +149,9 @@ type cleaner struct {
 
 func (c *cleaner) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
 	if len(src) > len(dst) {
-		src, atEOF, err = src[:len(dst)], false, transform.ErrShortDst
+		src = src[:len(dst)]
+		atEOF = false
+		err = transform.ErrShortDst
 	}
 	out, used := c.Append(dst[:0], src, atEOF)
 	if err == nil && used < len(src) {

@@ -44,7 +44,8 @@ func (o *Objects) Next() (_ []byte, err error) {
 		switch {
 		case len(o.rest) == 0:
 			o.rest, err = o.lines.Next()
-			if o.Number = o.lines.Number; errors.Is(err, io.EOF) && o.inArray {
+			o.Number = o.lines.Number
+			if errors.Is(err, io.EOF) && o.inArray {
 				return nil, errors.New("the array is not closed; the input may be cut off")
 			} else if err != nil {
 				return nil, err
@@ -77,13 +78,15 @@ func (o *Objects) gather() (_ []byte, err error) {
 			case !quoted && c == '{':
 				depth++
 			case !quoted && c == '}':
-				if depth--; depth == 0 && (o.inArray || i == len(o.rest)-1) {
+				depth--
+				if depth == 0 && (o.inArray || i == len(o.rest)-1) {
 					o.object, o.rest = append(o.object, o.rest[:i+1]...), o.rest[i+1:]
 					return o.object, nil
 				}
 			}
 		}
-		if o.object, o.rest = append(o.object, o.rest...), nil; len(o.object) > o.lines.limit {
+		o.object, o.rest = append(o.object, o.rest...), nil
+		if len(o.object) > o.lines.limit {
 			return nil, &LongLineError{Limit: o.lines.limit}
 		}
 		if depth <= 0 || quoted {

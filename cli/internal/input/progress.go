@@ -11,9 +11,13 @@ import (
 // is called. On a terminal, it rewrites one line and erases it at the end. It
 // prints nothing if reading finishes quickly.
 func (s *Source) ShowProgress(w io.Writer, terminal bool) (stop func()) {
-	interval, erase, end := 10*time.Second, "", "\n"
+	interval := 10 * time.Second
+	erase := ""
+	end := "\n"
 	if terminal {
-		interval, erase, end = time.Second, "\r\x1b[K", ""
+		interval = time.Second
+		erase = "\r\x1b[K"
+		end = ""
 	}
 	stopping, stopped := make(chan struct{}), make(chan struct{})
 	go func() {

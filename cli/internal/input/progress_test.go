@@ -28,7 +28,8 @@ func TestProgress(t *testing.T) {
 			stop := s.ShowProgress(&out, test.terminal)
 			_, err := io.ReadAll(s)
 			time.Sleep(test.wait)
-			if stop(); err != nil || out.String() != test.want {
+			stop()
+			if err != nil || out.String() != test.want {
 				t.Errorf("got %q, %v; want %q", &out, err, test.want)
 			}
 		})

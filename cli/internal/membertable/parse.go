@@ -34,7 +34,8 @@ func parse(text []byte) (*Table, error) {
 		return nil, err
 	}
 	t := &Table{}
-	if root = cmp.Or(root, &yaml.Node{}); root.Kind != yaml.MappingNode || len(root.Content) == 0 {
+	root = cmp.Or(root, &yaml.Node{})
+	if root.Kind != yaml.MappingNode || len(root.Content) == 0 {
 		return nil, reader.At(root, `a member table starts with "members:"; write "members: []" for an empty one`)
 	}
 	return t, fields(root, []string{"members"}, func(_, list *yaml.Node) error {

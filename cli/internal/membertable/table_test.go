@@ -91,7 +91,8 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		table, err := Parse("t", []byte(text))
 		g := strategy.Group{Members: []strategy.Member{{ID: "m", InstanceID: "a", Rack: "b"}}}
-		if table.ApplyAll(g.Members); (table == nil) == (err == nil) || g.Check() != nil {
+		table.ApplyAll(g.Members)
+		if (table == nil) == (err == nil) || g.Check() != nil {
 			t.Fatalf("table %v, error %v, member %+v", table, err, g.Members[0])
 		}
 	})

@@ -23,7 +23,8 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	if err == nil {
 		err = b.Flush()
 	}
-	if err = errors.Join(err, f.Chmod(mode), f.Close()); err != nil {
+	err = errors.Join(err, f.Chmod(mode), f.Close())
+	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", target, err)
 	}
 	return os.Rename(f.Name(), target)
@@ -49,7 +50,8 @@ func beside(path string) (f *os.File, target string, mode fs.FileMode, err error
 		return nil, "", 0, fmt.Errorf("%s is not a file", path)
 	case err == nil:
 		mode = at.Mode().Perm()
-		if path, err = filepath.EvalSymlinks(path); err != nil { // preserve the symlink
+		path, err = filepath.EvalSymlinks(path) // preserve the symlink
+		if err != nil {
 			return nil, "", 0, err
 		}
 	}

@@ -11,7 +11,8 @@ func Print(w io.Writer, format Format, json []byte) error {
 	doc := bytes.TrimRight(json, "\n")
 	if format == YAML {
 		var err error
-		if doc, err = AppendYAML(make([]byte, 0, len(json)), doc); err != nil {
+		doc, err = AppendYAML(make([]byte, 0, len(json)), doc)
+		if err != nil {
 			return err
 		}
 	} else {

@@ -109,7 +109,8 @@ func Fit(text string, columns int) string {
 	}
 	used, kept := 0, 0
 	for i, r := range text {
-		if used += width(string(r)); used > columns-1 {
+		used += width(string(r))
+		if used > columns-1 {
 			break
 		}
 		kept = i + utf8.RuneLen(r)
@@ -142,7 +143,8 @@ func shorten(name string, most int) string {
 	from, used := 0, 0
 	for {
 		r, size := utf8.DecodeRuneInString(name[from:])
-		if used += width(string(r)); used > head {
+		used += width(string(r))
+		if used > head {
 			break
 		}
 		from += size
@@ -150,7 +152,8 @@ func shorten(name string, most int) string {
 	to := len(name)
 	for used = 0; ; {
 		r, size := utf8.DecodeLastRuneInString(name[:to])
-		if used += width(string(r)); used > tail {
+		used += width(string(r))
+		if used > tail {
 			break
 		}
 		to -= size

@@ -19,7 +19,8 @@ type Warner struct {
 // Warn prints warnings about one place in the input.
 func (w *Warner) Warn(where string, warnings []string) {
 	for _, warning := range warnings {
-		if w.count++; w.count <= maxWarnings {
+		w.count++
+		if w.count <= maxWarnings {
 			fmt.Fprintf(w.To, "%s: %s: warning: %s\n", w.Name, Clean(where), Clean(warning))
 		} else if w.count == maxWarnings+1 {
 			fmt.Fprintf(w.To, "%s: further warnings are not shown\n", w.Name)

@@ -17,7 +17,8 @@ func AppendYAML(dst, json []byte) ([]byte, error) {
 	if err := y.value(0, true); err != nil {
 		return nil, err
 	}
-	if y.space(); len(y.in) > 0 {
+	y.space()
+	if len(y.in) > 0 {
 		return nil, errJSON
 	}
 	return y.out, nil
@@ -131,7 +132,8 @@ func (y *yamlWriter) flow() []byte {
 	if i < 0 {
 		return nil
 	}
-	if i++; y.in[i] == ']' {
+	i++
+	if y.in[i] == ']' {
 		line := append([]byte{'['}, bytes.ReplaceAll(bytes.ReplaceAll(y.in[1:i], []byte(" "), nil), []byte(","), []byte(", "))...)
 		y.in = y.in[i+1:]
 		return append(line, ']')

@@ -89,8 +89,12 @@ func (c *classic) decodeJoin(
 		if p == nil {
 			continue
 		}
-		m.Capacity, m.Draining, m.Labels = p.spec.Capacity, m.Draining || p.spec.Draining, p.spec.Labels
-		m.Rack, m.Uptime, m.Signals = p.spec.Rack, p.spec.Uptime, p.spec.Signals
+		m.Capacity = p.spec.Capacity
+		m.Draining = m.Draining || p.spec.Draining
+		m.Labels = p.spec.Labels
+		m.Rack = p.spec.Rack
+		m.Uptime = p.spec.Uptime
+		m.Signals = p.spec.Signals
 		if !c.hooks.Exist() {
 			m.UserData = p.spec.UserData
 		}

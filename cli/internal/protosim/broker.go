@@ -42,7 +42,9 @@ func newBroker(c *classic) *broker {
 // elect starts a new coordinator and replays the log into it.
 func (b *broker) elect() {
 	b.machine = coordinator.New(coordinator.Config{SessionMin: 1, InitialDelay: initialDelay})
-	b.pending, b.wakeAt, b.up = map[uint64]origin{}, coordinator.Never, true
+	b.pending = map[uint64]origin{}
+	b.wakeAt = coordinator.Never
+	b.up = true
 	b.epoch++
 	b.step(coordinator.Elected{Epoch: b.epoch})
 	b.step(coordinator.Replayed{Records: b.log})

@@ -115,7 +115,9 @@ func (c *classic) simulate(trigger func()) (Cost, error) {
 	}
 	var cost Cost
 	c.ledger.account(&cost, c.now)
-	cost, began, generation := Cost{}, c.now, c.broker.generation()
+	cost = Cost{}
+	began := c.now
+	generation := c.broker.generation()
 	c.requests = 0
 	if c.beforeChange != nil {
 		c.beforeChange()
@@ -134,7 +136,9 @@ func (c *classic) simulate(trigger func()) (Cost, error) {
 		}
 		last = c.now
 	}
-	cost.Settle, cost.Rounds, cost.Requests = last-began, int(c.broker.generation()-generation), c.requests
+	cost.Settle = last - began
+	cost.Rounds = int(c.broker.generation() - generation)
+	cost.Requests = c.requests
 	c.ledger.account(&cost, c.now)
 	c.forget()
 	return cost, c.err

@@ -22,8 +22,15 @@ func members(from, to int) []strategy.Member {
 // second heartbeat. Under [HandOver], moving partitions pause only for the
 // callbacks.
 func TestJoinCosts(t *testing.T) {
-	const partitions, n, moved = 1000.0, 100.0, 9.0
-	h, r, rho, start := 3.0, 0.1, 0.002, 0.005
+	const (
+		partitions = 1000.0
+		n          = 100.0
+		moved      = 9.0
+	)
+	h := 3.0
+	r := 0.1
+	rho := 0.002
+	start := 0.005
 	for p, want := range map[Protocol]float64{
 		Eager:       partitions * (h*(n/(n+1)-0.5) + r + 3*rho + start),
 		Cooperative: moved * (h + r + 3*rho + start), // the first members to rejoin determine the delay

@@ -105,10 +105,12 @@ func (s *server) apply(ctx context.Context, change *Change) (Cost, error) {
 	// Recreate a running group from the members' owned partitions. Only the
 	// next target assignment counts towards the cost.
 	var err error
-	if s.owners, err = change.owners(s.topics); err == nil {
+	s.owners, err = change.owners(s.topics)
+	if err == nil {
 		_, err = s.simulate(ctx, change)
 	}
-	if s.owners = nil; err != nil {
+	s.owners = nil
+	if err != nil {
 		return Cost{}, err
 	}
 	return s.simulate(ctx, &Change{Topics: s.topics})
@@ -127,7 +129,9 @@ func (s *server) simulate(ctx context.Context, change *Change) (Cost, error) {
 	}
 	var cost Cost
 	s.ledger.account(&cost, s.now)
-	cost, began, epoch := Cost{}, s.now, s.epoch
+	cost = Cost{}
+	began := s.now
+	epoch := s.epoch
 	s.requests = 0
 	s.trigger(change)
 	last := s.now
@@ -143,7 +147,9 @@ func (s *server) simulate(ctx context.Context, change *Change) (Cost, error) {
 		}
 		last = s.now
 	}
-	cost.Settle, cost.Rounds, cost.Requests = last-began, s.epoch-epoch, s.requests
+	cost.Settle = last - began
+	cost.Rounds = s.epoch - epoch
+	cost.Requests = s.requests
 	s.ledger.account(&cost, s.now)
 	return cost, s.err
 }

@@ -13,7 +13,11 @@ import (
 // TestServerCosts checks the cost of a join against a formula. Each moving
 // partition waits for its new owner's next heartbeat.
 func TestServerCosts(t *testing.T) {
-	const n, moved, seeds = 100, 9.0, 60
+	const (
+		n     = 100
+		moved = 9.0
+		seeds = 60
+	)
 	unowned := 0.0
 	for seed := range uint64(seeds) {
 		g, err := New(Config{Protocol: Consumer, Seed: seed}, []strategy.Topic{{Name: "t", Partitions: 1000}}, sticky.Assignor{})
@@ -41,7 +45,9 @@ func TestServerCosts(t *testing.T) {
 func TestServerSettles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		seed, poll := rapid.Uint64().Draw(t, "seed"), rapid.SampledFrom([]time.Duration{0, 700 * time.Millisecond}).Draw(t, "poll")
-		partitions, n, from := rapid.Int32Range(1, 30).Draw(t, "partitions"), rapid.IntRange(1, 6).Draw(t, "members"), 0
+		partitions := rapid.Int32Range(1, 30).Draw(t, "partitions")
+		n := rapid.IntRange(1, 6).Draw(t, "members")
+		from := 0
 		changes := []Change{{Join: members(0, n)}}
 		for range rapid.IntRange(0, 5).Draw(t, "changes") {
 			switch rapid.IntRange(0, 4).Draw(t, "change") {

@@ -81,7 +81,8 @@ func (b *broker) diesBefore(i int, out *coordinator.Output) bool {
 	switch body := out.Replies[i].Body.(type) {
 	case wire.HeartbeatReply:
 		if f.phase == Heartbeats && body.Code == wire.RebalanceInProgress {
-			if f.notified++; f.notified == f.half {
+			f.notified++
+			if f.notified == f.half {
 				b.c.after(0, b.dieNow) // crash right after this response is sent
 			}
 		}

@@ -33,7 +33,8 @@ func (restless) Assign(_ context.Context, g *strategy.Group) (strategy.Assignmen
 		to[next] = append(to[next], p)
 	}
 	for i := range g.Members {
-		if a.Members[g.Members[i].ID] = nil; len(to[i]) > 0 {
+		a.Members[g.Members[i].ID] = nil
+		if len(to[i]) > 0 {
 			a.Members[g.Members[i].ID] = []strategy.TopicPartitions{{Topic: g.Topics[0].Name, Partitions: to[i]}}
 		}
 	}

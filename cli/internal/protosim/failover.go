@@ -78,7 +78,11 @@ func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, a strate
 		}
 		if f != nil {
 			f.half = max(1, len(c.order)/2)
-			c.beforeChange = func() { c.broker.crashPlan, c.messages, c.began = f, []Message{}, c.now }
+			c.beforeChange = func() {
+				c.broker.crashPlan = f
+				c.messages = []Message{}
+				c.began = c.now
+			}
 		}
 		cost, err := c.apply(ctx, &change)
 		return c, cost, err

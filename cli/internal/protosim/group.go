@@ -41,7 +41,8 @@ func New(cfg Config, topics []strategy.Topic, a strategy.Assignor) (*Group, erro
 	}
 	switch cfg.Protocol {
 	case Eager, Cooperative, HandOver:
-		if a, err = adaptAssignor(cfg.Protocol, a); err != nil {
+		a, err = adaptAssignor(cfg.Protocol, a)
+		if err != nil {
 			return nil, err
 		}
 		return &Group{newClassic(cfg, topics, a)}, nil

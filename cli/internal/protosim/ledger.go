@@ -151,7 +151,9 @@ func (l *ledger) advance(now time.Duration) {
 // that still has no owner, it includes the time up to now.
 func (l *ledger) account(c *Cost, now time.Duration) {
 	l.advance(now)
-	c.Unowned, c.Double, c.Disturbed = l.unowned, l.double, len(l.stopped)
+	c.Unowned = l.unowned
+	c.Double = l.double
+	c.Disturbed = len(l.stopped)
 	for tp, e := range l.entries {
 		gap := e.longest
 		if e.workers == 0 && !e.idle {

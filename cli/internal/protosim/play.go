@@ -38,7 +38,8 @@ func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assi
 		}
 		past.goal = &r.Steps[i].Assignment
 		c := difference(before, after, crash)
-		if costs[i], err = g.Apply(ctx, c); err != nil {
+		costs[i], err = g.Apply(ctx, c)
+		if err != nil {
 			return nil, fmt.Errorf("step %d (%s): %w", i, r.Steps[i].Event, err)
 		}
 		before = after

@@ -226,7 +226,9 @@ func (w *watcher) notice() {
 	case w.busy:
 		w.dirty = true
 	default:
-		w.busy, w.failed, w.attempts = true, false, 0
+		w.busy = true
+		w.failed = false
+		w.attempts = 0
 		w.attempt()
 	}
 }

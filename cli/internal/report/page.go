@@ -49,8 +49,12 @@ func SummaryTable(results []*simulation.Result) page.Table {
 }
 
 func summaryRow(r *simulation.Result) []page.Cell {
-	sums, ever, last := Sum(r.Steps[1:]), Worst(r.Steps), &LastStep(r).Metrics
-	whole, moves, end := judge.OfSteps(r.Steps), judge.OfSteps(r.Steps[1:]), judge.OfStep(LastStep(r))
+	sums := Sum(r.Steps[1:])
+	ever := Worst(r.Steps)
+	last := &LastStep(r).Metrics
+	whole := judge.OfSteps(r.Steps)
+	moves := judge.OfSteps(r.Steps[1:])
+	end := judge.OfStep(LastStep(r))
 	count := func(n int) page.Cell { return page.Number(float64(n)) }
 	minimum, excess := page.Unknown(), page.Unknown()
 	if !whole.Bound {

@@ -10,7 +10,8 @@ import (
 
 // step builds a step with 8 partitions and the given metrics.
 func step(rounds int, m strategy.Metrics, unassigned ...strategy.Unassigned) simulation.Step {
-	if m.Partitions = 8; m.Members == 0 {
+	m.Partitions = 8
+	if m.Members == 0 {
 		m.Members = 2
 	}
 	group := &strategy.Group{Topics: []strategy.Topic{{Name: "orders", Partitions: 8}}}
@@ -21,7 +22,9 @@ func TestSummary(t *testing.T) {
 	start := step(1, strategy.Metrics{Max: 4, Min: 4, Placed: 8})
 	takeover := start
 	takeover.Moved = make([]simulation.Move, 3)
-	takeover.Metrics.Voluntary, takeover.Metrics.VoluntaryMinimum, takeover.Metrics.Forced = 2, 1, 1
+	takeover.Metrics.Voluntary = 2
+	takeover.Metrics.VoluntaryMinimum = 1
+	takeover.Metrics.Forced = 1
 	takeover.Metrics.Excess = 1
 	limit := strategy.Unassigned{Topic: "orders", Reason: strategy.ReasonLimit}
 	draining := strategy.Unassigned{Topic: "orders", Partition: 1, Reason: strategy.ReasonDraining}

@@ -43,7 +43,9 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 		subscriptions, assumed = kafkacli.OwnedTopics, "members subscribe only to the topics in which they own "+
 			"partitions"
 	} else if o.Subscriptions == "" && g.ShowsSubscriptions() {
-		subscriptions, assumed, counts = kafkacli.ShownTopics, "new members subscribe to all of these topics", ""
+		subscriptions = kafkacli.ShownTopics
+		assumed = "new members subscribe to all of these topics"
+		counts = ""
 	}
 	group := g.Strategy(subscriptions)
 	size, loads := o.take(&group)
@@ -90,7 +92,8 @@ func (o *Options) choose(file string, groups []kafkacli.Group) (*kafkacli.Group,
 	}
 	names := make([]string, len(groups))
 	for i := range groups {
-		if names[i] = output.Clean(groups[i].Name); o.Group != "" && groups[i].Name == o.Group {
+		names[i] = output.Clean(groups[i].Name)
+		if o.Group != "" && groups[i].Name == o.Group {
 			return &groups[i], nil
 		}
 	}

@@ -26,13 +26,18 @@ func TestLiveNote(t *testing.T) {
 		}
 	}
 	check("assignctl: group billing read from h:1: 3 partitions of 1 topic, 2 members, strategy range")
-	g.Members[1].Topics, g.Topics[0].Owner[1], g.Topics[0].End[0] = nil, strategy.NoOwner, 4
+	g.Members[1].Topics = nil
+	g.Topics[0].Owner[1] = strategy.NoOwner
+	g.Topics[0].End[0] = 4
 	check("assignctl: group billing read from h:1: 3 partitions of 1 topic, 2 members, strategy range; partitions " +
 		"without an owner: 1; " +
 		"assumed: new members subscribe to all of these topics; loads are lags, but sticky balances partition counts " +
 		"(--weights none uses counts as loads)")
 	o.Events = nil
-	g.Type, g.Protocol, g.Topics[0].Owner[1], g.Topics[0].End[0] = live.Consumer, "uniform", 1, 1
+	g.Type = live.Consumer
+	g.Protocol = "uniform"
+	g.Topics[0].Owner[1] = 1
+	g.Topics[0].End[0] = 1
 	check("assignctl: group billing read from h:1: 3 partitions of 1 topic, 2 members; " +
 		"the broker assigns it (consumer protocol, uniform)")
 }

@@ -140,7 +140,9 @@ func (b *batch) template() (strategy.Member, error) {
 		m.InstanceID = value
 		return nil
 	})
-	m.Topics, m.Labels, m.Signals = set.Topics, set.Labels, set.Signals
+	m.Topics = set.Topics
+	m.Labels = set.Labels
+	m.Signals = set.Signals
 	if set.Capacity != nil {
 		m.Capacity, m.Draining = *set.Capacity, *set.Capacity == 0
 	}

@@ -13,7 +13,8 @@ import (
 func List(text string) ([]string, error) {
 	items := strings.Split(text, ",")
 	for i := range items {
-		if items[i] = strings.TrimSpace(items[i]); items[i] == "" {
+		items[i] = strings.TrimSpace(items[i])
+		if items[i] == "" {
 			return nil, fmt.Errorf("%q has an empty item", text)
 		}
 	}

@@ -67,7 +67,8 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 		if err := trace.Anonymise(&anonymous, file, plain.Bytes(), p.Group); err != nil {
 			return nil, err
 		}
-		if p, err = o.readPast(file, bytes.NewReader(anonymous.Bytes()), ""); err != nil {
+		p, err = o.readPast(file, bytes.NewReader(anonymous.Bytes()), "")
+		if err != nil {
 			return nil, err
 		}
 	}

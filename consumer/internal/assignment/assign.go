@@ -51,7 +51,8 @@ func (m *Manager) Assign(ctx context.Context, c Change) error {
 		m.postpone(t, 0)
 		return nil
 	}
-	if c.Prepared.await(ctx); ctx.Err() != nil {
+	c.Prepared.await(ctx)
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	return m.assign(ctx, m.postponeUnknown(t, offsets), offsets)

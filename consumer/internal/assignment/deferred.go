@@ -107,7 +107,8 @@ func (m *Manager) endWaits(parts []strategy.TopicPartition) {
 		if d := m.deferrals.waiting[p]; d != nil {
 			delete(m.deferrals.waiting, p)
 			m.opts.Problems.Clear(waitKey(p))
-			if d.left--; d.left == 0 {
+			d.left--
+			if d.left == 0 {
 				d.stop()
 			}
 		}
@@ -169,7 +170,8 @@ func (m *Manager) resume(waiting context.Context, t task, d *deferral, offsets p
 	m.deferrals.setRunning(t.Partitions, cancel)
 	defer m.deferrals.setRunning(nil, nil)
 	var held []strategy.TopicPartition
-	if m.withHeld(t.Partitions, func(parts []strategy.TopicPartition) { held = parts }); waiting.Err() != nil {
+	m.withHeld(t.Partitions, func(parts []strategy.TopicPartition) { held = parts })
+	if waiting.Err() != nil {
 		return nil // the partitions are being revoked or lost
 	}
 	t.Partitions = held
@@ -225,14 +227,16 @@ func (m *Manager) postponeUnknown(t task, offsets partition.Offsets) task {
 	for _, p := range t.Partitions {
 		why := offsets.Pending[p]
 		if why == nil {
-			if known = append(known, p); t.polls > 0 {
+			known = append(known, p)
+			if t.polls > 0 {
 				m.opts.Problems.Clear(waitKey(p))
 				m.opts.Trouble(p, nil)
 			}
 			continue
 		}
 		unknown, why = append(unknown, p), fmt.Errorf("the committed offset of group %s: %w", m.opts.Group, why)
-		if m.opts.Problems.Set(waitKey(p), 0, partition.Unreadable(p, why)); t.polls == 0 {
+		m.opts.Problems.Set(waitKey(p), 0, partition.Unreadable(p, why))
+		if t.polls == 0 {
 			m.opts.Trouble(p, why)
 		}
 	}

@@ -213,7 +213,8 @@ func (m *Manager) callRevoke(
 	ctx context.Context, generation int32, parts []strategy.TopicPartition, workers []*partition.Worker,
 ) {
 	defer m.opts.Table.KeepPositions(parts)()
-	if parts = m.remove(parts); len(parts) == 0 {
+	parts = m.remove(parts)
+	if len(parts) == 0 {
 		return
 	}
 	r := &callbacks.Revocation{
@@ -277,7 +278,8 @@ func (m *Manager) callLost(
 	} else {
 		m.opts.Committer.Deleted(parts)
 	}
-	if parts = m.remove(parts); len(parts) == 0 {
+	parts = m.remove(parts)
+	if len(parts) == 0 {
 		return
 	}
 	if reason == callbacks.LossDeleted {

@@ -166,7 +166,9 @@ func (r *run) forgetTopics() {
 }
 
 func (r *run) addPartitions() {
-	topic, n, before := pick(r, topics...), 1+r.random.IntN(2), r.partitions()
+	topic := pick(r, topics...)
+	n := 1 + r.random.IntN(2)
+	before := r.partitions()
 	if len(before) >= 10 {
 		return
 	}

@@ -136,7 +136,8 @@ func (a *app) build() (run func(context.Context) error, err error) {
 	if err := a.newConsumer(cfg); err != nil {
 		return nil, err
 	}
-	if a.close = a.consumer.Close; a.built != nil {
+	a.close = a.consumer.Close
+	if a.built != nil {
 		a.built(a.consumer)
 	}
 	if a.serve != nil {

@@ -46,7 +46,10 @@ func (a *app) expectFailure(cause string) {
 
 func spoil(m *consumer.Message) {
 	clear(m.Value)
-	m.Topic, m.Partition, m.Offset, m.Value = "other", 7, 1, nil
+	m.Topic = "other"
+	m.Partition = 7
+	m.Offset = 1
+	m.Value = nil
 }
 
 func TestChangingABatchChangesNoCommit(t *testing.T) {
@@ -143,7 +146,8 @@ func TestChangingAMessageChangesNoLaterDelivery(t *testing.T) {
 			var calls callLog
 			w.start(setup{api: viaPoll, serve: batches(func(_ context.Context, b *consumer.Batch) (err error) {
 				for i := range b.Messages {
-					if check(w, &b.Messages[i]); calls.add(&b.Messages[i]) == 1 {
+					check(w, &b.Messages[i])
+					if calls.add(&b.Messages[i]) == 1 {
 						err = errSink
 					}
 				}
@@ -183,7 +187,8 @@ func TestShutdownGivesUpNoRecord(t *testing.T) {
 						<-own.Done()
 						return errors.New("rpc error: code = Canceled")
 					}
-					if s.context = (slowContext{own}); how == "CloseOn's context" && s.api != viaReader {
+					s.context = (slowContext{own})
+					if how == "CloseOn's context" && s.api != viaReader {
 						s.context, s.built = nil, func(c *consumer.Consumer) { c.CloseOn(own, nil) }
 					}
 					a := w.start(s)
@@ -285,7 +290,8 @@ func TestObserverGoesOnAfterAPanicOrGoexit(t *testing.T) {
 			}),
 		}})
 		w.expectCommitted(at(0), 1)
-		if a.stop(); events.Load() < 4 || log.count("an observer") != 2 {
+		a.stop()
+		if events.Load() < 4 || log.count("an observer") != 2 {
 			t.Errorf("got %d events, and %d log lines about the observer", events.Load(), log.count("an observer"))
 		}
 	})

@@ -70,7 +70,8 @@ func TestCloseWithNothingToCommit(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		w.Ignore(kmsg.OffsetCommit)
 		began := time.Now()
-		if w.expectWrapped(s.shutDown()); time.Since(began) > 5*time.Second {
+		w.expectWrapped(s.shutDown())
+		if time.Since(began) > 5*time.Second {
 			w.t.Errorf("Close took %v", time.Since(began))
 		}
 	})
@@ -255,7 +256,8 @@ func TestCloseInterruptsAnAssignment(t *testing.T) {
 				w.expectWrapped(s.shutDown())
 				// a slow offset fetch has moved to the background before Close
 				// is called
-				if s.expectLeft(); name == "OnAssign" {
+				s.expectLeft()
+				if name == "OnAssign" {
 					s.expectLog("assignment is slow")
 				}
 			})
@@ -368,7 +370,8 @@ func TestReaderCloseCommitsAfterASlowHandler(t *testing.T) {
 		time.AfterFunc(14*time.Second, func() { w.Ignore() })
 		time.Sleep(time.Second)
 		began := time.Now()
-		if w.expectWrapped(a.close()); time.Since(began) >= serviceCloseTimeout {
+		w.expectWrapped(a.close())
+		if time.Since(began) >= serviceCloseTimeout {
 			w.t.Errorf("Close took %v", time.Since(began))
 		}
 		w.expectCommitted(at(0), 10)

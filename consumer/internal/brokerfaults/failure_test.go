@@ -45,7 +45,8 @@ func TestNotBeforeIsNoFailure(t *testing.T) {
 		var calls callLog
 		var done atomic.Int64
 		s.handler = func(_ context.Context, m *consumer.Message) error {
-			if calls.add(m); m.Offset == 0 && m.Attempt() <= 3 {
+			calls.add(m)
+			if m.Offset == 0 && m.Attempt() <= 3 {
 				return consumer.NotBefore(w.began.Add(time.Duration(m.Attempt()) * 10 * time.Minute))
 			}
 			done.Store(int64(time.Since(w.began) / time.Minute))
@@ -57,7 +58,8 @@ func TestNotBeforeIsNoFailure(t *testing.T) {
 			before, after = []int64{0, 1, 3}, []int64{0, 0, 0, 2}
 		}
 		calls.expect(w, before...)
-		if time.Sleep(29 * time.Minute); a.consumer != nil {
+		time.Sleep(29 * time.Minute)
+		if a.consumer != nil {
 			w.must(a.consumer.Ready())
 		}
 		calls.expect(w, after...)
@@ -99,7 +101,8 @@ func TestNotBeforeDelaysNoRevocation(t *testing.T) {
 		a := w.start(s)
 		time.Sleep(10 * time.Second)
 		began := time.Now()
-		if a.stop(); time.Since(began) > 2*time.Second || w.Committed(group, at(0)).Offset > 0 {
+		a.stop()
+		if time.Since(began) > 2*time.Second || w.Committed(group, at(0)).Offset > 0 {
 			w.t.Errorf("Close took %v and committed %+v", time.Since(began), w.Committed(group, at(0)))
 		}
 	})
@@ -113,7 +116,8 @@ func TestNotBeforeInThePastBacksOff(t *testing.T) {
 			return consumer.NotBefore(time.Time{})
 		}
 		w.start(s)
-		if time.Sleep(10 * time.Second); calls.Load() < 10 || calls.Load() > 101 {
+		time.Sleep(10 * time.Second)
+		if calls.Load() < 10 || calls.Load() > 101 {
 			w.t.Errorf("%d calls in 10 s", calls.Load())
 		}
 	})
@@ -132,7 +136,8 @@ func (f claimFunc) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.Consumer
 func TestConsumeClaimSaysWhatFollowsItsError(t *testing.T) {
 	withOrders(t, 1, 1, func(w *world) {
 		handler := claimFunc(func(_ sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
-			if <-c.Messages(); time.Since(w.began) < 30*time.Second {
+			<-c.Messages()
+			if time.Since(w.began) < 30*time.Second {
 				return consumer.NotBefore(time.Now().Add(5 * time.Second))
 			}
 			return consumer.Permanent(errPoison)
@@ -213,7 +218,8 @@ func TestSeekEndsTheRetriesOfADeadLetter(t *testing.T) {
 			done.add(m)
 			return map[int64]error{0: errPoison}[m.Offset]
 		}})
-		if time.Sleep(time.Minute); !errors.Is(a.consumer.Ready(), sarama.ErrOutOfBrokers) {
+		time.Sleep(time.Minute)
+		if !errors.Is(a.consumer.Ready(), sarama.ErrOutOfBrokers) {
 			t.Errorf("Ready returned %v", a.consumer.Ready())
 		}
 		w.must(a.consumer.Seek(at(0), offset(1)))

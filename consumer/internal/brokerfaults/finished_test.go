@@ -40,7 +40,8 @@ func TestHotKeyMovesAtOnceAndRepeatsNothing(t *testing.T) {
 		var ids []sim.RecordID
 		for i := range 40 {
 			ids = append(ids, w.Produce(at(0), 10)...)
-			if w.ProduceMarker(at(0)); i%15 == 0 {
+			w.ProduceMarker(at(0))
+			if i%15 == 0 {
 				w.Elect(at(0), 0)
 			}
 		}
@@ -53,7 +54,8 @@ func TestHotKeyMovesAtOnceAndRepeatsNothing(t *testing.T) {
 			a := w.start(s)
 			time.Sleep(10 * time.Second)
 			began := time.Now()
-			if a.stop(); time.Since(began) > 2*time.Second {
+			a.stop()
+			if time.Since(began) > 2*time.Second {
 				t.Errorf("Close took %v", time.Since(began))
 			}
 			if w.Metadata(group, at(0)) == "" {
@@ -216,7 +218,8 @@ func TestLowMetadataLimitBlocksNoCommit(t *testing.T) {
 				cfg := keyed(4, 2)
 				cfg.CommitInterval = interval
 				a := w.failingAt(2, cfg, &callLog{})
-				if time.Sleep(10 * time.Second); name == "last" {
+				time.Sleep(10 * time.Second)
+				if name == "last" {
 					a.stop()
 				}
 				w.expectCommitted(at(0), 2)

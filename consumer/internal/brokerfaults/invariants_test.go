@@ -91,7 +91,8 @@ func (r *run) checkMembers(elapsed time.Duration) {
 		if s == nil || s.offset != missing[0] {
 			s = &stall{offset: missing[0]}
 		}
-		if stalls[p] = s; r.looksHealthy(p) {
+		stalls[p] = s
+		if r.looksHealthy(p) {
 			s.ready += elapsed
 		}
 		if s.ready > maxReadyStall {

@@ -79,7 +79,8 @@ func (w *world) report(p int) workload.Report {
 
 func TestEveryDeliveryMeasuresLoad(t *testing.T) {
 	forEachService(t, func(w *world, s *service) {
-		if s.config.MeasureLoad, s.handle = true, oneAtATime(nil); s.api == viaRun {
+		s.config.MeasureLoad, s.handle = true, oneAtATime(nil)
+		if s.api == viaRun {
 			s.config.Commits = consumer.CommitManual
 		}
 		s.lockBatches()

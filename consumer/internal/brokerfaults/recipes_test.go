@@ -100,7 +100,8 @@ func TestRecipeOfOnReset(t *testing.T) {
 		}}
 		start(s, func(*consumer.Message) {})
 		w.expectHandled(2*time.Minute, w.Log(at(0)).Records)
-		if w.expectHandled(time.Minute, w.ElectUnclean(at(0), 0, 100, 10)); next.Load() != 100 {
+		w.expectHandled(time.Minute, w.ElectUnclean(at(0), 0, 100, 10))
+		if next.Load() != 100 {
 			w.t.Errorf("OnReset got offset %d, want 100", next.Load())
 		}
 	})

@@ -60,7 +60,8 @@ func (p *saramaProgram) open(w *world, options saramagroup.Options, adjust func(
 	p.ConsumerGroup, err = options.NewConsumerGroup([]string{sim.Bootstrap}, group, config)
 	w.must(err)
 	w.t.Cleanup(func() {
-		if p.crash(); w.t.Failed() {
+		p.crash()
+		if w.t.Failed() {
 			w.t.Log(p.log.logged())
 		}
 	})
@@ -99,7 +100,8 @@ func (p *saramaProgram) Setup(s sarama.ConsumerGroupSession) error {
 }
 
 func (p *saramaProgram) Cleanup(s sarama.ConsumerGroupSession) error {
-	if p.sessions.Add(-1); p.claims.Load() != 0 {
+	p.sessions.Add(-1)
+	if p.claims.Load() != 0 {
 		p.world.t.Error("Cleanup has not waited for the claims")
 	}
 	if p.manual {
@@ -166,7 +168,8 @@ func playSaramaGroup(w *world, random *rand.Rand) {
 		p := &saramaProgram{manual: manual}
 		setups, slow := 0, time.Duration(random.IntN(3))*time.Second
 		p.setup = func(sarama.ConsumerGroupSession) error {
-			if time.Sleep(slow); setups%7 == 2 {
+			time.Sleep(slow)
+			if setups%7 == 2 {
 				setups++
 				return errSink
 			}
@@ -214,7 +217,8 @@ func playSaramaGroup(w *world, random *rand.Rand) {
 	}
 	stopping.Wait()
 	join()
-	if w.expectHandled(3*time.Minute, ids); !faults {
+	w.expectHandled(3*time.Minute, ids)
+	if !faults {
 		w.expectNoRepeats()
 	}
 }
@@ -328,7 +332,9 @@ func TestSaramaGroupInAnOutage(t *testing.T) {
 			p.network.Cut()
 			time.Sleep(time.Second)
 			// LeaveGroup fails with EOF, and the dial for its retry hangs.
-			began, limit, want := time.Now(), 10*time.Second, context.Canceled
+			began := time.Now()
+			limit := 10 * time.Second
+			want := context.Canceled
 			switch how { //nolint:exhaustive // these are no deliveries
 			case "cancel":
 				cancel()
@@ -387,7 +393,9 @@ func handlerOn(
 	w *world, p *saramaProgram, config consumer.Config, g *consumer.SaramaGroup,
 ) (*consumer.Consumer, <-chan error) {
 	p.world = w
-	config.Brokers, config.Group, config.Topics = []string{sim.Bootstrap}, group, []string{orders}
+	config.Brokers = []string{sim.Bootstrap}
+	config.Group = group
+	config.Topics = []string{orders}
 	config.Sarama, config.Logger = saramaConfig(w.NewClient("handler")), slog.New(slog.NewTextHandler(&p.log, nil))
 	c, err := consumer.New(config)
 	w.must(err)
@@ -404,11 +412,13 @@ func TestSaramaHandlerWithASlowSetup(t *testing.T) {
 				w.CreateTopic(orders, 2)
 				calls, p := 0, &saramaProgram{}
 				p.setup = func(s sarama.ConsumerGroupSession) error {
-					if calls++; how == "watches its context" {
+					calls++
+					if how == "watches its context" {
 						<-s.Context().Done()
 						return s.Context().Err()
 					}
-					if time.Sleep(2 * time.Minute); how == "fails" || how == "is retried" && calls == 1 {
+					time.Sleep(2 * time.Minute)
+					if how == "fails" || how == "is retried" && calls == 1 {
 						return errSink
 					}
 					return nil

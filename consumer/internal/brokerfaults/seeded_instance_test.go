@@ -68,7 +68,8 @@ func (p *program) startInstance(s setup) *app {
 		retrying: {Retries: -1}, skipping: {Retries: 1, Then: consumer.ThenSkip},
 		deadLettering: {Retries: 2, DeadLetter: i.deadLetter}, sorting: {Retries: -1, DeadLetter: i.deadLetter},
 	}[p.Policy]
-	if cfg.Workers = p.Workers; p.Workers > 0 {
+	cfg.Workers = p.Workers
+	if p.Workers > 0 {
 		cfg.Parallel = consumer.Parallel{MaxPending: p.MaxPending, Key: func(m *consumer.Message) []byte {
 			defer i.change(m)
 			return p.key(sim.ID(m.Value))
@@ -78,7 +79,8 @@ func (p *program) startInstance(s setup) *app {
 	if p.Prepare != "" {
 		funcs.OnPrepare = i.prepare
 	}
-	if cfg.Callbacks = funcs; p.has(badObserver) {
+	cfg.Callbacks = funcs
+	if p.has(badObserver) {
 		var events atomic.Int64
 		cfg.Observer = consumer.ObserverFunc(func(consumer.Event) {
 			misbehave(map[int64]habit{3: panics, 7: exits}[events.Add(1)%10])
@@ -87,7 +89,9 @@ func (p *program) startInstance(s setup) *app {
 	signal, raise := context.WithCancel(context.Background())
 	s.serve = func(ctx context.Context, a *app) error {
 		defer raise()
-		i.client, i.running, i.signal = a.consumer, ctx, signal
+		i.client = a.consumer
+		i.running = ctx
+		i.signal = signal
 		p.instances.Store(a.Name, i)
 		a.consumer.CloseOn(signal, nil)
 		err := i.serve(ctx, a)
@@ -226,7 +230,10 @@ func (i *instance) ConsumeClaim(session sarama.ConsumerGroupSession, claim saram
 func (i *instance) change(m *consumer.Message) {
 	if i.has(changes) {
 		clear(m.Value)
-		m.Topic, m.Partition, m.Offset, m.Value = "changed", 99, m.Offset*int64(m.Partition%2)*2, nil
+		m.Topic = "changed"
+		m.Offset *= int64(m.Partition%2) * 2
+		m.Partition = 99
+		m.Value = nil
 	}
 }
 
@@ -405,7 +412,8 @@ func (i *instance) checkDelivery(records []record) {
 }
 
 func (i *instance) prepare(ctx context.Context, _ *callbacks.Preparation) error {
-	switch misbehave(i.Prepare); i.Prepare { //nolint:exhaustive // the rest returns
+	misbehave(i.Prepare)
+	switch i.Prepare { //nolint:exhaustive // the rest returns
 	case hangs:
 		<-ctx.Done()
 	case fails:

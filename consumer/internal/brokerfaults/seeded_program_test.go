@@ -91,14 +91,17 @@ func newProgramRun(seed int) *run {
 		From: pick(r, callbacks.FromEarliest, callbacks.FromEarliest, callbacks.FromLatest, callbacks.FromLatest,
 			callbacks.FromOffset, callbacks.FromTimestamp),
 	}
-	if r.Clean = r.oneIn(3); r.oneIn(2) {
+	r.Clean = r.oneIn(3)
+	if r.oneIn(2) {
 		r.Protocol, r.Eager = consumer.GroupProtocolConsumer, false
 	} else if r.oneIn(2) {
 		r.Service = pick(r, sim.Services...)
 	}
 	if r.oneIn(3) {
 		r.API, r.Manual = viaRun, false
-		r.Workers, r.MaxPending, r.Deferred = pick(r, 1, 4, 8, 64), pick(r, 0, 0, 10), r.oneIn(2)
+		r.Workers = pick(r, 1, 4, 8, 64)
+		r.MaxPending = pick(r, 0, 0, 10)
+		r.Deferred = r.oneIn(2)
 	}
 	r.Revisions = seed%2 == 0
 	r.SlowStart = pick(r, 0, 0, 8*time.Second, 40*time.Second)

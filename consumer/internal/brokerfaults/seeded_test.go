@@ -131,7 +131,9 @@ func newRun(seed int) *run {
 		Work: pick(r, 0, 0, 20*time.Millisecond),
 	}
 	if seed%3 == 0 {
-		r.Protocol, r.Kafka24, r.Eager = consumer.GroupProtocolConsumer, false, false
+		r.Protocol = consumer.GroupProtocolConsumer
+		r.Kafka24 = false
+		r.Eager = false
 	}
 	r.ByName, r.Load = seed%5 < 2, seed%7 < 2
 	r.Revisions = seed%2 == 0
@@ -154,7 +156,8 @@ func (r *run) play(w *world) {
 	r.world = w
 	w.verbose = *oneSeed > 0 && testing.Verbose()
 	defer r.leaving.Wait()
-	if r.note("%+v", r.settings); r.program != nil {
+	r.note("%+v", r.settings)
+	if r.program != nil {
 		r.note("%+v", r.program.design)
 	}
 	r.createTopics()
@@ -233,7 +236,8 @@ func (r *run) join() {
 	if r.Manual {
 		s.config.Commits = consumer.CommitManual
 	}
-	switch s.config.MeasureLoad = r.Load; {
+	s.config.MeasureLoad = r.Load
+	switch {
 	case r.Eager && r.Load:
 		s.config.Assignors = []strategy.Assignor{load.Assignor{}}
 	case r.Eager:

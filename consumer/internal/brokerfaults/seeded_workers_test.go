@@ -29,7 +29,9 @@ func (r *run) chooseWorkers(seed int) {
 		return
 	}
 	random := rand.New(rand.NewPCG(uint64(seed), 1))
-	r.API, r.Manual, r.LateCommits = viaRun, false, false
+	r.API = viaRun
+	r.Manual = false
+	r.LateCommits = false
 	r.workerSettings = workerSettings{
 		Workers: 2 + random.IntN(7), MaxPending: 10 * random.IntN(3),
 		Deferred: random.IntN(2) == 0, Clean: random.IntN(3) == 0,
@@ -53,7 +55,8 @@ func (r *run) useWorkers(s *setup) {
 	}
 	var failed sync.Map
 	work := func(id sim.RecordID) error {
-		if time.Sleep(r.Work); keyOf(id) == 0 {
+		time.Sleep(r.Work)
+		if keyOf(id) == 0 {
 			time.Sleep(700 * time.Millisecond)
 		}
 		if _, before := failed.LoadOrStore(id, true); id%11 == 0 && !before {

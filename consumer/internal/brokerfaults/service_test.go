@@ -67,7 +67,8 @@ func forEachService(t *testing.T, test func(w *world, s *service)) {
 			simulate(t, sim.Options{}, func(w *world) {
 				w.CreateTopic(orders, 2)
 				s := &service{api: via, config: cfg}
-				if s.config.CommitInterval = time.Hour; via == "Workers" {
+				s.config.CommitInterval = time.Hour
+				if via == "Workers" {
 					s.config.Workers = 2
 				}
 				test(w, s)
@@ -78,13 +79,18 @@ func forEachService(t *testing.T, test func(w *world, s *service)) {
 
 func (s *service) start(w *world) *service {
 	w.t.Helper()
-	s.world, s.network, s.result = w, w.NewClient("service"), make(chan error, 1)
+	s.world = w
+	s.network = w.NewClient("service")
+	s.result = make(chan error, 1)
 	cfg := s.config
-	cfg.Brokers, cfg.Group, cfg.Topics = []string{sim.Bootstrap}, group, []string{orders}
+	cfg.Brokers = []string{sim.Bootstrap}
+	cfg.Group = group
+	cfg.Topics = []string{orders}
 	cfg.Sarama, cfg.Logger = saramaConfig(s.network), slog.New(slog.NewTextHandler(s, nil))
 	cfg.Callbacks = s
 	var err error
-	if s.Consumer, err = consumer.New(cfg); err != nil {
+	s.Consumer, err = consumer.New(cfg)
+	if err != nil {
 		w.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -168,7 +168,8 @@ func TestOnResetComesBetweenOldAndNewRecords(t *testing.T) {
 			onAssign := func(_ context.Context, a *callbacks.Assignment) error {
 				return a.OnReset(func(_ context.Context, r callbacks.Reset) error {
 					see("%s %d %t", name(r.Partition), r.Next, r.Diverged)
-					if failures--; failures >= 0 {
+					failures--
+					if failures >= 0 {
 						return errors.New("the store is busy")
 					}
 					return nil
@@ -280,7 +281,8 @@ func TestTruncationBeforeASeek(t *testing.T) {
 					if m.Offset != 90 || seeked.Swap(true) {
 						return
 					}
-					if <-elected; via == viaSarama {
+					<-elected
+					if via == viaSarama {
 						panic("the retry seeks to the mark")
 					}
 					w.must(c.Seek(at(0), callbacks.Start{From: callbacks.FromOffset, Offset: 80}))

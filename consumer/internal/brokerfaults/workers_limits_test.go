@@ -90,7 +90,11 @@ func TestLimitsAreReported(t *testing.T) {
 }
 
 func TestBufferBoundsPendingRecords(t *testing.T) {
-	const partitions, buffer, overhead = 48, 8 << 20, 4 << 20
+	const (
+		partitions = 48
+		buffer     = 8 << 20
+		overhead   = 4 << 20
+	)
 	compressed(t, func(w *world) {
 		w.CreateTopic(orders, partitions)
 		ids := w.produceAll(partitions, 200) // 92 MiB
@@ -117,11 +121,13 @@ func TestInheritedMetadataEndsWhenTheOffsetMoves(t *testing.T) {
 		w.must(a.consumer.Commit(w.t.Context(), own))
 		a.stop()
 		w.start(setup{config: keyed(4, 2)})
-		if time.Sleep(10 * time.Second); w.Metadata(group, at(0)) != foreign {
+		time.Sleep(10 * time.Second)
+		if w.Metadata(group, at(0)) != foreign {
 			t.Error("the metadata was dropped although the offset stayed")
 		}
 		w.Produce(at(0), 3)
-		if w.expectCommitted(at(0), 3); w.Metadata(group, at(0)) != "" {
+		w.expectCommitted(at(0), 3)
+		if w.Metadata(group, at(0)) != "" {
 			t.Error("the metadata was committed with another offset")
 		}
 	})
@@ -135,7 +141,8 @@ func TestOutageIsProbed(t *testing.T) {
 		var repaired atomic.Bool
 		cfg := consumer.Config{Workers: 64, Logger: log.logger(), Failure: consumer.FailurePolicy{Retries: -1}}
 		a := w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
-			if time.Sleep(time.Millisecond); repaired.Load() {
+			time.Sleep(time.Millisecond)
+			if repaired.Load() {
 				return nil
 			}
 			calls.Add(1)
@@ -167,7 +174,8 @@ func TestFailuresSlowNoHealthyRecord(t *testing.T) {
 				cfg := keyed(8, 100)
 				cfg.Failure.Retries = -1
 				w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
-					if time.Sleep(time.Microsecond); fails(m) {
+					time.Sleep(time.Microsecond)
+					if fails(m) {
 						return errSink
 					}
 					w.handled.add(sim.ID(m.Value))
@@ -190,7 +198,8 @@ func TestProbesGetPastARunOfBadRecords(t *testing.T) {
 			withOrders(t, 1, 900, func(w *world) {
 				cfg := consumer.Config{Workers: 8, Failure: failure}
 				w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
-					if time.Sleep(time.Millisecond); m.Offset < 300 || m.Offset >= 600 {
+					time.Sleep(time.Millisecond)
+					if m.Offset < 300 || m.Offset >= 600 {
 						return errSink
 					}
 					w.handled.add(sim.ID(m.Value))

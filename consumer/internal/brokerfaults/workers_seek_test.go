@@ -188,7 +188,8 @@ func TestSeekPastAFailingRecordBesideASlowOne(t *testing.T) {
 func TestFailureAfterAHandlersSeekIsReported(t *testing.T) {
 	withOrders(t, 1, 1, func(w *world) {
 		w.startWith(setup{config: keyed(2, 2)}, func(c *consumer.Consumer, m *consumer.Message) error {
-			if c.Seek(at(0), offset(0)); m.Attempt() == 1 {
+			c.Seek(at(0), offset(0))
+			if m.Attempt() == 1 {
 				return callbacks.ErrRepositioned
 			}
 			panic(errSink)

@@ -114,7 +114,8 @@ func TestWorkersRunAsManyCallsAsTheOrderAllows(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withOrders(t, 2, 100, func(w *world) {
 				var mu sync.Mutex
-				running, most, next := 0, 0, map[string]int64{}
+				var running, most int
+				next := map[string]int64{}
 				w.start(setup{config: test.config, handle: func(m *consumer.Message) {
 					mu.Lock()
 					running++
@@ -238,7 +239,8 @@ func TestGoexitOnAWorkerEndsRun(t *testing.T) {
 					if m.Offset != 2 {
 						return nil
 					}
-					if time.Sleep(time.Millisecond); where == "handler" {
+					time.Sleep(time.Millisecond)
+					if where == "handler" {
 						runtime.Goexit()
 					}
 					return errSink
@@ -261,7 +263,8 @@ func TestPanicInKeyEndsRun(t *testing.T) {
 		cfg := consumer.Config{Workers: 2, Failure: consumer.FailurePolicy{Retries: -1}}
 		cfg.Parallel.Key = func(*consumer.Message) []byte { panic(errSink) }
 		a := w.start(setup{config: cfg})
-		if <-a.Done; !errors.Is(a.Result(), errSink) || w.Committed(group, at(0)).Offset > 0 {
+		<-a.Done
+		if !errors.Is(a.Result(), errSink) || w.Committed(group, at(0)).Offset > 0 {
 			t.Errorf("Run returned %v and committed %+v", a.Result(), w.Committed(group, at(0)))
 		}
 	})
@@ -283,7 +286,8 @@ func TestStuckWorkerIsReportedWhileOthersGoOn(t *testing.T) {
 		a := w.start(setup{
 			config: consumer.Config{Workers: 3, StuckAfter: 10 * time.Second},
 			handle: func(m *consumer.Message) {
-				if time.Sleep(time.Second); m.Offset == 0 {
+				time.Sleep(time.Second)
+				if m.Offset == 0 {
 					time.Sleep(8 * time.Second) // this older call hides the stuck call from the watchdog for a while
 				} else if m.Offset == 1 {
 					time.Sleep(30 * time.Second)

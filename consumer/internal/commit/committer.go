@@ -221,7 +221,8 @@ func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 					c.last.failed(o, err)
 				}
 			}
-			if waiting -= len(request); waiting == 0 {
+			waiting -= len(request)
+			if waiting == 0 {
 				done(failed)
 			}
 		})

@@ -99,7 +99,8 @@ func (s *Standalone) Flush(ctx context.Context) error {
 			}
 			return failed.Err()
 		}
-		if report(failed.Err()); len(failed) == 0 {
+		report(failed.Err())
+		if len(failed) == 0 {
 			return nil
 		}
 		err := &callbacks.CommitError{Failed: failed}
@@ -157,7 +158,8 @@ func (s *Standalone) send(ctx context.Context, list []wire.Offset, failed Failur
 			failed[o.TopicPartition] = err
 			continue
 		}
-		if s.Positions.Store(o); p != nil {
+		s.Positions.Store(o)
+		if p != nil {
 			p.Committed.Store(o.Offset)
 		}
 	}

@@ -86,8 +86,12 @@ func (d *Dispatcher) decode(b *fetch.Batch) []sarama.ConsumerMessage {
 			m.BlockTimestamp = time.UnixMilli(block)
 		}
 		b.Read(&r)
-		m.Topic, m.Partition, m.Offset = w.At.Topic, w.At.Partition, r.Offset
-		m.Key, m.Value, m.Headers = r.Key, r.Value, r.Headers
+		m.Topic = w.At.Topic
+		m.Partition = w.At.Partition
+		m.Offset = r.Offset
+		m.Key = r.Key
+		m.Value = r.Value
+		m.Headers = r.Headers
 		if r.Headers == nil {
 			m.Headers = noHeaders
 		}

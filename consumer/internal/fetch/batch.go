@@ -34,7 +34,8 @@ func (b *Batch) Len() int { return b.left }
 // Read sets r to the next record. The batch must not be empty.
 func (b *Batch) Read(r *Record) {
 	b.left--
-	if b.parts[0].Next(r); b.parts[0].Len() == 0 {
+	b.parts[0].Next(r)
+	if b.parts[0].Len() == 0 {
 		b.shift()
 	}
 }
@@ -54,7 +55,8 @@ func (b *Batch) Skip(before int64) {
 		part := &b.parts[0]
 		n := part.Len()
 		part.Skip(before)
-		if b.left -= n - part.Len(); part.Len() > 0 {
+		b.left -= n - part.Len()
+		if part.Len() > 0 {
 			return
 		}
 		b.shift()

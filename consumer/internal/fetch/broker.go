@@ -22,8 +22,9 @@ func (f *Fetcher) broker(node int32) *broker {
 	if b == nil {
 		b = &broker{fetcher: f, node: node}
 		b.offsets = newRequestLoop(b, (*requestLoop).findOffsets)
-		b.backlog, b.poll, b.bridge = newRequestLoop(b, (*requestLoop).fetch),
-			newRequestLoop(b, (*requestLoop).fetch), newRequestLoop(b, (*requestLoop).fetch)
+		b.backlog = newRequestLoop(b, (*requestLoop).fetch)
+		b.poll = newRequestLoop(b, (*requestLoop).fetch)
+		b.bridge = newRequestLoop(b, (*requestLoop).fetch)
 		b.poll.session = newSession()
 		f.brokers[node] = b
 	}

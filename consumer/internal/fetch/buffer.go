@@ -52,7 +52,8 @@ func (f *Fetcher) charge(p *Partition, bytes int64) {
 	starved := f.starved
 	f.starved = nil
 	for _, q := range starved {
-		if q.starved = false; q.full {
+		q.starved = false
+		if q.full {
 			f.route(q)
 		}
 	}
@@ -80,7 +81,8 @@ func (p *Partition) release(bytes int64) {
 func (p *Partition) take() (*Batch, error) {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
-	if p.release(p.held); len(p.queue) == 0 {
+	p.release(p.held)
+	if len(p.queue) == 0 {
 		return nil, p.err
 	}
 	return p.decodeNext()

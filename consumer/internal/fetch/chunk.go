@@ -62,7 +62,9 @@ func checkRecords(raw []byte) recordSet {
 // requested offset. It returns nil if there are no such batches. The caller
 // need not hold the fetcher's mutex.
 func newChunk(a *partitionRequest, readCommitted bool) *chunk {
-	r, raw, start := a.response, a.set.raw[:a.set.valid], Position{a.offset, unknown}
+	r := a.response
+	raw := a.set.raw[:a.set.valid]
+	start := Position{a.offset, unknown}
 	var epochs []epochStart
 	end := start
 	for rest := raw; len(rest) > 0; rest = rest[records.Size(rest):] {
@@ -132,8 +134,13 @@ func (c *chunk) add(out *Batch, b records.Batch) error {
 		}
 		if aborted {
 			c.aborting[producer] = !isAbort(&part)
-		} else if part.Skip(c.next.Offset); part.Len() > 0 {
-			out.parts, out.left, out.Bytes = append(out.parts, part), out.left+part.Len(), out.Bytes+int64(allocated)
+		} else {
+			part.Skip(c.next.Offset)
+			if part.Len() > 0 {
+				out.parts = append(out.parts, part)
+				out.left += part.Len()
+				out.Bytes += int64(allocated)
+			}
 		}
 	}
 	c.next = Position{last + 1, b.LeaderEpoch()}

@@ -41,7 +41,10 @@ func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 		return false, false
 	}
 	b.parts, b.left = append(b.parts, next.parts...), b.left+next.left
-	b.Next, b.LeaderEpoch, b.HighWatermark, b.Bytes = next.Next, next.LeaderEpoch, next.HighWatermark, next.Bytes
+	b.Next = next.Next
+	b.LeaderEpoch = next.LeaderEpoch
+	b.HighWatermark = next.HighWatermark
+	b.Bytes = next.Bytes
 	return true, true
 }
 

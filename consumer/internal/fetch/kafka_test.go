@@ -73,7 +73,8 @@ func (k *kafka) transact(id string, end func(sarama.SyncProducer) error, topic s
 		k.t.Fatal(err)
 	}
 	for after := before; after == before; { // the marker is written after the EndTxn response
-		if after, err = k.GetOffset(topic, 0, sarama.OffsetNewest); err != nil {
+		after, err = k.GetOffset(topic, 0, sarama.OffsetNewest)
+		if err != nil {
 			k.t.Fatal(err)
 		}
 	}

@@ -69,7 +69,8 @@ func (l *requestLoop) connect() error {
 // after a failure.
 func (l *requestLoop) release(failed bool) {
 	k := l.link
-	switch l.link = nil; {
+	l.link = nil
+	switch {
 	case k == nil:
 	case failed || k.ctx.Err() != nil:
 		k.close()

@@ -81,7 +81,8 @@ func (l *requestLoop) hasWork() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	l.queue = slices.DeleteFunc(l.queue, func(t queueEntry) bool { return !t.valid() })
-	if l.running = len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0; !l.running {
+	l.running = len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0
+	if !l.running {
 		f.loops--
 	}
 	return l.running

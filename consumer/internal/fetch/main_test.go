@@ -40,7 +40,9 @@ type setup struct {
 func fetcher(t testing.TB, conf *sarama.Config, addrs []string, cfg fetch.Config) *setup {
 	t.Helper()
 	s := &setup{t: t, news: make(chan struct{})}
-	cfg.Sarama, cfg.Brokers, cfg.Report = conf, conn.NewDirectory(addrs), s.note
+	cfg.Sarama = conf
+	cfg.Brokers = conn.NewDirectory(addrs)
+	cfg.Report = s.note
 	if cfg.Backoff == 0 {
 		cfg.Backoff = 5 * time.Millisecond
 	}
@@ -49,7 +51,8 @@ func fetcher(t testing.TB, conf *sarama.Config, addrs []string, cfg fetch.Config
 	}
 	cfg.Logger = slog.New(slog.DiscardHandler)
 	var err error
-	if s.Fetcher, err = fetch.New(cfg); err != nil {
+	s.Fetcher, err = fetch.New(cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.Close)

@@ -214,7 +214,9 @@ func (f *Fetcher) follow(p *Partition, t *metadata.Topic) error {
 		return errStale
 	}
 	if other && p.next.Offset != unknown {
-		p.outOfRange, p.recreated, p.next.Epoch = true, true, unknown
+		p.outOfRange = true
+		p.recreated = true
+		p.next.Epoch = unknown
 	}
 	if t.ID != (topicID{}) {
 		p.topicID = t.ID
@@ -228,7 +230,10 @@ func (f *Fetcher) lead(p *Partition, node, epoch int32) {
 		f.report(LeaderMoved{Partition: p.at, From: p.last, To: node, Epoch: epoch})
 		f.movedAt = time.Now()
 	}
-	p.leader, p.last, p.leaderEpoch, p.doubts = node, node, epoch, 0
+	p.leader = node
+	p.last = node
+	p.leaderEpoch = epoch
+	p.doubts = 0
 	p.replica, p.caughtUp = nobody, false
 }
 

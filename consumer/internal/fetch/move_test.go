@@ -19,7 +19,11 @@ import (
 // record from its start offset on, once and in order.
 func TestMoves(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
-		const brokers, partitions, records = 3, 4, 60
+		const (
+			brokers    = 3
+			partitions = 4
+			records    = 60
+		)
 		cfg := fetch.Config{
 			MaxWait: 10 * time.Millisecond, PartitionBytes: int32(rapid.IntRange(1, 5000).Draw(r, "partition bytes")),
 			PartitionBuffer: int64(rapid.IntRange(1, 20_000).Draw(r, "buffer")),

@@ -39,7 +39,8 @@ func (l *requestLoop) findOffsets() {
 			timestamp: timestamp(t.start)}
 		switch {
 		case t.next.Offset == unknown:
-			if starting = append(starting, q); t.start.From == callbacks.FromTimestamp {
+			starting = append(starting, q)
+			if t.start.From == callbacks.FromTimestamp {
 				timed = append(timed, q)
 			}
 		case t.unchecked():
@@ -105,7 +106,9 @@ func (p *Partition) begin(at, end Position) {
 	if at.Offset < 0 {
 		at = end
 	}
-	p.first, p.next, p.checked = at, at, p.leaderEpoch
+	p.first = at
+	p.next = at
+	p.checked = p.leaderEpoch
 	p.announce(&chunk{})
 }
 

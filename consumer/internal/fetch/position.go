@@ -27,7 +27,9 @@ func (p *Partition) advance(c *chunk) {
 	for _, e := range c.epochs {
 		p.epochs = appendEpoch(p.epochs, e)
 	}
-	p.next, p.checked, p.confirmed = c.end, p.leaderEpoch, true
+	p.next = c.end
+	p.checked = p.leaderEpoch
+	p.confirmed = true
 	p.recovered()
 	p.push(c)
 }
@@ -41,7 +43,8 @@ func (p *Partition) confirm() {
 	if p.confirmed {
 		return
 	}
-	if p.confirmed = true; p.next.Epoch == unknown {
+	p.confirmed = true
+	if p.next.Epoch == unknown {
 		p.next.Epoch = p.leaderEpoch
 	}
 	p.announce(&chunk{})
@@ -125,8 +128,12 @@ func (p *Partition) resume(start, end, latest Position) {
 func (p *Partition) reset(to Position) {
 	news := &chunk{rewind: to.Offset < p.next.Offset || p.recreated, diverged: !p.outOfRange}
 	p.epochs = slices.DeleteFunc(p.epochs, func(e epochStart) bool { return e.offset >= to.Offset || p.outOfRange })
-	p.next, p.checked, p.wasReset = to, p.leaderEpoch, true
-	p.confirmed, p.outOfRange, p.recreated = false, false, false
+	p.next = to
+	p.checked = p.leaderEpoch
+	p.wasReset = true
+	p.confirmed = false
+	p.outOfRange = false
+	p.recreated = false
 	p.announce(news)
 }
 

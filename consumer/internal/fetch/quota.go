@@ -31,7 +31,9 @@ type quotaLimit struct {
 func (a *quotaLimit) observe(asked int32, size int64, throttled bool) {
 	switch {
 	case size > 0:
-		a.last, a.throttled, a.limit = size, false, min(2*a.limit, math.MaxInt32)
+		a.last = size
+		a.throttled = false
+		a.limit = min(2*a.limit, math.MaxInt32)
 	case !throttled:
 	case !a.throttled: // keep the limit at first, because one throttle delay is usually enough
 		a.throttled = true

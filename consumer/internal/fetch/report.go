@@ -106,7 +106,8 @@ func log(l *slog.Logger, limit *wait.LogLimit, report Report) {
 	if !ok {
 		return
 	}
-	if l = l.With("broker", r.Broker); r.Addr != "" { // the address may be unknown after a rebootstrap
+	l = l.With("broker", r.Broker)
+	if r.Addr != "" { // the address may be unknown after a rebootstrap
 		l = l.With("addr", r.Addr)
 	}
 	switch omitted, ok := limit.Allow(); {

@@ -59,9 +59,13 @@ func (l *requestLoop) fetch() {
 	news := l.answered(r, response)
 	// Back off after repeated early, empty responses. A broker that ignores
 	// MaxWait or keeps rejecting the session would otherwise cause a busy loop.
-	if left := r.wait - time.Since(began); news || left < r.wait/2 {
+	left := r.wait - time.Since(began)
+	if news || left < r.wait/2 {
 		l.early = 0
-	} else if l.early++; l.early > 2 {
+		return
+	}
+	l.early++
+	if l.early > 2 {
 		wait.Sleep(f.ended, min(left, f.cfg.Backoff))
 	}
 }
@@ -99,14 +103,16 @@ func (l *requestLoop) collect() *round {
 			r.index[a.key] = a
 		}
 	}
-	if l.inFlight = len(r.index) > 0; !l.inFlight {
+	l.inFlight = len(r.index) > 0
+	if !l.inFlight {
 		l.release(false)
 		return nil
 	}
 	// Shorten MaxWait only for the short polls of caught-up partitions. A
 	// lagging partition may be in tiered storage, and Kafka 3.6 and 3.7 cancel
 	// a remote read when MaxWait expires.
-	if r.wait = f.cfg.MaxWait; l == l.broker.bridge {
+	r.wait = f.cfg.MaxWait
+	if l == l.broker.bridge {
 		r.wait = min(r.wait, max(r.wait/bridgeRounds, time.Duration(1+len(list)/10)*time.Millisecond))
 	}
 	r.request.MaxWaitMillis = int32(r.wait.Milliseconds())
@@ -119,7 +125,10 @@ func lacksID(t queueEntry) bool { return t.topicID == topicID{} }
 func (l *requestLoop) newRequest() *kmsg.FetchRequest {
 	f := l.broker.fetcher
 	r := kmsg.NewPtrFetchRequest()
-	r.Version, r.MinBytes, r.MaxBytes, r.SessionEpoch = l.link.Version(kmsg.Fetch), f.cfg.MinBytes, f.maxBytes(), -1
+	r.Version = l.link.Version(kmsg.Fetch)
+	r.MinBytes = f.cfg.MinBytes
+	r.MaxBytes = f.maxBytes()
+	r.SessionEpoch = -1
 	r.MaxBytes = l.quotaLimit.apply(r.MaxBytes)
 	// A lagging partition must not wait for MinBytes. The partitions that could
 	// supply the missing bytes may be in other requests, or have a full buffer.

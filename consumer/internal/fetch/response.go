@@ -92,7 +92,9 @@ func (l *requestLoop) answered(r *round, response *kmsg.FetchResponse) (news boo
 	}
 	l.settle(asks, excused)
 	for _, a := range named {
-		a.response, a.set, a.chunk = nil, recordSet{}, nil
+		a.response = nil
+		a.set = recordSet{}
+		a.chunk = nil
 	}
 	return excused || len(named) > 0 && l == l.broker.backlog
 }
@@ -177,7 +179,10 @@ func (l *requestLoop) keep(p *Partition) {
 // note stores the log offsets and the preferred replica from a response.
 func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 	f, r := l.broker.fetcher, a.response
-	a.highWatermark, a.readable, a.logStart, a.answered = r.HighWatermark, r.HighWatermark, r.LogStartOffset, now
+	a.highWatermark = r.HighWatermark
+	a.readable = r.HighWatermark
+	a.logStart = r.LogStartOffset
+	a.answered = now
 	if f.cfg.ReadCommitted && r.LastStableOffset >= 0 {
 		a.readable = r.LastStableOffset
 	}
@@ -228,7 +233,8 @@ func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 // although the log has some.
 func (l *requestLoop) withheld(a *partitionRequest, cutOff bool) {
 	f, p := l.broker.fetcher, a.Partition
-	switch p.missed++; {
+	p.missed++
+	switch {
 	case p.missed < maxMissed:
 		f.route(p)
 	case p.replica != nobody:
@@ -288,5 +294,7 @@ func (l *requestLoop) refused(p *Partition, err error) {
 // replica.
 func (f *Fetcher) leaveReplica(p *Partition) {
 	f.broker(p.leader).noRackUntil = time.Now().Add(replicaPenalty)
-	p.replica, p.caughtUp, p.missed = nobody, false, 0
+	p.replica = nobody
+	p.caughtUp = false
+	p.missed = 0
 }

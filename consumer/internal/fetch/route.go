@@ -117,7 +117,10 @@ func (p *Partition) troubled(err error) {
 
 // The recovered method records a successful fetch.
 func (p *Partition) recovered() {
-	p.failures, p.missed, p.needs, p.alone = 0, 0, 0, false
+	p.failures = 0
+	p.missed = 0
+	p.needs = 0
+	p.alone = false
 	if p.trouble != nil {
 		p.trouble = nil
 		p.fetcher.report(Trouble{Partition: p.at})

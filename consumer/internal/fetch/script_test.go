@@ -44,7 +44,11 @@ func (s *script) control(r kmsg.Request) (kmsg.Response, error, bool) {
 		rt.Topic, rt.TopicID = topic.Topic, topic.TopicID
 		for _, p := range topic.Partitions {
 			rp := kmsg.NewFetchResponseTopicPartition()
-			rp.Partition, rp.HighWatermark, rp.LastStableOffset, rp.LogStartOffset, rp.RecordBatches = p.Partition, 1000, 1000, 0, []byte{}
+			rp.Partition = p.Partition
+			rp.HighWatermark = 1000
+			rp.LastStableOffset = 1000
+			rp.LogStartOffset = 0
+			rp.RecordBatches = []byte{}
 			s.answer(s.cluster.Fake().CurrentNode(), request, p, &rp)
 			quiet = quiet && len(rp.RecordBatches) == 0 && rp.ErrorCode == 0 && rp.PreferredReadReplica < 0
 			rt.Partitions = append(rt.Partitions, rp)
@@ -111,7 +115,9 @@ func records(first, last int64, attributes int16, producer int64, at ...int64) b
 		if attributes&control != 0 {
 			// The marker is a commit for odd producer ids, and an abort for
 			// even ids.
-			r.Key, r.Value, r.Headers = []byte{0, 0, 0, byte(producer & 1)}, make([]byte, 6), nil
+			r.Key = []byte{0, 0, 0, byte(producer & 1)}
+			r.Value = make([]byte, 6)
+			r.Headers = nil
 		}
 		r.Length = int32(len(r.AppendTo(nil)) - 1)
 		b.Records = r.AppendTo(b.Records)

@@ -93,7 +93,9 @@ func (s *session) update(r *kmsg.FetchRequest, asks []*partitionRequest) {
 		if a.session == s {
 			s.remove(a.Partition)
 		}
-		s.asks[a.key], s.keys[a.Partition], a.session = a, a.key, s
+		s.asks[a.key] = a
+		s.keys[a.Partition] = a.key
+		a.session = s
 		delete(s.forgotten, a.key)
 	}
 	r.SessionID, r.SessionEpoch = s.id, s.epoch
@@ -115,7 +117,8 @@ func (s *session) update(r *kmsg.FetchRequest, asks []*partitionRequest) {
 // no session if its cache is full or it throttles a full request.
 func (s *session) advance(id int32) {
 	s.id, s.answered = id, time.Now()
-	if s.epoch = s.epoch%math.MaxInt32 + 1; id == 0 {
+	s.epoch = s.epoch%math.MaxInt32 + 1
+	if id == 0 {
 		s.epoch = 0
 	}
 }
@@ -135,7 +138,10 @@ func (b *broker) closeSession(id int32) {
 	if err == nil {
 		defer c.Close()
 		r := kmsg.NewPtrFetchRequest()
-		r.Version, r.ReplicaID, r.SessionID, r.SessionEpoch = c.Version(kmsg.Fetch), -1, id, -1
+		r.Version = c.Version(kmsg.Fetch)
+		r.ReplicaID = -1
+		r.SessionID = id
+		r.SessionEpoch = -1
 		c.OnRecords = func([]byte) {}
 		_, err = transport.Do[*kmsg.FetchResponse](ctx, c, r, closeTimeout)
 	}

@@ -54,7 +54,10 @@ func (l *Ledger) Reset(inherited []Range) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.entries.Init()
-	l.pending, l.end, l.through, l.inherited = 0, 0, -1, inherited
+	l.pending = 0
+	l.end = 0
+	l.through = -1
+	l.inherited = inherited
 }
 
 // Add adds the next record. It returns false if an earlier owner of the

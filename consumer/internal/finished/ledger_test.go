@@ -16,7 +16,9 @@ func TestOwnersFinishEachRecordOnce(t *testing.T) {
 		for offset := int64(0); len(unfinished) < 200; offset += 1 + random.Int64N(2)*random.Int64N(1<<20) {
 			unfinished = append(unfinished, offset)
 		}
-		log, committed, metadata := slices.Clone(unfinished), int64(0), ""
+		log := slices.Clone(unfinished)
+		var committed int64
+		metadata := ""
 		for len(unfinished) > 0 {
 			inherited, err := Decode(metadata, [16]byte{}, committed)
 			if err != nil {

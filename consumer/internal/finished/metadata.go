@@ -41,7 +41,9 @@ type Set struct {
 func (s Set) Encode(application string, limit int) (metadata string, complete bool) {
 	room := base64.RawURLEncoding.DecodedLen(max(0, limit-len(prefix)-len(";")-len(application))) - sumBytes
 	data := binary.AppendUvarint(bytes.Clone(s.TopicID[:idBytes]), uint64(s.Offset))
-	end, epoch, count := s.Offset, int32(-1), 0
+	end := s.Offset
+	epoch := int32(-1)
+	count := 0
 	for _, r := range s.Ranges {
 		var longer []byte
 		if skipped := uint64(r.From-end) << 1; r.Epoch == epoch {
@@ -49,12 +51,17 @@ func (s Set) Encode(application string, limit int) (metadata string, complete bo
 		} else {
 			longer = binary.AppendUvarint(binary.AppendUvarint(data, skipped|1), uint64(uint32(r.Epoch)))
 		}
-		if longer = binary.AppendUvarint(longer, uint64(r.To-r.From)); len(longer) > room {
+		longer = binary.AppendUvarint(longer, uint64(r.To-r.From))
+		if len(longer) > room {
 			break
 		}
-		data, end, epoch, count = longer, r.To, r.Epoch, count+1
+		data = longer
+		end = r.To
+		epoch = r.Epoch
+		count = count + 1
 	}
-	if complete = count == len(s.Ranges); count == 0 {
+	complete = count == len(s.Ranges)
+	if count == 0 {
 		return application, complete
 	}
 	data = binary.BigEndian.AppendUint32(data, crc32.ChecksumIEEE(data))
@@ -80,7 +87,9 @@ func Decode(metadata string, topicID [16]byte, offset int64) ([]Range, error) {
 	if err != nil || size <= idBytes || crc32.ChecksumIEEE(data[:size]) != binary.BigEndian.Uint32(data[size:]) {
 		return nil, errCorrupt
 	}
-	stored, own, unknown := [idBytes]byte(data), [idBytes]byte(topicID[:]), [idBytes]byte{}
+	stored := [idBytes]byte(data)
+	own := [idBytes]byte(topicID[:])
+	unknown := [idBytes]byte{}
 	if stored != own && stored != unknown && own != unknown {
 		return nil, errors.New("the topic was recreated")
 	}

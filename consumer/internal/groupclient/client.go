@@ -104,7 +104,9 @@ func New(cfg Config, deliver func(Delivery)) *Client {
 	}
 	l := &Client{cfg: cfg, deliver: deliver}
 	l.ended, l.end = context.WithCancelCause(context.Background())
-	l.offsets, l.lags, l.outside = newOffsetConn(l, true), newOffsetConn(l, false), newOffsetConn(l, false)
+	l.offsets = newOffsetConn(l, true)
+	l.lags = newOffsetConn(l, false)
+	l.outside = newOffsetConn(l, false)
 	for i := range l.conns {
 		l.conns[i] = newConnection(l, membership.Lane(i))
 		l.running.Go(l.conns[i].run)

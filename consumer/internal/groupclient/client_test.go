@@ -55,7 +55,9 @@ func testBytesComeThrough(t *testing.T) {
 	node := locate(t, l, arrived)
 	odd := [][]byte{{}, {0xff, 0xff, 0xff, 0xff, 0, 1}, bytes.Repeat([]byte{0, 0x80}, 40_000)}
 	body := joining("")
-	body.InstanceID, body.ClientID, body.Reason = "billing-1", "test", "why not"
+	body.InstanceID = "billing-1"
+	body.ClientID = "test"
+	body.Reason = "why not"
 	body.Offers = nil
 	for i, name := range []string{"zebra", "apple", "mango"} {
 		body.Offers = append(body.Offers, wire.Offer{Name: name, Metadata: odd[2-i]})
@@ -196,7 +198,10 @@ func testCloseEndsAll(t *testing.T) {
 	client := connect(t, c.Addrs(), c.Config("test"))
 	l, arrived := open(t, client)
 	node := locate(t, l, arrived)
-	joins, commits, finds, fetches := silence(c, kmsg.JoinGroup), silence(c, kmsg.OffsetCommit), silence(c, kmsg.FindCoordinator), silence(c, kmsg.OffsetFetch)
+	joins := silence(c, kmsg.JoinGroup)
+	commits := silence(c, kmsg.OffsetCommit)
+	finds := silence(c, kmsg.FindCoordinator)
+	fetches := silence(c, kmsg.OffsetFetch)
 	l.Send(group(2, node, joining("")))
 	l.Send(offsets(3, node, wire.Commit{Group: "billing", Offsets: []wire.Offset{at("orders", 0, 1)}}))
 	l.Send(membership.Request{ID: 4, Lane: membership.Any, Node: -1, Body: wire.FindCoordinator{Group: "billing"}})

@@ -143,7 +143,8 @@ func (l *Client) fetchUntilAnswered(
 			if pendingFrom.IsZero() {
 				pendingFrom = time.Now()
 			}
-			if delay = min(delay, patience-time.Since(pendingFrom)); delay <= 0 {
+			delay = min(delay, patience-time.Since(pendingFrom))
+			if delay <= 0 {
 				return found, err
 			}
 		} else if transport.KindOf(err) == transport.Final {

@@ -252,7 +252,9 @@ func testCommittedEnds(t *testing.T) {
 		c.Fake().DropControl()
 		return nil, nil, false
 	})
-	first, behind, when := make(chan error), make(chan struct{}), make(chan struct{})
+	first := make(chan error)
+	behind := make(chan struct{})
+	when := make(chan struct{})
 	go func() { first <- call(when) }()
 	<-came
 	close(behind)

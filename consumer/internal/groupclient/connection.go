@@ -182,7 +182,8 @@ func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c so
 	}
 	a.drop()
 	a.mu.Unlock()
-	if c, err = a.client.dial(ctx, node, a.timeout); err != nil {
+	c, err = a.client.dial(ctx, node, a.timeout)
+	if err != nil {
 		return c, false, err
 	}
 	return c, false, a.keep(c, epoch)

@@ -15,10 +15,13 @@ func (s socket) heartbeat(
 	ctx context.Context, r *wire.ConsumerHeartbeat, timeout time.Duration,
 ) (wire.Reply, error) {
 	request := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	if request.Version = s.Version(kmsg.ConsumerGroupHeartbeat); request.Version < 0 {
+	request.Version = s.Version(kmsg.ConsumerGroupHeartbeat)
+	if request.Version < 0 {
 		return wire.ConsumerHeartbeatReply{Code: wire.UnsupportedVersion}, nil
 	}
-	request.Group, request.MemberID, request.MemberEpoch = r.Group, r.MemberID, r.Epoch
+	request.Group = r.Group
+	request.MemberID = r.MemberID
+	request.MemberEpoch = r.Epoch
 	request.InstanceID = optional(r.InstanceID)
 	if state := r.State; state != nil {
 		request.RackID, request.ServerAssignor = optional(state.Rack), optional(state.Assignor)
@@ -54,7 +57,8 @@ func (s socket) heartbeat(
 
 func (s socket) describe(ctx context.Context, r *wire.ConsumerDescribe, timeout time.Duration) (wire.Reply, error) {
 	request := kmsg.NewPtrConsumerGroupDescribeRequest()
-	if request.Version = s.Version(kmsg.ConsumerGroupDescribe); request.Version < 0 {
+	request.Version = s.Version(kmsg.ConsumerGroupDescribe)
+	if request.Version < 0 {
 		return wire.ConsumerDescribeReply{Code: wire.UnsupportedVersion}, nil
 	}
 	request.Groups = []string{r.Group}

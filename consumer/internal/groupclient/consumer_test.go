@@ -72,7 +72,8 @@ func testConsumerProtocolEmptyResponses(t *testing.T) {
 		t.Errorf("commit: %v", codes)
 	}
 	l.Send(group(2, 0, wire.ConsumerDescribe{Group: "billing"}))
-	if broke(t, arrived, membership.Group); !strings.Contains(l.LastError().Error(), "0 groups") {
+	broke(t, arrived, membership.Group)
+	if !strings.Contains(l.LastError().Error(), "0 groups") {
 		t.Error(l.LastError())
 	}
 }
@@ -85,7 +86,8 @@ func testConsumerProtocolUnknownBroker(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := openConsumer(t, c, c.Config("test"), time.Minute)
 	l.Send(group(1, 99, wire.ConsumerHeartbeat{}))
-	if broke(t, arrived, membership.Group); !strings.Contains(l.LastError().Error(), "broker 99 is not known") {
+	broke(t, arrived, membership.Group)
+	if !strings.Contains(l.LastError().Error(), "broker 99 is not known") {
 		t.Error(l.LastError())
 	}
 }
@@ -103,7 +105,9 @@ func TestConsumerProtocolSilentAuthentication(t *testing.T) {
 	c := start(t, 1)
 	silence(c, kmsg.SASLHandshake)
 	conf := c.Config("test")
-	conf.Net.SASL.Enable, conf.Net.SASL.User, conf.Net.SASL.Password = true, "alice", "password"
+	conf.Net.SASL.Enable = true
+	conf.Net.SASL.User = "alice"
+	conf.Net.SASL.Password = "password"
 	conf.Net.DialTimeout, conf.Net.ReadTimeout = time.Millisecond, time.Hour
 	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, patientDialer{}
 	l, arrived := openConsumer(t, c, conf, 200*time.Millisecond)

@@ -48,7 +48,9 @@ func TestKafka(t *testing.T) {
 		node := locate(t, l, arrived)
 		odd := subscription(t, bytes.Repeat([]byte{0, 0x80, 0xff}, 20_000))
 		body := joining("")
-		body.InstanceID, body.Reason, body.Offers = "billing-7", strings.Repeat("é", 300), []wire.Offer{{Name: "any", Metadata: odd}}
+		body.InstanceID = "billing-7"
+		body.Reason = strings.Repeat("é", 300)
+		body.Offers = []wire.Offer{{Name: "any", Metadata: odd}}
 		joined := awaitJoin(t, l, arrived, node, body)
 		if len(joined.Members) != 1 || !bytes.Equal(joined.Members[0].Metadata, odd) || joined.Members[0].InstanceID != "billing-7" {
 			t.Fatalf("joined: %d members", len(joined.Members))
@@ -169,7 +171,10 @@ func TestKafkaSecure(t *testing.T) {
 	secure := func() *sarama.Config {
 		conf := kafkaConfig()
 		conf.Net.TLS.Enable, conf.Net.TLS.Config = true, &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
-		conf.Net.SASL.Enable, conf.Net.SASL.Mechanism, conf.Net.SASL.User, conf.Net.SASL.Password = true, sarama.SASLTypePlaintext, "alice", "right-pw"
+		conf.Net.SASL.Enable = true
+		conf.Net.SASL.Mechanism = sarama.SASLTypePlaintext
+		conf.Net.SASL.User = "alice"
+		conf.Net.SASL.Password = "right-pw"
 		return conf
 	}
 	client := connect(t, c.SecureAddrs(), secure())

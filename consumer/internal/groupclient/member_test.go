@@ -51,7 +51,8 @@ func join(t *testing.T, client sarama.Client, change func(*membership.Config)) *
 		change(&cfg)
 	}
 	var err error
-	if m.machine, err = membership.New(cfg); err != nil {
+	m.machine, err = membership.New(cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
 	m.lanes = groupclient.New(groupclient.Config{Sarama: client.Config(), Brokers: directory(client), Group: "billing",

@@ -45,7 +45,9 @@ func (ids topicIDs) version(s socket, key kmsg.Key) int16 {
 // offset. A partition that is missing from the response gets a retriable code.
 func (s socket) commit(ctx context.Context, r *wire.Commit, timeout time.Duration) (wire.Reply, error) {
 	request, ids := kmsg.NewPtrOffsetCommitRequest(), topicIDs{}
-	request.Group, request.MemberID, request.Generation = r.Group, r.MemberID, r.Generation
+	request.Group = r.Group
+	request.MemberID = r.MemberID
+	request.Generation = r.Generation
 	request.InstanceID = optional(r.InstanceID)
 	for i, o := range r.Offsets {
 		if i == 0 || o.Topic != r.Offsets[i-1].Topic || o.TopicID != r.Offsets[i-1].TopicID {
@@ -109,8 +111,12 @@ type fetchedOffsets struct {
 func (s socket) fetchOffsets(
 	ctx context.Context, cfg *Config, parts []strategy.TopicPartition, stable bool, timeout time.Duration,
 ) (*fetchedOffsets, error) {
-	request, group, ids := kmsg.NewPtrOffsetFetchRequest(), kmsg.NewOffsetFetchRequestGroup(), topicIDs{}
-	request.Group, request.RequireStable, group.Group = cfg.Group, stable, cfg.Group
+	request := kmsg.NewPtrOffsetFetchRequest()
+	group := kmsg.NewOffsetFetchRequestGroup()
+	ids := topicIDs{}
+	request.Group = cfg.Group
+	request.RequireStable = stable
+	group.Group = cfg.Group
 	for _, t := range strategy.ByTopic(slices.SortedFunc(slices.Values(parts), strategy.TopicPartition.Compare)) {
 		ids[t.Topic] = cfg.TopicID(t.Topic)
 		request.Topics = append(request.Topics, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})

@@ -97,7 +97,8 @@ func (f *offsetConn) commit(
 		if split && code.MayBeTooLarge() {
 			again = append(again, i)
 		}
-		switch codes[i] = code; code.Kind() { //nolint:exhaustive // all others are final
+		codes[i] = code
+		switch code.Kind() { //nolint:exhaustive // all others are final
 		case wire.Moved:
 			moved = true
 			fallthrough

@@ -86,7 +86,9 @@ func (c *collector) lead() {
 func (c *collector) follow() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.leads, c.stable, c.lastRound = false, nil, nil
+	c.leads = false
+	c.stable = nil
+	c.lastRound = nil
 	c.setScopeLocked(signals.Scope{})
 	c.stopLocked()
 }
@@ -270,7 +272,8 @@ func (c *collector) report(ctx context.Context, name string, err error) {
 	}
 	c.mu.Lock()
 	before := c.troubles[name]
-	if c.troubles[name] = err; err == nil {
+	c.troubles[name] = err
+	if err == nil {
 		delete(c.troubles, name)
 	}
 	c.mu.Unlock()

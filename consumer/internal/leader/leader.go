@@ -131,7 +131,8 @@ func (p *Planner) Joining() {
 // in effect. Pass nil if another member computed the assignment.
 func (p *Planner) Assigned(assignorName string, plan *Plan) {
 	p.followPolicy(assignorName, plan)
-	switch p.collector.assigned(plan); {
+	p.collector.assigned(plan)
+	switch {
 	case plan == nil:
 		p.collector.follow()
 	case len(plan.Failures) == 0:
@@ -223,7 +224,8 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 	all := make([]strategy.Topic, len(names))
 	for i, name := range names {
-		if all[i].Name = name; len(found) > 0 && found[0].Name == name { // both lists have the same order
+		all[i].Name = name
+		if len(found) > 0 && found[0].Name == name { // both lists have the same order
 			all[i], found = found[0], found[1:]
 		}
 	}

@@ -135,7 +135,8 @@ func (s *offsetSurvey) askLeader(
 	s.results.Lock()
 	defer s.results.Unlock()
 	for p, first := range firsts {
-		if s.recent[p] = 0; first >= 0 {
+		s.recent[p] = 0
+		if first >= 0 {
 			s.recent[p] = max(0, ends[p]-first)
 		}
 	}
@@ -183,7 +184,8 @@ func (s *offsetSurvey) storeLags(ctx context.Context, a *transport.Asker, addr s
 		}
 	}
 	for p, start := range s.listOffsets(ctx, a, addr, queries) {
-		if next[p] = start; start < 0 { // no record is at or after the start timestamp
+		next[p] = start
+		if start < 0 { // no record is at or after the start timestamp
 			next[p] = ends[p]
 		}
 	}

@@ -186,7 +186,8 @@ func addPeers(join *protocol.Join, a *strategy.Assignment, hints map[string]prot
 	for i, addr := range join.Nudge {
 		id := join.Members[i].ID
 		u := hints[id]
-		if u.Peers = peers; addr.IsValid() && u.Fits(a.UserData[id]) {
+		u.Peers = peers
+		if addr.IsValid() && u.Fits(a.UserData[id]) {
 			hints[id] = u
 		}
 	}

@@ -128,8 +128,13 @@ func (l *Loop) beginUnannounced(previous int32) {
 func (l *Loop) noteAssignment(a *membership.Assigned) {
 	all := &l.rebalances
 	r := all.latest()
-	r.received, r.Joined, r.MemberID = true, time.Since(r.Began), l.Status().MemberID
-	r.Generation, r.Assignor, r.LeaderID, r.Assigned = a.Generation, a.Protocol, a.Leader, a.Partitions
+	r.received = true
+	r.Joined = time.Since(r.Began)
+	r.MemberID = l.Status().MemberID
+	r.Generation = a.Generation
+	r.Assignor = a.Protocol
+	r.LeaderID = a.Leader
+	r.Assigned = a.Partitions
 	r.Topics = a.Topics
 	r.Succession = l.Status().Succession
 	r.HasUserData = len(a.UserData) > 0

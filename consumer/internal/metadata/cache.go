@@ -177,7 +177,8 @@ func (c *Cache) ask(ctx context.Context, to *transport.Conn, names []string, kee
 func Decode(response *kmsg.MetadataResponse, keep Filter) *Response {
 	r := &Response{Topics: map[string]*Topic{}, Addrs: map[int32]string{}, Racks: map[int32]string{}}
 	for _, b := range response.Brokers {
-		if r.Addrs[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))); b.Rack != nil {
+		r.Addrs[b.NodeID] = net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+		if b.Rack != nil {
 			r.Racks[b.NodeID] = *b.Rack
 		}
 	}
@@ -201,7 +202,8 @@ func (c *Cache) borrow() *transport.Asker {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	asker := c.idle
-	if c.idle = nil; asker == nil {
+	c.idle = nil
+	if asker == nil {
 		asker = transport.NewAsker(c.conf, c.timeout.Get)
 	}
 	return asker

@@ -20,7 +20,9 @@ import (
 // concurrency. The spread parameter sets the random variation in the time per
 // record.
 func serve(slots int, cost time.Duration, spread float64) (results []Result) {
-	m, limit, readings := New(Options{}), make(chan struct{}, slots), make([]Reading, 8)
+	m := New(Options{})
+	limit := make(chan struct{}, slots)
+	readings := make([]Reading, 8)
 	ctx, cancel := context.WithCancel(context.Background())
 	var partitions sync.WaitGroup
 	for p := range readings {
@@ -85,7 +87,9 @@ func TestBatchesWithAFixedCost(t *testing.T) {
 }
 
 func TestProcessorsAsTheLimit(t *testing.T) {
-	processors, c, used := runtime.GOMAXPROCS(0), cpuLimit{}, time.Duration(0)
+	processors := runtime.GOMAXPROCS(0)
+	c := cpuLimit{}
+	var used time.Duration
 	for i, step := range []struct {
 		busy, calls float64 // CPU utilisation and calls in flight, per processor
 		limits      bool

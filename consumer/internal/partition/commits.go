@@ -60,7 +60,8 @@ func (t *Table) checkLocked(p strategy.TopicPartition, o callbacks.Offset) (wire
 	}
 	if w := t.unordered[p]; w != nil {
 		var err error
-		if o.Offset, err = w.limitCommit(o.Offset); err != nil {
+		o.Offset, err = w.limitCommit(o.Offset)
+		if err != nil {
 			return wire.Offset{}, err
 		}
 	}
@@ -91,7 +92,8 @@ func (t *Table) Admit(
 			c.Metadata = t.withFinished(w, o)
 		}
 		if e := t.entries[p]; e != nil && e.owned {
-			if e.commits.request(c); c.Rewind && e.worker != nil {
+			e.commits.request(c)
+			if c.Rewind && e.worker != nil {
 				e.worker.AutoCommitted = NoOffset // resend the automatic commit, which this commit may overwrite
 			}
 		}

@@ -17,7 +17,8 @@ import (
 // lag and are neither in flight nor committable.
 func (p *Partition) Fill(b *fetch.Batch, records int, maxWait time.Duration) {
 	f := p.Fetch.Load()
-	if f.Trim(b); b.Len() >= records {
+	f.Trim(b)
+	if b.Len() >= records {
 		return
 	}
 	ctx, cancel := context.WithTimeout(p.Reading, maxWait)

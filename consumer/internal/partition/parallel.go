@@ -136,7 +136,8 @@ func (h *commitHistory) request(c Commit) {
 // store records a successful commit, unless a higher offset is already stored.
 func (h *commitHistory) store(c Commit) {
 	if c.Rewind || c.Offset.Offset >= h.stored {
-		if h.stored = c.Offset.Offset + 1; c.Worker == nil {
+		h.stored = c.Offset.Offset + 1
+		if c.Worker == nil {
 			h.metadata, h.inheritedAt = finished.Application(c.Metadata), 0
 		}
 	}

@@ -101,7 +101,10 @@ type Partition struct {
 
 // Init prepares a partition. The caller then sets its Dispatcher.
 func (p *Partition) Init(handlers, reading context.Context, at strategy.TopicPartition, positions *Positions) {
-	p.At, p.Positions, p.Handlers, p.changed = at, positions, handlers, wait.NewSignal()
+	p.At = at
+	p.Positions = positions
+	p.Handlers = handlers
+	p.changed = wait.NewSignal()
 	p.Reading, p.stopReading = context.WithCancel(reading)
 	p.Progress.Init()
 	p.Committed.Store(NoOffset)

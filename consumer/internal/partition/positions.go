@@ -128,7 +128,9 @@ func (s *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
 	s.with(p, func(at *position) {
 		if b.Rewind {
 			at.rewoundFrom = max(at.rewoundFrom, at.spans[len(at.spans)-1].end)
-			at.delivered, at.floor, at.stored.Offset = NoOffset, NoOffset, NoOffset
+			at.delivered = NoOffset
+			at.floor = NoOffset
+			at.stored.Offset = NoOffset
 		}
 		if b.Len() == 0 {
 			at.through = b.Next

@@ -85,7 +85,8 @@ func (f *prefetcher) open(parts []strategy.TopicPartition) {
 			continue
 		}
 		next := prefetch{start: start, leaderEpoch: r.leaderEpoch, topicID: f.opts.Topics.ID(p.Topic)}
-		if next.Partition, err = f.opts.Fetcher.Open(p, start, next.leaderEpoch); err == nil {
+		next.Partition, err = f.opts.Fetcher.Open(p, start, next.leaderEpoch)
+		if err == nil {
 			f.fetches[p] = next
 		}
 	}

@@ -174,7 +174,9 @@ func (t *Table) Start(parts []strategy.TopicPartition) {
 			continue
 		}
 		if e.seek != nil {
-			e.start, e.refusal, e.seek = Start{Start: *e.seek}, nil, nil
+			e.start = Start{Start: *e.seek}
+			e.refusal = nil
+			e.seek = nil
 			t.opts.Positions.Begin(p, NoOffset, NoOffset)
 		}
 		w, previous := t.newWorker(p, e.start), e.abandoned
@@ -298,7 +300,8 @@ func (t *Table) Pause(parts []strategy.TopicPartition, paused bool) error {
 	}
 	for _, p := range parts {
 		e := t.entries[p]
-		if e.paused = paused; e.worker != nil {
+		e.paused = paused
+		if e.worker != nil {
 			e.worker.Pause(paused)
 		}
 	}

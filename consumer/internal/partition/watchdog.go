@@ -63,7 +63,8 @@ func (d *Watchdog) Run(ctx context.Context) {
 			suspended = gap - interval
 		}
 		d.check(now, suspended)
-		if last = now; d.AfterCheck != nil {
+		last = now
+		if d.AfterCheck != nil {
 			d.AfterCheck()
 		}
 	}
@@ -102,7 +103,9 @@ func (d *Watchdog) checkCall(now time.Time, p *Partition, o *observation) {
 		if o.stuck {
 			d.Returned(p.At)
 		}
-		o.call, o.callSince, o.stuck = call, now, false
+		o.call = call
+		o.callSince = now
+		o.stuck = false
 		if !call.Began.IsZero() {
 			o.callSince = slices.MaxFunc([]time.Time{call.Began, d.resumed}, time.Time.Compare)
 		}

@@ -330,7 +330,9 @@ func (w *Worker) Stats() Stats {
 		return s
 	}
 	state := f.State()
-	s.End, s.Answered, s.Buffered = state.End, state.Answered, state.Bytes
+	s.End = state.End
+	s.Answered = state.Answered
+	s.Buffered = state.Bytes
 	if !isClosed(state.Err) {
 		s.Err = state.Err
 	}

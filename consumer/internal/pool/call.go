@@ -47,7 +47,8 @@ func (c *Call) Acknowledge(err error) bool {
 	if c.task == nil || c.err != nil { // the call has ended, or the handler failed
 		return true
 	}
-	switch c.err = err; {
+	c.err = err
+	switch {
 	case !c.returned: // c.run will end the call when the handler returns
 	case err != nil:
 		q.rejected = append(q.rejected, c)
@@ -66,7 +67,8 @@ func (c *Call) run() {
 	if !c.returned {
 		var err error
 		q.pool.unlocked(func() { err = job.Handle(c) })
-		if c.returned = true; err != nil {
+		c.returned = true
+		if err != nil {
 			c.err = err
 		} else if c.deferred && !c.acknowledged && !c.expired {
 			return

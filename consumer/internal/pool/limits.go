@@ -21,7 +21,8 @@ const (
 func (q *Queue) HasRoom() bool {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
-	if q.full = q.limit(); q.full == PoolBytes {
+	q.full = q.limit()
+	if q.full == PoolBytes {
 		q.pool.starved[q] = true
 	}
 	return q.full == NoLimit
@@ -48,7 +49,8 @@ func (q *Queue) memory() int64 { return q.bytes + int64(q.tasks.Len())*recordOve
 // for memory are woken only when usage is well below the limit, because they
 // all compete for the freed space.
 func (p *Pool) free(bytes int64) {
-	if p.bytes -= bytes; len(p.starved) > 0 && p.bytes < p.maxBytes/8*5 {
+	p.bytes -= bytes
+	if len(p.starved) > 0 && p.bytes < p.maxBytes/8*5 {
 		for q := range p.starved {
 			q.changed.Notify()
 		}

@@ -56,7 +56,8 @@ func (q *Queue) noteFailure(t *task) {
 // ends for all queues. Queues that still fail are soon suspended again.
 func (q *Queue) noteSuccess() {
 	o := &q.pool.outage
-	if q.failures, o.failures = 0, 0; !q.suspended {
+	q.failures, o.failures = 0, 0
+	if !q.suspended {
 		return
 	}
 	for _, other := range o.suspended {
@@ -114,16 +115,19 @@ func (q *Queue) awaitsProbe() bool {
 // order.
 func (q *Queue) takeProbe() *task {
 	p, chosen := q.pool, 0
-	if p.outage.probes--; p.outage.probes == 0 {
+	p.outage.probes--
+	if p.outage.probes == 0 {
 		p.scheduleProbes()
 	}
-	if q.probeUntried = !q.probeUntried; q.probeUntried {
+	q.probeUntried = !q.probeUntried
+	if q.probeUntried {
 		untried := 0
 		for i, t := range q.ready {
 			if t.failed || t.Offset >= q.barrier {
 				continue
 			}
-			if untried++; untried == 1 || p.size == 1 && t.Offset < q.ready[chosen].Offset ||
+			untried++
+			if untried == 1 || p.size == 1 && t.Offset < q.ready[chosen].Offset ||
 				p.size > 1 && rand.N(untried) == 0 {
 				chosen = i
 			}

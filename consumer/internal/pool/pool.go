@@ -56,13 +56,15 @@ func (p *Pool) NewQueue(opts Options) *Queue {
 	context.AfterFunc(opts.Handlers, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if q.left = true; q.running == 0 {
+		q.left = true
+		if q.running == 0 {
 			p.unserved--
 		}
 		if q.suspended {
 			q.noteSuccess()
 		}
-		if p.queues--; p.queues == 0 {
+		p.queues--
+		if p.queues == 0 {
 			p.sleeping = 0
 			p.idle.Broadcast()
 		}
@@ -81,7 +83,8 @@ func (p *Pool) choose() (best *Queue) {
 	}
 	for e := p.turns.Front(); e != nil; {
 		q := e.Value.(*Queue)
-		switch e = e.Next(); {
+		e = e.Next()
+		switch {
 		case !q.hasWork():
 			p.turns.Remove(q.turn)
 			q.turn = nil
@@ -105,7 +108,8 @@ func (p *Pool) wake() {
 	if p.starting || p.choose() == nil {
 		return
 	}
-	if p.starting = true; p.sleeping > 0 {
+	p.starting = true
+	if p.sleeping > 0 {
 		p.sleeping--
 		p.idle.Signal()
 	} else {

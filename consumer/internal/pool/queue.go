@@ -135,8 +135,16 @@ func (q *Queue) clear() {
 	q.pool.free(q.memory())
 	q.tasks.Init()
 	q.jumps = nil
-	q.last, q.ready, q.rejected, q.barrier, q.later = map[string]*task{}, nil, nil, noBarrier, nil
-	q.bytes, q.end, q.full, q.highest, q.draining = 0, 0, NoLimit, -1, false
+	q.last = map[string]*task{}
+	q.ready = nil
+	q.rejected = nil
+	q.barrier = noBarrier
+	q.later = nil
+	q.bytes = 0
+	q.end = 0
+	q.full = NoLimit
+	q.highest = -1
+	q.draining = false
 }
 
 // Changes returns a channel that is signalled when a call ends or memory is
@@ -153,7 +161,8 @@ func (q *Queue) Add(r Record) {
 	q.pool.bytes += r.Bytes + recordOverhead
 	if r.Key != nil {
 		before := q.last[string(r.Key)]
-		if q.last[string(r.Key)] = t; before != nil {
+		q.last[string(r.Key)] = t
+		if before != nil {
 			before.next, t.awaitsKey = t, true
 			return
 		}

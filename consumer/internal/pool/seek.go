@@ -179,7 +179,8 @@ func (q *Queue) skip(from, to int64) (n int) {
 			continue
 		}
 		t.skipped, n = true, n+1
-		if t.Job.Finished(); t.call != nil {
+		t.Job.Finished()
+		if t.call != nil {
 			t.call.expire(shutdown.Grace)
 		} else if !t.awaitsKey {
 			free = append(free, t)
@@ -206,7 +207,8 @@ func (c *Call) expire(after time.Duration) {
 	c.expiry = time.AfterFunc(after, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if c.expired = true; c.task != nil && c.returned && c.err == nil {
+		c.expired = true
+		if c.task != nil && c.returned && c.err == nil {
 			c.conclude(Leave, 0)
 			p.wake()
 		}

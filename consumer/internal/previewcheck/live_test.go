@@ -45,7 +45,9 @@ func (g *liveGroup) join(m strategy.Member) {
 	cfg.Sarama.ClientID = m.ID // member ids begin with it, and so sort as in the scenario
 	cfg.Labels, cfg.Capacity = m.Labels, m.Capacity
 	cfg.Assignors = []strategy.Assignor{g.policy.create()}
-	cfg.HeartbeatInterval, cfg.CommitInterval, cfg.TopicInterval = 500*time.Millisecond, time.Hour, 5*time.Second
+	cfg.HeartbeatInterval = 500 * time.Millisecond
+	cfg.CommitInterval = time.Hour
+	cfg.TopicInterval = 5 * time.Second
 	cfg.Observer = g
 	g.configure(&cfg)
 	member := membertest.New(g.t, m.ID)

@@ -104,13 +104,15 @@ func (f *finder) run(ctx context.Context) {
 			return
 		case l := <-f.done:
 			delete(f.running, l.node)
-			if failed = l.failed; l.overtaken {
+			failed = l.failed
+			if l.overtaken {
 				f.wake.Notify()
 			}
 		case <-f.wake:
 			failed = f.round(ctx)
 		case <-retry:
-			if retry = nil; failing {
+			retry = nil
+			if failing {
 				failing = false
 				f.opts.Topics.RefreshSoon() // leaders may have moved; the refresh wakes the finder
 			}
@@ -122,7 +124,9 @@ func (f *finder) run(ctx context.Context) {
 		f.report(failed)
 		switch {
 		case len(f.pending()) == 0:
-			failures, failing, retry = 0, false, nil
+			failures = 0
+			failing = false
+			retry = nil
 		case len(failed) > 0 && !failing:
 			failures, failing = failures+1, true
 			retry = time.After(wait.Backoff(retryFirst, retryMost, failures))
@@ -157,7 +161,8 @@ func (f *finder) round(ctx context.Context) (failed map[*incarnation]error) {
 	led, leaderless := f.opts.Topics.ByLeader(parts)
 	failed = map[*incarnation]error{}
 	for _, p := range leaderless {
-		if failed[pending[p]] = ErrNoPartition; f.opts.Topics.Exists(p) {
+		failed[pending[p]] = ErrNoPartition
+		if f.opts.Topics.Exists(p) {
 			failed[pending[p]] = errNoLeader
 		}
 	}
@@ -292,9 +297,12 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 			// truncated log diverges.
 			b.begin, b.leaderEpoch = o.Offset, o.LeaderEpoch
 			r.Committed.Store(o.Offset)
-		} else if b.begin = from[inc]; inc.from.From != callbacks.FromTimestamp || b.begin < 0 {
+		} else if inc.from.From == callbacks.FromTimestamp && from[inc] >= 0 {
+			b.begin = from[inc]
+		} else {
 			var err error
-			if b.begin, err = l.begin(inc, committed, logOffsets{low[inc], high[inc], readable[inc]}); err != nil {
+			b.begin, err = l.begin(inc, committed, logOffsets{low[inc], high[inc], readable[inc]})
+			if err != nil {
 				l.opts.Fail(err)
 				continue
 			}

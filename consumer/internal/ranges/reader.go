@@ -108,7 +108,8 @@ func (inc *incarnation) wake() {
 func (inc *incarnation) waitContext() (ctx context.Context, woken bool) {
 	inc.reader.mu.Lock()
 	defer inc.reader.mu.Unlock()
-	if woken = inc.waiting.Err() != nil; woken {
+	woken = inc.waiting.Err() != nil
+	if woken {
 		inc.waiting, inc.interrupt = context.WithCancel(inc.reader.Reading)
 	}
 	return inc.waiting, woken
@@ -258,7 +259,8 @@ func (r *reader) next(inc *incarnation) (*fetch.Batch, error) {
 		if f == nil {
 			var err error
 			epoch := r.Positions.EpochBefore(r.At, r.position)
-			if f, err = r.set.opts.Fetcher.Open(r.At, partition.AtOffset(r.position), epoch); err != nil {
+			f, err = r.set.opts.Fetcher.Open(r.At, partition.AtOffset(r.position), epoch)
+			if err != nil {
 				return nil, err
 			}
 			r.Fetch.Store(f)
@@ -361,14 +363,18 @@ func (r *reader) progress() Progress {
 	p.Err = r.trouble
 	r.mu.Unlock()
 	if inc.isResolved() {
-		p.First, p.Last, p.End = inc.bounds.begin, inc.bounds.end, inc.bounds.logEnd
+		p.First = inc.bounds.begin
+		p.Last = inc.bounds.end
+		p.End = inc.bounds.logEnd
 		if late := inc.lateEnd.Load(); late != none {
 			p.Last = late
 		}
 	}
 	if f := r.Fetch.Load(); f != nil {
 		s := f.State()
-		p.End, p.Answered, p.Buffered = max(p.End, s.End), s.Answered, s.Bytes
+		p.End = max(p.End, s.End)
+		p.Answered = s.Answered
+		p.Buffered = s.Bytes
 		if !errors.Is(s.Err, fetch.ErrClosed) {
 			p.Err = s.Err
 		}

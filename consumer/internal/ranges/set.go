@@ -302,7 +302,8 @@ func (s *Set) add(p strategy.TopicPartition, of *Range, added bool) {
 	}
 	r := newReader(s, p, from, of.End)
 	s.readers[p] = r
-	if s.unfinished++; s.started {
+	s.unfinished++
+	if s.started {
 		s.launch(r)
 	}
 }
@@ -315,7 +316,8 @@ func (s *Set) launch(r *reader) {
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.unfinished--; s.unfinished == 0 && s.unexpanded == 0 && r.done.Load() {
+		s.unfinished--
+		if s.unfinished == 0 && s.unexpanded == 0 && r.done.Load() {
 			close(s.complete)
 		}
 	})

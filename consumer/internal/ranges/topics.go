@@ -42,7 +42,8 @@ func (s *Set) Exists(topic string, partitions int32, change topics.Change) (comp
 	}
 	// Fail only on the second response, because a single broker's metadata may
 	// be stale.
-	if s.lacking[topic]++; s.lacking[topic] == 2 && !s.opts.WaitMissing {
+	s.lacking[topic]++
+	if s.lacking[topic] == 2 && !s.opts.WaitMissing {
 		s.opts.Fail(s.lackingError(topic, partitions, lacking))
 	}
 	return false

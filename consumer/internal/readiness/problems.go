@@ -93,7 +93,8 @@ func (p *Problems) Errors() (errs []error) {
 	for _, text := range slices.Sorted(maps.Keys(byText)) {
 		key := byText[text]
 		kind := reflect.TypeOf(key)
-		if listed[kind]++; listed[kind] <= maxOfAKind {
+		listed[kind]++
+		if listed[kind] <= maxOfAKind {
 			errs = append(errs, shorten(text, all[key].err))
 		}
 	}

@@ -51,10 +51,16 @@ func TestFindCoordinator(t *testing.T) {
 	type response = *kmsg.FindCoordinatorResponse
 	codes := func(codes ...*kerr.Error) []fault {
 		return withCodes("group", func(_ *stage, r response, code int16) {
-			r.ErrorCode, r.NodeID, r.Host, r.Port = code, -1, "", -1
+			r.ErrorCode = code
+			r.NodeID = -1
+			r.Host = ""
+			r.Port = -1
 			for i := range r.Coordinators {
 				c := &r.Coordinators[i]
-				c.ErrorCode, c.NodeID, c.Host, c.Port = code, -1, "", -1
+				c.ErrorCode = code
+				c.NodeID = -1
+				c.Host = ""
+				c.Port = -1
 			}
 		}, codes...)
 	}
@@ -109,7 +115,9 @@ func TestJoinGroup(t *testing.T) {
 			row{
 				faults: one(fault{name: "MEMBER_ID_REQUIRED every time", edit: func(_ *stage, x *exchange) {
 					r := x.Request.ResponseKind().(response)
-					r.ErrorCode, r.MemberID, x.Response = kerr.MemberIDRequired.Code, "another", r
+					r.ErrorCode = kerr.MemberIDRequired.Code
+					r.MemberID = "another"
+					x.Response = r
 				}}),
 				onlyAtStart: true, java: "joins again at once", franz: "the same",
 			},
@@ -231,7 +239,9 @@ func TestOffsetCommit(t *testing.T) {
 	groupCodes := func(codes ...*kerr.Error) []fault {
 		list := victimCodes(codes...)
 		for i, code := range codes {
-			list[i].name, list[i].broker.Topic, list[i].broker.Partitions = code.Message, "", nil
+			list[i].name = code.Message
+			list[i].broker.Topic = ""
+			list[i].broker.Partitions = nil
 		}
 		return list
 	}

@@ -64,7 +64,9 @@ func TestMetadata(t *testing.T) {
 	topicCodes := func(codes ...*kerr.Error) []fault {
 		return withCodes("topic", func(_ *stage, r response, code int16) {
 			if i := slices.IndexFunc(r.Topics, isVictim); i >= 0 {
-				r.Topics[i].ErrorCode, r.Topics[i].TopicID, r.Topics[i].Partitions = code, [16]byte{}, nil
+				r.Topics[i].ErrorCode = code
+				r.Topics[i].TopicID = [16]byte{}
+				r.Topics[i].Partitions = nil
 			}
 		}, codes...)
 	}

@@ -109,7 +109,8 @@ func TestTimeoutSettings(t *testing.T) {
 		s.Disconnect()
 		time.Sleep(time.Millisecond)
 		began := time.Now()
-		if time.Sleep(20 * time.Second); len(s.Sent(began)) > 0 {
+		time.Sleep(20 * time.Second)
+		if len(s.Sent(began)) > 0 {
 			t.Errorf("%d requests were sent", len(s.Sent(began)))
 		}
 		s.SetOnDial(nil)
@@ -138,7 +139,8 @@ func TestTimeoutSettings(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		before := s.position(victim)
-		if s.produceFor(time.Minute); s.position(victim) != before {
+		s.produceFor(time.Minute)
+		if s.position(victim) != before {
 			t.Error("a response was taken after the timeout")
 		}
 	})
@@ -202,7 +204,9 @@ func TestSecuritySettings(t *testing.T) {
 					"connections.max.reauth.ms": strconv.FormatInt(lifetime.Milliseconds(), 10),
 				}))
 			c := s.config.Sarama
-			c.Net.SASL.Enable, c.Net.SASL.User, c.Net.SASL.Password = true, "alice", "pw"
+			c.Net.SASL.Enable = true
+			c.Net.SASL.User = "alice"
+			c.Net.SASL.Password = "pw"
 			if secure {
 				c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{}
 				s.TLS, c.Net.TLS.Config.RootCAs = certificate(s)

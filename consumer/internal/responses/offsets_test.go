@@ -125,7 +125,11 @@ func TestOffsetForLeaderEpoch(t *testing.T) {
 		})
 	}
 	codes := func(codes ...*kerr.Error) []fault {
-		set := func(p *partition, code int16) { p.ErrorCode, p.LeaderEpoch, p.EndOffset = code, -1, -1 }
+		set := func(p *partition, code int16) {
+			p.ErrorCode = code
+			p.LeaderEpoch = -1
+			p.EndOffset = -1
+		}
 		return eachCode(oddList, set, codes...)
 	}
 	table{

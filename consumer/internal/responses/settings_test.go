@@ -279,7 +279,8 @@ func TestMetadataSettings(t *testing.T) {
 	failedLookups := func(s *stage) []time.Time {
 		s.inject(kmsg.Metadata, connectionRows(kmsg.Metadata)[0].faults[0], 0)
 		s.start()
-		if <-s.Done; s.Result() == nil {
+		<-s.Done
+		if s.Result() == nil {
 			s.T.Error("Run returned nil")
 		}
 		_, times := sentOf[*kmsg.MetadataRequest](s, always)
@@ -313,7 +314,9 @@ func TestMetadataSettings(t *testing.T) {
 func TestGroupSettings(t *testing.T) {
 	setting(t, "InstanceId and timeouts", func(t *testing.T, s *stage, c *sarama.Config) {
 		g := &c.Consumer.Group
-		g.InstanceId, g.Session.Timeout, g.Rebalance.Timeout = "one", 21*time.Second, 33*time.Second
+		g.InstanceId = "one"
+		g.Session.Timeout = 21 * time.Second
+		g.Rebalance.Timeout = 33 * time.Second
 		s.read()
 		joins, _ := sentOf[*kmsg.JoinGroupRequest](s, always)
 		j := joins[0]

@@ -112,7 +112,8 @@ func newSecureStage(t *testing.T, login []kgo.Opt, opts ...kfake.Opt) *stage {
 }
 
 func (s *stage) must(err error) {
-	if s.T.Helper(); err != nil {
+	s.T.Helper()
+	if err != nil {
 		s.T.Fatal(err)
 	}
 }
@@ -198,7 +199,8 @@ func (s *stage) commit(offset int64) {
 	}
 	_, err := req.RequestWith(context.Background(), s.producer)
 	s.must(err)
-	if s.first = offset; s.committed(victim) != offset {
+	s.first = offset
+	if s.committed(victim) != offset {
 		s.T.Fatalf("offset %d was not committed", offset)
 	}
 }

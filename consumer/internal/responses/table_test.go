@@ -231,7 +231,8 @@ func virtually(t *testing.T, f func(*testing.T)) {
 func (s *stage) inject(key kmsg.Key, f fault, times int64) (remove func() int64) {
 	if f.broker != nil {
 		b := *f.broker
-		if b.Keys, b.Count = []kmsg.Key{key}, -1; times > 0 {
+		b.Keys, b.Count = []kmsg.Key{key}, -1
+		if times > 0 {
 			b.Count = int(times)
 		}
 		h := s.cluster.Fault(b)

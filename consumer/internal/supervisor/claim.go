@@ -84,7 +84,9 @@ func (c *claim) finish() {
 // supervise calls ConsumeClaim repeatedly, until the claim ends or the failure
 // policy gives up.
 func (c *claim) supervise(a *attempt) {
-	r, f, m := c.session.parent, c.feed, &c.session.parent.member
+	r := c.session.parent
+	f := c.feed
+	m := &c.session.parent.member
 	for tries := 1; ; {
 		marked, offers := f.Marked().Offset, f.offers.Load()
 		recovered := time.AfterFunc(m.FailingTime, func() {

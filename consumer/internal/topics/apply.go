@@ -14,7 +14,9 @@ const retention = time.Minute
 func (w *Watcher) Subscribe(s *Subscription) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.subscription, w.listed, w.reported = s, false, nil
+	w.subscription = s
+	w.listed = false
+	w.reported = nil
 	w.matchDenied = false
 	clear(w.matched)
 	clear(w.created)
@@ -127,7 +129,8 @@ func (w *Watcher) apply(s snapshot, complete bool) (again bool) {
 		default:
 			unsure = w.applyAbsent(name, &s)
 		}
-		if delete(w.unsure, name); unsure {
+		delete(w.unsure, name)
+		if unsure {
 			w.unsure[name] = true
 		}
 	}

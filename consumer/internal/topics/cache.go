@@ -169,7 +169,8 @@ const unconfirmedGrace = 5 * time.Second
 // now counts as deleted.
 func (c *Cache) noteAbsentLocked(name string, s *snapshot, interval time.Duration) (deleted bool) {
 	a := c.absent[name]
-	if a.count++; a.count == 1 {
+	a.count++
+	if a.count == 1 {
 		a.since = time.Now()
 	}
 	c.absent[name] = a

@@ -152,7 +152,8 @@ func (c *client) verify(ctx context.Context, s *snapshot) {
 			disputed = append(disputed, name)
 		}
 	}
-	if s.unconfirmed = len(disputed) > 0; !s.unconfirmed || len(s.nodes) < 2 {
+	s.unconfirmed = len(disputed) > 0
+	if !s.unconfirmed || len(s.nodes) < 2 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout+2*time.Duration(c.connectTime.Load()))

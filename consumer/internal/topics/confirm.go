@@ -44,7 +44,8 @@ func (w *Watcher) Confirm(
 		}
 		s.unconfirmed = s.unconfirmed && !revoked
 		w.apply(s, false)
-		if ask = w.doubtful(names); ask {
+		ask = w.doubtful(names)
+		if ask {
 			w.client.rotate()
 		}
 	}

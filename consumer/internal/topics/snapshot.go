@@ -63,10 +63,12 @@ func describe(m *metadata.Topic, racks map[int32]string) strategy.Topic {
 			}
 		}
 		slices.Sort(list)
-		if replicaRacks[p.Partition] = slices.Compact(list); len(list) > 0 {
+		replicaRacks[p.Partition] = slices.Compact(list)
+		if len(list) > 0 {
 			topic.Racks = replicaRacks
 		}
-		if leaderRacks[p.Partition] = racks[p.Leader]; leaderRacks[p.Partition] != "" {
+		leaderRacks[p.Partition] = racks[p.Leader]
+		if leaderRacks[p.Partition] != "" {
 			topic.LeaderRacks = leaderRacks
 		}
 	}

@@ -48,7 +48,9 @@ func TestStaticFollowsATopic(t *testing.T) {
 	seen := func(partitions int32, id byte) []topics.Topic {
 		return []topics.Topic{topics.Is("orders", partitions, id)}
 	}
-	one, fewer, two := seen(3, 1), seen(2, 1), seen(2, 2)
+	one := seen(3, 1)
+	fewer := seen(2, 1)
+	two := seen(2, 2)
 	r := newReader(t, true, ranges.Range{Topic: "orders"})
 	for i, step := range []struct {
 		what     string

@@ -146,7 +146,8 @@ func compileAnchored(e string) (*regexp.Regexp, error) {
 		var r *regexp.Regexp
 		// the second suffix handles an expression with an unterminated \Q quote
 		for _, end := range []string{")", `\E)`} {
-			if r, err = regexp.Compile(`\A(?:` + e + end + `\z`); err == nil {
+			r, err = regexp.Compile(`\A(?:` + e + end + `\z`)
+			if err == nil {
 				return r, nil
 			}
 		}

@@ -166,10 +166,12 @@ func (w *Watcher) Run(ctx context.Context) {
 			following = true
 			due = time.Now().Add(min(time.Until(due), minInterval<<(followUps-n)))
 		}
-		if delay = max(0, time.Until(due)); again {
+		delay = max(0, time.Until(due))
+		if again {
 			delay = min(interval, time.Second, max(delay, minInterval))
 		}
-		if failures++; err == nil {
+		failures++
+		if err == nil {
 			failures = 0
 		} else {
 			delay = min(interval, wait.Backoff(retryFirst, RequestTimeout, failures))

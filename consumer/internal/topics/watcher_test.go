@@ -68,7 +68,8 @@ func (f *fixture) expect(again bool, subscribed, deleted []string, events ...str
 	if !slices.Equal(f.events, events) {
 		f.t.Errorf("events %q, want %q", f.events, events)
 	}
-	if f.events = nil; (len(f.unsureNames()) > 0) != again {
+	f.events = nil
+	if (len(f.unsureNames()) > 0) != again {
 		f.t.Errorf("unsure of %v", f.unsureNames())
 	}
 }

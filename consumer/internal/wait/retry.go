@@ -16,7 +16,8 @@ func Backoff(first, most time.Duration, n int) time.Duration {
 	for i := 1; i < n && d < most; i++ {
 		d *= 2
 	}
-	if d = min(d, max(first, most)); d == first {
+	d = min(d, max(first, most))
+	if d == first {
 		return d + rand.N(d/5+1)
 	}
 	return max(first, d-rand.N(d/5+1))
@@ -54,7 +55,8 @@ func (l *LogLimit) Allow() (attrs []any, ok bool) {
 		l.omitted++
 		return nil, false
 	}
-	if l.logged++; l.omitted > 0 {
+	l.logged++
+	if l.omitted > 0 {
 		attrs, l.omitted = []any{"omitted", l.omitted}, 0
 	}
 	return attrs, true

@@ -13,7 +13,8 @@ func TestBackoffDoublesWithJitter(t *testing.T) {
 		seen := map[time.Duration]bool{}
 		for range 200 {
 			d := Backoff(100, 1000, n)
-			if seen[d] = true; d < want[0] || d > want[1] {
+			seen[d] = true
+			if d < want[0] || d > want[1] {
 				t.Fatalf("retry %d waits %v, want %v", n, d, want)
 			}
 		}

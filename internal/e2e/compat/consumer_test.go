@@ -147,13 +147,17 @@ func reader(t *trial) {
 // topic begins with an aborted record.
 func transactions(t *trial) {
 	results := t.config()
-	results.Group, results.Topics, results.Sarama = "results", []string{"results"}, sarama.NewConfig()
+	results.Group = "results"
+	results.Topics = []string{"results"}
+	results.Sarama = sarama.NewConfig()
 	results.Sarama.Consumer.IsolationLevel = sarama.ReadCommitted
 	t.client.Create(t, "results", 1)
 	t.join(results)
 
 	p := t.producer(func(c *sarama.Config) {
-		c.Producer.Transaction.ID, c.Producer.Idempotent, c.Net.MaxOpenRequests = "aborter", true, 1
+		c.Producer.Transaction.ID = "aborter"
+		c.Producer.Idempotent = true
+		c.Net.MaxOpenRequests = 1
 		c.Producer.Transaction.Retry.Max = 300
 	})
 	t.must(p.BeginTxn())

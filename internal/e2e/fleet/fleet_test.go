@@ -171,10 +171,14 @@ func (g *group) checkBrokerDeadline() {
 // subscribes to a nonexistent topic, and leaves again.
 func (g *group) visit() {
 	join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	join.Group, join.MemberID, join.RebalanceTimeoutMillis = g.name, "visitor", 1000
+	join.Group = g.name
+	join.MemberID = "visitor"
+	join.RebalanceTimeoutMillis = 1000
 	join.SubscribedTopicNames, join.Topics = []string{"no-such-topic"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	leave := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	leave.Group, leave.MemberID, leave.MemberEpoch = g.name, "visitor", -1
+	leave.Group = g.name
+	leave.MemberID = "visitor"
+	leave.MemberEpoch = -1
 	for _, request := range []kmsg.Request{join, leave} {
 		response, err := kafkatest.AskCoordinator[*kmsg.ConsumerGroupHeartbeatResponse](
 			g.t.Context(), g.client, g.name, request)

@@ -177,7 +177,9 @@ func (g javaGroup) testBesideRange() {
 func (g javaGroup) testConversion() {
 	converts := func() bool {
 		join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-		join.Group, join.MemberID, join.RebalanceTimeoutMillis = g.name, "visitor", 1000
+		join.Group = g.name
+		join.MemberID = "visitor"
+		join.RebalanceTimeoutMillis = 1000
 		join.SubscribedTopicNames, join.Topics = []string{"none"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		r, err := kafkatest.AskCoordinator[*kmsg.ConsumerGroupHeartbeatResponse](g.t.Context(), g.client, g.name, join)
 		check(g.t, err)

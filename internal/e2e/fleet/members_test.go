@@ -65,7 +65,9 @@ func runOurs(ctx context.Context, g *group, m member) error {
 		}),
 	}
 	if g.classic {
-		cfg.Assignors, cfg.Labels, cfg.Capacity = []strategy.Assignor{g.assignor}, m.labels(), m.capacity
+		cfg.Assignors = []strategy.Assignor{g.assignor}
+		cfg.Labels = m.labels()
+		cfg.Capacity = m.capacity
 	} else {
 		cfg.GroupProtocol, cfg.InstanceID = consumer.GroupProtocolConsumer, m.name
 		cfg.LeaveOnClose = consumer.LeaveAlways

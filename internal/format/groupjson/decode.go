@@ -22,7 +22,8 @@ func decode(line []byte, limit int) (*strategy.Group, error) {
 }
 
 func (d *decoder) decode(line []byte) (_ *strategy.Group, err error) {
-	if d.Reader, err = newReader(line); err != nil {
+	d.Reader, err = newReader(line)
+	if err != nil {
 		return nil, err
 	}
 	if d.Peek() != '{' {
@@ -127,7 +128,8 @@ func (d *decoder) counts() error {
 		case n < 0:
 			return jsonscan.Within(jsonscan.Key(name), problem("invalid partition count %d", n))
 		}
-		if total += int(n); total > d.limit {
+		total += int(n)
+		if total > d.limit {
 			return jsonscan.Within(jsonscan.Key(name), problem("more than %d partitions in total", d.limit))
 		}
 		d.topics[name] = len(d.result.Topics)
@@ -197,7 +199,8 @@ func (d *decoder) signals() error {
 			if err != nil {
 				return err
 			}
-			if d.signalValues += int(t.Partitions); d.signalValues > d.limit {
+			d.signalValues += int(t.Partitions)
+			if d.signalValues > d.limit {
 				return problem("more than %d signal values in total", d.limit)
 			}
 			list, err = repeat(list, t.Partitions)

@@ -18,7 +18,7 @@ import (
 // leader. It also omits user data and the capacity of draining members.
 func AppendGroup(dst []byte, g *strategy.Group) []byte {
 	dst = append(dst, `{"topics":{`...)
-	racks, weights, leaders := false, false, false
+	var racks, weights, leaders bool
 	signals := map[string]bool{}
 	for i := range g.Topics {
 		t := &g.Topics[i]

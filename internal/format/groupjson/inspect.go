@@ -28,7 +28,8 @@ const maxWarnings = 10
 // have.
 func Inspect(line []byte) (g *strategy.Group, warnings []string, err error) {
 	d := decoder{limit: strategy.MaxPartitions, warnings: map[string]string{}}
-	if g, err = d.decode(line); err != nil {
+	g, err = d.decode(line)
+	if err != nil {
 		return nil, nil, err
 	}
 	var previous []string

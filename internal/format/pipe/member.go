@@ -103,7 +103,8 @@ func DecodeMemberRequest(body []byte) (*MemberRequest, error) {
 // Encode returns the encoded message, prefixed with its size.
 func (p *MemberResponse) Encode() []byte {
 	w := newWriter()
-	if w.nullable(p.Error); p.Error == "" {
+	w.nullable(p.Error)
+	if p.Error == "" {
 		w.bytes(p.UserData)
 		w.flag(p.Changed)
 	}

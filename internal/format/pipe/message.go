@@ -131,7 +131,8 @@ func (q *Request) Encode() []byte {
 // Encode returns the encoded message, prefixed with its size.
 func (p *Response) Encode() []byte {
 	w := newWriter()
-	if w.nullable(p.Error); p.Error != "" {
+	w.nullable(p.Error)
+	if p.Error != "" {
 		return w.message()
 	}
 	w.nullable(p.Warning)

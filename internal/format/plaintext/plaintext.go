@@ -94,7 +94,9 @@ func (c *Cleaner) Append(dst, src []byte, atEOF bool) (out []byte, used int) {
 		switch {
 		case r == '\n' && c.previous == '\r':
 		case r == '\n' || r == '\r':
-			dst, c.quote, c.escaped = append(dst, '\n'), 0, false
+			dst = append(dst, '\n')
+			c.quote = 0
+			c.escaped = false
 		case size == 1:
 			dst = append(dst, src[used])
 			c.trackQuotes(r)

@@ -88,7 +88,8 @@ func (r Reader) Explain(text []byte, err error) error {
 
 func indentedWithTab(text []byte, number int) bool {
 	for line := range bytes.Lines(text) {
-		if number--; number == 0 {
+		number--
+		if number == 0 {
 			return bytes.HasPrefix(bytes.TrimLeft(line, " "), []byte("\t"))
 		}
 	}

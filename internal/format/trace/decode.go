@@ -31,7 +31,8 @@ func (d *decoder) rebalance() (*Rebalance, error) {
 	}
 	if r.Asked != nil {
 		r.Asked.Name, r.Asked.Generation = r.Group, r.Generation
-		if r.Asked.Leader = r.LeaderID; r.Leader {
+		r.Asked.Leader = r.LeaderID
+		if r.Leader {
 			r.Asked.Leader = r.Member
 		}
 	}

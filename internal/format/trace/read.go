@@ -148,7 +148,8 @@ func readHeader(text []byte, names map[string]string) (version int32, is string,
 		default:
 			return d.skip()
 		}
-		if found.Add(key); err == nil && found.Has("v") && found.Has("kind") {
+		found.Add(key)
+		if err == nil && found.Has("v") && found.Has("kind") {
 			return errFound
 		}
 		return err

@@ -104,7 +104,9 @@ func Milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 
 // SetPlan records the assignor's input and result. Neither may be modified
 // until the line is written.
 func (r *Rebalance) SetPlan(g *strategy.Group, a *strategy.Assignment, took time.Duration) {
-	r.Asked, r.Answer, r.AssignMS = g, a, Milliseconds(took)
+	r.Asked = g
+	r.Answer = a
+	r.AssignMS = Milliseconds(took)
 }
 
 // ErrNotLeader means that a line lacks the assignor's input, because a follower

@@ -137,7 +137,10 @@ func TestRoundTrip(t *testing.T) {
 				t.Errorf("line %d: the answer is\n%+v, and was\n%+v", i+1, r.Answer, want.Answer)
 			}
 		}
-		r.Asked, r.Answer, want.Asked, want.Answer = nil, nil, nil, nil
+		r.Asked = nil
+		r.Answer = nil
+		want.Asked = nil
+		want.Answer = nil
 		if a, b := write(t, []*trace.Rebalance{r}), write(t, []*trace.Rebalance{want}); !bytes.Equal(a, b) {
 			t.Errorf("line %d is\n%s, and was\n%s", i+1, a, b)
 		}
@@ -241,7 +244,8 @@ func TestReadPassesErrorsOn(t *testing.T) {
 		n := 0
 		var last error
 		for _, err := range trace.Read("t", in) {
-			if last = err; err == nil {
+			last = err
+			if err == nil {
 				n++
 			}
 		}
@@ -280,7 +284,8 @@ func (c *calls) Write(p []byte) (int, error) {
 		return len(p), nil
 	}
 	defer c.mu.Unlock()
-	if c.lines++; bytes.IndexByte(p, '\n') != len(p)-1 {
+	c.lines++
+	if bytes.IndexByte(p, '\n') != len(p)-1 {
 		c.t.Errorf("a call with %q", p)
 	}
 	return len(p), nil

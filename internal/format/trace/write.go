@@ -24,7 +24,10 @@ func NewWriter(out io.Writer) *Writer { return &Writer{out: out} }
 // does not retain r. It fails if out fails or if r cannot be encoded, as with a
 // time after the year 9999.
 func (w *Writer) Write(r *Rebalance) error {
-	r.Version, r.Kind, r.Kept, r.Lost = Version, kind, r.kept(), r.lost()
+	r.Version = Version
+	r.Kind = kind
+	r.Kept = r.kept()
+	r.Lost = r.lost()
 	text, err := encode(r)
 	if err != nil {
 		return fmt.Errorf("trace: generation %d of group %q: %w", r.Generation, r.Group, err)

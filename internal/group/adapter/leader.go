@@ -50,7 +50,8 @@ func SetRacks(t *strategy.Topic, partition, leader int32, replicas []int32, rack
 			list = append(list, rack)
 		}
 	}
-	if slices.Sort(list); len(list) > 0 {
+	slices.Sort(list)
+	if len(list) > 0 {
 		if t.Racks == nil {
 			t.Racks = make([][]string, t.Partitions)
 		}
@@ -137,7 +138,8 @@ func (r *Result) Encode() ([]protocol.MemberAssignment, error) {
 	a.UserData = make(map[string][]byte, len(a.UserData))
 	for id, data := range r.Assignment.UserData {
 		_, err := (&protocol.UserData{Assignor: data}).AppendBinary(nil)
-		if r.host.Skipped("assignor", err); err == nil {
+		r.host.Skipped("assignor", err)
+		if err == nil {
 			a.UserData[id] = data
 		}
 	}

@@ -45,7 +45,8 @@ func (h *Host) UserData(topics []string) []byte {
 		u.Assignor = own
 	}
 	data, err := u.AppendBinary(nil)
-	if h.Skipped("assignor", err); err != nil {
+	h.Skipped("assignor", err)
+	if err != nil {
 		u.Assignor = nil
 		data, _ = u.AppendBinary(nil) // cannot fail, as adapter.New validated the other fields
 	}
@@ -59,7 +60,8 @@ func (h *Host) UserData(topics []string) []byte {
 	}
 	// An eager member owns nothing when it joins, so report its last assignment
 	// in the user data.
-	if last.Partitions = protocol.Fit(last.Partitions, protocol.MaxUserData-len(data)-4); len(last.Partitions) > 0 {
+	last.Partitions = protocol.Fit(last.Partitions, protocol.MaxUserData-len(data)-4)
+	if len(last.Partitions) > 0 {
 		u.Previous = &last
 		data, err = u.AppendBinary(data[:0])
 		h.Skipped("previous partitions", err)
@@ -111,7 +113,8 @@ func (h *Host) call(name string, f func()) {
 // finished before its timeout.
 func (h *Host) runHook(name string, hook func()) bool {
 	done, ok := h.hooks.Add(name, func() { h.call(name, hook) })
-	if ok = ok && h.hooks.Await(done); !ok {
+	ok = ok && h.hooks.Await(done)
+	if !ok {
 		h.Logger().Warn("assignor timed out", "assignor", h.name, "in", name)
 	}
 	return ok

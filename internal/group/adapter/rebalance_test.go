@@ -71,7 +71,8 @@ func TestRetriesBackOffAndEnd(t *testing.T) {
 		assign(t, h)
 		time.Sleep(time.Minute)
 		h.UserData(nil) // simulates the next join, which stops the retries
-		if time.Sleep(time.Hour); calls.Load() != 5 {
+		time.Sleep(time.Hour)
+		if calls.Load() != 5 {
 			t.Errorf("%d calls, want those after 0, 2, 6, 14 and 30 s", calls.Load())
 		}
 	})

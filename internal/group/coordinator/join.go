@@ -104,7 +104,10 @@ func (m *Machine) joinAgain(id uint64, r *wire.Join, g *group, x *member) {
 // update stores a member's new metadata. If the member has an earlier JoinGroup
 // request pending, that request never gets a response.
 func (m *Machine) update(x *member, id uint64, r *wire.Join) {
-	x.offers, x.client, x.session, x.rebalance = r.Offers, r.ClientID, r.Session, r.Rebalance
+	x.offers = r.Offers
+	x.client = r.ClientID
+	x.session = r.Session
+	x.rebalance = r.Rebalance
 	x.joining = id
 	m.touch(x)
 }

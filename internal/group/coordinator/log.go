@@ -68,8 +68,12 @@ func (m *Machine) replay(records []Record) {
 				continue
 			}
 			g := m.group(r.Group)
-			g.generation, g.protocol, g.leader = r.Generation, r.Protocol, r.Leader
-			g.members, g.state, g.deadline = nil, Empty, Never
+			g.generation = r.Generation
+			g.protocol = r.Protocol
+			g.leader = r.Leader
+			g.members = nil
+			g.state = Empty
+			g.deadline = Never
 			for _, x := range r.Members {
 				g.members = append(g.members, &member{id: x.ID, instance: x.InstanceID, client: x.ClientID, session: x.Session, rebalance: x.Rebalance,
 					offers: []wire.Offer{{Name: r.Protocol, Metadata: x.Metadata}}, assignment: x.Assignment, synced: true})

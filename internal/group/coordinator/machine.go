@@ -73,7 +73,10 @@ func (m *Machine) becomeCatchingUp(epoch int) {
 	if epoch <= m.epoch {
 		panic(fmt.Sprintf("coordinator: elected with epoch %d after %d", epoch, m.epoch))
 	}
-	m.phase, m.epoch, m.ids, m.groups = CatchingUp, epoch, 0, map[string]*group{}
+	m.phase = CatchingUp
+	m.epoch = epoch
+	m.ids = 0
+	m.groups = map[string]*group{}
 }
 
 func (m *Machine) becomeReady(records []Record) {

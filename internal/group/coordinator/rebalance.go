@@ -13,7 +13,9 @@ func (m *Machine) prepare(g *group) {
 			m.answerSync(x, wire.SyncReply{Code: wire.RebalanceInProgress})
 		}
 	}
-	g.initial, g.grew, g.latest = g.state == Empty, false, m.now+g.rebalanceTimeout()
+	g.initial = g.state == Empty
+	g.grew = false
+	g.latest = m.now + g.rebalanceTimeout()
 	g.deadline = g.latest
 	if g.initial {
 		g.deadline = m.now + m.cfg.InitialDelay
@@ -83,7 +85,10 @@ func (m *Machine) completeJoin(g *group) {
 
 func (m *Machine) becomeEmpty(g *group) {
 	g.generation++
-	g.state, g.protocol, g.leader, g.deadline = Empty, "", "", Never
+	g.state = Empty
+	g.protocol = ""
+	g.leader = ""
+	g.deadline = Never
 	m.persist(g)
 }
 

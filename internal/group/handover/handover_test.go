@@ -33,7 +33,8 @@ func join(t *testing.T, members []member) *protocol.Join {
 		if !m.foreign {
 			u := protocol.UserData{Follows: true, Releasing: lists(m.releasing), Expecting: lists(m.expected)}
 			var err error
-			if s.UserData, err = u.AppendBinary(nil); err != nil {
+			s.UserData, err = u.AppendBinary(nil)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -108,7 +108,9 @@ func (p *postponer) postpone(
 // unpreparedMoves returns the moves that can wait, and that their new owners
 // have yet to prepare. The argument next holds each partition's next owner.
 func (p *postponer) unpreparedMoves(a *strategy.Assignment, next []int32) map[move][]strategy.TopicPartition {
-	moves, unprepared, urgent := map[move][]strategy.TopicPartition{}, map[move]bool{}, map[move]bool{}
+	moves := map[move][]strategy.TopicPartition{}
+	unprepared := map[move]bool{}
+	urgent := map[move]bool{}
 	scattered := p.scatteredUnits(next)
 	for _, u := range a.Unassigned {
 		at := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}

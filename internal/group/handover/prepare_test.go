@@ -60,7 +60,8 @@ func TestArrange(t *testing.T) {
 			sent, hints := arrange(t, j, 4, handover.Policy{Units: c.units})
 			var incoming []strategy.TopicPartitions
 			if p := hints["b"].Postponed; p != nil {
-				if incoming = p.Incoming; p.Outgoing || !hints["a"].Postponed.Outgoing {
+				incoming = p.Incoming
+				if p.Outgoing || !hints["a"].Postponed.Outgoing {
 					t.Errorf("a is told %+v, and b %+v", hints["a"].Postponed, p)
 				}
 			}

@@ -57,7 +57,9 @@ func (m *Machine) computed(in Computed) {
 }
 
 func (m *Machine) sendSync(s wire.Sync) {
-	s.Group, s.MemberID, s.InstanceID = m.cfg.Group, m.memberID, m.cfg.InstanceID
+	s.Group = m.cfg.Group
+	s.MemberID = m.memberID
+	s.InstanceID = m.cfg.InstanceID
 	s.Generation, s.Protocol = m.round, m.protocol
 	m.send(slotGroup, Group, m.round, m.cfg.Rebalance+slack, s)
 	if m.state != Leaving {

@@ -65,11 +65,13 @@ func newLarge(tb testing.TB, n int32) *largeMember {
 	}
 	a := protocol.Assignment{Partitions: []strategy.TopicPartitions{{Topic: "a-topic-of-some-length", Partitions: numbers}}}
 	var err error
-	if l.assignment, err = a.AppendBinary(nil); err != nil {
+	l.assignment, err = a.AppendBinary(nil)
+	if err != nil {
 		tb.Fatal(err)
 	}
 	cfg := Config{Group: "g", Offers: []Offer{{Name: "cooperative-sticky", Protocol: strategy.ProtocolCooperative}}}
-	if l.m, err = New(cfg); err != nil {
+	l.m, err = New(cfg)
+	if err != nil {
 		tb.Fatal(err)
 	}
 	l.step(Subscribe{Topics: []string{"a-topic-of-some-length"}})

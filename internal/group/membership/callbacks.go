@@ -23,7 +23,9 @@ type callbackState struct {
 // assign records the group's assignment. The reconcile method runs the
 // callbacks later.
 func (m *member) assign(s set) {
-	m.assigned, m.callbacks.unsettled, m.prefetchStale = s, true, true
+	m.assigned = s
+	m.callbacks.unsettled = true
+	m.prefetchStale = true
 }
 
 // loseSome marks the partitions in s as lost. Their Assign callback must have
@@ -70,7 +72,8 @@ func (m *member) cancel() {
 // them from this step's Output.Start, because the event loop applies
 // Output.Start after Output.Stop.
 func (m *member) stop(s set) {
-	if s = s.and(m.started); len(s) > 0 {
+	s = s.and(m.started)
+	if len(s) > 0 {
 		m.started = m.started.minus(s)
 		starting := sorted(m.out.Start)
 		fresh := s.and(starting)
@@ -153,7 +156,9 @@ func (m *member) callbackDone(in CallbackDone) {
 	if c == nil || c.ID != in.ID {
 		return
 	}
-	m.callbacks.running, m.refused, m.callbacks.unsettled = nil, nil, true
+	m.callbacks.running = nil
+	m.refused = nil
+	m.callbacks.unsettled = true
 	switch c.Kind {
 	case Assign:
 		switch {

@@ -63,7 +63,8 @@ func (m *member) handleCommitInput(in Commit) {
 	c := &commit{Commit: in, number: m.commits.asked,
 		codes: make([]wire.Code, len(in.Offsets)), open: make([]bool, len(in.Offsets)), left: len(in.Offsets)}
 	for i, o := range in.Offsets {
-		if c.open[i] = m.owns(o.TopicPartition) || m.linger.reserved.has(o.TopicPartition); !c.open[i] {
+		c.open[i] = m.owns(o.TopicPartition) || m.linger.reserved.has(o.TopicPartition)
+		if !c.open[i] {
 			c.settle(i, wire.UnknownMemberID)
 		}
 		if in.Renewal && m.commits.high[o.TopicPartition].Offset != o.Offset {

@@ -37,7 +37,8 @@ func TestCommitsAnsweredApart(t *testing.T) {
 	r.commit(2, 0, 2)
 	r.commit(3, 1, 2)
 	r.step(Replied{ID: first, Body: wire.CommitReply{Codes: []wire.Code{wire.None}}})
-	if r.reply(wire.CommitReply{Codes: []wire.Code{wire.CoordinatorLoading, wire.None}}); len(r.out.Answers) != 1 || r.out.Answers[0].ID != 3 {
+	r.reply(wire.CommitReply{Codes: []wire.Code{wire.CoordinatorLoading, wire.None}})
+	if len(r.out.Answers) != 1 || r.out.Answers[0].ID != 3 {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
 	for _, codes := range [][]wire.Code{{}, {wire.TopicAuthorizationFailed}} {
@@ -59,7 +60,8 @@ func TestCommitsAnsweredApart(t *testing.T) {
 		{0, 1, false}, {0, 2, true}, {1, 2, false}, {1, 1, false}, {1, 3, true},
 		{0, 1, false}, {1, 2, false}, {1, 3, false},
 	} {
-		if r.commit(9, c.partition, c.offset); len(r.out.Requests) > 0 != c.sent || len(r.out.Answers) > 0 == c.sent {
+		r.commit(9, c.partition, c.offset)
+		if len(r.out.Requests) > 0 != c.sent || len(r.out.Answers) > 0 == c.sent {
 			t.Errorf("%+v: %q", c, DescribeOutput(&r.out))
 		}
 		if c.sent {
@@ -210,7 +212,8 @@ func TestOffsetsBreakWhileLeaving(t *testing.T) {
 		r.reply(wire.HeartbeatReply{})
 		r.beat()
 	}
-	if r.reply(wire.CommitReply{Codes: []wire.Code{wire.None}}); len(r.out.Answers) != 1 {
+	r.reply(wire.CommitReply{Codes: []wire.Code{wire.None}})
+	if len(r.out.Answers) != 1 {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }
@@ -228,7 +231,8 @@ func TestCommitsOfOthersBeside(t *testing.T) {
 	if len(r.out.Answers) != 1 || !slices.Equal(r.out.Answers[0].Codes, []wire.Code{wire.UnknownMemberID, wire.None}) {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
-	if r.commit(2, 0, 0); len(r.out.Requests) > 0 || len(r.out.Answers) != 1 {
+	r.commit(2, 0, 0)
+	if len(r.out.Requests) > 0 || len(r.out.Answers) != 1 {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }
@@ -268,7 +272,8 @@ func TestNoDoubtOfAPreviousInstance(t *testing.T) {
 	r.step(Tick{}) // clears the commit request from r.out
 	r.beat()
 	r.reply(wire.HeartbeatReply{Code: wire.UnknownMemberID})
-	if r.step(Disconnected{Lane: Offsets}); len(r.m.commits.doubtful) > 0 {
+	r.step(Disconnected{Lane: Offsets})
+	if len(r.m.commits.doubtful) > 0 {
 		t.Errorf("in doubt: %v", r.m.commits.doubtful)
 	}
 }

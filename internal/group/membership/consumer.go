@@ -130,7 +130,8 @@ func (m *ConsumerMachine) handleInput(in Input) {
 	case Subscribe:
 		m.deferTopics(in.Unstarted)
 		m.setRegex(&in)
-		if m.denied, m.matched = in.Denied, in.Matched; m.setTopics(in) {
+		m.denied, m.matched = in.Denied, in.Matched
+		if m.setTopics(in) {
 			m.setReason(Reason{Subscribed, "the subscription changed"})
 		}
 		if in.Known != nil {

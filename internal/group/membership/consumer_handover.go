@@ -159,7 +159,8 @@ func budgets(r *wire.ConsumerDescribeReply) float64 {
 // abandonDescribe abandons the describe request in flight. It closes the
 // connection, but does not rediscover the coordinator.
 func (m *ConsumerMachine) abandonDescribe(code wire.Code) {
-	if m.closeLane(Group); !m.deferred.describing && m.state != Leaving {
+	m.closeLane(Group)
+	if !m.deferred.describing && m.state != Leaving {
 		m.describeFailed(code)
 	}
 }
@@ -168,7 +169,8 @@ func (m *ConsumerMachine) abandonDescribe(code wire.Code) {
 // coordinator with a heartbeat, then retries the request. After a second
 // failure, the member pauses its hand-overs.
 func (m *ConsumerMachine) describeFailed(code wire.Code) {
-	if m.urgent = true; m.move.failed {
+	m.urgent = true
+	if m.move.failed {
 		m.usePlain(describeRetry, Plain{Code: code})
 		return
 	}
@@ -196,7 +198,8 @@ func (m *ConsumerMachine) follow(r *wire.ConsumerDescribeReply, self *wire.Descr
 		has, target := byID(d.Owned), byID(d.Target)
 		owned = owned.plus(missing.and(has))
 		late := count(d.Epoch < r.AssignmentEpoch)
-		if behind += late; !isPeer(d) {
+		behind += late
+		if !isPeer(d) {
 			continue
 		}
 		ownedByPeers = ownedByPeers.plus(missing.and(has))
@@ -264,7 +267,9 @@ func (m *ConsumerMachine) peerTimeout() Time { return m.interval + noticeSlack +
 func (m *ConsumerMachine) retain(taken, given set) {
 	if len(taken) > 0 && m.mayDescribe() {
 		m.retained = m.retained.plus(taken)
-		m.move.wanted, m.move.readyIn, m.move.holdUntil = true, 0, m.holdFor(m.peerTimeout())
+		m.move.wanted = true
+		m.move.readyIn = 0
+		m.move.holdUntil = m.holdFor(m.peerTimeout())
 	}
 	m.retained = m.retained.minus(given).and(m.byName(m.unreleased)).filter(m.mayCome)
 }
@@ -278,7 +283,9 @@ func (m *ConsumerMachine) hold() {
 		m.release()
 	}
 	if len(m.retained) == 0 {
-		v.holdUntil, v.describeAt, v.readyIn = 0, 0, 0
+		v.holdUntil = 0
+		v.describeAt = 0
+		v.readyIn = 0
 	}
 }
 

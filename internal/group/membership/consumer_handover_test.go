@@ -165,7 +165,9 @@ func TestConsumerPulse(t *testing.T) {
 func TestConsumerDescribesWhileThrottled(t *testing.T) {
 	r := joinedRig(t, handingOver)
 	r.await(peerID)
-	r.epoch, r.target, r.throttle = 3, r.granted, 80*time.Millisecond
+	r.epoch = 3
+	r.target = r.granted
+	r.throttle = 80 * time.Millisecond
 	r.run(time.Second)
 	if r.coming != "nothing" || len(r.heartbeats) > 3 {
 		t.Errorf("after the move was called off: coming %q, heartbeats at %v", r.coming, r.beatsAt)

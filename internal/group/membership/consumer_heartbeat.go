@@ -22,7 +22,8 @@ const (
 // maybeHeartbeat sends a heartbeat if one is due, or if the member's state has
 // changed.
 func (m *ConsumerMachine) maybeHeartbeat() {
-	if m.heartbeatAt = m.beatAt + m.heartbeatDelay(); !m.laneFree() {
+	m.heartbeatAt = m.beatAt + m.heartbeatDelay()
+	if !m.laneFree() {
 		return
 	}
 	if m.evict != 0 {
@@ -49,7 +50,8 @@ func (m *ConsumerMachine) maybeHeartbeat() {
 			Topics: topics, Regex: m.activeRegex(), Owned: toWire(owned),
 		},
 	}
-	switch m.repeated = m.unacked; {
+	m.repeated = m.unacked
+	switch {
 	case m.unacked:
 		// The broker may have applied the previous heartbeat, or may still
 		// apply it. Only a heartbeat with all fields set gets a response that
@@ -71,7 +73,8 @@ func (m *ConsumerMachine) laneFree() bool {
 
 func (m *ConsumerMachine) sendToGroup(request wire.Request) {
 	timeout := min(m.cfg.Request, m.cfg.Session/2)
-	if _, m.move.hasTurn = request.(wire.ConsumerHeartbeat); !m.move.hasTurn {
+	_, m.move.hasTurn = request.(wire.ConsumerHeartbeat)
+	if !m.move.hasTurn {
 		timeout = min(timeout, describeTimeout)
 	}
 	m.send(slotGroup, Group, m.generation, timeout, request)
@@ -134,7 +137,9 @@ func (m *ConsumerMachine) discountRefused(sent Time, code wire.Code) {
 	if code != wire.CoordinatorLoading && code != wire.TopicAuthorizationFailed {
 		return
 	}
-	m.unacked, m.urgent, m.fullUntil = m.repeated, true, m.now+m.cfg.Session
+	m.unacked = m.repeated
+	m.urgent = true
+	m.fullUntil = m.now + m.cfg.Session
 	if code == wire.CoordinatorLoading { // loading the group restarts its rebalance timeouts
 		m.askedAt, m.rebalanceFrom = sent, sent
 	}
@@ -148,7 +153,11 @@ func (m *ConsumerMachine) throttle(d time.Duration) {
 
 // accepted applies the epoch and the assignment of a successful heartbeat.
 func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
-	m.unacked, m.inGroup, m.beatAt, m.attempt, m.refusedAt = false, true, m.now, 0, 0
+	m.unacked = false
+	m.inGroup = true
+	m.beatAt = m.now
+	m.attempt = 0
+	m.refusedAt = 0
 	if r.Interval > 0 {
 		m.interval = r.Interval
 	}
@@ -160,7 +169,9 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 		// found a new topic.
 		m.out.RefreshPattern = m.generation != strategy.NoGeneration && m.cfg.RefreshWait > 0 &&
 			!m.draining && m.state != Leaving
-		m.generation, m.commits.sendAt, m.commits.tries = r.Epoch, m.now, 0
+		m.generation = r.Epoch
+		m.commits.sendAt = m.now
+		m.commits.tries = 0
 		m.move.wanted, m.move.outdatedAt = true, 0
 	}
 	owned := byID(m.acked.Owned)
@@ -307,7 +318,10 @@ func (m *ConsumerMachine) lose() {
 	if m.inFlight[slotGroup] != nil {
 		m.closeLane(Group) // the in-flight request belongs to the old membership
 	}
-	m.granted, m.unreleased, m.acked, m.reported = nil, nil, nil, nil
+	m.granted = nil
+	m.unreleased = nil
+	m.acked = nil
+	m.reported = nil
 	m.move, m.metadataBy = move{pausedUntil: m.move.pausedUntil}, 0
 	m.loseAll()
 }

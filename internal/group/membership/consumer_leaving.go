@@ -90,6 +90,8 @@ func (m *ConsumerMachine) sendLeave(epoch int32) {
 // left records that the member has left the group, whatever the response's
 // error code.
 func (m *ConsumerMachine) left() {
-	m.inGroup, m.unacked, m.evict = false, false, 0
+	m.inGroup = false
+	m.unacked = false
+	m.evict = 0
 	m.generation, m.unreleased = strategy.NoGeneration, nil
 }

@@ -99,7 +99,9 @@ func (r *consumerRig) run(d time.Duration) {
 func (r *consumerRig) step(in membership.Input) {
 	for queue := []membership.Input{in}; len(queue) > 0; queue = queue[1:] {
 		out := r.m.Step(r.now, queue[0])
-		r.wake, r.plain, r.ended = out.Wake, cmp.Or(out.Plain, r.plain), cmp.Or(out.Ended, r.ended)
+		r.wake = out.Wake
+		r.plain = cmp.Or(out.Plain, r.plain)
+		r.ended = cmp.Or(out.Ended, r.ended)
 		r.retrying, r.unexpected = cmp.Or(out.Retrying, r.retrying), cmp.Or(out.Unexpected, r.unexpected)
 		if out.Refresh {
 			r.refreshes++

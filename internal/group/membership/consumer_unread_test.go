@@ -13,7 +13,8 @@ func TestConsumerReportsTopicThatItDoesNotRead(t *testing.T) {
 	r := newConsumerRig(t, membership.Config{})
 	r.step(membership.Metadata{})
 	r.step(membership.Start{})
-	if r.run(2 * brokerInterval); r.m.Status().Problem != nil {
+	r.run(2 * brokerInterval)
+	if r.m.Status().Problem != nil {
 		t.Errorf("metadata may still come, but: %v", r.m.Status().Problem)
 	}
 	r.run(time.Minute)
@@ -21,7 +22,8 @@ func TestConsumerReportsTopicThatItDoesNotRead(t *testing.T) {
 		t.Errorf("the problem is %v", err)
 	}
 	r.granted = nil
-	if r.run(brokerInterval); r.m.Status().Problem != nil {
+	r.run(brokerInterval)
+	if r.m.Status().Problem != nil {
 		t.Errorf("after the revocation: %v", r.m.Status().Problem)
 	}
 }

@@ -69,7 +69,8 @@ func TestEagerMemberSearchesGeneration(t *testing.T) {
 			t.Fatalf("want generation %d: %s", want, r.m.Describe())
 		}
 	}
-	if r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration}); r.m.generation != strategy.NoGeneration {
+	r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration})
+	if r.m.generation != strategy.NoGeneration {
 		t.Errorf("searches on: %s", r.m.Describe())
 	}
 }
@@ -92,7 +93,8 @@ func TestDrainInConvertedGroup(t *testing.T) {
 		t.Errorf("subscribes to %v", topics)
 	}
 	r.completeRound(3, "", assignment(t, 0, 1))
-	if r.step(Capacity{To: 1}); len(r.said().Topics) != 1 {
+	r.step(Capacity{To: 1})
+	if len(r.said().Topics) != 1 {
 		t.Error("does not subscribe again")
 	}
 }
@@ -116,7 +118,8 @@ func TestStaticRestartAndConversion(t *testing.T) {
 		var a protocol.Assignment
 		a.UserData, _ = u.AppendBinary(nil)
 		data, _ := a.AppendBinary(nil)
-		if r.completeRound(1, test.leader, data); r.m.state == Joining != test.rejoins {
+		r.completeRound(1, test.leader, data)
+		if r.m.state == Joining != test.rejoins {
 			t.Errorf("%s: %s", name, r.m.Describe())
 		}
 	}
@@ -148,7 +151,8 @@ func TestStaticRestartWithoutChecksum(t *testing.T) {
 		test.cfg.InstanceID = "i"
 		r := newRig(t, test.cfg)
 		r.reply(wire.FindCoordinatorReply{Node: 1})
-		if r.completeRound(1, "other", []byte(test.data)); r.m.state == Joining != test.rejoins {
+		r.completeRound(1, "other", []byte(test.data))
+		if r.m.state == Joining != test.rejoins {
 			t.Errorf("%s: %s", name, r.m.Describe())
 		}
 	}

@@ -17,7 +17,8 @@ func hinted(t *testing.T, u *protocol.UserData, partitions ...int32) []byte {
 		t.Fatal(err)
 	}
 	a := protocol.Assignment{Partitions: []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}, UserData: data}
-	if data, err = a.AppendBinary(nil); err != nil {
+	data, err = a.AppendBinary(nil)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return data
@@ -65,7 +66,8 @@ func TestStaticLeavesBeforeItIsNamed(t *testing.T) {
 	if len(r.out.Requests) != 1 || r.out.Requests[0].Body != (wire.Leave{Group: "g", InstanceID: "i"}) {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
-	if r.reply(wire.LeaveReply{}); r.out.Ended == nil {
+	r.reply(wire.LeaveReply{})
+	if r.out.Ended == nil {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }

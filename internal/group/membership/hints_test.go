@@ -84,7 +84,8 @@ func TestNothingToRetain(t *testing.T) {
 	r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress})
 	r.beat() // the member joins while Revoke is still running
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 3, Protocol: "c", Leader: "other"})
-	if r.reply(wire.SyncReply{Assignment: hinted(t, followUp, 0)}); r.m.State() != Revoking {
+	r.reply(wire.SyncReply{Assignment: hinted(t, followUp, 0)})
+	if r.m.State() != Revoking {
 		t.Errorf("in a Revoke: %s", r.m.Describe())
 	}
 	r = newRig(t, Config{HandOver: true})
@@ -95,7 +96,8 @@ func TestNothingToRetain(t *testing.T) {
 	}
 	r.step(Rejoin{Reason: "test"})
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 4, Protocol: "c", Leader: "other"})
-	if r.reply(wire.SyncReply{Assignment: hinted(t, followUp, 0, 1, 2)}); r.m.State() != Joining {
+	r.reply(wire.SyncReply{Assignment: hinted(t, followUp, 0, 1, 2)})
+	if r.m.State() != Joining {
 		t.Errorf("not announced: %s", r.m.Describe())
 	}
 }
@@ -116,7 +118,8 @@ func TestLosesWhatItWasToGiveUp(t *testing.T) {
 		t.Fatalf("%q, %+v", DescribeOutput(&r.out), c)
 	}
 	r.beat()
-	if r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress}); r.m.State() == Stable {
+	r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress})
+	if r.m.State() == Stable {
 		t.Errorf("%s", r.m.Describe())
 	}
 }

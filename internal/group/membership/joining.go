@@ -25,7 +25,12 @@ func (m *Machine) advanceJoining() {
 		m.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: "bad subscription", err: err})
 		return
 	}
-	m.rejoinReason, m.gatherBy, m.metadataBy, m.plan, m.overdue, m.next = Reason{}, 0, 0, nil, 0, announcedRound{}
+	m.rejoinReason = Reason{}
+	m.gatherBy = 0
+	m.metadataBy = 0
+	m.plan = nil
+	m.overdue = 0
+	m.next = announcedRound{}
 	m.drainReported, m.preparation.reported = m.draining, m.preparation.done
 	m.rejoins.sent = m.rejoins.asked
 	m.rollout.offered = m.now < m.waitsUntil()
@@ -64,12 +69,16 @@ func (m *Machine) handleJoin(r wire.JoinReply) {
 	skipped := m.seen != strategy.NoGeneration && r.Generation > m.seen+1
 	m.missed = m.missed || skipped && r.Leader != "" && !m.keepsThroughDowngrade()
 	drained := m.drainsByBroker()
-	m.round, m.protocol, m.leader = r.Generation, r.Protocol, r.Leader
+	m.round = r.Generation
+	m.protocol = r.Protocol
+	m.leader = r.Leader
 	m.hasPeers = r.Leader != r.MemberID || len(r.Members) > 1
 	if m.drainsByBroker() && !drained {
 		m.requestRejoin(Reason{Draining, "draining"})
 	}
-	m.seen, m.completing, m.joinedAt = r.Generation, true, m.now
+	m.seen = r.Generation
+	m.completing = true
+	m.joinedAt = m.now
 	m.heartbeatAt = m.now + m.cfg.Heartbeat
 	if r.Leader == r.MemberID && len(r.Members) > 0 {
 		m.compute(&r)

@@ -56,7 +56,8 @@ func TestLeavingAfterMissedRound(t *testing.T) {
 		if c, ok := r.out.Requests[0].Body.(wire.Commit); !ok || (c.Generation == generation) != may {
 			t.Fatalf("sends %s after generation %d", wire.Describe(r.out.Requests[0].Body), generation)
 		}
-		if r.reply(wire.CommitReply{Codes: []wire.Code{wire.IllegalGeneration}}); len(r.out.Answers) != 1 || r.out.Answers[0].Codes[0] != wire.UnknownMemberID {
+		r.reply(wire.CommitReply{Codes: []wire.Code{wire.IllegalGeneration}})
+		if len(r.out.Answers) != 1 || r.out.Answers[0].Codes[0] != wire.UnknownMemberID {
 			t.Errorf("%+v", r.out)
 		}
 	}
@@ -83,7 +84,8 @@ func TestLeavingLeaderIsInterrupted(t *testing.T) {
 	}{{2, wire.RebalanceInProgress, 2}, {3, wire.RebalanceInProgress, 1}, {2, wire.IllegalGeneration, 1}, {3, wire.IllegalGeneration, 1}} {
 		r := leads(t, c.round)
 		r.step(Leave{Prompt: true})
-		if r.commit(1, 0, 5); len(r.out.Requests) > 0 {
+		r.commit(1, 0, 5)
+		if len(r.out.Requests) > 0 {
 			t.Fatalf("%q", DescribeOutput(&r.out))
 		}
 		r.beat()
@@ -124,7 +126,8 @@ func TestCommitRefusedWhileLeaving(t *testing.T) {
 		r.commit(1, 0, 5)
 		commit := r.out.Requests[0].ID
 		r.step(Leave{Prompt: true})
-		if r.out = join; leader != "" {
+		r.out = join
+		if leader != "" {
 			r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: leader, Members: []protocol.JoinMember{{ID: "me"}}})
 		}
 		r.step(Replied{ID: commit, Body: wire.CommitReply{Codes: []wire.Code{wire.IllegalGeneration}}})
@@ -140,10 +143,12 @@ func TestDepartedLeaderSendsNoAssignment(t *testing.T) {
 	r := newRig(t, Config{})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "me", Members: []protocol.JoinMember{{ID: "me"}}})
-	if r.step(Leave{}); len(r.out.Requests) != 1 {
+	r.step(Leave{})
+	if len(r.out.Requests) != 1 {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
-	if r.step(Computed{Generation: 1}); len(r.out.Requests)+len(r.out.Close) > 0 {
+	r.step(Computed{Generation: 1})
+	if len(r.out.Requests)+len(r.out.Close) > 0 {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }
@@ -161,7 +166,8 @@ func TestLostOutlivesLeaveGroup(t *testing.T) {
 	if _, generation, commits := r.m.Identity(); lost.Kind != Lost || r.out.Ended != nil || generation != strategy.NoGeneration || commits {
 		t.Fatalf("%s", r.m.Describe())
 	}
-	if r.step(CallbackDone{ID: lost.ID}); r.out.Ended == nil {
+	r.step(CallbackDone{ID: lost.ID})
+	if r.out.Ended == nil {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }
@@ -171,7 +177,8 @@ func TestNoLeaveGroupWithoutAName(t *testing.T) {
 	r := newRig(t, Config{})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
 	r.step(Leave{})
-	if r.step(Disconnected{Lane: Group}); r.out.Ended == nil {
+	r.step(Disconnected{Lane: Group})
+	if r.out.Ended == nil {
 		t.Errorf("that was never named: %q", DescribeOutput(&r.out))
 	}
 	r = newRig(t, Config{})
@@ -179,7 +186,8 @@ func TestNoLeaveGroupWithoutAName(t *testing.T) {
 	r.beat()
 	r.reply(wire.HeartbeatReply{Code: wire.UnknownMemberID})
 	r.step(CallbackDone{ID: r.out.Callback.ID})
-	if r.step(Leave{}); r.out.Ended == nil {
+	r.step(Leave{})
+	if r.out.Ended == nil {
 		t.Errorf("that the group has forgotten: %q", DescribeOutput(&r.out))
 	}
 }
@@ -229,7 +237,8 @@ func TestStaticLeavesWithoutCoordinator(t *testing.T) {
 	r.step(Disconnected{Lane: Group})
 	for r.now < 10*time.Second {
 		r.now += time.Second
-		if r.step(Tick{}); len(r.out.Requests) > 0 {
+		r.step(Tick{})
+		if len(r.out.Requests) > 0 {
 			t.Fatalf("at %v %q", r.now, DescribeOutput(&r.out))
 		}
 	}
@@ -262,7 +271,8 @@ func TestHandsOverInTime(t *testing.T) {
 		q := *r
 		m := *r.m
 		q.m, q.now = &m, began+wait
-		if q.step(Tick{}); q.m.State() != want {
+		q.step(Tick{})
+		if q.m.State() != want {
 			t.Errorf("after %v: %v, want %v", wait, q.m.State(), want)
 		}
 	}

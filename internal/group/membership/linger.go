@@ -43,7 +43,9 @@ func (m *member) mayReserve() bool {
 }
 
 func (m *member) setReserved(s set) {
-	m.linger.reserved, m.linger.generation, m.out.Reserved = s, m.generation, s
+	m.linger.reserved = s
+	m.linger.generation = m.generation
+	m.out.Reserved = s
 }
 
 // endReservation gives up the reserved partitions, and fails their pending

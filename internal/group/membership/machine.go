@@ -98,7 +98,9 @@ func (m *Machine) handleInput(in Input) {
 	case Subscribe:
 		m.subscribe(in)
 	case UserData:
-		m.userData, m.uptime, m.dataBy = in.ByName, in.Uptime, 0
+		m.userData = in.ByName
+		m.uptime = in.Uptime
+		m.dataBy = 0
 	case Metadata:
 		m.applyMetadata(in.Topics)
 	case PatternRefreshed:
@@ -228,12 +230,17 @@ const freeBounces = 8
 // bounce counts a response that requires an immediate rejoin, and backs off if
 // there have been too many.
 func (m *Machine) bounce() {
-	if m.bounces++; m.bounces > freeBounces {
+	m.bounces++
+	if m.bounces > freeBounces {
 		m.retry()
 	}
 }
 
-func (m *Machine) resetRetries() { m.attempt, m.bounces, m.retryAt = 0, 0, 0 }
+func (m *Machine) resetRetries() {
+	m.attempt = 0
+	m.bounces = 0
+	m.retryAt = 0
+}
 
 // expireSession marks all partitions as lost once the session may have expired.
 func (m *Machine) expireSession() {

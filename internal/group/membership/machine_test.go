@@ -112,10 +112,12 @@ func TestConfig(t *testing.T) {
 // Drain is refused with Java's sticky format, which cannot express it.
 func TestDrainBesideSticky(t *testing.T) {
 	r := newRig(t, Config{Offers: []Offer{{Name: "sticky"}}})
-	if r.step(Drain{}); !errors.Is(r.out.Refused, ErrSticky) {
+	r.step(Drain{})
+	if !errors.Is(r.out.Refused, ErrSticky) {
 		t.Errorf("%+v", r.out)
 	}
-	if r.step(Tick{}); r.out.Refused != nil || r.out.Drained {
+	r.step(Tick{})
+	if r.out.Refused != nil || r.out.Drained {
 		t.Errorf("%+v", r.out)
 	}
 }
@@ -239,7 +241,8 @@ func TestSuccessorIsNotLost(t *testing.T) {
 	if len(r.out.Start) != 2 {
 		t.Fatal(r.m.Describe())
 	}
-	if r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{2}}}}); r.out.Callback != nil {
+	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2, ID: [16]byte{2}}}})
+	if r.out.Callback != nil {
 		t.Errorf("%+v", r.out.Callback)
 	}
 }
@@ -462,7 +465,8 @@ func TestDrained(t *testing.T) {
 	}
 	r = newRig(t, Config{})
 	r.reply(wire.FindCoordinatorReply{Node: 1})
-	if r.again(1); r.out.Drained || r.m.State() != Stable {
+	r.again(1)
+	if r.out.Drained || r.m.State() != Stable {
 		t.Error("has nothing, and was not told to drain: ", r.m.Describe())
 	}
 }

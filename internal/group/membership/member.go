@@ -94,7 +94,9 @@ func (m *member) init(cfg Config, outer machine) {
 // generation.
 func (m *member) loseAll() {
 	last := m.generation
-	m.generation, m.coming, m.completing = strategy.NoGeneration, nil, false
+	m.generation = strategy.NoGeneration
+	m.coming = nil
+	m.completing = false
 	m.loseSome(m.announced, last)
 	m.cancelPreparing()
 	m.assign(nil)

@@ -75,7 +75,9 @@ func (m *Machine) described() *protocol.UserData {
 // userDataOf encodes the user data of one assignor's subscription.
 func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u := m.described()
-	u.Follows, u.Nudge, u.Assignor = m.cfg.handsOver(), m.cfg.Nudge, m.userData[o.Name]
+	u.Follows = m.cfg.handsOver()
+	u.Nudge = m.cfg.Nudge
+	u.Assignor = m.userData[o.Name]
 	u.Conversion = m.cfg.Conversion
 	u.Rollout = m.describeRollout()
 	u.Reassign = m.rejoins.asked > m.rejoins.heard && o.Protocol == strategy.ProtocolCooperative

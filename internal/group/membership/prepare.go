@@ -35,9 +35,13 @@ const (
 // update m.coming and m.assigned first.
 func (m *Machine) followPostponed(hint *protocol.Postponed) {
 	p := &m.preparation
-	p.since, p.outgoing, p.incoming = 0, false, nil
+	p.since = 0
+	p.outgoing = false
+	p.incoming = nil
 	if hint != nil {
-		p.since, p.outgoing, p.incoming = max(m.now, 1), hint.Outgoing, newSet(hint.Incoming).minus(m.assigned)
+		p.since = max(m.now, 1)
+		p.outgoing = hint.Outgoing
+		p.incoming = newSet(hint.Incoming).minus(m.assigned)
 		m.heartbeatAt = min(m.heartbeatAt, m.now+m.heartbeatDelay())
 	}
 	expected := p.incoming.plus(m.coming).plus(m.assigned.minus(m.announced))

@@ -50,7 +50,8 @@ func TestOnlyWhatIsReplacedIsGone(t *testing.T) {
 			if c == nil || c.Kind != Lost || DescribePartitions(c.Partitions) != test.lost || DescribePartitions(c.Gone) != test.gone || r.m.LossCode() != test.code {
 				t.Fatalf("%q, learned from %v", DescribeOutput(&r.out), r.m.LossCode())
 			}
-			if r.step(CallbackDone{ID: c.ID}); r.m.LossCode() != wire.None {
+			r.step(CallbackDone{ID: c.ID})
+			if r.m.LossCode() != wire.None {
 				t.Errorf("what is lost next is put down to %v", r.m.LossCode())
 			}
 		})

@@ -47,7 +47,8 @@ func TestJoinCodes(t *testing.T) {
 					t.Errorf("joins as %q", j.MemberID)
 				}
 			default:
-				if r.beat(); r.now < 80*time.Millisecond || r.now > 150*time.Millisecond {
+				r.beat()
+				if r.now < 80*time.Millisecond || r.now > 150*time.Millisecond {
 					t.Errorf("tries again at %v", r.now)
 				}
 			}
@@ -111,7 +112,8 @@ func TestLeaveGroupCodes(t *testing.T) {
 		if len(r.out.Requests) > 0 {
 			t.Errorf("%v: does not wait: %q", c.code, DescribeOutput(&r.out))
 		}
-		if r.beat(); r.out.Requests[0].Body != c.next {
+		r.beat()
+		if r.out.Requests[0].Body != c.next {
 			t.Errorf("%v: sends %s", c.code, wire.Describe(r.out.Requests[0].Body))
 		}
 	}
@@ -119,7 +121,8 @@ func TestLeaveGroupCodes(t *testing.T) {
 
 func TestFindCoordinatorRefused(t *testing.T) {
 	r := newRig(t, Config{})
-	if r.reply(wire.FindCoordinatorReply{Code: wire.GroupAuthorizationFailed}); r.out.Ended == nil || !errors.Is(r.out.Ended.Err, wire.GroupAuthorizationFailed) {
+	r.reply(wire.FindCoordinatorReply{Code: wire.GroupAuthorizationFailed})
+	if r.out.Ended == nil || !errors.Is(r.out.Ended.Err, wire.GroupAuthorizationFailed) {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }
@@ -138,7 +141,8 @@ func TestEndsAtOnce(t *testing.T) {
 	find := r.out
 	r.step(Subscribe{Topics: []string{strings.Repeat("x", 1<<16)}})
 	r.out = find
-	if r.reply(wire.FindCoordinatorReply{Node: 1}); r.out.Ended == nil || r.out.Ended.Err == nil {
+	r.reply(wire.FindCoordinatorReply{Node: 1})
+	if r.out.Ended == nil || r.out.Ended.Err == nil {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }
@@ -173,7 +177,8 @@ func TestUserData(t *testing.T) {
 			r.step(CallbackDone{ID: r.out.Callback.ID})
 		}
 		if i == 0 {
-			if r.step(UserData{ByName: map[string][]byte{"c": []byte("second")}}); len(r.out.Requests) > 0 {
+			r.step(UserData{ByName: map[string][]byte{"c": []byte("second")}})
+			if len(r.out.Requests) > 0 {
 				t.Error("that is a reason to join")
 			}
 			r.step(Rejoin{Reason: "test"})
@@ -292,7 +297,8 @@ func TestHandsOverToNobody(t *testing.T) {
 	if r.m.State() != Joining || r.out.Drained {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
-	if r.step(Disconnected{Lane: Group}); r.m.State() != Leaving || r.out.Callback == nil || r.out.Callback.Kind != Revoke {
+	r.step(Disconnected{Lane: Group})
+	if r.m.State() != Leaving || r.out.Callback == nil || r.out.Callback.Kind != Revoke {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }
@@ -306,7 +312,8 @@ func TestRoundIsOver(t *testing.T) {
 	beat := r.out
 	r.step(Rejoin{Reason: "test"}) // the join waits for the heartbeat response
 	r.out = beat
-	if r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration}); r.out.Callback != nil || r.m.State() != Joining || len(r.said().Owned) != 1 {
+	r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration})
+	if r.out.Callback != nil || r.m.State() != Joining || len(r.said().Owned) != 1 {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "me", Members: []protocol.JoinMember{{ID: "me"}}})
@@ -314,7 +321,8 @@ func TestRoundIsOver(t *testing.T) {
 	if h := r.out.Requests[0].Body.(wire.Heartbeat); h.Generation != 2 || r.m.State() != Assigning {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
-	if r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration}); r.out.Callback != nil || r.m.State() != Joining || len(r.said().Owned) != 1 {
+	r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration})
+	if r.out.Callback != nil || r.m.State() != Joining || len(r.said().Owned) != 1 {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }

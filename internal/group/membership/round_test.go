@@ -80,7 +80,8 @@ func TestAsksAfterALongWait(t *testing.T) {
 		r.reply(wire.FindCoordinatorReply{Node: 1})
 		r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
 		r.now += waited
-		if r.reply(wire.SyncReply{Assignment: assignment(t, 0)}); len(r.out.Requests) == 1 != asks {
+		r.reply(wire.SyncReply{Assignment: assignment(t, 0)})
+		if len(r.out.Requests) == 1 != asks {
 			t.Errorf("%v: %q", waited, DescribeOutput(&r.out))
 		}
 	}
@@ -132,11 +133,13 @@ func TestMissedRoundIsOver(t *testing.T) {
 func TestSubscribe(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
-	if r.step(Subscribe{Topics: []string{"t", "t"}, UserData: nil}); len(r.out.Requests) > 0 {
+	r.step(Subscribe{Topics: []string{"t", "t"}, UserData: nil})
+	if len(r.out.Requests) > 0 {
 		t.Errorf("a topic named twice: %q", DescribeOutput(&r.out))
 	}
 	counts := []TopicCount{{Topic: "x", Partitions: 1}, {Topic: "a", Partitions: 2}}
-	if r.step(Metadata{Topics: counts}); counts[0].Topic != "x" || len(r.out.Requests) > 0 {
+	r.step(Metadata{Topics: counts})
+	if counts[0].Topic != "x" || len(r.out.Requests) > 0 {
 		t.Errorf("%v: %q", counts, DescribeOutput(&r.out))
 	}
 	r.step(Subscribe{Topics: []string{"u", "t", "b", "t"}})

@@ -57,7 +57,9 @@ func (m *member) beginLeaving(l leaving) {
 		l.handedOver = l.deadline > m.parting.deadline
 		l.deadline = m.parting.deadline
 	}
-	m.leave, m.parting, m.coming = l, nil, nil
+	m.leave = l
+	m.parting = nil
+	m.coming = nil
 	m.release()
 	m.cancelPreparing()
 	m.assign(nil)

@@ -83,7 +83,8 @@ func (m *Machine) handleHeartbeat(f *inFlightRequest, code wire.Code) {
 	if f.generation != present {
 		return
 	}
-	if m.heartbeatTries++; code.Kind() != wire.Transient {
+	m.heartbeatTries++
+	if code.Kind() != wire.Transient {
 		m.heartbeatTries = 0
 	}
 	if m.state == Stable && (code == wire.None || code == wire.RebalanceInProgress) {

@@ -95,7 +95,8 @@ func TestAssignFailsAfterACancelledOne(t *testing.T) {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
 	r.step(CallbackDone{ID: r.out.Callback.ID})
-	if r.reply(wire.LeaveReply{}); r.out.Ended == nil || !errors.Is(r.out.Ended.Err, failed) {
+	r.reply(wire.LeaveReply{})
+	if r.out.Ended == nil || !errors.Is(r.out.Ended.Err, failed) {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }
@@ -120,7 +121,8 @@ func TestLostBesideRevoke(t *testing.T) {
 		counts := []TopicCount{{Topic: "t", Partitions: 1, ID: [16]byte{1}}, {Topic: "u", Partitions: 1, ID: [16]byte{1}}}
 		r.step(Metadata{Topics: counts}) // starts a rebalance
 		a.Partitions = a.Partitions[1:]
-		if data, err = a.AppendBinary(nil); err != nil {
+		data, err = a.AppendBinary(nil)
+		if err != nil {
 			t.Fatal(err)
 		}
 		r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
@@ -241,7 +243,8 @@ func TestFencedWhileLeaving(t *testing.T) {
 	if r.out.Cancel != revoke || r.m.leave.deadline != deadline || r.m.LossCode() != wire.FencedInstanceID {
 		t.Fatalf("%q", DescribeOutput(&r.out))
 	}
-	if r.step(CallbackDone{ID: revoke}); r.out.Ended == nil || !errors.Is(r.out.Ended.Err, wire.FencedInstanceID) || len(r.out.Requests) > 0 {
+	r.step(CallbackDone{ID: revoke})
+	if r.out.Ended == nil || !errors.Is(r.out.Ended.Err, wire.FencedInstanceID) || len(r.out.Requests) > 0 {
 		t.Errorf("%q", DescribeOutput(&r.out))
 	}
 }
@@ -277,7 +280,8 @@ func TestRevokeWait(t *testing.T) {
 	for i, c := range []struct{ took, want time.Duration }{{40 * ms, 50 * ms}, {8 * ms, 40 * ms}, {300 * ms, 110 * ms}} {
 		r.commit(1, 0, int64(i))
 		r.now += c.took
-		if r.reply(wire.CommitReply{Codes: []wire.Code{wire.None}}); r.m.revokeWait() != c.want {
+		r.reply(wire.CommitReply{Codes: []wire.Code{wire.None}})
+		if r.m.revokeWait() != c.want {
 			t.Errorf("a commit that took %v: %v, want %v", c.took, r.m.revokeWait(), c.want)
 		}
 	}
@@ -293,17 +297,20 @@ func TestRevokeWait(t *testing.T) {
 			t.Errorf("a Revoke that took %v: %v, want %v", c.took, got, c.want)
 		}
 	}
-	if r = newRig(t, Config{}); r.m.revokeWait() != 0 {
+	r = newRig(t, Config{})
+	if r.m.revokeWait() != 0 {
 		t.Error("without hand-over it waits")
 	}
 	r = newRig(t, Config{HandOver: true})
 	for took, want := range map[time.Duration]time.Duration{0: time.Second, time.Second: time.Second, time.Second + 1: 0} {
-		if r.m.callbacks.revokeTook = took; r.m.revokeWait() != want {
+		r.m.callbacks.revokeTook = took
+		if r.m.revokeWait() != want {
 			t.Errorf("with members that do not follow, after a Revoke that took %v: %v, want %v",
 				took, r.m.revokeWait(), want)
 		}
 	}
-	if r = newRig(t, Config{HandOver: true, Rebalance: 4 * time.Second}); r.m.revokeWait() != 500*ms {
+	r = newRig(t, Config{HandOver: true, Rebalance: 4 * time.Second})
+	if r.m.revokeWait() != 500*ms {
 		t.Errorf("of a short rebalance: %v", r.m.revokeWait())
 	}
 }
@@ -404,7 +411,8 @@ func TestSessionGoesOn(t *testing.T) {
 			r.step(Leave{Prompt: true})
 		}
 		r.out, r.now = sync, r.now+29*time.Second
-		if r.reply(wire.SyncReply{Code: wire.RebalanceInProgress}); len(r.m.lost)+len(r.m.refused) > 0 {
+		r.reply(wire.SyncReply{Code: wire.RebalanceInProgress})
+		if len(r.m.lost)+len(r.m.refused) > 0 {
 			t.Errorf("sync, leaves %v: %s", leaves, r.m.Describe())
 		}
 	}
@@ -430,7 +438,8 @@ func TestSilentHeartbeat(t *testing.T) {
 	if gone != sent+10*time.Second {
 		t.Errorf("given up after %v", gone-sent)
 	}
-	if r.beat(); r.now > gone+120*time.Millisecond {
+	r.beat()
+	if r.now > gone+120*time.Millisecond {
 		t.Errorf("looks for the coordinator after %v", r.now-gone)
 	}
 }
@@ -440,14 +449,16 @@ func TestWake(t *testing.T) {
 	r := newRig(t, Config{})
 	r.stable()
 	began := r.now
-	if r.step(Rejoin{Reason: "test"}); r.out.Wake != began+65*time.Second {
+	r.step(Rejoin{Reason: "test"})
+	if r.out.Wake != began+65*time.Second {
 		t.Errorf("in a join: %v", r.out.Wake)
 	}
 	r = newRig(t, Config{})
 	r.stable()
 	r.step(Disconnected{Lane: Group})
 	r.now = r.out.Wake
-	if r.step(Tick{}); len(r.out.Requests) != 1 || r.out.Wake != r.now+30*time.Second {
+	r.step(Tick{})
+	if len(r.out.Requests) != 1 || r.out.Wake != r.now+30*time.Second {
 		t.Errorf("without a coordinator: %v, %q", r.out.Wake, DescribeOutput(&r.out))
 	}
 }
@@ -462,12 +473,14 @@ func TestTopicsChange(t *testing.T) {
 	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 2}}})
 	r.out = find
 	r.stable()
-	if r.step(Metadata{Topics: []TopicCount{{Topic: "u", Partitions: 2}}}); r.m.State() != Joining {
+	r.step(Metadata{Topics: []TopicCount{{Topic: "u", Partitions: 2}}})
+	if r.m.State() != Joining {
 		t.Errorf("%s", r.m.Describe())
 	}
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "me", Members: []protocol.JoinMember{{ID: "me"}}})
 	r.step(Computed{Generation: 2, Topics: []TopicCount{{Topic: "others", Partitions: 2}}})
-	if r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)}); r.m.State() != Stable {
+	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
+	if r.m.State() != Stable {
 		t.Errorf("%s", r.m.Status().Reason.Text)
 	}
 }
@@ -510,13 +523,15 @@ func TestNudgesAreKept(t *testing.T) {
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
 	sync := r.out.Requests[0].ID
 	r.step(Nudged{})
-	if r.step(Replied{ID: sync, Body: wire.SyncReply{Assignment: assignment(t)}}); len(r.out.Requests) != 1 {
+	r.step(Replied{ID: sync, Body: wire.SyncReply{Assignment: assignment(t)}})
+	if len(r.out.Requests) != 1 {
 		t.Fatal("no heartbeat follows the assignment")
 	}
 	first := r.now
 	r.reply(wire.HeartbeatReply{})
 	r.step(Nudged{})
-	if r.beat(); r.now != first+nudgePause {
+	r.beat()
+	if r.now != first+nudgePause {
 		t.Errorf("the next heartbeat is %v later, want %v", r.now-first, nudgePause)
 	}
 }
@@ -548,10 +563,12 @@ func TestNudged(t *testing.T) {
 	if len(r.out.Requests) > 0 {
 		t.Error("two heartbeats at once")
 	}
-	if r.step(Replied{ID: under, Body: wire.HeartbeatReply{}}); len(r.out.Requests) != 1 {
+	r.step(Replied{ID: under, Body: wire.HeartbeatReply{}})
+	if len(r.out.Requests) != 1 {
 		t.Fatal("no heartbeat follows")
 	}
-	if r.reply(wire.HeartbeatReply{}); len(r.out.Requests) != 0 || r.out.Wake < r.now+time.Second {
+	r.reply(wire.HeartbeatReply{})
+	if len(r.out.Requests) != 0 || r.out.Wake < r.now+time.Second {
 		t.Errorf("then it beats again in %v", r.out.Wake-r.now)
 	}
 }

@@ -8,20 +8,28 @@ import (
 
 // becomeDiscovering finds the coordinator in order to join.
 func (m *member) becomeDiscovering(reason Reason) {
-	m.state, m.reason, m.node, m.completing = Discovering, reason, -1, false
+	m.state = Discovering
+	m.reason = reason
+	m.node = -1
+	m.completing = false
 }
 
 // becomeRediscovering finds the coordinator again. The member keeps its
 // partitions and any reason to rejoin.
 func (m *member) becomeRediscovering() {
-	m.state, m.node, m.completing = Rediscovering, -1, false
+	m.state = Rediscovering
+	m.node = -1
+	m.completing = false
 }
 
 // becomeRevoking prepares a join. An eager member revokes all partitions. A
 // cooperative member revokes only the partitions that are no longer assigned,
 // and joins at joinAt at the latest.
 func (m *Machine) becomeRevoking(reason Reason, joinAt Time) {
-	m.state, m.reason, m.joinAt, m.completing = Revoking, reason, joinAt, false
+	m.state = Revoking
+	m.reason = reason
+	m.joinAt = joinAt
+	m.completing = false
 	m.release()
 	if !m.cfg.cooperative() {
 		m.assign(nil)
@@ -44,7 +52,9 @@ func (m *Machine) becomeSyncing() {
 }
 
 func (m *Machine) becomeStable() {
-	m.state, m.reason, m.completing = Stable, Reason{}, false
+	m.state = Stable
+	m.reason = Reason{}
+	m.completing = false
 	m.resetRetries()
 }
 
@@ -62,7 +72,10 @@ func (m *Machine) lose() {
 	if m.generation != strategy.NoGeneration {
 		m.lostGeneration = m.generation
 	}
-	m.round, m.seen, m.missed, m.previous = strategy.NoGeneration, strategy.NoGeneration, false, nil
+	m.round = strategy.NoGeneration
+	m.seen = strategy.NoGeneration
+	m.missed = false
+	m.previous = nil
 	clear(m.commits.doubtful) // the broker rejects commits of the lost generation
 	m.loseAll()
 }

@@ -107,7 +107,8 @@ func TestRejoinDoesNotGather(t *testing.T) {
 	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
 	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
 	for r.now < 2*time.Second {
-		if r.next(); r.m.State() != Stable {
+		r.next()
+		if r.m.State() != Stable {
 			t.Fatal(r.m.Describe())
 		}
 	}
@@ -187,7 +188,8 @@ func TestCapacityEndsDraining(t *testing.T) {
 			r.reply(wire.JoinReply{MemberID: "me", Generation: 4, Protocol: "c", Leader: "other"})
 			r.reply(wire.SyncReply{Assignment: assignment(t)})
 		}
-		if r.step(Leave{}); (len(r.out.Requests) == 1) != farewell {
+		r.step(Leave{})
+		if (len(r.out.Requests) == 1) != farewell {
 			t.Errorf("back %v: %q", back, DescribeOutput(&r.out))
 		}
 	}
@@ -197,12 +199,14 @@ func TestDescriptionBesideSticky(t *testing.T) {
 	r := newRig(t, Config{Offers: []Offer{{Name: "c", Protocol: strategy.ProtocolEager}, {Name: protocol.StickyName, Protocol: strategy.ProtocolEager}}})
 	r.stable()
 	for _, in := range []Input{Capacity{To: 2}, Capacity{To: 0}, Labels{To: map[string]string{"k": "v"}}} {
-		if r.step(in); !errors.Is(r.out.Refused, ErrSticky) || r.m.State() != Stable {
+		r.step(in)
+		if !errors.Is(r.out.Refused, ErrSticky) || r.m.State() != Stable {
 			t.Errorf("%+v: %v, %s", in, r.out.Refused, r.m.Describe())
 		}
 	}
 	for _, in := range []Input{Capacity{To: 1}, Labels{}} {
-		if r.step(in); r.out.Refused != nil || r.m.State() != Stable {
+		r.step(in)
+		if r.out.Refused != nil || r.m.State() != Stable {
 			t.Errorf("%+v: %v, %s", in, r.out.Refused, r.m.Describe())
 		}
 	}
@@ -237,7 +241,8 @@ func TestJoinWaitsForMetadata(t *testing.T) {
 		}
 		r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
 		r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
-		if r.step(PatternRefreshed{}); r.m.State() != Stable || r.m.rejoinReason != (Reason{}) {
+		r.step(PatternRefreshed{})
+		if r.m.State() != Stable || r.m.rejoinReason != (Reason{}) {
 			t.Errorf("%s: wants %v: %s", name, r.m.rejoinReason, r.m.Describe())
 		}
 	}
@@ -258,7 +263,8 @@ func TestTopicsGone(t *testing.T) {
 		r.step(CallbackDone{ID: r.out.Callback.ID})
 		r.reply(wire.JoinReply{MemberID: "me", Generation: 3, Protocol: "c", Leader: "other"})
 		r.reply(wire.SyncReply{Assignment: assignment(t)})
-		if r.step(Subscribe{Topics: []string{"v"}}); len(r.m.ended) > 0 {
+		r.step(Subscribe{Topics: []string{"v"}})
+		if len(r.m.ended) > 0 {
 			t.Errorf("%s: remembers %v", name, r.m.ended)
 		}
 	}
@@ -288,10 +294,12 @@ func TestLeaveAndStay(t *testing.T) {
 		for _, in := range []Leave{{Stay: true}, {Stay: true, Prompt: true}, {Stay: true, AlwaysLeave: true}} {
 			r := newRig(t, Config{HandOver: true, InstanceID: instance})
 			r.stable()
-			if r.step(in); r.out.Callback == nil || r.out.Callback.Kind != Revoke {
+			r.step(in)
+			if r.out.Callback == nil || r.out.Callback.Kind != Revoke {
 				t.Fatalf("%q", DescribeOutput(&r.out))
 			}
-			if r.step(CallbackDone{ID: r.out.Callback.ID}); r.out.Ended == nil || len(r.out.Requests) > 0 {
+			r.step(CallbackDone{ID: r.out.Callback.ID})
+			if r.out.Ended == nil || len(r.out.Requests) > 0 {
 				t.Errorf("%q %+v: %q", instance, in, DescribeOutput(&r.out))
 			}
 		}

@@ -34,7 +34,8 @@ func withEager(
 			p := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
 			withheld[p] = u.Reason == strategy.ReasonWithheld
 		}
-		if g = g.Clone(); !dropClaims(join, g, withheld) {
+		g = g.Clone()
+		if !dropClaims(join, g, withheld) {
 			return nil
 		}
 	}
@@ -47,7 +48,9 @@ func restoreClaims(join *protocol.Join, g *strategy.Group) *strategy.Group {
 	for i := range g.Members {
 		m := &g.Members[i]
 		if last := join.Released[m.ID]; last != nil {
-			m.Owned, m.Generation, m.Expecting = last.Partitions, last.Generation, nil
+			m.Owned = last.Partitions
+			m.Generation = last.Generation
+			m.Expecting = nil
 			continue
 		}
 		for _, tp := range m.Owned {
@@ -71,7 +74,8 @@ func dropClaims(join *protocol.Join, g *strategy.Group, drop partitionSet) (drop
 			kept := slices.DeleteFunc(slices.Clone(tp.Partitions), func(p int32) bool {
 				return drop[strategy.TopicPartition{Topic: tp.Topic, Partition: p}]
 			})
-			if dropped = dropped || len(kept) < len(tp.Partitions); len(kept) > 0 {
+			dropped = dropped || len(kept) < len(tp.Partitions)
+			if len(kept) > 0 {
 				owned = append(owned, strategy.TopicPartitions{Topic: tp.Topic, Partitions: kept})
 			}
 		}

@@ -36,7 +36,9 @@ func (q *HookQueue) Add(name string, call func()) (done <-chan struct{}, ok bool
 	next := hook{name: name, call: call, done: make(chan struct{})}
 	q.queue = append(q.queue, next)
 	if !q.running {
-		q.running, q.began, q.idle = true, time.Now(), make(chan struct{})
+		q.running = true
+		q.began = time.Now()
+		q.idle = make(chan struct{})
 		go q.run()
 	}
 	return next.done, true

@@ -74,7 +74,9 @@ func (m *Memory) remember(g *strategy.Group, d *Decision) {
 // sameInputs reports whether two groups differ only in what a round changes.
 func sameInputs(a, b *strategy.Group) bool {
 	input := func(m strategy.Member) strategy.Member {
-		m.Owned, m.Releasing, m.Expecting = nil, nil, nil
+		m.Owned = nil
+		m.Releasing = nil
+		m.Expecting = nil
 		m.Generation, m.UserData = 0, nil
 		return m
 	}

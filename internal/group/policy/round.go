@@ -100,7 +100,9 @@ func (r *Round) assign(ctx context.Context, g *strategy.Group) (*Decision, error
 		Constraints: func(t *strategy.Table) (strategy.Constraints, error) { return r.deployConstraints(ctx, t) },
 		Assign:      func(g *strategy.Group) (strategy.Assignment, error) { return r.call(ctx, g, d) },
 	}.Run()
-	d.Group, d.Assignment, d.Roles = result.Group, result.Assignment, result.Roles
+	d.Group = result.Group
+	d.Assignment = result.Assignment
+	d.Roles = result.Roles
 	return d, err
 }
 

@@ -136,7 +136,9 @@ func TestLaterRoundsCompleteTheFirst(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &scripted{results: strings.Fields(c.results)}
-			g, memory, warned := newGroup(), &Memory{}, false
+			g := newGroup()
+			memory := &Memory{}
+			warned := false
 			var rounds []string
 			for again := true; again && len(rounds) < 10; {
 				r := &Round{
@@ -251,7 +253,9 @@ func TestRoundWaitsForAHungAssignorOnce(t *testing.T) {
 func TestLaterRoundDoesNotWaitForAHungAssignor(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		chain := quietly(strategy.Cooperative(slow(time.Hour)), sticky.Assignor{})
-		g, memory, began := newGroup(), &Memory{}, time.Now()
+		g := newGroup()
+		memory := &Memory{}
+		began := time.Now()
 		for range 2 {
 			r := Round{Assignor: chain, Group: g, Memory: memory}
 			d, err := r.Decide(t.Context())

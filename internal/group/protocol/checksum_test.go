@@ -47,7 +47,8 @@ func TestHeard(t *testing.T) {
 		s := Subscription{Version: 3, Topics: []string{"u", "t"}, Rack: "r", Generation: 3}
 		if u != nil {
 			var err error
-			if s.UserData, err = u.AppendBinary(nil); err != nil {
+			s.UserData, err = u.AppendBinary(nil)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -10,7 +10,8 @@ func Fit(list []strategy.TopicPartitions, room int) []strategy.TopicPartitions {
 	for i := range list {
 		room -= 2 + len(list[i].Topic) + 4
 		n := len(list[i].Partitions)
-		if room -= 4 * n; room >= 0 {
+		room -= 4 * n
+		if room >= 0 {
 			continue
 		}
 		fits := n - (-room+3)/4

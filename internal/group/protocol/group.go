@@ -122,7 +122,9 @@ func ordered(members []JoinMember) []JoinMember {
 // member reads one member's metadata.
 func (j *Join) member(i int, from *JoinMember, p *pool) {
 	m := &j.Members[i]
-	m.ID, m.InstanceID, m.Generation = from.ID, from.InstanceID, strategy.NoGeneration
+	m.ID = from.ID
+	m.InstanceID = from.InstanceID
+	m.Generation = strategy.NoGeneration
 	s, err := decodeSubscription(from.Metadata, p)
 	if err != nil {
 		j.Remarks = append(j.Remarks, Remark{Member: m.ID, SetAside: true, Err: err})
@@ -133,7 +135,9 @@ func (j *Join) member(i int, from *JoinMember, p *pool) {
 		return
 	}
 	p.accept()
-	m.Topics, m.Rack, m.UserData = s.Topics, s.Rack, s.UserData
+	m.Topics = s.Topics
+	m.Rack = s.Rack
+	m.UserData = s.UserData
 	m.Owned, m.Generation, err = s.claims(j.name, p)
 	if err != nil {
 		m.UserData = nil
@@ -160,7 +164,10 @@ func (j *Join) userData(i int, p *pool) {
 	if m.InstanceID != "" {
 		j.checksums[i] = Checksum(m.Topics, m.Rack, &u)
 	}
-	m.Labels, m.Capacity, m.Draining, m.UserData = u.Labels, u.Capacity, u.Draining, u.Assignor
+	m.Labels = u.Labels
+	m.Capacity = u.Capacity
+	m.Draining = u.Draining
+	m.UserData = u.Assignor
 	m.Rack = cmp.Or(m.Rack, u.Rack)
 	if u.Previous != nil && len(m.Owned) == 0 {
 		if j.Released == nil {
@@ -172,8 +179,13 @@ func (j *Join) userData(i int, p *pool) {
 		m.Owned, m.Generation = u.Previous.Partitions, u.Previous.Generation
 		j.claims[i] = p.written(m.Owned)
 	}
-	m.Releasing, m.Expecting, j.Follows[i], j.Started[i] = u.Releasing, u.Expecting, u.Follows, u.Started
-	j.Nudge[i], j.Preparations[i], j.Conversions[i] = u.Nudge, u.Preparation, u.Conversion
+	m.Releasing = u.Releasing
+	m.Expecting = u.Expecting
+	j.Follows[i] = u.Follows
+	j.Started[i] = u.Started
+	j.Nudge[i] = u.Nudge
+	j.Preparations[i] = u.Preparation
+	j.Conversions[i] = u.Conversion
 	j.Reassign = j.Reassign || u.Reassign
 	if u.Rollout.Revision != "" {
 		if j.Rollouts == nil {

@@ -70,7 +70,8 @@ func (c *javaCase) both(t *testing.T) (decoded, want any, encoded []byte) {
 	case "subscription":
 		s := Subscription{Version: c.Version, Topics: c.Topics, UserData: user, Owned: slices.Clone(c.Owned), Generation: c.Generation, Rack: c.Rack}
 		slices.Reverse(s.Topics) // the encoder must sort the topics
-		if encoded, err = s.AppendBinary(nil); err != nil {
+		encoded, err = s.AppendBinary(nil)
+		if err != nil {
 			t.Fatal(err)
 		}
 		slices.Sort(s.Topics)
@@ -88,17 +89,21 @@ func (c *javaCase) both(t *testing.T) (decoded, want any, encoded []byte) {
 		decoded, err = DecodeSubscription(raw)
 	case "assignment":
 		a := Assignment{Version: c.Version, Partitions: c.Partitions, UserData: user}
-		if encoded, err = a.AppendBinary(nil); err != nil {
+		encoded, err = a.AppendBinary(nil)
+		if err != nil {
 			t.Fatal(err)
 		}
 		want = a
 		decoded, err = DecodeAssignment(raw)
 	case "sticky":
-		if encoded, err = AppendSticky(nil, hashed(c.Partitions), c.Generation); err != nil {
+		encoded, err = AppendSticky(nil, hashed(c.Partitions), c.Generation)
+		if err != nil {
 			t.Fatal(err)
 		}
 		owned, generation, e := DecodeSticky(raw)
-		want, decoded, err = stickyData{hashed(c.Partitions), c.Generation}, stickyData{owned, generation}, e
+		want = stickyData{hashed(c.Partitions), c.Generation}
+		decoded = stickyData{owned, generation}
+		err = e
 	case "cooperative-sticky":
 		encoded = AppendCooperativeSticky(nil, c.Generation)
 		want, decoded = c.Generation, DecodeCooperativeSticky(raw)

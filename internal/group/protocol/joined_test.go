@@ -31,7 +31,8 @@ func joined(tb testing.TB, g *strategy.Group, name string) []JoinMember {
 			tb.Fatal(err)
 		}
 		members[i] = JoinMember{ID: m.ID, InstanceID: m.InstanceID}
-		if members[i].Metadata, err = s.AppendBinary(nil); err != nil {
+		members[i].Metadata, err = s.AppendBinary(nil)
+		if err != nil {
 			tb.Fatal(err)
 		}
 	}

@@ -70,7 +70,9 @@ func (n *names) add(name string, after int32) int32 {
 		after, next = next, n.next[next]
 	}
 	i := int32(len(n.list))
-	n.list, n.read, n.next = append(n.list, name), append(n.read, false), append(n.next, next)
+	n.list = append(n.list, name)
+	n.read = append(n.read, false)
+	n.next = append(n.next, next)
 	if after < 0 {
 		n.first = i
 	} else {

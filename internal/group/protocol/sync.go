@@ -73,11 +73,15 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 	part.partitions = a.Members[m.ID]
 	if j.claims[i] != nil && same(part.partitions, m.Owned) {
 		part.written, part.list = j.claims[i], len(j.claims[i])
-	} else if part.list, part.topics, err = sizePartitions(part.partitions); err != nil {
-		return err
+	} else {
+		part.list, part.topics, err = sizePartitions(part.partitions)
+		if err != nil {
+			return err
+		}
 	}
 	part.size = 2 + part.list + 4
-	if part.sticky = j.name == StickyName; part.sticky {
+	part.sticky = j.name == StickyName
+	if part.sticky {
 		part.size += part.list + 4
 		return nil
 	}
@@ -89,7 +93,8 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 	u, hinted := hints[m.ID]
 	assignor := a.UserData[m.ID]
 	conversion := j.Conversions[i]
-	if u.Checksum = j.checksums[i]; u.Checksum != 0 || conversion == ConversionRefused {
+	u.Checksum = j.checksums[i]
+	if u.Checksum != 0 || conversion == ConversionRefused {
 		u.Conversion = cmp.Or(conversion, ConversionUnstated)
 	}
 	switch {
@@ -108,7 +113,8 @@ func (part *memberPart) measure(j *Join, i int, a *strategy.Assignment, hints ma
 	}
 	u.Assignor = assignor
 	part.user = new(u)
-	if part.userSizes, err = part.user.measure(); err != nil {
+	part.userSizes, err = part.user.measure()
+	if err != nil {
 		part.user.Conversion = 0 // drop the field to save space; the other user data still blocks conversion
 		part.userSizes, err = part.user.measure()
 	}

@@ -257,7 +257,8 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 	if err := u.measureLists(&s); err != nil {
 		return s, err
 	}
-	if s.preparation, err = u.encodePreparation(); err != nil {
+	s.preparation, err = u.encodePreparation()
+	if err != nil {
 		return s, err
 	}
 	s.succession, err = u.encodeSuccession()
@@ -280,14 +281,16 @@ func (u *UserData) measureLists(s *userDataSizes) (err error) {
 		size *listSize
 	}{{u.Coming, &s.coming}, {u.Releasing, &s.releasing}, {u.Expecting, &s.expecting}, {u.FirstAdded, &s.firstAdded}} {
 		if len(l.list) > 0 {
-			if l.size.bytes, l.size.topics, err = sizePartitions(l.list); err != nil {
+			l.size.bytes, l.size.topics, err = sizePartitions(l.list)
+			if err != nil {
 				return err
 			}
 			s.framework += itemHead + l.size.bytes
 		}
 	}
 	if u.Previous != nil {
-		if s.previous.bytes, s.previous.topics, err = sizePartitions(u.Previous.Partitions); err != nil {
+		s.previous.bytes, s.previous.topics, err = sizePartitions(u.Previous.Partitions)
+		if err != nil {
 			return err
 		}
 		s.previous.bytes += 4
@@ -472,7 +475,8 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Labels = r.labels()
 	case tagCapacity:
 		at := r.at
-		if u.Capacity = r.int32("capacity"); u.Capacity < 1 || u.Capacity > strategy.MaxCapacity {
+		u.Capacity = r.int32("capacity")
+		if u.Capacity < 1 || u.Capacity > strategy.MaxCapacity {
 			r.fail("capacity", at, ErrLimit)
 		}
 	case tagDraining:

@@ -36,7 +36,8 @@ type CommitLimit struct {
 func (l *CommitLimit) Fit(group string, offsets []Offset) int {
 	room := cmp.Or(l.bytes, maxCommitBytes)
 	for i := range offsets {
-		if room -= commitBytes(group, offsets[i:i+1]); room < 0 {
+		room -= commitBytes(group, offsets[i:i+1])
+		if room < 0 {
 			return max(i, 1)
 		}
 	}
@@ -53,7 +54,8 @@ func (l *CommitLimit) Observe(group string, sent []Offset, codes []Code) (split 
 			return true
 		}
 	}
-	if l.responses++; l.responses >= commitLimitLife {
+	l.responses++
+	if l.responses >= commitLimitLife {
 		*l = CommitLimit{}
 	}
 	return false

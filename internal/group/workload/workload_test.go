@@ -36,7 +36,11 @@ func TestOptionalFields(t *testing.T) {
 	const text = sample + " delay=3.5 burst=2 done=90 failing unmeasured needed=7.25 from=4 from-done=80" +
 		" up-to=8 vain=1 idle idle-sum=fedcba9876543210"
 	want, _ := workload.Decode(sample)
-	want.Delay, want.Burst, want.Throughput, want.Failing, want.Unmeasured = 3.5, 2, 90, true, true
+	want.Delay = 3.5
+	want.Burst = 2
+	want.Throughput = 90
+	want.Failing = true
+	want.Unmeasured = true
 	want.Gauge = workload.GaugeState{Needed: 7.25, Members: 4, Throughput: 80, Limit: 8, Vain: 1}
 	want.Idle, want.IdleSum = true, 0xfedcba9876543210
 	got, err := workload.Decode(text)

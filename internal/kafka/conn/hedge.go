@@ -101,7 +101,8 @@ func Hedge[C Closer, T any](
 		case r := <-results:
 			running--
 			if r.err == nil && h.kept == none {
-				if value, h.kept = r.value, r.conn; !r.kept {
+				value, h.kept = r.value, r.conn
+				if !r.kept {
 					h.opened = time.Now()
 					h.addr = r.addr
 				}

@@ -52,9 +52,13 @@ func TestHedgePassesOver(t *testing.T) {
 
 func TestHedgeUntilOneSucceeds(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		h, addrs, calls, behind := newHedger(), []string{"a", "b", "c"}, 0, errors.New("it is behind")
+		h := newHedger()
+		addrs := []string{"a", "b", "c"}
+		calls := 0
+		behind := errors.New("it is behind")
 		send := func(_ context.Context, a address) (address, error) {
-			if calls++; calls < 4 {
+			calls++
+			if calls < 4 {
 				return a, behind
 			}
 			return a, nil
@@ -79,7 +83,8 @@ func TestHedgeEndsWithItsContext(t *testing.T) {
 				<-ctx.Done()
 				return a, ctx.Err()
 			})
-			if cancel(); !errors.Is(err, enough) {
+			cancel()
+			if !errors.Is(err, enough) {
 				t.Errorf("%s: %v", addr, err)
 			}
 		}

@@ -55,7 +55,8 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{fake: fake, leaves: holdLeaves(fake), dialer: o.Dialer, end: func() {}}
-	if c.client, err = sarama.NewClient(fake.ListenAddrs(), c.Config("embedded")); err != nil {
+	c.client, err = sarama.NewClient(fake.ListenAddrs(), c.Config("embedded"))
+	if err != nil {
 		c.leaves.ended.Store(true)
 		fake.Close()
 		return nil, err
@@ -75,7 +76,9 @@ func (c *Cluster) Config(clientID string) *sarama.Config {
 	conf := sarama.NewConfig()
 	conf.ClientID = clientID
 	conf.Version = sarama.MaxVersion
-	conf.Net.DialTimeout, conf.Net.ReadTimeout, conf.Net.WriteTimeout = requestTimeout, requestTimeout, requestTimeout
+	conf.Net.DialTimeout = requestTimeout
+	conf.Net.ReadTimeout = requestTimeout
+	conf.Net.WriteTimeout = requestTimeout
 	conf.Metadata.Retry.Backoff = 10 * time.Millisecond
 	if c.dialer != nil {
 		conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, c.dialer

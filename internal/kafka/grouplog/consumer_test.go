@@ -100,11 +100,13 @@ func TestConsumerProtocol(t *testing.T) {
 		if got.Kind != c.kind || got.Group != "next" || got.Member != c.about || got.Deleted || !reflect.DeepEqual(*got.Consumer, c.want) {
 			t.Errorf("%s %s: %+v %+v", c.kind, c.value, got, got.Consumer)
 		}
-		if got, err = grouplog.Decode(key, nil); err != nil || !got.Deleted || got.Consumer != nil || got.Member != c.about {
+		got, err = grouplog.Decode(key, nil)
+		if err != nil || !got.Deleted || got.Consumer != nil || got.Member != c.about {
 			t.Errorf("%s deleted: %+v, %v", c.kind, got, err)
 		}
 		value[1] = 1
-		if got, err = grouplog.Decode(key, value); !errors.Is(err, grouplog.ErrUnknown) || got.Group != "next" {
+		got, err = grouplog.Decode(key, value)
+		if !errors.Is(err, grouplog.ErrUnknown) || got.Group != "next" {
 			t.Errorf("%s in a newer version: %+v, %v", c.kind, got, err)
 		}
 	}
@@ -170,7 +172,8 @@ func TestStoredByKafka(t *testing.T) {
 		if err != nil || got.Kind != c.Type || got.Group != c.DecodedKey.GroupID || got.Member != c.DecodedKey.MemberID || got.Deleted != (c.Decoded == nil) {
 			t.Fatalf("%s: %+v, %v", line, got, err)
 		}
-		if kinds[got.Kind]++; got.Deleted {
+		kinds[got.Kind]++
+		if got.Deleted {
 			continue
 		}
 		v, want := got.Consumer, c.Decoded

@@ -36,7 +36,9 @@ func groupKey() []byte {
 }
 
 func groupValue(version int16) []byte {
-	protocol, leader, instance := "range", "m1", "i2"
+	protocol := "range"
+	leader := "m1"
+	instance := "i2"
 	v := kmsg.GroupMetadataValue{
 		Version: version, ProtocolType: "consumer", Generation: 9, Protocol: &protocol, Leader: &leader, CurrentStateTimestamp: at.UnixMilli(),
 		Members: []kmsg.GroupMetadataValueMember{
@@ -114,14 +116,16 @@ func TestOtherKinds(t *testing.T) {
 		if err != nil || got.Kind != kind || got.Group != "billing" || got.Deleted {
 			t.Errorf("%s: %+v, %v", kind, got, err)
 		}
-		if got, err = grouplog.Decode(key, nil); err != nil || !got.Deleted {
+		got, err = grouplog.Decode(key, nil)
+		if err != nil || !got.Deleted {
 			t.Errorf("%s: %+v, %v", kind, got, err)
 		}
 		if strings.Contains(kind.String(), "unknown") {
 			t.Errorf("kind %d has no name", kind)
 		}
 		for n := range 11 {
-			if got, err = grouplog.Decode(key[:n], nil); !errors.Is(err, grouplog.ErrMalformed) || got.Group != "" {
+			got, err = grouplog.Decode(key[:n], nil)
+			if !errors.Is(err, grouplog.ErrMalformed) || got.Group != "" {
 				t.Errorf("%s, %d bytes: %+v, %v", kind, n, got, err)
 			}
 		}

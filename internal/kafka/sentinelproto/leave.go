@@ -33,7 +33,8 @@ func (k *sentinel) leave(ctx context.Context) error {
 	var last error
 	for wait := leastWait; ; wait = min(2*wait, mostWait) {
 		var done bool
-		if done, last = k.attempt(ctx, coordinator); done {
+		done, last = k.attempt(ctx, coordinator)
+		if done {
 			return last
 		}
 		coordinator = "" // the coordinator may have moved, so look it up again
@@ -49,7 +50,8 @@ func (k *sentinel) leave(ctx context.Context) error {
 // a permanent error.
 func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, err error) {
 	if coordinator == "" {
-		if coordinator, err = k.find(ctx); err != nil {
+		coordinator, err = k.find(ctx)
+		if err != nil {
 			return errors.Is(err, sarama.ErrGroupAuthorizationFailed), err
 		}
 	}

@@ -263,7 +263,9 @@ func TestReadResponse(t *testing.T) {
 
 func TestSecretsAreNotPrinted(t *testing.T) {
 	conf := sarama.NewConfig()
-	conf.Net.SASL.Enable, conf.Net.SASL.User, conf.Net.SASL.Password = true, "me", "swordfish"
+	conf.Net.SASL.Enable = true
+	conf.Net.SASL.User = "me"
+	conf.Net.SASL.Password = "swordfish"
 	s, _ := sentinelproto.SettingsOf(conf, nil)
 	for _, text := range []string{s.String(), s.GoString(), sentinelproto.Token{Text: "swordfish"}.String(),
 		sentinelproto.Token{Text: "swordfish"}.GoString()} {

@@ -35,7 +35,8 @@ func Keep(ctx context.Context, stream io.ReadWriter) Outcome {
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.hello.Patience)
 	defer cancel()
-	if out.Err = k.leave(ctx); out.Err == nil {
+	out.Err = k.leave(ctx)
+	if out.Err == nil {
 		out.Left = true
 	}
 	nudge.Send(k.member.Peers, k.member.Key)
@@ -66,7 +67,8 @@ func (k *sentinel) read(stream io.ReadWriter) (goodbye bool, err error) {
 			return true, nil
 		case m.Hello != nil:
 			err := k.greet(m.Hello)
-			if answer(stream, err); err != nil {
+			answer(stream, err)
+			if err != nil {
 				return false, err
 			}
 		case m.Member != nil:

@@ -87,27 +87,39 @@ func tellable(m sarama.SASLMechanism) bool {
 func (s *Settings) Config(tokens sarama.AccessTokenProvider) (*sarama.Config, error) {
 	c := sarama.NewConfig()
 	var err error
-	if c.Version, err = sarama.ParseKafkaVersion(s.Version); err != nil {
+	c.Version, err = sarama.ParseKafkaVersion(s.Version)
+	if err != nil {
 		return nil, err
 	}
 	c.ClientID = s.ClientID
-	c.Net.DialTimeout, c.Net.ReadTimeout, c.Net.WriteTimeout, c.Net.KeepAlive = s.Dial, s.Read, s.Write, s.KeepAlive
+	c.Net.DialTimeout = s.Dial
+	c.Net.ReadTimeout = s.Read
+	c.Net.WriteTimeout = s.Write
+	c.Net.KeepAlive = s.KeepAlive
 	c.Net.MaxOpenRequests = 1
 	if s.LocalAddr != "" {
-		if c.Net.LocalAddr, err = net.ResolveTCPAddr("tcp", s.LocalAddr); err != nil {
+		c.Net.LocalAddr, err = net.ResolveTCPAddr("tcp", s.LocalAddr)
+		if err != nil {
 			return nil, err
 		}
 	}
 	if s.TLS != nil {
 		c.Net.TLS.Enable = true
-		if c.Net.TLS.Config, err = s.TLS.config(); err != nil {
+		c.Net.TLS.Config, err = s.TLS.config()
+		if err != nil {
 			return nil, err
 		}
 	}
 	if login := s.SASL; login != nil {
 		to := &c.Net.SASL
-		to.Enable, to.Mechanism, to.Version, to.Handshake = true, login.Mechanism, login.Version, login.Handshake
-		to.AuthIdentity, to.User, to.Password, to.SCRAMAuthzID = login.AuthIdentity, login.User, login.Password, login.ScramAuthzID
+		to.Enable = true
+		to.Mechanism = login.Mechanism
+		to.Version = login.Version
+		to.Handshake = login.Handshake
+		to.AuthIdentity = login.AuthIdentity
+		to.User = login.User
+		to.Password = login.Password
+		to.SCRAMAuthzID = login.ScramAuthzID
 		to.SCRAMClientGeneratorFunc, to.TokenProvider = scram.For(login.Mechanism), tokens
 	}
 	return c, c.Validate()

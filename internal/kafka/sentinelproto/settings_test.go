@@ -43,12 +43,19 @@ func TestSettings(t *testing.T) {
 	pool.AppendCertsFromPEM(roots)
 	conf := sarama.NewConfig()
 	conf.Version, conf.ClientID = sarama.V3_6_0_0, "billing"
-	conf.Net.DialTimeout, conf.Net.ReadTimeout, conf.Net.WriteTimeout, conf.Net.KeepAlive = 1*time.Second, 2*time.Second, 3*time.Second, 4*time.Second
+	conf.Net.DialTimeout = 1 * time.Second
+	conf.Net.ReadTimeout = 2 * time.Second
+	conf.Net.WriteTimeout = 3 * time.Second
+	conf.Net.KeepAlive = 4 * time.Second
 	conf.Net.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1).To4(), Port: 7}
 	conf.Net.TLS.Enable = true
 	conf.Net.TLS.Config = &tls.Config{ServerName: "kafka", MinVersion: tls.VersionTLS13, RootCAs: pool, Certificates: []tls.Certificate{own}, NextProtos: []string{"k"}}
 	login := &conf.Net.SASL
-	login.Enable, login.Mechanism, login.User, login.Password, login.SCRAMAuthzID = true, sarama.SASLTypeSCRAMSHA512, "me", "swordfish", "you"
+	login.Enable = true
+	login.Mechanism = sarama.SASLTypeSCRAMSHA512
+	login.User = "me"
+	login.Password = "swordfish"
+	login.SCRAMAuthzID = "you"
 	s, problems := sentinelproto.SettingsOf(conf, roots)
 	if len(problems) > 0 {
 		t.Fatal(problems)

@@ -32,8 +32,13 @@ func tlsOf(c *tls.Config, roots []byte, problems *Problems) *TLS {
 	if c == nil {
 		return t
 	}
-	t.ServerName, t.InsecureSkipVerify, t.MinVersion, t.MaxVersion = c.ServerName, c.InsecureSkipVerify, c.MinVersion, c.MaxVersion
-	t.CipherSuites, t.Curves, t.NextProtos = c.CipherSuites, c.CurvePreferences, c.NextProtos
+	t.ServerName = c.ServerName
+	t.InsecureSkipVerify = c.InsecureSkipVerify
+	t.MinVersion = c.MinVersion
+	t.MaxVersion = c.MaxVersion
+	t.CipherSuites = c.CipherSuites
+	t.Curves = c.CurvePreferences
+	t.NextProtos = c.NextProtos
 	if c.RootCAs != nil {
 		own, err := pool(roots)
 		problems.add(err != nil || !own.Equal(c.RootCAs), "Net.TLS.Config.RootCAs",
@@ -65,7 +70,8 @@ func (t *TLS) config() (*tls.Config, error) {
 	}
 	if t.Roots != nil {
 		var err error
-		if c.RootCAs, err = pool(t.Roots); err != nil {
+		c.RootCAs, err = pool(t.Roots)
+		if err != nil {
 			return nil, err
 		}
 	}

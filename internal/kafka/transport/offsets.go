@@ -32,7 +32,8 @@ func ListOffsets(
 	ctx context.Context, c *Conn, queries []OffsetQuery, committed bool, timeout time.Duration,
 ) ([]ListedOffset, error) {
 	r := kmsg.NewPtrListOffsetsRequest()
-	if r.Version = c.Version(kmsg.ListOffsets); committed {
+	r.Version = c.Version(kmsg.ListOffsets)
+	if committed {
 		r.IsolationLevel = 1
 	}
 	topics := map[string]int{}

@@ -87,7 +87,8 @@ func (b *body) fetchTopics(version int16, onRecords func([]byte)) {
 			if records := b.appendTo(nil, b.length(4)); b.err == nil {
 				onRecords(records)
 			}
-			if b.fields = b.fields[:at]; b.flexible {
+			b.fields = b.fields[:at]
+			if b.flexible {
 				b.fields = append(b.fields, 0) // null
 			} else {
 				b.fields = append(b.fields, 0, 0, 0, 0)

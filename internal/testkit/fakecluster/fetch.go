@@ -46,7 +46,8 @@ func (b *broker) fetch(conn *connection, r *kmsg.FetchRequest) kmsg.Response {
 
 	// A throttled response is empty. It opens no fetch session, but an existing
 	// session's epoch still advances.
-	if response.ThrottleMillis = b.throttle(conn.client, response); response.ThrottleMillis > 0 {
+	response.ThrottleMillis = b.throttle(conn.client, response)
+	if response.ThrottleMillis > 0 {
 		response.Topics, response.Brokers = nil, nil
 		return response
 	}
@@ -89,7 +90,9 @@ func (b *broker) await(conn *connection, r *kmsg.FetchRequest, entries []*entry)
 	defer timer.Stop()
 	results := make([]result, len(entries))
 	for {
-		size, urgent, remote := 0, false, -1
+		size := 0
+		urgent := false
+		remote := -1
 		for i, e := range entries {
 			results[i] = b.read(r, e, int(r.MaxBytes)-size, size == 0)
 			size += len(results[i].RecordBatches)

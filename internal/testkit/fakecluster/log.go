@@ -104,7 +104,8 @@ func (l Log) from(offset int64) []batch {
 // prefix returns the log without the batches that reach past an offset.
 func (l Log) prefix(end int64) Log {
 	lost := l.from(end)
-	if end = l.End(); len(lost) > 0 {
+	end = l.End()
+	if len(lost) > 0 {
 		end = lost[0].first
 	}
 	l.Records, l.batches = slices.Clip(l.Records[:end]), slices.Clip(l.batches[:len(l.batches)-len(lost)])
@@ -181,8 +182,14 @@ func appendRecord(b []byte, r kmsg.Record) []byte {
 // caller sets the attributes, producer and records.
 func (l *Log) appendBatch(b kmsg.RecordBatch, ids []RecordID) {
 	now := time.Now().UnixMilli()
-	b.FirstOffset, b.PartitionLeaderEpoch, b.Magic, b.FirstSequence = l.End(), l.epoch(), 2, -1
-	b.LastOffsetDelta, b.NumRecords, b.FirstTimestamp, b.MaxTimestamp = int32(len(ids)-1), int32(len(ids)), now, now
+	b.FirstOffset = l.End()
+	b.PartitionLeaderEpoch = l.epoch()
+	b.Magic = 2
+	b.FirstSequence = -1
+	b.LastOffsetDelta = int32(len(ids) - 1)
+	b.NumRecords = int32(len(ids))
+	b.FirstTimestamp = now
+	b.MaxTimestamp = now
 	encoded := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(encoded[lengthAt:], uint32(len(encoded)-lengthAt-4))
 	binary.BigEndian.PutUint32(encoded[checksumAt:], crc32.Checksum(encoded[checksumAt+4:], castagnoli))

@@ -15,7 +15,9 @@ func (c *Cluster) NewNeighbour(o Options) *Cluster {
 	n := New(c.t, o)
 	defer c.lock()()
 	n.id = "neighbour"
-	n.records, n.topics, n.addrs = neighbourBase, neighbourBase, neighbourBase
+	n.records = neighbourBase
+	n.topics = neighbourBase
+	n.addrs = neighbourBase
 	for id := range n.state.addrs {
 		n.state.addrs[id] = n.newAddr()
 	}

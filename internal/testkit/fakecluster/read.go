@@ -25,7 +25,10 @@ type remoteRead struct {
 
 func newResult(e *entry, code int16) result {
 	r := result{FetchResponseTopicPartition: kmsg.NewFetchResponseTopicPartition(), entry: e}
-	r.Partition, r.ErrorCode, r.HighWatermark, r.RecordBatches = e.key.partition, code, -1, []byte{}
+	r.Partition = e.key.partition
+	r.ErrorCode = code
+	r.HighWatermark = -1
+	r.RecordBatches = []byte{}
 	return r
 }
 
@@ -51,7 +54,9 @@ func (b *broker) read(request *kmsg.FetchRequest, e *entry, room int, atLeastOne
 		end = p.End()
 	}
 	r := newResult(e, 0)
-	r.HighWatermark, r.LastStableOffset, r.LogStartOffset = end, end, p.start
+	r.HighWatermark = end
+	r.LastStableOffset = end
+	r.LogStartOffset = p.start
 	inRange := asked.FetchOffset >= p.start && asked.FetchOffset <= end
 	if p.leader == b.id && request.Rack != "" && inRange {
 		for _, follower := range p.inSync()[1:] {
@@ -63,7 +68,8 @@ func (b *broker) read(request *kmsg.FetchRequest, e *entry, room int, atLeastOne
 	}
 	if asked.LastFetchedEpoch >= 0 {
 		epoch, epochEnd := p.epochEnd(asked.LastFetchedEpoch)
-		if epochEnd = min(epochEnd, end); epochEnd < 0 {
+		epochEnd = min(epochEnd, end)
+		if epochEnd < 0 {
 			return newResult(e, kerr.OffsetOutOfRange.Code)
 		}
 		if epoch < asked.LastFetchedEpoch || epochEnd < asked.FetchOffset {
@@ -76,7 +82,9 @@ func (b *broker) read(request *kmsg.FetchRequest, e *entry, room int, atLeastOne
 	case !inRange:
 		return newResult(e, kerr.OffsetOutOfRange.Code)
 	case asked.FetchOffset < p.localStart:
-		log, from, to := p.Log, asked.FetchOffset, p.localStart
+		log := p.Log
+		from := asked.FetchOffset
+		to := p.localStart
 		r.remote = &remoteRead{func() []byte { return log.read(from, to, limit, atLeastOne) }, p.remoteLatency}
 	case asked.FetchOffset < end:
 		r.RecordBatches = p.read(asked.FetchOffset, end, limit, atLeastOne)

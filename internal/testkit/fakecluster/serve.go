@@ -78,7 +78,9 @@ func (c *Cluster) serve(conn *connection) {
 			return
 		}
 		r := kbin.Reader{Src: frame}
-		key, version, correlation := kmsg.Key(r.Int16()), r.Int16(), r.Int32()
+		key := kmsg.Key(r.Int16())
+		version := r.Int16()
+		correlation := r.Int32()
 		r.NullableString() // the client id
 		if !c.admit(conn, key, len(size)+len(frame)) {
 			continue
@@ -110,7 +112,8 @@ func (c *Cluster) admit(conn *connection, key kmsg.Key, size int) bool {
 	if now := time.Now(); !now.Equal(cl.instant) {
 		cl.instant, cl.requests = now, 0
 	}
-	if cl.requests++; cl.requests == spinLimit {
+	cl.requests++
+	if cl.requests == spinLimit {
 		c.t.Errorf("%s sent %d requests without a pause, the last one %s", cl.name, spinLimit, key.Name())
 	}
 	return !conn.silent && !cl.cut && cl.requests < spinLimit

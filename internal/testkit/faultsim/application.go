@@ -38,10 +38,14 @@ var errAssign = errors.New("cannot take the partitions over")
 
 func (a *application) init(p *Process) {
 	a.p = p
-	a.positions, a.delivered, a.waiting = map[strategy.TopicPartition]int64{}, map[strategy.TopicPartition]bool{}, map[uint64]func(){}
+	a.positions = map[strategy.TopicPartition]int64{}
+	a.delivered = map[strategy.TopicPartition]bool{}
+	a.waiting = map[uint64]func(){}
 	a.postponed = map[strategy.TopicPartition]bool{}
 	a.of = map[strategy.TopicPartition][16]byte{}
-	a.asked, a.confirmed, a.rewinds = map[uint64]membership.Commit{}, map[strategy.TopicPartition]int64{}, map[strategy.TopicPartition]rewind{}
+	a.asked = map[uint64]membership.Commit{}
+	a.confirmed = map[strategy.TopicPartition]int64{}
+	a.rewinds = map[strategy.TopicPartition]rewind{}
 }
 
 // take applies the parts of the membership state machine's output that concern

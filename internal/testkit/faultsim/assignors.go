@@ -187,7 +187,9 @@ func joined(by order) chooser {
 // dealt deals the partitions out in turn, whoever owns them.
 func dealt(by order) chooser {
 	return func(t *strategy.Table, c strategy.Constraints, rng *rand.Rand) []int32 {
-		members, owner, counts := by(t, rng), t.Unowned(), map[int]int{}
+		members := by(t, rng)
+		owner := t.Unowned()
+		counts := map[int]int{}
 		for i := range owner {
 			topic, _ := t.Locate(i)
 			for k := range members {

@@ -110,15 +110,19 @@ func (p *Process) checkRate(body wire.Request) {
 	times, limit := &t.describesAt, maxDescribesPerSecond
 	switch r := body.(type) {
 	case wire.ConsumerHeartbeat:
-		if t.heartbeats++; r.Epoch != t.epoch {
-			t.epoch, t.beatsAt, t.describesAt = r.Epoch, nil, nil
+		t.heartbeats++
+		if r.Epoch != t.epoch {
+			t.epoch = r.Epoch
+			t.beatsAt = nil
+			t.describesAt = nil
 		}
 		if !t.asking {
 			t.asking, t.askedAt = true, w.now
 		}
 		times, limit = &t.beatsAt, maxHeartbeatsPerSecond
 	case wire.ConsumerDescribe:
-		if t.describes++; !p.spec.HandOver {
+		t.describes++
+		if !p.spec.HandOver {
 			w.fault("%s describes the group with hand-over off", p.Name)
 		}
 	default:

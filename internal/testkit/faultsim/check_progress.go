@@ -23,7 +23,9 @@ func (w *World) Unsettled() string {
 	state, generation, members := m.State(groupName)
 	if g := w.group; g != nil {
 		g.Expire()
-		state, generation, members = g.classicState(), g.epoch, len(g.members)
+		state = g.classicState()
+		generation = g.epoch
+		members = len(g.members)
 	}
 	alive := w.living()
 	if len(alive) == 0 {
@@ -115,8 +117,11 @@ func (w *World) Settle(within time.Duration) {
 	for end, quiet := w.now+within, 0; quiet < calm; {
 		if w.Unsettled() == "" {
 			quiet++
-		} else if quiet = 0; w.now >= end {
-			w.fault("not settled within %v: %s", within, w.Unsettled())
+		} else {
+			quiet = 0
+			if w.now >= end {
+				w.fault("not settled within %v: %s", within, w.Unsettled())
+			}
 		}
 		if len(w.faults) > 0 {
 			return

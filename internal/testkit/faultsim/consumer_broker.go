@@ -112,7 +112,9 @@ func (w *World) serving() bool {
 // deleteConsumerGroup deletes the group if it has no members.
 func (w *World) deleteConsumerGroup() {
 	if g := w.group; w.serving() && len(g.members) == 0 {
-		g.epoch, g.assignmentEpoch, g.metadata = 0, 0, nil
+		g.epoch = 0
+		g.assignmentEpoch = 0
+		g.metadata = nil
 		w.append(coordinator.GroupRecord{Group: groupName, Deleted: true})
 	}
 }

@@ -136,7 +136,9 @@ func NewConsumerGroup(cfg ConsumerConfig) *ConsumerGroup {
 
 func (g *ConsumerGroup) clone() *ConsumerGroup {
 	c := *g
-	c.members, c.holders, c.targets = maps.Clone(g.members), maps.Clone(g.holders), maps.Clone(g.targets)
+	c.members = maps.Clone(g.members)
+	c.holders = maps.Clone(g.holders)
+	c.targets = maps.Clone(g.targets)
 	c.sessions, c.rebalances = maps.Clone(g.sessions), maps.Clone(g.rebalances)
 	return &c
 }
@@ -221,7 +223,9 @@ func (g *ConsumerGroup) Heartbeat(r *wire.ConsumerHeartbeat) wire.ConsumerHeartb
 	}
 	resubscribed := r.State != nil && (!slices.Equal(m.topics, r.State.Topics) || m.regex != r.State.Regex)
 	if r.State != nil {
-		m.instance, m.topics, m.rebalance = r.InstanceID, r.State.Topics, r.State.Rebalance
+		m.instance = r.InstanceID
+		m.topics = r.State.Topics
+		m.rebalance = r.State.Rebalance
 		m.rack, m.regex = cmp.Or(r.State.Rack, m.rack), r.State.Regex
 	}
 	g.members[id], g.sessions[id] = m, g.cfg.Now()+g.cfg.SessionTimeout

@@ -83,7 +83,8 @@ func (w *World) lieOfPartitions(j wire.Join) wire.Join {
 				Known: true, Enabled: w.rng.IntN(2) == 0, Running: w.lie(), Done: w.lie(),
 			}
 		}
-		if s.UserData, err = u.AppendBinary(nil); err == nil {
+		s.UserData, err = u.AppendBinary(nil)
+		if err == nil {
 			j.Offers[i].Metadata, err = s.AppendBinary(nil)
 		}
 		if err != nil {

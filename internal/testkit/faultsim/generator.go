@@ -281,9 +281,15 @@ func (d *generator) consumerSpec(fields []string, rotating bool) Spec {
 	if err != nil {
 		panic(err)
 	}
-	s.Offers, s.Capacity, s.Plan, s.Gather, s.FailPlan, s.Garbage = nil, 0, 0, 0, false, false
+	s.Offers = nil
+	s.Capacity = 0
+	s.Plan = 0
+	s.Gather = 0
+	s.FailPlan = false
+	s.Garbage = false
 	s.First = cmp.Or(s.First, 100*time.Millisecond)
-	if s.Denied = d.below(10) == 0; d.below(8) == 0 {
+	s.Denied = d.below(10) == 0
+	if d.below(8) == 0 {
 		s.Throttle = time.Duration(1+d.below(300)) * time.Millisecond
 	}
 	// The hand-over delay and two callbacks must fit into the rebalance

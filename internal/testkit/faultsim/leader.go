@@ -64,7 +64,9 @@ func (p *Process) plan(c *membership.Compute) membership.Computed {
 	chain.Timeout = time.Hour
 	timeout := chain.Timeout // on the real clock, no timeout may expire
 	if user != nil {
-		timeout, chain.Then, chain.Timeout = assignTimeout, user.then, 0
+		timeout = assignTimeout
+		chain.Then = user.then
+		chain.Timeout = 0
 		if len(user.then) == 0 {
 			chain.Timeout = assignTimeout // as the consumer sets it
 		}

@@ -29,7 +29,8 @@ func newPlan(seed uint64, strict bool) *Plan {
 	p := &Plan{Seed: seed, Strict: strict, Lies: seed%10 == 7 && !strict}
 	d := newGenerator(seed, p.Strict)
 	p.Setup = append(p.Setup, fmt.Sprintf("topic t %d", 1+d.below(7)))
-	if d.two = d.below(3) == 0; d.two {
+	d.two = d.below(3) == 0
+	if d.two {
 		p.Setup = append(p.Setup, fmt.Sprintf("topic u %d", 1+d.below(4)))
 	}
 	d.offers, d.plain = pools[d.below(len(pools))], d.below(4) == 0
@@ -88,7 +89,9 @@ func NewConsumerPlan(seed uint64) *Plan {
 func NewAssignorPlan(seed uint64, protocol strategy.Protocol) *Plan {
 	p, d := newPlan(seed, seed%2 == 0), newGenerator(^seed, seed%2 == 0)
 	p.Lies = false
-	d.offers, d.two, d.names = [][]string{nil}, true, 100
+	d.offers = [][]string{nil}
+	d.two = true
+	d.names = 100
 	user := userAssignors[d.below(len(userAssignors))]
 	name := user.name
 	if protocol == strategy.ProtocolCooperative {
@@ -173,7 +176,9 @@ func (p *Plan) Run(faulty Faulty, verbose bool) *World {
 // a wrong stored offset.
 func (w *World) heal() {
 	w.Unblock()
-	w.losing, w.killNext, w.lying = nil, false, false
+	w.losing = nil
+	w.killNext = false
+	w.lying = false
 	if w.opts.Jitter > 0 && w.opts.Seed%2 == 1 {
 		w.opts.Idle = true
 	}

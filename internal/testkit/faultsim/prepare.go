@@ -16,7 +16,8 @@ func (a *application) prepare(out *membership.Output) {
 		before := a.preparing
 		a.preparing = map[strategy.TopicPartition]*bool{}
 		for _, tp := range *out.Prepare {
-			if a.preparing[tp] = before[tp]; before[tp] != nil {
+			a.preparing[tp] = before[tp]
+			if before[tp] != nil {
 				continue
 			}
 			done := new(false)
@@ -24,7 +25,8 @@ func (a *application) prepare(out *membership.Output) {
 			// Vary the duration of OnPrepare by partition.
 			w.at(w.now+p.spec.Prepare/membership.Time(1+tp.Partition%3), func() {
 				p.whenAwake(func() {
-					if *done = a.preparing[tp] == done; *done {
+					*done = a.preparing[tp] == done
+					if *done {
 						p.step(membership.Prepared{Partition: tp})
 					}
 				})

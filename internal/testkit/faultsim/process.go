@@ -156,7 +156,8 @@ func (p *Process) step(in membership.Input) {
 			p.lanes[lane] = nil
 		}
 	}
-	if p.refused = out.Refused != nil && w.group == nil; p.refused {
+	p.refused = out.Refused != nil && w.group == nil
+	if p.refused {
 		p.draining, p.spec.Drain = false, false
 	}
 	if out.Assigned != nil && w.group == nil {
@@ -167,7 +168,8 @@ func (p *Process) step(in membership.Input) {
 	if out.Compute != nil {
 		compute := *out.Compute
 		takes := w.delay()
-		if p.plans++; p.plans == 1 {
+		p.plans++
+		if p.plans == 1 {
 			takes += p.spec.Plan
 		}
 		w.at(w.now+takes, func() { p.whenAwake(func() { p.lead(&compute) }) })

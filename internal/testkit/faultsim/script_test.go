@@ -44,7 +44,8 @@ func play(text string, faulty Faulty) (string, []error) {
 		var happened []string
 		some := false
 		for _, line := range strings.Split(commands, "\n") {
-			if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			line = strings.TrimSpace(line)
+			if line != "" && line[0] != '#' {
 				some = true
 				happened = append(happened, s.Do(line)...)
 			}

@@ -40,7 +40,8 @@ func firstBad(newPlan func(uint64) *Plan, n int, faulty Faulty, likely []uint64)
 	next := func() (uint64, bool) {
 		mu.Lock()
 		defer mu.Unlock()
-		if last++; last > uint64(n) || bad != nil {
+		last++
+		if last > uint64(n) || bad != nil {
 			return 0, false
 		}
 		return last, true

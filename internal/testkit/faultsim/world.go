@@ -118,7 +118,8 @@ func (w *World) Run(until time.Duration) {
 		at, do := w.events.Pop()
 		w.now = at
 		do()
-		if w.steps++; w.steps > maxSteps {
+		w.steps++
+		if w.steps > maxSteps {
 			w.fault("a loop: %d events in %v", w.steps, w.now)
 			return
 		}

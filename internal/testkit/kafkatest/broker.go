@@ -95,7 +95,9 @@ func (b *broker) run(cmd *exec.Cmd) error {
 		defer runtime.UnlockOSThread()
 		err := cmd.Start()
 		if err == nil {
-			b.cmd, b.done, b.asked = cmd, done, false
+			b.cmd = cmd
+			b.done = done
+			b.asked = false
 		}
 		started <- err
 		if err == nil {

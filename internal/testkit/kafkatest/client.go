@@ -19,7 +19,9 @@ func ClientConfig() *sarama.Config {
 	conf.Producer.MaxMessageBytes = 32 << 20
 	conf.Producer.Retry.Max, conf.Producer.Retry.Backoff = 300, 100*time.Millisecond
 	conf.Metadata.Retry.Max, conf.Metadata.Retry.Backoff = 300, 100*time.Millisecond
-	conf.Net.DialTimeout, conf.Net.ReadTimeout, conf.Net.WriteTimeout = 10*time.Second, 10*time.Second, 10*time.Second
+	conf.Net.DialTimeout = 10 * time.Second
+	conf.Net.ReadTimeout = 10 * time.Second
+	conf.Net.WriteTimeout = 10 * time.Second
 	conf.Admin.Timeout = conf.Net.ReadTimeout
 	return conf
 }
@@ -69,7 +71,9 @@ func (c *Client) Transactional(t testing.TB, id string) sarama.SyncProducer {
 		t.Fatal(err)
 	}
 	conf := ClientConfig()
-	conf.Producer.Transaction.ID, conf.Producer.Idempotent, conf.Net.MaxOpenRequests = id, true, 1
+	conf.Producer.Transaction.ID = id
+	conf.Producer.Idempotent = true
+	conf.Net.MaxOpenRequests = 1
 	p, err := sarama.NewSyncProducer([]string{coordinator.Addr()}, conf)
 	if err != nil {
 		t.Fatal(err)

@@ -42,10 +42,12 @@ func Start(t testing.TB, config Config) *Cluster {
 		t.Fatalf("kafkatest: %d brokers; there can be 1 or 3", n)
 	}
 	var err error
-	if c.libs, err = config.jars(); err != nil {
+	c.libs, err = config.jars()
+	if err != nil {
 		t.Fatalf("kafkatest: %v", err)
 	}
-	if c.dir, err = os.MkdirTemp("", "kafkatest-*"); err != nil {
+	c.dir, err = os.MkdirTemp("", "kafkatest-*")
+	if err != nil {
 		t.Fatal(err)
 	}
 	ports := reservePorts(t, 4*n) // before c.end is registered, so that the brokers stop first
@@ -204,7 +206,9 @@ func (c *Cluster) Wait() {
 func (b *broker) tellsOf(ids []int32) error {
 	conf := sarama.NewConfig()
 	conf.Version = sarama.MaxVersion
-	conf.Net.DialTimeout, conf.Net.ReadTimeout, conf.Net.WriteTimeout = 5*time.Second, 5*time.Second, 5*time.Second
+	conf.Net.DialTimeout = 5 * time.Second
+	conf.Net.ReadTimeout = 5 * time.Second
+	conf.Net.WriteTimeout = 5 * time.Second
 	conn := sarama.NewBroker(fmt.Sprintf("127.0.0.1:%d", b.port))
 	if err := conn.Open(conf); err != nil {
 		return err
@@ -221,7 +225,8 @@ func (b *broker) tellsOf(ids []int32) error {
 	for _, other := range resp.Brokers {
 		got = append(got, other.ID())
 	}
-	if slices.Sort(got); !slices.Equal(got, ids) {
+	slices.Sort(got)
+	if !slices.Equal(got, ids) {
 		return fmt.Errorf("it knows brokers %v, wanted %v", got, ids)
 	}
 	for _, topic := range resp.Topics {

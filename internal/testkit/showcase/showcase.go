@@ -20,7 +20,8 @@ func Start(cfg consumer.Config, run func(*consumer.Consumer) error) (
 ) {
 	cfg.HeartbeatInterval, cfg.HandOver.After = 50*time.Millisecond, 50*time.Millisecond
 	cfg.Logger = slog.New(slog.DiscardHandler)
-	if c, err = consumer.New(cfg); err != nil {
+	c, err = consumer.New(cfg)
+	if err != nil {
 		return nil, nil, err
 	}
 	result := make(chan error, 1)

@@ -24,14 +24,16 @@ var bubbles struct {
 func Bubble(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	bubbles.Lock()
-	if bubbles.running++; bubbles.running == 1 {
+	bubbles.running++
+	if bubbles.running == 1 {
 		bubbles.processors = runtime.GOMAXPROCS(1)
 	}
 	bubbles.Unlock()
 	defer func() {
 		bubbles.Lock()
 		defer bubbles.Unlock()
-		if bubbles.running--; bubbles.running == 0 {
+		bubbles.running--
+		if bubbles.running == 0 {
 			runtime.GOMAXPROCS(bubbles.processors)
 		}
 	}()

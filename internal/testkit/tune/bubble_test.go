@@ -18,7 +18,8 @@ func TestExpiredTimersInABubble(t *testing.T) {
 				}
 			})
 		}
-		if readers.Wait(); !time.Now().Equal(began) {
+		readers.Wait()
+		if !time.Now().Equal(began) {
 			t.Error("the clock is not virtual")
 		}
 	})

@@ -49,10 +49,12 @@ func AssignResponse(g *strategy.Group, a *strategy.Assignment) (*pluginproto.Ass
 		w.members[g.Members[i].ID] = int32(i)
 	}
 	r := &pluginproto.AssignResponse{Stopped: shortened(a.Stopped)}
-	if r.Owners, err = w.owners(a); err != nil {
+	r.Owners, err = w.owners(a)
+	if err != nil {
 		return nil, err
 	}
-	if r.Unassigned, err = w.unassigned(a.Unassigned); err != nil {
+	r.Unassigned, err = w.unassigned(a.Unassigned)
+	if err != nil {
 		return nil, err
 	}
 	for i := range g.Members {
@@ -123,11 +125,13 @@ func (w *answerWriter) unassigned(list []strategy.Unassigned) (*pluginproto.Unas
 	for i := range list {
 		u := &list[i]
 		var err error
-		if c.Partitions[i], err = w.number(u.Topic, u.Partition); err != nil {
+		c.Partitions[i], err = w.number(u.Topic, u.Partition)
+		if err != nil {
 			return nil, err
 		}
 		var known bool
-		if c.Reasons[i], known = reasons[u.Reason]; !known {
+		c.Reasons[i], known = reasons[u.Reason]
+		if !known {
 			return nil, fmt.Errorf("partition %d of topic %q has the unknown reason %q", u.Partition, u.Topic, u.Reason)
 		}
 		if u.For != "" {
@@ -190,7 +194,8 @@ func Assignment(t *strategy.Table, r *pluginproto.AssignResponse) (strategy.Assi
 	a := t.Assignment(r.Owners)
 	a.Stopped = shortened(r.Stopped)
 	var err error
-	if a.Unassigned, err = unassigned(t, r.Unassigned); err != nil {
+	a.Unassigned, err = unassigned(t, r.Unassigned)
+	if err != nil {
 		return strategy.Assignment{}, err
 	}
 	if len(r.UserData) > 0 {
@@ -232,7 +237,8 @@ func unassigned(t *strategy.Table, c *pluginproto.Unassigned) ([]strategy.Unassi
 	out := make([]strategy.Unassigned, n)
 	for i := range out {
 		var err error
-		if out[i], err = unassignedAt(t, c, i); err != nil {
+		out[i], err = unassignedAt(t, c, i)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -249,7 +255,8 @@ func unassignedAt(t *strategy.Table, c *pluginproto.Unassigned, i int) (u strate
 	}
 	u.Topic, u.Partition = p.Topic, p.Partition
 	var known bool
-	if u.Reason, known = meanings[c.Reasons[i]]; !known {
+	u.Reason, known = meanings[c.Reasons[i]]
+	if !known {
 		return u, fmt.Errorf("partition %d of topic %q has the unknown reason %s", u.Partition, u.Topic, c.Reasons[i])
 	}
 	if len(c.ForMembers) > 0 && c.ForMembers[i] != 0 {

@@ -37,7 +37,7 @@ func assignors() []strategy.Assignor {
 // A built-in assignor returns the same assignment whether it runs as a plugin
 // or in process.
 func TestAnswersOfAssignorsGoOver(t *testing.T) {
-	withheld, together, promised := 0, 0, 0
+	var withheld, together, promised int
 	rapid.Check(t, func(t *rapid.T) {
 		g := group(t)
 		table, err := strategy.Tabulate(g)

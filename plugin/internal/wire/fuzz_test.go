@@ -54,7 +54,8 @@ func FuzzAssignment(f *testing.F) {
 		var err error
 		if used := allocated(func() {
 			r := &pluginproto.AssignResponse{}
-			if err = proto.Unmarshal(data, r); err == nil {
+			err = proto.Unmarshal(data, r)
+			if err == nil {
 				a, err = Assignment(table, r)
 			}
 		}); used > bound(len(data)) {
@@ -102,7 +103,9 @@ func FuzzGroup(f *testing.F) {
 	g.Topics[0].Weights, g.Topics[1].Racks = []float64{1, 2, 0.5}, [][]string{{"r", "s"}, {}}
 	g.Topics[0].LeaderRacks, g.Topics[0].Signals = []string{"", "s", "s"}, map[string][]float64{strategy.SignalLag: {1, 2, -3}}
 	g.Members[0].Uptime, g.Members[0].Signals = time.Hour, map[string]float64{"x": 0.5}
-	g.Members[0].Labels, g.Members[0].UserData, g.Members[0].Releasing = map[string]string{"\xff": `"`}, []byte("x"), g.Members[0].Owned[:1]
+	g.Members[0].Labels = map[string]string{"\xff": `"`}
+	g.Members[0].UserData = []byte("x")
+	g.Members[0].Releasing = g.Members[0].Owned[:1]
 	g.Members[1].Expecting, g.Members[1].ID = []strategy.TopicPartitions{{Topic: "gone", Partitions: []int32{-1, math.MaxInt32}}}, "\xff"
 	for _, r := range []*pluginproto.AssignRequest{
 		asked(f, g), {Topics: []string{"t"}, PartitionCounts: []int32{math.MaxInt32}}, {Topics: []string{"t"}, PartitionCounts: []int32{strategy.MaxPartitions}},
@@ -121,7 +124,8 @@ func FuzzGroup(f *testing.F) {
 		var err error
 		if used := allocated(func() {
 			r := &pluginproto.AssignRequest{}
-			if err = proto.Unmarshal(data, r); err == nil {
+			err = proto.Unmarshal(data, r)
+			if err == nil {
 				g, err = Group(r)
 			}
 		}); used > bound(len(data)) {

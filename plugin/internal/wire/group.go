@@ -42,9 +42,13 @@ func AssignRequest(t *strategy.Table) *pluginproto.AssignRequest {
 	messages := make([]pluginproto.Member, len(g.Members)) // allocate all members at once
 	for i := range g.Members {
 		m, to := &g.Members[i], &messages[i]
-		to.Id, to.InstanceId, to.Rack = text(m.ID), text(m.InstanceID), text(m.Rack)
+		to.Id = text(m.ID)
+		to.InstanceId = text(m.InstanceID)
+		to.Rack = text(m.Rack)
 		to.Subscription = subscriptions.number(m.Topics)
-		to.Generation, to.Capacity, to.Draining = m.Generation, m.Capacity, m.Draining
+		to.Generation = m.Generation
+		to.Capacity = m.Capacity
+		to.Draining = m.Draining
 		to.Labels, to.UserData = labels(m.Labels, text), m.UserData
 		to.UptimeNs, to.Signals = int64(m.Uptime), signals(m.Signals, text)
 		if !t.Tidy(i) {
@@ -54,7 +58,9 @@ func AssignRequest(t *strategy.Table) *pluginproto.AssignRequest {
 		to.Expecting = columns(m.Expecting, topics)
 		r.Members[i] = to
 	}
-	r.Topics, r.Racks, r.Subscriptions = texts(topics.list), texts(racks.list), subscriptions.list
+	r.Topics = texts(topics.list)
+	r.Racks = texts(racks.list)
+	r.Subscriptions = subscriptions.list
 	return r
 }
 
@@ -83,7 +89,8 @@ func detail(topic int32, t *strategy.Topic, racks *names) *pluginproto.TopicDeta
 // describe decodes a topic's weights, racks and signals into t.
 func describe(t *strategy.Topic, d *pluginproto.TopicDetail, racks []string) (err error) {
 	t.Weights = d.Weights
-	if t.Racks, err = runs(d.RackCounts, d.Racks, racks); err != nil {
+	t.Racks, err = runs(d.RackCounts, d.Racks, racks)
+	if err != nil {
 		return fmt.Errorf("racks of topic %q: %w", t.Name, err)
 	}
 	if len(d.LeaderRacks) > 0 {
@@ -190,13 +197,15 @@ func Group(r *pluginproto.AssignRequest) (*strategy.Group, error) {
 	lists := make([][]string, len(r.Subscriptions))
 	for i, s := range r.Subscriptions {
 		var err error
-		if lists[i], err = pick(s.Topics, topics); err != nil {
+		lists[i], err = pick(s.Topics, topics)
+		if err != nil {
 			return nil, fmt.Errorf("subscription number %d: %w", i, err)
 		}
 	}
 	for i, m := range r.Members {
 		var err error
-		if g.Members[i], err = member(m, topics, lists); err != nil {
+		g.Members[i], err = member(m, topics, lists)
+		if err != nil {
 			return nil, fmt.Errorf("member %q: %w", m.Id, err)
 		}
 	}
@@ -215,10 +224,12 @@ func member(m *pluginproto.Member, topics []string, lists [][]string) (to strate
 		Generation: m.Generation, Capacity: m.Capacity, Draining: m.Draining, Labels: labels(m.Labels, raw), UserData: m.UserData,
 		Uptime: time.Duration(m.UptimeNs), Signals: signals(m.Signals, raw),
 	}
-	if to.Owned, err = partitions(m.Owned, topics); err != nil {
+	to.Owned, err = partitions(m.Owned, topics)
+	if err != nil {
 		return to, err
 	}
-	if to.Releasing, err = partitions(m.Releasing, topics); err != nil {
+	to.Releasing, err = partitions(m.Releasing, topics)
+	if err != nil {
 		return to, err
 	}
 	to.Expecting, err = partitions(m.Expecting, topics)

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestGroupGoesOver(t *testing.T) {
-	columns, lists, both := 0, 0, 0
+	var columns, lists, both int
 	defer func() {
 		if columns == 0 || lists == 0 || both == 0 {
 			t.Errorf("%d groups with a column of owners, %d with lists of claims, %d with both: something was never tried", columns, lists, both)
@@ -273,7 +273,8 @@ func TestNoticesGoOver(t *testing.T) {
 			listed(got.Partitions) != listed(r.Partitions) {
 			t.Fatalf("sent %q, got %q", r, got)
 		}
-		if bytes, err = proto.Marshal(UserDataRequest(topics)); err != nil {
+		bytes, err = proto.Marshal(UserDataRequest(topics))
+		if err != nil {
 			t.Fatalf("%v", err)
 		}
 		question := &pluginproto.UserDataRequest{}

@@ -17,7 +17,9 @@ func (p *plan) exchange(from int32) bool {
 		return false
 	}
 	before := p.load[from]
-	owner, causes, intake := slices.Clone(p.owner), slices.Clone(p.causes), slices.Clone(p.intake)
+	owner := slices.Clone(p.owner)
+	causes := slices.Clone(p.causes)
+	intake := slices.Clone(p.intake)
 	affected := append(slices.Clone(p.owned[to]), i)
 	p.move(i, to, causeOverload)
 	for more := true; more; {

@@ -106,7 +106,9 @@ func (p *plan) bestFor(to int32) int32 {
 				better = local && after < level*(1-rounding)
 			}
 			if better && p.causes[i] != causeFill && !p.isQuiet(i) && p.fits(i, to, with) {
-				best, peak, highest = i, after, level
+				best = i
+				peak = after
+				highest = level
 				foundLocal = local
 			}
 		}

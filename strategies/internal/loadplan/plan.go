@@ -204,14 +204,18 @@ func (p *plan) place(ctx context.Context, underused []int32) (bool, error) {
 			p.placeQuiet(i)
 			continue
 		}
-		best, bestLevel, bestSlow := int32(-1), 0.0, false
+		best := int32(-1)
+		bestLevel := 0.0
+		bestSlow := false
 		for _, m := range p.unit[i].Members {
 			if !p.belowLimit(i, m) {
 				continue
 			}
 			level, slow := p.level(m, p.load[m]+p.share(i, m)), p.tooSlow(i, m, typical)
 			if best < 0 || bestSlow && !slow || slow == bestSlow && level < bestLevel {
-				best, bestLevel, bestSlow = m, level, slow
+				best = m
+				bestLevel = level
+				bestSlow = slow
 			}
 		}
 		if best < 0 {

@@ -16,7 +16,9 @@ const (
 	// A member takes partitions if its load is below roomy, or by the gap below
 	// their owner's and not full. Smaller differences may be errors of
 	// measurement.
-	roomy, gap, full = 0.85, 0.35, 0.95
+	roomy = 0.85
+	gap   = 0.35
+	full  = 0.95
 	// mostIntake is the load that a member takes on in one rebalance, unless it
 	// takes only one partition. A partition may cost several times more until its
 	// new owner's caches are warm.

@@ -63,7 +63,9 @@ func (s *stage) play(ctx context.Context) error {
 	}
 	// The first member stalls in a batch, and does not notice that the group
 	// removes it.
-	inWork, goOn, late := make(chan struct{}), make(chan struct{}), make(chan error, 1)
+	inWork := make(chan struct{})
+	goOn := make(chan struct{})
+	late := make(chan error, 1)
 	err = s.run(ctx, first, func(_ context.Context, b *consumer.Batch) error {
 		late <- first.Do(ctx, b, func(tx *sql.Tx) error {
 			close(inWork)

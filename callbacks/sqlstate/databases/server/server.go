@@ -82,7 +82,10 @@ func (s *Server) start(ctx context.Context, bin string, settings []string) error
 		args = append(args, "-c", setting)
 	}
 	cmd := exec.Command(filepath.Join(bin, "postgres"), args...)
-	cmd.SysProcAttr, cmd.Dir, cmd.Stdout, cmd.Stderr = owner, s.dir, s.log, s.log
+	cmd.SysProcAttr = owner
+	cmd.Dir = s.dir
+	cmd.Stdout = s.log
+	cmd.Stderr = s.log
 	if err := s.run(cmd); err != nil {
 		return err
 	}
@@ -118,7 +121,8 @@ func (s *Server) handOver() (*syscall.SysProcAttr, error) {
 	}
 	who, err := user.Lookup("postgres")
 	if err != nil {
-		if who, err = user.Lookup("nobody"); err != nil {
+		who, err = user.Lookup("nobody")
+		if err != nil {
 			return nil, err
 		}
 	}

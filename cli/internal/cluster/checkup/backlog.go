@@ -119,7 +119,8 @@ func (w *watched) verdict(p strategy.TopicPartition, t *track, lookUp func(at in
 			if t.committed < 0 { // the member may have started at the end of the log
 				from = max(from, endAt(since))
 			}
-			if t.waiting = end - from; min(end, endAt(w.polled.Add(-patience)))-from > slack {
+			t.waiting = end - from
+			if min(end, endAt(w.polled.Add(-patience)))-from > slack {
 				return overdue
 			}
 		}
@@ -224,7 +225,9 @@ func (w *watched) follow(g *live.Group, now time.Time) {
 	for i := range g.Topics {
 		topic := &g.Topics[i]
 		for n, owner := range topic.Owner {
-			member, committed, end := "", topic.Committed[n], topic.End[n]
+			member := ""
+			committed := topic.Committed[n]
+			end := topic.End[n]
 			if end < 0 || g.OffsetsUnknown || owner < 0 && (len(g.Members) > 0 || committed < 0) {
 				continue
 			}
@@ -237,10 +240,14 @@ func (w *watched) follow(g *live.Group, now time.Time) {
 			case t == nil || t.member != member:
 				t = &track{member: member, since: now, firstEnd: end}
 			case t.committed != committed:
-				t.since, t.verdict, t.samples = now, fine, append(t.samples, sample{now, committed, end})
+				t.since = now
+				t.verdict = fine
+				t.samples = append(t.samples, sample{now, committed, end})
 				w.standalone = w.standalone || member == ""
 			}
-			t.committed, t.end, w.tracks[p] = committed, end, t
+			t.committed = committed
+			t.end = end
+			w.tracks[p] = t
 		}
 	}
 }

@@ -53,9 +53,11 @@ func (f flow) check(t *testing.T) (text string, took time.Duration) {
 	commits[0] = [4]int64{-1, -1, -1, -1}
 	for s, read := 1, int64(0); s < len(ends); s++ {
 		ends[s], commits[s] = ends[s-1]+f.arrive(s), commits[s-1]
-		if read = min(ends[s], read+f.speed); s%cmp.Or(f.every, 5) == 0 && (f.stops == 0 || s < f.stops) {
+		read = min(ends[s], read+f.speed)
+		if s%cmp.Or(f.every, 5) == 0 && (f.stops == 0 || s < f.stops) {
 			for p := range 4 {
-				if commits[s][p] = ends[s]; p < f.slow {
+				commits[s][p] = ends[s]
+				if p < f.slow {
 					commits[s][p] = read
 				}
 			}
@@ -73,7 +75,9 @@ func (f flow) check(t *testing.T) (text string, took time.Duration) {
 				g.Members[1].ID = "n"
 				g.Members[0].Owned[0].Partitions, g.Members[1].Owned[0].Partitions = []int32{0, 1}, []int32{2, 3}
 				topic, e := &g.Topics[0], ends[s]
-				topic.Owner, topic.Committed, topic.End = []int32{0, 0, 1, 1}, commits[s][:], []int64{e, e, e, e}
+				topic.Owner = []int32{0, 0, 1, 1}
+				topic.Committed = commits[s][:]
+				topic.End = []int64{e, e, e, e}
 				return []live.Result{{Name: "g", Group: when(f.change != nil, f.change, g)}}, nil
 			},
 			Recent: func(_ context.Context, _ []string, since time.Time) (map[string]*stored.Activity, error) {
@@ -96,7 +100,8 @@ func (f flow) check(t *testing.T) (text string, took time.Duration) {
 			LookUp: func(_ context.Context, lookups []live.Lookup) (map[live.Lookup]int64, error) {
 				found, end := map[live.Lookup]int64{}, ends[second(time.Now())]
 				for _, l := range lookups {
-					switch found[l] = ends[second(time.UnixMilli(l.At))]; {
+					found[l] = ends[second(time.UnixMilli(l.At))]
+					switch {
 					case l.At == live.LogStart:
 						found[l] = f.logStart
 					case l.At == live.StableEnd:

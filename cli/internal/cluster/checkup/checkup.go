@@ -114,7 +114,8 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 			report.Failed = append(report.Failed, r)
 		}
 	}
-	if report.Checked = len(names); len(names) == 0 {
+	report.Checked = len(names)
+	if len(names) == 0 {
 		return report, nil
 	}
 	o.Progress("reading recent rebalances")

@@ -172,7 +172,8 @@ func TestRun(t *testing.T) {
 					LookUp: func(_ context.Context, lookups []live.Lookup) (map[live.Lookup]int64, error) {
 						found := map[live.Lookup]int64{}
 						for _, l := range lookups {
-							if found[l] = live.Unknown; c.active {
+							found[l] = live.Unknown
+							if c.active {
 								found[l] = 0
 							}
 						}
@@ -252,7 +253,9 @@ func TestOnlyKnownStrategiesAreJudgedByCounts(t *testing.T) {
 		g.Protocol = protocol
 		g.Members[0].Owned[0].Partitions = []int32{0, 1}
 		g.Members = append(g.Members, live.Member{ID: "n", Topics: []string{"t"}})
-		g.Topics[0].Owner, g.Topics[0].Committed, g.Topics[0].End = []int32{0, 0}, []int64{5, 5}, []int64{5, 5}
+		g.Topics[0].Owner = []int32{0, 0}
+		g.Topics[0].Committed = []int64{5, 5}
+		g.Topics[0].End = []int64{5, 5}
 		var r Report
 		r.addBalance(g, func(f Finding, _ string, _ ...any) { r.Findings = append(r.Findings, f) })
 		if [2]int{len(r.Findings), len(r.Notes)} != want {

@@ -18,9 +18,13 @@ import (
 // of a partition.
 func deploying(owners string, roles deploy.Roles) *live.Group {
 	g := group(0, 0)
-	g.Protocol, g.Members, g.Deploy = "cooperative-sticky", nil, roles
+	g.Protocol = "cooperative-sticky"
+	g.Members = nil
+	g.Deploy = roles
 	topic := &g.Topics[0]
-	topic.Owner, topic.Committed, topic.End = nil, make([]int64, len(owners)), make([]int64, len(owners))
+	topic.Owner = nil
+	topic.Committed = make([]int64, len(owners))
+	topic.End = make([]int64, len(owners))
 	owned := map[string][]strategy.TopicPartition{}
 	for p, id := range strings.Split(owners, "") {
 		topic.Owner = append(topic.Owner, int32(strings.Index("abc", id)))

@@ -141,17 +141,24 @@ func (w *watched) behind(all []strategy.TopicPartition, found reportFunc) {
 		f.Rate += w.tracks[p].rate
 		slow[w.tracks[p].member] = true
 	}
-	if f.Rate = math.Round(10*f.Rate) / 10; len(slow) == 1 {
+	f.Rate = math.Round(10*f.Rate) / 10
+	if len(slow) == 1 {
 		f.Member = w.tracks[all[0]].member
 	}
 	var where, cure string
 	switch {
 	case len(all) == 1:
-		f.Scope, where, cure = "partition", "one partition", "look for a hot key or slow records"
+		f.Scope = "partition"
+		where = "one partition"
+		cure = "look for a hot key or slow records"
 	case len(slow) == len(owners):
-		f.Scope, where, cure = "group", "all consumers", "add consumers or speed them up"
+		f.Scope = "group"
+		where = "all consumers"
+		cure = "add consumers or speed them up"
 	case len(slow) == 1:
-		f.Scope, where, cure = "member", "member "+f.Member, "check its host, or move partitions off it"
+		f.Scope = "member"
+		where = "member " + f.Member
+		cure = "check its host, or move partitions off it"
 	default:
 		f.Scope, where = "members", fmt.Sprintf("%d of %d members", len(slow), len(owners))
 		cure = "check their hosts, or move partitions off them"
@@ -197,7 +204,8 @@ func (w *watched) missingTopics() (names []string) {
 		}
 	}
 	for _, m := range w.settled.Members {
-		if names = append(names, m.Topics...); m.Pattern != "" {
+		names = append(names, m.Topics...)
+		if m.Pattern != "" {
 			names = append(names, "/"+m.Pattern+"/")
 		}
 	}

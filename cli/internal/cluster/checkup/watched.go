@@ -65,7 +65,8 @@ func newWatched(g *live.Group, activity *stored.Activity, historyFrom, now time.
 // committed offset has changed, its entry in w.positions is dropped. If the
 // last argument is true, a new entry replaces it.
 func (w *watched) update(r live.Result, now time.Time, all bool) {
-	if w.err = r.Err; r.Err != nil {
+	w.err = r.Err
+	if r.Err != nil {
 		return
 	}
 	g := r.Group
@@ -84,7 +85,9 @@ func (w *watched) update(r live.Result, now time.Time, all bool) {
 	}
 	w.follow(g, now)
 	before := w.positions
-	w.last, w.polled, w.positions = g, now, map[strategy.TopicPartition]position{}
+	w.last = g
+	w.polled = now
+	w.positions = map[strategy.TopicPartition]position{}
 	for i := range g.Topics {
 		t := &g.Topics[i]
 		for n, owner := range t.Owner {

@@ -29,7 +29,9 @@ func (t *target) config(secured *tls.Config, g *gate) *sarama.Config {
 	if t.version != "" {
 		c.Version, _ = kafkaVersion(t.version) // already validated
 	}
-	c.Net.DialTimeout, c.Net.ReadTimeout, c.Net.WriteTimeout = t.timeout, t.timeout, t.timeout
+	c.Net.DialTimeout = t.timeout
+	c.Net.ReadTimeout = t.timeout
+	c.Net.WriteTimeout = t.timeout
 	c.Net.Proxy.Enable, c.Net.Proxy.Dialer = true, g
 	c.Metadata.Timeout = t.timeout
 	c.Metadata.Retry.Max = retries
@@ -49,8 +51,12 @@ func (t *target) login(c *sarama.Config) {
 		return
 	}
 	sasl := &c.Net.SASL
-	sasl.Enable, sasl.Handshake, sasl.Version = true, true, sarama.SASLHandshakeV1
-	sasl.Mechanism, sasl.User, sasl.Password = sarama.SASLMechanism(t.mechanism), t.user, t.password.Reveal()
+	sasl.Enable = true
+	sasl.Handshake = true
+	sasl.Version = sarama.SASLHandshakeV1
+	sasl.Mechanism = sarama.SASLMechanism(t.mechanism)
+	sasl.User = t.user
+	sasl.Password = t.password.Reveal()
 	sasl.SCRAMClientGeneratorFunc = scram.For(sasl.Mechanism)
 	switch {
 	case t.mechanism == sarama.SASLTypeGSSAPI:

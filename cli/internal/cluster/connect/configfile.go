@@ -96,7 +96,8 @@ func (c *configFile) brokers(n *yaml.Node, s *settings) error {
 		}
 	}
 	var err error
-	if s.brokers, err = addresses(strings.Join(list, ",")); err != nil {
+	s.brokers, err = addresses(strings.Join(list, ","))
+	if err != nil {
 		return c.At(n, "%w", err)
 	}
 	return nil
@@ -172,7 +173,8 @@ func (c *configFile) text(to *string) func(*yaml.Node) error {
 
 func (c *configFile) file(to *string) func(*yaml.Node) error {
 	return c.checked(func(text string) error {
-		if *to = text; text != "" && !filepath.IsAbs(text) {
+		*to = text
+		if text != "" && !filepath.IsAbs(text) {
 			*to = filepath.Join(c.dir, text)
 		}
 		return nil

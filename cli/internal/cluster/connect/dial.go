@@ -49,7 +49,8 @@ func (t *target) dialEmbedded(ctx context.Context) (*Client, error) {
 		return nil, fmt.Errorf("starting the embedded cluster: %w", err)
 	}
 	c := &Client{target: t, gate: t.newGate(), addr: cluster.Addrs()[0], cluster: cluster}
-	if c.Client, err = sarama.NewClient(cluster.Addrs(), t.config(nil, c.gate)); err != nil {
+	c.Client, err = sarama.NewClient(cluster.Addrs(), t.config(nil, c.gate))
+	if err != nil {
 		c.gate.Shut(err)
 		cluster.Close()
 		return nil, fmt.Errorf("connecting to the embedded cluster: %w", err)
@@ -152,7 +153,8 @@ func (t *target) connect(
 	}
 	c := &Client{target: t, gate: g, addr: addr}
 	var err error
-	if c.Client, err = conn.NewClient([]string{addr}, t.config(secured, g)); err != nil {
+	c.Client, err = conn.NewClient([]string{addr}, t.config(secured, g))
+	if err != nil {
 		return nil, p.explainClient(err)
 	}
 	return c, nil

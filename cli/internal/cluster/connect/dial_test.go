@@ -432,7 +432,9 @@ func TestDialEmbedded(t *testing.T) {
 // of --brokers.
 func TestDialNoneOfSeveral(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		first, second, third := embeddedtest.Nobody(t), listen(t, say("HTTP/1.1 400\r\n")), listen(t, hang)
+		first := embeddedtest.Nobody(t)
+		second := listen(t, say("HTTP/1.1 400\r\n"))
+		third := listen(t, hang)
 		const timeout = time.Second
 		_, _, err := dial(t, t.Context(), "--brokers", first+","+second+","+third, "--timeout", timeout.String())
 		var e *Error

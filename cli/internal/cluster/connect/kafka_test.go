@@ -45,7 +45,9 @@ func TestKafkaLogins(t *testing.T) {
 		}
 	}
 	token, expired := unsigned(t, "token", time.Now().Add(time.Hour)), unsigned(t, "expired", time.Now().Add(-time.Hour))
-	addr, plain, ca := c.SecureAddrs()[0], c.Addrs()[0], c.Authority.File
+	addr := c.SecureAddrs()[0]
+	plain := c.Addrs()[0]
+	ca := c.Authority.File
 	t.Run("the consumer names the missing layer", func(t *testing.T) { consumerHints(t, addr, ca) })
 	login := func(mechanism, file string) []string {
 		return []string{"--sasl", mechanism, "--sasl-user", "alice", "--sasl-password-file", file}

@@ -98,7 +98,8 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 	// are never sent to another cluster.
 	env := os.Getenv("ASSIGNKIT_BROKERS")
 	if env != "" && len(o.flags.brokers) == 0 && (!named || len(profile.brokers) == 0) {
-		if t.brokers, err = addresses(env); err != nil {
+		t.brokers, err = addresses(env)
+		if err != nil {
 			return nil, fmt.Errorf("ASSIGNKIT_BROKERS: %w", err)
 		}
 	}

@@ -266,7 +266,8 @@ func TestSecretFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err = o.Dial(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "/dev/zero is larger than") {
+		_, err = o.Dial(t.Context(), nil)
+		if err == nil || !strings.Contains(err.Error(), "/dev/zero is larger than") {
 			t.Errorf("%s: %v", args, err)
 		}
 	}

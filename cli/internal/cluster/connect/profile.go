@@ -22,7 +22,8 @@ func (o *Options) configPath() (string, error) {
 	dir := os.Getenv("XDG_CONFIG_HOME")
 	if !filepath.IsAbs(dir) {
 		var err error
-		if dir, err = os.UserConfigDir(); err != nil {
+		dir, err = os.UserConfigDir()
+		if err != nil {
 			return "", fmt.Errorf("%w; give the profile file with --config", err)
 		}
 	}

@@ -25,7 +25,9 @@ func TestConsumerProtocol(t *testing.T) {
 			embedded.Topic{Name: "t.retry", Partitions: 1})
 		d := kmsg.ConsumerGroupDescribeResponseGroup{Group: "next", State: "Reconciling", Epoch: 8, AssignmentEpoch: 7,
 			AssignorName: "uniform"}
-		instance, rack, pattern := "i1", "b", "t.*"
+		instance := "i1"
+		rack := "b"
+		pattern := "t.*"
 		d.Members = []kmsg.ConsumerGroupDescribeResponseGroupMember{
 			{MemberID: "m2", MemberEpoch: 6, ClientID: "app", ClientHost: "/10.0.0.2", SubscribedTopicRegex: &pattern,
 				MemberType: 1},
@@ -108,7 +110,11 @@ func TestLarge(t *testing.T) {
 		t.Skip("large")
 	}
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		const members, topics, partitions = 5000, 100, 1000
+		const (
+			members    = 5000
+			topics     = 100
+			partitions = 1000
+		)
 		c, client := start(t)
 		names := make([]string, topics)
 		for i := range names {

@@ -101,7 +101,8 @@ func TestCoordinatorsMove(t *testing.T) {
 		_, client := coordinated(t, func(group string, leader int32) int32 {
 			switch group {
 			case "coord-g1":
-				if asked++; asked == 1 {
+				asked++
+				if asked == 1 {
 					return -int32(kerr.CoordinatorNotAvailable.Code)
 				} else if asked == 2 {
 					return (leader + 1) % 3

@@ -76,7 +76,8 @@ func (s *session) describeConsumer(coordinator Broker, open map[string]*Result) 
 		if r == nil || d.ErrorCode == sarama.ErrUnsupportedVersion || d.ErrorCode == sarama.ErrGroupIDNotFound {
 			continue
 		}
-		if delete(open, r.Name); d.ErrorCode != sarama.ErrNoError {
+		delete(open, r.Name)
+		if d.ErrorCode != sarama.ErrNoError {
 			r.Err = d.ErrorCode
 			continue
 		}
@@ -125,7 +126,8 @@ func (s *session) describeClassic(coordinator Broker, open map[string]*Result) e
 		if r == nil || d.Err == sarama.ErrGroupIDNotFound || d.Err == sarama.ErrNoError && d.State == stateDead {
 			continue
 		}
-		if delete(open, r.Name); d.Err != sarama.ErrNoError {
+		delete(open, r.Name)
+		if d.Err != sarama.ErrNoError {
 			r.Err = d.Err
 			continue
 		}
@@ -176,7 +178,9 @@ func (g *Group) classicMembers(d *sarama.GroupDescription) {
 		said := &join.Members[i]
 		m := classicMember(d.Members[said.ID])
 		m.Rack, m.Topics = said.Rack, said.Topics
-		m.Labels, m.Capacity, m.Draining = said.Labels, said.Capacity, said.Draining
+		m.Labels = said.Labels
+		m.Capacity = said.Capacity
+		m.Draining = said.Draining
 		m.UserData, m.Uptime = said.UserData, protocol.Uptime(join.Started[i], now)
 		m.Revision = join.Rollouts[m.ID].Revision
 		if r, ok := remarks[m.ID]; ok {

@@ -180,7 +180,9 @@ func (s *session) countClassic(b Broker, names []string, to map[string]*Summary)
 	}
 	for _, d := range resp.Groups {
 		if g := to[d.GroupId]; g != nil && d.Err == sarama.ErrNoError {
-			g.State, g.Protocol, g.Members = d.State, d.Protocol, len(d.Members)
+			g.State = d.State
+			g.Protocol = d.Protocol
+			g.Members = len(d.Members)
 		}
 	}
 	return nil
@@ -198,7 +200,9 @@ func (s *session) countConsumer(b Broker, names []string, to map[string]*Summary
 	for i := range resp.Groups {
 		d := &resp.Groups[i]
 		if g := to[d.GroupID]; g != nil && d.ErrorCode == sarama.ErrNoError {
-			g.State, g.Protocol, g.Members = d.GroupState, d.AssignorName, len(d.Members)
+			g.State = d.GroupState
+			g.Protocol = d.AssignorName
+			g.Members = len(d.Members)
 		}
 	}
 	return nil

@@ -125,7 +125,9 @@ func (s *session) fetchReports(name string) (reportBlocks, error) {
 // decodeReports returns the load reports of the group's partitions. If any
 // reports are unreadable, it adds one warning to g.Remarks.
 func (g *Group) decodeReports(blocks reportBlocks) workload.Reports {
-	reports, unreadable, first := workload.Reports{}, 0, ""
+	reports := workload.Reports{}
+	unreadable := 0
+	first := ""
 	for i := range g.Topics {
 		t := &g.Topics[i]
 		for p := range int32(len(t.Owner)) {
@@ -139,7 +141,10 @@ func (g *Group) decodeReports(blocks reportBlocks) workload.Reports {
 			}
 			if err == nil {
 				reports[strategy.TopicPartition{Topic: t.Name, Partition: p}] = r
-			} else if unreadable++; unreadable == 1 {
+				continue
+			}
+			unreadable++
+			if unreadable == 1 {
 				first = fmt.Sprintf("%s-%d: %v", t.Name, p, err)
 			}
 		}
@@ -169,7 +174,8 @@ func newLoad(survey *workload.Survey, t *strategy.Table) *Load {
 	speeds := make([]float64, len(t.Group.Members))
 	for m := range speeds {
 		id := t.Group.Members[m].ID
-		if speeds[m] = survey.Members[workload.WriterOf(id, t.Group.Members[m].InstanceID)].Speed; speeds[m] > 0 {
+		speeds[m] = survey.Members[workload.WriterOf(id, t.Group.Members[m].InstanceID)].Speed
+		if speeds[m] > 0 {
 			l.Utilisation[id] = utilisation[m]
 		}
 	}

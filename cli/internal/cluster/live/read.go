@@ -66,7 +66,8 @@ func Read(ctx context.Context, client *connect.Client, name string, o Options) (
 // complete adds topics and offsets to a group built from a describe response.
 func (s *session) complete(g *Group) error {
 	r := &Result{Name: g.Name, Group: g}
-	if s.committed(s.coordinator, []*Result{r}); r.Err != nil {
+	s.committed(s.coordinator, []*Result{r})
+	if r.Err != nil {
 		return r.Err
 	}
 	return s.topics([]*Group{g})
@@ -115,7 +116,8 @@ func (s *session) atRest(name string, o Options) (*Group, error) {
 			return nil, Rebalancing(name, state, max(0, wait))
 		}
 		if o.Meanwhile != nil && g != nil && wait-rest >= time.Second {
-			if err = s.complete(g); err == nil {
+			err = s.complete(g)
+			if err == nil {
 				err = o.Meanwhile(g)
 			}
 			if err != nil {

@@ -367,7 +367,9 @@ func TestThrottled(t *testing.T) {
 			resp.ThrottleMillis = 60_000
 			c.Fake().KeepControl()
 			g := kmsg.NewDescribeGroupsResponseGroup()
-			g.Group, g.State, g.ProtocolType = "billing", "Empty", "consumer"
+			g.Group = "billing"
+			g.State = "Empty"
+			g.ProtocolType = "consumer"
 			resp.Groups = append(resp.Groups, g)
 			return resp, nil, true
 		})

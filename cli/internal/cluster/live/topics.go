@@ -25,12 +25,14 @@ func (s *session) topics(groups []*Group) error {
 	meta := &sarama.MetadataResponse{}
 	slices.Sort(wanted)
 	named := slices.Compact(wanted)
-	if wanted = named; all || len(wanted) > 0 {
+	wanted = named
+	if all || len(wanted) > 0 {
 		if all {
 			wanted = nil
 		}
 		var err error
-		if meta, err = s.metadata(wanted); err != nil {
+		meta, err = s.metadata(wanted)
+		if err != nil {
 			return err
 		}
 	}
@@ -194,9 +196,13 @@ func (t *Topic) fill(n int, committed map[int32]int64) {
 			n = max(n, int(p)+1)
 		}
 	}
-	t.Owner, t.Committed, t.End = make([]int32, n), make([]int64, n), make([]int64, n)
+	t.Owner = make([]int32, n)
+	t.Committed = make([]int64, n)
+	t.End = make([]int64, n)
 	for p := range n {
-		t.Owner[p], t.Committed[p], t.End[p] = strategy.NoOwner, Unknown, Unknown
+		t.Owner[p] = strategy.NoOwner
+		t.Committed[p] = Unknown
+		t.End[p] = Unknown
 		if offset, ok := committed[int32(p)]; ok {
 			t.Committed[p] = offset
 		}
@@ -206,7 +212,9 @@ func (t *Topic) fill(n int, committed map[int32]int64) {
 // grow adds a partition that is known only from a member's assignment.
 func (t *Topic) grow(partition int32) {
 	for len(t.Owner) <= int(partition) {
-		t.Owner, t.Committed, t.End = append(t.Owner, strategy.NoOwner), append(t.Committed, Unknown), append(t.End, Unknown)
+		t.Owner = append(t.Owner, strategy.NoOwner)
+		t.Committed = append(t.Committed, Unknown)
+		t.End = append(t.End, Unknown)
 		if t.Racks != nil {
 			t.Racks, t.Leaders = append(t.Racks, nil), append(t.Leaders, "")
 		}
@@ -231,7 +239,8 @@ func (g *Group) owners() {
 			t := &g.Topics[k]
 			for _, p := range tp.Partitions {
 				if missing := int(p) + 1 - len(t.Owner); missing > 0 {
-					if uncounted += missing; t.counted || uncounted > maxUncounted {
+					uncounted += missing
+					if t.counted || uncounted > maxUncounted {
 						odd.add("member %q owns %s:%d, which does not exist", m.ID, t.Name, p)
 						continue
 					}

@@ -96,7 +96,8 @@ func Recent(
 	records := 0
 	// With read_committed, an open transaction would hide all later records.
 	_, err = read(ctx, client, recent, sarama.ReadUncommitted, func(e *Entry) {
-		if records++; records > limit {
+		records++
+		if records > limit {
 			stop(ErrTooMany)
 		} else if a := activity[e.Record.Group]; a != nil && e.Err == nil {
 			a.Add(e)
@@ -133,7 +134,8 @@ func (a *Activity) Add(e *Entry) {
 	// A static member's restart rewrites the record with the same generation,
 	// and is not a rebalance.
 	case r.State != nil && r.State.Generation != a.generation:
-		if a.Rebalances++; a.Rebalances > 1 {
+		a.Rebalances++
+		if a.Rebalances > 1 {
 			a.growth += len(r.State.Members) - a.members
 		}
 		a.generation, a.members = r.State.Generation, len(r.State.Members)
@@ -189,7 +191,8 @@ func (a *Activity) Overdue(p strategy.TopicPartition, offset int64, now time.Tim
 	// The offset has changed only once, so estimate the interval from the time
 	// between the last rebalance and that commit.
 	if c.times[1].IsZero() {
-		if interval = c.times[2].Sub(a.Rebalanced); a.Rebalanced.IsZero() || interval < 25*time.Second {
+		interval = c.times[2].Sub(a.Rebalanced)
+		if a.Rebalanced.IsZero() || interval < 25*time.Second {
 			return now
 		}
 	}

@@ -64,7 +64,8 @@ An output line is one of:
 			if opts.strategy == "" {
 				return cmdutil.Usage("--strategy is missing; see '%s strategies'", io.Name)
 			}
-			if opts.files = args; len(args) == 0 {
+			opts.files = args
+			if len(args) == 0 {
 				opts.files = []string{input.Stdin}
 			}
 			return run(cmd.Context(), opts)
@@ -176,7 +177,8 @@ func (w *lineAssigner) answer(ctx context.Context, where string, line []byte, pr
 	case output.Table, output.Wide:
 		_, err = w.opts.io.Out.Write(w.table(where, &answer, problem))
 	case output.YAML:
-		if _, err = io.WriteString(w.opts.io.Out, "---\n"); err == nil {
+		_, err = io.WriteString(w.opts.io.Out, "---\n")
+		if err == nil {
 			err = output.Print(w.opts.io.Out, output.YAML, w.line)
 		}
 	default:
@@ -207,7 +209,8 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 	if len(missing) > 0 {
 		w.warner.Warn(where, []string{policy.MissingWarning(missing)})
 	}
-	if answer, err = w.assignor.Assign(ctx, group); err != nil {
+	answer, err = w.assignor.Assign(ctx, group)
+	if err != nil {
 		return strategy.Assignment{}, err
 	}
 	table, err := strategy.Tabulate(group)

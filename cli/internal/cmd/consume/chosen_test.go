@@ -33,7 +33,8 @@ func TestChoices(t *testing.T) {
 		var c choices
 		var err error
 		for flag := range strings.SplitSeq(test.flags, " ") {
-			if err = c.Set(flag); err != nil {
+			err = c.Set(flag)
+			if err != nil {
 				break
 			}
 		}

@@ -74,7 +74,9 @@ func (h *hook) run(
 		return err
 	}
 	cmd := exec.CommandContext(ctx, "sh", "-c", h.command) //nolint:gosec // that is what the flag is for
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(append(in, '\n')), h.errors, h.errors
+	cmd.Stdin = bytes.NewReader(append(in, '\n'))
+	cmd.Stdout = h.errors
+	cmd.Stderr = h.errors
 	cmd.WaitDelay = time.Second // a child of the shell may hold the output open
 	// A separate process group lets cancellation also kill the hook's child
 	// processes. Only the --on-prepare hook needs that, because no other hook

@@ -98,7 +98,8 @@ func runReplay(ctx context.Context, o *options) error {
 	conf := *client.Config()
 	conf.RackID = cmp.Or(o.rack, os.Getenv("ASSIGNKIT_RACK"))
 	cfg.Sarama, cfg.Observer = &conf, consumer.ObserverFunc(r.observe)
-	if r.reader, err = consumer.NewReader(cfg); err != nil {
+	r.reader, err = consumer.NewReader(cfg)
+	if err != nil {
 		return err
 	}
 	o.io.Linger.Store(int64(leaving + time.Second))

@@ -44,7 +44,8 @@ func run(ctx context.Context, o *options) error {
 	if err != nil {
 		return err
 	}
-	if s.consumer, err = consumer.New(*cfg); err != nil {
+	s.consumer, err = consumer.New(*cfg)
+	if err != nil {
 		return cmdutil.Usage("%s", flagNames.Replace(err.Error())) // New fails only for an invalid configuration
 	}
 	o.io.Linger.Store(int64(cfg.CloseTimeout + time.Second))
@@ -143,7 +144,9 @@ func (o *options) describe(cfg *consumer.Config) error {
 	if err := consumer.FromEnvironment(cfg); err != nil {
 		return cmdutil.Usage("%w", err)
 	}
-	cfg.Rack, cfg.InstanceID, cfg.Capacity = cmp.Or(o.rack, cfg.Rack), cmp.Or(o.static, cfg.InstanceID), cmp.Or(o.capacity, cfg.Capacity)
+	cfg.Rack = cmp.Or(o.rack, cfg.Rack)
+	cfg.InstanceID = cmp.Or(o.static, cfg.InstanceID)
+	cfg.Capacity = cmp.Or(o.capacity, cfg.Capacity)
 	cfg.Revision = cmp.Or(strings.TrimSpace(o.revision), cfg.Revision)
 	if o.closeTimeoutGiven {
 		cfg.CloseTimeout = o.closeTimeout

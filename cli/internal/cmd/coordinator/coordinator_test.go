@@ -110,7 +110,8 @@ func testRecords(t *testing.T) {
 	}
 	golden.Check(t, "testdata/records.txt", got)
 	for _, format := range []string{"json", "yaml"} {
-		if got, err = execute("-g", "billing", "-g", "biling", "--records", "--brokers", c.Addrs()[0], "-o", format); err != nil {
+		got, err = execute("-g", "billing", "-g", "biling", "--records", "--brokers", c.Addrs()[0], "-o", format)
+		if err != nil {
 			t.Fatal(err)
 		}
 		golden.Check(t, "testdata/records."+format, got)
@@ -176,7 +177,9 @@ func testContradiction(t *testing.T) {
 	c.Fake().ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		resp := req.ResponseKind().(*kmsg.FindCoordinatorResponse)
-		resp.NodeID, resp.Host, resp.Port = 1, "127.0.0.1", 1
+		resp.NodeID = 1
+		resp.Host = "127.0.0.1"
+		resp.Port = 1
 		return resp, nil, true
 	})
 	embeddedtest.Move(t, c, grouplog.Topic, 0, 0)

@@ -131,7 +131,9 @@ func clusterDoc(p *live.Placement, i int) *found {
 	g := &p.Groups[i]
 	f := &found{Coordinator: brokerDoc(g.Broker), Listed: g.Listed, Replicas: []int32{}, InSync: []int32{}}
 	if at := p.Of(g.Group); at != nil {
-		f.Leader, f.Replicas, f.InSync = brokerDoc(at.Leader), append(f.Replicas, at.Replicas...), append(f.InSync, at.InSync...)
+		f.Leader = brokerDoc(at.Leader)
+		f.Replicas = append(f.Replicas, at.Replicas...)
+		f.InSync = append(f.InSync, at.InSync...)
 	}
 	if agrees, known := p.Agrees(i); known {
 		f.Agrees = &agrees
@@ -156,7 +158,9 @@ func storedDoc(g *stored.Group) *groupLog {
 			Topic: h.Record.At.Topic, Partition: h.Record.At.Partition, Record: h.Offset, Writes: h.Writes, Deleted: h.Record.Deleted, Committed: stamp(h.Time),
 		}
 		if c := h.Record.Commit; c != nil {
-			o.Committed, o.Offset, o.Metadata = stamp(c.Time), &c.Offset, c.Metadata
+			o.Committed = stamp(c.Time)
+			o.Offset = &c.Offset
+			o.Metadata = c.Metadata
 			if c.LeaderEpoch >= 0 {
 				o.LeaderEpoch = &c.LeaderEpoch
 			}
@@ -173,7 +177,10 @@ func storedDoc(g *stored.Group) *groupLog {
 }
 
 func (d *stateDoc) fill(s *grouplog.GroupValue) {
-	d.ProtocolType, d.Generation, d.Strategy, d.Leader = s.ProtocolType, &s.Generation, s.Protocol, s.Leader
+	d.ProtocolType = s.ProtocolType
+	d.Generation = &s.Generation
+	d.Strategy = s.Protocol
+	d.Leader = s.Leader
 	if !s.Since.IsZero() {
 		d.Since = stamp(s.Since)
 	}

@@ -47,7 +47,8 @@ func run(ctx context.Context, o *options) error {
 	}
 	defer func() { _ = client.Close() }() // no request is pending
 	defer context.AfterFunc(ctx, client.Cut)()
-	if err = o.ask(ctx, client, a); ctx.Err() != nil {
+	err = o.ask(ctx, client, a)
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if err != nil {
@@ -133,7 +134,8 @@ func (a *findings) read(ctx context.Context, client *connect.Client) error {
 	for _, p := range order {
 		c := &contents{digest: stored.NewDigest(byPartition[p], p, a.counts[0])}
 		var err error
-		if c.Log, err = stored.Read(ctx, client, p, c.digest.Add); err != nil {
+		c.Log, err = stored.Read(ctx, client, p, c.digest.Add)
+		if err != nil {
 			return err
 		}
 		a.logs = append(a.logs, c)

@@ -115,7 +115,9 @@ func (v *view) member(at, columns int) row {
 	m := memberView{name: "(nobody)"}
 	owner, style := -1, output.Bad
 	if at < len(v.members) {
-		m, owner, style = v.members[at], at, output.Plain
+		m = v.members[at]
+		owner = at
+		style = output.Plain
 		if m.dead {
 			style = output.Bad
 		}

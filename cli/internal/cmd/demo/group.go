@@ -44,7 +44,11 @@ func newGroup(name, spec string, topics []strategy.Topic) *group {
 		g.base[topics[i].Name] = n
 		n += int(topics[i].Partitions)
 	}
-	g.owners, g.was, g.at, g.gaps, g.next = make([]*member, n), make([]*member, n), make([]time.Time, n), make([]time.Duration, n), make([]int64, n)
+	g.owners = make([]*member, n)
+	g.was = make([]*member, n)
+	g.at = make([]time.Time, n)
+	g.gaps = make([]time.Duration, n)
+	g.next = make([]int64, n)
 	return g
 }
 

@@ -85,7 +85,8 @@ func playLoad(ctx context.Context, o *options) error {
 	defer f.close()
 	r.began = time.Now()
 	for at := time.Duration(0); at < o.duration; {
-		if at += loadSample; o.duration-at < loadSample/2 { // avoid a very short last interval
+		at += loadSample
+		if o.duration-at < loadSample/2 { // avoid a very short last interval
 			at = o.duration
 		}
 		select {

@@ -31,7 +31,10 @@ func TestLoadSceneRelievesTheOverloadedMember(t *testing.T) {
 		if len(records) != 32 {
 			t.Fatalf("want 15 samples and a summary of each group:\n%s", out)
 		}
-		lastSticky, lastLoad, sticky, load := records[28], records[29], records[30], records[31]
+		lastSticky := records[28]
+		lastLoad := records[29]
+		sticky := records[30]
+		load := records[31]
 		if slices.Max(lastSticky.Utilisation) < 1.1 || sticky.Moves != 0 || sticky.LatencyMS < 5000 {
 			t.Errorf("sticky is not overloaded:\n%s", out)
 		}

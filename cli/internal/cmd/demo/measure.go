@@ -43,7 +43,9 @@ func (t *totals) moved() int { return t.voluntary + t.forced }
 
 func (t *totals) add(o *outcome, kind string) {
 	m := &o.step.Metrics
-	t.skew, t.regret, t.worstSkew = m.Skew, m.Regret, max(t.worstSkew, m.Skew)
+	t.skew = m.Skew
+	t.regret = m.Regret
+	t.worstSkew = max(t.worstSkew, m.Skew)
 	t.bound = t.bound || judge.Of(m).Bound
 	t.unassigned = max(t.unassigned, m.Unassigned)
 	if kind == start {

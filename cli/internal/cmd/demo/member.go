@@ -144,7 +144,9 @@ func (m *member) observe(e consumer.Event) {
 	case consumer.RebalanceBegan:
 		m.balancing = true
 	case consumer.RebalanceEnded:
-		m.id, m.generation, m.balancing = e.MemberID, e.Generation, false
+		m.id = e.MemberID
+		m.generation = e.Generation
+		m.balancing = false
 		if e.Generation > g.generation {
 			g.generation = e.Generation
 		}

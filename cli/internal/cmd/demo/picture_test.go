@@ -43,7 +43,11 @@ var colours = map[output.Style]string{output.Good: "g", output.Bad: "r", output.
 // svg returns an animated SVG that shows one frame at a time. With
 // prefers-reduced-motion, it shows only the last frame.
 func (f *film) svg(lasts time.Duration) string {
-	const across, down, margin = 8.43, 18, 12
+	const (
+		across = 8.43
+		down   = 18
+		margin = 12
+	)
 	var b strings.Builder
 	width, height := int(math.Ceil(across*pictureColumns))+2*margin, down*pictureRows+2*margin
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" role="img" aria-label="assignctl demo: consumer groups of three strategies go through the same changes">`, width, height, width, height)
@@ -157,7 +161,8 @@ func testFilm(t *testing.T) {
 		return nil
 	})
 	var err error
-	if s, err = newShow(context.Background(), o); err != nil {
+	s, err = newShow(context.Background(), o)
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := s.play(t.Context(), c); err != nil {

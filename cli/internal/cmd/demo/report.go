@@ -83,7 +83,8 @@ func (r *report) write(text []byte) error {
 // note adds a line to the live screen's event list without printing it.
 func (r *report) note(s *show, text string) (line string) {
 	line = fmt.Sprintf("%7.1fs  %s", time.Since(s.began).Seconds(), text)
-	if r.lines = append(r.lines, line); len(r.lines) > maxLines {
+	r.lines = append(r.lines, line)
+	if len(r.lines) > maxLines {
 		r.lines = slices.Delete(r.lines, 0, len(r.lines)-maxLines)
 	}
 	return line
@@ -95,7 +96,9 @@ func (r *report) change(s *show) error {
 	text := s.current.String()
 	if s.current.kind == start {
 		var topics []string
-		doc.Topics, doc.Strategies, doc.Seed = map[string]int32{}, s.options.strategies, &s.options.seed
+		doc.Topics = map[string]int32{}
+		doc.Strategies = s.options.strategies
+		doc.Seed = &s.options.seed
 		for i := range s.options.topics {
 			t := &s.options.topics[i]
 			doc.Topics[t.Name] = t.Partitions
@@ -167,7 +170,9 @@ func (r *report) end(s *show) error {
 	}
 	for i, g := range s.groups {
 		t := &s.sums[i]
-		gap, killed, took := t.gap.Milliseconds(), t.killed.Milliseconds(), t.took.Milliseconds()
+		gap := t.gap.Milliseconds()
+		killed := t.killed.Milliseconds()
+		took := t.took.Milliseconds()
 		records, repeated := g.counts()
 		if err := r.print(s, "", &record{
 			Event: "end", Strategy: g.spec, Changes: &t.changes, Voluntary: &t.voluntary, Forced: &t.forced, Excess: &t.excess, Rebalances: &t.rounds,

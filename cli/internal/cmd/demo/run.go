@@ -104,7 +104,10 @@ func newShow(ctx context.Context, o *options) (*show, error) {
 		s.groups = append(s.groups, newGroup(fmt.Sprintf("demo-%d", i+1), spec, o.topics))
 	}
 	n := len(s.groups)
-	s.outcomes, s.had, s.steps, s.sums = make([]*outcome, n), make([]holdings, n), make([][]simulation.Step, n), make([]totals, n)
+	s.outcomes = make([]*outcome, n)
+	s.had = make([]holdings, n)
+	s.steps = make([][]simulation.Step, n)
+	s.sums = make([]totals, n)
 	return s, nil
 }
 
@@ -354,7 +357,8 @@ func (s *show) keep(i int, step simulation.Step) {
 	if s.options.html == "" {
 		return
 	}
-	if s.steps[i] = append(s.steps[i], step); len(s.steps[i]) > maxSteps {
+	s.steps[i] = append(s.steps[i], step)
+	if len(s.steps[i]) > maxSteps {
 		s.steps[i] = slices.Delete(s.steps[i], 0, 1)
 		if i == 0 {
 			s.dropped++

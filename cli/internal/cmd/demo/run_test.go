@@ -125,7 +125,9 @@ func testLinesAgree(t *testing.T) {
 // a kill.
 func eventful(members int) uint64 {
 	for seed := uint64(1); ; seed++ {
-		s, now, kinds := newScript(seed, members), []string{}, map[string]bool{}
+		s := newScript(seed, members)
+		now := []string{}
+		kinds := map[string]bool{}
 		for range members {
 			now = append(now, free(now))
 		}

@@ -44,7 +44,9 @@ func (t *terminal) open() error {
 		}
 		var ctx context.Context
 		ctx, t.stop = context.WithCancel(context.Background())
-		t.before, t.read, t.typed = before, make(chan struct{}), make(chan byte)
+		t.before = before
+		t.read = make(chan struct{})
+		t.typed = make(chan byte)
 		go t.listen(ctx)
 	}
 	return t.write([]byte(enter))

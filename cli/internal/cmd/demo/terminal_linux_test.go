@@ -29,7 +29,8 @@ func pseudo(t *testing.T) (us, them *os.File) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if them, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0); err != nil {
+	them, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", n), os.O_RDWR|unix.O_NOCTTY, 0)
+	if err != nil {
 		t.Skipf("there are no terminals here: %v", err)
 	}
 	t.Cleanup(func() { _ = them.Close() })
@@ -40,7 +41,10 @@ func pseudo(t *testing.T) (us, them *os.File) {
 func TestTerminal(t *testing.T) {
 	us, them := pseudo(t)
 	streams, _, _ := iostreams.Test("")
-	streams.In, streams.Out, streams.InTerminal, streams.OutTerminal = them, iostreams.NewWriter(them), true, true
+	streams.In = them
+	streams.Out = iostreams.NewWriter(them)
+	streams.InTerminal = true
+	streams.OutTerminal = true
 	streams.Size = func() (int, int) { return 33, 11 }
 	var mu sync.Mutex
 	var seen strings.Builder

@@ -58,7 +58,8 @@ func (r row) fit(columns int) row {
 	for _, c := range r {
 		text := output.Fit(c.Text, columns)
 		out = append(out, output.Cell{Text: text, Style: c.Style})
-		if columns -= output.Columns(text); text != c.Text || columns == 0 {
+		columns -= output.Columns(text)
+		if text != c.Text || columns == 0 {
 			break
 		}
 	}

@@ -89,7 +89,9 @@ func TestPaint(t *testing.T) {
 func TestFits(t *testing.T) {
 	t.Parallel()
 	wide := fixed()
-	wide.groups[0].spec, wide.topics[0].Name, wide.members[0].name = "rules:日本語日本語日本語.yaml", "日本", "\x1b[31mred"
+	wide.groups[0].spec = "rules:日本語日本語日本語.yaml"
+	wide.topics[0].Name = "日本"
+	wide.members[0].name = "\x1b[31mred"
 	for _, v := range []*view{fixed(), many(), wide} {
 		for columns := 1; columns < 130; columns++ {
 			for height := 1; height < 40; height += 3 {

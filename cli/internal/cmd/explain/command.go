@@ -109,7 +109,9 @@ func (o *options) check(cmd *cobra.Command) error {
 	numbered := cmd.Flags().Changed("partition")
 	of, err := explanation.ParsePartition(o.topic)
 	if err == nil && !numbered {
-		o.topic, o.partition, numbered = of.Topic, of.Partition, true
+		o.topic = of.Topic
+		o.partition = of.Partition
+		numbered = true
 	}
 	switch {
 	case o.Empty != "":
@@ -144,7 +146,8 @@ func run(ctx context.Context, o *options) (err error) {
 	if s := &inputs[0]; s.Origin != nil && s.Origin.Protocol != "" && o.strategy == "" &&
 		o.format != output.JSON && o.format != output.YAML {
 		var reproduces bool
-		if o.strategy, reproduces = s.Model(ctx); !reproduces {
+		o.strategy, reproduces = s.Model(ctx)
+		if !reproduces {
 			o.Say(fmt.Sprintf("%s: no model reproduces the group's assignment; this explains a rebalance with %s",
 				o.IO.Name, cmp.Or(o.strategy, defaultStrategy)))
 		}

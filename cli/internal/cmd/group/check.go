@@ -74,7 +74,8 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
   assignctl group check billing audit --brokers embedded -o json`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.groups = append(o.groups, args...); slices.Contains(o.groups, "") {
+			o.groups = append(o.groups, args...)
+			if slices.Contains(o.groups, "") {
 				return cmdutil.Usage("the group name is empty")
 			}
 			if cmd.Flags().Changed("watch") && o.watch < 2*minWatch {

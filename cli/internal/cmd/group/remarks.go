@@ -19,7 +19,8 @@ func memberRemarks(g *live.Group) (remarks []string) {
 	if g.Moving() {
 		return nil
 	}
-	idle, understood, subscribers := 0, 0, map[string]int{}
+	var idle, understood int
+	subscribers := map[string]int{}
 	for _, m := range g.Members {
 		if m.SetAside {
 			continue
@@ -41,7 +42,8 @@ func memberRemarks(g *live.Group) (remarks []string) {
 			partial = append(partial, topic)
 		}
 	}
-	if slices.Sort(partial); len(partial) > truncatedRows {
+	slices.Sort(partial)
+	if len(partial) > truncatedRows {
 		partial = []string{output.Count(len(partial), "topic")}
 	}
 	if partial != nil {
@@ -68,7 +70,8 @@ func (h *commitHistory) markStandalone(ctx context.Context, client *connect.Clie
 		h.read = time.Now()
 		h.activity, h.err = checkup.Of(client).Recent(ctx, []string{g.Name}, h.read.Add(-checkup.History))
 	}
-	if g.CommitsUnknown = h.err != nil; g.CommitsUnknown {
+	g.CommitsUnknown = h.err != nil
+	if g.CommitsUnknown {
 		g.Remarks = append(g.Remarks, "consumers may commit without joining; reading recent commits failed: "+
 			strings.Join(strings.Fields(h.err.Error()), " "))
 		return

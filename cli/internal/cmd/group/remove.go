@@ -169,7 +169,8 @@ func (o *removeOptions) choose(g *live.Group) (list []live.Member, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if wanted["member "+id] = true; id == "" {
+		wanted["member "+id] = true
+		if id == "" {
 			unknown = append(unknown, name)
 		}
 	}

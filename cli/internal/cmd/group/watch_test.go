@@ -31,7 +31,8 @@ type looks struct {
 func (l *looks) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.left--; l.left == 0 {
+	l.left--
+	if l.left == 0 {
 		l.end()
 	}
 	return l.text.Write(p)

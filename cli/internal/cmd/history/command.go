@@ -163,7 +163,8 @@ type zone struct{ *time.Location }
 
 // Set parses a time zone name.
 func (z *zone) Set(text string) (err error) {
-	if z.Location, err = time.LoadLocation(text); err != nil || text == "" {
+	z.Location, err = time.LoadLocation(text)
+	if err != nil || text == "" {
 		return fmt.Errorf("unknown time zone %q; use a name such as UTC, Local or Europe/Berlin", text)
 	}
 	return nil

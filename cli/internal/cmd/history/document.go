@@ -248,7 +248,8 @@ func member(m *history.Member) memberDoc {
 		identity: identify(m), Rack: m.Rack, Topics: append([]string{}, m.Topics...), Pattern: m.Pattern, SessionTimeout: m.Session.Milliseconds(),
 		RebalanceTimeout: m.Rebalance.Milliseconds(), Assignment: make(map[string][]int32, len(m.Assigned)), Problem: m.Problem,
 	}
-	if d.Labels = m.Labels; !m.Draining {
+	d.Labels = m.Labels
+	if !m.Draining {
 		d.Capacity = max(1, m.Capacity)
 	}
 	for _, tp := range m.Assigned {

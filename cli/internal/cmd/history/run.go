@@ -63,7 +63,8 @@ func run(ctx context.Context, o *options) error {
 		return a.nothing(o.group)
 	}
 	var err error
-	if a.History, err = history.New(ctx, o.group, a.snapshots, a.notes); err != nil {
+	a.History, err = history.New(ctx, o.group, a.snapshots, a.notes)
+	if err != nil {
 		return err
 	}
 	a.remarkHistory()
@@ -82,7 +83,8 @@ func (o *options) ask(ctx context.Context, a *findings) error {
 	}
 	defer func() { _ = client.Close() }() // the error is irrelevant, because no request is pending
 	defer context.AfterFunc(ctx, client.Cut)()
-	if err = o.askOf(ctx, client, a); ctx.Err() != nil {
+	err = o.askOf(ctx, client, a)
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	return err
@@ -353,7 +355,8 @@ func (o *options) writeTrace(w io.Writer, a *findings) (lines int, err error) {
 		return a.WriteTrace(w)
 	}
 	var plain bytes.Buffer
-	if lines, err = a.WriteTrace(&plain); err != nil {
+	lines, err = a.WriteTrace(&plain)
+	if err != nil {
 		return 0, err
 	}
 	return lines, trace.Anonymise(w, o.save, plain.Bytes(), a.Group)

@@ -128,7 +128,9 @@ func (g *group) hear() bool {
 			all = false
 			continue
 		}
-		m.joining, m.joined, m.id = 0, r, r.MemberID
+		m.joining = 0
+		m.joined = r
+		m.id = r.MemberID
 	}
 	return all
 }

@@ -119,7 +119,13 @@ func document(found []host.Found) ([]byte, error) {
 	for i, f := range found {
 		e := listed{Name: f.Name, State: state(f), Why: reason(f), Path: f.Path, Signals: []string{}, Environment: []string{}, SHA256: map[string]string{}}
 		if l := f.Locked; l != nil {
-			e.Locked, e.Version, e.Protocol, e.Assignor, e.Rebalance, e.UserData, e.OnAssignment = true, l.Version, l.Protocol, l.Assignor, l.Rebalance, l.UserData, l.OnAssignment
+			e.Locked = true
+			e.Version = l.Version
+			e.Protocol = l.Protocol
+			e.Assignor = l.Assignor
+			e.Rebalance = l.Rebalance
+			e.UserData = l.UserData
+			e.OnAssignment = l.OnAssignment
 			e.Constraints = l.Constraints
 			e.Signals = append(e.Signals, l.Signals...)
 			e.Environment = append(e.Environment, l.Environment...)

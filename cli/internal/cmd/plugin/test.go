@@ -117,7 +117,8 @@ func runTest(ctx context.Context, o *testOptions) error {
 	var failure error // startup error
 	next := func() strategy.Assignor {
 		a := first
-		if first = nil; a != nil {
+		first = nil
+		if a != nil {
 			return a
 		}
 		if a, err := o.start(ctx); err == nil {

@@ -22,7 +22,8 @@ func Message(err error) string {
 		return text
 	}
 	text = before + "; it wrote:\n    " + strings.Join(lines, "\n    ")
-	if after = strings.TrimPrefix(after, "; "); after != "" {
+	after = strings.TrimPrefix(after, "; ")
+	if after != "" {
 		text += "\n" + after
 	}
 	return text

@@ -55,7 +55,9 @@ func run(o *options) error {
 	w := startWitness(forwarded)
 	defer w.stop()
 	cmd := exec.Command(o.command[0], o.command[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	cmd.ExtraFiles = []*os.File{door.Far()}
 	cmd.Env = append(os.Environ(), fmt.Sprintf("%s=%d", sentinel.Variable, doorFD))
 	if err := cmd.Start(); err != nil {
@@ -95,7 +97,8 @@ func wait(cmd *exec.Cmd, signals <-chan os.Signal, w *witness) int {
 			case !reached(sig, cmd.Process.Pid, w) || early > 0:
 				_ = cmd.Process.Signal(sig) // the program may have exited already
 			}
-			if early--; len(signals) == 0 {
+			early--
+			if len(signals) == 0 {
 				clear(w.seen)
 			}
 		case err := <-ended:

@@ -59,7 +59,9 @@ func startWitness(signals []os.Signal) *witness {
 		return w
 	}
 	defer func() { _ = far.Close() }()
-	w.out, w.read, w.cmd.Stdout = out, bufio.NewReader(out), far
+	w.out = out
+	w.read = bufio.NewReader(out)
+	w.cmd.Stdout = far
 	if in, err := w.cmd.StdinPipe(); err == nil && w.cmd.Start() == nil {
 		w.in = in
 		w.update() // waits until the traps are set

@@ -109,10 +109,12 @@ func (o *options) run(ctx context.Context) (err error) {
 		return err
 	}
 	s := &server{log: slog.New(slog.NewTextHandler(o.io.Err, nil)), led: map[string]*ledGroup{}}
-	if s.table, err = membertable.Open(o.table); err != nil {
+	s.table, err = membertable.Open(o.table)
+	if err != nil {
 		return err
 	}
-	if s.assignor, err = specs.ParseForMember(o.strategy); err != nil {
+	s.assignor, err = specs.ParseForMember(o.strategy)
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, strategy.Close(s.assignor)) }()

@@ -35,7 +35,8 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	// Only a group leader warns about unused member table entries. On a broker,
 	// one table serves all groups, so unused entries are normal.
 	if warning := s.table.Unmatched(join.Members); warning != s.unmatched {
-		if s.unmatched = warning; warning != "" {
+		s.unmatched = warning
+		if warning != "" {
 			s.log.Warn("member table has unused entries", "group", q.Group, "entries", warning)
 		}
 	}

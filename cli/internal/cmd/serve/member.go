@@ -67,7 +67,8 @@ func (s *server) respondToMember(ctx context.Context, body []byte) (response pip
 		return response, err
 	}
 	var known bool
-	if self.Conversion, known = conversions[q.Conversion]; !known {
+	self.Conversion, known = conversions[q.Conversion]
+	if !known {
 		return response, fmt.Errorf("assignkit.conversion %q: must be auto, allow or refuse", q.Conversion)
 	}
 	slices.Sort(q.Topics)
@@ -95,7 +96,8 @@ func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byt
 		}
 		return nil, err
 	}
-	if self.Rack = q.Rack; q.Kind == pipe.Join {
+	self.Rack = q.Rack
+	if q.Kind == pipe.Join {
 		u, _, err := protocol.DecodeUserData(host.UserData(q.Topics))
 		if err != nil {
 			return nil, err

@@ -55,7 +55,9 @@ func (p *process) askMember(q *pipe.MemberRequest) *pipe.MemberResponse {
 
 func TestHooks(t *testing.T) {
 	p, q := start(t, "-s", "echo"), memberRequest(pipe.Assigned, "auto")
-	q.Group, q.Member, q.Generation = "g", "m", 7
+	q.Group = "g"
+	q.Member = "m"
+	q.Generation = 7
 	q.Partitions = []strategy.TopicPartitions{{Topic: "orders", Partitions: []int32{1}}}
 	q.UserData, _ = (&protocol.UserData{Assignor: []byte{9}}).AppendBinary(nil)
 	p.askMember(q)

@@ -118,7 +118,8 @@ func (n *topicNames) cached(id topicID) strategy.Topic {
 func (n *topicNames) fillKnown(topics []pipe.Topic) (missing []topicID) {
 	for i := range topics {
 		t := &topics[i]
-		if t.Name = cmp.Or(t.Name, n.cached(t.ID).Name); t.Name == "" {
+		t.Name = cmp.Or(t.Name, n.cached(t.ID).Name)
+		if t.Name == "" {
 			missing = append(missing, t.ID)
 		}
 	}
@@ -128,7 +129,9 @@ func (n *topicNames) fillKnown(topics []pipe.Topic) (missing []topicID) {
 // run periodically reloads all topic names and serves lookups, until ctx ends.
 func (n *topicNames) run(ctx context.Context) {
 	defer n.brokers.Close()
-	refresh, backoff, warned := time.NewTimer(0), minBackoff, false
+	refresh := time.NewTimer(0)
+	backoff := minBackoff
+	warned := false
 	defer refresh.Stop()
 	for {
 		select {

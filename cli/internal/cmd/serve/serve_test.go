@@ -281,7 +281,9 @@ func TestBrokerGetsFinalAssignment(t *testing.T) {
 func testBrokerGetsFinalAssignment(t *testing.T) {
 	c := cluster(t)
 	q := request(c)
-	q.Members[0].Owned, q.Members[0].Subscribed, q.Members[1].Subscribed = allOrders, []int32{1}, []int32{1}
+	q.Members[0].Owned = allOrders
+	q.Members[0].Subscribed = []int32{1}
+	q.Members[1].Subscribed = []int32{1}
 	for _, spec := range []string{"sticky?cooperative", "odd:cooperative"} {
 		start(t, "-s", spec, "--brokers", c.Addrs()[0]).expect(q, "[0 4] [0 4]", "")
 	}
@@ -380,7 +382,9 @@ func testClusterStartsLater(t *testing.T) {
 	listener := embeddedtest.Listen(t)
 	p := start(t, "-s", "range", "--brokers", listener.Addr().String())
 	q := request(nil)
-	q.Kind, q.Timeout, q.Topics[0].Name = pipe.Broker, 50*time.Millisecond, ""
+	q.Kind = pipe.Broker
+	q.Timeout = 50 * time.Millisecond
+	q.Topics[0].Name = ""
 	p.expectError(q, "topic ID AAAAAAAAAAAAAAAAAAAAAA timed out")
 	c := cluster(t, kfake.ListenFn(func(_, _ string) (net.Listener, error) { return listener, nil }))
 	p.expect(request(c), "[2 4] [2 4]", "")

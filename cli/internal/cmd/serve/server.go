@@ -113,7 +113,9 @@ func groupOf(q *pipe.Request) *strategy.Group {
 	slices.SortFunc(g.Topics, func(a, b strategy.Topic) int { return cmp.Compare(a.Name, b.Name) })
 	for i, from := range q.Members {
 		m := &g.Members[i]
-		m.ID, m.InstanceID, m.Rack = from.ID, from.InstanceID, from.Rack
+		m.ID = from.ID
+		m.InstanceID = from.InstanceID
+		m.Rack = from.Rack
 		m.Generation, m.UserData = from.Generation, from.UserData
 		if i > 0 && slices.Equal(from.Subscribed, q.Members[i-1].Subscribed) {
 			m.Topics = g.Members[i-1].Topics

@@ -29,8 +29,9 @@ func (r *runner) assert(ctx context.Context, s *source.Case, out *outcomes) erro
 			continue
 		}
 		var err error
-		if out.failed[i], err = r.verdicts.Check(ctx, source.Prefix(s.Name), result,
-			s.Scenario.Assertions); err != nil {
+		out.failed[i], err = r.verdicts.Check(ctx, source.Prefix(s.Name), result,
+			s.Scenario.Assertions)
+		if err != nil {
 			return err
 		}
 	}

@@ -49,7 +49,8 @@ func (c *outcomes) byCounts() (_ *outcomes, err error) {
 	counted := *c
 	counted.results, counted.lag = slices.Clone(c.results), hasWeights(c.results[0])
 	for i, r := range c.results {
-		if counted.results[i], err = byCounts(r); err != nil {
+		counted.results[i], err = byCounts(r)
+		if err != nil {
 			return nil, err
 		}
 	}

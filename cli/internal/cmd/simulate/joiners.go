@@ -68,7 +68,9 @@ func (p placed) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 	ids := map[string]string{}
 	for i := range ordered.Members {
 		m, id := &ordered.Members[i], fmt.Sprintf("%07d", i)
-		ids[id], m.ID, m.InstanceID = m.ID, id, ""
+		ids[id] = m.ID
+		m.ID = id
+		m.InstanceID = ""
 	}
 	a, err := p.Assignor.Assign(ctx, &ordered)
 	members := make(map[string][]strategy.TopicPartitions, len(a.Members))

@@ -94,7 +94,9 @@ func (v *view) partitionGrid(k int) *output.Grid {
 		p := &v.partitions[k][i]
 		row := []output.Cell{{Text: p.name}, v.nameCell(p.before, output.Plain), {}, v.afterCell(p), {Text: p.note, Style: output.Changed}}
 		if p.moved() {
-			row[1].Style, row[2], row[3].Style = output.Bad, output.Cell{Text: "->", Style: output.Changed}, output.Good
+			row[1].Style = output.Bad
+			row[2] = output.Cell{Text: "->", Style: output.Changed}
+			row[3].Style = output.Good
 		}
 		g.Row(row...)
 	}

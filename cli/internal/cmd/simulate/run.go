@@ -42,7 +42,8 @@ func (r *runner) note(text string) {
 	if text == "" || slices.Contains(r.notes, text) {
 		return
 	}
-	if r.notes = append(r.notes, text); r.say != nil {
+	r.notes = append(r.notes, text)
+	if r.say != nil {
 		r.say(text)
 	}
 }
@@ -106,7 +107,8 @@ func (r *runner) checkSize(inputs []source.Case) error {
 		if inputs[i].Recorded != nil {
 			results++
 		}
-		if total += size * int64(results); total > simulation.MaxSize {
+		total += size * int64(results)
+		if total > simulation.MaxSize {
 			return fmt.Errorf("%ssimulation too large: partitions times steps times strategies exceeds %d; use fewer "+
 				"strategies or steps",
 				source.Prefix(inputs[i].Name), simulation.MaxSize)
@@ -236,7 +238,8 @@ func run(ctx context.Context, o *options) (err error) {
 		return o.runFailover(ctx, r, inputs)
 	}
 	r.htmlReport.wanted = o.html != ""
-	if r.verdicts.Keep = o.junit != ""; r.verdicts.Keep &&
+	r.verdicts.Keep = o.junit != ""
+	if r.verdicts.Keep &&
 		!slices.ContainsFunc(inputs, func(s source.Case) bool { return len(s.Scenario.Assertions) > 0 }) {
 		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
 	}

@@ -45,12 +45,15 @@ func sequence(s *protosim.FailoverResult) *diagram {
 	coordinator := len(d.lanes)
 	lane["coordinator"] = coordinator
 	d.lanes = append(d.lanes, "coordinator")
-	asked, unavailable, at := 0, false, 0
+	asked := 0
+	unavailable := false
+	at := 0
 	for _, m := range s.Messages {
 		from, shown := lane[m.From]
 		switch {
 		case m.To == "":
-			if unavailable = m.Text == "dies"; unavailable {
+			unavailable = m.Text == "dies"
+			if unavailable {
 				at = len(d.rows) + 1
 			}
 			d.rows = append(d.rows, diagramRow{m.Sent, coordinator, coordinator, m.Text})

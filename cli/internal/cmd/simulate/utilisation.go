@@ -52,7 +52,8 @@ func measureLoad(r *simulation.Result) *measuredLoad {
 	for _, tp := range l.hot {
 		l.TooHot[tp.Topic] = tp.Partitions
 	}
-	if t, model = source.Measured(start.Group); model == nil {
+	t, model = source.Measured(start.Group)
+	if model == nil {
 		return l
 	}
 	if slices.ContainsFunc(t.Keepers(), func(m int32) bool { return m >= 0 }) {

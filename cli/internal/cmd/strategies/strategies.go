@@ -69,7 +69,8 @@ func run(opts *options) error {
 		}
 		if _, ok := strategy.Lookup(name); !ok {
 			ours, ok := specs.Ours(name)
-			if name, _, _ = strings.Cut(cmp.Or(ours, name), "?"); !ok {
+			name, _, _ = strings.Cut(cmp.Or(ours, name), "?")
+			if !ok {
 				if _, err := specs.Parse(name); err != nil {
 					return err
 				}

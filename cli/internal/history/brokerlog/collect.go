@@ -63,7 +63,9 @@ func (c *collector) add(e *event) {
 		c.pending.Protocol, c.pending.Assignor = history.Consumer, e.name
 		fallthrough
 	case completed, removed, synced:
-		c.pending.Generation, c.pending.Count, c.pending.Held = e.generation, e.count, true
+		c.pending.Generation = e.generation
+		c.pending.Count = e.count
+		c.pending.Held = true
 		c.close(e)
 		c.compareTarget(len(c.notes)-1, e)
 		return
@@ -123,9 +125,13 @@ func (c *collector) compareTarget(at int, e *event) {
 	if e.target == "" {
 		return
 	}
-	n, before, from := c.notes[at], c.target, c.targetAt
+	n := c.notes[at]
+	before := c.target
+	from := c.targetAt
 	ids := strings.Split(e.target, ", ")
-	n.Count, c.target, c.targetAt = len(ids), map[string]bool{}, at
+	n.Count = len(ids)
+	c.target = map[string]bool{}
+	c.targetAt = at
 	for _, id := range ids {
 		c.target[id] = true
 	}
@@ -181,7 +187,9 @@ func (c *collector) close(e *event) {
 	}
 	n.Reason = strings.Join(c.reasons, "; ")
 	c.notes = append(c.notes, &n)
-	c.pending, c.reasons, c.any = history.Note{}, nil, false
+	c.pending = history.Note{}
+	c.reasons = nil
+	c.any = false
 }
 
 // end returns all notes, including one for a rebalance that was in progress

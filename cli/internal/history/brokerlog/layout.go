@@ -69,7 +69,8 @@ func records(in io.Reader, each func(number int, text string), check func() erro
 			return number, err
 		}
 	}
-	if flush(number); errors.Is(lines.Err(), bufio.ErrTooLong) {
+	flush(number)
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
 		return number, fmt.Errorf("the line is longer than %d MiB", maxRecord>>20)
 	}
 	return number, lines.Err()

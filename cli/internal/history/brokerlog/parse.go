@@ -199,7 +199,8 @@ func (e *event) set(field, value string) {
 	case "why":
 		e.exit.Why = strings.TrimSuffix(value, ".")
 	case "reason":
-		if e.reason = strings.TrimSuffix(value, "."); e.kind == resubscribed {
+		e.reason = strings.TrimSuffix(value, ".")
+		if e.kind == resubscribed {
 			e.reason = "member " + e.reason
 		}
 	}

@@ -102,7 +102,8 @@ func (l *Log) Read(name string, in io.Reader) error {
 	// broker becomes true once a line from a broker is found. client is the
 	// line number of the first line from a client.
 	broker, client := false, 0
-	previous, size, sampled := "", 0, 0
+	previous := ""
+	var size, sampled int
 	number, err := records(in, func(number int, text string) {
 		var outer []string
 		if strings.HasPrefix(text, "INFO: ") { // java.util.logging puts the time on the previous line
@@ -131,7 +132,8 @@ func (l *Log) Read(name string, in io.Reader) error {
 		broker = broker || found ||
 			slices.ContainsFunc(brokerWords, contains) && byBroker().MatchString(text)
 		if !broker && client == 0 && (sampled < clientSample || named && sampled < 2*clientSample) {
-			if sampled += len(text) + 1; byClient().MatchString(text[:min(len(text), clientSample)]) {
+			sampled += len(text) + 1
+			if byClient().MatchString(text[:min(len(text), clientSample)]) {
 				client = number
 			}
 		}
@@ -209,7 +211,8 @@ func (l *Log) take(text string, outer []string) {
 		return
 	}
 	var dated bool
-	if e.at, dated = l.findTime(slices.Concat([]string{text[:start]}, outer, []string{text[start:]})); !dated {
+	e.at, dated = l.findTime(slices.Concat([]string{text[:start]}, outer, []string{text[start:]}))
+	if !dated {
 		l.Unclear++
 		l.Undated++
 	} else {
@@ -229,9 +232,11 @@ func (l *Log) Notes() []*history.Note {
 		if i == 0 || !e.at.Equal(l.events[i-1].at) {
 			seen = map[event]bool{}
 		}
-		if e.at = e.at.UTC(); !seen[e] {
+		e.at = e.at.UTC()
+		if !seen[e] {
 			seen[e] = true
-			if c.add(&e); e.kind == returned {
+			c.add(&e)
+			if e.kind == returned {
 				l.Returns++
 			}
 		}

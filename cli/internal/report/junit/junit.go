@@ -45,7 +45,8 @@ func Write(file, program string, suites []Suite) error {
 	}
 	w := bufio.NewWriter(f)
 	err = encode(w, program, suites)
-	if err = errors.Join(err, w.Flush(), f.Close()); err != nil {
+	err = errors.Join(err, w.Flush(), f.Close())
+	if err != nil {
 		return fmt.Errorf("--junit: %w", err)
 	}
 	return nil

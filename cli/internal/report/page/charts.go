@@ -60,7 +60,7 @@ func movesChart(columns []column, s *scale, atStart int) *chart {
 		gap = 0
 	}
 	var pen canvas
-	total, most, at := 0, 0, 0
+	var total, most, at int
 	unit := float64(chartHeight) / float64(max(1, s.moves))
 	for i := range columns {
 		m := &columns[i].metrics
@@ -83,7 +83,8 @@ func movesChart(columns []column, s *scale, atStart int) *chart {
 			pen.bar(part.class, i, gap, top, floor)
 			floor = top
 		}
-		if total += n; n > most {
+		total += n
+		if n > most {
 			most, at = n, i
 		}
 	}

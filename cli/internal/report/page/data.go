@@ -154,7 +154,9 @@ func (c *Case) strip() {
 	if c.Members == nil && c.Topics == nil {
 		return
 	}
-	c.Members, c.Topics, c.stripped = nil, nil, true
+	c.Members = nil
+	c.Topics = nil
+	c.stripped = true
 	c.Series = slices.Clone(c.Series)
 	for i := range c.Series {
 		s := &c.Series[i]

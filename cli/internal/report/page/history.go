@@ -65,7 +65,9 @@ func (c *column) add(s *Step, optimum float64, first bool) {
 	sum.Placed += m.Placed
 	sum.Unassigned = max(sum.Unassigned, m.Unassigned)
 	sum.Bound = sum.Bound || m.Bound
-	sum.Max, sum.Min, sum.Regret = max(sum.Max, m.Max), min(sum.Min, m.Min), max(sum.Regret, m.Regret)
+	sum.Max = max(sum.Max, m.Max)
+	sum.Min = min(sum.Min, m.Min)
+	sum.Regret = max(sum.Regret, m.Regret)
 	if sum.Skew < m.Skew {
 		sum.Skew = m.Skew
 	} else {

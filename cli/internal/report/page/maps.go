@@ -117,8 +117,11 @@ func (h *history) members(c *Case, rows int, highest float64) (*heatmap, [][]int
 			m.Labels = append(m.Labels, l)
 		}
 	}
-	if m.Paths = pen.paths(); m.Labels == nil {
-		m.Strip, m.First, m.Last = strip.paths(), labels[0], labels[len(labels)-1]
+	m.Paths = pen.paths()
+	if m.Labels == nil {
+		m.Strip = strip.paths()
+		m.First = labels[0]
+		m.Last = labels[len(labels)-1]
 	}
 	return m, runs
 }
@@ -217,7 +220,8 @@ func (h *history) topOwner(list []int32, column int, tally []int64) (owner int32
 		case Nobody:
 			nobody++
 		default:
-			if tally[o]++; tally[o] > n || tally[o] == n && o < owner {
+			tally[o]++
+			if tally[o] > n || tally[o] == n && o < owner {
 				owner, n = o, tally[o]
 			}
 		}

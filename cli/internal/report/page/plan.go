@@ -28,7 +28,8 @@ func newPlan(d *Data) plan {
 		n += len(d.Cases[i].Series)
 	}
 	p := plan{mapped: n <= maxMapped, series: max(1, min(n, maxSeries))}
-	if p.cells, p.tabled = maxCells/p.series, maxTabled/p.series; !p.mapped {
+	p.cells, p.tabled = maxCells/p.series, maxTabled/p.series
+	if !p.mapped {
 		p.tabled = maxMeasured / p.series
 	}
 	return p

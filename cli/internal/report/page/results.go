@@ -33,7 +33,8 @@ func OfResults(name string, results []*simulation.Result) (Case, error) {
 		collector.forget()
 		for i := range r.Steps {
 			var err error
-			if s.Steps[i], err = collector.step(&r.Steps[i]); err != nil {
+			s.Steps[i], err = collector.step(&r.Steps[i])
+			if err != nil {
 				return Case{}, err
 			}
 		}

@@ -139,7 +139,8 @@ func TestOptimum(t *testing.T) {
 			}
 			continue
 		}
-		if known++; m.Regret == 0 && c.Optimum[i] != m.Skew {
+		known++
+		if m.Regret == 0 && c.Optimum[i] != m.Skew {
 			t.Errorf("step %d: %v, and the skew without regret is %v", i, c.Optimum[i], m.Skew)
 		}
 	}

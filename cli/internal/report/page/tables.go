@@ -57,7 +57,8 @@ func view(t *Table) tableView {
 func (c *Cell) view() cellView {
 	v := cellView{Class: [...]string{Plain: "", Good: "good", Bad: "bad"}[c.Mark]}
 	if math.IsNaN(c.Number) {
-		if v.Text = c.Text; v.Text != "" {
+		v.Text = c.Text
+		if v.Text != "" {
 			v.Text = output.Clean(c.Text)
 		}
 		v.Number = c.Text == unknown // align the placeholder like a number

@@ -240,7 +240,8 @@ func (v *caseView) draw(c *Case, room *plan) scriptCase {
 		}
 	}
 	v.Columns = len(at) - 1
-	if v.Facts = c.facts(columns[0]); c.stripped {
+	v.Facts = c.facts(columns[0])
+	if c.stripped {
 		v.Facts += " Member and partition maps are drawn only for reports with fewer cases and strategies."
 	}
 	v.Event = columns[0][v.Columns-1].title(len(c.Events) - 1)
@@ -331,7 +332,9 @@ func (v *caseView) series(i int, c *Case, columns []column, h *history, s *scale
 
 // fill selects the legend entries that the charts use.
 func (l *legend) fill(columns [][]column, s *scale, histories []*history) {
-	l.Optimum, l.Low, l.High = s.optimum, "0", decimal(s.load)
+	l.Optimum = s.optimum
+	l.Low = "0"
+	l.High = decimal(s.load)
 	for i := range columns {
 		for k := range columns[i] {
 			v := judge.Of(&columns[i][k].metrics)

@@ -132,7 +132,8 @@ func unknown(what, name string, known []string) error {
 func (o *Options) seed(text string) error {
 	o.set = append(o.set, "--seed")
 	var err error
-	if o.Config.Seed, err = strconv.ParseUint(text, 10, 64); err != nil {
+	o.Config.Seed, err = strconv.ParseUint(text, 10, 64)
+	if err != nil {
 		return fmt.Errorf("%q is not a non-negative integer", text)
 	}
 	return nil
@@ -163,13 +164,15 @@ func (o *Options) time(text string) error {
 		}
 		o.keys = append(o.keys, key)
 		if key == "phases" {
-			if c.Aligned = value == "aligned"; value != "aligned" && value != "own" {
+			c.Aligned = value == "aligned"
+			if value != "aligned" && value != "own" {
 				return fmt.Errorf("phases=%s: must be aligned or own", value)
 			}
 			continue
 		}
 		if key == "retries" {
-			if c.Retries, err = strconv.Atoi(value); err != nil || c.Retries < 1 || c.Retries > 1000 {
+			c.Retries, err = strconv.Atoi(value)
+			if err != nil || c.Retries < 1 || c.Retries > 1000 {
 				return fmt.Errorf("retries=%s: must be a number between 1 and 1000", value)
 			}
 			continue

@@ -84,8 +84,9 @@ func newSuite(subject string, r *simulation.Result, assertions []*simulation.Ass
 			for k, a := range assertions {
 				c := junit.Case{Name: fmt.Sprintf("step %d (%s): %s", step, event, a)}
 				if len(left) > 0 && left[0].Step == step && left[0].Assertion == k {
-					c.Outcome, c.Message, c.Text = junit.Failed, cmp.Or(left[0].Problem, "does not hold"),
-						left[0].String()
+					c.Outcome = junit.Failed
+					c.Message = cmp.Or(left[0].Problem, "does not hold")
+					c.Text = left[0].String()
 					if left[0].Broken {
 						c.Outcome = junit.Broken
 					}

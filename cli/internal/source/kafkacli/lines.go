@@ -59,7 +59,8 @@ type tableReader struct {
 func (p *parser) tables(text string) error {
 	r := tableReader{parser: p, headers: map[string]*table{}}
 	for line := range strings.Lines(text) {
-		if p.line++; len(line) > MaxLine {
+		p.line++
+		if len(line) > MaxLine {
 			return p.fail("is longer than %d bytes", MaxLine)
 		}
 		if err := r.read(strings.TrimRight(spaces.Replace(line), " ")); err != nil {
@@ -78,7 +79,8 @@ func (r *tableReader) read(line string) error {
 		// Retry without stripping the header's prefix. The prefix may be a
 		// shell prompt, which the rows do not have.
 		if !ok && r.first == "" && row != "" && row != whole {
-			if c, ok = r.table.split(whole); ok {
+			c, ok = r.table.split(whole)
+			if ok {
 				plain := *r.table
 				plain.prefix = prefixLike("")
 				r.table, row = &plain, whole
@@ -101,7 +103,11 @@ func (r *tableReader) read(line string) error {
 			}
 			return r.fail(wrapped)
 		}
-		r.headers[line], r.table, r.start, r.first, r.paused = t, t, r.line, "", false
+		r.headers[line] = t
+		r.table = t
+		r.start = r.line
+		r.first = ""
+		r.paused = false
 		return nil
 	}
 	if strings.Contains(line, "CONSUMER-ID") && capitals().MatchString(row) && r.table == nil && r.failure == nil {

@@ -284,7 +284,8 @@ func (m *merger) countPartitions(earlier []*section) error {
 	}
 	index, before := map[string]int{}, m.total
 	for i, name := range slices.Sorted(maps.Keys(counts)) {
-		if m.total += int(counts[name]); m.total > maxPartitions {
+		m.total += int(counts[name])
+		if m.total > maxPartitions {
 			return m.fail("more than %d partitions in all", maxPartitions)
 		}
 		index[name], m.Topics = i, append(m.Topics, Topic{Name: name, Partitions: counts[name]})

@@ -54,7 +54,8 @@ func Read(name string, r io.Reader) ([]Group, error) {
 	text := repair(data)
 	p := &parser{file: name, groups: map[string]*history{}, topics: map[string]int32{}}
 	for _, f := range formats {
-		if p.line = 0; f.detect(text) {
+		p.line = 0
+		if f.detect(text) {
 			if err := f.parse(p, text); err != nil {
 				return nil, err
 			}

@@ -82,10 +82,12 @@ func (p *parser) parseRow(c cells) (r row, err error) {
 		r.partitions, err = p.partitions(c[topicField], c[partitionField]+c[numbersField])
 		return r, err
 	}
-	if r.partitions, err = p.assignment(c[assignmentField]); err != nil {
+	r.partitions, err = p.assignment(c[assignmentField])
+	if err != nil {
 		return r, err
 	}
-	if r.target, err = p.assignment(markup().ReplaceAllString(c[targetField], "")); err != nil {
+	r.target, err = p.assignment(markup().ReplaceAllString(c[targetField], ""))
+	if err != nil {
 		return r, err
 	}
 	if n := c[countField]; c[assignmentField] != "" && n != "" && n != strconv.Itoa(len(r.partitions)) {

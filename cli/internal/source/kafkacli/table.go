@@ -203,7 +203,8 @@ func (t *table) strip(line string) string {
 func (t *table) split(line string) (c cells, ok bool) {
 	values := t.aligned([]rune(line))
 	if values == nil {
-		if values = t.words.FindStringSubmatch(" " + gluedHost().ReplaceAllString(line, "$1 /")); values == nil {
+		values = t.words.FindStringSubmatch(" " + gluedHost().ReplaceAllString(line, "$1 /"))
+		if values == nil {
 			return c, false
 		}
 		values = values[1:]
@@ -211,7 +212,8 @@ func (t *table) split(line string) (c cells, ok bool) {
 	cut := false
 	for i, v := range values {
 		f := t.columns[i].field
-		if cut = cut || f == hostField && v == ""; v != "-" {
+		cut = cut || f == hostField && v == ""
+		if v != "-" {
 			c[f] = v
 		}
 	}

@@ -55,7 +55,8 @@ func (g *Generations) Add(file string, r *trace.Rebalance) error {
 	if g.partitions > simulation.MaxSize {
 		return &SizeError{File: file, Group: r.Group, Generation: r.Generation, What: "partitions", Most: simulation.MaxSize}
 	}
-	if g.members += int64(len(r.Asked.Members)); g.members > maxMembers {
+	g.members += int64(len(r.Asked.Members))
+	if g.members > maxMembers {
 		return &SizeError{File: file, Group: r.Group, Generation: r.Generation, What: "members", Most: maxMembers}
 	}
 	kept := &trace.Rebalance{

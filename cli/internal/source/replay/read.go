@@ -120,7 +120,9 @@ func Read(file string, in io.Reader, group string) (*Past, error) {
 		}
 	}
 	last := lines.list[len(lines.list)-1]
-	p.Last, p.From, p.To = last.Generation, lines.list[0].Time, last.Time
+	p.Last = last.Generation
+	p.From = lines.list[0].Time
+	p.To = last.Time
 	p.build(lines.list)
 	if err := p.Scenario.Check(); err != nil {
 		return nil, fmt.Errorf("%s: group %q: %w", file, p.Group, err)

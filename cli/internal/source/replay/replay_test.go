@@ -214,7 +214,10 @@ func TestSources(t *testing.T) {
 	lines := story(t, strategy.Cooperative(&sticky.Assignor{})).lines
 	want := past(t, lines...)
 	stored := *lines[1]
-	stored.Source, stored.Member, stored.Leader, stored.Time = trace.SourceRecords, "", false, stored.Time.Add(time.Minute)
+	stored.Source = trace.SourceRecords
+	stored.Member = ""
+	stored.Leader = false
+	stored.Time = stored.Time.Add(time.Minute)
 	got := past(t, append(slices.Clone(lines), &stored)...)
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, and not\n%+v", got, want)

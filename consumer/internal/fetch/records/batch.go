@@ -145,7 +145,8 @@ func (b Batch) Decode() (r Records, allocated int, err error) {
 		r.time = max(-1, int64At(b, maxTimeAt))
 	}
 	if codec := sarama.CompressionCodec(b[attributesAt+1] & codecBits); codec != sarama.CompressionNone && r.left != 0 {
-		if r.raw, err = decompress(codec, r.raw); err != nil {
+		r.raw, err = decompress(codec, r.raw)
+		if err != nil {
 			return Records{}, 0, err
 		}
 		allocated = cap(r.raw)

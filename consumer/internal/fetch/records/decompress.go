@@ -55,7 +55,8 @@ func inflate(codec sarama.CompressionCodec, raw []byte, limit int) ([]byte, erro
 	case sarama.CompressionGZIP:
 		reader := gzipReaders.Get().(*gzip.Reader)
 		defer gzipReaders.Put(reader)
-		if err = reader.Reset(bytes.NewReader(raw)); err == nil {
+		err = reader.Reset(bytes.NewReader(raw))
+		if err == nil {
 			all, err = readAll(buffer, reader, limit)
 		}
 	case sarama.CompressionLZ4:

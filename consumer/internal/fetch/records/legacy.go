@@ -28,7 +28,8 @@ func parseMessage(b Batch) (m message, err error) {
 			return m, fmt.Errorf("%w: the message at offset %d is cut off", ErrCorrupt, m.offset)
 		}
 		size := int(int32At(rest, 0))
-		if rest = rest[4:]; size >= 0 {
+		rest = rest[4:]
+		if size >= 0 {
 			*field, rest = rest[:size], rest[size:]
 		}
 	}

@@ -90,7 +90,8 @@ func varint(raw []byte, at int) (int64, int) {
 	for shift := uint(0); uint(at) < uint(len(raw)) && shift < 64; shift += 7 {
 		b := raw[at]
 		at++
-		if v |= uint64(b&0x7f) << shift; b < 0x80 {
+		v |= uint64(b&0x7f) << shift
+		if b < 0x80 {
 			return int64(v>>1) ^ -int64(v&1), at
 		}
 	}
@@ -136,7 +137,8 @@ func (r *Records) Skip(before int64) {
 	var record Record
 	for r.left > 0 {
 		next := *r
-		if next.Next(&record); record.Offset >= before {
+		next.Next(&record)
+		if record.Offset >= before {
 			return
 		}
 		*r = next

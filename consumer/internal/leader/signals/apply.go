@@ -95,7 +95,8 @@ func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float6
 		return nil, false
 	}
 	for p, r := range readings {
-		if list[p] = r.value; !s.fresh(now, r) {
+		list[p] = r.value
+		if !s.fresh(now, r) {
 			list[p] = mean
 		}
 	}

@@ -65,7 +65,9 @@ func (s *Store) Narrow(scope Scope) {
 // Clone returns an independent copy of s.
 func (s *Store) Clone() *Store {
 	c := New(s.maxAge)
-	c.scope, c.counts, c.ids = s.scope, s.counts, s.ids
+	c.scope = s.scope
+	c.counts = s.counts
+	c.ids = s.ids
 	for name, topics := range s.partitions {
 		c.partitions[name] = make(map[string][]reading, len(topics))
 		for topic, list := range topics {
@@ -82,7 +84,9 @@ func (s *Store) Clone() *Store {
 // signals, topics and members that are new to the scope. Values that were in
 // the old scope but unknown stay unknown.
 func (s *Store) Follow(scope Scope, other *Store) {
-	was, counts, ids := s.scope, s.counts, s.ids
+	was := s.scope
+	counts := s.counts
+	ids := s.ids
 	s.Narrow(scope)
 	for _, name := range scope.OfPartitions {
 		named := slices.Contains(was.OfPartitions, name)

@@ -56,14 +56,22 @@ func encode(r request) kmsg.Request {
 		return encodeJoin(&body, r)
 	case wire.Sync:
 		q := kmsg.NewSyncGroupRequest()
-		q.Version, q.Group, q.MemberID, q.InstanceID, q.Generation = 4, body.Group, body.MemberID, optional(body.InstanceID), body.Generation
+		q.Version = 4
+		q.Group = body.Group
+		q.MemberID = body.MemberID
+		q.InstanceID = optional(body.InstanceID)
+		q.Generation = body.Generation
 		for _, a := range body.Assignments {
 			q.GroupAssignment = append(q.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: a.ID, MemberAssignment: a.Assignment})
 		}
 		return &q
 	case wire.Heartbeat:
 		q := kmsg.NewHeartbeatRequest()
-		q.Version, q.Group, q.MemberID, q.InstanceID, q.Generation = 4, body.Group, body.MemberID, optional(body.InstanceID), body.Generation
+		q.Version = 4
+		q.Group = body.Group
+		q.MemberID = body.MemberID
+		q.InstanceID = optional(body.InstanceID)
+		q.Generation = body.Generation
 		return &q
 	case wire.Leave:
 		q := kmsg.NewLeaveGroupRequest()
@@ -72,7 +80,11 @@ func encode(r request) kmsg.Request {
 		return &q
 	case wire.Commit:
 		q := kmsg.NewOffsetCommitRequest()
-		q.Version, q.Group, q.MemberID, q.InstanceID, q.Generation = 8, body.Group, body.MemberID, optional(body.InstanceID), body.Generation
+		q.Version = 8
+		q.Group = body.Group
+		q.MemberID = body.MemberID
+		q.InstanceID = optional(body.InstanceID)
+		q.Generation = body.Generation
 		t := kmsg.OffsetCommitRequestTopic{Topic: topic}
 		for _, o := range body.Offsets {
 			t.Partitions = append(t.Partitions, kmsg.OffsetCommitRequestTopicPartition{Partition: o.Partition, Offset: o.Offset, LeaderEpoch: -1})
@@ -94,7 +106,11 @@ func encode(r request) kmsg.Request {
 
 func encodeJoin(body *wire.Join, r request) kmsg.Request {
 	q := kmsg.NewJoinGroupRequest()
-	q.Version, q.Group, q.MemberID, q.InstanceID, q.ProtocolType = 8, body.Group, body.MemberID, optional(body.InstanceID), r.kind
+	q.Version = 8
+	q.Group = body.Group
+	q.MemberID = body.MemberID
+	q.InstanceID = optional(body.InstanceID)
+	q.ProtocolType = r.kind
 	if r.version != 0 {
 		q.Version = r.version
 	}

@@ -64,7 +64,10 @@ func none(s string) string {
 // request builds a member's request from a script command.
 func (p *player) request(m *member, verb string, args []string) (request, error) {
 	a := &arguments{list: args}
-	id, instance, generation, group := m.id, m.instance, m.generation, p.group
+	id := m.id
+	instance := m.instance
+	generation := m.generation
+	group := p.group
 	if s, ok := a.take("id"); ok {
 		id = p.id(s)
 	}
@@ -122,12 +125,14 @@ func (a *arguments) rest() error {
 func (p *player) join(m *member, a *arguments) (r request, err error) {
 	r.kind = "consumer"
 	if s, ok := a.take("session"); ok {
-		if m.session, err = time.ParseDuration(s); err != nil {
+		m.session, err = time.ParseDuration(s)
+		if err != nil {
 			return r, err
 		}
 	}
 	if s, ok := a.take("rebalance"); ok {
-		if m.rebalance, err = time.ParseDuration(s); err != nil {
+		m.rebalance, err = time.ParseDuration(s)
+		if err != nil {
 			return r, err
 		}
 	}
@@ -212,7 +217,8 @@ func parseOffsets(list []string) (offsets []wire.Offset, err error) {
 			return nil, err
 		}
 		o := wire.Offset{TopicPartition: strategy.TopicPartition{Topic: topic, Partition: int32(n)}}
-		if o.Offset, err = strconv.ParseInt(offset, 10, 64); err != nil {
+		o.Offset, err = strconv.ParseInt(offset, 10, 64)
+		if err != nil {
 			return nil, err
 		}
 		offsets = append(offsets, o)

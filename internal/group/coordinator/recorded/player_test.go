@@ -79,7 +79,8 @@ func play(group, text string, w world, broker bool) (string, error) {
 		out = append(out, commands)
 		p.out = nil
 		for _, line := range strings.Split(commands, "\n") {
-			if line = strings.TrimSpace(line); line == "" || line[0] == '#' || strings.HasPrefix(line, "broker ") {
+			line = strings.TrimSpace(line)
+			if line == "" || line[0] == '#' || strings.HasPrefix(line, "broker ") {
 				continue
 			}
 			if err := p.do(line); err != nil {
