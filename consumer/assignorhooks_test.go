@@ -177,7 +177,7 @@ func testAssignorThatDoesNotReturn(t *testing.T) {
 	embeddedtest.Eventually(t, "b has all", func() bool { return len(b.Owned()) == 1 && strategy.Count(b.Owned()) == 2 })
 }
 
-// The logged type collects log output.
+// logged collects log output.
 type logged struct {
 	mu   sync.Mutex
 	text strings.Builder

@@ -93,8 +93,7 @@ func TestTimeOfAnAssignor(t *testing.T) {
 	}
 }
 
-// The hurried type is an assignor that reports the time left until its
-// deadline.
+// hurried is an assignor that reports the time left until its deadline.
 type hurried struct {
 	strategy.Assignor
 	left chan<- time.Duration

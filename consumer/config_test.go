@@ -135,8 +135,8 @@ func eachField(prefix string, v reflect.Value, index []int, f func(name string, 
 	}
 }
 
-// The other function changes v to a different value. It returns false for an
-// unsupported kind.
+// other changes v to a different value. It returns false for an unsupported
+// kind.
 func other(v reflect.Value) bool {
 	switch v.Kind() { //nolint:exhaustive // others are not in the configuration
 	case reflect.Bool:

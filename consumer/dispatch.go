@@ -54,9 +54,9 @@ func (l *lease) commit(ctx context.Context, next int64) error {
 	return l.sink.commit(ctx, commit.Offsets{l.sink.At: {Offset: next}}, l.epoch)
 }
 
-// The messages method converts the next records of b into messages, and runs
-// the interceptors. The result is empty if the next record is past the offset
-// at which a [Reader] must stop. It is also empty if an interceptor has stopped
+// messages converts the next records of b into messages, and runs the
+// interceptors. The result is empty if the next record is past the offset at
+// which a [Reader] must stop. It is also empty if an interceptor has stopped
 // the partition.
 func (s *sink) messages(b *fetch.Batch) []Message {
 	if messages := s.read(b, min(chunk, b.Len())); s.intercept(messages) {
@@ -204,8 +204,8 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 	return !p.Stopped()
 }
 
-// The call method passes a failed record to the handler again. Load measurement
-// includes the time of this retry, but does not count the record a second time.
+// call passes a failed record to the handler again. Load measurement includes
+// the time of this retry, but does not count the record a second time.
 func (d recordDispatcher) call(one []Message) error {
 	d.watch.Start()
 	defer d.watch.Stop(0)

@@ -100,8 +100,8 @@ func enterInterceptor(i sarama.ConsumerInterceptor, m *sarama.ConsumerMessage) (
 	return nil
 }
 
-// The entering type wraps callbacks in methods that [calledBack] recognises on
-// the stack.
+// entering wraps callbacks in methods that [calledBack] recognises on the
+// stack.
 type entering struct {
 	callbacks.Callbacks
 	unordered bool

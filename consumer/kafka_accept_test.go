@@ -45,7 +45,7 @@ func kafkaAccept(t *testing.T, c *realCluster) {
 	t.Run("record larger than a fetch", func(t *testing.T) { largeRecord(t, c) })
 }
 
-// The seen type collects the messages that a handler receives.
+// seen collects the messages that a handler receives.
 type seen struct {
 	mu   sync.Mutex
 	list []consumer.Message

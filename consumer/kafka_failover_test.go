@@ -81,8 +81,8 @@ func (m *member) flows(t *testing.T, partitions []string) {
 	})
 }
 
-// The committing type is a group of two members that commit automatically,
-// synchronously or asynchronously.
+// committing is a group of two members that commit automatically, synchronously
+// or asynchronously.
 type committing struct {
 	cluster *realCluster
 	name    string
@@ -149,7 +149,7 @@ func (g *committing) perPartition() map[string]int {
 	return counts
 }
 
-// The lives method describes the members' callbacks and generations so far.
+// lives describes the members' callbacks and generations so far.
 func (g *committing) lives() string {
 	var text strings.Builder
 	for _, m := range g.members {

@@ -72,8 +72,7 @@ func (s *scramLogin) Begin(user, password, authzID string) error {
 	return err
 }
 
-// The runs function starts a member that is expected to fail soon, and returns
-// Run's error.
+// runs starts a member that is expected to fail soon, and returns Run's error.
 func runs(t *testing.T, cfg consumer.Config) error {
 	t.Helper()
 	return start(t, "failing", cfg, nil).Result()
@@ -352,8 +351,7 @@ func deleted(t *testing.T, c *realCluster) {
 	}
 }
 
-// The of function returns a topic's records that the member has handled, in
-// order.
+// of returns a topic's records that the member has handled, in order.
 func of(topic string, m *member) (list []string) {
 	for _, r := range m.Handled() {
 		if strings.HasPrefix(r, topic+"-") {

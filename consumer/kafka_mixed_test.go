@@ -17,8 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The common type holds each client's implementation of one assignor that all
-// clients offer.
+// common holds each client's implementation of one assignor that all clients
+// offer.
 type common struct {
 	name   string
 	ours   strategy.Assignor

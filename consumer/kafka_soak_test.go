@@ -51,7 +51,7 @@ type span struct {
 	open        bool
 }
 
-// The soaked type is a member whose network connections the test can cut.
+// soaked is a member whose network connections the test can cut.
 type soaked struct {
 	*member
 	line *line

@@ -252,7 +252,7 @@ func named(c *realCluster, id, group string, topics ...string) consumer.Config {
 	return cfg
 }
 
-// The has method returns the member's partitions, sorted.
+// has returns the member's partitions, sorted.
 func (m *member) has() []string {
 	m.Mu.Lock()
 	defer m.Mu.Unlock()
@@ -295,8 +295,8 @@ func (y *tally) add(who string, records ...string) {
 	}
 }
 
-// The once method checks that each record of a topic was read exactly once. A
-// record may have been read again if a member named in repeats read it.
+// once checks that each record of a topic was read exactly once. A record may
+// have been read again if a member named in repeats read it.
 func (y *tally) once(t *testing.T, topic string, ends map[int32]int64, repeats ...string) {
 	t.Helper()
 	y.mu.Lock()

@@ -55,8 +55,8 @@ func (m *member) run(h consumer.Handler) {
 	m.Start(func(ctx context.Context) error { return m.Run(ctx, m.Recording(h)) })
 }
 
-// The polls method checks condition repeatedly until it is true. Use it for
-// changes that cause no event.
+// polls checks condition repeatedly until it is true. Use it for changes that
+// cause no event.
 func (m *member) polls(what string, condition func() bool) {
 	m.T.Helper()
 	for deadline := time.Now().Add(embeddedtest.Patience); !condition(); time.Sleep(5 * time.Millisecond) {
@@ -77,7 +77,7 @@ func (m *member) close() error {
 	return err
 }
 
-// The closes method closes the member, and fails the test on an error.
+// closes closes the member, and fails the test on an error.
 func (m *member) closes() {
 	m.T.Helper()
 	if err := m.close(); err != nil {

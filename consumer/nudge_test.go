@@ -17,8 +17,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// The seldom function configures a member whose heartbeat interval is longer
-// than the test.
+// seldom configures a member whose heartbeat interval is longer than the test.
 func seldom(brokers []string) consumer.Config {
 	cfg := config(brokers, "g", "orders")
 	cfg.HeartbeatInterval, cfg.SessionTimeout = 4*time.Minute, 5*time.Minute

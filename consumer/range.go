@@ -37,7 +37,7 @@ type End struct {
 	Time time.Time
 }
 
-// The To type says how an [End] is specified, such as by offset or by time.
+// To says how an [End] is specified, such as by offset or by time.
 type To int
 
 // Kinds of [End].

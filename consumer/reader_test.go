@@ -45,8 +45,8 @@ func readerConfig(brokers []string, ranges ...consumer.Range) consumer.ReaderCon
 	}
 }
 
-// The reading type is a Reader under test. It keeps a list of its hook calls,
-// handled records and events.
+// reading is a Reader under test. It keeps a list of its hook calls, handled
+// records and events.
 type reading struct {
 	*consumer.Reader
 	*membertest.Member
@@ -101,8 +101,8 @@ func read(t *testing.T, cfg consumer.ReaderConfig, h consumer.Handler) *reading 
 	return r
 }
 
-// The completes method waits for Run to return, and checks that all ranges were
-// read to their ends.
+// completes waits for Run to return, and checks that all ranges were read to
+// their ends.
 func (r *reading) completes() {
 	r.T.Helper()
 	if err := r.Result(); err != nil {
@@ -121,7 +121,7 @@ func (r *reading) of(partition string) []int64 {
 	return slices.Clone(r.records[partition])
 }
 
-// The wants method checks that a partition's handled offsets are [first, last).
+// wants checks that a partition's handled offsets are [first, last).
 func (r *reading) wants(partition string, first, last int64) {
 	r.T.Helper()
 	want := []int64{}

@@ -231,9 +231,9 @@ func (s *sink) handlerError(err error, original []Message) *HandlerError {
 	return &HandlerError{Partition: s.At, Offset: original[0].offset, Records: len(original), Err: err}
 }
 
-// The retrying method reports a failure that will be retried. It also stores
-// the failure in r.problems under key, so that Ready and Stats can report it.
-// The caller must clear that entry.
+// retrying reports a failure that will be retried. It also stores the failure
+// in r.problems under key, so that Ready and Stats can report it. The caller
+// must clear that entry.
 func (r *runner) retrying(key any, err *HandlerError, attempt int) {
 	problem := retryProblem{fmt.Errorf("consumer: retrying without success: %w", err), err}
 	r.problems.Set(key, min(r.cfg.StuckAfter, failingTime), problem)

@@ -101,8 +101,7 @@ func testNoTryBeforeAPlan(t *testing.T) {
 	}
 }
 
-// The watched type is an assignor that counts its calls for a group with one
-// member.
+// watched is an assignor that counts its calls for a group with one member.
 type watched struct {
 	*spy
 	tries atomic.Int64

@@ -27,8 +27,8 @@ type (
 	claim   = sarama.ConsumerGroupClaim
 )
 
-// The scripted type is a Sarama handler that records its calls. If its consume
-// field is nil, ConsumeClaim only waits for the claim to end.
+// scripted is a Sarama handler that records its calls. If its consume field is
+// nil, ConsumeClaim only waits for the claim to end.
 type scripted struct {
 	setup, cleanup func(session)
 	consume        func(session, claim)

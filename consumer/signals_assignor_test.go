@@ -122,8 +122,7 @@ func calm(cfg consumer.Config) consumer.Config {
 	return cfg
 }
 
-// The asked method counts the rebalances that the member has triggered because
-// of signals.
+// asked counts the rebalances that the member has triggered because of signals.
 func (m *member) asked() int {
 	m.Mu.Lock()
 	defer m.Mu.Unlock()
@@ -136,8 +135,7 @@ func (m *member) asked() int {
 	return n
 }
 
-// The ends method returns the member's RebalanceEnded events. The caller must
-// hold m.mu.
+// ends returns the member's RebalanceEnded events. The caller must hold m.mu.
 func (m *member) ends() (list []consumer.RebalanceEnded) {
 	for _, e := range m.Events {
 		if r, ok := e.(consumer.RebalanceEnded); ok {
@@ -147,7 +145,7 @@ func (m *member) ends() (list []consumer.RebalanceEnded) {
 	return list
 }
 
-// The missing method waits for a SignalMissing event about the named signal.
+// missing waits for a SignalMissing event about the named signal.
 func (m *member) missing(signal string) (found consumer.SignalMissing) {
 	m.T.Helper()
 	m.Sees("a plan without "+signal, func(e consumer.Event) bool {

@@ -80,8 +80,7 @@ func starter(t testing.TB, name string) (path string, sum []byte) {
 	return path, hash[:]
 }
 
-// The gone method fails the test if plugins have leaked processes, sockets or
-// goroutines.
+// gone fails the test if plugins have leaked processes, sockets or goroutines.
 func (s *stage) gone(t testing.TB) {
 	t.Helper()
 	eventually(t, "processes are left", func() []string { return marked(s.dir) })

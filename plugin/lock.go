@@ -216,8 +216,8 @@ func (l *Lock) Add(p Locked) {
 	l.Plugins[at] = p
 }
 
-// The says method formats the entry's description as a string, so that two
-// entries can be compared.
+// says formats the entry's description as a string, so that two entries can be
+// compared.
 func (p *Locked) says() string {
 	return fmt.Sprintf("%q %d %q %q %t %t %q", p.Version, p.Protocol, p.Assignor, p.Rebalance, p.UserData, p.OnAssignment, p.Signals)
 }

@@ -8,8 +8,8 @@ import (
 // noticesMost is the maximum number of queued OnAssignment calls.
 const noticesMost = 64
 
-// The notices type is a queue that runs OnAssignment calls in order, in the
-// background. It is safe for concurrent use.
+// notices is a queue that runs OnAssignment calls in order, in the background.
+// It is safe for concurrent use.
 type notices struct {
 	mu    sync.Mutex
 	queue []func()

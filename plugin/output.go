@@ -85,8 +85,8 @@ func (o *output) last() string {
 	return head + strings.ToValidUTF8(tail[max(0, len(tail)-tailSize+len(head)):], "")
 }
 
-// The end method logs the number of dropped lines that have not been reported
-// yet. It is called after the process has exited.
+// end logs the number of dropped lines that have not been reported yet. It is
+// called after the process has exited.
 func (o *output) end() {
 	if dropped := o.spell.end(); dropped > 0 {
 		o.reportDropped(dropped)
@@ -141,9 +141,9 @@ type spell struct {
 	dropped int
 }
 
-// The line method counts one line of output. It returns whether to log the
-// line, and how many dropped lines to report. Stack trace lines above the limit
-// are not counted as dropped, because the failed call reports the crash.
+// line counts one line of output. It returns whether to log the line, and how
+// many dropped lines to report. Stack trace lines above the limit are not
+// counted as dropped, because the failed call reports the crash.
 func (s *spell) line(now time.Time, stack bool) (logged bool, dropped int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -46,8 +46,8 @@ func Definition(cfg Config) strategy.Definition {
 	}
 }
 
-// The sharing type creates the assignors of one [Definition]. Assignors with
-// the same lock file and folder share a catalog.
+// sharing creates the assignors of one [Definition]. Assignors with the same
+// lock file and folder share a catalog.
 type sharing struct{ cfg Config }
 
 // parsed creates the assignor for a specification.

@@ -61,7 +61,7 @@ func isAny(err error, these ...error) bool {
 	return slices.ContainsFunc(these, func(e error) bool { return errors.Is(err, e) })
 }
 
-// The took method counts a finished Assign call and records its duration.
+// took counts a finished Assign call and records its duration.
 func (s *supervisor) took(began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

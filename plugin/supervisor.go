@@ -173,8 +173,7 @@ func (s *supervisor) reportEnd(p *process) {
 	s.log.Warn("plugin exited; restarting it", "cause", cause, "wrote", p.out.last())
 }
 
-// The answered method records that process p has responded, and releases the
-// process.
+// answered records that process p has responded, and releases the process.
 func (s *supervisor) answered(p *process) {
 	s.release(p)
 	s.mu.Lock()
@@ -183,9 +182,9 @@ func (s *supervisor) answered(p *process) {
 	s.stats.Answers++
 }
 
-// The lost method marks process p as unusable. cause is the error of the call
-// that detected the failure, or nil if the process exited. An exit is logged
-// unless a call reports it.
+// lost marks process p as unusable. cause is the error of the call that
+// detected the failure, or nil if the process exited. An exit is logged unless
+// a call reports it.
 func (s *supervisor) lost(p *process, cause error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -220,7 +219,7 @@ func (s *supervisor) failed(err error) {
 	s.restartLater()
 }
 
-// The says method returns the plugin's description, if it is known.
+// says returns the plugin's description, if it is known.
 func (s *supervisor) says() description {
 	s.mu.Lock()
 	i := s.image

@@ -8,9 +8,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The variables type holds the values that an assertion can read. It has the
-// fields of [strategy.Metrics] under their JSON names, except that members and
-// partitions are lists instead of counts.
+// variables holds the values that an assertion can read. It has the fields of
+// [strategy.Metrics] under their JSON names, except that members and partitions
+// are lists instead of counts.
 type variables struct {
 	expression.Env
 

@@ -13,7 +13,7 @@ import (
 // maxShown limits how many members and owner() results a failure message lists.
 const maxShown = 5
 
-// The words method formats the values of the variables that expression p uses.
+// words formats the values of the variables that expression p uses.
 func (v *variables) words(p *expression.Program) string {
 	var parts []string
 	add := func(name string, value any) {

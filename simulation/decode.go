@@ -133,8 +133,8 @@ func (d *decoder) topicList(n *node) ([]strategy.Topic, error) {
 	return out, nil
 }
 
-// The later function returns a decoder that only saves a field's YAML node. The
-// caller decodes that node after the fields that it depends on.
+// later returns a decoder that only saves a field's YAML node. The caller
+// decodes that node after the fields that it depends on.
 func later(kept **node) func(v *node) error {
 	return func(v *node) error { *kept = v; return nil }
 }

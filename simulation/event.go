@@ -22,8 +22,8 @@ type Event interface {
 	// String describes the event in one line, such as "join billing-3".
 	String() string
 
-	// The changes method returns the event's steps, given the group's state
-	// before the event.
+	// changes returns the event's steps, given the group's state before the
+	// event.
 	changes(s *state) ([]change, error)
 }
 

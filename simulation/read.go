@@ -76,8 +76,8 @@ func (d *decoder) locate(err error) error {
 	return d.at(at, "%s", e.Problem)
 }
 
-// The references method checks that every topic in a member's fields exists in
-// at least one step.
+// references checks that every topic in a member's fields exists in at least
+// one step.
 func (d *decoder) references() error {
 	for _, n := range d.named {
 		if !d.topics[n.text] {

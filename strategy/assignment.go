@@ -33,9 +33,9 @@ type Unassigned struct {
 	// For is the id of the member that will get a withheld partition in the
 	// next round, or "" if the assignor names no member.
 	For string
-	// The With field names another partition that must move together with this
-	// one and has not been revoked yet. The field is set if that is the only
-	// reason for withholding this partition.
+	// With names another partition that must move together with this one and
+	// has not been revoked yet. The field is set if that is the only reason for
+	// withholding this partition.
 	With *TopicPartition
 }
 

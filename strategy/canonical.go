@@ -190,8 +190,8 @@ func (g *Group) sortedTopics() bool {
 	return true
 }
 
-// The strictly function adjusts a comparison's result so that
-// [slices.IsSortedFunc] rejects duplicates.
+// strictly adjusts a comparison's result so that [slices.IsSortedFunc] rejects
+// duplicates.
 func strictly(c int) int {
 	if c == 0 {
 		return -1

@@ -142,8 +142,8 @@ func (d *derivation) weight(i int32) float64 {
 	return 1
 }
 
-// The together method records which partitions move with this partition, and
-// their total weight.
+// together records which partitions move with this partition, and their total
+// weight.
 func (d *derivation) together(e *Explanation) {
 	d.unit = d.Together
 	if _, in := slices.BinarySearch(d.unit, int32(d.number)); !in {

@@ -18,8 +18,8 @@ func reads(id string, topics string, owned ...int32) Member {
 	return m
 }
 
-// The gives function builds an assignment of topic t from each member's
-// partitions and the unassigned partitions.
+// gives builds an assignment of topic t from each member's partitions and the
+// unassigned partitions.
 func gives(lists map[string][]int32, unassigned ...Unassigned) *Assignment {
 	a := &Assignment{Members: map[string][]TopicPartitions{}, Unassigned: unassigned}
 	for id, list := range lists {

@@ -16,9 +16,9 @@ type Explanation struct {
 	// For is the member that gets a withheld partition ([FateWithheld]) in the
 	// next round. It is "" if the assignor names no member.
 	For string `json:"for,omitempty"`
-	// The With field names another partition that must move together with this
-	// one and has not been revoked yet. The field is set if that is the only
-	// reason for withholding this partition ([FateWithheld]).
+	// With names another partition that must move together with this one and
+	// has not been revoked yet. The field is set if that is the only reason for
+	// withholding this partition ([FateWithheld]).
 	With *TopicPartition `json:"with,omitempty"`
 
 	Fate    Fate      `json:"fate"`

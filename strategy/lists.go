@@ -67,9 +67,9 @@ func (w *listWriter) write(drafts []draft, topic int32, name *string, owner []in
 	}
 }
 
-// The more method appends a topic's partitions to their owners' existing list
-// entries, starting at partition p. It returns the first partition that needs a
-// new entry, or len(owner).
+// more appends a topic's partitions to their owners' existing list entries,
+// starting at partition p. It returns the first partition that needs a new
+// entry, or len(owner).
 func (w *listWriter) more(drafts []draft, topic int32, owner []int32, p int) int {
 	for numbers := w.numbers; p < len(owner); p++ {
 		if owner[p] < 0 {

@@ -40,9 +40,9 @@ type Table struct {
 	claimed bool   // at least one member has an ownership claim
 }
 
-// The unsubscribed function encodes the index of an owner that no longer
-// subscribes to the topic. The result is less than [Disputed]. Calling the
-// function on the result returns the original index.
+// unsubscribed encodes the index of an owner that no longer subscribes to the
+// topic. The result is less than [Disputed]. Calling the function on the result
+// returns the original index.
 func unsubscribed(member int32) int32 { return -3 - member }
 
 // Tabulate indexes g and determines the owner of each partition. If g is

@@ -196,7 +196,7 @@ func (v *validator) member(id string) (m int, ok bool) {
 	return m, ok
 }
 
-// The list method checks the partitions assigned to one member.
+// list checks the partitions assigned to one member.
 func (v *validator) list(m int32, list []TopicPartitions) {
 	t := v.table
 	id := t.Group.Members[m].ID
@@ -385,8 +385,7 @@ func (v *validator) checkWithheld(u *Unassigned, topic, i int32) string {
 	return ""
 }
 
-// The complete method reports the subscribed partitions that the assignment
-// omits.
+// complete reports the subscribed partitions that the assignment omits.
 func (v *validator) complete() {
 	t := v.table
 	for n := range t.Group.Topics {

@@ -153,8 +153,8 @@ func allFree(owner, list []int32, member int32) bool {
 	return true
 }
 
-// The partitions method adds one topic's withheld partitions to w.held, and
-// returns the remaining partitions.
+// partitions adds one topic's withheld partitions to w.held, and returns the
+// remaining partitions.
 func (w *withholder) partitions(member, topic int32, list []int32) []int32 {
 	base, count := w.table.base[topic], w.table.base[topic+1]-w.table.base[topic]
 	left := w.lists.empty(len(list))

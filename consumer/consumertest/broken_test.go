@@ -27,8 +27,8 @@ var brief = options{Patience: 400 * time.Millisecond}
 // The manual options are for applications that commit their own offsets.
 var manual = options{Commits: consumer.CommitManual}
 
-// The broken type is a test case: a faulty application, the rule that it
-// violates, and part of the expected message.
+// broken is a test case: a faulty application, the rule that it violates, and
+// part of the expected message.
 type broken struct {
 	name, rule, says string
 	options          options

@@ -59,9 +59,9 @@ func origin() string {
 // context.
 const moment = 50 * time.Microsecond
 
-// The callback method calls f. The field s.ends specifies when f's context
-// ends. Meanwhile, it handles records of the other partitions. It returns f's
-// error, a [*panicError], errHung, or errReported if the handler failed.
+// callback calls f. The field s.ends specifies when f's context ends.
+// Meanwhile, it handles records of the other partitions. It returns f's error,
+// a [*panicError], errHung, or errReported if the handler failed.
 func (h *history) callback(s *step, f func(context.Context) error) error {
 	// Read the clock before WithTimeout, so that the deadline is never earlier
 	// than began + timeout.

@@ -157,8 +157,8 @@ func (c *Cluster) Prepare(cfg consumer.Config) consumer.Config {
 	return c.tuned(cfg, c.diary)
 }
 
-// The tuned method adapts cfg to this cluster, and sends the member's rebalance
-// trace to d.
+// tuned adapts cfg to this cluster, and sends the member's rebalance trace to
+// d.
 func (c *Cluster) tuned(cfg consumer.Config, d *diary) consumer.Config {
 	cfg.Brokers = c.Addrs()
 	if c.dialer != nil {

@@ -74,7 +74,7 @@ type outage struct {
 
 var errAway = errors.New("coordinator outage")
 
-// The cut method begins an outage of a group's coordinator.
+// cut begins an outage of a group's coordinator.
 func (c *Cluster) cut(group string) *outage {
 	fake := c.inside.Fake()
 	o := &outage{cut: newRoll(), over: make(chan struct{})}
@@ -108,9 +108,9 @@ func (o *outage) end() {
 	})
 }
 
-// The whose function returns a request's group id. For membership requests, it
-// also returns the member id. Commits use separate connections, so a failed
-// commit does not show that the member has noticed the outage.
+// whose returns a request's group id. For membership requests, it also returns
+// the member id. Commits use separate connections, so a failed commit does not
+// show that the member has noticed the outage.
 func whose(r kmsg.Request) (group, member string) {
 	switch r := r.(type) {
 	case *kmsg.JoinGroupRequest:

@@ -40,8 +40,7 @@ func (p *page) Write(line []byte) (n int, err error) {
 	return n, err
 }
 
-// The of method returns the trace entries for one generation of a group, in
-// arrival order.
+// of returns the trace entries for one generation of a group, in arrival order.
 func (d *diary) of(group string, generation int32) []*trace.Rebalance {
 	d.mu.Lock()
 	defer d.mu.Unlock()

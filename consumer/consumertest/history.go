@@ -39,8 +39,7 @@ func newChecker(o CallbackOptions, newSubject func(h *Host) Subject) *checker {
 	return &checker{CallbackOptions: o, newSubject: newSubject, found: map[string][]*Fault{}, more: map[string]int{}}
 }
 
-// The all method runs every sequence of callbacks and returns the faults by
-// rule.
+// all runs every sequence of callbacks and returns the faults by rule.
 func (c *checker) all() map[string][]*Fault {
 	c.playAll(sequences(c.Topics, c.Seed))
 	if c.prepares && c.hangs < maxHangs {
@@ -187,8 +186,7 @@ func (h *history) hangs() bool {
 	return h.hung
 }
 
-// The taken method marks the sequence as ended, and returns the faults that
-// were found.
+// taken marks the sequence as ended, and returns the faults that were found.
 func (h *history) taken() []*Fault {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -234,8 +232,8 @@ func (h *history) step(s *step) bool {
 	return h.clean()
 }
 
-// The again method retries a failed OnAssign as RetryAssign does, revoking the
-// partitions first. A second failure ends the sequence.
+// again retries a failed OnAssign as RetryAssign does, revoking the partitions
+// first. A second failure ends the sequence.
 func (h *history) again(s *step) bool {
 	if !h.clean() || !h.step(&step{kind: revoke, parts: s.parts}) {
 		return false
@@ -302,8 +300,8 @@ type handed struct {
 	Offsets             any
 }
 
-// The hand method stores a callback's argument and a copy of it, so that a
-// later check can detect modification.
+// hand stores a callback's argument and a copy of it, so that a later check can
+// detect modification.
 func (h *history) hand(s *step, e callbacks.Event, parts []strategy.TopicPartitions, offsets any) {
 	given := handed{Current: e.Current, Partitions: parts, Offsets: offsets}
 	h.arguments = append(h.arguments, argument{step: s, given: given, copy: given.clone()})

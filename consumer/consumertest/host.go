@@ -109,7 +109,7 @@ func (h *Host) note(rule, format string, args ...any) {
 	h.notes = append(h.notes, note{rule, fmt.Sprintf(format, args...)})
 }
 
-// The taken method returns the recorded rule violations, and clears them.
+// taken returns the recorded rule violations, and clears them.
 func (h *Host) taken() []note {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -186,8 +186,8 @@ func (h *Host) drop(parts []strategy.TopicPartition) {
 	}
 }
 
-// The during method makes commits fail as step s requires. Calling it with nil
-// restores normal commits.
+// during makes commits fail as step s requires. Calling it with nil restores
+// normal commits.
 func (h *Host) during(s *step) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

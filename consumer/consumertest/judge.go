@@ -50,8 +50,8 @@ func (h *history) judge(s *step, err error) {
 	}
 }
 
-// The keeping method returns the partitions for which the application holds
-// state. ok is false if [Subject.State] failed.
+// keeping returns the partitions for which the application holds state. ok is
+// false if [Subject.State] failed.
 func (h *history) keeping() (kept map[strategy.TopicPartition]bool, ok bool) {
 	kept = map[strategy.TopicPartition]bool{}
 	if h.subject.State == nil {
@@ -104,8 +104,8 @@ func (h *history) judgeKept(s *step, before map[strategy.TopicPartition]bool, su
 	}
 }
 
-// The wrongly method looks for a partition whose state violates a rule. It
-// returns the rule, a message format and the partition.
+// wrongly looks for a partition whose state violates a rule. It returns the
+// rule, a message format and the partition.
 func (h *history) wrongly(s *step, before, after map[strategy.TopicPartition]bool, succeeded bool) (rule, format string, p strategy.TopicPartition) {
 	has := h.host.current()
 	for _, p := range h.all {
@@ -170,8 +170,8 @@ func (h *history) resume(parts []strategy.TopicPartition) {
 	}
 }
 
-// The work method runs between callbacks. It usually handles one record per
-// partition, and then saves the application's state for later comparison.
+// work runs between callbacks. It usually handles one record per partition, and
+// then saves the application's state for later comparison.
 func (h *history) work() {
 	parts := h.host.delivering()
 	h.host.tick(parts) // commits all but the last record

@@ -100,8 +100,7 @@ func (m *Member) handle(_ context.Context, r *consumer.Message) error {
 	return nil
 }
 
-// The lives method fails the test if the member's Run has returned
-// unexpectedly.
+// lives fails the test if the member's Run has returned unexpectedly.
 func (m *Member) lives(t testing.TB) {
 	t.Helper()
 	select {

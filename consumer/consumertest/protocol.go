@@ -36,9 +36,8 @@ func (c *Cluster) noteProtocol(r kmsg.Request) (kmsg.Response, error, bool) { //
 	return nil, nil, false
 }
 
-// The reports function checks whether a trace line has the member's current
-// assignment. Under the consumer protocol, the assignment can change within an
-// epoch.
+// reports checks whether a trace line has the member's current assignment.
+// Under the consumer protocol, the assignment can change within an epoch.
 func reports(r *trace.Rebalance, m *kfake.GroupMember) bool {
 	return r.Protocol != trace.ProtocolConsumer ||
 		slices.Equal(slices.SortedFunc(callbacks.Each(r.Assigned), strategy.TopicPartition.Compare), assigned(m))

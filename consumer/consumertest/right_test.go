@@ -37,8 +37,8 @@ func (s *shelf) use(f func()) error {
 	return nil
 }
 
-// The states function returns an application that uses a PartitionState and
-// stores its own offsets.
+// states returns an application that uses a PartitionState and stores its own
+// offsets.
 func states(faulty int, wrap func(callbacks.Callbacks) callbacks.Callbacks) func(*host) subject {
 	return func(*host) subject {
 		s := &shelf{saved: map[partition]tally{}, faulty: faulty}
@@ -75,8 +75,8 @@ func states(faulty int, wrap func(callbacks.Callbacks) callbacks.Callbacks) func
 	}
 }
 
-// The committing function returns an application that resumes at the group's
-// committed offsets. It commits whenever it saves its state.
+// committing returns an application that resumes at the group's committed
+// offsets. It commits whenever it saves its state.
 func committing(*host) subject {
 	s := &shelf{saved: map[partition]tally{}}
 	state := &callbacks.PartitionState[*tally]{

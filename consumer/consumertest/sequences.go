@@ -108,9 +108,9 @@ func exactly(n int, all []strategy.TopicPartition) iter.Seq[[]step] {
 	}
 }
 
-// The choices function counts a member's possible next steps. The has parameter
-// lists the member's partitions. A step assigns a subset of the unowned
-// partitions, or revokes or loses a subset of the owned partitions.
+// choices counts a member's possible next steps. The has parameter lists the
+// member's partitions. A step assigns a subset of the unowned partitions, or
+// revokes or loses a subset of the owned partitions.
 func choices(has, all []strategy.TopicPartition) int {
 	return subsets(without(all, has)) + 2*subsets(has)
 }
@@ -179,9 +179,9 @@ func odd(s step) []step {
 	return []step{before, meanwhile}
 }
 
-// The after function returns step s and any steps that must follow it. A
-// cancelled OnAssign is followed by OnLost. The partitions are then reassigned
-// so the sequence can continue.
+// after returns step s and any steps that must follow it. A cancelled OnAssign
+// is followed by OnLost. The partitions are then reassigned so the sequence can
+// continue.
 func after(s step, has []strategy.TopicPartition) []step {
 	if s.kind != assign || s.ends == lives {
 		return []step{s}
@@ -202,8 +202,8 @@ func draw(rng *rand.Rand, all []strategy.TopicPartition) (steps []step) {
 	return steps
 }
 
-// The finished function appends steps that assign all partitions and revoke
-// them at shutdown.
+// finished appends steps that assign all partitions and revoke them at
+// shutdown.
 func finished(steps []step, all []strategy.TopicPartition) []step {
 	if missing := without(all, owned(steps)); len(missing) > 0 {
 		steps = append(steps, step{kind: assign, parts: missing})

@@ -69,9 +69,9 @@ func New(cfg Config) *Tracer {
 	}
 }
 
-// The within method calls f in a new span. If f panics, the method marks the
-// span as failed and panics again, so that the consumer behaves as it would
-// without tracing.
+// within calls f in a new span. If f panics, the method marks the span as
+// failed and panics again, so that the consumer behaves as it would without
+// tracing.
 func (t *Tracer) within(ctx context.Context, name string, f func(context.Context) error, options ...trace.SpanStartOption) error {
 	ctx, span := t.tracer.Start(ctx, name, append(options, t.common)...)
 	defer func() {

@@ -127,10 +127,10 @@ func (d *division) divideCohort(c *cohort) {
 	}
 }
 
-// The shares type tracks each subscriber's quota, so that partitions can be
-// assigned evenly in any order. With P partitions and C subscribers, each
-// subscriber gets ⌊P/C⌋ partitions. P mod C subscribers get one more, on a
-// first-come basis.
+// shares tracks each subscriber's quota, so that partitions can be assigned
+// evenly in any order. With P partitions and C subscribers, each subscriber
+// gets ⌊P/C⌋ partitions. P mod C subscribers get one more, on a first-come
+// basis.
 type shares struct {
 	*cohort
 	topicRacks  [][][]string // replica racks, by topic and partition

@@ -12,9 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The each method groups a topic's partitions by the values that rule p reads,
-// and calls f once per set; see [classes]. Before each call, it sets the
-// partition variables from the set's first partition.
+// each groups a topic's partitions by the values that rule p reads, and calls f
+// once per set; see [classes]. Before each call, it sets the partition
+// variables from the set's first partition.
 func (r *run) each(p *expression.Program, topic int, f func(class []int32) error) error {
 	t := &r.t.Group.Topics[topic]
 	base := int32(r.t.Base(topic))
@@ -117,8 +117,8 @@ func measured(p *expression.Program, t *strategy.Topic) (numbers [][]float64) {
 	return numbers
 }
 
-// The kinds method groups the members, and returns each member's group number.
-// Two members get the same number if rule p reads the same values from both.
+// kinds groups the members, and returns each member's group number. Two members
+// get the same number if rule p reads the same values from both.
 func (r *run) kinds(p *expression.Program) (of []int32, count int) {
 	members := r.t.Group.Members
 	of = make([]int32, len(members))

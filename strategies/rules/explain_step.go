@@ -9,9 +9,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// The correct method refines the result of [strategy.Derive] with details from
-// the solver. It adds the step that moved the partition, or the reason why the
-// partition stayed.
+// correct refines the result of [strategy.Derive] with details from the solver.
+// It adds the step that moved the partition, or the reason why the partition
+// stayed.
 func (x *explainer) correct() {
 	k, moved := slices.BinarySearchFunc(x.got.Moves, int32(x.number), func(m weighted.Move, i int32) int { return int(m.Partition - i) })
 	if x.config.Locality && solverinput.ExplainLocality(x.e, moved && x.got.Moves[k].Reason == weighted.Localized) {
@@ -67,9 +67,9 @@ func how(r weighted.Reason) string {
 	return ""
 }
 
-// The say method replaces the explanation's reason with the given text. If the
-// previous owner was not allowed to keep the partition, the existing reason is
-// kept and the text is appended.
+// say replaces the explanation's reason with the given text. If the previous
+// owner was not allowed to keep the partition, the existing reason is kept and
+// the text is appended.
 func (x *explainer) say(o strategy.Objective, format string, args ...any) {
 	if before := x.e.Find(x.e.Before); before != nil && before.Barred != "" && x.e.Before != x.name(x.holder) {
 		x.e.Why += " " + fmt.Sprintf(format, args...)
@@ -104,9 +104,9 @@ func (x *explainer) loads(m *weighted.Move) string {
 		number(m.GiverLoad[0]), number(m.GiverLoad[1]), x.name(m.To), number(m.ToLoad[0]), number(m.ToLoad[1]))
 }
 
-// The stays method explains why a partition keeps its owner, although moving it
-// would improve balance. It runs the solver again without the move limit, and
-// then without the tolerance.
+// stays explains why a partition keeps its owner, although moving it would
+// improve balance. It runs the solver again without the move limit, and then
+// without the tolerance.
 func (x *explainer) stays() {
 	o := x.config.options(x.ctx)
 	elsewhere := func(change func(*weighted.Options)) (to int32, moves bool, others int64) {

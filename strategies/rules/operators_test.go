@@ -192,8 +192,8 @@ func TestOperators(t *testing.T) {
 	}
 }
 
-// The says function reports whether the first line of an error contains the
-// given text. It ignores the other lines, because they quote the expression.
+// says reports whether the first line of an error contains the given text. It
+// ignores the other lines, because they quote the expression.
 func says(err error, want string) bool {
 	return err != nil && strings.Contains(strings.SplitN(err.Error(), "\n", 2)[0], want)
 }

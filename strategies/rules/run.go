@@ -74,8 +74,8 @@ func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem
 	return p, nil
 }
 
-// The about method adds the name of the current member, the current partition
-// or both to an error.
+// about adds the name of the current member, the current partition or both to
+// an error.
 func (r *run) about(err error, member, partition bool) error {
 	var of []string
 	if member {

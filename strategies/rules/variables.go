@@ -170,7 +170,7 @@ func distinct(g *strategy.Group, valueOf func(*strategy.Member) string) (values 
 	return slices.Compact(values)
 }
 
-// The reports type logs each kind of warning once.
+// reports logs each kind of warning once.
 type reports struct {
 	rules  string
 	mu     sync.Mutex

@@ -96,7 +96,7 @@ func memberOrder(_ context.Context, g *strategy.Group) (strategy.Assignment, err
 	return a, nil
 }
 
-// The everybody function assigns as if every member subscribed to every topic.
+// everybody assigns as if every member subscribed to every topic.
 func everybody(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	all := g.Clone()
 	for i := range all.Members {
@@ -238,7 +238,7 @@ func hangs(context.Context, *strategy.Group) (strategy.Assignment, error) {
 	return strategy.Assignment{}, nil
 }
 
-// The waits function hangs if it is called with a context that is already done.
+// waits hangs if it is called with a context that is already done.
 func waits(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if ctx.Err() != nil {
 		return hangs(ctx, g)

@@ -164,8 +164,8 @@ func (b *builder) order(g *Generation) {
 	}
 }
 
-// The noted method fills in a generation that is known only from a [Note],
-// without a snapshot of the group.
+// noted fills in a generation that is known only from a [Note], without a
+// snapshot of the group.
 func (b *builder) noted(g *Generation, n *Note) {
 	g.Cause = Unknown
 	for id, exit := range n.Exits {

@@ -40,9 +40,9 @@ func Writable(path string) error {
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// The beside function creates a temporary file next to path, following
-// symlinks. It also returns the path of the file to replace, and the
-// permissions for the new file.
+// beside creates a temporary file next to path, following symlinks. It also
+// returns the path of the file to replace, and the permissions for the new
+// file.
 func beside(path string) (f *os.File, target string, mode fs.FileMode, err error) {
 	mode = 0o644
 	switch at, err := os.Stat(path); {

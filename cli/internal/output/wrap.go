@@ -44,8 +44,8 @@ func (l *phrase) add(piece Cell) {
 	*l = append(*l, piece)
 }
 
-// The space method appends a space. If the text before and after the space has
-// the same style, the space gets that style too.
+// space appends a space. If the text before and after the space has the same
+// style, the space gets that style too.
 func (l *phrase) space(next []Cell) {
 	style := Plain
 	if n := len(*l); n > 0 && len(next) > 0 && (*l)[n-1].Style == next[0].Style {

@@ -125,8 +125,8 @@ func (y *yamlWriter) array(depth int, first bool) error {
 	}
 }
 
-// The flow method consumes a list of unquoted scalars and returns it in YAML's
-// one-line form, such as [1, 2]. It returns nil for any other list.
+// flow consumes a list of unquoted scalars and returns it in YAML's one-line
+// form, such as [1, 2]. It returns nil for any other list.
 func (y *yamlWriter) flow() []byte {
 	i := bytes.IndexAny(y.in[1:], `]{["`)
 	if i < 0 {

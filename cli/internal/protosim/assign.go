@@ -120,8 +120,8 @@ func (c *classic) runAssignor(ctx context.Context, g *strategy.Group) (strategy.
 	return answer, err
 }
 
-// The claimed function returns an assignment that leaves every partition with
-// its current owner in t.
+// claimed returns an assignment that leaves every partition with its current
+// owner in t.
 func claimed(t *strategy.Table, g *strategy.Group) strategy.Assignment {
 	lists := map[string][]strategy.TopicPartition{}
 	for i := range t.Group.Topics {

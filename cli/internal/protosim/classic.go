@@ -196,9 +196,9 @@ func (c *classic) trigger(change *Change) {
 	c.subscribed()
 }
 
-// The subscribed method records in the [ledger] which topics lost or gained
-// subscribers. markWanted cannot record this, because its input is the
-// assignment, which omits topics without subscribers.
+// subscribed records in the [ledger] which topics lost or gained subscribers.
+// markWanted cannot record this, because its input is the assignment, which
+// omits topics without subscribers.
 func (c *classic) subscribed() {
 	unread := make(map[string]bool, len(c.topics))
 	for i := range c.topics {

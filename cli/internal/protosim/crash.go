@@ -39,9 +39,9 @@ type crashPlan struct {
 	recovered coordinator.GroupRecord // the record that the new coordinator loads
 }
 
-// The dies method crashes the coordinator and returns true if the rebalance has
-// reached the phase chosen in crashPlan. It runs before the coordinator's
-// responses (out) are sent.
+// dies crashes the coordinator and returns true if the rebalance has reached
+// the phase chosen in crashPlan. It runs before the coordinator's responses
+// (out) are sent.
 func (b *broker) dies(in coordinator.Input, out *coordinator.Output) bool {
 	f := b.crashPlan
 	if f == nil || f.fired {

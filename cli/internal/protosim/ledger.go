@@ -57,8 +57,8 @@ func (l *ledger) setTopics(before, after []strategy.Topic, now time.Duration) {
 	}
 }
 
-// The read method records which topics have subscribers. Time without an owner
-// is counted only for partitions of subscribed topics.
+// read records which topics have subscribers. Time without an owner is counted
+// only for partitions of subscribed topics.
 func (l *ledger) read(topics []strategy.Topic, by func(topic string) bool, now time.Duration) {
 	for i := range topics {
 		for p := range topics[i].Partitions {
@@ -98,8 +98,8 @@ func (l *ledger) want(tp strategy.TopicPartition, wanted bool, now time.Duration
 	e.since = now
 }
 
-// The count method updates l.ownerless or l.surplus for one partition. A sign
-// of 1 adds the partition's contribution, and -1 subtracts it.
+// count updates l.ownerless or l.surplus for one partition. A sign of 1 adds
+// the partition's contribution, and -1 subtracts it.
 func (l *ledger) count(e *entry, sign int) {
 	switch {
 	case e.idle:
@@ -147,8 +147,8 @@ func (l *ledger) advance(now time.Duration) {
 	l.last = now
 }
 
-// The account method copies the totals to c and resets them. For a partition
-// that still has no owner, it includes the time up to now.
+// account copies the totals to c and resets them. For a partition that still
+// has no owner, it includes the time up to now.
 func (l *ledger) account(c *Cost, now time.Duration) {
 	l.advance(now)
 	c.Unowned = l.unowned

@@ -74,8 +74,8 @@ func (p *process) update(spec strategy.Member) {
 	p.step(membership.Rejoin{Reason: "the member says something else of itself", Cause: membership.MemberChanged})
 }
 
-// The beats method schedules an extra heartbeat, which shifts the timing of
-// later heartbeats.
+// beats schedules an extra heartbeat, which shifts the timing of later
+// heartbeats.
 func (p *process) beats(at time.Duration) { p.c.at(at, func() { p.step(membership.Nudged{}) }) }
 
 // crash ends the process without sending LeaveGroup.

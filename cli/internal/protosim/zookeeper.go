@@ -352,8 +352,8 @@ func (v *version) share(m *strategy.Member) []strategy.TopicPartition {
 	return all
 }
 
-// The unwanted method excludes topics without subscribers from the measurement
-// of partition downtime.
+// unwanted excludes topics without subscribers from the measurement of
+// partition downtime.
 func (r *registry) unwanted() {
 	read := map[string]bool{}
 	for _, w := range r.order {

@@ -148,8 +148,8 @@ func (t *StepTable) intro(i, k int, above bool) []output.Cell {
 	return row
 }
 
-// The unread function describes the partitions of topics without subscribers.
-// It returns "" if there are no such partitions or the group is empty.
+// unread describes the partitions of topics without subscribers. It returns ""
+// if there are no such partitions or the group is empty.
 func unread(s *simulation.Step) string {
 	n := Partitions(s) - s.Metrics.Partitions
 	if n == 0 || s.Metrics.Members == 0 {

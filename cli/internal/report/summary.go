@@ -64,8 +64,8 @@ func faults(r *simulation.Result) (list []string) {
 	return list
 }
 
-// The stopped function describes the steps in which the assignor stopped early
-// because it reached its work limit.
+// stopped describes the steps in which the assignor stopped early because it
+// reached its work limit.
 func stopped(steps []simulation.Step) string {
 	n, at := 0, ""
 	for i := range steps {

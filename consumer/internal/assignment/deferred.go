@@ -59,9 +59,8 @@ type deferral struct {
 // whose assignment is deferred.
 type waitKey strategy.TopicPartition
 
-// The turn method acquires a FIFO lock that serialises assignment changes.
-// Other comments call this lock the turn lock. It returns the function that
-// releases the lock.
+// turn acquires a FIFO lock that serialises assignment changes. Other comments
+// call this lock the turn lock. It returns the function that releases the lock.
 func (d *deferrals) turn() (end func()) {
 	mine := make(chan struct{})
 	d.mu.Lock()

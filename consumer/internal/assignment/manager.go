@@ -118,10 +118,9 @@ func New(opts Options) *Manager {
 	return &Manager{opts: opts, preparations: map[strategy.TopicPartition]*preparation{}}
 }
 
-// The watched function wraps the callbacks so that a slow one fails the
-// readiness check, even after the manager has stopped waiting for it. If Lost
-// is called without partitions, it only returns the result of the last
-// OnRevoke.
+// watched wraps the callbacks so that a slow one fails the readiness check,
+// even after the manager has stopped waiting for it. If Lost is called without
+// partitions, it only returns the result of the last OnRevoke.
 func watched(opts *Options) callbacks.Callbacks {
 	inner := opts.Callbacks
 	var revoked error // the last OnRevoke's result; no lock is needed, as callbacks run one at a time

@@ -60,8 +60,8 @@ type Reporter struct {
 	Failed func(*callbacks.CommitError)
 }
 
-// The timed method starts timing a manual commit, and returns the function that
-// reports its result.
+// timed starts timing a manual commit, and returns the function that reports
+// its result.
 func (r *Reporter) timed(ctx context.Context, offsets Offsets) func(error) {
 	return r.start(Result{Context: ctx, Offsets: maps.Clone(offsets)}) // the caller may reuse its map
 }
@@ -85,8 +85,7 @@ func (r *Reporter) start(result Result) func(error) {
 	}
 }
 
-// The pending method tracks an in-flight commit until the returned function is
-// called.
+// pending tracks an in-flight commit until the returned function is called.
 func (r *Reporter) pending() (responded func()) {
 	return r.Problems.During(r.StalledAfter, fmt.Errorf("%w for %v", ErrPending, r.StalledAfter))
 }
@@ -95,9 +94,9 @@ func (r *Reporter) pending() (responded func()) {
 // partition's commit fails.
 type failureOf strategy.TopicPartition
 
-// The responded method sets or clears a partition's readiness error, based on
-// the commit's error code. It ignores ownership errors, and errors that apply
-// only to this one commit.
+// responded sets or clears a partition's readiness error, based on the commit's
+// error code. It ignores ownership errors, and errors that apply only to this
+// one commit.
 func (r *Reporter) responded(p strategy.TopicPartition, code wire.Code, err error) {
 	if code == wire.None {
 		r.Forget(p)

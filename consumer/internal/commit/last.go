@@ -47,8 +47,8 @@ func (l *lastCommits) note(o wire.Offset, err error, keep func(previous lastComm
 	l.results[o.TopicPartition] = next
 }
 
-// The stored method records a successful commit, which supersedes failed
-// commits of the same or a lower offset.
+// stored records a successful commit, which supersedes failed commits of the
+// same or a lower offset.
 func (l *lastCommits) stored(c partition.Commit) {
 	l.note(c.Offset, nil, func(previous lastCommit, _ bool) bool {
 		return !c.Rewind && c.Offset.Offset < previous.Offset.Offset
@@ -65,15 +65,15 @@ func (l *lastCommits) failed(c partition.Commit, err error) {
 	l.note(c.Offset, err, func(previous lastCommit, same bool) bool { return same && previous.err == nil })
 }
 
-// The unsent method records a commit that was never sent, unless an identical
-// commit already has a result.
+// unsent records a commit that was never sent, unless an identical commit
+// already has a result.
 func (l *lastCommits) unsent(o wire.Offset, cause error) {
 	l.note(o, cause, func(_ lastCommit, same bool) bool { return same })
 }
 
-// The needless method reports whether an automatic commit covers no new
-// records. Such a commit repeats the stored offset, or only skips transaction
-// markers and similar gaps that follow a manual commit.
+// needless reports whether an automatic commit covers no new records. Such a
+// commit repeats the stored offset, or only skips transaction markers and
+// similar gaps that follow a manual commit.
 func (l *lastCommits) needless(c partition.Commit) bool {
 	return c.Worker != nil && !c.Rewind &&
 		(l.manual || c.Offset.Offset == c.Worker.Committed.Load() && finished.Application(c.Metadata) == c.Metadata)

@@ -112,10 +112,10 @@ func (s *Standalone) Flush(ctx context.Context) error {
 	})
 }
 
-// The due method returns the offsets to commit automatically. With manual
-// commits, it returns an offset only if a gap without records, such as a
-// transaction marker, follows the application's last commit. The returned
-// offset is the end of that gap.
+// due returns the offsets to commit automatically. With manual commits, it
+// returns an offset only if a gap without records, such as a transaction
+// marker, follows the application's last commit. The returned offset is the end
+// of that gap.
 func (s *Standalone) due() (list []wire.Offset) {
 	for _, p := range s.Partitions.All() {
 		if s.Manual {

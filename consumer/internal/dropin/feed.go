@@ -39,8 +39,8 @@ type feed struct {
 	buffer  atomic.Pointer[buffer]
 	failure atomic.Pointer[failure] // the latest error of ConsumeClaim, or nil
 
-	// The sending mutex is held while records are being sent to the reader. A
-	// send is abandoned when that claim ends.
+	// sending is held while records are being sent to the reader. A send is
+	// abandoned when that claim ends.
 	sending  sync.Mutex
 	position callbacks.Start // of the next record to send; zero until the first claim has opened
 }

@@ -33,8 +33,8 @@ func (f *Fetcher) broker(node int32) *broker {
 
 func (b *broker) addr() string { return b.fetcher.cfg.Brokers.Addr(b.node) }
 
-// The reached method records a request's result, and reports when the broker
-// goes down or recovers.
+// reached records a request's result, and reports when the broker goes down or
+// recovers.
 func (b *broker) reached(err error) {
 	if down := err != nil; down != b.down {
 		b.down = down
@@ -42,9 +42,8 @@ func (b *broker) reached(err error) {
 	}
 }
 
-// The broke method records a failed connection. After repeated failures,
-// fetching backs off, even if each connection delivered a response before it
-// failed.
+// broke records a failed connection. After repeated failures, fetching backs
+// off, even if each connection delivered a response before it failed.
 func (b *broker) broke() {
 	b.closeSpare() // the idle connections may be dead too
 	cfg, now := &b.fetcher.cfg, time.Now()

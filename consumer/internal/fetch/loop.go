@@ -31,8 +31,8 @@ type requestLoop struct {
 
 	timeout    conn.Timeout
 	quotaLimit quotaLimit
-	// The early field counts consecutive empty responses that arrived well
-	// before MaxWait. Only the loop's goroutine uses this field.
+	// early counts consecutive empty responses that arrived well before
+	// MaxWait. Only the loop's goroutine uses this field.
 	early int
 }
 

@@ -69,9 +69,9 @@ func (f *Fetcher) refreshMetadata() {
 // age of its metadata.
 const refreshChecks = 4
 
-// The wanted method returns the topics of partitions that need a leader, and
-// the highest failure count among those partitions. If periodic is set, it adds
-// the topics whose metadata is old.
+// wanted returns the topics of partitions that need a leader, and the highest
+// failure count among those partitions. If periodic is set, it adds the topics
+// whose metadata is old.
 func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -141,8 +141,8 @@ func (f *Fetcher) sorted(pick func(*Partition) bool) (parts []*Partition) {
 	return parts
 }
 
-// The updated method applies a new metadata response to the partitions whose
-// leader is already known.
+// updated applies a new metadata response to the partitions whose leader is
+// already known.
 func (f *Fetcher) updated(r *metadata.Response) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -57,9 +57,9 @@ func (p *Partition) announce(empty *chunk) {
 	p.push(empty)
 }
 
-// The unchecked method reports whether a new leader was elected since the fetch
-// position was last checked for log truncation. No election goes unnoticed,
-// because brokers reject a fetch with an old leader epoch.
+// unchecked reports whether a new leader was elected since the fetch position
+// was last checked for log truncation. No election goes unnoticed, because
+// brokers reject a fetch with an old leader epoch.
 func (p *Partition) unchecked() bool {
 	return p.next.Epoch != unknown && p.next.Epoch < p.leaderEpoch && p.checked != p.leaderEpoch
 }

@@ -24,7 +24,7 @@ const (
 	replicaPenalty = 10 * time.Second // how long to read from the leader after a replica fails
 )
 
-// The failed method handles a request that got no response.
+// failed handles a request that got no response.
 func (l *requestLoop) failed(list []queueEntry, err error) {
 	f := l.broker.fetcher
 	f.mu.Lock()
@@ -54,8 +54,8 @@ func (l *requestLoop) failed(list []queueEntry, err error) {
 	}
 }
 
-// The answered method handles a fetch response. It returns false if the
-// response was empty and nothing else will delay the next request.
+// answered handles a fetch response. It returns false if the response was empty
+// and nothing else will delay the next request.
 func (l *requestLoop) answered(r *round, response *kmsg.FetchResponse) (news bool) {
 	f := l.broker.fetcher
 	named := l.match(r, response)
@@ -118,7 +118,7 @@ func (l *requestLoop) match(r *round, response *kmsg.FetchResponse) (named []*pa
 	return named
 }
 
-// The rejected method handles a fetch response's top-level error code.
+// rejected handles a fetch response's top-level error code.
 func (l *requestLoop) rejected(r *round, code sarama.KError) {
 	list := entriesOf(r.asks)
 	if s := l.session; s != nil {
@@ -198,9 +198,9 @@ func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 	}
 }
 
-// The empty method handles a partition that got no records. The owed flag means
-// that no earlier partition in the response got records either. In that case
-// the broker should have sent this partition's records, if it had any.
+// empty handles a partition that got no records. The owed flag means that no
+// earlier partition in the response got records either. In that case the broker
+// should have sent this partition's records, if it had any.
 func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 	f, p := l.broker.fetcher, a.Partition
 	was := p.caughtUp
@@ -229,8 +229,8 @@ func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 	}
 }
 
-// The withheld method handles a response that lacks a partition's records
-// although the log has some.
+// withheld handles a response that lacks a partition's records although the log
+// has some.
 func (l *requestLoop) withheld(a *partitionRequest, cutOff bool) {
 	f, p := l.broker.fetcher, a.Partition
 	p.missed++
@@ -267,8 +267,8 @@ func (l *requestLoop) partitionError(a *partitionRequest) {
 	}
 }
 
-// The damaged method handles corrupt records. It fetches them again a few
-// times, because they may have been corrupted in transit.
+// damaged handles corrupt records. It fetches them again a few times, because
+// they may have been corrupted in transit.
 func (l *requestLoop) damaged(p *Partition, err error) {
 	if p.replica == nobody && p.failures >= patience && errors.Is(p.trouble, ErrCorrupt) {
 		p.fail(p.next.Offset, err)
@@ -277,8 +277,7 @@ func (l *requestLoop) damaged(p *Partition, err error) {
 	l.refused(p, err)
 }
 
-// The refused method handles an error that a retry or another broker may
-// resolve.
+// refused handles an error that a retry or another broker may resolve.
 func (l *requestLoop) refused(p *Partition, err error) {
 	f := l.broker.fetcher
 	if p.replica == nobody {

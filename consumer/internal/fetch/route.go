@@ -83,8 +83,8 @@ func (f *Fetcher) retry(p *Partition) {
 	})
 }
 
-// The again method retries the partition after an error. The first failure is
-// retried at once and not reported, because leaders move routinely.
+// again retries the partition after an error. The first failure is retried at
+// once and not reported, because leaders move routinely.
 func (f *Fetcher) again(p *Partition, err error) {
 	if p.failures > 0 {
 		f.setback(p, err)
@@ -104,8 +104,8 @@ func (f *Fetcher) relead(p *Partition, err error) {
 	f.again(p, err)
 }
 
-// The troubled method records a transient error. It reports the first error
-// since the last successful fetch, and any change to ErrMissing.
+// troubled records a transient error. It reports the first error since the last
+// successful fetch, and any change to ErrMissing.
 func (p *Partition) troubled(err error) {
 	// A missing topic is reported even after another error, because the caller
 	// then checks whether it was deleted.
@@ -115,7 +115,7 @@ func (p *Partition) troubled(err error) {
 	p.trouble = err
 }
 
-// The recovered method records a successful fetch.
+// recovered records a successful fetch.
 func (p *Partition) recovered() {
 	p.failures = 0
 	p.missed = 0

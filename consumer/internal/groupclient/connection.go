@@ -41,7 +41,7 @@ func (a *connection) add(r membership.Request) {
 	a.wake.Notify()
 }
 
-// The cut method closes the connection without waiting for its requests.
+// cut closes the connection without waiting for its requests.
 func (a *connection) cut() {
 	a.mu.Lock()
 	defer a.mu.Unlock()

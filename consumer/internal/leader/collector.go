@@ -81,8 +81,8 @@ func (c *collector) lead() {
 	c.leads = true
 }
 
-// The follow method stops measuring and discards all signal values. Call it
-// when the member is not the leader.
+// follow stops measuring and discards all signal values. Call it when the
+// member is not the leader.
 func (c *collector) follow() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -93,10 +93,9 @@ func (c *collector) follow() {
 	c.stopLocked()
 }
 
-// The joining method is called when a rebalance begins. It starts a
-// measurement, because the member may have to compute the next assignment. It
-// also cancels any trial run of the assignor, which would delay that
-// measurement.
+// joining is called when a rebalance begins. It starts a measurement, because
+// the member may have to compute the next assignment. It also cancels any trial
+// run of the assignor, which would delay that measurement.
 func (c *collector) joining() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -107,9 +106,9 @@ func (c *collector) joining() {
 	}
 }
 
-// The assigned method records the [Plan] whose assignment is now in effect. If
-// the plan withholds partitions, its signal values are kept for the next
-// rebalance round.
+// assigned records the [Plan] whose assignment is now in effect. If the plan
+// withholds partitions, its signal values are kept for the next rebalance
+// round.
 func (c *collector) assigned(p *Plan) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -76,9 +76,9 @@ func (c *collector) addSignals(ctx context.Context, p *Plan) []MissingSignal {
 	return missing
 }
 
-// The request method sets the signals, topics and members that future
-// measurements cover. If values are missing, it returns the sequence number of
-// the measurement to wait for.
+// request sets the signals, topics and members that future measurements cover.
+// If values are missing, it returns the sequence number of the measurement to
+// wait for.
 func (c *collector) request(ctx context.Context, scope signals.Scope, p *Plan) (number int, needed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

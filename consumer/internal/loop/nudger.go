@@ -66,9 +66,9 @@ func (n *Nudger) Close() {
 	}
 }
 
-// The accepts method reports whether a rebalance notification has the group's
-// key. It saves an unknown key for [Nudger.learn], because the sender may have
-// received the next generation's key first.
+// accepts reports whether a rebalance notification has the group's key. It
+// saves an unknown key for [Nudger.learn], because the sender may have received
+// the next generation's key first.
 func (n *Nudger) accepts(key nudge.Key) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -124,8 +124,8 @@ func (n *Nudger) send() {
 // learn of the rebalance.
 var nudgeDelays = [...]time.Duration{50 * time.Millisecond, 400 * time.Millisecond, 2 * time.Second}
 
-// The joining method notifies the other members if this member's JoinGroup
-// starts the rebalance.
+// joining notifies the other members if this member's JoinGroup starts the
+// rebalance.
 func (n *Nudger) joining(cause membership.Cause) {
 	if n == nil {
 		return

@@ -37,8 +37,8 @@ type Rebalance struct {
 // rebalances tracks the member's unfinished rebalances.
 type rebalances struct {
 	current *Rebalance
-	// The later field holds the rebalances that began during a callback of the
-	// current rebalance. Only the last entry may still lack its assignment.
+	// later holds the rebalances that began during a callback of the current
+	// rebalance. Only the last entry may still lack its assignment.
 	later     []*Rebalance
 	round     roundID                // the latest that this member leads
 	plan      *leader.Plan           // of that round

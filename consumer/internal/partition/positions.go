@@ -38,9 +38,9 @@ type position struct {
 	// includes a leader epoch, so that the next reader can detect a truncated
 	// log.
 	spans []epochSpan
-	// The delivered field is the offset after the last delivered record. The
-	// range [delivered, through) holds only transaction markers, aborted
-	// records and compaction gaps.
+	// delivered is the offset after the last delivered record. The range
+	// [delivered, through) holds only transaction markers, aborted records and
+	// compaction gaps.
 	delivered, through int64
 
 	floor       int64       // the committed offset at which the member resumed
@@ -98,8 +98,8 @@ func (s *Positions) topicID(p strategy.TopicPartition) [16]byte {
 	return id
 }
 
-// The with method calls f with a partition's position. It does nothing if the
-// partition is not tracked.
+// with calls f with a partition's position. It does nothing if the partition is
+// not tracked.
 func (s *Positions) with(p strategy.TopicPartition, f func(*position)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

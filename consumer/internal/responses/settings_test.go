@@ -193,8 +193,7 @@ func count(r metrics.Registry, name string) int64 {
 }
 
 func TestFetchSettings(t *testing.T) {
-	// The each function runs the consumer and checks every fetch request that
-	// it sent.
+	// each runs the consumer and checks every fetch request that it sent.
 	each := func(s *stage, check func(*kmsg.FetchRequest) bool) {
 		s.T.Helper()
 		s.read()

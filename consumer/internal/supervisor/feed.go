@@ -30,8 +30,8 @@ type feed struct {
 	highWater atomic.Int64
 	timer     claimTimer
 
-	// The handing mutex is held while a record is being sent to ConsumeClaim.
-	// The send is abandoned when that ConsumeClaim call ends.
+	// handing is held while a record is being sent to ConsumeClaim. The send is
+	// abandoned when that ConsumeClaim call ends.
 	handing  sync.Mutex
 	position callbacks.Start // position of the next record
 	first    int64           // the offset that the start position resolved to, or -1

@@ -9,11 +9,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// The leaves type delays a LeaveGroup request while the member's SyncGroup is
-// pending. Without the delay, kfake mistakes the pending SyncGroup for a
-// JoinGroup and miscounts the joins of the next rebalance. The group then
-// stalls until the rebalance timeout. Real coordinators do not have this
-// problem.
+// leaves delays a LeaveGroup request while the member's SyncGroup is pending.
+// Without the delay, kfake mistakes the pending SyncGroup for a JoinGroup and
+// miscounts the joins of the next rebalance. The group then stalls until the
+// rebalance timeout. Real coordinators do not have this problem.
 type leaves struct {
 	fake  *kfake.Cluster
 	ended atomic.Bool // set before kfake is closed and stops responding

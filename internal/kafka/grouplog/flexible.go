@@ -5,10 +5,10 @@ import (
 	"unicode/utf8"
 )
 
-// The flexible type reads Kafka's flexible format (KIP-482), with compact
-// lengths and tagged fields. After an error, the broken field is set and all
-// reads return zero. The reader never allocates more array elements than the
-// remaining bytes could hold.
+// flexible reads Kafka's flexible format (KIP-482), with compact lengths and
+// tagged fields. After an error, the broken field is set and all reads return
+// zero. The reader never allocates more array elements than the remaining bytes
+// could hold.
 type flexible struct {
 	rest   []byte
 	broken bool

@@ -73,8 +73,8 @@ type Cluster struct {
 
 	mu    sync.Mutex
 	state *state
-	// The changed channel is closed and replaced to wake the fetches that are
-	// waiting for records.
+	// changed is closed and replaced to wake the fetches that are waiting for
+	// records.
 	changed     chan struct{}
 	brokers     []*broker
 	groups      groups
@@ -171,8 +171,8 @@ func (c *Cluster) lock() func() {
 	return c.mu.Unlock
 }
 
-// The change method takes the mutex. The returned function releases the mutex
-// and wakes the fetches that are waiting for records.
+// change takes the mutex. The returned function releases the mutex and wakes
+// the fetches that are waiting for records.
 func (c *Cluster) change() func() {
 	c.mu.Lock()
 	return func() {
@@ -182,7 +182,7 @@ func (c *Cluster) change() func() {
 	}
 }
 
-// The unlocked method releases the mutex while it runs a blocking function.
+// unlocked releases the mutex while it runs a blocking function.
 func (c *Cluster) unlocked(wait func()) {
 	c.mu.Unlock()
 	defer c.mu.Lock()

@@ -21,7 +21,7 @@ const coordinatorID = 0
 // is the default of group.initial.rebalance.delay.ms.
 const InitialRebalanceDelay = 3 * time.Second
 
-// The groups type runs the group coordinator's state machine.
+// groups runs the group coordinator's state machine.
 type groups struct {
 	machine *coordinator.Machine
 	began   time.Time

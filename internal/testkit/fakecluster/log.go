@@ -95,8 +95,7 @@ func (l *Log) beginEpoch(epoch int32) {
 	l.epochs = slices.Concat(kept, []epochStart{{epoch, l.End()}})
 }
 
-// The from method returns the batch that contains an offset, and all later
-// ones.
+// from returns the batch that contains an offset, and all later ones.
 func (l Log) from(offset int64) []batch {
 	return l.batches[sort.Search(len(l.batches), func(i int) bool { return l.batches[i].end > offset }):]
 }

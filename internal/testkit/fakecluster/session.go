@@ -104,10 +104,9 @@ func (r *result) isNews() bool {
 		r.HighWatermark != r.entry.highWatermark || r.LogStartOffset != r.entry.logStart
 }
 
-// The sent method records the high watermarks and log start offsets in a
-// response. After an incremental fetch, it moves partitions that returned
-// records to the end of the session's list, so that they cannot starve the
-// others.
+// sent records the high watermarks and log start offsets in a response. After
+// an incremental fetch, it moves partitions that returned records to the end of
+// the session's list, so that they cannot starve the others.
 func (s *session) sent(results []result, incremental bool) {
 	var served []*entry
 	for i := range results {

@@ -54,10 +54,9 @@ func (a *application) answered(answer membership.Answer) {
 	}
 }
 
-// The misses method describes a problem with a partition, or returns "". It
-// checks that the partition's topic has not been deleted. If no commit is
-// pending, it also checks that the stored offset equals the last acknowledged
-// offset.
+// misses describes a problem with a partition, or returns "". It checks that
+// the partition's topic has not been deleted. If no commit is pending, it also
+// checks that the stored offset equals the last acknowledged offset.
 func (a *application) misses(tp strategy.TopicPartition) string {
 	if a.of[tp] != a.p.w.topics[tp.Topic].id {
 		return fmt.Sprintf("%s works on %s-%d of a topic that was deleted", a.p.Name, tp.Topic, tp.Partition)

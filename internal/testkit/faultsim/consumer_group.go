@@ -111,7 +111,7 @@ func byTopic(ids []partitionID) (list []wire.TopicPartitions) {
 	return list
 }
 
-// The where function returns the sorted keys of m whose values satisfy match.
+// where returns the sorted keys of m whose values satisfy match.
 func where[V any](m map[partitionID]V, match func(V) bool) (ids []partitionID) {
 	for p, v := range m {
 		if match(v) {

@@ -96,8 +96,8 @@ func (d *generator) spec() Spec {
 	return s
 }
 
-// The says method picks random settings for a process's JoinGroup metadata. It
-// also picks how soon the process rejoins after that metadata changes.
+// says picks random settings for a process's JoinGroup metadata. It also picks
+// how soon the process rejoins after that metadata changes.
 func (d *generator) says(s *Spec) {
 	s.Pattern = d.pattern && (s.Instance == "" || !slices.Contains(s.Offers, protocol.StickyName)) && d.below(5) > 0
 	if d.below(3) == 0 {
@@ -111,7 +111,7 @@ func (d *generator) says(s *Spec) {
 	}
 }
 
-// The odd method occasionally configures a process to misbehave.
+// odd occasionally configures a process to misbehave.
 func (d *generator) odd(s *Spec) {
 	switch d.below(40) {
 	case 0:
@@ -213,8 +213,8 @@ func (d *generator) onTopic() string {
 	return fmt.Sprintf("topic %s %d", name, 1+d.below(9))
 }
 
-// The changes method generates commands that change one process's subscription
-// and capacity while other processes join and leave.
+// changes generates commands that change one process's subscription and
+// capacity while other processes join and leave.
 func (d *generator) changes() (list []string) {
 	some := fmt.Sprintf("#%d", d.below(100))
 	for range 2 + d.below(5) {

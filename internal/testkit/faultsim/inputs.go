@@ -68,7 +68,7 @@ func (p *Process) refresh() {
 	p.w.at(p.w.now+cmp.Or(p.spec.TopicInterval, 500*time.Millisecond)+p.w.delay(), func() { p.whenAwake(p.refresh) })
 }
 
-// The reads method returns the subscription that the group has for the process.
+// reads returns the subscription that the group has for the process.
 func (p *Process) reads() []string {
 	if p.w.group == nil && p.spec.Garbage || p.w.group != nil && p.draining {
 		return nil

@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
-// The some method returns the running process with index n, or nil if no
-// process is running.
+// some returns the running process with index n, or nil if no process is
+// running.
 func (w *World) some(n int) *Process {
 	if alive := w.living(); len(alive) > 0 {
 		return alive[n%len(alive)]
@@ -50,8 +50,8 @@ func (p *Process) unheard() bool {
 	return p.Instance != "" && slices.Contains(p.spec.Offers, protocol.StickyName)
 }
 
-// The deployed method restarts a process after a second, or once its previous
-// instance has exited.
+// deployed restarts a process after a second, or once its previous instance has
+// exited.
 func (w *World) deployed(s Spec) {
 	w.at(w.now+time.Second, func() {
 		for _, p := range w.living() {
@@ -64,9 +64,9 @@ func (w *World) deployed(s Spec) {
 	})
 }
 
-// The drains method reports whether the last process with the given name was
-// killed while giving up its partitions. If that process restarts as a static
-// member, it inherits the empty assignment.
+// drains reports whether the last process with the given name was killed while
+// giving up its partitions. If that process restarts as a static member, it
+// inherits the empty assignment.
 func (w *World) drains(name string) bool {
 	p := w.lastOf(name)
 	return p != nil && p.draining && p.ended == nil

@@ -22,8 +22,8 @@ type Process struct {
 	leftAt   time.Duration // when Leave was called, or 0
 	plans    int
 	topics   []string // the subscribed topics
-	// The told field lists the partitions that will move to this process, as
-	// the leader announced in generation toldIn.
+	// told lists the partitions that will move to this process, as the leader
+	// announced in generation toldIn.
 	told           []strategy.TopicPartitions
 	toldIn         int32
 	knows          []membership.TopicCount // the process's latest topic metadata

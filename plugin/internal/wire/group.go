@@ -154,8 +154,8 @@ func same(a, b []string) bool {
 	return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0]
 }
 
-// The columns function encodes a partition list as parallel arrays. It returns
-// nil for an empty list.
+// columns encodes a partition list as parallel arrays. It returns nil for an
+// empty list.
 func columns(list []strategy.TopicPartitions, topics *names) *pluginproto.Partitions {
 	if len(list) == 0 {
 		return nil
@@ -266,8 +266,8 @@ func partitions(c *pluginproto.Partitions, topics []string) ([]strategy.TopicPar
 	return out, nil
 }
 
-// The runs function looks up names by their indexes, and splits the names into
-// consecutive lists. List i has counts[i] names.
+// runs looks up names by their indexes, and splits the names into consecutive
+// lists. List i has counts[i] names.
 func runs(counts, numbers []int32, list []string) ([][]string, error) {
 	if len(counts) == 0 && len(numbers) == 0 {
 		return nil, nil

@@ -21,8 +21,8 @@ func owners(t *strategy.Table) []int32 {
 	return column
 }
 
-// The own function decodes the array that [owners] encodes, and prepends the
-// partitions to each member's Owned list.
+// own decodes the array that [owners] encodes, and prepends the partitions to
+// each member's Owned list.
 func own(g *strategy.Group, column []int32) error {
 	if len(column) == 0 {
 		return nil

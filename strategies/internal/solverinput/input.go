@@ -38,10 +38,10 @@ func claimed(members []strategy.Member) bool {
 	return false
 }
 
-// The racks function converts the racks of members and partitions to integers.
-// It returns nil if no member or no partition has a rack. Racks matter even if
-// no member is in any partition's rack, because a member without a rack is
-// local to every partition.
+// racks converts the racks of members and partitions to integers. It returns
+// nil if no member or no partition has a rack. Racks matter even if no member
+// is in any partition's rack, because a member without a rack is local to every
+// partition.
 func racks(g *strategy.Group, total int) (members, start, partitions []int32) {
 	if !rackAware(g.Topics) {
 		return nil, nil, nil

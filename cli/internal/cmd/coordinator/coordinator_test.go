@@ -49,8 +49,7 @@ func execute(args ...string) (string, error) {
 	return text, err
 }
 
-// The one function starts a single-broker cluster with records in the offsets
-// topic.
+// one starts a single-broker cluster with records in the offsets topic.
 func one(t *testing.T) *embedded.Cluster {
 	t.Helper()
 	c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: grouplog.Topic, Partitions: 50})

@@ -79,8 +79,8 @@ func (t *terminal) listen(ctx context.Context) {
 	}
 }
 
-// The pressed function returns the bytes of b that precede the first escape
-// sequence, such as an arrow key.
+// pressed returns the bytes of b that precede the first escape sequence, such
+// as an arrow key.
 func pressed(b []byte) []byte {
 	if i := bytes.IndexByte(b, '\x1b'); i >= 0 {
 		return b[:i]

@@ -89,8 +89,8 @@ func (v *view) rows(columns, rows int) []row {
 	return out
 }
 
-// The small method draws only the selected group's statistics. It is used if
-// the screen is too small for the partition grid.
+// small draws only the selected group's statistics. It is used if the screen is
+// too small for the partition grid.
 func (v *view) small(rows int) []row {
 	g := &v.groups[v.shown]
 	nobody := 0

@@ -254,7 +254,7 @@ func (o *options) read(ctx context.Context, name string, with func(name string, 
 	return with(s.Name, input.Until(ctx, in))
 }
 
-// The nothing method returns an error that explains why no history was found.
+// nothing returns an error that explains why no history was found.
 func (a *findings) nothing(group string) error {
 	text := fmt.Sprintf("found no history of group %q", group)
 	if l := a.log; l != nil {

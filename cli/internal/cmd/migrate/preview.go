@@ -104,8 +104,8 @@ func (m *migration) refused() *step {
 	return nil
 }
 
-// The instead method suggests two deploys to replace the failing deploy. In the
-// first of the two, members offer both the old and the new assignors.
+// instead suggests two deploys to replace the failing deploy. In the first of
+// the two, members offer both the old and the new assignors.
 func (m *migration) instead() [][]strategyName {
 	s := m.refused()
 	if s == nil {

@@ -48,9 +48,9 @@ func changes(r *simulation.Result) []change {
 	return list
 }
 
-// The before function returns the baseline assignment, which is the result of
-// step 0. If there are no later steps, the baseline is the partitions that
-// members own in the input.
+// before returns the baseline assignment, which is the result of step 0. If
+// there are no later steps, the baseline is the partitions that members own in
+// the input.
 func before(r *simulation.Result) map[string][]strategy.TopicPartitions {
 	if len(r.Steps) > 1 {
 		return r.Steps[0].Assignment.Members

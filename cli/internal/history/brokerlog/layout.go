@@ -20,10 +20,9 @@ import (
 // object may hold an entire log export.
 const maxRecord = 64 << 20
 
-// The records function passes each line of the input to a callback. It joins a
-// multi-line JSON object into one line. It calls the check function after every
-// line and stops at the first error. It returns the number of the last line
-// read.
+// records passes each line of the input to a callback. It joins a multi-line
+// JSON object into one line. It calls the check function after every line and
+// stops at the first error. It returns the number of the last line read.
 func records(in io.Reader, each func(number int, text string), check func() error) (number int, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, maxRecord)

@@ -21,9 +21,9 @@ type Account struct {
 	Step     int    `json:"step"`     // the step number; 0 is the initial assignment
 	Event    string `json:"event"`
 	Rounds   int    `json:"rounds"` // number of rebalances
-	// The Since field is set if the partition did not move in this step. It
-	// holds the step in which the owner got the partition, or -1 if that was
-	// before step 0.
+	// Since is set if the partition did not move in this step. It holds the
+	// step in which the owner got the partition, or -1 if that was before step
+	// 0.
 	Since *int   `json:"since,omitempty"`
 	Left  string `json:"left,omitempty"`  // the previous owner, if it left in this step
 	Asked string `json:"asked,omitempty"` // the member selected with Ask

@@ -131,8 +131,8 @@ func skewChart(columns []column, s *scale) *chart {
 	return c
 }
 
-// The level method draws a horizontal line across a chart column. If connect is
-// set, the line is joined to the previous column's line.
+// level draws a horizontal line across a chart column. If connect is set, the
+// line is joined to the previous column's line.
 func (a *canvas) level(class string, column int, y float64, connect bool) {
 	a.add(class, func(d []byte) []byte {
 		if connect {

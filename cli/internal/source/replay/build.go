@@ -58,7 +58,7 @@ func (p *Past) build(lines []*trace.Rebalance) {
 // member keeps its name across restarts.
 type identities map[string]string
 
-// The of method maps each member's id to the name that the scenario uses.
+// of maps each member's id to the name that the scenario uses.
 func (s identities) of(members []strategy.Member) map[string]string {
 	names := make(map[string]string, len(members))
 	taken := make(map[string]bool, len(members))
@@ -112,8 +112,7 @@ func renamedAnswer(a *strategy.Assignment, g *strategy.Group, names map[string]s
 	return c
 }
 
-// The after function returns the group's state once an assignment has been
-// applied.
+// after returns the group's state once an assignment has been applied.
 func after(g *strategy.Group, recorded, answer *strategy.Assignment) strategy.Group {
 	c := strategy.Group{Name: g.Name, Generation: g.Generation, Leader: g.Leader, Topics: g.Topics, Members: slices.Clone(g.Members)}
 	if recorded == nil {

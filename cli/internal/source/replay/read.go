@@ -41,8 +41,8 @@ type Past struct {
 	// Answers holds the recorded assignments, one or more for each step of
 	// Scenario. Answers is nil if the trace lacks any of these assignments.
 	Answers [][]strategy.Assignment
-	// The Now field holds the group after the last generation's assignment has
-	// been applied.
+	// Now holds the group after the last generation's assignment has been
+	// applied.
 	Now strategy.Group
 	// Deploy has the roles of the last generation.
 	Deploy deploy.Roles

@@ -17,8 +17,7 @@ type Rates struct {
 	topics map[string][]ends
 }
 
-// The ends type holds two samples of a log end offset, taken at least
-// Rates.span apart.
+// ends holds two samples of a log end offset, taken at least Rates.span apart.
 type ends struct{ old, recent end }
 
 type end struct {

@@ -209,8 +209,8 @@ func (s *Store) PutMembers(now Time, signal string, answer map[string]float64) e
 	return errors.Join(few(errs)...)
 }
 
-// The few function truncates a list of errors, which may cover thousands of
-// topics or members.
+// few truncates a list of errors, which may cover thousands of topics or
+// members.
 func few(errs []error) []error {
 	const most = 3
 	if n := len(errs); n > most {
@@ -219,7 +219,7 @@ func few(errs []error) []error {
 	return errs
 }
 
-// The fresh method reports whether r has a value that is not too old.
+// fresh reports whether r has a value that is not too old.
 func (s *Store) fresh(now Time, r reading) bool { return r.known && now-r.at <= s.maxAge }
 
 // Covers reports whether every value in the scope is known and fresh.
