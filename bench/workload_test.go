@@ -269,12 +269,12 @@ func TestTotal(t *testing.T) {
 		want.Steps++
 		want.Rounds += at.Rounds
 		want.Most = 1
-		want.Voluntary = want.Voluntary + m.Voluntary
-		want.VoluntaryMinimum = want.VoluntaryMinimum + m.VoluntaryMinimum
-		want.Excess = want.Excess + m.Excess
-		want.Forced = want.Forced + m.Forced
-		want.Placed = want.Placed + m.Placed
-		want.Disturbed = want.Disturbed + at.Disturbed
+		want.Voluntary += m.Voluntary
+		want.VoluntaryMinimum += m.VoluntaryMinimum
+		want.Excess += m.Excess
+		want.Forced += m.Forced
+		want.Placed += m.Placed
+		want.Disturbed += at.Disturbed
 		want.Max = max(want.Max, m.Max)
 		want.Min = min(want.Min, m.Min)
 		want.Skew = max(want.Skew, m.Skew)
@@ -324,9 +324,9 @@ func TestCosts(t *testing.T) {
 		if (at.Rounds > 0) != (at.Allocs > 0) {
 			t.Errorf("%s: %+v in %d rounds", at.Event, at.Cost, at.Rounds)
 		}
-		sum.Nanoseconds = sum.Nanoseconds + at.Nanoseconds
-		sum.Allocs = sum.Allocs + at.Allocs
-		sum.Bytes = sum.Bytes + at.Bytes
+		sum.Nanoseconds += at.Nanoseconds
+		sum.Allocs += at.Allocs
+		sum.Bytes += at.Bytes
 	}
 	if sum != r.Total.Cost || sum.Allocs == 0 || sum.Bytes == 0 {
 		t.Errorf("%+v, %+v", sum, r.Total.Cost)

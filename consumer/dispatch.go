@@ -59,7 +59,8 @@ func (l *lease) commit(ctx context.Context, next int64) error {
 // which a [Reader] must stop. It is also empty if an interceptor has stopped
 // the partition.
 func (s *sink) messages(b *fetch.Batch) []Message {
-	if messages := s.read(b, min(chunk, b.Len())); s.intercept(messages) {
+	messages := s.read(b, min(chunk, b.Len()))
+	if s.intercept(messages) {
 		return messages
 	}
 	return nil

@@ -131,7 +131,8 @@ func (p *poller) await(ctx context.Context, limit int) ([]*Batch, error) {
 		refilling := p.refills > 0
 		p.mu.Unlock()
 		if len(taken) > 0 {
-			if batches := p.deliver(taken); batches != nil {
+			batches := p.deliver(taken)
+			if batches != nil {
 				return batches, nil
 			}
 			continue

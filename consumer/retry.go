@@ -43,7 +43,8 @@ func measureFailure(a *meter.Account, next step, delay time.Duration) {
 
 func (s *sink) decide(err error, attempt, retries int) (step, time.Duration) {
 	f := &s.cfg.Failure
-	switch next, delay := f.next(err, attempt, retries); {
+	next, delay := f.next(err, attempt, retries)
+	switch {
 	case s.cancelled():
 		return stepLeave, 0
 	case s.repositionedBy(err):
@@ -176,7 +177,8 @@ func (s *sink) callReset(f callbacks.ResetFunc, r callbacks.Reset) bool {
 			return err == nil
 		}
 		failure := &HandlerError{Partition: s.At, Offset: r.Next, Err: fmt.Errorf("OnReset: %w", err)}
-		if delay, again := s.retryOrStop(s.Partition, failure, &attempt); !again || !s.backOff(delay) {
+		delay, again := s.retryOrStop(s.Partition, failure, &attempt)
+		if !again || !s.backOff(delay) {
 			return false
 		}
 		if s.Repositioned() {

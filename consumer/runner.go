@@ -199,7 +199,8 @@ func (r *runner) close() {
 	r.registry.Release()
 	ctx, cancel := context.WithTimeout(context.Background(), shutdown.Grace)
 	defer cancel()
-	if n := r.events.close(ctx.Done()); n > 0 {
+	n := r.events.close(ctx.Done())
+	if n > 0 {
 		r.log.Warn("the observer was too slow; events were dropped", "dropped", n)
 	}
 }

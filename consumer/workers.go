@@ -156,7 +156,8 @@ func (d *workerDispatcher) Drain() {
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	if n := d.queue.Drain(ctx.Done()); n > 0 {
+	n := d.queue.Drain(ctx.Done())
+	if n > 0 {
 		d.log.Warn("deferred records were not acknowledged in time; they count as not processed",
 			"partition", name(d.At), "records", n, "cause", context.Cause(ctx))
 	}

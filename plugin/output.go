@@ -88,7 +88,8 @@ func (o *output) last() string {
 // end logs the number of dropped lines that have not been reported yet. It is
 // called after the process has exited.
 func (o *output) end() {
-	if dropped := o.spell.end(); dropped > 0 {
+	dropped := o.spell.end()
+	if dropped > 0 {
 		o.reportDropped(dropped)
 	}
 }

@@ -27,7 +27,8 @@ func (t *Table) Assignment(owner []int32) Assignment {
 	for m := range members {
 		list, d := members[m].Owned, &drafts[m]
 		if d.rebuild {
-			if written := lists.next(d); len(written) > 0 || len(list) > 0 {
+			written := lists.next(d)
+			if len(written) > 0 || len(list) > 0 {
 				list = written
 			}
 		} else if d.gains+d.losses > 0 {

@@ -61,7 +61,8 @@ func (w *patcher) next(d *draft, owned []TopicPartitions) []TopicPartitions {
 		if found {
 			had, owned = owned[0].Partitions, owned[1:]
 		}
-		if list := merge(w.lists.empty(len(had)+same), had, changes[:same]); len(list) > 0 {
+		list := merge(w.lists.empty(len(had)+same), had, changes[:same])
+		if len(list) > 0 {
 			out[n].Topic, out[n].Partitions = name, list
 			n++
 		}

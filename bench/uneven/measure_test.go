@@ -66,9 +66,9 @@ func (g *group) traceMember(t float64, m *member, value any) {
 	var lag, owned int
 	for _, l := range g.logs {
 		if l.owner == m {
-			work = work + g.load.work(t, l.number)
-			lag = lag + l.lag
-			owned = owned + 1
+			work += g.load.work(t, l.number)
+			lag += l.lag
+			owned++
 		}
 	}
 	role := "member"

@@ -40,7 +40,9 @@ func TestPanicOrGoexitEndsRun(t *testing.T) {
 					t.Fatal(err)
 				}
 				go func() { _ = tb.Run(t.Context()) }()
-				if waited, closed := tb.Wait(t.Context()), tb.Close(); waited == nil || closed == nil || tb.Len() > 1 {
+				waited := tb.Wait(t.Context())
+				closed := tb.Close()
+				if waited == nil || closed == nil || tb.Len() > 1 {
 					t.Errorf("Wait returned %v, and Close %v", waited, closed)
 				}
 			})

@@ -251,7 +251,7 @@ func adopt(g *strategy.Group, a strategy.Assignment, promises bool) {
 	for i := range g.Members {
 		m := &g.Members[i]
 		m.Owned = a.Members[m.ID]
-		m.Generation = m.Generation + 1
+		m.Generation++
 		m.Expecting = nil
 		for _, u := range a.Unassigned {
 			if !promises || u.For != m.ID {

@@ -161,7 +161,7 @@ func (k *snapshotBuffer) add(s *Snapshot) {
 	k.list = append(k.list, s)
 	k.costs = append(k.costs, cost)
 	k.seen = seen
-	k.sum = k.sum + cost
+	k.sum += cost
 	if k.sum <= k.limit {
 		return
 	}

@@ -22,8 +22,8 @@ import (
 // [plaintext.Cleaner]. Read never waits for more than the current line, so a
 // command can respond to each line from a pipe at once.
 func (s *Source) Read(p []byte) (int, error) {
-	// The decode method may block. Call it here rather than in Open, because
-	// the caller can interrupt only Read.
+	// decode may block. Call it here rather than in Open, because the caller
+	// can interrupt only Read.
 	if s.text == nil {
 		s.text = s.decode()
 	}

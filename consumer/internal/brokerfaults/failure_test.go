@@ -23,7 +23,8 @@ func TestPermanentErrorIsNotRetried(t *testing.T) {
 			DeadLetter: func(_ context.Context, m *consumer.Message, _ error) error { dead.add(m); return nil },
 		}
 		s.handler = func(_ context.Context, m *consumer.Message) error {
-			if attempt := calls.add(m); attempt != m.Attempt() {
+			attempt := calls.add(m)
+			if attempt != m.Attempt() {
 				w.t.Errorf("call %d is attempt %d", attempt, m.Attempt())
 			} else if attempt < 3 {
 				return errSink

@@ -425,7 +425,8 @@ func TestSaramaHandlerWithASlowSetup(t *testing.T) {
 				}
 				config.RetryAssign = how == "is retried"
 				c, result := handlerOn(w, p, config, consumer.SaramaHandler(p))
-				switch ids := w.produceAll(2, 1); how {
+				ids := w.produceAll(2, 1)
+				switch how {
 				case "succeeds", "is retried":
 					w.expectHandled(5*time.Minute, ids)
 					w.must(c.Close())

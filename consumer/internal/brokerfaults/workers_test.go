@@ -348,7 +348,8 @@ func TestHandlerErrorOverridesItsAcknowledgement(t *testing.T) {
 		cfg := keyed(1, 1)
 		cfg.Failure.Retries = 5
 		a := w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
-			switch ack := m.Defer(); calls.add(m) {
+			ack := m.Defer()
+			switch calls.add(m) {
 			case 1:
 				ack(nil)
 				return errSink

@@ -11,7 +11,8 @@ import "context"
 // Next returns that rewind or error.
 func (p *Partition) Extend(ctx context.Context, b *Batch) bool {
 	for {
-		if extended, possible := p.tryExtend(b); extended || !possible {
+		extended, possible := p.tryExtend(b)
+		if extended || !possible {
 			return extended
 		}
 		select {

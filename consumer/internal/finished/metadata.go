@@ -58,7 +58,7 @@ func (s Set) Encode(application string, limit int) (metadata string, complete bo
 		data = longer
 		end = r.To
 		epoch = r.Epoch
-		count = count + 1
+		count++
 	}
 	complete = count == len(s.Ranges)
 	if count == 0 {
@@ -106,7 +106,8 @@ func decodeRanges(data []byte, offset int64) (ranges []Range, err error) {
 		data = data[n:]
 		return int64(v)
 	}
-	if stored := next(); stored != offset {
+	stored := next()
+	if stored != offset {
 		return nil, fmt.Errorf("the data belongs to offset %d", stored)
 	}
 	for end, epoch := offset, int32(-1); len(data) > 0; {

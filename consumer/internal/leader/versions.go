@@ -35,7 +35,8 @@ func (p *Planner) Policy() *policy.Status { return p.current.Load().Status() }
 // followPolicy tells the watches the outcome of a rebalance.
 func (p *Planner) followPolicy(assignorName string, plan *Plan) {
 	watch := p.watches[assignorName]
-	if previous := p.current.Swap(watch); previous != watch {
+	previous := p.current.Swap(watch)
+	if previous != watch {
 		previous.Assigned(nil)
 	}
 	if plan == nil {

@@ -137,7 +137,8 @@ func (r *reader) run() {
 		if !inc.replaced.Load() || r.set.opts.Reading.Err() != nil || !r.set.opts.Deleted(&r.Partition) {
 			return
 		}
-		if f := r.Fetch.Swap(nil); f != nil {
+		f := r.Fetch.Swap(nil)
+		if f != nil {
 			f.Close()
 		}
 		r.SeekEpoch.Add(1)

@@ -243,7 +243,8 @@ func (s *stage) inject(key kmsg.Key, f fault, times int64) (remove func() int64)
 		if x.Request.Key() != key.Int16() {
 			return
 		}
-		if n := hits.Add(1); times == 0 || n <= times {
+		n := hits.Add(1)
+		if times == 0 || n <= times {
 			f.edit(s, x)
 		}
 	})

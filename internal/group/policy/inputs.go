@@ -88,7 +88,8 @@ func (in *Inputs) Missing(reads []string, g *strategy.Group, unknown ...string) 
 		if Has(g, name) && !slices.Contains(unknown, name) {
 			continue
 		}
-		if _, reported := in.reported.LoadOrStore(name, true); !reported {
+		_, reported := in.reported.LoadOrStore(name, true)
+		if !reported {
 			names = append(names, name)
 		}
 	}

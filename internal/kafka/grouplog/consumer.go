@@ -127,7 +127,8 @@ func (v *ConsumerValue) read(f *flexible, kind Kind) {
 	case ConsumerTarget:
 		v.Epoch = f.int32()
 		f.tags(func(tag int, body *flexible) {
-			if b := body.take(8); tag == 0 && b != nil {
+			b := body.take(8)
+			if tag == 0 && b != nil {
 				v.Time = time.UnixMilli(int64(binary.BigEndian.Uint64(b)))
 			}
 		})

@@ -25,14 +25,16 @@ func (f *flexible) take(n int) []byte {
 }
 
 func (f *flexible) int8() int8 {
-	if b := f.take(1); b != nil {
+	b := f.take(1)
+	if b != nil {
 		return int8(b[0])
 	}
 	return 0
 }
 
 func (f *flexible) int32() int32 {
-	if b := f.take(4); b != nil {
+	b := f.take(4)
+	if b != nil {
 		return int32(binary.BigEndian.Uint32(b))
 	}
 	return 0

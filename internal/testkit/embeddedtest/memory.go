@@ -51,7 +51,8 @@ func (Dialer) DialContext(ctx context.Context, network, addr string) (net.Conn, 
 		return nil, err
 	}
 	if l, ok := listeners.Load(addr); ok {
-		if c := l.(*listener).connect(); c != nil {
+		c := l.(*listener).connect()
+		if c != nil {
 			return c, nil
 		}
 	}

@@ -21,7 +21,8 @@ func (b *broker) serveConsumer(body wire.Request) wire.Reply {
 		if _, writes := body.(wire.Commit); !writes {
 			before := b.stale.clone()
 			b.stale.Expire()
-			if reply := b.stale.serve(w, body, wire.None); reflect.DeepEqual(before.groupState, b.stale.groupState) {
+			reply := b.stale.serve(w, body, wire.None)
+			if reflect.DeepEqual(before.groupState, b.stale.groupState) {
 				return reply
 			}
 		}

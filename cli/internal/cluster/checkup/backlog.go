@@ -88,7 +88,8 @@ func judgeLag(ctx context.Context, cluster Cluster, groups []*watched) error {
 		return missing
 	}
 	var err error
-	if lookups := pass(); len(lookups) > 0 {
+	lookups := pass()
+	if len(lookups) > 0 {
 		found, err = cluster.LookUp(ctx, lookups)
 		pass()
 	}

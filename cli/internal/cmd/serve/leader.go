@@ -65,7 +65,8 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	userData, err := result.UserData()
 	list := assignments(q, &result.Assignment, userData)
 	if s.host.Cooperative() {
-		if n := withholdClaimed(q, list); n > 0 {
+		n := withholdClaimed(q, list)
+		if n > 0 {
 			s.warn("withheld %s for one round because of stale claims", output.Count(n, "partition"))
 		}
 	}

@@ -77,7 +77,8 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 		r.strategies[0].own = own.own
 		return nil
 	}
-	if last := placeJoiners(own, &s.Scenario, len(s.Scenario.Group.Members)); last != nil {
+	last := placeJoiners(own, &s.Scenario, len(s.Scenario.Group.Members))
+	if last != nil {
 		own.assignor = last
 	}
 	r.strategies = append(r.strategies, *own)
