@@ -1,0 +1,126 @@
+package partition
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Track begins to track the partitions' positions, so that OnAssign can commit.
+func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {
+	for _, p := range parts {
+		t.opts.Positions.TrackTopic(p, t.opts.Topics.ID)
+		if o, ok := offsets.Committed[p]; ok {
+			t.opts.Positions.Begin(p, o.Offset, o.LeaderEpoch)
+		} else {
+			t.opts.Positions.Begin(p, NoOffset, NoOffset)
+		}
+	}
+}
+
+// SetStarts records the partitions' start positions, once OnAssign has
+// returned. If a partition's committed offset could not be fetched, the
+// partition waits for that offset unless OnAssign set a start position.
+func (t *Table) SetStarts(
+	parts []strategy.TopicPartition, offsets Offsets,
+	set map[strategy.TopicPartition]callbacks.Start, onReset callbacks.ResetFunc,
+) {
+	uncommitted := map[callbacks.Start][]strategy.TopicPartition{}
+	defer func() {
+		byKind := func(a, b callbacks.Start) int { return int(a.From - b.From) }
+		for _, start := range slices.SortedFunc(maps.Keys(uncommitted), byKind) {
+			t.opts.logUncommitted(start, uncommitted[start]...)
+		}
+	}()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range parts {
+		e := t.entry(p)
+		o, ok := offsets.Committed[p]
+		e.onReset, e.settled = onReset, true
+		e.commits.inherit(o.Offset, o.Metadata)
+		chosen := set[p].From != callbacks.FromCommitted && !t.opts.skipsUnfinished(p, set[p], o)
+		if chosen {
+			e.start = Start{Start: set[p], Metadata: o.Metadata, first: !ok && offsets.Refused[p] == nil}
+			e.refusal = nil
+			if set[p] != AtOffset(o.Offset) { // keep the leader epoch only at the committed offset
+				t.opts.Positions.Begin(p, NoOffset, NoOffset)
+			}
+			continue
+		}
+		e.start = Start{}
+		e.refusal = t.opts.whyUnknown(p, offsets)
+		if e.refusal != nil {
+			continue
+		}
+		r := t.opts.startOf(p, offsets)
+		e.start = r.Start
+		if r.Resumed {
+			t.opts.resumeAt(p, o.Offset)
+			continue
+		}
+		t.opts.beginAt(p, r)
+		kind := t.opts.Starts.Default(p)
+		uncommitted[kind] = append(uncommitted[kind], p)
+	}
+}
+
+// beginAt tracks a partition's position from its start.
+func (o *Options) beginAt(p strategy.TopicPartition, r resolvedStart) {
+	if r.From == callbacks.FromOffset {
+		o.Positions.Begin(p, r.Offset, r.leaderEpoch)
+	} else {
+		o.Positions.Begin(p, NoOffset, NoOffset)
+	}
+}
+
+// logUncommitted logs where partitions without a committed offset start.
+func (o *Options) logUncommitted(start callbacks.Start, parts ...strategy.TopicPartition) {
+	args := []any{"partitions", Ranges(strategy.ByTopic(parts)), "start", start.From.String()}
+	if start.From == callbacks.FromOffset {
+		args = append(args, "offset", start.Offset)
+	}
+	if start.From == callbacks.FromTimestamp {
+		args = append(args, "timestamp", start.Time)
+	}
+	o.Log.Info("no committed offset; using the default start", args...)
+}
+
+// resumeAt makes commits fail if they are below the offset at which a partition
+// resumes. Such commits come from an earlier period in which the member owned
+// the partition.
+func (o *Options) resumeAt(p strategy.TopicPartition, offset int64) {
+	if !o.NoFloor {
+		o.Positions.setFloor(p, offset)
+	}
+}
+
+// commitStart stores the start that the application has set for a partition
+// without an offset, before the first record is delivered.
+func (w *Worker) commitStart() {
+	tracker := w.table.opts.Starts
+	if !w.start.first || !tracker.StoresOverrides() {
+		return
+	}
+	f := w.Fetch.Load()
+	wait.Until(w.Reading, func() bool {
+		_, known := f.Start()
+		err := f.State().Err
+		_, failed := errors.AsType[*fetch.PartitionError](err)
+		return known || failed || isClosed(err) || w.Repositioned()
+	})
+	first, known := f.Start()
+	if !known {
+		return
+	}
+	o := w.Positions.Offset(w.At, max(first.Offset, w.skip))
+	if o.Offset == first.Offset {
+		o.LeaderEpoch = first.Epoch
+	}
+	tracker.Override(w.Reading, o)
+}
