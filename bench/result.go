@@ -4,7 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -120,7 +121,7 @@ func missingInputs(a strategy.Assignor, steps []simulation.Step) []string {
 	for i := range steps {
 		groups[i] = steps[i].Group
 	}
-	return policy.Absent(policy.Reads(a), groups...)
+	return diagnose.Absent(diagnose.Reads(a), groups...)
 }
 
 // disturbed counts the members that owned partitions and whose assignment
@@ -159,7 +160,7 @@ func partitionSets(list []strategy.TopicPartitions) map[string][]int32 {
 // total sums up steps.
 func total(steps []Step) Total {
 	var t Total
-	var own policy.Total
+	var own verdict.Total
 	first := true
 	for i := range steps {
 		s := &steps[i]

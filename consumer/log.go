@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -71,7 +71,7 @@ func groupLine(e Event) logLine {
 			"member", e.MemberID, "generation", e.Generation, "assignor", e.Assignor, "leader", e.Leader,
 			"reason", cmp.Or(plainReasons[e.Cause], e.Reason), "joined", e.Joined, "took", e.Took)
 	case PartitionsUnassigned:
-		return line(slog.LevelWarn, policy.UnassignedMessage,
+		return line(slog.LevelWarn, diagnose.UnassignedMessage,
 			"generation", e.Generation, "assignor", e.Assignor, "count", strategy.Count(e.Partitions),
 			"partitions", partition.Names(e.Partitions), "reasons", e.Reasons)
 	case AssignorReplaced:

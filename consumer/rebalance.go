@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/format/trace"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -71,7 +71,7 @@ func (r *rebalanceReporter) ended(b *loop.Rebalance) {
 	m.observe(e, append(r.ownership(b), r.policy(b)...)...)
 	r.deploy.note(m, b)
 	if d := e.Decision; d != nil {
-		if u := policy.UnassignedOf(d.Group, d.Assignment); len(u.Partitions) > 0 {
+		if u := diagnose.UnassignedOf(d.Group, d.Assignment); len(u.Partitions) > 0 {
 			e := PartitionsUnassigned{
 				Generation: e.Generation, Assignor: d.Assignor,
 				Partitions: strategy.ByTopic(u.Partitions), Reasons: u.Reasons,

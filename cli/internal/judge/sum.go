@@ -1,7 +1,6 @@
 package judge
 
 import (
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -11,7 +10,7 @@ import (
 // counts are sums, and the others are the worst of any step.
 func Sum(steps []simulation.Step) *strategy.Metrics {
 	var sum strategy.Metrics
-	var own policy.Total
+	var own verdict.Total
 	for i := range steps {
 		m := &steps[i].Metrics
 		if m.Members == 0 {

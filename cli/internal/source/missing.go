@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -18,7 +18,7 @@ func (s *Case) Missing(spec string, a strategy.Assignor, steps []simulation.Step
 	for i := range steps {
 		groups[i] = steps[i].Group
 	}
-	names := policy.Absent(policy.Reads(a), groups...)
+	names := diagnose.Absent(diagnose.Reads(a), groups...)
 	notes := s.unlikeLeader(spec, a, steps)
 	if note := s.unmeasured(spec, a, steps); note != "" {
 		notes = append(notes, note)

@@ -17,7 +17,9 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/hookqueue"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
@@ -81,11 +83,11 @@ type Planner struct {
 	formats   map[string]policy.Format              // by protocol name
 	watches   map[string]*policy.Watch              // by protocol name; nil for a policy that cannot change
 	current   atomic.Pointer[policy.Watch]          // that of the group's assignor
-	hooks     *policy.HookQueue
+	hooks     *hookqueue.Queue
 	memory    policy.Memory
 	recovery  policy.Recovery
 	collector *collector
-	inputs    policy.Inputs
+	inputs    diagnose.Inputs
 	required  atomic.Pointer[requirement]
 }
 
@@ -94,7 +96,7 @@ func New(ctx context.Context, opts Options) *Planner {
 	opts.failures = &wait.LogLimit{}
 	p := &Planner{
 		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{}, formats: map[string]policy.Format{},
-		hooks: &policy.HookQueue{Timeout: HookTimeout}, collector: newCollector(ctx, &opts),
+		hooks: &hookqueue.Queue{Timeout: HookTimeout}, collector: newCollector(ctx, &opts),
 	}
 	p.hooks.OnHang = func(hook string) {
 		opts.Log.Error("an assignor's hook has not returned; its hooks are skipped until it does",
@@ -209,7 +211,7 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	// Missing signals were reported above.
 	o.guard("listing an assignor's inputs", req.Protocol, func() error {
 		if names := p.inputs.Missing(strategy.InputsOf(assignor), plan.Group); len(names) > 0 {
-			o.Log.Warn(policy.MissingMessage, "assignor", req.Protocol, "inputs", names)
+			o.Log.Warn(diagnose.MissingMessage, "assignor", req.Protocol, "inputs", names)
 		}
 		return nil
 	})

@@ -21,6 +21,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/group/hookqueue"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
@@ -75,8 +77,8 @@ type Host struct {
 	name     string
 	protocol strategy.Protocol
 	opts     Options
-	inputs   policy.Inputs
-	hooks    policy.HookQueue
+	inputs   diagnose.Inputs
+	hooks    hookqueue.Queue
 	memory   policy.Memory
 	recovery policy.Recovery
 	client   atomic.Pointer[Client]

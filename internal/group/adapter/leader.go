@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
@@ -121,8 +122,8 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 	r.Group, r.Assignment = d.Group, d.Assignment
 	r.decision = d
 	r.Took = time.Since(began)
-	h.call("Signals", func() { r.missing = h.inputs.Missing(policy.Reads(h.assignor), g) })
-	h.call("Inputs", func() { r.hints = policy.HintInputs(h.assignor) })
+	h.call("Signals", func() { r.missing = h.inputs.Missing(diagnose.Reads(h.assignor), g) })
+	h.call("Inputs", func() { r.hints = diagnose.HintInputs(h.assignor) })
 	r.log()
 	if watch != nil {
 		watch.Assigned(r.Lead(h.client.Load().Rebalance))

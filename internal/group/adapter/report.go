@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 )
 
 // log logs the result and its warnings. It omits assignor failures, which the
@@ -16,10 +16,10 @@ func (r *Result) log() {
 		log = log.With("policy", r.decision.Version)
 	}
 	if len(r.missing) > 0 {
-		log.Warn(policy.MissingMessage, "inputs", r.missing)
+		log.Warn(diagnose.MissingMessage, "inputs", r.missing)
 	}
-	if u := policy.UnassignedOf(r.Group, &r.Assignment, r.hints...); len(u.Partitions) > 0 {
-		log.Warn(policy.UnassignedMessage, u.LogArgs()...)
+	if u := diagnose.UnassignedOf(r.Group, &r.Assignment, r.hints...); len(u.Partitions) > 0 {
+		log.Warn(diagnose.UnassignedMessage, u.LogArgs()...)
 	}
 	if !r.host.opts.Minimal {
 		log.Info("assigned the group", "members", len(r.Group.Members), "fallbacks", len(r.Failures), "took", r.Took)
@@ -34,7 +34,7 @@ func (r *Result) Warning() string {
 		list = append(list,
 			fmt.Sprintf("assignor %s failed (%s: %v), so %s was tried", f.Assignor, f.Cause, f.Err, f.Next))
 	}
-	unassigned := policy.UnassignedOf(r.Group, &r.Assignment, r.hints...)
-	list = append(list, policy.MissingWarning(r.missing), unassigned.Warning())
+	unassigned := diagnose.UnassignedOf(r.Group, &r.Assignment, r.hints...)
+	list = append(list, diagnose.MissingWarning(r.missing), unassigned.Warning())
 	return strings.Join(slices.DeleteFunc(list, func(s string) bool { return s == "" }), "; ")
 }

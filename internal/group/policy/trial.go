@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -75,7 +76,7 @@ func try(ctx context.Context, r *Round, chain *strategy.FallbackAssignor) (moves
 		i := handover.Number(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
 		return i < 0 || t.Owner(i) == strategy.NoOwner
 	})
-	err = unread("would leave", r.Group, &dropped, HintInputs(chain)...)
+	err = unread("would leave", r.Group, &dropped, diagnose.HintInputs(chain)...)
 	if err != nil {
 		return 0, err
 	}
@@ -97,7 +98,7 @@ func (d *Decision) failure() error {
 
 // unread returns an error that lists the partitions that get no owner, or nil.
 func unread(verb string, g *strategy.Group, a *strategy.Assignment, hints ...string) error {
-	u := UnassignedOf(g, a, hints...)
+	u := diagnose.UnassignedOf(g, a, hints...)
 	if len(u.Partitions) == 0 {
 		return nil
 	}

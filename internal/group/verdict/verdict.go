@@ -5,7 +5,6 @@ package verdict
 import (
 	"fmt"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -24,8 +23,8 @@ type Verdict struct {
 func Of(m *strategy.Metrics) Verdict {
 	shared := *m
 	shared.Policy = strategy.PolicyMetrics{}
-	own := policy.OwnMetrics(m)
-	return Verdict{PolicyMetrics: own, Unassigned: m.Unassigned, Plain: own == policy.OwnMetrics(&shared)}
+	own := OwnMetrics(m)
+	return Verdict{PolicyMetrics: own, Unassigned: m.Unassigned, Plain: own == OwnMetrics(&shared)}
 }
 
 // OfAssignment returns the verdict on an assignment with the metrics m.

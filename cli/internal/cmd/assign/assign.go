@@ -18,7 +18,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -120,7 +120,7 @@ type lineAssigner struct {
 	assignor         strategy.Assignor
 	members          *membertable.Table
 	warner           output.Warner
-	inputs           policy.Inputs
+	inputs           diagnose.Inputs
 	answered, failed int
 	line             []byte // reused buffer
 }
@@ -205,9 +205,9 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 			err = fmt.Errorf("%s panicked: %v", w.opts.strategy, r)
 		}
 	}()
-	missing := w.inputs.Missing(policy.Absent(policy.Reads(w.assignor), group), group)
+	missing := w.inputs.Missing(diagnose.Absent(diagnose.Reads(w.assignor), group), group)
 	if len(missing) > 0 {
-		w.warner.Warn(where, []string{policy.MissingWarning(missing)})
+		w.warner.Warn(where, []string{diagnose.MissingWarning(missing)})
 	}
 	answer, err = w.assignor.Assign(ctx, group)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -77,7 +77,7 @@ type session struct {
 	hookOutput io.Writer
 
 	assignors  []strategy.Assignor
-	inputs     policy.Inputs
+	inputs     diagnose.Inputs
 	unassigned string // the last rebalance's warning; only the observer uses it
 	deploy     string // the last rebalance's role; only the observer uses it
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -70,12 +70,12 @@ func (s *session) warnOfPolicy(e *consumer.RebalanceEnded) {
 	var missing, hints []string
 	for _, a := range s.assignors {
 		if a.Name() == e.Assignor {
-			missing = s.inputs.Missing(policy.Absent(strategy.InputsOf(a), d.Group), d.Group)
-			hints = policy.HintInputs(a)
+			missing = s.inputs.Missing(diagnose.Absent(strategy.InputsOf(a), d.Group), d.Group)
+			hints = diagnose.HintInputs(a)
 		}
 	}
-	s.warn(policy.MissingWarning(missing))
-	unassigned := policy.UnassignedOf(d.Group, d.Assignment, hints...).Warning()
+	s.warn(diagnose.MissingWarning(missing))
+	unassigned := diagnose.UnassignedOf(d.Group, d.Assignment, hints...).Warning()
 	if unassigned != s.unassigned {
 		s.warn(unassigned)
 	}

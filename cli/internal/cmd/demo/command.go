@@ -17,7 +17,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -206,7 +206,7 @@ func (o *options) warnOfInputs(spec string, a strategy.Assignor) {
 	reads := slices.DeleteFunc(strategy.InputsOf(a), func(name string) bool {
 		return !strings.HasPrefix(name, "member.")
 	})
-	missing := policy.Absent(reads, &strategy.Group{Topics: o.topics, Members: make([]strategy.Member, 1)})
+	missing := diagnose.Absent(reads, &strategy.Group{Topics: o.topics, Members: make([]strategy.Member, 1)})
 	if len(missing) > 0 {
 		fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, source.MissingNote(spec, "here", missing))
 	}

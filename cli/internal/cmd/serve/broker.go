@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -62,7 +63,7 @@ func (s *server) assignForBroker(ctx context.Context, q *pipe.Request) ([]pipe.A
 		}
 		a := d.Assignment
 		if !a.Withholds() {
-			unassigned := hostpolicy.UnassignedOf(g, &a, hostpolicy.HintInputs(s.assignor)...)
+			unassigned := diagnose.UnassignedOf(g, &a, diagnose.HintInputs(s.assignor)...)
 			if warning := unassigned.Warning(); warning != "" {
 				s.warn("%s", warning)
 			}
@@ -105,8 +106,8 @@ func (s *server) startChain(ctx context.Context) error {
 // that is unavailable to a broker-side assignor.
 func (s *server) warnMissing(g *strategy.Group) {
 	hooks := hostpolicy.Hooks(s.assignor)
-	reads := slices.Concat(hostpolicy.Reads(s.assignor), hooks)
+	reads := slices.Concat(diagnose.Reads(s.assignor), hooks)
 	if missing := s.inputs.Missing(reads, g, append(hooks, strategy.InputDraining)...); len(missing) > 0 {
-		s.warn("%s", hostpolicy.MissingWarning(missing))
+		s.warn("%s", diagnose.MissingWarning(missing))
 	}
 }

@@ -14,15 +14,15 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/group/adapter"
-	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A server responds to one request at a time.
 type server struct {
 	assignor strategy.Assignor
-	host     *adapter.Host     // runs the assignor for groups that use the classic protocol
-	inputs   hostpolicy.Inputs // tracks warnings about inputs that the broker does not provide
+	host     *adapter.Host   // runs the assignor for groups that use the classic protocol
+	inputs   diagnose.Inputs // tracks warnings about inputs that the broker does not provide
 	table    *membertable.File
 	names    *topicNames // nil without --brokers
 	log      *slog.Logger

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
-	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -16,7 +16,7 @@ type column struct {
 	from, to int // inclusive range of steps
 	event    string
 	metrics  strategy.Metrics // total moves and worst balance over the steps
-	own      hostpolicy.Total
+	own      verdict.Total
 	rounds   int
 	withheld int     // most in any step; not part of metrics.Unassigned
 	optimum  float64 // optimal skew in the step with the worst skew

@@ -1,4 +1,4 @@
-package policy
+package verdict
 
 import "github.com/assignkit/assignkit/strategy"
 

@@ -1,7 +1,7 @@
-// Package policy holds code that is shared by everything that runs an assignor.
-// It runs the leader's [Round], calls the assignor's hooks, retries a failed
-// assignor, and reports missing inputs and unassigned partitions.
-package policy
+// Package diagnose finds the inputs that an assignor reads but a group lacks,
+// and the partitions that it left without an owner. It words the warnings
+// about both, so that every host of an assignor reports them alike.
+package diagnose
 
 import (
 	"slices"

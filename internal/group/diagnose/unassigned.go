@@ -1,4 +1,4 @@
-package policy
+package diagnose
 
 import (
 	"fmt"

@@ -1,14 +1,16 @@
-package policy
+// Package hookqueue runs an assignor's hooks in order, so that one that hangs
+// does not block the caller.
+package hookqueue
 
 import (
 	"sync"
 	"time"
 )
 
-// A HookQueue runs an assignor's UserData and OnAssignment hooks in order, on
+// A Queue runs an assignor's UserData and OnAssignment hooks in order, on
 // its own goroutine. While a hook hangs, the queue rejects new hooks. Hooks
 // must not panic.
-type HookQueue struct {
+type Queue struct {
 	Timeout time.Duration     // a hook that runs this long counts as hanging
 	OnHang  func(hook string) // may be nil
 
@@ -27,7 +29,7 @@ type hook struct {
 }
 
 // Add queues a call, and returns a channel that is closed once it has run.
-func (q *HookQueue) Add(name string, call func()) (done <-chan struct{}, ok bool) {
+func (q *Queue) Add(name string, call func()) (done <-chan struct{}, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.closed || q.running && time.Since(q.began) >= q.Timeout {
@@ -44,7 +46,7 @@ func (q *HookQueue) Add(name string, call func()) (done <-chan struct{}, ok bool
 	return next.done, true
 }
 
-func (q *HookQueue) run() {
+func (q *Queue) run() {
 	for {
 		q.mu.Lock()
 		if len(q.queue) == 0 {
@@ -72,7 +74,7 @@ func (q *HookQueue) run() {
 
 // Await waits until the done channel is closed. It returns false if a hook
 // hangs.
-func (q *HookQueue) Await(done <-chan struct{}) bool {
+func (q *Queue) Await(done <-chan struct{}) bool {
 	for {
 		q.mu.Lock()
 		left := q.Timeout - time.Since(q.began)
@@ -89,7 +91,7 @@ func (q *HookQueue) Await(done <-chan struct{}) bool {
 }
 
 // Close drops the queued hooks, and waits for the running one unless it hangs.
-func (q *HookQueue) Close() {
+func (q *Queue) Close() {
 	q.mu.Lock()
 	for _, dropped := range q.queue {
 		close(dropped.done)
