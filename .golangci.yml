@@ -125,6 +125,7 @@ linters:
             - "${config-path}/internal/eventqueue/**"
             - "${config-path}/internal/expression/**"
             - "${config-path}/internal/lazy/**"
+            - "${config-path}/internal/optional/**"
             - "${config-path}/internal/suggest/**"
             - "!$test"
           deny:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/internal/balance/weighted"
+	"github.com/assignkit/assignkit/internal/optional"
 )
 
 // Constraints are the conditions that a policy puts on every assignment of one
@@ -57,8 +58,8 @@ func ConstrainerOf(a Assignor) Constrainer {
 		if c, ok := x.(Constrainer); ok {
 			return c
 		}
-		if optional, ok := x.(interface{ ConstrainedBy() Constrainer }); ok {
-			return optional.ConstrainedBy()
+		if d, ok := x.(optional.ConstraintDelegator[Constrainer]); ok {
+			return d.ConstrainedBy()
 		}
 	}
 	return nil

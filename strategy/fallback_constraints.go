@@ -3,11 +3,18 @@ package strategy
 import (
 	"context"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/optional"
 )
 
 // leastConstraintsTime is the time for asking an assignor for its constraints
 // if it has used up the deadline.
 const leastConstraintsTime = time.Second
+
+var (
+	_ optional.ConstraintDelegator[Constrainer] = (*FallbackAssignor)(nil)
+	_ optional.ConstraintKeeper                 = fallbackConstrainer{}
+)
 
 // ConstrainedBy returns a source of First's constraints that never fails, or nil
 // if First has none. If First cannot state them, that is logged, and those of
@@ -108,7 +115,7 @@ func onlyPresentOwners(t *Table) Constraints {
 // is checked. They are those of the group that its Assign saw.
 func constraintsToCheck(ctx context.Context, a Assignor, g *Group) (Constraints, error) {
 	c := ConstrainerOf(a)
-	if _, keeps := c.(interface{ KeepsConstraints() }); keeps || c == nil {
+	if _, keeps := c.(optional.ConstraintKeeper); keeps || c == nil {
 		return Constraints{}, nil
 	}
 	t, err := Tabulate(g)

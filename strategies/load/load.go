@@ -10,6 +10,7 @@ package load
 import (
 	"context"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategies/internal/loadplan"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -60,6 +61,8 @@ func (a Assignor) Signals() []string {
 
 // Inputs returns the inputs that Within reads; see [strategy.InputUser].
 func (a Assignor) Inputs() []string { return a.sticky().Inputs() }
+
+var _ optional.ConstraintDelegator[strategy.Constrainer] = Assignor{}
 
 // ConstrainedBy returns Within; see [strategy.ConstrainerOf].
 func (a Assignor) ConstrainedBy() strategy.Constrainer { return a.Within }

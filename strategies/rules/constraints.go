@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -41,6 +42,11 @@ func (a *Assignor) Constraints(ctx context.Context, t *strategy.Table) (strategy
 func (f *File) Constraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
 	return f.latest().Constraints(ctx, t)
 }
+
+var (
+	_ optional.ConstraintKeeper = (*Assignor)(nil)
+	_ optional.ConstraintKeeper = (*File)(nil)
+)
 
 // KeepsConstraints saves [strategy.Fallback] from evaluating the rules again to
 // check an assignment.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -88,6 +89,8 @@ func checkRegular(path string) error {
 	}
 	return err
 }
+
+var _ optional.LoggerSetter = (*File)(nil)
 
 // LogTo replaces the logger; nil means slog.Default(). Use it for a File
 // created from a "rules:FILE" specification, which cannot name a logger.

@@ -6,8 +6,11 @@ import (
 
 	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/internal/balance/weighted"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+var _ optional.ConstraintDelegator[strategy.Constrainer] = Assignor{}
 
 // ConstrainedBy returns Within; see [strategy.ConstrainerOf].
 func (a Assignor) ConstrainedBy() strategy.Constrainer { return a.Within }

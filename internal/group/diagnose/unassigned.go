@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,7 +29,7 @@ func HintInputs(a strategy.Assignor) []string {
 	user, ok := strategy.As[strategy.InputUser](a)
 	// An empty list from a plugin may mean that its author declared nothing.
 	// Rules, which keep their constraints by construction, list all they read.
-	_, complete := user.(interface{ KeepsConstraints() })
+	_, complete := user.(optional.ConstraintKeeper)
 	if !ok || len(user.Inputs()) == 0 && !complete {
 		return []string{strategy.InputLabels, strategy.InputMemberRack, strategy.InputRacks}
 	}

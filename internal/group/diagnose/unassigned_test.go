@@ -3,6 +3,7 @@ package diagnose
 import (
 	"testing"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -14,6 +15,8 @@ type inputUser struct {
 func (u inputUser) Inputs() []string { return u.inputs }
 
 type constraintKeeper struct{ inputUser }
+
+var _ optional.ConstraintKeeper = constraintKeeper{}
 
 func (constraintKeeper) KeepsConstraints() {}
 

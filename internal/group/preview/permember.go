@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -39,6 +40,8 @@ func (p *PerMember) Explain(
 	return strategy.Explain(ctx, p.Assignor, g, a, of)
 }
 
+var _ optional.LoggerSetter = (*PerMember)(nil)
+
 // LogTo sets the logger for failed hooks and for the instances' own warnings.
 // Call it before a simulation.
 func (p *PerMember) LogTo(logger *slog.Logger) {
@@ -47,7 +50,7 @@ func (p *PerMember) LogTo(logger *slog.Logger) {
 }
 
 func (p *PerMember) shareLogger(a strategy.Assignor) {
-	if l, ok := strategy.As[interface{ LogTo(*slog.Logger) }](a); ok && p.logger != nil {
+	if l, ok := strategy.As[optional.LoggerSetter](a); ok && p.logger != nil {
 		l.LogTo(p.logger)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -231,7 +232,7 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 // checkConstraints checks an assignment against the assignor's own constraints,
 // unless the assignor keeps them by construction.
 func (w *lineAssigner) checkConstraints(ctx context.Context, t *strategy.Table, a *strategy.Assignment) error {
-	if _, keeps := strategy.ConstrainerOf(w.assignor).(interface{ KeepsConstraints() }); keeps {
+	if _, keeps := strategy.ConstrainerOf(w.assignor).(optional.ConstraintKeeper); keeps {
 		return nil
 	}
 	c, err := strategy.ConstraintsOf(ctx, w.assignor, t)

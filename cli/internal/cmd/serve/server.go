@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -42,7 +43,7 @@ type starter interface{ Start(context.Context) error }
 
 // start prepares the assignor, so that the first request does not wait for it.
 func (s *server) start(ctx context.Context, labels map[string]string, capacity int32) (*pipe.Greeting, error) {
-	if a, ok := strategy.As[interface{ LogTo(*slog.Logger) }](s.assignor); ok {
+	if a, ok := strategy.As[optional.LoggerSetter](s.assignor); ok {
 		a.LogTo(s.log)
 	}
 	if err := s.startChain(ctx); err != nil {
