@@ -195,7 +195,8 @@ func total(steps []Step) Total {
 		t.Min = min(t.Min, m.Min)
 		t.Skew = max(t.Skew, m.Skew)
 		t.CV = max(t.CV, m.CV)
-		t.Regret, t.RegretRatio = max(t.Regret, m.Regret), max(t.RegretRatio, m.RegretRatio)
+		t.Regret = max(t.Regret, m.Regret)
+		t.RegretRatio = max(t.RegretRatio, m.RegretRatio)
 		t.Bound = t.Bound || m.Bound
 		t.TopicSkew, t.Unassigned = max(t.TopicSkew, m.TopicSkew), max(t.Unassigned, m.Unassigned)
 		t.RackMisses, t.Misplaced = max(t.RackMisses, m.RackMisses), max(t.Misplaced, m.Misplaced)

@@ -279,7 +279,8 @@ func TestTotal(t *testing.T) {
 		want.Min = min(want.Min, m.Min)
 		want.Skew = max(want.Skew, m.Skew)
 		want.CV = max(want.CV, m.CV)
-		want.Regret, want.RegretRatio = max(want.Regret, m.Regret), max(want.RegretRatio, m.RegretRatio)
+		want.Regret = max(want.Regret, m.Regret)
+		want.RegretRatio = max(want.RegretRatio, m.RegretRatio)
 		want.TopicSkew = max(want.TopicSkew, m.TopicSkew)
 		if at.Moved != len(r.Simulation.Steps[i].Moved) || at.Moved != m.Voluntary+m.Forced {
 			t.Errorf("step %d: %d moved", i, at.Moved)

@@ -46,7 +46,8 @@ func startReportingGroup(t *testing.T, cfg consumer.Config) *reportingGroup {
 	cfg.Group = "g"
 	cfg.Topics = []string{"t"}
 	cfg.Sarama = c.Config("a")
-	cfg.Logger, cfg.HeartbeatInterval = slog.New(slog.DiscardHandler), 100*time.Millisecond
+	cfg.Logger = slog.New(slog.DiscardHandler)
+	cfg.HeartbeatInterval = 100 * time.Millisecond
 	cfg.CommitInterval = time.Hour // a commit would change the description
 	m, err := consumer.New(cfg)
 	if err != nil {

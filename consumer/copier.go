@@ -32,7 +32,8 @@ func (c *copier) copy(messages []Message) []Message {
 	for i := range messages {
 		size += messages[i].size()
 	}
-	c.messages, c.data = append(c.messages[:0], messages...), slices.Grow(c.data[:0], size)
+	c.messages = append(c.messages[:0], messages...)
+	c.data = slices.Grow(c.data[:0], size)
 	c.headers = c.headers[:0]
 	c.pointers = c.pointers[:0]
 	c.lists = c.lists[:0]

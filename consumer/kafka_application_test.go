@@ -66,7 +66,8 @@ func kafkaDeadLetters(t *testing.T, c *realCluster) {
 	c.Create(t, topic, 1)
 	c.Create(t, "letters-dead", 1)
 	conf := sarama.NewConfig()
-	conf.Producer.Return.Successes, conf.Producer.RequiredAcks = true, sarama.WaitForAll
+	conf.Producer.Return.Successes = true
+	conf.Producer.RequiredAcks = sarama.WaitForAll
 	conf.Producer.MaxMessageBytes = 2000
 	conf.Metadata.Retry.Max = 0
 	conf.Producer.Retry.Max = 0
@@ -111,7 +112,8 @@ func kafkaRejectedBatch(t *testing.T, c *realCluster) {
 	c.Create(t, topic, 1)
 	c.Produce(t, topic, 0, slices.Repeat([]string{strings.Repeat("x", 5000)}, records)...)
 	conf := sarama.NewConfig()
-	conf.Producer.Return.Successes, conf.Producer.RequiredAcks = true, sarama.WaitForAll
+	conf.Producer.Return.Successes = true
+	conf.Producer.RequiredAcks = sarama.WaitForAll
 	admin, err := sarama.NewClusterAdmin(c.Addrs(), conf)
 	if err != nil {
 		t.Fatal(err)

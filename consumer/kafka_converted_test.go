@@ -29,7 +29,8 @@ func kafkaConverted(t *testing.T, c *realCluster) {
 		req.MemberID = "new"
 		req.MemberEpoch = epoch
 		req.RebalanceTimeoutMillis = 60_000
-		req.SubscribedTopicNames, req.Topics = []string{"converted"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		req.SubscribedTopicNames = []string{"converted"}
+		req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		resp, err := req.RequestWith(t.Context(), client)
 		if err != nil || resp.ErrorCode != 0 {
 			t.Fatal(err, kerr.ErrorForCode(resp.ErrorCode))

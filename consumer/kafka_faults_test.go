@@ -52,7 +52,8 @@ func secure(t *testing.T, c *realCluster, user, password string) *sarama.Config 
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
 	conf := sarama.NewConfig()
-	conf.Net.TLS.Enable, conf.Net.TLS.Config = true, &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+	conf.Net.TLS.Enable = true
+	conf.Net.TLS.Config = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	conf.Net.SASL.Enable = true
 	conf.Net.SASL.Mechanism = sarama.SASLTypeSCRAMSHA512
 	conf.Net.SASL.User = user

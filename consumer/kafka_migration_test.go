@@ -196,7 +196,8 @@ func (g *migration) lagsAtDowngrade(assignors []strategy.Assignor, closes bool) 
 		cfg.Assignors = assignors
 		cfg.Conversion = consumer.ConversionAllow
 		cfg.HandOver.Off = closes
-		cfg.HeartbeatInterval, cfg.CommitInterval = 2*time.Second, 2*time.Second
+		cfg.HeartbeatInterval = 2 * time.Second
+		cfg.CommitInterval = 2 * time.Second
 	})
 	g.settle(classic)
 	abrupt := func(cfg *consumer.Config) { cfg.HandOver.Off = true }

@@ -104,7 +104,8 @@ func (c *Consumer) Stats() Stats {
 	s.Topics = m.topics.Subscribed()
 	s.Member = status.MemberID
 	s.Generation = status.Generation
-	s.State, s.Owned = m.loop.State(), m.table.Owned()
+	s.State = m.loop.State()
+	s.Owned = m.table.Owned()
 	s.Deploy = status.Succession.String()
 	s.Load = m.load.stats()
 	s.Policy = (*PolicyStats)(m.planner.Policy())

@@ -37,7 +37,8 @@ func BenchmarkIdlePartitions(b *testing.B) {
 
 func workersCPU(b *testing.B, cfg consumer.Config, records int64) time.Duration {
 	b.Helper()
-	cfg.Workers, cfg.Logger = 64, slog.New(slog.DiscardHandler)
+	cfg.Workers = 64
+	cfg.Logger = slog.New(slog.DiscardHandler)
 	cfg.Buffer = 1 << 32
 	cfg.PartitionBuffer = 1 << 30
 	cfg.CommitInterval = 0

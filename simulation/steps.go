@@ -49,8 +49,10 @@ func (e Join) generate(existing []strategy.Member) []strategy.Member {
 		m.Rack = e.Like.Rack
 		m.Topics = e.Like.Topics
 		m.Labels = e.Like.Labels
-		m.Capacity, m.Draining = e.Like.Capacity, e.Like.Draining
-		m.Uptime, m.Signals = e.Like.Uptime, e.Like.Signals
+		m.Capacity = e.Like.Capacity
+		m.Draining = e.Like.Draining
+		m.Uptime = e.Like.Uptime
+		m.Signals = e.Like.Signals
 	}
 	return members
 }

@@ -150,7 +150,8 @@ func (g *Group) Clone() *Group {
 		m.Owned = clonePartitions(m.Owned)
 		m.Releasing = clonePartitions(m.Releasing)
 		m.Expecting = clonePartitions(m.Expecting)
-		m.Labels, m.Signals = maps.Clone(m.Labels), maps.Clone(m.Signals)
+		m.Labels = maps.Clone(m.Labels)
+		m.Signals = maps.Clone(m.Signals)
 		m.UserData = slices.Clone(m.UserData)
 	}
 	return &c

@@ -146,8 +146,10 @@ func (m *measurement) misses(topic, partition int, member *Member) {
 func (m *measurement) loads() {
 	g := m.table.Group
 	m.Members = len(g.Members)
-	n := 0
-	var sum, squares float64
+	var (
+		n            int
+		sum, squares float64
+	)
 	for i := range g.Members {
 		if g.Members[i].Draining {
 			continue

@@ -84,8 +84,7 @@ func (w *withholder) filter(member int32, list []TopicPartitions) (left []TopicP
 	if !t.tidy[member] {
 		mine = nil
 	}
-	// The entries in list[:taken] have already been filtered.
-	taken := 0
+	taken := 0 // the entries in list[:taken] have already been filtered
 	at := int32(NoOwner)
 	step := int32(1)
 	for k := range list {

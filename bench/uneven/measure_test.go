@@ -62,8 +62,10 @@ func (g *group) sample(t float64) {
 }
 
 func (g *group) traceMember(t float64, m *member, value any) {
-	work := 0.0
-	var lag, owned int
+	var (
+		work       float64
+		lag, owned int
+	)
 	for _, l := range g.logs {
 		if l.owner == m {
 			work += g.load.work(t, l.number)

@@ -184,7 +184,8 @@ func (g *gathered) next(ctx context.Context) []*part {
 	if err != nil {
 		return nil
 	}
-	g.under, g.moved = g.waiting, time.Now()
+	g.under = g.waiting
+	g.moved = time.Now()
 	g.waiting = nil
 	g.held = 0
 	g.size = 0

@@ -45,7 +45,8 @@ func testLostInTransaction(t *testing.T) {
 		resp.MemberID = join.MemberID
 		resp.LeaderID = "another"
 		resp.Generation = last.Load().Generation
-		resp.ProtocolType, resp.Protocol = &join.ProtocolType, &join.Protocols[0].Name
+		resp.ProtocolType = &join.ProtocolType
+		resp.Protocol = &join.Protocols[0].Name
 		return resp, nil, true
 	})
 

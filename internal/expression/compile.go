@@ -205,9 +205,11 @@ func (p *Program) Optional(path string) bool { return p.optional[path] }
 
 // checkNesting limits the depth of brackets before the recursive parser runs.
 func checkNesting(source string, at Position) *Error {
-	depth := 0
-	var quote rune
-	escaped := false
+	var (
+		depth   int
+		quote   rune
+		escaped bool
+	)
 	for i, r := range source {
 		switch {
 		case escaped:

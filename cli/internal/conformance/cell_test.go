@@ -119,7 +119,8 @@ func (c *cell) readmit(q *kmsg.JoinGroupRequest) (kmsg.Response, error, bool) {
 	r.MemberID = c.member
 	r.LeaderID = "another"
 	r.Generation = c.sent.generation
-	r.ProtocolType, r.Protocol = &q.ProtocolType, &q.Protocols[0].Name
+	r.ProtocolType = &q.ProtocolType
+	r.Protocol = &q.Protocols[0].Name
 	return r, nil, true
 }
 

@@ -15,7 +15,10 @@ func step(rounds int, m strategy.Metrics, unassigned ...strategy.Unassigned) sim
 		m.Members = 2
 	}
 	group := &strategy.Group{Topics: []strategy.Topic{{Name: "orders", Partitions: 8}}}
-	return simulation.Step{Event: "event", Group: group, Rounds: rounds, Metrics: m, Assignment: strategy.Assignment{Unassigned: unassigned}}
+	return simulation.Step{
+		Event: "event", Group: group, Rounds: rounds, Metrics: m,
+		Assignment: strategy.Assignment{Unassigned: unassigned},
+	}
 }
 
 func TestSummary(t *testing.T) {
@@ -36,7 +39,10 @@ func TestSummary(t *testing.T) {
 		{"at rest", []simulation.Step{start}, "8 partitions on 2 members, skew 0, balanced"},
 		{"found", []simulation.Step{takeover},
 			"3 of 8 partitions move at the start (1 forced, 1 not needed), skew 0, balanced"},
-		{"one event", []simulation.Step{start, step(1, strategy.Metrics{Voluntary: 1, VoluntaryMinimum: 1, Placed: 2, Skew: 1})},
+		{"one event", []simulation.Step{
+			start,
+			step(1, strategy.Metrics{Voluntary: 1, VoluntaryMinimum: 1, Placed: 2, Skew: 1}),
+		},
 			"1 of 8 partitions moves (needed), 2 newly placed, skew 1, balanced"},
 		{"cooperative", []simulation.Step{start, step(2, strategy.Metrics{Voluntary: 2, VoluntaryMinimum: 2})},
 			"2 of 8 partitions move in 2 rebalances (all needed), skew 0, balanced"},
@@ -48,22 +54,41 @@ func TestSummary(t *testing.T) {
 			"2 of 8 partitions move (1 forced, 1 voluntary, balance needs 2), skew 2, " +
 				"regret 2 (25% above the optimum)"},
 		{"nothing moves", []simulation.Step{start, step(1, strategy.Metrics{})}, "nothing moves, skew 0, balanced"},
-		{"nothing happens", []simulation.Step{start, step(0, strategy.Metrics{VoluntaryMinimum: 1}), step(0, strategy.Metrics{})},
+		{"nothing happens", []simulation.Step{
+			start,
+			step(0, strategy.Metrics{VoluntaryMinimum: 1}),
+			step(0, strategy.Metrics{}),
+		},
 			"nothing moves, no rebalance, skew 0, balanced"},
-		{"found, then events", []simulation.Step{takeover, step(1, strategy.Metrics{Max: 5, Min: 1, Skew: 4, Forced: 2}), step(2, strategy.Metrics{Max: 4, Min: 4})},
+		{"found, then events", []simulation.Step{
+			takeover,
+			step(1, strategy.Metrics{Max: 5, Min: 1, Skew: 4, Forced: 2}),
+			step(2, strategy.Metrics{Max: 4, Min: 4}),
+		},
 			"2 moves in 3 rebalances (all forced), and 3 at the start; " +
 				"at worst max 5, min 1, skew 4; in the end skew 0, balanced"},
-		{"placed", []simulation.Step{start, step(1, strategy.Metrics{Placed: 4}), step(1, strategy.Metrics{Placed: 4, Max: 8, Min: 8})},
+		{"placed", []simulation.Step{
+			start,
+			step(1, strategy.Metrics{Placed: 4}),
+			step(1, strategy.Metrics{Placed: 4, Max: 8, Min: 8}),
+		},
 			"8 newly placed in 2 rebalances; at worst max 8, min 0, skew 0; in the end skew 0, balanced"},
 		{"regret", []simulation.Step{start, step(1, strategy.Metrics{Skew: 2, Regret: 2, RegretRatio: 0.25})},
 			"nothing moves, skew 2, regret 2 (25% above the optimum)"},
-		{"weights", []simulation.Step{start, step(1, strategy.Metrics{Voluntary: 3, VoluntaryMinimum: 2, Skew: 2, Bound: true, Regret: 2, RegretRatio: 0.25})},
+		{"weights", []simulation.Step{
+			start,
+			step(1, strategy.Metrics{
+				Voluntary: 3, VoluntaryMinimum: 2, Skew: 2, Bound: true, Regret: 2, RegretRatio: 0.25,
+			}),
+		},
 			"3 of 8 partitions move (3 voluntary), skew 2, regret 2 against a lower bound (25% above it)"},
 		{"weights at their best", []simulation.Step{start, step(1, strategy.Metrics{Bound: true})},
 			"nothing moves, skew 0, balanced"},
 		{"unassigned", []simulation.Step{step(1, strategy.Metrics{Unassigned: 2}, limit, limit)},
 			"2 unassigned (limit); 6 partitions on 2 members, skew 0"},
-		{"unassigned for two reasons", []simulation.Step{step(1, strategy.Metrics{Unassigned: 3}, limit, draining, limit)},
+		{"unassigned for two reasons", []simulation.Step{
+			step(1, strategy.Metrics{Unassigned: 3}, limit, draining, limit),
+		},
 			"3 unassigned (1 draining, 2 limit); 5 partitions on 2 members, skew 0"},
 	}
 	for _, test := range tests {

@@ -98,7 +98,8 @@ func newProgramRun(seed int) *run {
 		r.Service = pick(r, sim.Services...)
 	}
 	if r.oneIn(3) {
-		r.API, r.Manual = viaRun, false
+		r.API = viaRun
+		r.Manual = false
 		r.Workers = pick(r, 1, 4, 8, 64)
 		r.MaxPending = pick(r, 0, 0, 10)
 		r.Deferred = r.oneIn(2)

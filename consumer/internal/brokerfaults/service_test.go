@@ -86,7 +86,8 @@ func (s *service) start(w *world) *service {
 	cfg.Brokers = []string{sim.Bootstrap}
 	cfg.Group = group
 	cfg.Topics = []string{orders}
-	cfg.Sarama, cfg.Logger = saramaConfig(s.network), slog.New(slog.NewTextHandler(s, nil))
+	cfg.Sarama = saramaConfig(s.network)
+	cfg.Logger = slog.New(slog.NewTextHandler(s, nil))
 	cfg.Callbacks = s
 	var err error
 	s.Consumer, err = consumer.New(cfg)

@@ -41,7 +41,8 @@ func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 	if err != nil {
 		return false, false
 	}
-	b.parts, b.left = append(b.parts, next.parts...), b.left+next.left
+	b.parts = append(b.parts, next.parts...)
+	b.left += next.left
 	b.Next = next.Next
 	b.LeaderEpoch = next.LeaderEpoch
 	b.HighWatermark = next.HighWatermark

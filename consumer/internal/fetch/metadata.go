@@ -234,7 +234,8 @@ func (f *Fetcher) lead(p *Partition, node, epoch int32) {
 	p.last = node
 	p.leaderEpoch = epoch
 	p.doubts = 0
-	p.replica, p.caughtUp = nobody, false
+	p.replica = nobody
+	p.caughtUp = false
 }
 
 // review updates a partition's leader from new metadata. It also stops reading

@@ -108,8 +108,10 @@ func TestConsumerProtocolSilentAuthentication(t *testing.T) {
 	conf.Net.SASL.Enable = true
 	conf.Net.SASL.User = "alice"
 	conf.Net.SASL.Password = "password"
-	conf.Net.DialTimeout, conf.Net.ReadTimeout = time.Millisecond, time.Hour
-	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, patientDialer{}
+	conf.Net.DialTimeout = time.Millisecond
+	conf.Net.ReadTimeout = time.Hour
+	conf.Net.Proxy.Enable = true
+	conf.Net.Proxy.Dialer = patientDialer{}
 	l, arrived := openConsumer(t, c, conf, 200*time.Millisecond)
 	l.Send(group(1, 0, wire.ConsumerHeartbeat{}))
 	broke(t, arrived, membership.Group)

@@ -170,7 +170,8 @@ func TestKafkaSecure(t *testing.T) {
 	roots.AppendCertsFromPEM(pem)
 	secure := func() *sarama.Config {
 		conf := kafkaConfig()
-		conf.Net.TLS.Enable, conf.Net.TLS.Config = true, &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+		conf.Net.TLS.Enable = true
+		conf.Net.TLS.Config = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 		conf.Net.SASL.Enable = true
 		conf.Net.SASL.Mechanism = sarama.SASLTypePlaintext
 		conf.Net.SASL.User = "alice"

@@ -23,7 +23,7 @@ func (o *Options) startOf(p strategy.TopicPartition, offsets Offsets) resolvedSt
 	return resolvedStart{Start{Start: o.Starts.Default(p)}, NoOffset}
 }
 
-// whyUnknown returns the reason why a partition's start is not known yet, or nil.
+// whyUnknown returns why a partition's start is not known yet, or nil.
 func (o *Options) whyUnknown(p strategy.TopicPartition, offsets Offsets) error {
 	why := cmp.Or(offsets.Refused[p], offsets.Pending[p])
 	if why == nil {

@@ -86,7 +86,8 @@ func (c *Call) run() {
 // to v, unless a seek overrides v. The caller must find a worker for any task
 // that becomes ready.
 func (c *Call) conclude(v Verdict, delay time.Duration) {
-	q, t := c.queue, c.end()
+	q := c.queue
+	t := c.end()
 	switch {
 	case t.skipped:
 		q.release(t)

@@ -174,7 +174,8 @@ func (g *group) visit() {
 	join.Group = g.name
 	join.MemberID = "visitor"
 	join.RebalanceTimeoutMillis = 1000
-	join.SubscribedTopicNames, join.Topics = []string{"no-such-topic"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	join.SubscribedTopicNames = []string{"no-such-topic"}
+	join.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	leave := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	leave.Group = g.name
 	leave.MemberID = "visitor"

@@ -180,7 +180,8 @@ func (g javaGroup) testConversion() {
 		join.Group = g.name
 		join.MemberID = "visitor"
 		join.RebalanceTimeoutMillis = 1000
-		join.SubscribedTopicNames, join.Topics = []string{"none"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+		join.SubscribedTopicNames = []string{"none"}
+		join.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 		r, err := kafkatest.AskCoordinator[*kmsg.ConsumerGroupHeartbeatResponse](g.t.Context(), g.client, g.name, join)
 		check(g.t, err)
 		return r.ErrorCode == 0

@@ -60,7 +60,8 @@ func (m *Machine) sendSync(s wire.Sync) {
 	s.Group = m.cfg.Group
 	s.MemberID = m.memberID
 	s.InstanceID = m.cfg.InstanceID
-	s.Generation, s.Protocol = m.round, m.protocol
+	s.Generation = m.round
+	s.Protocol = m.protocol
 	m.send(slotGroup, Group, m.round, m.cfg.Rebalance+slack, s)
 	if m.state != Leaving {
 		m.becomeSyncing()

@@ -172,7 +172,8 @@ func (m *ConsumerMachine) accepted(r *wire.ConsumerHeartbeatReply) {
 		m.generation = r.Epoch
 		m.commits.sendAt = m.now
 		m.commits.tries = 0
-		m.move.wanted, m.move.outdatedAt = true, 0
+		m.move.wanted = true
+		m.move.outdatedAt = 0
 	}
 	owned := byID(m.acked.Owned)
 	if len(m.unreleased.and(owned)) == 0 {
@@ -322,6 +323,7 @@ func (m *ConsumerMachine) lose() {
 	m.unreleased = nil
 	m.acked = nil
 	m.reported = nil
-	m.move, m.metadataBy = move{pausedUntil: m.move.pausedUntil}, 0
+	m.move = move{pausedUntil: m.move.pausedUntil}
+	m.metadataBy = 0
 	m.loseAll()
 }

@@ -93,5 +93,6 @@ func (m *ConsumerMachine) left() {
 	m.inGroup = false
 	m.unacked = false
 	m.evict = 0
-	m.generation, m.unreleased = strategy.NoGeneration, nil
+	m.generation = strategy.NoGeneration
+	m.unreleased = nil
 }

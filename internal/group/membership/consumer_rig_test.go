@@ -102,7 +102,8 @@ func (r *consumerRig) step(in membership.Input) {
 		r.wake = out.Wake
 		r.plain = cmp.Or(out.Plain, r.plain)
 		r.ended = cmp.Or(out.Ended, r.ended)
-		r.retrying, r.unexpected = cmp.Or(out.Retrying, r.retrying), cmp.Or(out.Unexpected, r.unexpected)
+		r.retrying = cmp.Or(out.Retrying, r.retrying)
+		r.unexpected = cmp.Or(out.Unexpected, r.unexpected)
 		if out.Refresh {
 			r.refreshes++
 		}

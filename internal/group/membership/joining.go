@@ -31,7 +31,8 @@ func (m *Machine) advanceJoining() {
 	m.plan = nil
 	m.overdue = 0
 	m.next = announcedRound{}
-	m.drainReported, m.preparation.reported = m.draining, m.preparation.done
+	m.drainReported = m.draining
+	m.preparation.reported = m.preparation.done
 	m.rejoins.sent = m.rejoins.asked
 	m.rollout.offered = m.now < m.waitsUntil()
 	m.joinedWithoutID = m.memberID == "" && m.cfg.InstanceID != ""

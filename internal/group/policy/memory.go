@@ -77,7 +77,8 @@ func sameInputs(a, b *strategy.Group) bool {
 		m.Owned = nil
 		m.Releasing = nil
 		m.Expecting = nil
-		m.Generation, m.UserData = 0, nil
+		m.Generation = 0
+		m.UserData = nil
 		return m
 	}
 	sameMember := func(a, b strategy.Member) bool { return reflect.DeepEqual(input(a), input(b)) }

@@ -120,7 +120,8 @@ func (s *Settings) Config(tokens sarama.AccessTokenProvider) (*sarama.Config, er
 		to.User = login.User
 		to.Password = login.Password
 		to.SCRAMAuthzID = login.ScramAuthzID
-		to.SCRAMClientGeneratorFunc, to.TokenProvider = scram.For(login.Mechanism), tokens
+		to.SCRAMClientGeneratorFunc = scram.For(login.Mechanism)
+		to.TokenProvider = tokens
 	}
 	return c, c.Validate()
 }

@@ -42,7 +42,8 @@ func TestSettings(t *testing.T) {
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(roots)
 	conf := sarama.NewConfig()
-	conf.Version, conf.ClientID = sarama.V3_6_0_0, "billing"
+	conf.Version = sarama.V3_6_0_0
+	conf.ClientID = "billing"
 	conf.Net.DialTimeout = 1 * time.Second
 	conf.Net.ReadTimeout = 2 * time.Second
 	conf.Net.WriteTimeout = 3 * time.Second

@@ -139,7 +139,8 @@ func (g *ConsumerGroup) clone() *ConsumerGroup {
 	c.members = maps.Clone(g.members)
 	c.holders = maps.Clone(g.holders)
 	c.targets = maps.Clone(g.targets)
-	c.sessions, c.rebalances = maps.Clone(g.sessions), maps.Clone(g.rebalances)
+	c.sessions = maps.Clone(g.sessions)
+	c.rebalances = maps.Clone(g.rebalances)
 	return &c
 }
 
@@ -226,7 +227,8 @@ func (g *ConsumerGroup) Heartbeat(r *wire.ConsumerHeartbeat) wire.ConsumerHeartb
 		m.instance = r.InstanceID
 		m.topics = r.State.Topics
 		m.rebalance = r.State.Rebalance
-		m.rack, m.regex = cmp.Or(r.State.Rack, m.rack), r.State.Regex
+		m.rack = cmp.Or(r.State.Rack, m.rack)
+		m.regex = r.State.Regex
 	}
 	g.members[id], g.sessions[id] = m, g.cfg.Now()+g.cfg.SessionTimeout
 	g.updateTargets(resubscribed)

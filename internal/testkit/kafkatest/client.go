@@ -17,8 +17,10 @@ func ClientConfig() *sarama.Config {
 	conf.Producer.RequiredAcks = sarama.WaitForAll // so that killing a leader loses no record
 	conf.Producer.Return.Successes = true
 	conf.Producer.MaxMessageBytes = 32 << 20
-	conf.Producer.Retry.Max, conf.Producer.Retry.Backoff = 300, 100*time.Millisecond
-	conf.Metadata.Retry.Max, conf.Metadata.Retry.Backoff = 300, 100*time.Millisecond
+	conf.Producer.Retry.Max = 300
+	conf.Producer.Retry.Backoff = 100 * time.Millisecond
+	conf.Metadata.Retry.Max = 300
+	conf.Metadata.Retry.Backoff = 100 * time.Millisecond
 	conf.Net.DialTimeout = 10 * time.Second
 	conf.Net.ReadTimeout = 10 * time.Second
 	conf.Net.WriteTimeout = 10 * time.Second

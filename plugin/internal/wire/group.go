@@ -49,7 +49,8 @@ func AssignRequest(t *strategy.Table) *pluginproto.AssignRequest {
 		to.Generation = m.Generation
 		to.Capacity = m.Capacity
 		to.Draining = m.Draining
-		to.Labels, to.UserData = labels(m.Labels, text), m.UserData
+		to.Labels = labels(m.Labels, text)
+		to.UserData = m.UserData
 		to.UptimeNs, to.Signals = int64(m.Uptime), signals(m.Signals, text)
 		if !t.Tidy(i) {
 			to.Owned = columns(m.Owned, topics)

@@ -32,7 +32,8 @@ func (t *target) config(secured *tls.Config, g *gate) *sarama.Config {
 	c.Net.DialTimeout = t.timeout
 	c.Net.ReadTimeout = t.timeout
 	c.Net.WriteTimeout = t.timeout
-	c.Net.Proxy.Enable, c.Net.Proxy.Dialer = true, g
+	c.Net.Proxy.Enable = true
+	c.Net.Proxy.Dialer = g
 	c.Metadata.Timeout = t.timeout
 	c.Metadata.Retry.Max = retries
 	c.Metadata.Retry.BackoffFunc = func(int, int) time.Duration { return g.backoff() }

@@ -96,8 +96,8 @@ func (s *session) describeConsumer(coordinator Broker, open map[string]*Result) 
 
 func consumerMember(d *sarama.ConsumerGroupMemberDescription) Member {
 	m := Member{
-		ID: d.MemberID, InstanceID: text(d.InstanceID), ClientID: d.ClientID, Host: host(d.ClientHost), Rack: text(d.RackID),
-		Pattern: text(d.SubscribedTopicRegex), Epoch: d.MemberEpoch,
+		ID: d.MemberID, InstanceID: text(d.InstanceID), ClientID: d.ClientID, Host: host(d.ClientHost),
+		Rack: text(d.RackID), Pattern: text(d.SubscribedTopicRegex), Epoch: d.MemberEpoch,
 	}
 	m.Topics = slices.Clone(d.SubscribedTopicNames)
 	slices.Sort(m.Topics)
@@ -156,7 +156,8 @@ func classicGroup(coordinator Broker, d *sarama.GroupDescription) *Group {
 }
 
 func (s *session) describeRequest(names ...string) *sarama.DescribeGroupsRequest {
-	v := choose(s.version(), sarama.V0_9_0_0, sarama.V0_11_0_0, sarama.V2_0_0_0, sarama.V2_3_0_0, sarama.V2_4_0_0, sarama.V2_4_0_0)
+	v := choose(s.version(),
+		sarama.V0_9_0_0, sarama.V0_11_0_0, sarama.V2_0_0_0, sarama.V2_3_0_0, sarama.V2_4_0_0, sarama.V2_4_0_0)
 	return &sarama.DescribeGroupsRequest{Version: v, Groups: names}
 }
 
@@ -164,7 +165,9 @@ func (s *session) describeRequest(names ...string) *sarama.DescribeGroupsRequest
 func (g *Group) classicMembers(d *sarama.GroupDescription) {
 	joined := make([]protocol.JoinMember, 0, len(d.Members))
 	for id, m := range d.Members {
-		joined = append(joined, protocol.JoinMember{ID: id, InstanceID: text(m.GroupInstanceId), Metadata: m.MemberMetadata})
+		joined = append(joined, protocol.JoinMember{
+			ID: id, InstanceID: text(m.GroupInstanceId), Metadata: m.MemberMetadata,
+		})
 	}
 	join := protocol.DecodeJoin(d.Protocol, joined)
 	g.Deploy = deploy.Roles{}
@@ -177,11 +180,13 @@ func (g *Group) classicMembers(d *sarama.GroupDescription) {
 	for i := range join.Members {
 		said := &join.Members[i]
 		m := classicMember(d.Members[said.ID])
-		m.Rack, m.Topics = said.Rack, said.Topics
+		m.Rack = said.Rack
+		m.Topics = said.Topics
 		m.Labels = said.Labels
 		m.Capacity = said.Capacity
 		m.Draining = said.Draining
-		m.UserData, m.Uptime = said.UserData, protocol.Uptime(join.Started[i], now)
+		m.UserData = said.UserData
+		m.Uptime = protocol.Uptime(join.Started[i], now)
 		m.Revision = join.Rollouts[m.ID].Revision
 		if r, ok := remarks[m.ID]; ok {
 			m.Problem, m.SetAside = r.Err.Error(), r.SetAside || errors.Is(r.Err, protocol.ErrNoMetadata)
@@ -199,7 +204,8 @@ func (g *Group) classicMembers(d *sarama.GroupDescription) {
 
 func classicMember(d *sarama.GroupMemberDescription) Member {
 	return Member{
-		ID: d.MemberId, InstanceID: text(d.GroupInstanceId), ClientID: d.ClientId, Host: host(d.ClientHost), Epoch: strategy.NoGeneration,
+		ID: d.MemberId, InstanceID: text(d.GroupInstanceId), ClientID: d.ClientId, Host: host(d.ClientHost),
+		Epoch: strategy.NoGeneration,
 	}
 }
 
@@ -214,7 +220,9 @@ func tidy(list []strategy.TopicPartitions) []strategy.TopicPartitions {
 	slices.SortStableFunc(list, func(a, b strategy.TopicPartitions) int { return strings.Compare(a.Topic, b.Topic) })
 	var out []strategy.TopicPartitions
 	for _, tp := range list {
-		partitions := slices.DeleteFunc(slices.Clone(tp.Partitions), func(p int32) bool { return p < 0 || p >= maxPartition })
+		partitions := slices.DeleteFunc(slices.Clone(tp.Partitions), func(p int32) bool {
+			return p < 0 || p >= maxPartition
+		})
 		if len(partitions) == 0 {
 			continue
 		}

@@ -78,7 +78,8 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	specs.CompleteFlag(cmd, "strategy", true)
 }
 
-// addGroupFlags adds the flags that select the group, its topics and its protocol.
+// addGroupFlags adds the flags that select the group, its topics and its
+// protocol.
 func (o *options) addGroupFlags(f *pflag.FlagSet) {
 	f.StringVarP(&o.group, "group", "g", "", "the `NAME` of the group to join")
 	f.StringSliceVarP(&o.topics, "topics", "t", nil,
@@ -97,8 +98,8 @@ func (o *options) addGroupFlags(f *pflag.FlagSet) {
 			"or auto, which allows it unless that costs a feature")
 }
 
-// addRecordFlags adds the flags that select the records, and how they are printed and
-// committed.
+// addRecordFlags adds the flags that select the records, and how they are
+// printed and committed.
 func (o *options) addRecordFlags(f *pflag.FlagSet) {
 	f.VarP(&o.chosen, "partition", "p", "read `TOPIC:PARTITIONS` without a group, such as orders:3 or orders:0-3,7; "+
 		"TOPIC alone reads all partitions; may be repeated")

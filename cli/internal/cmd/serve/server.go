@@ -117,7 +117,8 @@ func groupOf(q *pipe.Request) *strategy.Group {
 		m.ID = from.ID
 		m.InstanceID = from.InstanceID
 		m.Rack = from.Rack
-		m.Generation, m.UserData = from.Generation, from.UserData
+		m.Generation = from.Generation
+		m.UserData = from.UserData
 		if i > 0 && slices.Equal(from.Subscribed, q.Members[i-1].Subscribed) {
 			m.Topics = g.Members[i-1].Topics
 		} else {

@@ -45,9 +45,11 @@ func sequence(s *protosim.FailoverResult) *diagram {
 	coordinator := len(d.lanes)
 	lane["coordinator"] = coordinator
 	d.lanes = append(d.lanes, "coordinator")
-	asked := 0
-	unavailable := false
-	at := 0
+	var (
+		asked       int
+		unavailable bool
+		at          int
+	)
 	for _, m := range s.Messages {
 		from, shown := lane[m.From]
 		switch {

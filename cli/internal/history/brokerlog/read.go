@@ -102,8 +102,10 @@ func (l *Log) Read(name string, in io.Reader) error {
 	// broker becomes true once a line from a broker is found. client is the
 	// line number of the first line from a client.
 	broker, client := false, 0
-	previous := ""
-	var size, sampled int
+	var (
+		previous      string
+		size, sampled int
+	)
 	number, err := records(in, func(number int, text string) {
 		var outer []string
 		if strings.HasPrefix(text, "INFO: ") { // java.util.logging puts the time on the previous line

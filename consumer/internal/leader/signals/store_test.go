@@ -98,7 +98,8 @@ func TestPartsOfTopics(t *testing.T) {
 	s.PutPartition(1, "lag", at("orders", 1), 0)
 	s.PutPartition(1, "lag", at("audit", 0), 7)
 	lags, _, missing = shown(s, time.Minute+1)
-	if lags["orders"] != nil || !reflect.DeepEqual(lags["audit"], []float64{7}) || !reflect.DeepEqual(missing[1].Topics, []string{"orders"}) {
+	if lags["orders"] != nil || !reflect.DeepEqual(lags["audit"], []float64{7}) ||
+		!reflect.DeepEqual(missing[1].Topics, []string{"orders"}) {
 		t.Errorf("one third is not too old: %v, missing %+v", lags, missing)
 	}
 }
