@@ -287,9 +287,10 @@ func TestStuckWorkerIsReportedWhileOthersGoOn(t *testing.T) {
 			config: consumer.Config{Workers: 3, StuckAfter: 10 * time.Second},
 			handle: func(m *consumer.Message) {
 				time.Sleep(time.Second)
-				if m.Offset == 0 {
+				switch m.Offset {
+				case 0:
 					time.Sleep(8 * time.Second) // this older call hides the stuck call from the watchdog for a while
-				} else if m.Offset == 1 {
+				case 1:
 					time.Sleep(30 * time.Second)
 				}
 			},

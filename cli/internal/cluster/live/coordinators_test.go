@@ -102,9 +102,10 @@ func TestCoordinatorsMove(t *testing.T) {
 			switch group {
 			case "coord-g1":
 				asked++
-				if asked == 1 {
+				switch asked {
+				case 1:
 					return -int32(kerr.CoordinatorNotAvailable.Code)
-				} else if asked == 2 {
+				case 2:
 					return (leader + 1) % 3
 				}
 			case "coord-g2":
