@@ -4,7 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -120,7 +121,7 @@ func missingInputs(a strategy.Assignor, steps []simulation.Step) []string {
 	for i := range steps {
 		groups[i] = steps[i].Group
 	}
-	return policy.Absent(policy.Reads(a), groups...)
+	return diagnose.Absent(diagnose.Reads(a), groups...)
 }
 
 // disturbed counts the members that owned partitions and whose assignment
@@ -159,7 +160,7 @@ func partitionSets(list []strategy.TopicPartitions) map[string][]int32 {
 // total sums up steps.
 func total(steps []Step) Total {
 	var t Total
-	var own policy.Total
+	var own verdict.Total
 	first := true
 	for i := range steps {
 		s := &steps[i]
@@ -190,8 +191,12 @@ func total(steps []Step) Total {
 		if first {
 			t.Min, first = m.Min, false
 		}
-		t.Max, t.Min, t.Skew, t.CV = max(t.Max, m.Max), min(t.Min, m.Min), max(t.Skew, m.Skew), max(t.CV, m.CV)
-		t.Regret, t.RegretRatio = max(t.Regret, m.Regret), max(t.RegretRatio, m.RegretRatio)
+		t.Max = max(t.Max, m.Max)
+		t.Min = min(t.Min, m.Min)
+		t.Skew = max(t.Skew, m.Skew)
+		t.CV = max(t.CV, m.CV)
+		t.Regret = max(t.Regret, m.Regret)
+		t.RegretRatio = max(t.RegretRatio, m.RegretRatio)
 		t.Bound = t.Bound || m.Bound
 		t.TopicSkew, t.Unassigned = max(t.TopicSkew, m.TopicSkew), max(t.Unassigned, m.Unassigned)
 		t.RackMisses, t.Misplaced = max(t.RackMisses, m.RackMisses), max(t.Misplaced, m.Misplaced)

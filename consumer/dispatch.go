@@ -54,12 +54,13 @@ func (l *lease) commit(ctx context.Context, next int64) error {
 	return l.sink.commit(ctx, commit.Offsets{l.sink.At: {Offset: next}}, l.epoch)
 }
 
-// The messages method converts the next records of b into messages, and runs
-// the interceptors. The result is empty if the next record is past the offset
-// at which a [Reader] must stop. It is also empty if an interceptor has stopped
+// messages converts the next records of b into messages, and runs the
+// interceptors. The result is empty if the next record is past the offset at
+// which a [Reader] must stop. It is also empty if an interceptor has stopped
 // the partition.
 func (s *sink) messages(b *fetch.Batch) []Message {
-	if messages := s.read(b, min(chunk, b.Len())); s.intercept(messages) {
+	messages := s.read(b, min(chunk, b.Len()))
+	if s.intercept(messages) {
 		return messages
 	}
 	return nil
@@ -92,7 +93,8 @@ func (s *sink) read(b *fetch.Batch, n int) []Message {
 	place, messages := s.sharedPlace(), make([]Message, n)
 	var r fetch.Record
 	for i := range messages {
-		if b.Read(&r); s.Limit != nil && s.Limit.Passed(&r, b) {
+		b.Read(&r)
+		if s.Limit != nil && s.Limit.Passed(&r, b) {
 			messages = messages[:i]
 			break
 		}
@@ -176,8 +178,10 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 			return false
 		}
 		m, offset := &messages[i], messages[i].offset
-		if p.Progress.Begin(offset); p.Interrupted() {
-			if d.watch.Stop(0); !d.resume(p.Reading, offset) {
+		p.Progress.Begin(offset)
+		if p.Interrupted() {
+			d.watch.Stop(0)
+			if !d.resume(p.Reading, offset) {
 				return d.reading()
 			}
 		}
@@ -189,16 +193,20 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 		d.watch.Start()
 		if err := enterRecord(d.sink, d.handle, m); err == nil {
 			d.watch.Lap()
-		} else if d.watch.Stop(1); !d.settle(err, spare.restore(saved), d.call) {
-			return false
+		} else {
+			d.watch.Stop(1)
+			settled := d.settle(err, spare.restore(saved), d.call)
+			if !settled {
+				return false
+			}
 		}
 		p.Progress.Advance(offset + 1)
 	}
 	return !p.Stopped()
 }
 
-// The call method passes a failed record to the handler again. Load measurement
-// includes the time of this retry, but does not count the record a second time.
+// call passes a failed record to the handler again. Load measurement includes
+// the time of this retry, but does not count the record a second time.
 func (d recordDispatcher) call(one []Message) error {
 	d.watch.Start()
 	defer d.watch.Stop(0)

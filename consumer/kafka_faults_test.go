@@ -52,8 +52,12 @@ func secure(t *testing.T, c *realCluster, user, password string) *sarama.Config 
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem)
 	conf := sarama.NewConfig()
-	conf.Net.TLS.Enable, conf.Net.TLS.Config = true, &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
-	conf.Net.SASL.Enable, conf.Net.SASL.Mechanism, conf.Net.SASL.User, conf.Net.SASL.Password = true, sarama.SASLTypeSCRAMSHA512, user, password
+	conf.Net.TLS.Enable = true
+	conf.Net.TLS.Config = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+	conf.Net.SASL.Enable = true
+	conf.Net.SASL.Mechanism = sarama.SASLTypeSCRAMSHA512
+	conf.Net.SASL.User = user
+	conf.Net.SASL.Password = password
 	conf.Net.SASL.SCRAMClientGeneratorFunc = func() sarama.SCRAMClient { return &scramLogin{} }
 	return conf
 }
@@ -69,8 +73,7 @@ func (s *scramLogin) Begin(user, password, authzID string) error {
 	return err
 }
 
-// The runs function starts a member that is expected to fail soon, and returns
-// Run's error.
+// runs starts a member that is expected to fail soon, and returns Run's error.
 func runs(t *testing.T, cfg consumer.Config) error {
 	t.Helper()
 	return start(t, "failing", cfg, nil).Result()
@@ -349,8 +352,7 @@ func deleted(t *testing.T, c *realCluster) {
 	}
 }
 
-// The of function returns a topic's records that the member has handled, in
-// order.
+// of returns a topic's records that the member has handled, in order.
 func of(topic string, m *member) (list []string) {
 	for _, r := range m.Handled() {
 		if strings.HasPrefix(r, topic+"-") {

@@ -45,8 +45,8 @@ func readerConfig(brokers []string, ranges ...consumer.Range) consumer.ReaderCon
 	}
 }
 
-// The reading type is a Reader under test. It keeps a list of its hook calls,
-// handled records and events.
+// reading is a Reader under test. It keeps a list of its hook calls, handled
+// records and events.
 type reading struct {
 	*consumer.Reader
 	*membertest.Member
@@ -68,7 +68,8 @@ func newReading(t *testing.T, cfg consumer.ReaderConfig) *reading {
 	cfg.OnCaughtUp, cfg.OnDeleted = note("caught up"), note("deleted")
 	cfg.Observer = r.Watch(consumer.Config{}).Observer
 	var err error
-	if r.Reader, err = consumer.NewReader(cfg); err != nil {
+	r.Reader, err = consumer.NewReader(cfg)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -100,8 +101,8 @@ func read(t *testing.T, cfg consumer.ReaderConfig, h consumer.Handler) *reading 
 	return r
 }
 
-// The completes method waits for Run to return, and checks that all ranges were
-// read to their ends.
+// completes waits for Run to return, and checks that all ranges were read to
+// their ends.
 func (r *reading) completes() {
 	r.T.Helper()
 	if err := r.Result(); err != nil {
@@ -120,7 +121,7 @@ func (r *reading) of(partition string) []int64 {
 	return slices.Clone(r.records[partition])
 }
 
-// The wants method checks that a partition's handled offsets are [first, last).
+// wants checks that a partition's handled offsets are [first, last).
 func (r *reading) wants(partition string, first, last int64) {
 	r.T.Helper()
 	want := []int64{}
@@ -288,7 +289,9 @@ func TestReaderAskedMeanwhile(t *testing.T) {
 		for range 3 {
 			asking.Go(func() {
 				for {
-					_, _, _ = r.Progress(), r.CaughtUp(), r.Commit(context.Background(), offsets)
+					_ = r.Progress()
+					_ = r.CaughtUp()
+					_ = r.Commit(context.Background(), offsets)
 					select {
 					case <-over:
 						return

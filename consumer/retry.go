@@ -43,7 +43,8 @@ func measureFailure(a *meter.Account, next step, delay time.Duration) {
 
 func (s *sink) decide(err error, attempt, retries int) (step, time.Duration) {
 	f := &s.cfg.Failure
-	switch next, delay := f.next(err, attempt, retries); {
+	next, delay := f.next(err, attempt, retries)
+	switch {
 	case s.cancelled():
 		return stepLeave, 0
 	case s.repositionedBy(err):
@@ -176,7 +177,8 @@ func (s *sink) callReset(f callbacks.ResetFunc, r callbacks.Reset) bool {
 			return err == nil
 		}
 		failure := &HandlerError{Partition: s.At, Offset: r.Next, Err: fmt.Errorf("OnReset: %w", err)}
-		if delay, again := s.retryOrStop(s.Partition, failure, &attempt); !again || !s.backOff(delay) {
+		delay, again := s.retryOrStop(s.Partition, failure, &attempt)
+		if !again || !s.backOff(delay) {
 			return false
 		}
 		if s.Repositioned() {
@@ -231,9 +233,9 @@ func (s *sink) handlerError(err error, original []Message) *HandlerError {
 	return &HandlerError{Partition: s.At, Offset: original[0].offset, Records: len(original), Err: err}
 }
 
-// The retrying method reports a failure that will be retried. It also stores
-// the failure in r.problems under key, so that Ready and Stats can report it.
-// The caller must clear that entry.
+// retrying reports a failure that will be retried. It also stores the failure
+// in r.problems under key, so that Ready and Stats can report it. The caller
+// must clear that entry.
 func (r *runner) retrying(key any, err *HandlerError, attempt int) {
 	problem := retryProblem{fmt.Errorf("consumer: retrying without success: %w", err), err}
 	r.problems.Set(key, min(r.cfg.StuckAfter, failingTime), problem)

@@ -156,7 +156,8 @@ func (d *workerDispatcher) Drain() {
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	if n := d.queue.Drain(ctx.Done()); n > 0 {
+	n := d.queue.Drain(ctx.Done())
+	if n > 0 {
 		d.log.Warn("deferred records were not acknowledged in time; they count as not processed",
 			"partition", name(d.At), "records", n, "cause", context.Cause(ctx))
 	}
@@ -251,7 +252,8 @@ func (j *job) Finished() {
 	j.ledger.Finish(j.ticket)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.finished = true; j.failing[j] {
+	j.finished = true
+	if j.failing[j] {
 		delete(j.failing, j)
 		j.problems.Clear(j)
 	}

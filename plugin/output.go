@@ -85,10 +85,11 @@ func (o *output) last() string {
 	return head + strings.ToValidUTF8(tail[max(0, len(tail)-tailSize+len(head)):], "")
 }
 
-// The end method logs the number of dropped lines that have not been reported
-// yet. It is called after the process has exited.
+// end logs the number of dropped lines that have not been reported yet. It is
+// called after the process has exited.
 func (o *output) end() {
-	if dropped := o.spell.end(); dropped > 0 {
+	dropped := o.spell.end()
+	if dropped > 0 {
 		o.reportDropped(dropped)
 	}
 }
@@ -111,7 +112,8 @@ func (o *output) read(r io.Reader, see func(line string) bool) {
 		end := begin
 		for more && err == nil {
 			before := end[max(0, len(end)-lineSize):]
-			if part, more, err = lines.ReadLine(); err == nil {
+			part, more, err = lines.ReadLine()
+			if err == nil {
 				end = before + string(part)
 			}
 		}
@@ -140,16 +142,17 @@ type spell struct {
 	dropped int
 }
 
-// The line method counts one line of output. It returns whether to log the
-// line, and how many dropped lines to report. Stack trace lines above the limit
-// are not counted as dropped, because the failed call reports the crash.
+// line counts one line of output. It returns whether to log the line, and how
+// many dropped lines to report. Stack trace lines above the limit are not
+// counted as dropped, because the failed call reports the crash.
 func (s *spell) line(now time.Time, stack bool) (logged bool, dropped int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now.Sub(s.began) >= time.Second {
 		s.began, s.lines = now, 0
 	}
-	if s.lines++; s.lines > linesASpell {
+	s.lines++
+	if s.lines > linesASpell {
 		if !stack {
 			s.dropped++
 		}

@@ -46,8 +46,8 @@ func Definition(cfg Config) strategy.Definition {
 	}
 }
 
-// The sharing type creates the assignors of one [Definition]. Assignors with
-// the same lock file and folder share a catalog.
+// sharing creates the assignors of one [Definition]. Assignors with the same
+// lock file and folder share a catalog.
 type sharing struct{ cfg Config }
 
 // parsed creates the assignor for a specification.
@@ -126,7 +126,8 @@ func (o *openCatalogs) open(by *sharing, cfg Config) (*sharedCatalog, error) {
 	}
 	var folders []string
 	for _, folder := range cfg.Folders {
-		if folder, err = filepath.Abs(folder); err != nil {
+		folder, err = filepath.Abs(folder)
+		if err != nil {
 			return nil, err
 		}
 		folders = append(folders, folder)

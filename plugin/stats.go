@@ -61,7 +61,7 @@ func isAny(err error, these ...error) bool {
 	return slices.ContainsFunc(these, func(e error) bool { return errors.Is(err, e) })
 }
 
-// The took method counts a finished Assign call and records its duration.
+// took counts a finished Assign call and records its duration.
 func (s *supervisor) took(began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -73,6 +73,8 @@ func (s *supervisor) snapshot() Stats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	out := s.stats
-	out.Plugin, out.Running, out.Retry = s.name, s.current != nil, s.backoff.until
+	out.Plugin = s.name
+	out.Running = s.current != nil
+	out.Retry = s.backoff.until
 	return out
 }

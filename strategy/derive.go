@@ -89,7 +89,11 @@ type derivation struct {
 // previous and new owners.
 func (d *derivation) setFate(e *Explanation) {
 	t := d.table
-	e.Before, e.Owner, e.For, e.With, e.Reason = "", "", "", nil, ""
+	e.Before = ""
+	e.Owner = ""
+	e.For = ""
+	e.With = nil
+	e.Reason = ""
 	before, now := t.Owner(d.number), t.Owners(d.answer)[d.number]
 	if before >= 0 {
 		e.Before = t.Group.Members[before].ID
@@ -138,8 +142,8 @@ func (d *derivation) weight(i int32) float64 {
 	return 1
 }
 
-// The together method records which partitions move with this partition, and
-// their total weight.
+// together records which partitions move with this partition, and their total
+// weight.
 func (d *derivation) together(e *Explanation) {
 	d.unit = d.Together
 	if _, in := slices.BinarySearch(d.unit, int32(d.number)); !in {
@@ -159,7 +163,10 @@ func (d *derivation) setCandidates(e *Explanation) {
 	e.Members = make([]Candidate, len(members))
 	for m := range members {
 		c := &e.Members[m]
-		c.Member, c.Rack, c.Draining, c.Capacity = members[m].ID, members[m].Rack, members[m].Draining, float64(members[m].Share())
+		c.Member = members[m].ID
+		c.Rack = members[m].Rack
+		c.Draining = members[m].Draining
+		c.Capacity = float64(members[m].Share())
 		if d.Capacities != nil {
 			c.Capacity = d.Capacities[m]
 		}

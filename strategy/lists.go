@@ -26,7 +26,8 @@ func (t *Table) newListWriter(owner []int32, drafts []draft) (w listWriter) {
 	entries, numbers := int32(0), int32(0)
 	for m := range drafts {
 		d := &drafts[m]
-		if d.topic = NoOwner; d.rebuild {
+		d.topic = NoOwner
+		if d.rebuild {
 			d.entry, entries = entries, entries+d.entry
 			d.number, numbers = numbers, numbers+d.number
 		}
@@ -66,9 +67,9 @@ func (w *listWriter) write(drafts []draft, topic int32, name *string, owner []in
 	}
 }
 
-// The more method appends a topic's partitions to their owners' existing list
-// entries, starting at partition p. It returns the first partition that needs a
-// new entry, or len(owner).
+// more appends a topic's partitions to their owners' existing list entries,
+// starting at partition p. It returns the first partition that needs a new
+// entry, or len(owner).
 func (w *listWriter) more(drafts []draft, topic int32, owner []int32, p int) int {
 	for numbers := w.numbers; p < len(owner); p++ {
 		if owner[p] < 0 {

@@ -62,10 +62,15 @@ func (g *group) sample(t float64) {
 }
 
 func (g *group) traceMember(t float64, m *member, value any) {
-	work, lag, owned := 0.0, 0, 0
+	var (
+		work       float64
+		lag, owned int
+	)
 	for _, l := range g.logs {
 		if l.owner == m {
-			work, lag, owned = work+g.load.work(t, l.number), lag+l.lag, owned+1
+			work += g.load.work(t, l.number)
+			lag += l.lag
+			owned++
 		}
 	}
 	role := "member"
@@ -109,7 +114,9 @@ func (g *group) finish() {
 			}
 		}
 	}
-	g.result.p99, g.result.p99Late, g.result.p99Last = quantile(all, 0.99), quantile(late, 0.99), quantile(last, 0.99)
+	g.result.p99 = quantile(all, 0.99)
+	g.result.p99Late = quantile(late, 0.99)
+	g.result.p99Last = quantile(last, 0.99)
 	g.result.timeline = g.timeline.String()
 }
 

@@ -101,10 +101,12 @@ func NewCluster(t testing.TB, cfg Config) *Cluster {
 	c.dialer = options.Dialer
 	t.Cleanup(c.close)
 	inside.Fake().ControlKey(int16(ConsumerGroupHeartbeat), c.noteProtocol)
-	if c.client, err = sarama.NewClient(c.Addrs(), inside.Config("consumertest")); err != nil {
+	c.client, err = sarama.NewClient(c.Addrs(), inside.Config("consumertest"))
+	if err != nil {
 		t.Fatalf("connecting to the cluster: %v", err)
 	}
-	if c.admin, err = sarama.NewClusterAdminFromClient(c.client); err != nil {
+	c.admin, err = sarama.NewClusterAdminFromClient(c.client)
+	if err != nil {
 		t.Fatalf("connecting to the cluster: %v", err)
 	}
 	var topics []embedded.Topic
@@ -155,8 +157,8 @@ func (c *Cluster) Prepare(cfg consumer.Config) consumer.Config {
 	return c.tuned(cfg, c.diary)
 }
 
-// The tuned method adapts cfg to this cluster, and sends the member's rebalance
-// trace to d.
+// tuned adapts cfg to this cluster, and sends the member's rebalance trace to
+// d.
 func (c *Cluster) tuned(cfg consumer.Config, d *diary) consumer.Config {
 	cfg.Brokers = c.Addrs()
 	if c.dialer != nil {

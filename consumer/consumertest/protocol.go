@@ -36,9 +36,8 @@ func (c *Cluster) noteProtocol(r kmsg.Request) (kmsg.Response, error, bool) { //
 	return nil, nil, false
 }
 
-// The reports function checks whether a trace line has the member's current
-// assignment. Under the consumer protocol, the assignment can change within an
-// epoch.
+// reports checks whether a trace line has the member's current assignment.
+// Under the consumer protocol, the assignment can change within an epoch.
 func reports(r *trace.Rebalance, m *kfake.GroupMember) bool {
 	return r.Protocol != trace.ProtocolConsumer ||
 		slices.Equal(slices.SortedFunc(callbacks.Each(r.Assigned), strategy.TopicPartition.Compare), assigned(m))
@@ -85,7 +84,9 @@ func (c *Cluster) evict(t testing.TB, group string, members []kfake.GroupMember)
 
 func heartbeat(group, member string, epoch int32) *kmsg.ConsumerGroupHeartbeatRequest {
 	r := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-	r.Group, r.MemberID, r.MemberEpoch = group, member, epoch
+	r.Group = group
+	r.MemberID = member
+	r.MemberEpoch = epoch
 	return r
 }
 

@@ -29,15 +29,16 @@ type shelf struct {
 func (s *shelf) use(f func()) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.calls++; s.faulty > 0 && s.calls%s.faulty == 0 {
+	s.calls++
+	if s.faulty > 0 && s.calls%s.faulty == 0 {
 		return io.ErrUnexpectedEOF
 	}
 	f()
 	return nil
 }
 
-// The states function returns an application that uses a PartitionState and
-// stores its own offsets.
+// states returns an application that uses a PartitionState and stores its own
+// offsets.
 func states(faulty int, wrap func(callbacks.Callbacks) callbacks.Callbacks) func(*host) subject {
 	return func(*host) subject {
 		s := &shelf{saved: map[partition]tally{}, faulty: faulty}
@@ -74,8 +75,8 @@ func states(faulty int, wrap func(callbacks.Callbacks) callbacks.Callbacks) func
 	}
 }
 
-// The committing function returns an application that resumes at the group's
-// committed offsets. It commits whenever it saves its state.
+// committing returns an application that resumes at the group's committed
+// offsets. It commits whenever it saves its state.
 func committing(*host) subject {
 	s := &shelf{saved: map[partition]tally{}}
 	state := &callbacks.PartitionState[*tally]{
@@ -170,7 +171,8 @@ func testLegal(t *testing.T) {
 				if has[p] == is {
 					t.Errorf("generation %d: %v is assigned twice, or goes and was not assigned", e.Generation, p)
 				}
-				if has[p] = is; !is {
+				has[p] = is
+				if !is {
 					delete(has, p)
 				}
 			}

@@ -106,7 +106,8 @@ func (v *partitionVariables) set(t *strategy.Topic, number int32, signals bool) 
 	if !signals {
 		return
 	}
-	if v.Signals = known; known == nil {
+	v.Signals = known
+	if known == nil {
 		v.Signals = make(map[string]float64, len(t.Signals))
 	}
 	clear(v.Signals)
@@ -169,7 +170,7 @@ func distinct(g *strategy.Group, valueOf func(*strategy.Member) string) (values 
 	return slices.Compact(values)
 }
 
-// The reports type logs each kind of warning once.
+// reports logs each kind of warning once.
 type reports struct {
 	rules  string
 	mu     sync.Mutex

@@ -164,8 +164,8 @@ func (b *builder) order(g *Generation) {
 	}
 }
 
-// The noted method fills in a generation that is known only from a [Note],
-// without a snapshot of the group.
+// noted fills in a generation that is known only from a [Note], without a
+// snapshot of the group.
 func (b *builder) noted(g *Generation, n *Note) {
 	g.Cause = Unknown
 	for id, exit := range n.Exits {
@@ -270,7 +270,9 @@ func capacity(m *Member) string {
 // measure counts the moves, determines the cause and computes the metrics.
 func (b *builder) measure(group string, g *Generation) {
 	c := b.tracker.follow(g.Snapshot)
-	g.Placed, g.Withheld, g.Grown = c.placed, c.withheld, c.grown
+	g.Placed = c.placed
+	g.Withheld = c.withheld
+	g.Grown = c.grown
 	for i := range c.moves {
 		if c.moves[i].Forced {
 			g.Forced++

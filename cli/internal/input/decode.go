@@ -22,8 +22,8 @@ import (
 // [plaintext.Cleaner]. Read never waits for more than the current line, so a
 // command can respond to each line from a pipe at once.
 func (s *Source) Read(p []byte) (int, error) {
-	// The decode method may block. Call it here rather than in Open, because
-	// the caller can interrupt only Read.
+	// decode may block. Call it here rather than in Open, because the caller
+	// can interrupt only Read.
 	if s.text == nil {
 		s.text = s.decode()
 	}
@@ -149,7 +149,9 @@ type cleaner struct {
 
 func (c *cleaner) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
 	if len(src) > len(dst) {
-		src, atEOF, err = src[:len(dst)], false, transform.ErrShortDst
+		src = src[:len(dst)]
+		atEOF = false
+		err = transform.ErrShortDst
 	}
 	out, used := c.Append(dst[:0], src, atEOF)
 	if err == nil && used < len(src) {

@@ -23,7 +23,8 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	if err == nil {
 		err = b.Flush()
 	}
-	if err = errors.Join(err, f.Chmod(mode), f.Close()); err != nil {
+	err = errors.Join(err, f.Chmod(mode), f.Close())
+	if err != nil {
 		return fmt.Errorf("cannot write %s: %w", target, err)
 	}
 	return os.Rename(f.Name(), target)
@@ -39,9 +40,9 @@ func Writable(path string) error {
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// The beside function creates a temporary file next to path, following
-// symlinks. It also returns the path of the file to replace, and the
-// permissions for the new file.
+// beside creates a temporary file next to path, following symlinks. It also
+// returns the path of the file to replace, and the permissions for the new
+// file.
 func beside(path string) (f *os.File, target string, mode fs.FileMode, err error) {
 	mode = 0o644
 	switch at, err := os.Stat(path); {
@@ -49,7 +50,8 @@ func beside(path string) (f *os.File, target string, mode fs.FileMode, err error
 		return nil, "", 0, fmt.Errorf("%s is not a file", path)
 	case err == nil:
 		mode = at.Mode().Perm()
-		if path, err = filepath.EvalSymlinks(path); err != nil { // preserve the symlink
+		path, err = filepath.EvalSymlinks(path) // preserve the symlink
+		if err != nil {
 			return nil, "", 0, err
 		}
 	}

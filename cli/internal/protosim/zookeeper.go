@@ -226,7 +226,9 @@ func (w *watcher) notice() {
 	case w.busy:
 		w.dirty = true
 	default:
-		w.busy, w.failed, w.attempts = true, false, 0
+		w.busy = true
+		w.failed = false
+		w.attempts = 0
 		w.attempt()
 	}
 }
@@ -350,8 +352,8 @@ func (v *version) share(m *strategy.Member) []strategy.TopicPartition {
 	return all
 }
 
-// The unwanted method excludes topics without subscribers from the measurement
-// of partition downtime.
+// unwanted excludes topics without subscribers from the measurement of
+// partition downtime.
 func (r *registry) unwanted() {
 	read := map[string]bool{}
 	for _, w := range r.order {

@@ -99,7 +99,8 @@ func (s *Standalone) Flush(ctx context.Context) error {
 			}
 			return failed.Err()
 		}
-		if report(failed.Err()); len(failed) == 0 {
+		report(failed.Err())
+		if len(failed) == 0 {
 			return nil
 		}
 		err := &callbacks.CommitError{Failed: failed}
@@ -111,10 +112,10 @@ func (s *Standalone) Flush(ctx context.Context) error {
 	})
 }
 
-// The due method returns the offsets to commit automatically. With manual
-// commits, it returns an offset only if a gap without records, such as a
-// transaction marker, follows the application's last commit. The returned
-// offset is the end of that gap.
+// due returns the offsets to commit automatically. With manual commits, it
+// returns an offset only if a gap without records, such as a transaction
+// marker, follows the application's last commit. The returned offset is the end
+// of that gap.
 func (s *Standalone) due() (list []wire.Offset) {
 	for _, p := range s.Partitions.All() {
 		if s.Manual {
@@ -157,7 +158,8 @@ func (s *Standalone) send(ctx context.Context, list []wire.Offset, failed Failur
 			failed[o.TopicPartition] = err
 			continue
 		}
-		if s.Positions.Store(o); p != nil {
+		s.Positions.Store(o)
+		if p != nil {
 			p.Committed.Store(o.Offset)
 		}
 	}

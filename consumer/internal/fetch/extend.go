@@ -11,7 +11,8 @@ import "context"
 // Next returns that rewind or error.
 func (p *Partition) Extend(ctx context.Context, b *Batch) bool {
 	for {
-		if extended, possible := p.tryExtend(b); extended || !possible {
+		extended, possible := p.tryExtend(b)
+		if extended || !possible {
 			return extended
 		}
 		select {
@@ -40,8 +41,12 @@ func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 	if err != nil {
 		return false, false
 	}
-	b.parts, b.left = append(b.parts, next.parts...), b.left+next.left
-	b.Next, b.LeaderEpoch, b.HighWatermark, b.Bytes = next.Next, next.LeaderEpoch, next.HighWatermark, next.Bytes
+	b.parts = append(b.parts, next.parts...)
+	b.left += next.left
+	b.Next = next.Next
+	b.LeaderEpoch = next.LeaderEpoch
+	b.HighWatermark = next.HighWatermark
+	b.Bytes = next.Bytes
 	return true, true
 }
 

@@ -69,9 +69,9 @@ func (f *Fetcher) refreshMetadata() {
 // age of its metadata.
 const refreshChecks = 4
 
-// The wanted method returns the topics of partitions that need a leader, and
-// the highest failure count among those partitions. If periodic is set, it adds
-// the topics whose metadata is old.
+// wanted returns the topics of partitions that need a leader, and the highest
+// failure count among those partitions. If periodic is set, it adds the topics
+// whose metadata is old.
 func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -141,8 +141,8 @@ func (f *Fetcher) sorted(pick func(*Partition) bool) (parts []*Partition) {
 	return parts
 }
 
-// The updated method applies a new metadata response to the partitions whose
-// leader is already known.
+// updated applies a new metadata response to the partitions whose leader is
+// already known.
 func (f *Fetcher) updated(r *metadata.Response) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -214,7 +214,9 @@ func (f *Fetcher) follow(p *Partition, t *metadata.Topic) error {
 		return errStale
 	}
 	if other && p.next.Offset != unknown {
-		p.outOfRange, p.recreated, p.next.Epoch = true, true, unknown
+		p.outOfRange = true
+		p.recreated = true
+		p.next.Epoch = unknown
 	}
 	if t.ID != (topicID{}) {
 		p.topicID = t.ID
@@ -228,8 +230,12 @@ func (f *Fetcher) lead(p *Partition, node, epoch int32) {
 		f.report(LeaderMoved{Partition: p.at, From: p.last, To: node, Epoch: epoch})
 		f.movedAt = time.Now()
 	}
-	p.leader, p.last, p.leaderEpoch, p.doubts = node, node, epoch, 0
-	p.replica, p.caughtUp = nobody, false
+	p.leader = node
+	p.last = node
+	p.leaderEpoch = epoch
+	p.doubts = 0
+	p.replica = nobody
+	p.caughtUp = false
 }
 
 // review updates a partition's leader from new metadata. It also stops reading

@@ -41,7 +41,7 @@ func (a *connection) add(r membership.Request) {
 	a.wake.Notify()
 }
 
-// The cut method closes the connection without waiting for its requests.
+// cut closes the connection without waiting for its requests.
 func (a *connection) cut() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -182,7 +182,8 @@ func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c so
 	}
 	a.drop()
 	a.mu.Unlock()
-	if c, err = a.client.dial(ctx, node, a.timeout); err != nil {
+	c, err = a.client.dial(ctx, node, a.timeout)
+	if err != nil {
 		return c, false, err
 	}
 	return c, false, a.keep(c, epoch)

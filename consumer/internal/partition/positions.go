@@ -38,9 +38,9 @@ type position struct {
 	// includes a leader epoch, so that the next reader can detect a truncated
 	// log.
 	spans []epochSpan
-	// The delivered field is the offset after the last delivered record. The
-	// range [delivered, through) holds only transaction markers, aborted
-	// records and compaction gaps.
+	// delivered is the offset after the last delivered record. The range
+	// [delivered, through) holds only transaction markers, aborted records and
+	// compaction gaps.
 	delivered, through int64
 
 	floor       int64       // the committed offset at which the member resumed
@@ -98,8 +98,8 @@ func (s *Positions) topicID(p strategy.TopicPartition) [16]byte {
 	return id
 }
 
-// The with method calls f with a partition's position. It does nothing if the
-// partition is not tracked.
+// with calls f with a partition's position. It does nothing if the partition is
+// not tracked.
 func (s *Positions) with(p strategy.TopicPartition, f func(*position)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,7 +128,9 @@ func (s *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
 	s.with(p, func(at *position) {
 		if b.Rewind {
 			at.rewoundFrom = max(at.rewoundFrom, at.spans[len(at.spans)-1].end)
-			at.delivered, at.floor, at.stored.Offset = NoOffset, NoOffset, NoOffset
+			at.delivered = NoOffset
+			at.floor = NoOffset
+			at.stored.Offset = NoOffset
 		}
 		if b.Len() == 0 {
 			at.through = b.Next

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
@@ -50,7 +51,8 @@ func SetRacks(t *strategy.Topic, partition, leader int32, replicas []int32, rack
 			list = append(list, rack)
 		}
 	}
-	if slices.Sort(list); len(list) > 0 {
+	slices.Sort(list)
+	if len(list) > 0 {
 		if t.Racks == nil {
 			t.Racks = make([][]string, t.Partitions)
 		}
@@ -120,8 +122,8 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 	r.Group, r.Assignment = d.Group, d.Assignment
 	r.decision = d
 	r.Took = time.Since(began)
-	h.call("Signals", func() { r.missing = h.inputs.Missing(policy.Reads(h.assignor), g) })
-	h.call("Inputs", func() { r.hints = policy.HintInputs(h.assignor) })
+	h.call("Signals", func() { r.missing = h.inputs.Missing(diagnose.Reads(h.assignor), g) })
+	h.call("Inputs", func() { r.hints = diagnose.HintInputs(h.assignor) })
 	r.log()
 	if watch != nil {
 		watch.Assigned(r.Lead(h.client.Load().Rebalance))
@@ -137,7 +139,8 @@ func (r *Result) Encode() ([]protocol.MemberAssignment, error) {
 	a.UserData = make(map[string][]byte, len(a.UserData))
 	for id, data := range r.Assignment.UserData {
 		_, err := (&protocol.UserData{Assignor: data}).AppendBinary(nil)
-		if r.host.Skipped("assignor", err); err == nil {
+		r.host.Skipped("assignor", err)
+		if err == nil {
 			a.UserData[id] = data
 		}
 	}

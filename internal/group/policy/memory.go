@@ -74,8 +74,11 @@ func (m *Memory) remember(g *strategy.Group, d *Decision) {
 // sameInputs reports whether two groups differ only in what a round changes.
 func sameInputs(a, b *strategy.Group) bool {
 	input := func(m strategy.Member) strategy.Member {
-		m.Owned, m.Releasing, m.Expecting = nil, nil, nil
-		m.Generation, m.UserData = 0, nil
+		m.Owned = nil
+		m.Releasing = nil
+		m.Expecting = nil
+		m.Generation = 0
+		m.UserData = nil
 		return m
 	}
 	sameMember := func(a, b strategy.Member) bool { return reflect.DeepEqual(input(a), input(b)) }

@@ -5,10 +5,10 @@ import (
 	"unicode/utf8"
 )
 
-// The flexible type reads Kafka's flexible format (KIP-482), with compact
-// lengths and tagged fields. After an error, the broken field is set and all
-// reads return zero. The reader never allocates more array elements than the
-// remaining bytes could hold.
+// flexible reads Kafka's flexible format (KIP-482), with compact lengths and
+// tagged fields. After an error, the broken field is set and all reads return
+// zero. The reader never allocates more array elements than the remaining bytes
+// could hold.
 type flexible struct {
 	rest   []byte
 	broken bool
@@ -25,14 +25,16 @@ func (f *flexible) take(n int) []byte {
 }
 
 func (f *flexible) int8() int8 {
-	if b := f.take(1); b != nil {
+	b := f.take(1)
+	if b != nil {
 		return int8(b[0])
 	}
 	return 0
 }
 
 func (f *flexible) int32() int32 {
-	if b := f.take(4); b != nil {
+	b := f.take(4)
+	if b != nil {
 		return int32(binary.BigEndian.Uint32(b))
 	}
 	return 0

@@ -21,7 +21,8 @@ func (b *broker) serveConsumer(body wire.Request) wire.Reply {
 		if _, writes := body.(wire.Commit); !writes {
 			before := b.stale.clone()
 			b.stale.Expire()
-			if reply := b.stale.serve(w, body, wire.None); reflect.DeepEqual(before.groupState, b.stale.groupState) {
+			reply := b.stale.serve(w, body, wire.None)
+			if reflect.DeepEqual(before.groupState, b.stale.groupState) {
 				return reply
 			}
 		}
@@ -112,7 +113,9 @@ func (w *World) serving() bool {
 // deleteConsumerGroup deletes the group if it has no members.
 func (w *World) deleteConsumerGroup() {
 	if g := w.group; w.serving() && len(g.members) == 0 {
-		g.epoch, g.assignmentEpoch, g.metadata = 0, 0, nil
+		g.epoch = 0
+		g.assignmentEpoch = 0
+		g.metadata = nil
 		w.append(coordinator.GroupRecord{Group: groupName, Deleted: true})
 	}
 }

@@ -111,7 +111,7 @@ func byTopic(ids []partitionID) (list []wire.TopicPartitions) {
 	return list
 }
 
-// The where function returns the sorted keys of m whose values satisfy match.
+// where returns the sorted keys of m whose values satisfy match.
 func where[V any](m map[partitionID]V, match func(V) bool) (ids []partitionID) {
 	for p, v := range m {
 		if match(v) {
@@ -136,8 +136,11 @@ func NewConsumerGroup(cfg ConsumerConfig) *ConsumerGroup {
 
 func (g *ConsumerGroup) clone() *ConsumerGroup {
 	c := *g
-	c.members, c.holders, c.targets = maps.Clone(g.members), maps.Clone(g.holders), maps.Clone(g.targets)
-	c.sessions, c.rebalances = maps.Clone(g.sessions), maps.Clone(g.rebalances)
+	c.members = maps.Clone(g.members)
+	c.holders = maps.Clone(g.holders)
+	c.targets = maps.Clone(g.targets)
+	c.sessions = maps.Clone(g.sessions)
+	c.rebalances = maps.Clone(g.rebalances)
 	return &c
 }
 
@@ -221,8 +224,11 @@ func (g *ConsumerGroup) Heartbeat(r *wire.ConsumerHeartbeat) wire.ConsumerHeartb
 	}
 	resubscribed := r.State != nil && (!slices.Equal(m.topics, r.State.Topics) || m.regex != r.State.Regex)
 	if r.State != nil {
-		m.instance, m.topics, m.rebalance = r.InstanceID, r.State.Topics, r.State.Rebalance
-		m.rack, m.regex = cmp.Or(r.State.Rack, m.rack), r.State.Regex
+		m.instance = r.InstanceID
+		m.topics = r.State.Topics
+		m.rebalance = r.State.Rebalance
+		m.rack = cmp.Or(r.State.Rack, m.rack)
+		m.regex = r.State.Regex
 	}
 	g.members[id], g.sessions[id] = m, g.cfg.Now()+g.cfg.SessionTimeout
 	g.updateTargets(resubscribed)

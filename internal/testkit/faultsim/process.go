@@ -22,8 +22,8 @@ type Process struct {
 	leftAt   time.Duration // when Leave was called, or 0
 	plans    int
 	topics   []string // the subscribed topics
-	// The told field lists the partitions that will move to this process, as
-	// the leader announced in generation toldIn.
+	// told lists the partitions that will move to this process, as the leader
+	// announced in generation toldIn.
 	told           []strategy.TopicPartitions
 	toldIn         int32
 	knows          []membership.TopicCount // the process's latest topic metadata
@@ -156,7 +156,8 @@ func (p *Process) step(in membership.Input) {
 			p.lanes[lane] = nil
 		}
 	}
-	if p.refused = out.Refused != nil && w.group == nil; p.refused {
+	p.refused = out.Refused != nil && w.group == nil
+	if p.refused {
 		p.draining, p.spec.Drain = false, false
 	}
 	if out.Assigned != nil && w.group == nil {
@@ -167,7 +168,8 @@ func (p *Process) step(in membership.Input) {
 	if out.Compute != nil {
 		compute := *out.Compute
 		takes := w.delay()
-		if p.plans++; p.plans == 1 {
+		p.plans++
+		if p.plans == 1 {
 			takes += p.spec.Plan
 		}
 		w.at(w.now+takes, func() { p.whenAwake(func() { p.lead(&compute) }) })

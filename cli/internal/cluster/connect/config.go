@@ -29,8 +29,11 @@ func (t *target) config(secured *tls.Config, g *gate) *sarama.Config {
 	if t.version != "" {
 		c.Version, _ = kafkaVersion(t.version) // already validated
 	}
-	c.Net.DialTimeout, c.Net.ReadTimeout, c.Net.WriteTimeout = t.timeout, t.timeout, t.timeout
-	c.Net.Proxy.Enable, c.Net.Proxy.Dialer = true, g
+	c.Net.DialTimeout = t.timeout
+	c.Net.ReadTimeout = t.timeout
+	c.Net.WriteTimeout = t.timeout
+	c.Net.Proxy.Enable = true
+	c.Net.Proxy.Dialer = g
 	c.Metadata.Timeout = t.timeout
 	c.Metadata.Retry.Max = retries
 	c.Metadata.Retry.BackoffFunc = func(int, int) time.Duration { return g.backoff() }
@@ -49,8 +52,12 @@ func (t *target) login(c *sarama.Config) {
 		return
 	}
 	sasl := &c.Net.SASL
-	sasl.Enable, sasl.Handshake, sasl.Version = true, true, sarama.SASLHandshakeV1
-	sasl.Mechanism, sasl.User, sasl.Password = sarama.SASLMechanism(t.mechanism), t.user, t.password.Reveal()
+	sasl.Enable = true
+	sasl.Handshake = true
+	sasl.Version = sarama.SASLHandshakeV1
+	sasl.Mechanism = sarama.SASLMechanism(t.mechanism)
+	sasl.User = t.user
+	sasl.Password = t.password.Reveal()
 	sasl.SCRAMClientGeneratorFunc = scram.For(sasl.Mechanism)
 	switch {
 	case t.mechanism == sarama.SASLTypeGSSAPI:

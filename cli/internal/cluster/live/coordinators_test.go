@@ -101,9 +101,11 @@ func TestCoordinatorsMove(t *testing.T) {
 		_, client := coordinated(t, func(group string, leader int32) int32 {
 			switch group {
 			case "coord-g1":
-				if asked++; asked == 1 {
+				asked++
+				switch asked {
+				case 1:
 					return -int32(kerr.CoordinatorNotAvailable.Code)
-				} else if asked == 2 {
+				case 2:
 					return (leader + 1) % 3
 				}
 			case "coord-g2":

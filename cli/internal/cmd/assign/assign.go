@@ -18,7 +18,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -64,7 +65,8 @@ An output line is one of:
 			if opts.strategy == "" {
 				return cmdutil.Usage("--strategy is missing; see '%s strategies'", io.Name)
 			}
-			if opts.files = args; len(args) == 0 {
+			opts.files = args
+			if len(args) == 0 {
 				opts.files = []string{input.Stdin}
 			}
 			return run(cmd.Context(), opts)
@@ -119,7 +121,7 @@ type lineAssigner struct {
 	assignor         strategy.Assignor
 	members          *membertable.Table
 	warner           output.Warner
-	inputs           policy.Inputs
+	inputs           diagnose.Inputs
 	answered, failed int
 	line             []byte // reused buffer
 }
@@ -176,7 +178,8 @@ func (w *lineAssigner) answer(ctx context.Context, where string, line []byte, pr
 	case output.Table, output.Wide:
 		_, err = w.opts.io.Out.Write(w.table(where, &answer, problem))
 	case output.YAML:
-		if _, err = io.WriteString(w.opts.io.Out, "---\n"); err == nil {
+		_, err = io.WriteString(w.opts.io.Out, "---\n")
+		if err == nil {
 			err = output.Print(w.opts.io.Out, output.YAML, w.line)
 		}
 	default:
@@ -203,11 +206,12 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 			err = fmt.Errorf("%s panicked: %v", w.opts.strategy, r)
 		}
 	}()
-	missing := w.inputs.Missing(policy.Absent(policy.Reads(w.assignor), group), group)
+	missing := w.inputs.Missing(diagnose.Absent(diagnose.Reads(w.assignor), group), group)
 	if len(missing) > 0 {
-		w.warner.Warn(where, []string{policy.MissingWarning(missing)})
+		w.warner.Warn(where, []string{diagnose.MissingWarning(missing)})
 	}
-	if answer, err = w.assignor.Assign(ctx, group); err != nil {
+	answer, err = w.assignor.Assign(ctx, group)
+	if err != nil {
 		return strategy.Assignment{}, err
 	}
 	table, err := strategy.Tabulate(group)
@@ -228,7 +232,7 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 // checkConstraints checks an assignment against the assignor's own constraints,
 // unless the assignor keeps them by construction.
 func (w *lineAssigner) checkConstraints(ctx context.Context, t *strategy.Table, a *strategy.Assignment) error {
-	if _, keeps := strategy.ConstrainerOf(w.assignor).(interface{ KeepsConstraints() }); keeps {
+	if _, keeps := strategy.ConstrainerOf(w.assignor).(optional.ConstraintKeeper); keeps {
 		return nil
 	}
 	c, err := strategy.ConstraintsOf(ctx, w.assignor, t)

@@ -44,7 +44,9 @@ func (t *terminal) open() error {
 		}
 		var ctx context.Context
 		ctx, t.stop = context.WithCancel(context.Background())
-		t.before, t.read, t.typed = before, make(chan struct{}), make(chan byte)
+		t.before = before
+		t.read = make(chan struct{})
+		t.typed = make(chan byte)
 		go t.listen(ctx)
 	}
 	return t.write([]byte(enter))
@@ -77,8 +79,8 @@ func (t *terminal) listen(ctx context.Context) {
 	}
 }
 
-// The pressed function returns the bytes of b that precede the first escape
-// sequence, such as an arrow key.
+// pressed returns the bytes of b that precede the first escape sequence, such
+// as an arrow key.
 func pressed(b []byte) []byte {
 	if i := bytes.IndexByte(b, '\x1b'); i >= 0 {
 		return b[:i]

@@ -58,7 +58,8 @@ func (r row) fit(columns int) row {
 	for _, c := range r {
 		text := output.Fit(c.Text, columns)
 		out = append(out, output.Cell{Text: text, Style: c.Style})
-		if columns -= output.Columns(text); text != c.Text || columns == 0 {
+		columns -= output.Columns(text)
+		if text != c.Text || columns == 0 {
 			break
 		}
 	}
@@ -88,8 +89,8 @@ func (v *view) rows(columns, rows int) []row {
 	return out
 }
 
-// The small method draws only the selected group's statistics. It is used if
-// the screen is too small for the partition grid.
+// small draws only the selected group's statistics. It is used if the screen is
+// too small for the partition grid.
 func (v *view) small(rows int) []row {
 	g := &v.groups[v.shown]
 	nobody := 0

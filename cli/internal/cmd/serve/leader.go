@@ -35,7 +35,8 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	// Only a group leader warns about unused member table entries. On a broker,
 	// one table serves all groups, so unused entries are normal.
 	if warning := s.table.Unmatched(join.Members); warning != s.unmatched {
-		if s.unmatched = warning; warning != "" {
+		s.unmatched = warning
+		if warning != "" {
 			s.log.Warn("member table has unused entries", "group", q.Group, "entries", warning)
 		}
 	}
@@ -64,7 +65,8 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	userData, err := result.UserData()
 	list := assignments(q, &result.Assignment, userData)
 	if s.host.Cooperative() {
-		if n := withholdClaimed(q, list); n > 0 {
+		n := withholdClaimed(q, list)
+		if n > 0 {
 			s.warn("withheld %s for one round because of stale claims", output.Count(n, "partition"))
 		}
 	}

@@ -14,15 +14,16 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/group/adapter"
-	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A server responds to one request at a time.
 type server struct {
 	assignor strategy.Assignor
-	host     *adapter.Host     // runs the assignor for groups that use the classic protocol
-	inputs   hostpolicy.Inputs // tracks warnings about inputs that the broker does not provide
+	host     *adapter.Host   // runs the assignor for groups that use the classic protocol
+	inputs   diagnose.Inputs // tracks warnings about inputs that the broker does not provide
 	table    *membertable.File
 	names    *topicNames // nil without --brokers
 	log      *slog.Logger
@@ -42,7 +43,7 @@ type starter interface{ Start(context.Context) error }
 
 // start prepares the assignor, so that the first request does not wait for it.
 func (s *server) start(ctx context.Context, labels map[string]string, capacity int32) (*pipe.Greeting, error) {
-	if a, ok := strategy.As[interface{ LogTo(*slog.Logger) }](s.assignor); ok {
+	if a, ok := strategy.As[optional.LoggerSetter](s.assignor); ok {
 		a.LogTo(s.log)
 	}
 	if err := s.startChain(ctx); err != nil {
@@ -113,8 +114,11 @@ func groupOf(q *pipe.Request) *strategy.Group {
 	slices.SortFunc(g.Topics, func(a, b strategy.Topic) int { return cmp.Compare(a.Name, b.Name) })
 	for i, from := range q.Members {
 		m := &g.Members[i]
-		m.ID, m.InstanceID, m.Rack = from.ID, from.InstanceID, from.Rack
-		m.Generation, m.UserData = from.Generation, from.UserData
+		m.ID = from.ID
+		m.InstanceID = from.InstanceID
+		m.Rack = from.Rack
+		m.Generation = from.Generation
+		m.UserData = from.UserData
 		if i > 0 && slices.Equal(from.Subscribed, q.Members[i-1].Subscribed) {
 			m.Topics = g.Members[i-1].Topics
 		} else {

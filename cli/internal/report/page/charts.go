@@ -60,7 +60,7 @@ func movesChart(columns []column, s *scale, atStart int) *chart {
 		gap = 0
 	}
 	var pen canvas
-	total, most, at := 0, 0, 0
+	var total, most, at int
 	unit := float64(chartHeight) / float64(max(1, s.moves))
 	for i := range columns {
 		m := &columns[i].metrics
@@ -83,7 +83,8 @@ func movesChart(columns []column, s *scale, atStart int) *chart {
 			pen.bar(part.class, i, gap, top, floor)
 			floor = top
 		}
-		if total += n; n > most {
+		total += n
+		if n > most {
 			most, at = n, i
 		}
 	}
@@ -130,8 +131,8 @@ func skewChart(columns []column, s *scale) *chart {
 	return c
 }
 
-// The level method draws a horizontal line across a chart column. If connect is
-// set, the line is joined to the previous column's line.
+// level draws a horizontal line across a chart column. If connect is set, the
+// line is joined to the previous column's line.
 func (a *canvas) level(class string, column int, y float64, connect bool) {
 	a.add(class, func(d []byte) []byte {
 		if connect {

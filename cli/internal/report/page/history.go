@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
-	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -16,7 +16,7 @@ type column struct {
 	from, to int // inclusive range of steps
 	event    string
 	metrics  strategy.Metrics // total moves and worst balance over the steps
-	own      hostpolicy.Total
+	own      verdict.Total
 	rounds   int
 	withheld int     // most in any step; not part of metrics.Unassigned
 	optimum  float64 // optimal skew in the step with the worst skew
@@ -65,7 +65,9 @@ func (c *column) add(s *Step, optimum float64, first bool) {
 	sum.Placed += m.Placed
 	sum.Unassigned = max(sum.Unassigned, m.Unassigned)
 	sum.Bound = sum.Bound || m.Bound
-	sum.Max, sum.Min, sum.Regret = max(sum.Max, m.Max), min(sum.Min, m.Min), max(sum.Regret, m.Regret)
+	sum.Max = max(sum.Max, m.Max)
+	sum.Min = min(sum.Min, m.Min)
+	sum.Regret = max(sum.Regret, m.Regret)
 	if sum.Skew < m.Skew {
 		sum.Skew = m.Skew
 	} else {

@@ -41,8 +41,8 @@ type Past struct {
 	// Answers holds the recorded assignments, one or more for each step of
 	// Scenario. Answers is nil if the trace lacks any of these assignments.
 	Answers [][]strategy.Assignment
-	// The Now field holds the group after the last generation's assignment has
-	// been applied.
+	// Now holds the group after the last generation's assignment has been
+	// applied.
 	Now strategy.Group
 	// Deploy has the roles of the last generation.
 	Deploy deploy.Roles
@@ -120,7 +120,9 @@ func Read(file string, in io.Reader, group string) (*Past, error) {
 		}
 	}
 	last := lines.list[len(lines.list)-1]
-	p.Last, p.From, p.To = last.Generation, lines.list[0].Time, last.Time
+	p.Last = last.Generation
+	p.From = lines.list[0].Time
+	p.To = last.Time
 	p.build(lines.list)
 	if err := p.Scenario.Check(); err != nil {
 		return nil, fmt.Errorf("%s: group %q: %w", file, p.Group, err)

@@ -65,7 +65,9 @@ func (s *Store) Narrow(scope Scope) {
 // Clone returns an independent copy of s.
 func (s *Store) Clone() *Store {
 	c := New(s.maxAge)
-	c.scope, c.counts, c.ids = s.scope, s.counts, s.ids
+	c.scope = s.scope
+	c.counts = s.counts
+	c.ids = s.ids
 	for name, topics := range s.partitions {
 		c.partitions[name] = make(map[string][]reading, len(topics))
 		for topic, list := range topics {
@@ -82,7 +84,9 @@ func (s *Store) Clone() *Store {
 // signals, topics and members that are new to the scope. Values that were in
 // the old scope but unknown stay unknown.
 func (s *Store) Follow(scope Scope, other *Store) {
-	was, counts, ids := s.scope, s.counts, s.ids
+	was := s.scope
+	counts := s.counts
+	ids := s.ids
 	s.Narrow(scope)
 	for _, name := range scope.OfPartitions {
 		named := slices.Contains(was.OfPartitions, name)
@@ -205,8 +209,8 @@ func (s *Store) PutMembers(now Time, signal string, answer map[string]float64) e
 	return errors.Join(few(errs)...)
 }
 
-// The few function truncates a list of errors, which may cover thousands of
-// topics or members.
+// few truncates a list of errors, which may cover thousands of topics or
+// members.
 func few(errs []error) []error {
 	const most = 3
 	if n := len(errs); n > most {
@@ -215,7 +219,7 @@ func few(errs []error) []error {
 	return errs
 }
 
-// The fresh method reports whether r has a value that is not too old.
+// fresh reports whether r has a value that is not too old.
 func (s *Store) fresh(now Time, r reading) bool { return r.known && now-r.at <= s.maxAge }
 
 // Covers reports whether every value in the scope is known and fresh.
