@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/bench/kubernetes/internal/local"
 	"github.com/assignkit/assignkit/bench/kubernetes/internal/manual"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // A rig holds what the trials of a run share.
@@ -108,7 +109,7 @@ func (r *rig) runTrials(ctx context.Context, setups []setup, parallel int) []*re
 			return nil
 		})
 		// Starting many pods at once would delay the records of other trials.
-		err := local.Sleep(ctx, 2*time.Second)
+		err := poll.Sleep(ctx, 2*time.Second)
 		if err != nil {
 			break
 		}

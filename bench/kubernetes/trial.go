@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/bench/kubernetes/internal/journal"
 	"github.com/assignkit/assignkit/bench/kubernetes/internal/kubelet"
 	"github.com/assignkit/assignkit/bench/kubernetes/internal/local"
+	"github.com/assignkit/assignkit/internal/testkit/jsonlines"
 )
 
 // A trial is one run of a setup.
@@ -28,7 +29,7 @@ type trial struct {
 	namespace string // also the name of the topic and of the group
 	dir       string
 	timeline  *log.Logger
-	journal   *journal.Reader
+	journal   *jsonlines.Reader[journal.Event]
 	kubelet   *kubelet.Kubelet
 	producer  *producer
 
@@ -65,7 +66,7 @@ func (t *trial) openAndRun(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, events.Close()) }()
 	t.timeline = log.New(timeline, "", log.Ltime|log.Lmicroseconds)
-	t.journal = journal.NewReader(events)
+	t.journal = jsonlines.NewReader[journal.Event](events)
 	return t.run(ctx)
 }
 

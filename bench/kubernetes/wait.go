@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/bench/kubernetes/internal/journal"
-	"github.com/assignkit/assignkit/bench/kubernetes/internal/local"
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 const (
@@ -24,14 +24,14 @@ func (t *trial) await(ctx context.Context, what string, done func() bool) error 
 		if err != nil {
 			return err
 		}
-		t.events, err = t.journal.Events()
+		t.events, err = t.journal.All()
 		if err != nil {
 			return err
 		}
 		if done() {
 			return nil
 		}
-		err = local.Sleep(ctx, time.Second)
+		err = poll.Sleep(ctx, time.Second)
 		if err != nil {
 			return err
 		}

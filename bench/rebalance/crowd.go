@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"strconv"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/subprocess"
 )
 
 // overloadVariable is the environment variable that tells a child process how
@@ -51,13 +53,9 @@ func startOverload(threads int) (stop func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(program)
-	cmd.Env = append(os.Environ(), overloadVariable+"="+strconv.Itoa(threads))
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		return nil, err
-	}
-	return func() error { return errors.Join(in.Close(), cmd.Wait()) }, cmd.Start()
+	p := &subprocess.Process{Cmd: exec.Command(program)}
+	p.Cmd.Env = append(os.Environ(), overloadVariable+"="+strconv.Itoa(threads))
+	return func() error { return p.Stop(patience) }, p.Start()
 }
 
 // overload keeps threads busy until the reader reaches EOF.

@@ -1,16 +1,15 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"os/exec"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/subprocess"
 )
 
 // patience is the timeout for a member to leave the group.
@@ -27,98 +26,49 @@ const patience = time.Minute
 //	G generation            the member is in this generation
 type processMember struct {
 	*member
-	cmd  *exec.Cmd
-	in   io.Closer
-	done chan struct{}
-	err  error // may be read only after the done channel is closed
-
-	mu    sync.Mutex
-	ended bool
+	process subprocess.Process
+	stderr  bytes.Buffer
 }
 
 // startProcess starts cmd as a group member. cmd.Stdin and cmd.Stdout must be
 // unset.
 func startProcess(cmd *exec.Cmd, m *member) (running, error) {
-	in, err := cmd.StdinPipe()
-	if err != nil {
+	p := &processMember{member: m}
+	cmd.Stderr = &p.stderr
+	p.process = subprocess.Process{Cmd: cmd, OnLine: p.forward, OnUnexpectedExit: func(err error) {
+		m.fail(errors.Join(errors.New("its process has ended"), p.explain(err)))
+	}}
+	if err := p.process.Start(); err != nil {
 		return running{}, err
 	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return running{}, err
+	return running{stop: func() error { return p.explain(p.process.Stop(patience)) }, kill: p.process.Kill}, nil
+}
+
+// explain adds the standard error of the exited process to err, unless err is
+// nil.
+func (p *processMember) explain(err error) error {
+	if err == nil {
+		return nil
 	}
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	if err := cmd.Start(); err != nil {
-		return running{}, err
-	}
-	p := &processMember{member: m, cmd: cmd, in: in, done: make(chan struct{})}
-	go func() {
-		defer close(p.done)
-		p.listen(out)
-		p.err = cmd.Wait()
-		if p.err != nil {
-			p.err = fmt.Errorf("its process: %w: %s", p.err, bytes.TrimSpace(said.Bytes()))
+	return fmt.Errorf("its process: %w: %s", err, bytes.TrimSpace(p.stderr.Bytes()))
+}
+
+// forward passes on the event in a line of the process's output.
+func (p *processMember) forward(line string) {
+	what, rest, _ := strings.Cut(line, " ")
+	switch what {
+	case "S":
+		p.committing()
+	case "C":
+		if rest == "" {
+			p.committed(nil)
+		} else {
+			p.committed(errors.New(rest))
 		}
-		if !p.stopping() {
-			m.fail(errors.Join(errors.New("its process has ended"), p.err))
-		}
-	}()
-	return running{stop: p.stop, kill: p.kill}, nil
-}
-
-func (p *processMember) stopping() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.ended
-}
-
-// expectExit marks the process's exit as intended.
-func (p *processMember) expectExit() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.ended = true
-}
-
-// stop asks the process to leave the group, and kills it after a timeout.
-func (p *processMember) stop() error {
-	p.expectExit()
-	_ = p.in.Close() // if the process has already exited, the code below reports that
-	select {
-	case <-p.done:
-		return p.err
-	case <-time.After(patience):
-		return errors.Join(errors.New("the process did not end when asked to"), p.kill())
-	}
-}
-
-func (p *processMember) kill() error {
-	p.expectExit()
-	if err := p.cmd.Process.Kill(); err != nil {
-		return err
-	}
-	<-p.done
-	return nil
-}
-
-// listen forwards the process's events until it exits.
-func (p *processMember) listen(out io.Reader) {
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		what, rest, _ := strings.Cut(lines.Text(), " ")
-		switch what {
-		case "S":
-			p.committing()
-		case "C":
-			if rest == "" {
-				p.committed(nil)
-			} else {
-				p.committed(errors.New(rest))
-			}
-		case "F":
-			p.commitFailed(errors.New(rest))
-		default:
-			p.numbers(what, rest)
-		}
+	case "F":
+		p.commitFailed(errors.New(rest))
+	default:
+		p.numbers(what, rest)
 	}
 }
 
@@ -153,7 +103,7 @@ func (p *processMember) numbers(what, rest string) {
 }
 
 func (p *processMember) misunderstood(what, rest string) {
-	if !p.stopping() {
+	if !p.process.Stopping() {
 		p.fail(fmt.Errorf("its process said %s %s", what, rest))
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // settings are the same for all runs of a scenario.
@@ -245,14 +247,7 @@ func (g *stage) watch(do func() error) error {
 	return nil
 }
 
-func (g *stage) sleep(d time.Duration) error {
-	select {
-	case <-g.ctx.Done():
-		return g.ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
-}
+func (g *stage) sleep(d time.Duration) error { return poll.Sleep(g.ctx, d) }
 
 // until waits for a condition. It fails after a timeout, or if a member fails.
 func (g *stage) until(what string, is func() bool) error {

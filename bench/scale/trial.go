@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"runtime"
 	"slices"
 	"sync"
@@ -13,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 const (
@@ -79,10 +80,10 @@ func (t *trial) run(ctx context.Context, start starter) (result, error) {
 func (t *trial) measure(ctx context.Context, producer *kgo.Client) (r result, err error) {
 	for t.first.Load() == 0 && err == nil {
 		producer.Produce(ctx, &kgo.Record{Topic: topicName(0)}, nil)
-		err = sleep(ctx, tick)
+		err = poll.Sleep(ctx, tick)
 	}
 	if err == nil {
-		err = await(ctx, "the group to settle", t.hasSettled)
+		err = poll.Until(ctx, tick, "the group has settled", t.hasSettled)
 	}
 	if err != nil {
 		return r, err
@@ -92,7 +93,7 @@ func (t *trial) measure(ctx context.Context, producer *kgo.Client) (r result, er
 	r.lookups = float64(t.traffic.lookups.Load())
 	err = writeToAll(ctx, producer, t.topics, []byte(t.group))
 	if err == nil {
-		err = await(ctx, "a record of each partition", func() bool {
+		err = poll.Until(ctx, tick, "every partition is read", func() bool {
 			return t.checked.Load() >= int64(t.topics*topicPartitions)
 		})
 	}
@@ -103,12 +104,12 @@ func (t *trial) measure(ctx context.Context, producer *kgo.Client) (r result, er
 }
 
 func (t *trial) measureIdle(ctx context.Context, r *result) error {
-	err := sleep(ctx, t.settle) // both clients commit in this time
+	err := poll.Sleep(ctx, t.settle) // both clients commit in this time
 	if err != nil {
 		return err
 	}
 	bytes, cpu := t.traffic.all.Load(), cpuTime()
-	err = sleep(ctx, t.idle)
+	err = poll.Sleep(ctx, t.idle)
 	periods := t.idle.Seconds() / 10
 	r.idleBytes = float64(t.traffic.all.Load()-bytes) / periods / float64(t.members)
 	r.idleCPU = time.Duration(float64(cpuTime()-cpu) / periods)
@@ -137,25 +138,6 @@ func (t *trial) hasSettled() bool {
 		total += n
 	}
 	return total == t.topics*topicPartitions && !slices.Contains(t.owned, 0) && time.Since(t.changed) > t.settle
-}
-
-func await(ctx context.Context, what string, isDone func() bool) error {
-	for !isDone() {
-		err := sleep(ctx, tick)
-		if err != nil {
-			return fmt.Errorf("waiting for %s: %w", what, err)
-		}
-	}
-	return nil
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }
 
 func cpuTime() time.Duration {

@@ -7,6 +7,8 @@ import (
 	"io"
 	"text/tabwriter"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // members returns the experiment's four members. Their timeouts depend on the
@@ -62,10 +64,11 @@ func (s *stage) bereave(ctx context.Context, at cluster, list []*member, rare *m
 			return err
 		}
 	}
-	if err := wait(ctx, "all members are consuming", func() bool { return all(list, (*member).readsAll) }); err != nil {
+	err = poll.Until(ctx, tick, "all members are consuming", func() bool { return all(list, (*member).readsAll) })
+	if err != nil {
 		return err
 	}
-	if err := sleep(ctx, time.Until(rare.longSilent())); err != nil {
+	if err := poll.Sleep(ctx, time.Until(rare.longSilent())); err != nil {
 		return err
 	}
 	for _, m := range list {
@@ -77,7 +80,7 @@ func (s *stage) bereave(ctx context.Context, at cluster, list []*member, rare *m
 	for _, m := range list {
 		m.mark()
 	}
-	return wait(ctx, "commits get responses again", func() bool { return all(list, (*member).recovered) })
+	return poll.Until(ctx, tick, "commits get responses again", func() bool { return all(list, (*member).recovered) })
 }
 
 // all reports whether a condition holds for every member. It does not

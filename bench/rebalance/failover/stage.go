@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // A cluster is a Kafka cluster whose brokers the program can kill.
@@ -21,6 +23,9 @@ type cluster struct {
 
 // partitions is the size of the experiment's topic.
 const partitions = 4
+
+// tick is the interval between checks of a condition.
+const tick = 20 * time.Millisecond
 
 // A stage holds the experiment's topic and producer, and the id of the broker
 // to kill. That broker leads none of the topic's partitions.
@@ -85,7 +90,7 @@ func (s *stage) create(ctx context.Context) (err error) {
 	if err := s.admin.CreateTopic(s.topic, detail, false); err != nil {
 		return fmt.Errorf("creating topic %s: %w", s.topic, err)
 	}
-	return wait(ctx, "the new topic can be written to", func() bool {
+	return poll.Until(ctx, tick, "the new topic can be written to", func() bool {
 		list, err := s.client.WritablePartitions(s.topic)
 		if err == nil && len(list) == partitions {
 			return true
@@ -98,7 +103,7 @@ func (s *stage) create(ctx context.Context) (err error) {
 // coordinator returns a group's coordinator. On a new cluster, it may have to
 // wait for one.
 func (s *stage) coordinator(ctx context.Context, group string) (id int32, err error) {
-	waited := wait(ctx, "group "+group+" has a coordinator", func() bool {
+	waited := poll.Until(ctx, tick, "group "+group+" has a coordinator", func() bool {
 		if err = s.client.RefreshCoordinator(group); err != nil {
 			return false
 		}
@@ -144,7 +149,7 @@ func (s *stage) write(ctx context.Context) {
 			case <-s.producer.Errors(): // failed writes do not matter here
 			}
 		}
-		_ = sleep(ctx, 10*time.Millisecond)
+		_ = poll.Sleep(ctx, 10*time.Millisecond)
 	}
 }
 
@@ -152,23 +157,4 @@ func (s *stage) write(ctx context.Context) {
 func (s *stage) close() error {
 	<-s.written
 	return errors.Join(s.producer.Close(), s.admin.DeleteTopic(s.topic), s.client.Close())
-}
-
-func wait(ctx context.Context, what string, is func() bool) error {
-	for !is() {
-		if err := sleep(ctx, 20*time.Millisecond); err != nil {
-			return fmt.Errorf("waiting until %s: %w", what, err)
-		}
-	}
-	return nil
-}
-
-// sleep waits for d. If ctx ends first, it returns the cause.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +10,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/poll"
+	"github.com/assignkit/assignkit/internal/testkit/subprocess"
 )
 
 // shortest is the brokers' default minimum session timeout.
@@ -22,6 +23,9 @@ const shortest = 6 * time.Second
 // default session timeout, so a takeover within this time shows that the
 // sentinel worked.
 const patience = 30 * time.Second
+
+// tick is the interval between checks of the members' records.
+const tick = 5 * time.Millisecond
 
 // A timing has the members' time settings.
 type timing struct {
@@ -61,21 +65,19 @@ func crash(ctx context.Context, args []string) (gap time.Duration, err error) {
 	if err != nil {
 		return 0, err
 	}
-	defer func() { err = errors.Join(err, stays.stop()) }()
+	defer func() { err = errors.Join(err, stays.Stop(patience)) }()
 	dies, err := start(args, fail)
 	if err != nil {
 		return 0, err
 	}
-	defer dies.kill()
-	if err := wait(ctx, "both members consume", func() bool {
-		return len(stays.reads()) > 0 &&
-			len(dies.reads()) > 0
-	}); err != nil {
+	defer func() { _ = dies.Kill() }() // it is usually dead by then
+	bothConsume := func() bool { return len(stays.reads()) > 0 && len(dies.reads()) > 0 }
+	if err := poll.Until(ctx, tick, "both members consume", bothConsume); err != nil {
 		return 0, err
 	}
-	dies.kill()
+	_ = dies.Kill() // an earlier exit has cancelled ctx
 	last := dies.reads()
-	err = wait(ctx, "the surviving member takes over", func() bool {
+	err = poll.Until(ctx, tick, "the surviving member takes over", func() bool {
 		first := stays.since(last)
 		for p, at := range last {
 			if first[p].IsZero() {
@@ -90,11 +92,7 @@ func crash(ctx context.Context, args []string) (gap time.Duration, err error) {
 
 // A process is a member that runs as a child process.
 type process struct {
-	cmd   *exec.Cmd
-	in    io.Closer
-	asked atomic.Bool   // the process was asked to exit
-	ended chan struct{} // closed when the process has exited
-	err   error         // the process's exit error; valid once p.ended is closed
+	subprocess.Process
 
 	mu      sync.Mutex
 	records []record
@@ -112,52 +110,23 @@ func start(args []string, fail func(error)) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &process{cmd: exec.Command(program, append([]string{"member"}, args...)...), ended: make(chan struct{})}
-	p.cmd.Stderr = os.Stderr
-	if p.in, err = p.cmd.StdinPipe(); err != nil {
-		return nil, err
-	}
-	out, err := p.cmd.StdoutPipe()
+	p := &process{}
+	p.Cmd = exec.Command(program, append([]string{"member"}, args...)...)
+	p.Cmd.Stderr = os.Stderr
+	p.OnLine = p.note
+	p.OnUnexpectedExit = func(err error) { fail(errors.Join(errors.New("a member exited unexpectedly"), err)) }
+	return p, p.Start()
+}
+
+// note records a line of the member's output, which names a record's partition.
+func (p *process) note(line string) {
+	partition, err := strconv.Atoi(line)
 	if err != nil {
-		return nil, err
+		return
 	}
-	if err := p.cmd.Start(); err != nil {
-		return nil, err
-	}
-	go func() {
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			if partition, err := strconv.Atoi(lines.Text()); err == nil {
-				p.mu.Lock()
-				p.records = append(p.records, record{partition, time.Now()})
-				p.mu.Unlock()
-			}
-		}
-		if p.err = p.cmd.Wait(); !p.asked.Load() {
-			fail(errors.Join(errors.New("a member exited unexpectedly"), p.err))
-		}
-		close(p.ended)
-	}()
-	return p, nil
-}
-
-// kill acts like kill -9. It is safe to call twice.
-func (p *process) kill() {
-	p.asked.Store(true)
-	_ = p.cmd.Process.Kill() // the process may have exited already
-	<-p.ended
-}
-
-// stop makes the member leave its group and exit.
-func (p *process) stop() error {
-	p.asked.Store(true)
-	_ = p.in.Close()
-	select {
-	case <-p.ended:
-		return p.err
-	case <-time.After(patience):
-		p.kill()
-		return errors.New("a member did not exit in time")
-	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.records = append(p.records, record{partition, time.Now()})
 }
 
 // reads returns the time of the member's last record in each partition.
@@ -183,15 +152,4 @@ func (p *process) since(last map[int]time.Time) map[int]time.Time {
 		}
 	}
 	return first
-}
-
-func wait(ctx context.Context, what string, is func() bool) error {
-	for !is() {
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("waiting until %s: %w", what, context.Cause(ctx))
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	_ "github.com/assignkit/assignkit/strategies/standard"
@@ -220,20 +221,11 @@ func (p *pod) load(at strategy.TopicPartition) (left time.Duration) {
 	return left
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 func (p *pod) prepare(ctx context.Context, e *callbacks.Preparation) error {
 	if p.fault == cannotLoad {
 		return errFault
 	}
-	_ = sleep(ctx, p.load(e.Partition)) // the load goes on, and OnAssign waits for it
+	wait.Sleep(ctx, p.load(e.Partition)) // the load goes on, and OnAssign waits for it
 	return nil
 }
 
@@ -258,7 +250,10 @@ func (p *pod) assign(ctx context.Context, a *callbacks.Assignment) error {
 			}
 		})
 	}
-	return sleep(ctx, longest)
+	if !wait.Sleep(ctx, longest) {
+		return ctx.Err()
+	}
+	return nil
 }
 
 func (p *pod) revoke(_ context.Context, r *callbacks.Revocation) error {
@@ -283,9 +278,8 @@ func (p *pod) handle(ctx context.Context, value []byte) error {
 			work = w.work(w.waiting[fakecluster.ID(value)].partition)
 		}
 	})
-	err := sleep(ctx, work)
-	if err != nil {
-		return err
+	if !wait.Sleep(ctx, work) {
+		return ctx.Err()
 	}
 	w.locked(func() {
 		r, waits := w.waiting[fakecluster.ID(value)]

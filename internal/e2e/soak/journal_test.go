@@ -3,13 +3,14 @@ package soak
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/jsonlines"
 )
 
 // An entry is one line of a journal. Times are readings of the machine's monotonic clock, which all processes share.
@@ -60,14 +61,11 @@ func readJournals(dir string) ([]entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		lines := bytes.Split(text, []byte("\n"))
-		for i, line := range lines[:len(lines)-1] { // SIGKILL may cut the last line short
-			var e entry
-			if err := json.Unmarshal(line, &e); err != nil {
-				return nil, fmt.Errorf("%s:%d: %w", path, i+1, err)
-			}
-			all = append(all, e)
+		entries, err := jsonlines.NewReader[entry](bytes.NewReader(text)).All()
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
 		}
+		all = append(all, entries...)
 	}
 	slices.SortStableFunc(all, func(a, b entry) int { return cmp.Compare(a.At, b.At) })
 	return all, nil

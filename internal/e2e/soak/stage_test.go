@@ -5,8 +5,8 @@ package soak
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +20,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/subprocess"
 	"github.com/assignkit/assignkit/plugin"
 )
 
@@ -47,12 +48,9 @@ type stage struct {
 }
 
 type process struct {
+	subprocess.Process
 	name    string
 	workers int
-	cmd     *exec.Cmd
-	stdin   io.Closer
-	asked   atomic.Bool // the process was asked to exit
-	done    chan error
 }
 
 func newStage(t *testing.T, dir string, protocol consumer.GroupProtocol) *stage {
@@ -133,19 +131,12 @@ func (s *stage) launch(slot string, r role, kind string) {
 	log, err := os.Create(filepath.Join(s.dir, r.Name+".log"))
 	must(err)
 	defer log.Close()
-	p := &process{name: r.Name, workers: r.Workers, cmd: exec.Command("/proc/self/exe"), done: make(chan error, 1)}
-	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), roleVariable+"="+string(text)), log
-	p.stdin, err = p.cmd.StdinPipe()
-	must(err)
-	must(p.cmd.Start())
-	s.t.Cleanup(func() { p.cmd.Process.Kill() })
-	go func() {
-		err := p.cmd.Wait()
-		if !p.asked.Load() {
-			s.fail("%s ended by itself: %v; see its log", p.name, err)
-		}
-		p.done <- err
-	}()
+	p := &process{name: r.Name, workers: r.Workers}
+	p.Cmd = exec.Command("/proc/self/exe")
+	p.Cmd.Env, p.Cmd.Stderr = append(os.Environ(), roleVariable+"="+string(text)), log
+	p.OnUnexpectedExit = func(err error) { s.fail("%s ended by itself: %v; see its log", p.name, err) }
+	must(p.Start())
+	s.t.Cleanup(func() { p.Kill() })
 	s.members[slot] = p
 	s.await("partitions "+kind+" on "+p.name, func() bool {
 		text, _ := os.ReadFile(filepath.Join(s.dir, p.name+".jsonl"))
@@ -155,24 +146,18 @@ func (s *stage) launch(slot string, r role, kind string) {
 
 func (s *stage) stop(slot string) {
 	p := s.members[slot]
-	p.asked.Store(true)
-	p.stdin.Close()
-	select {
-	case err := <-p.done:
-		if err != nil {
-			s.fail("%s did not close cleanly: %v; see its log", p.name, err)
-		}
-	case <-time.After(patience):
-		s.fail("%s did not close within %v", p.name, patience)
-		s.kill(slot)
+	err := p.Stop(patience)
+	if err != nil {
+		s.fail("%s did not close cleanly: %v; see its log", p.name, err)
+	}
+	if errors.Is(err, subprocess.ErrKilled) {
+		s.journal.add(entry{Kind: killed, Member: p.name})
 	}
 }
 
 func (s *stage) kill(slot string) {
 	p := s.members[slot]
-	p.asked.Store(true)
-	p.cmd.Process.Kill()
-	<-p.done
+	p.Kill()
 	s.journal.add(entry{Kind: killed, Member: p.name})
 }
 

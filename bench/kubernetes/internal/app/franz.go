@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/assignkit/assignkit/bench/kubernetes/internal/journal"
-	"github.com/assignkit/assignkit/bench/kubernetes/internal/local"
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // A franzMember is the same program on franz-go, with its default balancer and
@@ -154,7 +154,7 @@ func (m *franzMember) process(ctx context.Context, client *kgo.Client, r *kgo.Re
 		if !m.hasTag(Retries) {
 			return err
 		}
-		err = local.Sleep(ctx, time.Second)
+		err = poll.Sleep(ctx, time.Second)
 		if err != nil {
 			return err
 		}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/bench/kubernetes/internal/journal"
-	"github.com/assignkit/assignkit/bench/kubernetes/internal/local"
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // The tags of bad images. Every other tag is a good image.
@@ -33,7 +33,7 @@ func (a *app) load(ctx context.Context, needed time.Duration) (time.Duration, er
 		return needed, killSelf()
 	}
 	end := time.Now().Add(needed)
-	_ = local.Sleep(ctx, needed) // a partly loaded state is kept
+	_ = poll.Sleep(ctx, needed) // a partly loaded state is kept
 	return max(time.Until(end), 0), nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/bench/kubernetes/internal/local"
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // Options say what to run.
@@ -106,7 +107,7 @@ func (c *Cluster) await(ctx context.Context, path string) error {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("the API server is not ready after %v: %w", patience, err)
 		}
-		err = local.Sleep(ctx, 500*time.Millisecond)
+		err = poll.Sleep(ctx, 500*time.Millisecond)
 		if err != nil {
 			return err
 		}

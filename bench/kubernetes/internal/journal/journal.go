@@ -3,11 +3,7 @@
 package journal
 
 import (
-	"bufio"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
 	"os"
 	"time"
 )
@@ -52,35 +48,4 @@ func (w *Writer) Write(e Event) error {
 	e.At = time.Now()
 	e.Process = os.Getpid()
 	return json.NewEncoder(w.file).Encode(e)
-}
-
-// A Reader follows a journal while it grows.
-type Reader struct {
-	lines   *bufio.Reader
-	partial []byte
-	events  []Event
-}
-
-// NewReader returns a reader of the journal in r.
-func NewReader(r io.Reader) *Reader { return &Reader{lines: bufio.NewReader(r)} }
-
-// Events returns all events that are complete by now.
-func (r *Reader) Events() ([]Event, error) {
-	for {
-		text, err := r.lines.ReadBytes('\n')
-		r.partial = append(r.partial, text...)
-		if errors.Is(err, io.EOF) {
-			return r.events, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		var e Event
-		err = json.Unmarshal(r.partial, &e)
-		if err != nil {
-			return nil, fmt.Errorf("line %d of the journal: %w", len(r.events)+1, err)
-		}
-		r.events = append(r.events, e)
-		r.partial = r.partial[:0]
-	}
 }

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 
-	"github.com/assignkit/assignkit/bench/kubernetes/internal/local"
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // A probe is an HTTP probe of a container.
@@ -29,7 +29,7 @@ func (p *probe) watch(ctx context.Context, address string, initial bool) <-chan 
 		result := probeResult{passing: initial}
 		period := p.PeriodSeconds.duration()
 		// A kubelet's probes are not aligned with the start of the process.
-		err := local.Sleep(ctx, p.InitialDelaySeconds.duration()+rand.N(period))
+		err := poll.Sleep(ctx, p.InitialDelaySeconds.duration()+rand.N(period))
 		for err == nil {
 			changed := result.add(p, p.try(ctx, address))
 			if changed {
@@ -38,7 +38,7 @@ func (p *probe) watch(ctx context.Context, address string, initial bool) <-chan 
 				case <-ctx.Done():
 				}
 			}
-			err = local.Sleep(ctx, period)
+			err = poll.Sleep(ctx, period)
 		}
 	}()
 	return changes

@@ -1,5 +1,4 @@
-// Package local starts processes on this machine, finds ports for them and
-// waits.
+// Package local starts processes on this machine, and finds ports for them.
 package local
 
 import (

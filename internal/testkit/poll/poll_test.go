@@ -1,0 +1,28 @@
+package poll
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+)
+
+func TestUntil(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Minute, errors.New("too late"))
+		defer cancel()
+		began := time.Now()
+		err := Until(ctx, 7*time.Second, "10 s are over", func() bool { return time.Since(began) > 10*time.Second })
+		if took := time.Since(began); err != nil || took != 14*time.Second {
+			t.Errorf("Until = %v after %v, want nil after 14s", err, took)
+		}
+		err = Until(ctx, time.Hour, "it rains", func() bool { return false })
+		const want = "waiting until it rains: too late"
+		if took := time.Since(began); fmt.Sprint(err) != want || took != time.Minute {
+			t.Errorf("Until = %v after %v, want %q after 1m0s", err, took, want)
+		}
+	})
+}
