@@ -29,6 +29,18 @@ type measure struct {
 	cell  func(*simulation.Step) output.Cell
 }
 
+// Help texts of the measures that mean the same for one step and for a total.
+// Other commands use them for their own columns.
+const (
+	VoluntaryHelp = "partitions moved although their owner could have kept them"
+	MinimumHelp   = "fewest voluntary moves needed for the best possible balance"
+	ExcessHelp    = "voluntary moves beyond those needed for the best possible balance"
+	ForcedHelp    = "partitions moved because their owner left or unsubscribed"
+	PlacedHelp    = "previously unowned partitions that got an owner"
+	RoundsHelp    = "number of rebalances"
+	TopicSkewHelp = "largest difference in partition count within one topic"
+)
+
 // measures lists the columns. docs/simulate.md defines them.
 var measures = []measure{
 	{"MAX", "highest member load (partitions or weight, divided by capacity)", evenness, false,
@@ -44,16 +56,13 @@ var measures = []measure{
 	{"JAIN", "Jain's fairness index of the loads; 1 is perfectly even", evenness, true,
 		number(func(s *simulation.Step) float64 { return s.Metrics.Jain })},
 	{"REGRET", "imbalance: sum of squared loads minus its optimum (0 is best)", evenness, false, regret},
-	{"TOPIC SKEW", "largest difference in partition count within one topic", evenness, true,
-		count(func(s *simulation.Step) int { return s.Metrics.TopicSkew })},
-	{"VOLUNTARY", "partitions moved although their owner could have kept them", moving, false, voluntary},
-	{"MINIMUM", "fewest voluntary moves needed for the best possible balance", moving, false, minimum},
-	{"EXCESS", "voluntary moves beyond those needed for the best possible balance", moving, true, excess},
-	{"FORCED", "partitions moved because their owner left or unsubscribed", moving, false,
-		count(func(s *simulation.Step) int { return s.Metrics.Forced })},
-	{"PLACED", "previously unowned partitions that got an owner", moving, true,
-		count(func(s *simulation.Step) int { return s.Metrics.Placed })},
-	{"ROUNDS", "number of rebalances", moving, false, count(func(s *simulation.Step) int { return s.Rounds })},
+	{"TOPIC SKEW", TopicSkewHelp, evenness, true, count(func(s *simulation.Step) int { return s.Metrics.TopicSkew })},
+	{"VOLUNTARY", VoluntaryHelp, moving, false, voluntary},
+	{"MINIMUM", MinimumHelp, moving, false, minimum},
+	{"EXCESS", ExcessHelp, moving, true, excess},
+	{"FORCED", ForcedHelp, moving, false, count(func(s *simulation.Step) int { return s.Metrics.Forced })},
+	{"PLACED", PlacedHelp, moving, true, count(func(s *simulation.Step) int { return s.Metrics.Placed })},
+	{"ROUNDS", RoundsHelp, moving, false, count(func(s *simulation.Step) int { return s.Rounds })},
 	{"UNASSIGNED", "partitions of subscribed topics that have no owner", violations,
 		true, badCount(func(s *simulation.Step) int { return judge.OfStep(s).Unassigned })},
 	{"VIOLATIONS", "breaches of the strategy's own constraints", violations, true,

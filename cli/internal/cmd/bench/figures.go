@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
 )
 
 // A figure is one metric of a run, shown as a column and used in comparisons.
@@ -40,15 +41,15 @@ var figures = []figure{
 		kind: nonzero, lower: true, of: func(t *bench.Total) float64 { return float64(t.Policy.Violations) }},
 	{name: "steps", title: "STEPS", help: "steps, including the start, unless handled by another strategy", kind: wide,
 		of: func(t *bench.Total) float64 { return float64(t.Steps) }},
-	{name: "voluntary", title: "VOLUNTARY", help: "partitions moved although their owner could have kept them",
+	{name: "voluntary", title: "VOLUNTARY", help: report.VoluntaryHelp,
 		lower: true, of: func(t *bench.Total) float64 { return float64(t.Voluntary) }},
-	{name: "voluntary_minimum", title: "MINIMUM", help: "fewest voluntary moves needed for the best possible balance",
+	{name: "voluntary_minimum", title: "MINIMUM", help: report.MinimumHelp,
 		kind: wide, of: func(t *bench.Total) float64 { return float64(t.VoluntaryMinimum) }},
-	{name: "excess", title: "EXCESS", help: "voluntary moves beyond those needed for the best possible balance",
+	{name: "excess", title: "EXCESS", help: report.ExcessHelp,
 		lower: true, of: func(t *bench.Total) float64 { return float64(t.Excess) }},
-	{name: "forced", title: "FORCED", help: "partitions moved because their owner left or unsubscribed", kind: wide,
+	{name: "forced", title: "FORCED", help: report.ForcedHelp, kind: wide,
 		of: func(t *bench.Total) float64 { return float64(t.Forced) }},
-	{name: "placed", title: "PLACED", help: "previously unowned partitions that got an owner", kind: wide,
+	{name: "placed", title: "PLACED", help: report.PlacedHelp, kind: wide,
 		of: func(t *bench.Total) float64 { return float64(t.Placed) }},
 	{name: "skew", title: "SKEW", help: "highest minus lowest member load, in the worst step", lower: true,
 		of: func(t *bench.Total) float64 { return t.Skew }},
@@ -65,10 +66,9 @@ var figures = []figure{
 		of: func(t *bench.Total) float64 { return t.CV }},
 	{name: "regret", title: "REGRET", help: "sum of squared loads minus its optimum, in the worst step", kind: wide,
 		lower: true, of: func(t *bench.Total) float64 { return t.Regret }},
-	{name: "topic_skew", title: "TOPIC SKEW", help: "largest difference in partition count within one topic",
-		kind: wide, lower: true,
+	{name: "topic_skew", title: "TOPIC SKEW", help: report.TopicSkewHelp, kind: wide, lower: true,
 		of: func(t *bench.Total) float64 { return float64(t.TopicSkew) }},
-	{name: "rounds", title: "ROUNDS", help: "number of rebalances", lower: true,
+	{name: "rounds", title: "ROUNDS", help: report.RoundsHelp, lower: true,
 		of: func(t *bench.Total) float64 { return float64(t.Rounds) }},
 	{name: "follow_ups", title: "FOLLOW-UPS", help: "extra rebalances needed to assign withheld partitions",
 		kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.FollowUps) }},
