@@ -24,21 +24,18 @@ type rollout struct {
 // member does not rely on its role, for which the assignment may have no room.
 func (r *rollout) waits() bool { return r.offered && (r.Role.Waits() || !r.started) }
 
-// waitsUntil returns when the member stops waiting for a partner. A stopping
-// member waits for a third of its shutdown, which leaves the next third for the
-// hand-over. Package preview models these limits.
+// waitsUntil returns when the member stops waiting for a partner.
 func (m *Machine) waitsUntil() Time {
 	switch {
 	case m.cfg.Revision == "" || m.rollout.impatient:
 		return 0
 	case m.parting != nil:
-		return m.parting.deadline - 2*m.cfg.Leave/3
+		began := m.parting.deadline - m.cfg.Leave
+		return began + succession.StoppingPatience(m.cfg.Leave)
 	case m.draining || m.state == Leaving || m.rollout.started:
 		return 0
-	case m.rollout.since == 0:
-		return m.now + m.cfg.Leave
 	}
-	return m.rollout.since + m.cfg.Leave
+	return cmp.Or(m.rollout.since, m.now) + succession.NewcomerPatience(m.cfg.Leave)
 }
 
 func (m *Machine) describeRollout() protocol.Rollout {

@@ -12,9 +12,8 @@ import (
 // A BrokerAssignor models an assignor of KIP-848, which never sees revisions.
 type BrokerAssignor interface{ RunsOnBroker() }
 
-// A Rollout plays the members' part in a deploy with revisions. They wait as long
-// as those of package membership do, and rebalances take no time. A Rollout is
-// not safe for concurrent use.
+// A Rollout plays the members' part in a deploy with revisions. Its rebalances
+// take no time. It is not safe for concurrent use.
 type Rollout struct {
 	closeTimeout, now time.Duration
 
@@ -38,14 +37,14 @@ func NewRollout(closeTimeout time.Duration) *Rollout {
 func (r *Rollout) Start(m *strategy.Member) {
 	r.updated[m.ID] = true
 	if !m.Draining {
-		r.waitsUntil[m.ID] = r.now + r.closeTimeout
+		r.waitsUntil[m.ID] = r.now + succession.NewcomerPatience(r.closeTimeout)
 	}
 }
 
 // Stop begins a member's shutdown. The caller marks the member as draining.
 func (r *Rollout) Stop(id string) {
 	r.stopping[id] = true
-	r.waitsUntil[id] = r.now + r.closeTimeout/3
+	r.waitsUntil[id] = r.now + succession.StoppingPatience(r.closeTimeout)
 }
 
 // Leave forgets a member.
