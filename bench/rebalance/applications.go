@@ -33,7 +33,9 @@ var applicationScenarios = []scenario{
 // compared configures a scenario to run with assignkit and with franz-go, the
 // same number of times each.
 func compared(runs int, takes time.Duration, sc scenario) scenario {
-	sc.application, sc.ours, sc.others = true, effort{runs, takes}, effort{runs, takes}
+	sc.application = true
+	sc.ours = effort{runs, takes}
+	sc.others = effort{runs, takes}
 	return sc
 }
 

@@ -18,7 +18,10 @@ import (
 const overloadVariable = "ASSIGNKIT_REBALANCE_OVERLOAD"
 
 func crowdSettings(s settings) settings {
-	s.Members, s.Partitions, s.Every, s.Quiet = 50, 200, 50*time.Millisecond, time.Second
+	s.Members = 50
+	s.Partitions = 200
+	s.Every = 50 * time.Millisecond
+	s.Quiet = time.Second
 	return s
 }
 

@@ -104,7 +104,9 @@ func (g *stage) killCoordinator(t *trio, victim int) (Run, error) {
 	if err != nil {
 		return Run{}, err
 	}
-	seen.Callbacks, seen.Before, seen.After = after.callbacks-before.callbacks, before.generation, after.generation
+	seen.Callbacks = after.callbacks - before.callbacks
+	seen.Before = before.generation
+	seen.After = after.generation
 	failures := g.journal.counters().failures[len(before.failures):]
 	seen.Failed, seen.Failures = len(failures), texts(failures)
 	r.Coordinator = seen
@@ -114,10 +116,11 @@ func (g *stage) killCoordinator(t *trio, victim int) (Run, error) {
 // createApart creates the topic on the two brokers that do not coordinate the
 // group, and returns the coordinator's id.
 func (g *stage) createApart() (coordinator int32, err error) {
-	if err = g.until("the group has a coordinator", func() bool {
+	err = g.until("the group has a coordinator", func() bool {
 		coordinator, err = g.coordinator()
 		return err == nil
-	}); err != nil {
+	})
+	if err != nil {
 		return 0, err
 	}
 	others := slices.DeleteFunc([]int32{0, 1, 2}, func(id int32) bool { return id == coordinator })

@@ -42,7 +42,8 @@ func startFranz(_ context.Context, m *member) (running, error) {
 		opts = append(opts, kgo.InstanceID(m.instance))
 	}
 	var err error
-	if f.client, err = kgo.NewClient(opts...); err != nil {
+	f.client, err = kgo.NewClient(opts...)
+	if err != nil {
 		return running{}, err
 	}
 	done := make(chan struct{})

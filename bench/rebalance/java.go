@@ -26,7 +26,8 @@ type javaLibrary struct{ classes, classPath string }
 
 // open compiles driver/Member.java.
 func (j *javaLibrary) open(ctx context.Context) (err error) {
-	if j.classes, j.classPath, err = kafkatest.Compile(ctx, "Member.java", memberSource); err != nil {
+	j.classes, j.classPath, err = kafkatest.Compile(ctx, "Member.java", memberSource)
+	if err != nil {
 		return fmt.Errorf("%w: %w", errNoJava, err)
 	}
 	return nil

@@ -284,7 +284,8 @@ func child(text string, out, complaints io.Writer) int {
 	var err error
 	select {
 	case u := <-done:
-		if err = json.NewEncoder(out).Encode(u); err == nil {
+		err = json.NewEncoder(out).Encode(u)
+		if err == nil {
 			return exitOK
 		}
 	case err = <-failed:
@@ -333,7 +334,8 @@ func isolate(ctx context.Context, l load) (_ cost, err error) {
 	}
 	if l.Rate > 0 {
 		var stop func() error
-		if stop, err = startTrickle(ctx, l); err != nil {
+		stop, err = startTrickle(ctx, l)
+		if err != nil {
 			return cost{}, err
 		}
 		defer func() { err = errors.Join(err, stop()) }()

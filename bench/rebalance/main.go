@@ -138,7 +138,10 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	if o.quick {
 		o.records = 80_000
 		o.settings.Heartbeat, o.settings.Slow = 300*time.Millisecond, time.Second
-		o.deploys.Heartbeat, o.deploys.Partitions, o.deploys.Members, o.deploys.Quiet = 300*time.Millisecond, 16, 2, 0
+		o.deploys.Heartbeat = 300 * time.Millisecond
+		o.deploys.Partitions = 16
+		o.deploys.Members = 2
+		o.deploys.Quiet = 0
 		if *chosen == "" {
 			*chosen = "^" + ours + "$"
 		}
@@ -162,10 +165,12 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		return o, fmt.Errorf("-brokers %s: there are 1, 3 and both", o.brokers)
 	}
 	var err error
-	if o.scenario, err = regexp.Compile(*scenario); err != nil {
+	o.scenario, err = regexp.Compile(*scenario)
+	if err != nil {
 		return o, fmt.Errorf("-scenario: %w", err)
 	}
-	if o.client, err = regexp.Compile(*chosen); err != nil {
+	o.client, err = regexp.Compile(*chosen)
+	if err != nil {
 		return o, fmt.Errorf("-client: %w", err)
 	}
 	if o.chart != "" && !o.scenario.MatchString(charted) {

@@ -284,7 +284,8 @@ func (t *table) writeMarkdown(w io.Writer) error {
 	fmt.Fprintf(w, "| %s |\n|%s\n", strings.Join(t.head, " | "), strings.Repeat("---|", len(t.head)))
 	for _, cells := range t.rows {
 		for i := range cells {
-			if cells[i] = clean.Replace(cells[i]); cells[i] == missed {
+			cells[i] = clean.Replace(cells[i])
+			if cells[i] == missed {
 				cells[i] = "**missed**"
 			}
 		}

@@ -40,7 +40,9 @@ func protocolScenario(name, title string) scenario {
 }
 
 func protocolSettings(s settings) settings {
-	s.consumerProtocol, s.Heartbeat, s.Members = true, 0, 3
+	s.consumerProtocol = true
+	s.Heartbeat = 0
+	s.Members = 3
 	return s
 }
 
@@ -112,10 +114,12 @@ func runTrials(ctx context.Context, brokers []string, trials []trial, play func(
 	for i := range trials {
 		t := &trials[i]
 		playing.Go(func() {
-			if t.stage, t.err = openStage(ctx, brokers, t.client, commitAuto, t.settings); t.err != nil {
+			t.stage, t.err = openStage(ctx, brokers, t.client, commitAuto, t.settings)
+			if t.err != nil {
 				return
 			}
-			if t.err = t.stage.create(nil); t.err == nil {
+			t.err = t.stage.create(nil)
+			if t.err == nil {
 				t.err = play(i, t.stage)
 			}
 		})
@@ -204,7 +208,9 @@ func (t *trial) rows() []Row {
 	for i, w := range t.stage.windows {
 		var r Run
 		if i < len(rows) {
-			r.Repeated, r.Lost, r.Uncommitted = t.total.Repeated, t.total.Lost, t.total.Uncommitted
+			r.Repeated = t.total.Repeated
+			r.Lost = t.total.Lost
+			r.Uncommitted = t.total.Uncommitted
 		}
 		r.add(w, inside, outside, roles{})
 		row := &rows[i%len(rows)]

@@ -136,7 +136,8 @@ func (m *runner) throughput(ctx context.Context, brokers []string, list []shape,
 		}
 		m.say("%s: %d records are there", s.name, result.Records)
 		var err error
-		if result.Loads, err = m.takeTurns(ctx, s, l, rounds); err != nil {
+		result.Loads, err = m.takeTurns(ctx, s, l, rounds)
+		if err != nil {
 			return err
 		}
 		m.report.Shapes = append(m.report.Shapes, result)
@@ -154,7 +155,8 @@ func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([
 	for round := range rounds {
 		for i, name := range names {
 			to := &loads[i]
-			if to.Client = name; to.Problem != "" {
+			to.Client = name
+			if to.Problem != "" {
 				continue
 			}
 			l.Reader, l.Group = name, fmt.Sprintf("%s-%d-%d", s.name, round, i)

@@ -100,10 +100,12 @@ func openStage(ctx context.Context, brokers []string, c *client, how commits, s 
 		roles: roles{waits: how == commitSync},
 	}
 	var err error
-	if g.kafka, err = sarama.NewClient(brokers, saramaConfig()); err != nil {
+	g.kafka, err = sarama.NewClient(brokers, saramaConfig())
+	if err != nil {
 		return nil, err
 	}
-	if g.admin, err = sarama.NewClusterAdminFromClient(g.kafka); err != nil {
+	g.admin, err = sarama.NewClusterAdminFromClient(g.kafka)
+	if err != nil {
 		return nil, errors.Join(err, g.kafka.Close())
 	}
 	return g, nil
@@ -126,7 +128,8 @@ func (g *stage) create(replicas map[int32][]int32) error {
 		return err
 	}
 	var err error
-	if g.producer, err = startProducer(g.brokers, g.topic, g.settings); err != nil {
+	g.producer, err = startProducer(g.brokers, g.topic, g.settings)
+	if err != nil {
 		return err
 	}
 	g.control, err = startControl(g.kafka, g.topic, g.settings.Partitions, g.journal)
@@ -145,7 +148,11 @@ func (g *stage) start(names ...string) error {
 // launch fills in the member's remaining settings from g, and starts the
 // member.
 func (g *stage) launch(c *client, m *member) error {
-	m.brokers, m.group, m.topic, m.heartbeat, m.hears = g.brokers, g.topic, g.topic, g.settings.Heartbeat, g.journal
+	m.brokers = g.brokers
+	m.group = g.topic
+	m.topic = g.topic
+	m.heartbeat = g.settings.Heartbeat
+	m.hears = g.journal
 	m.guards, m.application = g.guards, g.app
 	m.consumerProtocol = g.settings.consumerProtocol
 	if g.proxy != nil {
@@ -299,7 +306,8 @@ func (g *stage) finish() (Run, error) {
 	for _, w := range g.windows {
 		r.add(w, inside, outside, g.roles)
 	}
-	if r.Pool = g.pool; r.Pool != nil {
+	r.Pool = g.pool
+	if r.Pool != nil {
 		for _, list := range inside {
 			r.Pool.Disordered += g.settings.keys.disordered(list)
 		}
@@ -350,7 +358,7 @@ func (g *stage) committed() ([]int64, error) {
 // close stops the members, the producer and the control reader, and deletes the
 // topic.
 func (g *stage) close() {
-	_ = g.stopAll() // the finish method has already returned any relevant error
+	_ = g.stopAll() // finish has already returned any relevant error
 	if g.proxy != nil {
 		g.proxy.close()
 	}

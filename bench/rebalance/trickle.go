@@ -55,7 +55,9 @@ func steadyState(l load, t *tally) (usage, error) {
 	if err != nil {
 		return usage{}, err
 	}
-	began, records, sent := time.Now(), t.arrived.Load(), t.dialer.sent.Load()
+	began := time.Now()
+	records := t.arrived.Load()
+	sent := t.dialer.sent.Load()
 	time.Sleep(l.Window)
 	// A stall can leave a short window empty, so extend it until there is
 	// traffic. The caller gives up after loadPatience.
@@ -63,7 +65,8 @@ func steadyState(l load, t *tally) (usage, error) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	u := usage{Took: time.Since(began), Records: t.arrived.Load() - records, Sent: t.dialer.sent.Load() - sent}
-	if u.CPU, err = processorTime(); err != nil {
+	u.CPU, err = processorTime()
+	if err != nil {
 		return usage{}, err
 	}
 	u.CPU -= cpu

@@ -29,7 +29,9 @@ type Pool struct {
 // Zipf-distributed keys, and then hands a partition to a second member.
 func workers(name, title string, exponent float64) scenario {
 	adapt := func(s settings) settings {
-		s.Partitions, s.backlog, s.keys = 2, workerBacklog, newKeySpace(exponent)
+		s.Partitions = 2
+		s.backlog = workerBacklog
+		s.keys = newKeySpace(exponent)
 		return s
 	}
 	return scenario{

@@ -55,7 +55,9 @@ func play(ctx context.Context, at cluster, brokers, command string) error {
 		return errors.New("-brokers needs -kill, the command that kills a broker")
 	default:
 		// 6 s is the default of group.min.session.timeout.ms.
-		at.addrs, at.kill, at.shortest = strings.Split(brokers, ","), killer(command), 6*time.Second
+		at.addrs = strings.Split(brokers, ",")
+		at.kill = killer(command)
+		at.shortest = 6 * time.Second
 		if at.takeOver == 0 {
 			at.takeOver = 9 * time.Second
 		}

@@ -45,7 +45,8 @@ func show(ctx context.Context, at cluster, out io.Writer) (err error) {
 		}
 	}
 	fail(nil)
-	if err = errors.Join(err, s.close()); err != nil {
+	err = errors.Join(err, s.close())
+	if err != nil {
 		return err
 	}
 	return report(out, list)

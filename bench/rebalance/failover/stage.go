@@ -48,7 +48,8 @@ func openStage(ctx context.Context, at cluster, name string) (s *stage, err erro
 	conf.Version = sarama.V2_8_0_0
 	conf.Producer.Partitioner, conf.Producer.Return.Successes = sarama.NewManualPartitioner, true
 	s = &stage{topic: name, written: make(chan struct{})}
-	if s.client, err = sarama.NewClient(at.addrs, conf); err != nil {
+	s.client, err = sarama.NewClient(at.addrs, conf)
+	if err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -56,10 +57,12 @@ func openStage(ctx context.Context, at cluster, name string) (s *stage, err erro
 			_ = s.client.Close() // the earlier error is returned
 		}
 	}()
-	if s.admin, err = sarama.NewClusterAdminFromClient(s.client); err != nil {
+	s.admin, err = sarama.NewClusterAdminFromClient(s.client)
+	if err != nil {
 		return nil, err
 	}
-	if s.producer, err = sarama.NewAsyncProducerFromClient(s.client); err != nil {
+	s.producer, err = sarama.NewAsyncProducerFromClient(s.client)
+	if err != nil {
 		return nil, err
 	}
 	if err := s.create(ctx); err != nil {
@@ -71,7 +74,8 @@ func openStage(ctx context.Context, at cluster, name string) (s *stage, err erro
 
 // create creates the topic, with no replica on the broker that will be killed.
 func (s *stage) create(ctx context.Context) (err error) {
-	if s.victim, err = s.coordinator(ctx, s.topic); err != nil {
+	s.victim, err = s.coordinator(ctx, s.topic)
+	if err != nil {
 		return err
 	}
 	var others []int32
@@ -104,11 +108,13 @@ func (s *stage) create(ctx context.Context) (err error) {
 // wait for one.
 func (s *stage) coordinator(ctx context.Context, group string) (id int32, err error) {
 	waited := poll.Until(ctx, tick, "group "+group+" has a coordinator", func() bool {
-		if err = s.client.RefreshCoordinator(group); err != nil {
+		err = s.client.RefreshCoordinator(group)
+		if err != nil {
 			return false
 		}
 		var b *sarama.Broker
-		if b, err = s.client.Coordinator(group); err == nil {
+		b, err = s.client.Coordinator(group)
+		if err == nil {
 			id = b.ID()
 		}
 		return err == nil

@@ -26,7 +26,9 @@ func (p *pod) open(cfg consumer.Config) func(context.Context) error {
 	if err != nil {
 		p.w.t.Fatal(err)
 	}
-	p.consumer, p.stop, p.ready = c, c.Stop, c.Ready
+	p.consumer = c
+	p.stop = c.Stop
+	p.ready = c.Ready
 	switch delivery {
 	case "RunBatches":
 		return func(ctx context.Context) error { return c.RunBatches(ctx, p.handleBatch) }

@@ -123,7 +123,9 @@ func TestRolloutWithoutRevisionsIsWarm(t *testing.T) {
 
 func TestLoadKeepsItsBalance(t *testing.T) {
 	s := quick
-	s.partitions, s.spec, s.delivery = 20, "load", "Workers"
+	s.partitions = 20
+	s.spec = "load"
+	s.delivery = "Workers"
 	simulate(t, s, func(w *world) {
 		old := w.settled(4, "a")
 		hot := old[0].consumer.Owned()[0].Partitions[:3]

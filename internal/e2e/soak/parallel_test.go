@@ -33,7 +33,9 @@ func (v *verdict) checkKeyOrder(entries []entry) {
 		case e.Offset < highest[k] && !seen[record], e.Offset < before.Offset && before.At > since[e.Partition]:
 			v.fault(e, "offset %d of partition %d is out of key order", e.Offset, e.Partition)
 		}
-		last[k], highest[k], seen[record] = e, max(highest[k], e.Offset), true
+		last[k] = e
+		highest[k] = max(highest[k], e.Offset)
+		seen[record] = true
 	}
 }
 
@@ -74,7 +76,10 @@ func TestJudgeWorkersAndPreparations(t *testing.T) {
 	keyOrder, preparations := (*verdict).checkKeyOrder, (*verdict).checkPreparations
 	repeats := (*verdict).checkRepeats
 	record := func(key string, offset int64) entry { return entry{Kind: handled, Key: key, Offset: offset} }
-	a0, a1, a2, b1 := record("a", 0), record("a", 1), record("a", 2), record("b", 1)
+	a0 := record("a", 0)
+	a1 := record("a", 1)
+	a2 := record("a", 2)
+	b1 := record("b", 1)
 	prepare, discard := entry{Kind: prepared}, entry{Kind: discarded}
 	assign, revoke := entry{Kind: assigned, Parallel: true}, entry{Kind: revoked}
 	serial := entry{Kind: assigned}

@@ -183,7 +183,8 @@ func (s *stage) killPlugin(int) {
 	pid, _ := strconv.Atoi(string(text))
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	for _, p := range s.members { // the pid may have been reused, so kill it only if its parent is a member
-		if strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", p.Cmd.Process.Pid)) && syscall.Kill(pid, syscall.SIGKILL) == nil {
+		isParent := strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", p.Cmd.Process.Pid))
+		if isParent && syscall.Kill(pid, syscall.SIGKILL) == nil {
 			s.note("plugin killed while idle")
 		}
 	}

@@ -125,7 +125,9 @@ func (s *stage) start(slot string) {
 func (s *stage) launch(slot string, r role, kind string) {
 	s.starts++
 	r.Protocol = s.protocol
-	r.Name, r.Brokers, r.Lock = fmt.Sprintf("%s.%d", slot, s.starts), s.cluster.Addrs(), s.lock
+	r.Name = fmt.Sprintf("%s.%d", slot, s.starts)
+	r.Brokers = s.cluster.Addrs()
+	r.Lock = s.lock
 	text, err := json.Marshal(r)
 	must(err)
 	log, err := os.Create(filepath.Join(s.dir, r.Name+".log"))

@@ -193,7 +193,10 @@ func (p *Proxy) serve(l *link) {
 // client.
 func (p *Proxy) relay(l *link, frame []byte) error {
 	r := kbin.Reader{Src: frame}
-	key, version, _, clientID := r.Int16(), r.Int16(), r.Int32(), r.NullableString()
+	key := r.Int16()
+	version := r.Int16()
+	r.Int32() // the correlation id
+	clientID := r.NullableString()
 	req := kmsg.RequestForKey(key)
 	if req == nil || clientID == nil {
 		return errors.New("not a Kafka request")

@@ -101,7 +101,8 @@ func (f *figure) compare(was, is []float64) *difference {
 	d.Changed = ups + downs
 	if f.kind == cost {
 		// A median of 0 means that the metric was not measured.
-		if d.P = mannWhitney(was, is); d.P >= alpha || d.Before == 0 || d.Now == 0 {
+		d.P = mannWhitney(was, is)
+		if d.P >= alpha || d.Before == 0 || d.Now == 0 {
 			return nil
 		}
 		ups, downs = 0, 1
@@ -153,7 +154,8 @@ func (c *contrast) err(name string) error {
 		if d.figure.kind == cost || d.Verdict != worse && d.Verdict != mixed {
 			continue
 		}
-		if n++; n <= maxTold {
+		n++
+		if n <= maxTold {
 			told = append(told, fmt.Sprintf("%s: %s: %s changed from %s to %s", d.Workload, d.Strategy, d.Figure,
 				d.figure.format(d.Before), d.figure.format(d.Now)))
 		}

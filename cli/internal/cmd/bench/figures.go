@@ -16,8 +16,7 @@ type figure struct {
 	title string
 	help  string // a one-line description, for the table legend and --help
 	kind  kind
-	// The fields lower and higher say whether lower or higher values are
-	// better. Both may be false.
+	// lower and higher say which values are better. Both may be false.
 	lower, higher bool
 	of            func(*bench.Total) float64
 	text          func(float64) string // formats a value; nil selects output.Number

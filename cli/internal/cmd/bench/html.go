@@ -73,7 +73,8 @@ func caseOf(results []*bench.Result) (c page.Case, err error) {
 		}
 	}
 	if len(kept) == len(results) {
-		if c, err = page.OfResults("", kept); err != nil {
+		c, err = page.OfResults("", kept)
+		if err != nil {
 			return c, err
 		}
 		c.Events = nil

@@ -70,7 +70,8 @@ func (o *options) find(known []bench.Workload, name string) ([]bench.Workload, e
 		ok := w.Name == name || strings.HasPrefix(w.Name, strings.TrimSuffix(name, "/")+"/")
 		if pattern {
 			var err error
-			if ok, err = path.Match(slashless(name), slashless(w.Name)); err != nil {
+			ok, err = path.Match(slashless(name), slashless(w.Name))
+			if err != nil {
 				return nil, cmdutil.Usage("the pattern %q is malformed", name)
 			}
 		}
@@ -164,7 +165,8 @@ func (o *options) open(file string) (bench.Workload, error) {
 	if err != nil {
 		return bench.Workload{}, err
 	}
-	if text = plaintext.Unfence(text); source.IsCases(file, text) {
+	text = plaintext.Unfence(text)
+	if source.IsCases(file, text) {
 		return bench.Workload{}, fmt.Errorf("%s: not a trace; for cases without events, use simulate", file)
 	}
 	s, err := simulation.Read(file, bytes.NewReader(text))

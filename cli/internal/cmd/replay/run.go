@@ -94,7 +94,9 @@ func (r *replayed) add(
 	if o.html == "" {
 		strip(result)
 	}
-	r.results, r.failed, r.costs = append(r.results, result), append(r.failed, failed), append(r.costs, costs)
+	r.results = append(r.results, result)
+	r.failed = append(r.failed, failed)
+	r.costs = append(r.costs, costs)
 	return nil
 }
 

@@ -50,7 +50,9 @@ func sum(r *simulation.Result) sums {
 			continue
 		}
 		inhabited++
-		s.WorstSkew, s.MeanSkew, s.Skew = max(s.WorstSkew, m.Skew), s.MeanSkew+m.Skew, m.Skew
+		s.WorstSkew = max(s.WorstSkew, m.Skew)
+		s.MeanSkew += m.Skew
+		s.Skew = m.Skew
 	}
 	s.MeanSkew /= float64(max(1, inhabited))
 	return s
