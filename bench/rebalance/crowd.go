@@ -9,6 +9,8 @@ import (
 	"runtime"
 	"strconv"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/subprocess"
 )
 
 // overloadVariable is the environment variable that tells a child process how
@@ -16,7 +18,10 @@ import (
 const overloadVariable = "ASSIGNKIT_REBALANCE_OVERLOAD"
 
 func crowdSettings(s settings) settings {
-	s.Members, s.Partitions, s.Every, s.Quiet = 50, 200, 50*time.Millisecond, time.Second
+	s.Members = 50
+	s.Partitions = 200
+	s.Every = 50 * time.Millisecond
+	s.Quiet = time.Second
 	return s
 }
 
@@ -51,13 +56,9 @@ func startOverload(threads int) (stop func() error, err error) {
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(program)
-	cmd.Env = append(os.Environ(), overloadVariable+"="+strconv.Itoa(threads))
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		return nil, err
-	}
-	return func() error { return errors.Join(in.Close(), cmd.Wait()) }, cmd.Start()
+	p := &subprocess.Process{Cmd: exec.Command(program)}
+	p.Cmd.Env = append(os.Environ(), overloadVariable+"="+strconv.Itoa(threads))
+	return func() error { return p.Stop(patience) }, p.Start()
 }
 
 // overload keeps threads busy until the reader reaches EOF.

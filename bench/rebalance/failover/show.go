@@ -7,6 +7,8 @@ import (
 	"io"
 	"text/tabwriter"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // members returns the experiment's four members. Their timeouts depend on the
@@ -43,7 +45,8 @@ func show(ctx context.Context, at cluster, out io.Writer) (err error) {
 		}
 	}
 	fail(nil)
-	if err = errors.Join(err, s.close()); err != nil {
+	err = errors.Join(err, s.close())
+	if err != nil {
 		return err
 	}
 	return report(out, list)
@@ -62,10 +65,11 @@ func (s *stage) bereave(ctx context.Context, at cluster, list []*member, rare *m
 			return err
 		}
 	}
-	if err := wait(ctx, "all members are consuming", func() bool { return all(list, (*member).readsAll) }); err != nil {
+	err = poll.Until(ctx, tick, "all members are consuming", func() bool { return all(list, (*member).readsAll) })
+	if err != nil {
 		return err
 	}
-	if err := sleep(ctx, time.Until(rare.longSilent())); err != nil {
+	if err := poll.Sleep(ctx, time.Until(rare.longSilent())); err != nil {
 		return err
 	}
 	for _, m := range list {
@@ -77,7 +81,7 @@ func (s *stage) bereave(ctx context.Context, at cluster, list []*member, rare *m
 	for _, m := range list {
 		m.mark()
 	}
-	return wait(ctx, "commits get responses again", func() bool { return all(list, (*member).recovered) })
+	return poll.Until(ctx, tick, "commits get responses again", func() bool { return all(list, (*member).recovered) })
 }
 
 // all reports whether a condition holds for every member. It does not

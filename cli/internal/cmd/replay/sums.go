@@ -50,7 +50,9 @@ func sum(r *simulation.Result) sums {
 			continue
 		}
 		inhabited++
-		s.WorstSkew, s.MeanSkew, s.Skew = max(s.WorstSkew, m.Skew), s.MeanSkew+m.Skew, m.Skew
+		s.WorstSkew = max(s.WorstSkew, m.Skew)
+		s.MeanSkew += m.Skew
+		s.Skew = m.Skew
 	}
 	s.MeanSkew /= float64(max(1, inhabited))
 	return s
@@ -70,15 +72,11 @@ var sumColumns = []sumColumn{
 	{unassigned, "most partitions without an owner in any step; omitted if 0",
 		func(s *sums) float64 { return float64(s.whole.Unassigned) }, false, false},
 	{"MOVED", "partitions moved", func(s *sums) float64 { return float64(s.Moved) }, true, false},
-	{"VOLUNTARY", "partitions moved although their owner could have kept them",
-		func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
-	{"EXCESS", "voluntary moves beyond those needed for the best possible balance",
-		func(s *sums) float64 { return float64(s.moves.Excess) }, false, true},
-	{"FORCED", "partitions moved because their owner left or unsubscribed",
-		func(s *sums) float64 { return float64(s.Forced) }, false, false},
-	{"PLACED", "previously unowned partitions that got an owner", func(s *sums) float64 { return float64(s.Placed) },
-		false, false},
-	{"ROUNDS", "number of rebalances", func(s *sums) float64 { return float64(s.Rounds) }, true, false},
+	{"VOLUNTARY", report.VoluntaryHelp, func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
+	{"EXCESS", report.ExcessHelp, func(s *sums) float64 { return float64(s.moves.Excess) }, false, true},
+	{"FORCED", report.ForcedHelp, func(s *sums) float64 { return float64(s.Forced) }, false, false},
+	{"PLACED", report.PlacedHelp, func(s *sums) float64 { return float64(s.Placed) }, false, false},
+	{"ROUNDS", report.RoundsHelp, func(s *sums) float64 { return float64(s.Rounds) }, true, false},
 	{"WORST SKEW", "highest skew after any step", func(s *sums) float64 { return s.WorstSkew }, false, false},
 	{"MEAN SKEW", "mean skew over all steps", func(s *sums) float64 { return s.MeanSkew }, false, false},
 }
