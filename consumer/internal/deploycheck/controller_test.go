@@ -16,7 +16,7 @@ type deployment struct {
 
 var (
 	defaults = deployment{replicas: 12, surge: 3, unavailable: 3}
-	manifest = deployment{replicas: 12, surge: 1, minReady: 30 * time.Second} // as in docs/kubernetes.md
+	manifest = deployment{replicas: 12, surge: 1, minReady: 30 * time.Second} // as in the guide
 )
 
 const probePeriod = time.Second
