@@ -45,7 +45,8 @@ func show(ctx context.Context, brokers []string, t timing, out io.Writer) error 
 		{fmt.Sprintf("sentinel, %v heartbeats", t.heartbeat), []string{"-sentinel"}},
 		{"sentinel and nudges", []string{"-sentinel", "-nudge"}},
 	} {
-		args := append([]string{"-brokers", strings.Join(brokers, ","), "-group", fmt.Sprintf("takeover-%d", i)}, kind.args...)
+		args := []string{"-brokers", strings.Join(brokers, ","), "-group", fmt.Sprintf("takeover-%d", i)}
+		args = append(args, kind.args...)
 		gap, err := crash(ctx, append(args, "-heartbeat", t.heartbeat.String(), "-handover", t.handOver.String()))
 		if err != nil {
 			return fmt.Errorf("%s: %w", kind.name, err)
