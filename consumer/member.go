@@ -133,6 +133,7 @@ func (m *member) wireTopics() {
 		Sarama: m.conf, Topics: m.topics, Group: m.client, Log: m.log, Commit: m.loop.CommitStarts,
 		Names: partition.Ranges, Guard: &m.commitGuard, Transactional: m.transactional(),
 		Failed:  func(failed map[strategy.TopicPartition]error) { m.committer.ReportFailures(failed) },
+		Stored:  func(p strategy.TopicPartition) { m.committer.StartStored(p) },
 		Waiting: func() bool { return m.loop.Status().Deferring },
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
 	})

@@ -144,6 +144,14 @@ func (c *Committer) StartsLost(failed Failures) {
 	}
 }
 
+// StartStored takes back the error of StartsLost, whichever is called first.
+// Shutdown stores starts beside its revocations and after them, so it may still
+// store one that a revocation has given up.
+func (c *Committer) StartStored(p strategy.TopicPartition) {
+	start := wire.Offset{TopicPartition: p, Offset: partition.NoOffset}
+	c.last.note(start, nil, func(_ lastCommit, same bool) bool { return !same })
+}
+
 // ReportFailures reports commit errors that are not returned to any caller. It
 // omits lost partitions, because the application learns of them through OnLost.
 func (c *Committer) ReportFailures(failed Failures) {

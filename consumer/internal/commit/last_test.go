@@ -36,6 +36,8 @@ func TestResultOfShutdown(t *testing.T) {
 	rewind := func(m member) { m.table.Rewind(p0) }
 	disown := func(m member) { m.held.Lost = both }
 	lose := func(m member) { m.Lost(m.table.Workers()[:1], errDenied) }
+	startLost := func(m member) { m.StartsLost(Failures{p0: errDenied}) }
+	startStored := func(m member) { m.StartStored(p0) }
 	autoFails := func(m member) {
 		m.held.Post(m.Auto)
 		m.held.Respond(denied, wire.None)
@@ -45,6 +47,11 @@ func TestResultOfShutdown(t *testing.T) {
 		want  error
 	}{
 		"a lower offset hides nothing": {[]step{fails(7), stores(5)}, errDenied},
+		"a start is lost":              {[]step{startLost}, errDenied},
+		"a lost start is stored later": {[]step{startLost, startStored}, nil},
+		"a start was stored meanwhile": {[]step{startStored, startLost}, nil},
+		"a start hides no commit":      {[]step{fails(7), startStored}, errDenied},
+		"a commit fails after a start": {[]step{startStored, fails(7)}, errDenied},
 		"a retry succeeds":             {[]step{fails(7), stores(7)}, nil},
 		"a seek replaces the failure":  {[]step{fails(7), rewind, stores(5)}, nil},
 		"a repetition fails":           {[]step{stores(7), fails(7)}, nil},

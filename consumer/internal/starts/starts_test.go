@@ -55,6 +55,7 @@ func withStart(t *testing.T, start callbacks.Start, manual bool, test func(*memb
 			Topics: r.TableOptions().Topics, Group: r.Client, Guard: &m.guard, Commit: m.commit,
 			Log: slog.New(slog.NewTextHandler(&m.log, nil)), Names: partition.Ranges,
 			Waiting: func() bool { return false }, Owned: func() []strategy.TopicPartitions { return nil },
+			Stored: func(strategy.TopicPartition) {},
 			Failed: func(failed map[strategy.TopicPartition]error) {
 				for p := range failed {
 					r.Notef("failed %d", p.Partition)

@@ -127,6 +127,7 @@ func (t *Tracker) endWrites(guard *commitguard.Guard, writes []write, codes []wi
 		if i >= len(codes) || codes[i] != wire.None {
 			continue
 		}
+		t.opts.Stored(o.TopicPartition)
 		s := o.topic
 		s.tagged = true
 		s.stored[o.Partition] = true
