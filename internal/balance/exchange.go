@@ -43,12 +43,10 @@ type lane struct{ member, arc int32 }
 
 // An arc carries a flow in the range [low, high]. One more unit of flow costs
 // linear + square*(2*flow+1). If flow ≥ owned, that unit moves a partition and
-// also costs arc.moving. If parts > 1, the arc stands for that many parallel
-// arcs that share the flow evenly.
+// also costs arc.moving.
 type arc struct {
 	from, to               int32
 	flow, low, high, owned int32
-	parts                  int32
 	moving, linear, square int64
 }
 
@@ -64,11 +62,7 @@ type sides struct {
 const infinite = math.MaxInt64 / 2
 
 func (a *arc) next(flow int32) int64 {
-	part := flow
-	if a.parts > 1 {
-		part /= a.parts
-	}
-	cost := a.linear + a.square*(2*int64(part)+1)
+	cost := a.linear + a.square*(2*int64(flow)+1)
 	if flow >= a.owned {
 		cost += a.moving
 	}
