@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"slices"
 	"sync"
 	"time"
 
@@ -129,7 +128,7 @@ func (m *member) wireTopics() {
 	})
 	m.starts = starts.New(starts.Options{
 		Start: m.cfg.Start, Manual: m.cfg.Commits == CommitManual && !m.transactional(),
-		NoGuessing: m.cfg.dropIn, ReaderFindsEnd: m.cfg.dropIn, LeaderShares: m.cfg.hasHints(),
+		NoGuessing: m.cfg.dropIn, ReaderFindsEnd: m.cfg.dropIn,
 		Sarama: m.conf, Topics: m.topics, Group: m.client, Log: m.log, Commit: m.loop.CommitStarts,
 		Names: partition.Ranges, Guard: &m.commitGuard, Transactional: m.transactional(),
 		Failed:  func(failed map[strategy.TopicPartition]error) { m.committer.ReportFailures(failed) },
@@ -137,13 +136,6 @@ func (m *member) wireTopics() {
 		Waiting: func() bool { return m.loop.Status().Deferring },
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
 	})
-}
-
-// hasHints reports whether a leader can send the member more than its partitions.
-func (c *Config) hasHints() bool {
-	isSticky := func(a strategy.Assignor) bool { return a.Name() == protocol.StickyName }
-	classic := c.GroupProtocol != GroupProtocolConsumer && c.Conversion != ConversionAllow
-	return classic && !slices.ContainsFunc(c.Assignors, isSticky)
 }
 
 func (m *member) wirePlanner() {

@@ -65,7 +65,6 @@ func (m *member) subscribe(s *topics.Subscription) error {
 		ctx, cancel := context.WithTimeout(m.shutdown.Handlers, starts.RefreshTimeout)
 		defer cancel()
 		_ = m.topics.RefreshOnce(ctx) // the next refresh tries again, and logs a failure
-		m.starts.Anticipate(ctx)
 	}
 	m.loop.TopicsChanged(false)
 	m.topics.RefreshSoon()

@@ -28,9 +28,6 @@ func tenant(n int, partition int32) strategy.TopicPartition {
 type largeGroup struct {
 	*world
 	setup setup
-
-	mu       sync.Mutex
-	requests map[kmsg.Key]map[string]int // by client
 }
 
 func withLargeGroup(t *testing.T, protocol consumer.GroupProtocol, test func(g *largeGroup)) {
@@ -38,8 +35,8 @@ func withLargeGroup(t *testing.T, protocol consumer.GroupProtocol, test func(g *
 }
 
 func withLargeGroupOn(t *testing.T, service sim.Service, protocol consumer.GroupProtocol, test func(g *largeGroup)) {
-	g := &largeGroup{requests: map[kmsg.Key]map[string]int{}}
-	simulate(t, sim.Options{Service: service, OnRequest: g.count}, func(w *world) {
+	g := &largeGroup{}
+	simulate(t, sim.Options{Service: service}, func(w *world) {
 		g.world = w
 		var old []sim.RecordID
 		for n := range tenants {
@@ -53,24 +50,6 @@ func withLargeGroupOn(t *testing.T, service sim.Service, protocol consumer.Group
 		test(g)
 		w.expectSkipped(old)
 	})
-}
-
-func (g *largeGroup) count(client string, key kmsg.Key) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.requests[key] == nil {
-		g.requests[key] = map[string]int{}
-	}
-	g.requests[key][client]++
-}
-
-// take returns the clients' counts of one request since the last call.
-func (g *largeGroup) take(key kmsg.Key) map[string]int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	counts := g.requests[key]
-	delete(g.requests, key)
-	return counts
 }
 
 func (g *largeGroup) startMembers(n int) {
@@ -115,15 +94,6 @@ func (g *largeGroup) leader() *app {
 	return nil
 }
 
-func TestLargeGroupLooksUpStartsOnce(t *testing.T) {
-	withLargeGroup(t, consumer.GroupProtocolClassic, func(g *largeGroup) {
-		g.startMembers(4)
-		if got := g.take(kmsg.ListOffsets); len(got) != 1 {
-			g.t.Errorf("ListOffsets requests by member = %v, want those of the leader alone", got)
-		}
-	})
-}
-
 // One member's handler may write to a partition whose owner is slow to begin.
 func TestLargeGroupStartsBeforeAnyHandler(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
@@ -138,6 +108,25 @@ func TestLargeGroupStartsBeforeAnyHandler(t *testing.T) {
 			}
 			g.expectHandled(time.Minute, written)
 		})
+	})
+}
+
+// The leader dies before it stores a start, and a follower's handler writes to the
+// leader's partitions.
+func TestLargeGroupKeepsTheStartsOfADeadLeader(t *testing.T) {
+	withLargeGroup(t, consumer.GroupProtocolClassic, func(g *largeGroup) {
+		s := g.setup
+		s.wired = func(c *sim.Client) { c.Delay(kmsg.OffsetCommit, 2*time.Minute) }
+		leader := g.start(s)
+		time.Sleep(time.Second)
+		follower := g.start(g.setup)
+		g.within(time.Minute, follower.consumer.Ready)
+		leader.crash()
+		var written []sim.RecordID
+		for n := range int32(tenantPartitions) {
+			written = append(written, g.Produce(tenant(7, n), 1)...)
+		}
+		g.expectHandled(2*time.Minute, written)
 	})
 }
 

@@ -90,12 +90,6 @@ func (l *Client) Stored(
 	return l.stored(ctx, l.offsets, parts, 0)
 }
 
-// AllStored is like Stored, for all partitions that have an offset. It omits those
-// whose only offset is pending in a transaction.
-func (l *Client) AllStored(ctx context.Context) (map[strategy.TopicPartition]Offset, error) {
-	return l.fetchUntilAnswered(ctx, l.offsets, nil, 0)
-}
-
 // Annotations is like Stored, but shares the connection of CommittedSoFar. If
 // parts is nil, it returns all the group's commits. Config.TopicID must be nil.
 func (l *Client) Annotations(

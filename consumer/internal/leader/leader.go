@@ -30,6 +30,9 @@ import (
 // HookTimeout bounds the wait for an assignor's hook.
 const HookTimeout = 2 * time.Second
 
+// checkTimeout bounds the leader's wait for committed offsets.
+const checkTimeout = time.Second
+
 // Options configure a [Planner].
 type Options struct {
 	Group          string
@@ -191,7 +194,9 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	}
 	found := o.Topics.ForAssignment(ctx, join.Topics)
 	result.Topics = withMissing(join.Topics, found)
-	o.Starts.Survey(ctx, join.Topics)
+	checking, endCheck := context.WithTimeout(ctx, checkTimeout)
+	o.Starts.Check(checking, join.Topics) // if this fails, more members may get a hint than need one
+	endCheck()
 
 	plan := &Plan{assignor: assignor, watch: watch, started: join.Started, joined: join.Members}
 	plan.Group = join.Group(o.Group, req.Generation, req.Leader, found)

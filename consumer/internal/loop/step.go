@@ -54,7 +54,7 @@ func (l *Loop) try(in membership.Input) membership.Output {
 	if a := out.Assigned; a != nil {
 		hints, _, _ := protocol.DecodeUserData(a.UserData) // the planner logs decoding errors
 		p.Topics.Delegate(hints.Watched)
-		p.Starts.Adopt(a.Partitions, &hints)
+		p.Starts.Adopt(&hints)
 		l.awaitNotify = p.Planner.Notify(a.Protocol, strategy.Received{
 			Generation: a.Generation, Member: status.MemberID,
 			Partitions: strategy.ByTopic(a.Partitions), UserData: a.UserData,

@@ -22,10 +22,6 @@
 //  6. A stored start is an ordinary offset. Its tag only hides it from the
 //     application, and names the first added partition.
 //
-// In a large classic group, only the leader looks up all starts
-// ([Tracker.Survey]), and sends each member its own. A member that gets none does
-// as in a small group.
-//
 // An application that commits by itself may never commit, and then expects the
 // configured start after each restart. That start is therefore due only once the
 // application has committed an offset of the topic.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
-	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -69,39 +68,8 @@ func (t *Tracker) partitionsOf(names []string) (parts []strategy.TopicPartition)
 	return parts
 }
 
-// survey is like fetch, but costs almost nothing in a large new group. It may miss
-// a transaction's pending offset, so it only notes what it finds.
-func (t *Tracker) survey(ctx context.Context, names []string) (refused map[strategy.TopicPartition]error, err error) {
-	parts := t.partitionsOf(names)
-	request := func() (map[strategy.TopicPartition]groupclient.Offset, error) {
-		if len(parts) > topics.Many {
-			return t.opts.Group.AllStored(ctx)
-		}
-		return t.opts.Group.Stored(ctx, parts)
-	}
-	f, err := t.fetchWith(parts, request)
-	return f.refused, err
-}
-
 // fetchPartitions is like fetch, for partitions that are grouped by topic.
 func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPartition) (fetched, error) {
-	f, err := t.fetchWith(parts, func() (map[strategy.TopicPartition]groupclient.Offset, error) {
-		return t.opts.Group.Stored(ctx, parts)
-	})
-	if err != nil {
-		return f, err
-	}
-	f.vacant = make(map[strategy.TopicPartition]bool, len(parts))
-	for _, p := range parts {
-		_, found := f.offsets[p]
-		f.vacant[p] = !found && f.refused[p] == nil
-	}
-	return f, nil
-}
-
-func (t *Tracker) fetchWith(
-	parts []strategy.TopicPartition, request func() (map[strategy.TopicPartition]groupclient.Offset, error),
-) (fetched, error) {
 	asked := map[string]*topic{}
 	t.mu.Lock()
 	for _, tp := range strategy.ByTopic(parts) {
@@ -109,12 +77,12 @@ func (t *Tracker) fetchWith(
 	}
 	t.mu.Unlock()
 	after := t.opts.Guard.Now()
-	offsets, err := request()
+	offsets, err := t.opts.Group.Stored(ctx, parts)
 	refused, err := groupclient.SplitRefusal(err)
 	if err != nil {
 		return fetched{}, err
 	}
-	f := fetched{after: after, offsets: offsets, refused: refused}
+	f := fetched{after: after, offsets: offsets, refused: refused, vacant: map[strategy.TopicPartition]bool{}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, tp := range strategy.ByTopic(parts) {
@@ -128,9 +96,8 @@ func (t *Tracker) fetchWith(
 	return f, nil
 }
 
-// note updates a topic's state from the group's offsets, and drops those from f
-// that are not to be kept. It returns false if the coordinator has refused all
-// partitions.
+// note updates a topic's state from the group's offsets, and completes f. It
+// returns false if the coordinator has refused all partitions.
 func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
 	for _, n := range tp.Partitions {
 		p := strategy.TopicPartition{Topic: tp.Topic, Partition: n}
@@ -152,6 +119,7 @@ func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
 		case !found || o.Offset < 0 || outdated:
 			delete(s.stored, n)
 			delete(f.offsets, p)
+			f.vacant[p] = true
 		case tagged:
 			s.stored[n] = true
 		default:

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -34,15 +32,12 @@ func (t *Tracker) Resolve(
 ) (Result, error) {
 	t.opts.Topics.Confirm(ctx, parts, false)
 	t.forgetChosen(parts)
-	f, err := t.fetchPartitions(ctx, t.withInformative(parts))
+	f, err := t.fetch(ctx, topics.NamesOf(parts)) // other partitions may show which ones were added
 	if err != nil {
 		return Result{}, err
 	}
 	vacant := f.vacantOf(parts)
 	t.forgetUnstorable(vacant)
-	if t.leavesToLeader() && t.lacksOriginal(vacant) {
-		t.replaceLeader(ctx, patience)
-	}
 	failed := t.lookUp(ctx, vacant, patience)
 	if len(failed) > 0 {
 		t.opts.Topics.RefreshElsewhere()
@@ -61,44 +56,6 @@ func (t *Tracker) Resolve(
 		}
 	}
 	return r, nil
-}
-
-// lacksOriginal reports whether the leader should have sent the start of one of
-// the partitions, but has not.
-func (t *Tracker) lacksOriginal(vacant []strategy.TopicPartition) bool {
-	lacking := t.filter(vacant, func(s *topic, p strategy.TopicPartition) bool {
-		_, resolved := s.start(p.Partition)
-		return !resolved && !s.isAdded(p.Partition) && t.sharesLocked(s, p)
-	})
-	return len(lacking) > 0 && t.opts.Start.From == callbacks.FromLatest
-}
-
-// replaceLeader resolves all starts, as in a small group. The leader may be another
-// client or in trouble, and this member may be the last that can store them.
-func (t *Tracker) replaceLeader(ctx context.Context, patience time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	t.anticipate(ctx, t.opts.Topics.Subscribed())
-}
-
-// withInformative adds the other partitions of the same topics, whose offsets may
-// show which partitions were added. A large group does without them if the leader
-// has said that, or if all partitions have had offsets.
-func (t *Tracker) withInformative(parts []strategy.TopicPartition) []strategy.TopicPartition {
-	names := topics.NamesOf(parts)
-	if t.opts.Manual || !t.opts.Topics.SubscribesToMany() || !t.isInformed(names) {
-		return t.partitionsOf(names)
-	}
-	return parts
-}
-
-func (t *Tracker) isInformed(names []string) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return !slices.ContainsFunc(names, func(name string) bool {
-		s := t.topicLocked(name)
-		return !s.checked || !s.hinted && len(s.unstored()) > 0
-	})
 }
 
 // forgetChosen drops the starts that the application set in earlier assignments.

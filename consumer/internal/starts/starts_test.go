@@ -122,7 +122,7 @@ func TestLeadersKnowledgeEndsAGuess(t *testing.T) {
 	withMember(t, false, func(leader *member) {
 		leader.Refresh(leader.T.Context())
 		leader.progress(0)
-		leader.Survey(leader.T.Context(), names)
+		leader.Check(leader.T.Context(), names)
 		hints := map[string]protocol.UserData{}
 		a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{
 			"old": strategy.ByTopic(first), "new": strategy.ByTopic(second),
@@ -133,7 +133,7 @@ func TestLeadersKnowledgeEndsAGuess(t *testing.T) {
 	withMember(t, false, func(m *member) {
 		m.progress(0)
 		m.Refresh(m.T.Context())
-		m.Adopt(second, &hint)
+		m.Adopt(&hint)
 		m.expectStart(second, 10)
 	})
 }
@@ -142,7 +142,7 @@ func TestLeadersKnowledgeEndsAGuess(t *testing.T) {
 func TestTimestampNeedsNoHint(t *testing.T) {
 	withStart(t, callbacks.Start{From: callbacks.FromTimestamp, Time: time.Unix(1, 0)}, false, func(leader *member) {
 		leader.progress(0)
-		leader.Survey(leader.T.Context(), names)
+		leader.Check(leader.T.Context(), names)
 		a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{"new": strategy.ByTopic(second)}}
 		leader.Equal(leader.Share(a, map[string]protocol.UserData{}), "map[new:false]")
 	})

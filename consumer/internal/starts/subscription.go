@@ -19,8 +19,7 @@ const RefreshTimeout = 5 * time.Second
 // Refresh follows each metadata refresh. It resolves the starts of newly
 // subscribed topics, before the member can be assigned any partition. A handler
 // that writes to such a topic then writes after its start, whichever member
-// gets it. In a large group the leader does that; see [Tracker.Survey].
-// [Tracker.Resolve] repeats whatever fails here.
+// gets it. [Tracker.Resolve] repeats whatever fails here.
 func (t *Tracker) Refresh(ctx context.Context) {
 	if !t.StoresOverrides() {
 		return
@@ -29,57 +28,14 @@ func (t *Tracker) Refresh(ctx context.Context) {
 	defer cancel()
 	names := t.opts.Topics.Subscribed()
 	t.forgetOthers(names)
-	waiting := t.opts.Waiting()
-	if t.leavesToLeader() || waiting && t.opts.Topics.SubscribesToMany() {
-		t.check(ctx, names, false)
-	} else {
-		t.anticipate(ctx, names)
-	}
-	if len(t.Unchecked(names)) > 0 {
-		t.opts.Topics.RefreshSoon()
-	}
-	if waiting {
-		var unstarted []string
-		for _, u := range t.Unstarted() {
-			unstarted = append(unstarted, u.Topic)
-		}
-		_, _ = t.survey(ctx, unstarted) // the member reports a wait that does not end
-	}
-	_ = t.Flush(ctx, slices.Collect(callbacks.Each(t.opts.Owned()))) // a revocation reports what stays unstored
-}
-
-// Anticipate resolves the starts that Refresh has left to the leader, for a
-// caller that may write to the topics before the next rebalance.
-func (t *Tracker) Anticipate(ctx context.Context) {
-	if t.leavesToLeader() {
-		t.anticipate(ctx, t.opts.Topics.Subscribed())
-	}
-}
-
-// checkTimeout bounds the leader's wait for committed offsets.
-const checkTimeout = time.Second
-
-// Survey prepares a leader for [Tracker.Share]. If it fails, each member checks
-// the offsets and resolves the starts of its own partitions.
-func (t *Tracker) Survey(ctx context.Context, names []string) {
-	checking, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	vacant := t.check(checking, names, true)
-	if t.leavesToLeader() {
-		t.lookUpOriginal(ctx, vacant)
-	}
-}
-
-// anticipate resolves the starts of the topics' original partitions.
-func (t *Tracker) anticipate(ctx context.Context, names []string) {
-	t.lookUpOriginal(ctx, t.check(ctx, names, true))
-}
-
-func (t *Tracker) lookUpOriginal(ctx context.Context, vacant []strategy.TopicPartition) {
-	original := t.filter(vacant, func(s *topic, p strategy.TopicPartition) bool {
+	original := t.filter(t.Check(ctx, names), func(s *topic, p strategy.TopicPartition) bool {
 		return !s.isAdded(p.Partition) && t.storesLocked(s, p.Partition)
 	})
 	t.lookUp(ctx, original, RefreshTimeout)
+	if len(t.Unchecked(names)) > 0 {
+		t.opts.Topics.RefreshSoon()
+	}
+	_ = t.Flush(ctx, slices.Collect(callbacks.Each(t.opts.Owned()))) // a revocation reports what stays unstored
 }
 
 // forgetOthers drops the state of all topics but the given, sorted ones.
@@ -92,11 +48,9 @@ func (t *Tracker) forgetOthers(names []string) {
 	})
 }
 
-// check fetches the group's offsets of the topics that it has not checked yet. If
-// again is true, it also fetches those that had partitions without an offset, and
-// returns the partitions that still have none. After a failure, the next call
-// tries again.
-func (t *Tracker) check(ctx context.Context, names []string, again bool) []strategy.TopicPartition {
+// Check fetches the group's offsets of the topics that may have partitions without
+// one, and returns those partitions. After a failure, the next call tries again.
+func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPartition {
 	if !t.Active() {
 		return nil
 	}
@@ -108,13 +62,13 @@ func (t *Tracker) check(ctx context.Context, names []string, again bool) []strat
 		if !s.asked {
 			unasked = append(unasked, s)
 		}
-		incomplete := again && t.mayGuess() && len(s.unstored()) > 0
+		incomplete := (t.mayGuess() || t.opts.Waiting()) && len(s.unstored()) > 0
 		if s.baseline != nil && (!s.checked || incomplete || s.grewUnrecorded()) {
 			open = append(open, name)
 		}
 	}
 	t.mu.Unlock()
-	refused, err := t.survey(ctx, open)
+	f, err := t.fetch(ctx, open)
 	if errors.Is(err, groupclient.ErrUnanswered) {
 		if len(t.Unchecked(open)) > 0 && !errors.Is(err, context.Canceled) {
 			t.failures.Warn(t.opts.Log, "fetching committed offsets failed; subscribing once that succeeds",
@@ -127,14 +81,7 @@ func (t *Tracker) check(ctx context.Context, names []string, again bool) []strat
 	for _, s := range unasked {
 		s.asked = true // an assignment reports a refusal, and other topics need not wait for its end
 	}
-	if err != nil || !again {
-		return nil
-	}
-	var vacant []strategy.TopicPartition
-	for _, name := range open {
-		vacant = append(vacant, t.topicLocked(name).unstored()...)
-	}
-	return slices.DeleteFunc(vacant, func(p strategy.TopicPartition) bool { return refused[p] != nil })
+	return slices.SortedFunc(maps.Keys(f.vacant), strategy.TopicPartition.Compare)
 }
 
 // Unchecked returns the topics to which the member must not subscribe yet,
@@ -161,9 +108,9 @@ type Unstarted struct {
 }
 
 // Unstarted returns the partitions whose start a running member may know better
-// than this one. It returns none if a leader passes that knowledge on.
+// than this one.
 func (t *Tracker) Unstarted() (list []Unstarted) {
-	if !t.Active() || t.opts.LeaderShares {
+	if !t.Active() {
 		return nil
 	}
 	t.mu.Lock()

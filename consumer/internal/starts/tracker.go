@@ -32,9 +32,6 @@ type Options struct {
 	// ReaderFindsEnd leaves the lookup of a log's end to the reader, which then
 	// calls [Tracker.Began].
 	ReaderFindsEnd bool
-	// LeaderShares says that the group has a leader that can look up the starts for
-	// all members, and send them with the assignment.
-	LeaderShares bool
 
 	Sarama *sarama.Config
 	Topics *topics.Watcher
@@ -84,12 +81,6 @@ func (t *Tracker) mayGuess() bool {
 	return t.Active() && t.opts.Start.From != callbacks.FromTimestamp && !t.opts.NoGuessing
 }
 
-// leavesToLeader reports whether only the leader follows the starts of partitions
-// that the member does not own. Otherwise the cost grows as members × partitions.
-func (t *Tracker) leavesToLeader() bool {
-	return t.opts.LeaderShares && t.opts.Topics.SubscribesToMany()
-}
-
 // Default returns the unresolved start of a partition.
 func (t *Tracker) Default(p strategy.TopicPartition) callbacks.Start {
 	if !t.Active() {
@@ -115,7 +106,6 @@ type topic struct {
 	checked    bool  // the group's offsets were fetched at least once
 	tagged     bool  // the topic has a stored start or a marker
 	committed  bool  // the topic has offsets other than stored starts
-	hinted     bool  // a leader has named the first added partition
 	// guessing is true if the group had committed offsets before this member
 	// subscribed. A partition without one was then probably added while no
 	// member was running.

@@ -13,8 +13,8 @@ import (
 // topic changes. The member still refreshes now and then, as its ACLs may show
 // it topics that the other cannot see.
 
-// Many is the number of partitions above which members share the work on
-// metadata and starts. Only tests change it, before any member runs.
+// Many is the number of partitions above which members share the watch for
+// changes. Only tests change it, before any member runs.
 var Many = 500
 
 // delegatedInterval is the least time between the refreshes of a member that has
@@ -110,16 +110,4 @@ func (w *Watcher) isStarting() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.mayDelegateLocked() && time.Since(w.delegation.first) < w.opts.Interval
-}
-
-// SubscribesToMany reports whether the subscribed topics have more than [Many]
-// partitions.
-func (w *Watcher) SubscribesToMany() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	n := 0
-	for name := range w.baselines {
-		n += int(w.known[name].Partitions)
-	}
-	return n > Many
 }

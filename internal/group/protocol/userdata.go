@@ -62,7 +62,7 @@ const (
 //	20   succession  uint8 role, see [Role] | int16 length | partner | int32 size | uint8 1, only if unproven
 //	21   reassign   nothing
 //	22   watched    int64, a digest that is not 0
-//	23   starts     int64 digest | int32 count | { offset | leader epoch }, both as zigzag varints
+//	23   starts     reserved: older leaders send it, and members ignore it
 //
 // Decoders ignore unknown tags, extra bytes after a value, and bytes after the
 // assignor's part. Fields can therefore be added in all three places without a
@@ -111,7 +111,6 @@ type UserData struct {
 	// Watched identifies the topics that the leader watches for changes, and
 	// their metadata. It is 0 if each member watches for itself.
 	Watched uint64
-	Starts  *Starts // nil if the leader has looked up none
 
 	// Assignor is the assignor's own user data, or nil.
 	Assignor []byte
@@ -160,7 +159,6 @@ const (
 	tagSuccession  = 20
 	tagReassign    = 21
 	tagWatched     = 22
-	tagStarts      = 23
 )
 
 // AppendBinary appends u's deterministic encoding to b. On failure it returns b
@@ -182,7 +180,7 @@ type userDataSizes struct {
 	coming, releasing, previous, expecting, firstAdded listSize
 	preparation                                        []byte // the encoded Preparation and Postponed fields
 	succession                                         []byte // the encoded Rollout and Succession fields
-	shared                                             []byte // the encoded Watched and Starts fields
+	shared                                             []byte // the encoded Watched field
 	framework, assignor                                int
 }
 
@@ -528,8 +526,6 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Reassign = true
 	case tagWatched:
 		u.Watched = uint64(r.int64("watched"))
-	case tagStarts:
-		u.Starts = r.starts()
 	case tagRack:
 		at := r.at
 		u.Rack = string(r.text("rack"))

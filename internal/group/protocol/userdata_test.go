@@ -38,10 +38,6 @@ func TestUserData(t *testing.T) {
 		{"previously nothing", head + "0000000d 07 00000008 00000009 00000000 ffffffff", UserData{Previous: &Previous{Generation: 9}}},
 		{"expecting", head + "00000014 08 0000000f 00000001 0001 74 00000001 00000002 ffffffff", UserData{Expecting: []strategy.TopicPartitions{tp("t", 2)}}},
 		{"watched", head + "0000000d 16 00000008 0000000000000107 ffffffff", UserData{Watched: 263}},
-		{
-			"starts", head + "00000016 17 00000011 0000000000000009 00000002 c80106 0101 ffffffff",
-			UserData{Starts: &Starts{Digest: 9, Positions: []Position{{100, 3}, {-1, -1}}}},
-		},
 		{"reassign", head + "00000005 15 00000000 ffffffff", UserData{Reassign: true}},
 		{"follows", head + "00000005 09 00000000 ffffffff", UserData{Follows: true}},
 		{"started", head + "0000000d 0a 00000008 0000019800000001 ffffffff", UserData{Started: time.UnixMilli(0x19800000001)}},
@@ -86,6 +82,8 @@ func TestUserDataGrows(t *testing.T) {
 	}{
 		{"unknown items", head + "00000017 00 00000001 ff 02 00000004 00000005 f0 00000003 010203 ffffffff", UserData{Capacity: 5}},
 		{"longer values", head + "0000000b 02 00000006 00000005 ffff ffffffff", UserData{Capacity: 5}},
+		{"an older leader's starts", head + "00000016 17 00000011 0000000000000009 00000002 c80106 0101 ffffffff",
+			UserData{}},
 		{"bytes behind it", head + "00000000 ffffffff 01", UserData{}},
 	} {
 		if got, ok, err := DecodeUserData(unhex(t, test.hex)); !ok || err != nil || !reflect.DeepEqual(got, test.want) {
