@@ -40,7 +40,7 @@ func init() {
 		TestManualCommits, TestCommitFails, TestCommitsCarryEpochs, TestStartIsCommitted, TestSeekBackIsCommitted,
 		TestNothingIsCommittedPastAnUnprocessedRecord, TestWild09ASearchOutlivesTheCommitThatWaitsForIt,
 		TestWild10CallerGivesACommitUp, TestWild11CommitSaysThatTheMemberIsOut, TestWild13CommitsOvertakeEachOther,
-		TestForeignCommitIsNotSent,
+		TestForeignCommitIsNotSent, TestCloseReportsAFailedCommitBesideAStoredStart,
 		// Membership.
 		TestStaticRestart, TestReadyOnlyWhileItRuns, TestReadyFenced, TestCoordinatorLostSaysWhy, TestDrain,
 		TestSetCapacityEndsDrain, TestRebalanceEventsPairUp,

@@ -136,11 +136,12 @@ func (c *Committer) SeekLost(p strategy.TopicPartition, err error) {
 }
 
 // StartsLost reports starts that the member could not store before it gave their
-// partitions up.
+// partitions up. A failed commit keeps its error, which no stored start mends.
 func (c *Committer) StartsLost(failed Failures) {
 	c.ReportFailures(failed)
 	for p, err := range failed {
-		c.last.unsent(wire.Offset{TopicPartition: p, Offset: partition.NoOffset}, err)
+		start := wire.Offset{TopicPartition: p, Offset: partition.NoOffset}
+		c.last.note(start, err, func(previous lastCommit, same bool) bool { return same || previous.err != nil })
 	}
 }
 

@@ -51,6 +51,7 @@ func TestResultOfShutdown(t *testing.T) {
 		"a lost start is stored later": {[]step{startLost, startStored}, nil},
 		"a start was stored meanwhile": {[]step{startStored, startLost}, nil},
 		"a start hides no commit":      {[]step{fails(7), startStored}, errDenied},
+		"nor does a lost one":          {[]step{fails(7), startLost, startStored}, errDenied},
 		"a commit fails after a start": {[]step{startStored, fails(7)}, errDenied},
 		"a retry succeeds":             {[]step{fails(7), stores(7)}, nil},
 		"a seek replaces the failure":  {[]step{fails(7), rewind, stores(5)}, nil},
