@@ -1,9 +1,12 @@
 package brokerfaults_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
@@ -66,13 +69,10 @@ func TestNewcomerReadsAddedPartitions(t *testing.T) {
 	}
 }
 
-// This test and the next omit ConversionAllow, which does not support these
-// cases. Before it joins, a classic member cannot tell whether its group is
-// already running.
 func TestNewcomerReadsNewTopicOfPattern(t *testing.T) {
 	for _, match := range []string{"orders.*", "orders-.*"} { // the second pattern matches no topic at first
 		t.Run(match, func(t *testing.T) {
-			inEachGroup(t, "allow", func(w *world, s setup) {
+			inEachGroup(t, "", func(w *world, s setup) {
 				s.config.Topics, s.config.Pattern.Match = []string{}, []string{match}
 				w.start(s)
 				time.Sleep(5 * time.Second)
@@ -85,7 +85,7 @@ func TestNewcomerReadsNewTopicOfPattern(t *testing.T) {
 }
 
 func TestNewcomerReadsRecreatedTopic(t *testing.T) {
-	inEachGroup(t, "allow", func(w *world, s setup) {
+	inEachGroup(t, "", func(w *world, s setup) {
 		w.start(s)
 		time.Sleep(5 * time.Second)
 		w.DeleteTopic(orders)
@@ -93,6 +93,38 @@ func TestNewcomerReadsRecreatedTopic(t *testing.T) {
 		w.start(s)
 		w.expectHandled(time.Minute, ids)
 	})
+}
+
+// A topic appears or grows while the static leader is down. The follower has seen
+// that, or only knows how things were before.
+func TestRestartedLeaderLearnsWhatIsNew(t *testing.T) {
+	changes := map[string]func(*world) []sim.RecordID{
+		"topic": func(w *world) []sim.RecordID { return createAndWrite(w, "orders-eu") }, "partitions": growAndWrite,
+	}
+	for what, change := range changes {
+		for _, seen := range []bool{true, false} {
+			t.Run(fmt.Sprint(what, "/seen=", seen), func(t *testing.T) {
+				inEachGroup(t, "consumer", func(w *world, s setup) {
+					s.config.Topics, s.config.Pattern.Match = []string{}, []string{"orders.*"}
+					static := s
+					static.config.InstanceID = "pod"
+					leader := w.startAndWait(static)
+					follower := w.start(s)
+					time.Sleep(20 * time.Second)
+					leader.stop()
+					follower.network.Delay(kmsg.OffsetCommit, time.Second) // its stored starts come too late
+					follower.network.Delay(kmsg.JoinGroup, 12*time.Second)
+					if !seen {
+						time.AfterFunc(time.Minute, follower.network.FreezeMetadata())
+					}
+					ids := change(w)
+					time.Sleep(11 * time.Second)
+					w.start(static)
+					w.expectHandled(2*time.Minute, ids)
+				})
+			})
+		}
+	}
 }
 
 // The test omits classic groups without ConversionAllow. They skip a recreated

@@ -135,7 +135,7 @@ func (p *Planner) arrange(
 		p.opts.Log.Info("moves wait for OnPrepare", "generation", plan.Group.Generation, "count", postponed)
 	}
 	shared := maps.Clone(hints)
-	needed := p.opts.Starts.Share(sent, shared)
+	needed := p.opts.Starts.Share(join, sent, shared)
 	addPeers(join, sent, shared)
 	for i, c := range join.Conversions {
 		// The data about added partitions and peer addresses goes into every

@@ -39,6 +39,7 @@ func (l *Loop) updateTopics() {
 	l.step(membership.Subscribe{
 		Topics: view.Subscribed, Gone: view.Deleted, Denied: view.Denied, Matched: view.Matched,
 		Created: view.Created, Regex: view.Regex, Unstarted: unstarted, Known: known,
+		Baselines: l.parts.Starts.Baselines(view.Selector, view.Subscribed),
 	})
 	if changed {
 		l.requestUserData()
@@ -79,6 +80,7 @@ func (l *Loop) withhold(view *topics.View) (complete bool) {
 	}
 	view.Subscribed = slices.DeleteFunc(view.Subscribed, isUnchecked)
 	view.Matched = slices.DeleteFunc(view.Matched, isUnchecked)
-	view.Regex = "" // the broker would match them
+	view.Regex = ""   // the broker would match them
+	view.Selector = 0 // the leader would take them for new ones
 	return false
 }

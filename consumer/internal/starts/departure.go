@@ -60,12 +60,12 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context) {
 	defer cancel()
 	t.lookUp(ctx, t.unstoredAdded(), departureTimeout/2)
 	parts := t.filter(t.Due(t.unstored()), func(s *topic, p strategy.TopicPartition) bool {
-		return s.isAdded(p.Partition) || s.recorded() // otherwise another member may know that the topic is new
+		return s.isAdded(p.Partition) || s.offsets != noOffsets // otherwise another member may know that the topic is new
 	})
 	// The application has ended, and the member's earlier commits are void.
 	err := t.storeVacant(ctx, writer{t.opts.Group.CommitOutside, &commitguard.Guard{}}, parts, parts)
 	atRisk := t.filter(t.unstoredAdded(), func(s *topic, _ strategy.TopicPartition) bool {
-		return !s.recorded()
+		return s.offsets == noOffsets
 	})
 	if len(atRisk) > 0 {
 		t.opts.Log.Warn("storing start offsets failed; the next owner may skip records",

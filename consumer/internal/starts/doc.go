@@ -8,13 +8,14 @@
 //     ([Tracker.Unchecked]). Commits that it finds are thus not those of members
 //     that started with it, while it owned the other partitions.
 //  2. Knowledge beats a guess. A member knows of added partitions from its own
-//     metadata, from the leader or from stored starts. Only if it found commits
+//     metadata, from other members or from stored starts. Only if it found commits
 //     at first, and no running member knows better, does it guess that the other
 //     partitions were added. It logs that guess.
-//  3. What a member knows lasts until every partition has an offset. The leader
-//     shares it ([Tracker.Share]), a new member of the consumer protocol lets
-//     running members go first ([Tracker.Unstarted]), and the last member stores
-//     it ([Tracker.StoreAfterLeaving]).
+//  3. What any running member knows reaches the owner. Each classic member
+//     reports it when it joins ([Tracker.Baselines]), and the leader only relays
+//     it ([Tracker.Share]). The consumer protocol carries no reports, so a new
+//     member lets running ones go first ([Tracker.Unstarted]). A member that stops
+//     stores what it knows ([Tracker.StoreAfterLeaving]).
 //  4. A start never replaces a commit. Every write follows a fetch that found
 //     none, under the protection of package commitguard.
 //  5. A start is resolved once, and stored before a record is delivered. One

@@ -8,26 +8,41 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Share adds the first added partition of each assigned topic to the user data
-// that the leader sends to each member. It returns the members that could choose
-// a wrong start without it.
-func (t *Tracker) Share(a *strategy.Assignment, hints map[string]protocol.UserData) (needed map[string]bool) {
+// Baselines returns what the member tells the leader of its topics, or nil if the
+// start makes that needless. It leaves guesses out.
+func (t *Tracker) Baselines(selector uint64, names []string) *protocol.Baselines {
 	if !t.Active() {
 		return nil
 	}
-	needed = map[string]bool{}
+	b := &protocol.Baselines{Selector: selector, FirstAdded: make([]int32, len(names))}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for id, assigned := range a.Members {
+	for i, name := range names {
+		s := t.topicLocked(name)
+		b.FirstAdded[i] = s.firstKnown
+		if s.firstKnown > 0 && (s.baseline == nil || s.state != knowing) {
+			b.FirstAdded[i] = protocol.UnknownBaseline
+		}
+	}
+	return b
+}
+
+// Share adds what all members know of the assigned topics to the user data that
+// the leader sends. It returns the members that would choose a wrong start without
+// it.
+func (t *Tracker) Share(
+	join *protocol.Join, a *strategy.Assignment, hints map[string]protocol.UserData,
+) (needed map[string]bool) {
+	needed = map[string]bool{}
+	firstAdded := join.FirstAdded()
+	for i := range join.Members {
+		id := join.Members[i].ID
 		u := hints[id]
-		for _, tp := range assigned {
-			s := t.topicLocked(tp.Topic)
-			missesGrowth := s.grewUnrecorded() && slices.ContainsFunc(tp.Partitions, s.isAdded)
-			guessesWrong := t.mayGuess() && slices.ContainsFunc(tp.Partitions, s.looksAdded)
-			needed[id] = needed[id] || missesGrowth || guessesWrong
-			if s.baseline != nil && (s.checked || s.firstKnown == 0) {
-				u.FirstAdded = append(u.FirstAdded,
-					strategy.TopicPartitions{Topic: tp.Topic, Partitions: []int32{s.firstAdded()}})
+		for _, tp := range a.Members[id] {
+			first, known := firstAdded[tp.Topic]
+			if known {
+				u.FirstAdded = append(u.FirstAdded, strategy.TopicPartitions{Topic: tp.Topic, Partitions: []int32{first}})
+				needed[id] = needed[id] || t.misjudges(tp, join.Baseline(i, tp.Topic), first)
 			}
 		}
 		if len(u.FirstAdded) > 0 && u.Fits(a.UserData[id]) {
@@ -37,20 +52,23 @@ func (t *Tracker) Share(a *strategy.Assignment, hints map[string]protocol.UserDa
 	return needed
 }
 
-// looksAdded reports whether a new member would guess that an original partition
-// was added.
-func (s *topic) looksAdded(partition int32) bool {
-	return !s.isAdded(partition) && s.committed && !s.stored[partition]
+// misjudges reports whether an owner is wrong about a partition that has no offset.
+// own is the first added partition as the owner knows it.
+func (t *Tracker) misjudges(assigned strategy.TopicPartitions, own, firstAdded int32) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s := t.topicLocked(assigned.Topic)
+	return slices.ContainsFunc(assigned.Partitions, func(partition int32) bool {
+		takesForAdded := partition >= own
+		if own == protocol.UnknownBaseline {
+			takesForAdded = t.mayGuess() && s.offsets == commits
+		}
+		return !s.stored[partition] && takesForAdded != (partition >= firstAdded)
+	})
 }
 
-// grewUnrecorded reports whether the topic has grown, and the group's offsets do
-// not show that.
-func (s *topic) grewUnrecorded() bool {
-	return 0 < s.firstKnown && s.firstKnown < s.Partitions && !s.recorded()
-}
-
-// Adopt reads what Share has written. A leader that names original partitions
-// has known the topic since before its first commit, which ends any guessing.
+// Adopt reads what Share has written. A member that names original partitions has
+// known the topic since before its first commit, which ends any guessing.
 func (t *Tracker) Adopt(u *protocol.UserData) {
 	if !t.Active() {
 		return
@@ -61,8 +79,7 @@ func (t *Tracker) Adopt(u *protocol.UserData) {
 		s := t.topicLocked(p.Topic)
 		s.firstKnown = min(s.firstKnown, p.Partition)
 		if p.Partition > 0 {
-			s.checked = true
-			s.guessing = false
+			s.state = knowing
 		}
 	}
 }

@@ -88,9 +88,12 @@ func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPar
 	for _, tp := range strategy.ByTopic(parts) {
 		s := asked[tp.Topic]
 		answered := s.note(tp, f)
-		if answered && !s.checked {
-			s.checked = true
-			s.guessing = s.committed && t.mayGuess()
+		if !answered || s.checked() {
+			continue
+		}
+		s.state = knowing
+		if s.offsets == commits && t.mayGuess() {
+			s.state = guessing
 		}
 	}
 	return f, nil
@@ -103,7 +106,7 @@ func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
 		p := strategy.TopicPartition{Topic: tp.Topic, Partition: n}
 		if why := f.refused[p]; why != nil {
 			if errors.Is(why, sarama.ErrUnstableOffsetCommit) {
-				s.committed = true
+				s.offsets = commits
 			}
 			continue
 		}
@@ -111,7 +114,7 @@ func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
 		o, found := f.offsets[p]
 		firstAdded, tagged := parseTag(o.Metadata)
 		if tagged {
-			s.tagged = true
+			s.offsets = max(s.offsets, tags)
 			s.firstKnown = min(s.firstKnown, firstAdded)
 		}
 		outdated := tagged && s.resolved[n].chosen
@@ -130,7 +133,7 @@ func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
 }
 
 func (s *topic) noteCommit(partition int32) {
-	s.committed = true
+	s.offsets = commits
 	s.stored[partition] = true
 	delete(s.resolved, partition)
 }

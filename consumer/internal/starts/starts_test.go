@@ -117,24 +117,41 @@ func TestGuessIsLoggedOnce(t *testing.T) {
 	})
 }
 
-func TestLeadersKnowledgeEndsAGuess(t *testing.T) {
-	var hint protocol.UserData
-	withMember(t, false, func(leader *member) {
-		leader.Refresh(leader.T.Context())
-		leader.progress(0)
-		leader.Check(leader.T.Context(), names)
-		hints := map[string]protocol.UserData{}
-		a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{
-			"old": strategy.ByTopic(first), "new": strategy.ByTopic(second),
-		}}
-		leader.Equal(leader.Share(a, hints), "map[new:true old:false]")
-		hint = hints["new"]
-	})
+// share plays a leader that gives the first partition to a member called "old", and
+// the second to "new".
+func (m *member) share(old, newcomer *protocol.Baselines) (hint protocol.UserData, needed map[string]bool) {
+	var members []protocol.JoinMember
+	for id, b := range map[string]*protocol.Baselines{"old": old, "new": newcomer} {
+		data, err := (&protocol.UserData{Baselines: b}).AppendBinary(nil)
+		m.Is(err, nil)
+		metadata, err := (&protocol.Subscription{Version: protocol.Newest, Topics: names, UserData: data}).AppendBinary(nil)
+		m.Is(err, nil)
+		members = append(members, protocol.JoinMember{ID: id, Metadata: metadata})
+	}
+	a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{
+		"old": strategy.ByTopic(first), "new": strategy.ByTopic(second),
+	}}
+	m.Check(m.T.Context(), names)
+	hints := map[string]protocol.UserData{}
+	needed = m.Share(protocol.DecodeJoin("range", members), a, hints)
+	return hints["new"], needed
+}
+
+func TestKnowledgeEndsAGuess(t *testing.T) {
+	var old *protocol.Baselines
 	withMember(t, false, func(m *member) {
-		m.progress(0)
 		m.Refresh(m.T.Context())
-		m.Adopt(&hint)
-		m.expectStart(second, 10)
+		old = m.Baselines(0, names)
+	})
+	withMember(t, false, func(leader *member) {
+		leader.progress(0)
+		leader.Refresh(leader.T.Context())
+		own := leader.Baselines(0, names)
+		leader.Equal(own.FirstAdded, []int32{protocol.UnknownBaseline})
+		hint, needed := leader.share(old, own)
+		leader.Equal(needed, "map[new:true old:false]")
+		leader.Adopt(&hint)
+		leader.expectStart(second, 10)
 	})
 }
 
@@ -142,9 +159,9 @@ func TestLeadersKnowledgeEndsAGuess(t *testing.T) {
 func TestTimestampNeedsNoHint(t *testing.T) {
 	withStart(t, callbacks.Start{From: callbacks.FromTimestamp, Time: time.Unix(1, 0)}, false, func(leader *member) {
 		leader.progress(0)
-		leader.Check(leader.T.Context(), names)
-		a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{"new": strategy.ByTopic(second)}}
-		leader.Equal(leader.Share(a, map[string]protocol.UserData{}), "map[new:false]")
+		leader.Refresh(leader.T.Context())
+		_, needed := leader.share(leader.Baselines(0, names), nil)
+		leader.Equal(needed, "map[new:false old:false]")
 	})
 }
 

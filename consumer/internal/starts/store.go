@@ -129,7 +129,7 @@ func (t *Tracker) endWrites(guard *commitguard.Guard, writes []write, codes []wi
 		}
 		t.opts.Stored(o.TopicPartition)
 		s := o.topic
-		s.tagged = true
+		s.offsets = max(s.offsets, tags)
 		s.stored[o.Partition] = true
 		if s.resolved[o.Partition].chosen {
 			delete(s.resolved, o.Partition)

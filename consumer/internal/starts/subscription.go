@@ -55,15 +55,12 @@ func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPar
 		return nil
 	}
 	var open []string
-	var unasked []*topic
+	var asked []*topic
 	t.mu.Lock()
 	for _, name := range names {
 		s := t.topicLocked(name)
-		if !s.asked {
-			unasked = append(unasked, s)
-		}
-		incomplete := (t.mayGuess() || t.opts.Waiting()) && len(s.unstored()) > 0
-		if s.baseline != nil && (!s.checked || incomplete || s.grewUnrecorded()) {
+		asked = append(asked, s)
+		if s.baseline != nil && t.isOpenLocked(s) {
 			open = append(open, name)
 		}
 	}
@@ -78,10 +75,18 @@ func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPar
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, s := range unasked {
-		s.asked = true // an assignment reports a refusal, and other topics need not wait for its end
+	for _, s := range asked {
+		s.state = max(s.state, denied) // an assignment reports a refusal, and other topics need not wait for its end
 	}
 	return slices.SortedFunc(maps.Keys(f.vacant), strategy.TopicPartition.Compare)
+}
+
+// isOpenLocked reports whether the group's offsets of a topic may still change
+// what the member does.
+func (t *Tracker) isOpenLocked(s *topic) bool {
+	return !s.checked() || slices.ContainsFunc(s.unstored(), func(p strategy.TopicPartition) bool {
+		return t.mayGuess() || t.opts.Waiting() || s.isAdded(p.Partition)
+	})
 }
 
 // Unchecked returns the topics to which the member must not subscribe yet,
@@ -95,7 +100,7 @@ func (t *Tracker) Unchecked(names []string) []string {
 	defer t.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		s := t.topicLocked(name)
-		return s.asked || s.checked || s.firstSeen == 0
+		return s.state != unasked || s.firstSeen == 0
 	})
 }
 
@@ -122,8 +127,8 @@ func (t *Tracker) Unstarted() (list []Unstarted) {
 		})
 		if len(parts) > 0 {
 			list = append(list, Unstarted{
-				Topic: name, Partitions: parts, Guessed: s.guessing,
-				NeedsOffsets: s.guessing || !t.opts.Manual && !s.recorded(),
+				Topic: name, Partitions: parts, Guessed: s.state == guessing,
+				NeedsOffsets: s.state == guessing || !t.opts.Manual && s.offsets == noOffsets,
 			})
 		}
 	}

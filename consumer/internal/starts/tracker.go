@@ -94,27 +94,6 @@ func (t *Tracker) Default(p strategy.TopicPartition) callbacks.Start {
 	return t.opts.Start
 }
 
-// A topic is what the member knows about the starts of one topic incarnation.
-// The tracker's lock guards it.
-type topic struct {
-	topics.Topic
-	baseline *topics.Baseline
-
-	firstSeen  int32 // the first partition that this member saw appear
-	firstKnown int32 // the first partition that any member has named as added
-	asked      bool  // the coordinator has responded to a fetch of the offsets, if only with a refusal
-	checked    bool  // the group's offsets were fetched at least once
-	tagged     bool  // the topic has a stored start or a marker
-	committed  bool  // the topic has offsets other than stored starts
-	// guessing is true if the group had committed offsets before this member
-	// subscribed. A partition without one was then probably added while no
-	// member was running.
-	guessing bool
-
-	stored   map[int32]bool     // partitions that have an offset
-	resolved map[int32]position // starts that this member has looked up
-}
-
 // topicLocked returns a topic's state, with its current metadata. The state
 // begins anew whenever the topic's baseline does.
 func (t *Tracker) topicLocked(name string) *topic {
@@ -135,37 +114,9 @@ func (t *Tracker) topicLocked(name string) *topic {
 	return s
 }
 
-// firstAdded returns the first partition that starts at its first offset.
-func (s *topic) firstAdded() int32 {
-	if s.guessing {
-		return 0
-	}
-	return s.firstKnown
-}
-
-func (s *topic) isAdded(partition int32) bool { return partition >= s.firstAdded() }
-
-// isGuess reports whether only the group's other offsets suggest that a
-// partition was added.
-func (s *topic) isGuess(partition int32) bool { return s.guessing && partition < s.firstSeen }
-
-// recorded reports whether the group's offsets let a new member tell which
-// partitions were added.
-func (s *topic) recorded() bool { return s.committed || s.tagged }
-
-// unstored returns the partitions that have no offset.
-func (s *topic) unstored() (parts []strategy.TopicPartition) {
-	for n := range s.Partitions {
-		if !s.stored[n] {
-			parts = append(parts, strategy.TopicPartition{Topic: s.Name, Partition: n})
-		}
-	}
-	return parts
-}
-
 // storesLocked reports whether a partition's start is to be stored.
 func (t *Tracker) storesLocked(s *topic, partition int32) bool {
-	return !t.opts.Manual || s.committed || s.isAdded(partition)
+	return !t.opts.Manual || s.offsets == commits || s.isAdded(partition)
 }
 
 // leftToReader reports whether a partition's reader resolves its start. The

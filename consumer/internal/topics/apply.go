@@ -59,7 +59,10 @@ type View struct {
 	// the pattern to send to the broker; "" if the broker could match different
 	// topics than the client
 	Regex string
-	Known []Topic
+	// Selector identifies the subscription, if it has a pattern and Matched has every
+	// topic that matched at the last listing. Otherwise it is 0.
+	Selector uint64
+	Known    []Topic
 }
 
 // View returns the current view. It reports each deletion only once.
@@ -71,6 +74,9 @@ func (w *Watcher) View() View {
 	v.Created = slices.Sorted(maps.Keys(w.created))
 	if p := w.subscription.pattern; p != nil && !w.matchDenied {
 		v.Regex = p.regex
+		if w.listed {
+			v.Selector = w.subscription.digest()
+		}
 	}
 	clear(w.deleted)
 	for _, name := range v.Subscribed {

@@ -3,6 +3,7 @@ package topics
 import (
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"regexp"
 	"regexp/syntax"
 	"slices"
@@ -36,6 +37,13 @@ func NewSubscription(names, match, exclude []string) (*Subscription, error) {
 func (s *Subscription) has(name string) bool {
 	_, ok := slices.BinarySearch(s.Names, name)
 	return ok
+}
+
+// digest identifies the names and the pattern of a subscription that has one.
+func (s *Subscription) digest() uint64 {
+	h := fnv.New64a()
+	_, _ = fmt.Fprintf(h, "%q %q %q", s.Names, s.pattern.match, s.pattern.exclude)
+	return h.Sum64()
 }
 
 // CheckName refuses a name that Kafka does not allow for a topic.

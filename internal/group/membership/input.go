@@ -37,6 +37,9 @@ type Subscribe struct {
 	Created []string
 	// Regex is the pattern in a form that a broker can evaluate, or "".
 	Regex string
+	// Baselines go to the leader in the next join, if not nil. Topics must then be
+	// sorted. A change starts no rebalance.
+	Baselines *protocol.Baselines
 	// Unstarted lists the topics with partitions that have no offset, sorted. A
 	// new [ConsumerMachine] defers subscribing to them.
 	Unstarted []Unstarted

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -35,6 +36,7 @@ type Machine struct {
 
 	// The contents and timing of the next join.
 	userData      map[string][]byte
+	baselines     *protocol.Baselines
 	uptime        []string        // assignors whose user data includes the member's start time
 	dataBy        Time            // time until which the next join waits for the assignors' user data
 	drainReported bool            // the last join reported draining

@@ -80,6 +80,7 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u.Assignor = m.userData[o.Name]
 	u.Conversion = m.cfg.Conversion
 	u.Rollout = m.describeRollout()
+	u.Baselines = m.baselines
 	u.Reassign = m.rejoins.asked > m.rejoins.heard && o.Protocol == strategy.ProtocolCooperative
 	if slices.Contains(m.uptime, o.Name) {
 		u.Started = m.cfg.Started

@@ -88,6 +88,7 @@ func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 
 func (m *Machine) subscribe(in Subscribe) {
 	changed := m.setTopics(in)
+	m.baselines = in.Baselines
 	if in.UserData != nil {
 		changed = changed || !maps.EqualFunc(in.UserData, m.userData, slices.Equal)
 		m.userData = in.UserData

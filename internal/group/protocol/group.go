@@ -49,10 +49,11 @@ type Join struct {
 	// Remarks lists problems with the metadata, in member order.
 	Remarks []Remark
 
-	checksums []uint64 // by member index; 0 unless the member is static and sent a UserData
-	name      string   // the assignor's wire name
-	raw       bool     // see [IsRaw]
-	claims    [][]byte // each member's encoded list of owned partitions, if an assignment can reuse the bytes
+	baselines []*Baselines // by member index; nil unless it has an entry for each of the member's topics
+	checksums []uint64     // by member index; 0 unless the member is static and sent a UserData
+	name      string       // the assignor's wire name
+	raw       bool         // see [IsRaw]
+	claims    [][]byte     // each member's encoded list of owned partitions, if an assignment can reuse the bytes
 }
 
 // A Remark is a problem with one member's metadata.
@@ -96,6 +97,7 @@ func decodeJoin(name string, members []JoinMember, raw bool) *Join {
 		checksums: make([]uint64, len(members)), name: name, claims: make([][]byte, len(members)),
 	}
 	j.Preparations, j.Conversions = make([]Preparation, len(members)), make([]Conversion, len(members))
+	j.baselines = make([]*Baselines, len(members))
 	j.raw = raw
 	p := newPool(size)
 	for i := range members {
@@ -186,6 +188,9 @@ func (j *Join) userData(i int, p *pool) {
 	j.Nudge[i] = u.Nudge
 	j.Preparations[i] = u.Preparation
 	j.Conversions[i] = u.Conversion
+	if u.Baselines != nil && len(u.Baselines.FirstAdded) == len(m.Topics) {
+		j.baselines[i] = u.Baselines
+	}
 	j.Reassign = j.Reassign || u.Reassign
 	if u.Rollout.Revision != "" {
 		if j.Rollouts == nil {

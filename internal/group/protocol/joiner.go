@@ -34,6 +34,9 @@ func (j *Joiner) UserData() ([]byte, error) {
 // are truncated to fit the size limit.
 func (j *Joiner) envelope() ([]byte, error) {
 	u := j.Self
+	if !u.Fits(u.Assignor) {
+		u.Baselines = nil
+	}
 	data, err := u.AppendBinary(nil)
 	if err != nil {
 		return nil, err

@@ -153,6 +153,12 @@ func userData(t *rapid.T) UserData {
 	if rapid.Bool().Draw(t, "started") {
 		u.Started = time.UnixMilli(rapid.Int64Min(1).Draw(t, "since"))
 	}
+	if rapid.Bool().Draw(t, "baselines") {
+		u.Baselines = &Baselines{Selector: rapid.Uint64().Draw(t, "selector")}
+		for range rapid.IntRange(0, 5).Draw(t, "topics") {
+			u.Baselines.FirstAdded = append(u.Baselines.FirstAdded, rapid.Int32Min(UnknownBaseline).Draw(t, "first"))
+		}
+	}
 	if rapid.Bool().Draw(t, "nudge") {
 		u.Nudge = address(t)
 	}

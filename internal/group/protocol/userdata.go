@@ -63,6 +63,7 @@ const (
 //	21   reassign   nothing
 //	22   watched    int64, a digest that is not 0
 //	23   starts     reserved: older leaders send it, and members ignore it
+//	24   baselines  int64 selector | int32 count | first added partitions, as zigzag varints of at least -1
 //
 // Decoders ignore unknown tags, extra bytes after a value, and bytes after the
 // assignor's part. Fields can therefore be added in all three places without a
@@ -87,6 +88,7 @@ type UserData struct {
 
 	Preparation Preparation
 	Rollout     Rollout
+	Baselines   *Baselines // nil if the member starts every partition at its first offset
 
 	// Reassign means that the application asked for this rebalance. The leader
 	// then takes the assignor's result, even while earlier moves are under way.
@@ -159,6 +161,7 @@ const (
 	tagSuccession  = 20
 	tagReassign    = 21
 	tagWatched     = 22
+	tagBaselines   = 24
 )
 
 // AppendBinary appends u's deterministic encoding to b. On failure it returns b
@@ -180,7 +183,7 @@ type userDataSizes struct {
 	coming, releasing, previous, expecting, firstAdded listSize
 	preparation                                        []byte // the encoded Preparation and Postponed fields
 	succession                                         []byte // the encoded Rollout and Succession fields
-	shared                                             []byte // the encoded Watched field
+	topics                                             []byte // the encoded Watched and Baselines fields
 	framework, assignor                                int
 }
 
@@ -263,8 +266,8 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.shared = u.encodeShared()
-	s.framework += len(s.preparation) + len(s.succession) + len(s.shared)
+	s.topics = u.encodeTopics()
+	s.framework += len(s.preparation) + len(s.succession) + len(s.topics)
 	s.assignor = len(u.Assignor)
 	if all := s.all(); all > MaxUserData {
 		return s, fmt.Errorf("%d bytes; the maximum is %d: %w", all, MaxUserData, ErrLimit)
@@ -400,7 +403,7 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 	if u.Reassign {
 		item(tagReassign, 0)
 	}
-	b = append(b, s.shared...)
+	b = append(b, s.topics...)
 	return appendBytes(b, u.Assignor)
 }
 
@@ -526,6 +529,8 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Reassign = true
 	case tagWatched:
 		u.Watched = uint64(r.int64("watched"))
+	case tagBaselines:
+		u.Baselines = r.baselines()
 	case tagRack:
 		at := r.at
 		u.Rack = string(r.text("rack"))

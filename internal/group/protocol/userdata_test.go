@@ -38,6 +38,10 @@ func TestUserData(t *testing.T) {
 		{"previously nothing", head + "0000000d 07 00000008 00000009 00000000 ffffffff", UserData{Previous: &Previous{Generation: 9}}},
 		{"expecting", head + "00000014 08 0000000f 00000001 0001 74 00000001 00000002 ffffffff", UserData{Expecting: []strategy.TopicPartitions{tp("t", 2)}}},
 		{"watched", head + "0000000d 16 00000008 0000000000000107 ffffffff", UserData{Watched: 263}},
+		{
+			"baselines", head + "00000015 18 00000010 0000000000000009 00000003 00 01 c801 ffffffff",
+			UserData{Baselines: &Baselines{Selector: 9, FirstAdded: []int32{0, UnknownBaseline, 100}}},
+		},
 		{"reassign", head + "00000005 15 00000000 ffffffff", UserData{Reassign: true}},
 		{"follows", head + "00000005 09 00000000 ffffffff", UserData{Follows: true}},
 		{"started", head + "0000000d 0a 00000008 0000019800000001 ffffffff", UserData{Started: time.UnixMilli(0x19800000001)}},

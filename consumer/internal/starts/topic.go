@@ -1,0 +1,69 @@
+package starts
+
+import (
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A topic is what the member knows about the starts of one topic incarnation.
+// The tracker's lock guards it.
+type topic struct {
+	topics.Topic
+	baseline *topics.Baseline
+
+	firstSeen  int32 // the first partition that this member saw appear
+	firstKnown int32 // the first partition that any member has named as added
+	state      state
+	offsets    offsetKind
+
+	stored   map[int32]bool     // partitions that have an offset
+	resolved map[int32]position // starts that this member has looked up
+}
+
+// A state says how a member tells a topic's added partitions from the others.
+type state int
+
+const (
+	unasked state = iota // no fetch of the group's offsets has had a response
+	denied               // the coordinator has refused every fetch so far
+	knowing              // by firstKnown
+	// guessing follows if the group had commits before this member subscribed. A
+	// partition without one was then probably added while no member was running.
+	guessing
+)
+
+// An offsetKind names the most that a topic's offsets show. Each kind but the
+// first lets a new member tell which partitions were added.
+type offsetKind int
+
+const (
+	noOffsets offsetKind = iota
+	tags                 // only stored starts or markers
+	commits
+)
+
+func (s *topic) checked() bool { return s.state == knowing || s.state == guessing }
+
+// firstAdded returns the first partition that starts at its first offset.
+func (s *topic) firstAdded() int32 {
+	if s.state == guessing {
+		return 0
+	}
+	return s.firstKnown
+}
+
+func (s *topic) isAdded(partition int32) bool { return partition >= s.firstAdded() }
+
+// isGuess reports whether only the group's other offsets suggest that a
+// partition was added.
+func (s *topic) isGuess(partition int32) bool { return s.state == guessing && partition < s.firstSeen }
+
+// unstored returns the partitions that have no offset.
+func (s *topic) unstored() (parts []strategy.TopicPartition) {
+	for n := range s.Partitions {
+		if !s.stored[n] {
+			parts = append(parts, strategy.TopicPartition{Topic: s.Name, Partition: n})
+		}
+	}
+	return parts
+}
