@@ -82,7 +82,7 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery, from o
 	m.wirePlanner()
 	m.wirePartitions()
 	m.wireReporter()
-	m.committer = commit.New(m.loop, m.table, m.commitReporter(), m.shutdown, cfg.Commits == CommitManual)
+	m.wireCommitter()
 	m.wireAssignments()
 	d.bind(m)
 	return m, nil
@@ -166,10 +166,7 @@ func (m *member) wirePartitions() {
 	m.positions.ExactCommits = m.cfg.dropIn
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
-		// With a Sarama handler, allow commits below the start offset, because
-		// ResetOffset may request them. Offsets marked in earlier sessions are
-		// never committed.
-		NoFloor: m.usesMarks(), NoLeaderEpochs: m.cfg.dropIn, OutlastsDenial: m.cfg.dropIn,
+		Marks: m.usesMarks(), NoLeaderEpochs: m.cfg.dropIn, OutlastsDenial: m.cfg.dropIn,
 		Fetcher: m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
 		Starts: m.starts, Guard: &m.commitGuard,
 		Meter: m.load.meter, Shutdown: m.shutdown, Log: m.log,
@@ -192,6 +189,17 @@ func (m *member) wirePartitions() {
 		if m.cfg.LeaveWhenStuck {
 			go m.fail(stuck) // m.fail may block while it waits for the event loop
 		}
+	}
+}
+
+func (m *member) wireCommitter() {
+	m.committer = commit.New(m.loop, m.table, m.commitReporter(), m.shutdown, m.cfg.Commits == CommitManual)
+	if m.cfg.dropIn && !m.cfg.brokerAssigns() { // Sarama's classic group renews nothing, and seldom needs to
+		return
+	}
+	m.committer.Renewer = &commit.Renewer{Log: m.log}
+	if w, ok := m.cfg.Callbacks.(resultWriter); ok {
+		m.committer.Renewer.InTransaction = w.Renew
 	}
 }
 
@@ -309,10 +317,6 @@ func (m *member) run(ctx context.Context) error {
 	watchers.Go(func() { m.watchdog.Run(watching) })
 	watchers.Go(func() { m.watchCluster(watching, m.loop.Abandon) })
 	watchers.Go(func() { m.loop.WatchNetwork(watching, m.cfg.CloseTimeout/membership.LeaveShare, m.probeBrokers) })
-	if !m.cfg.dropIn || m.cfg.brokerAssigns() { // Sarama's classic group renews nothing, and seldom needs to
-		renewer := &commit.Renewer{Loop: m.loop, Table: m.table, Guard: &m.commitGuard, Client: m.client, Log: m.log}
-		watchers.Go(func() { renewer.Run(watching) })
-	}
 	m.planner.StartPlugins(watching, &watchers, &m.problems)
 	m.planner.WatchPolicies(watching)
 	if m.cfg.Revision != "" {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -94,4 +95,7 @@ type resultWriter interface {
 	// FirstUncommitted returns the offset of p's first record whose handler
 	// results are not committed yet.
 	FirstUncommitted(p strategy.TopicPartition) (offset int64, ok bool)
+	// Renew commits unchanged offsets again in a transaction. It must not block.
+	// They are those that the member has seen, or -1.
+	Renew([]wire.Offset)
 }

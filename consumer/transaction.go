@@ -33,10 +33,13 @@ const generationPoll = 10 * time.Millisecond
 // 1.0. Check it after you have created the producer.
 //
 // TransactionOffsets waits for the assignment during a rebalance, and while the
-// member stores a start or renews an offset, so that those cannot undo the
-// transaction. It gives up when ctx is done. If a partition is not owned, it returns no offsets and a
+// member stores a start, so that the start cannot undo the transaction. It gives
+// up when ctx is done. If a partition is not owned, it returns no offsets and a
 // [*callbacks.CommitError] with [ErrNotOwned]. Outside Run the error is
 // [ErrNotRunning]. Handlers and callbacks may call it.
+//
+// After the first call, the member no longer commits unchanged offsets to keep
+// them from expiring. Add quiet partitions to a transaction now and then.
 func (c *Consumer) TransactionOffsets(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) (map[string][]*sarama.PartitionOffsetMetadata, *sarama.ConsumerGroupMetadata, error) {
 	m, err := c.running()
 	if err != nil {
@@ -66,7 +69,7 @@ type txnOffsets struct {
 // consistent member id, generation and ownership.
 func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 	failed := commit.Failures{}
-	admitted := map[strategy.TopicPartition]int64{}
+	var admitted []strategy.TopicPartition
 	t.offsets = map[string][]*sarama.PartitionOffsetMetadata{}
 	for p, asked := range offsets {
 		o, err := m.table.Check(p, asked)
@@ -77,7 +80,7 @@ func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 			failed[p] = err
 			continue
 		}
-		admitted[p] = o.Offset
+		admitted = append(admitted, p)
 		t.offsets[p.Topic] = append(t.offsets[p.Topic], &sarama.PartitionOffsetMetadata{
 			Partition: p.Partition, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: &o.Metadata,
 		})

@@ -1,6 +1,7 @@
 package transact
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -131,6 +132,10 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 		if done {
 			parts, failures = parts[len(some):], -1
 			s.gathered.advance(parts)
+			continue
+		}
+		if rest := withoutFailedRenewals(parts, failure); len(rest) < len(parts) {
+			parts = rest
 		} else if isLasting(failure) && !s.windows.narrow(failure) {
 			return failure
 		}
@@ -181,7 +186,7 @@ func (s *Session) pause(ctx context.Context, d time.Duration) {
 func offsets(parts []*part, mark string) map[strategy.TopicPartition]callbacks.Offset {
 	next := map[strategy.TopicPartition]callbacks.Offset{}
 	for _, p := range parts {
-		next[p.at] = callbacks.Offset{Offset: p.next, Metadata: mark}
+		next[p.at] = callbacks.Offset{Offset: p.next, Metadata: cmp.Or(p.metadata, mark)}
 	}
 	return next
 }
@@ -193,7 +198,7 @@ func offsets(parts []*part, mark string) map[strategy.TopicPartition]callbacks.O
 func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, error) {
 	list, group, err := s.consumer.TransactionOffsets(ctx, offsets(parts, mark))
 	if err != nil {
-		s.dropLost(err)
+		s.dropLost(parts, err)
 		return refusedBy, err
 	}
 	gate := s.producer.gate
@@ -231,16 +236,16 @@ func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, 
 	return refusedBy, err
 }
 
-// dropLost drops the partitions that err reports as not owned.
-func (s *Session) dropLost(err error) {
+// dropLost drops the output of the partitions that err reports as not owned.
+func (s *Session) dropLost(parts []*part, err error) {
 	failed, ok := errors.AsType[*callbacks.CommitError](err)
 	if !ok {
 		return
 	}
 	var gone []strategy.TopicPartition
-	for p, why := range failed.Failed {
-		if errors.Is(why, consumer.ErrNotOwned) {
-			gone = append(gone, p)
+	for _, p := range parts {
+		if !p.renewal && errors.Is(failed.Failed[p.at], consumer.ErrNotOwned) {
+			gone = append(gone, p.at)
 		}
 	}
 	s.gathered.drop(gone)

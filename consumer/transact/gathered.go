@@ -21,6 +21,9 @@ type part struct {
 	records     int   // number of input records
 	messages    []*sarama.ProducerMessage
 	bytes       int64
+
+	renewal  bool   // the part has no records, and repeats the stored offset
+	metadata string // the metadata that a renewal keeps, if any
 }
 
 // A tenure is one period of owning a partition. Output from an earlier tenure
@@ -28,7 +31,8 @@ type part struct {
 // since.
 type tenure struct {
 	term    uint64
-	dropped bool // some output could not be committed
+	next    int64 // the offset after the last handled batch, or 0
+	dropped bool  // some output could not be committed
 }
 
 // gathered holds the handlers' output while it is buffered or being committed.
@@ -135,13 +139,19 @@ func (g *gathered) add(p *part) error {
 	case !g.lives(p):
 		return errGone
 	}
+	g.tenures[p.at].next = p.next
+	g.enqueue(p)
+	return nil
+}
+
+// enqueue adds a part to the next transaction. The caller holds g.mu.
+func (g *gathered) enqueue(p *part) {
 	if len(g.waiting) == 0 {
 		g.since = time.Now()
 	}
 	g.waiting = append(g.waiting, p)
 	g.held, g.size = g.held+p.records, g.size+p.bytes
 	g.tell()
-	return nil
 }
 
 // lives reports whether the records in p may still be committed. The caller
@@ -284,6 +294,7 @@ func (g *gathered) leave(ctx context.Context, list []strategy.TopicPartitions, b
 		going[p] = true
 	}
 	isGoing := func(p *part) bool { return going[p.at] }
+	isOutput := func(p *part) bool { return going[p.at] && !p.renewal }
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if begin {
@@ -292,8 +303,12 @@ func (g *gathered) leave(ctx context.Context, list []strategy.TopicPartitions, b
 		g.tell()
 	}
 	err = g.await(ctx, func() (bool, time.Duration) {
-		return g.err != nil || !slices.ContainsFunc(g.under, isGoing) && (!begin || !slices.ContainsFunc(g.waiting, isGoing)), 0
+		waits := slices.ContainsFunc(g.under, isOutput) || begin && slices.ContainsFunc(g.waiting, isOutput)
+		return g.err != nil || !waits, 0
 	})
+	if begin {
+		g.awaitRenewals(ctx, isGoing)
+	}
 	if err == nil {
 		err = g.err
 	}
@@ -302,7 +317,7 @@ func (g *gathered) leave(ctx context.Context, list []strategy.TopicPartitions, b
 	}
 	failed = map[strategy.TopicPartition]bool{}
 	for _, p := range slices.Concat(g.under, g.waiting) {
-		if isGoing(p) {
+		if isOutput(p) {
 			failed[p.at] = true
 		}
 	}

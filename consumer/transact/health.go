@@ -51,7 +51,7 @@ func (g guard) FirstUncommitted(at strategy.TopicPartition) (offset int64, ok bo
 	defer q.mu.Unlock()
 	for _, parts := range [][]*part{q.under, q.waiting} {
 		for _, p := range parts {
-			if p.at == at && q.lives(p) {
+			if p.at == at && !p.renewal && q.lives(p) {
 				return p.first, true
 			}
 		}

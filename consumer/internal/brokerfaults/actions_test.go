@@ -249,13 +249,15 @@ func (r *run) restartAll() {
 
 // leave crashes, cancels or closes a random member. It does not wait for the
 // member to stop.
-func (r *run) leave() {
+func (r *run) leave() { r.leaveOrCrash(true) }
+
+func (r *run) leaveOrCrash(mayCrash bool) {
 	i := r.random.IntN(len(r.members))
 	m := r.members[i]
 	r.members = slices.Delete(r.members, i, i+1)
 	ended := m.Done
 	switch way := r.random.IntN(4); {
-	case way == 0 && !r.Clean:
+	case way == 0 && !r.Clean && mayCrash:
 		r.note("%s crashes", m.Name)
 		m.crash()
 	case way == 1 && !r.Clean:

@@ -2,11 +2,12 @@ package brokerfaults_test
 
 import (
 	"context"
-	"fmt"
-	"sync/atomic"
+	"maps"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -86,81 +87,151 @@ func TestRenewalKeepsTheWholeCommit(t *testing.T) {
 	})
 }
 
-func TestRenewalsAreRare(t *testing.T) {
-	var requests atomic.Int32
-	count := func(_ string, key kmsg.Key) {
-		if key == kmsg.OffsetCommit || key == kmsg.OffsetFetch {
-			requests.Add(1)
-		}
-	}
-	simulate(t, sim.Options{OnRequest: count}, func(w *world) {
-		w.CreateTopic(orders, 30)
-		w.startAndWait(setup{config: brokerAssigned})
-		for p := range 30 { // the partitions fall quiet at different times
-			w.Produce(at(p), 1)
-			time.Sleep(time.Second)
-		}
-		time.Sleep(time.Minute)
-		requests.Store(0)
-		time.Sleep(10 * time.Minute)
-		if n := requests.Load(); n > 60 {
-			w.t.Errorf("%d requests for offsets in ten idle minutes, want at most two in 20 s", n)
-		}
+// A partition without records has only its stored start.
+func TestStoredStartOutlivesAStop(t *testing.T) {
+	forEach(t, append(memberAPIs, viaTransact), func(t *testing.T, via api) {
+		withOrders(t, 2, 10, func(w *world) {
+			s := setup{api: via, config: brokerAssigned}
+			s.config.Commits, s.config.Start = consumer.CommitManual, latest
+			for n := range 2 { // the second member inherits the start
+				a := w.startAndWait(s)
+				w.Produce(at(0), 1)
+				time.Sleep(2 * shortestRetention)
+				a.stop()
+				w.idle(at(0), int64(11+n))
+				w.idle(at(1), 10)
+			}
+			if got, want := w.Metadata(group, at(1)), "assignkit:first-added=2"; got != want {
+				w.t.Errorf("the start's metadata = %q, want %q", got, want)
+			}
+		})
 	})
 }
 
-// Renewals take long to reach the coordinator, and the application commits
-// meanwhile. A delay of 8 s makes the member give up on the connection.
-func TestRenewalUndoesNoTransaction(t *testing.T) {
-	for _, delay := range []time.Duration{3 * time.Second, 8 * time.Second} {
-		for _, how := range []string{"transact", "TransactionOffsets", "unannounced"} {
-			t.Run(fmt.Sprint(how, "/", delay), func(t *testing.T) {
-				forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
-					testSlowRenewals(t, how, delay, protocol)
-				})
+// quietSetup returns settings under which hours pass quickly.
+func quietSetup(via api, protocol consumer.GroupProtocol) setup {
+	return setup{api: via, maxWait: 20 * time.Second, config: consumer.Config{
+		GroupProtocol: protocol, TopicInterval: time.Hour, StalledAfter: time.Minute,
+	}}
+}
+
+func TestRenewalIsOneCommitAnHour(t *testing.T) {
+	for via, want := range map[api]kmsg.Key{
+		viaRun: kmsg.OffsetCommit, viaSarama: kmsg.OffsetCommit, viaTransact: kmsg.TxnOffsetCommit,
+	} {
+		t.Run(string(via), func(t *testing.T) {
+			var mu sync.Mutex
+			requests := map[kmsg.Key]int{}
+			count := func(_ string, key kmsg.Key) {
+				mu.Lock()
+				defer mu.Unlock()
+				if key == kmsg.OffsetCommit || key == kmsg.TxnOffsetCommit || key == kmsg.OffsetFetch {
+					requests[key]++
+				}
+			}
+			simulate(t, sim.Options{OnRequest: count}, func(w *world) {
+				w.CreateTopic(orders, 3)
+				a := w.startAndWait(quietSetup(via, consumer.GroupProtocolConsumer))
+				for p := range 3 { // the partitions fall quiet at different times
+					w.Produce(at(p), 1)
+					time.Sleep(time.Minute)
+				}
+				mu.Lock()
+				clear(requests)
+				mu.Unlock()
+				time.Sleep(2 * time.Hour)
+				a.crash()
+				time.Sleep(time.Minute)
+				w.ExpireOffsets(group, time.Hour)
+				for p := range 3 {
+					w.expectCommitted(at(p), 1)
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				if !maps.Equal(requests, map[kmsg.Key]int{want: 2}) {
+					t.Errorf("requests for offsets in two quiet hours = %v, want two of %s", requests, want.Name())
+				}
 			})
-		}
+		})
 	}
 }
 
-func testSlowRenewals(t *testing.T, how string, delay time.Duration, protocol consumer.GroupProtocol) {
-	var renewals atomic.Int32
+// Ordinary commits take long to reach the coordinator. The application commits
+// in transactions, around the time when a renewal would be on its way.
+func TestRenewalUndoesNoTransaction(t *testing.T) {
+	for _, how := range []string{"transact", "TransactionOffsets", "unannounced", "after a commit"} {
+		t.Run(how, func(t *testing.T) {
+			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) { testSlowRenewals(t, how, protocol) })
+		})
+	}
+}
+
+func testSlowRenewals(t *testing.T, how string, protocol consumer.GroupProtocol) {
 	o := sim.Options{OnCommit: func(c sim.Commit) {
 		if c.After.Offset < c.Before.Offset {
-			t.Errorf("offset %d replaced %d", c.After.Offset, c.Before.Offset)
-		}
-		if c.After.Offset == c.Before.Offset {
-			renewals.Add(1)
+			t.Errorf("offset %d replaced %d, want no offset to fall", c.After.Offset, c.Before.Offset)
 		}
 	}}
 	simulate(t, o, func(w *world) {
 		w.CreateTopic(orders, 1)
+		w.Produce(at(0), 1)
+		w.SetCommitted(group, at(0), 1, "")
 		var c *consumer.Consumer
-		s := setup{config: consumer.Config{GroupProtocol: protocol, Commits: consumer.CommitManual}}
-		s.wired = func(n *sim.Client) { n.Delay(kmsg.OffsetCommit, delay) }
+		s := quietSetup(viaRun, protocol)
+		s.config.Commits = consumer.CommitManual
 		s.built = func(built *consumer.Consumer) { c = built }
 		s.handler = func(ctx context.Context, m *consumer.Message) error {
-			time.Sleep(time.Duration(m.Offset%3) * time.Second)
-			if how == "TransactionOffsets" {
+			switch {
+			case how == "transact":
+				return nil
+			case how == "after a commit" && m.Offset == 1:
+				return m.Commit(ctx)
+			case how == "TransactionOffsets":
 				_, _, err := c.TransactionOffsets(ctx, offsetsAt(m.At(), m.Offset+1, ""))
 				w.must(err)
 			}
-			if how != "transact" {
-				w.SetCommitted(group, m.At(), m.Offset+1, "") // stands for the application's transaction
-			}
+			w.SetCommitted(group, m.At(), m.Offset+1, "") // stands for the application's transaction
 			return nil
 		}
 		if how == "transact" {
 			s.api = viaTransact
 		}
-		w.start(s)
-		for n := range 40 {
+		a := w.startAndWait(s)
+		w.Produce(at(0), 2)
+		w.expectCommitted(at(0), 3)
+		a.network.Delay(kmsg.OffsetCommit, 28*time.Second)
+		time.Sleep(time.Hour - time.Minute)
+		for range 12 {
 			w.Produce(at(0), 1)
-			time.Sleep(time.Duration(15+n) * time.Second)
+			w.expectCommitted(at(0), w.Log(at(0)).End()) // no record waits for a renewal
+			time.Sleep(10 * time.Second)
 		}
-		w.expectCommitted(at(0), 40)
-		if renewals.Load() == 0 {
-			w.t.Error("no offset was renewed")
-		}
+		a.network.Delay(kmsg.OffsetCommit, 0)
+		a.stop()
+		w.expectCommitted(at(0), 15)
 	})
+}
+
+// A renewal loses no progress, so its failure neither fails nor stalls Close.
+func TestCloseOutlastsAFailedRenewal(t *testing.T) {
+	for how, fail := range map[string]func(*world){
+		"refused": func(w *world) { w.RefuseCommits(kerr.TopicAuthorizationFailed.Code) },
+		"silent":  func(w *world) { w.Ignore(kmsg.OffsetCommit, kmsg.TxnOffsetCommit) },
+	} {
+		t.Run(how, func(t *testing.T) {
+			forEach(t, []api{viaRun, viaSarama, viaTransact}, func(t *testing.T, via api) {
+				withOrders(t, 1, 10, func(w *world) {
+					a := w.startAndWait(setup{api: via})
+					w.expectCommitted(at(0), 10)
+					fail(w)
+					began := time.Now()
+					a.stop()
+					a.expectNoLoss()
+					if took := time.Since(began); took > 3*time.Second {
+						t.Errorf("Close took %v, want at most 3s", took)
+					}
+				})
+			})
+		})
+	}
 }

@@ -98,7 +98,7 @@ func (r *run) outliveRetention() {
 		before[p] = r.Committed(group, p)
 	}
 	for len(r.members) > 0 {
-		r.leave()
+		r.leaveOrCrash(false) // a crash renews nothing
 	}
 	r.leaving.Wait()
 	r.pass(sessionTimeout)

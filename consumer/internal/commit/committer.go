@@ -32,11 +32,16 @@ type Loop interface {
 	SendCommit(offsets []wire.Offset, o wire.CommitOptions, done func([]wire.Code))
 	// Owns reports whether the member may commit a partition. It runs on the loop.
 	Owns(strategy.TopicPartition) bool
+	// Unanswered returns the number of commits that have had no response.
+	Unanswered() int
 }
 
 // A Committer commits a member's offsets. It is safe for concurrent use.
 type Committer struct {
 	*Reporter
+	// Renewer is nil if no offset is renewed. Set it before the first commit.
+	Renewer *Renewer
+
 	loop    Loop
 	table   *partition.Table
 	replies pendingReplies
@@ -97,7 +102,7 @@ func (c *Committer) request(offsets Offsets, epochs partition.Epochs, report, do
 	})
 	c.loop.Post(func() {
 		list, refused := c.table.Admit(offsets, epochs)
-		c.send(list, func(failed Failures) {
+		c.send(list, nil, func(failed Failures) {
 			maps.Copy(failed, refused)
 			reply(failed.Err())
 		})
@@ -173,7 +178,7 @@ func (c *Committer) ReportFailures(failed Failures) {
 func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(again bool)) {
 	list := c.table.Due(workers, last)
 	report := c.timedAuto(offsetsOf(list))
-	c.send(list, func(failed Failures) {
+	c.send(list, c.renewals(workers, last), func(failed Failures) {
 		report(maps.Clone(failed).Err())
 		again := false
 		for _, o := range list {
@@ -190,10 +195,10 @@ func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(a
 	})
 }
 
-// send sends commits, and calls done when all have a response. Commits that
-// must overwrite the stored offset go in a separate request. send runs on the
-// event loop.
-func (c *Committer) send(list []partition.Commit, done func(Failures)) {
+// send sends commits and renewals, and calls done when all have a response.
+// Commits that must overwrite the stored offset go in a separate request. send
+// runs on the event loop.
+func (c *Committer) send(list []partition.Commit, renewals []wire.Offset, done func(Failures)) {
 	var forward, back []partition.Commit
 	for _, o := range list {
 		if o.Rewind || o.Amend {
@@ -202,21 +207,25 @@ func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 			forward = append(forward, o)
 		}
 	}
-	failed, waiting := Failures{}, len(list)
+	failed, waiting := Failures{}, len(list)+len(renewals)
 	if waiting == 0 {
 		done(failed)
 	}
 	for i, request := range [][]partition.Commit{forward, back} {
-		if len(request) == 0 {
+		offsets := offsetsOf(request)
+		options := wire.CommitOptions{Rewind: i == 1, Explicit: len(request) > 0 && request[0].Worker == nil}
+		if !options.Rewind {
+			offsets, options.Renewals = append(offsets, renewals...), len(renewals)
+		}
+		if len(offsets) == 0 {
 			continue
 		}
 		responded, owned := c.pending(), make([]bool, len(request))
 		for i, o := range request {
 			owned[i] = c.loop.Owns(o.TopicPartition)
 		}
-		options := wire.CommitOptions{Rewind: i == 1, Explicit: request[0].Worker == nil}
 		c.table.Sending(request)
-		c.loop.SendCommit(offsetsOf(request), options, func(codes []wire.Code) {
+		c.loop.SendCommit(offsets, options, func(codes []wire.Code) {
 			responded()
 			for i, o := range request {
 				err := memberError(codes[i])
@@ -230,7 +239,8 @@ func (c *Committer) send(list []partition.Commit, done func(Failures)) {
 					c.last.failed(o, err)
 				}
 			}
-			waiting -= len(request)
+			c.Renewer.report(codes[len(request):])
+			waiting -= len(offsets)
 			if waiting == 0 {
 				done(failed)
 			}

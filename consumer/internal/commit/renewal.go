@@ -1,153 +1,79 @@
 package commit
 
 import (
-	"context"
-	"errors"
 	"log/slog"
 	"time"
 
-	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/commitguard"
-	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
-	"github.com/assignkit/assignkit/strategy"
 )
 
 const (
-	// renewInterval is the time between commits of an unchanged offset. It is a
-	// third of the shortest offsets.retention.minutes.
-	renewInterval = 20 * time.Second
-	// renewCheck is the time between checks for offsets that are due.
-	renewCheck = time.Second
-	// renewPatience is how many renewals in a row may fail without a warning. A
-	// rebalance makes one fail.
-	renewPatience = 3
+	// renewInterval is the time between commits of an unchanged offset. Kafka keeps
+	// offsets for seven days by default.
+	renewInterval = time.Hour
+	// repairInterval takes its place after a commit without a response, which may
+	// arrive late and lower an offset. It doubles with each renewal.
+	repairInterval = 10 * time.Second
 )
 
-// A Renewer commits the unchanged offsets of a member's partitions again. Kafka
-// expires an offset by the time of its commit, as soon as no member subscribes
-// to its topic. Only an empty classic group counts from the time it emptied.
+// A Renewer adds unchanged offsets to automatic commits. Kafka expires an offset
+// by the time of its commit, as soon as no member subscribes to its topic. Only
+// an empty classic group counts from the time it emptied. A Renewer runs on the
+// event loop.
 type Renewer struct {
-	Loop   Loop
-	Table  *partition.Table
-	Guard  *commitguard.Guard
-	Client *groupclient.Client
-	Log    *slog.Logger
+	// InTransaction, if not nil, commits the offsets in the member's place.
+	InTransaction func([]wire.Offset)
+	Log           *slog.Logger
 
-	renewed  map[*partition.Worker]time.Time
-	warnings wait.LogLimit
+	since      time.Time
+	interval   time.Duration
+	unanswered int
+	warnings   wait.LogLimit
 }
 
-// Run renews offsets until ctx ends.
-func (r *Renewer) Run(ctx context.Context) {
-	failures := 0
-	for wait.Sleep(ctx, min(renewCheck<<min(failures, renewPatience), renewInterval)) {
-		workers := r.due()
-		if len(workers) == 0 {
-			continue
-		}
-		began := time.Now()
-		err := r.renew(ctx, workers)
-		if err == nil {
-			failures = 0
-			for _, w := range workers {
-				r.renewed[w] = began
-			}
-			continue
-		}
-		failures++
-		if failures > renewPatience && ctx.Err() == nil {
-			r.warnings.Warn(r.Log, "renewing committed offsets failed; retrying", "error", err)
-		}
-	}
-}
-
-// due returns the workers whose offsets are to be renewed now. It adds those
-// that will soon be, so that all share one request.
-func (r *Renewer) due() []*partition.Worker {
-	var soon []*partition.Worker
-	var oldest time.Duration
-	renewed := map[*partition.Worker]time.Time{}
-	for _, w := range r.Table.Workers() {
-		at, known := r.renewed[w]
-		if !known { // an inherited offset may be old, and the member may not run for long
-			at = time.Now().Add(renewCheck - renewInterval)
-		}
-		renewed[w] = at
-		age := min(time.Since(at), time.Since(r.Guard.CommittedAt(w.At)))
-		oldest = max(oldest, age)
-		if age >= renewInterval/2 && !w.Stopped() {
-			soon = append(soon, w)
-		}
-	}
-	r.renewed = renewed
-	if oldest < renewInterval {
+// renewals returns the unchanged offsets to add to the workers' commit.
+func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offset {
+	r := c.Renewer
+	if r == nil {
 		return nil
 	}
-	return soon
+	due := last || r.advance(c.loop.Unanswered())
+	switch {
+	case !due:
+		return nil
+	case r.InTransaction != nil:
+		r.InTransaction(c.table.Known(workers))
+		return nil
+	}
+	return c.table.Renewable(workers, last)
 }
 
-// renew fetches the workers' offsets and commits them as they are. It skips those
-// in an open transaction, whose end renews them.
-func (r *Renewer) renew(ctx context.Context, workers []*partition.Worker) error {
-	parts := make([]strategy.TopicPartition, len(workers))
-	for i, w := range workers {
-		parts[i] = w.At
+// advance reports whether a renewal is due, and then begins the next interval.
+func (r *Renewer) advance(unanswered int) bool {
+	if r.since.IsZero() {
+		r.since, r.interval = time.Now(), renewInterval
 	}
-	fetching, cancel := context.WithTimeout(ctx, renewInterval)
-	defer cancel()
-	moment := r.Guard.Now()
-	stored, err := r.Client.CommittedWithin(fetching, parts, 0)
-	_, err = groupclient.SplitRefusal(err)
-	if err != nil {
-		return err
+	if unanswered != r.unanswered {
+		r.unanswered = unanswered
+		r.since, r.interval = time.Now(), repairInterval
 	}
-	result := make(chan error, 1)
-	r.Loop.Post(func() { // no ordinary commit can come between the guard and the request
-		var offsets []wire.Offset
-		for _, w := range workers {
-			o, found := stored[w.At]
-			if found && !w.Stopped() && r.Guard.BeginWrite(w.At, moment, o.Offset) {
-				offsets = append(offsets, wire.Offset{
-					TopicPartition: w.At, TopicID: w.TopicID(), Offset: o.Offset, LeaderEpoch: o.LeaderEpoch,
-					Metadata: o.Metadata,
-				})
-			}
-		}
-		r.send(offsets, result)
-	})
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	if time.Since(r.since) < r.interval {
+		return false
 	}
+	r.since, r.interval = time.Now(), min(2*r.interval, renewInterval)
+	return true
 }
 
-// send commits offsets, and ends their writes. It runs on the event loop.
-func (r *Renewer) send(offsets []wire.Offset, result chan<- error) {
-	began := time.Now()
-	endWrites := func() {
-		for _, o := range offsets {
-			r.Guard.EndWrite(o.TopicPartition)
+// report logs a failure. It is no failed commit, as it loses no progress.
+func (r *Renewer) report(codes []wire.Code) {
+	for _, code := range codes {
+		if code != wire.None && code != wire.UnknownMemberID {
+			r.warnings.Warn(r.Log, "renewing committed offsets failed", "error", sarama.KError(code))
+			return
 		}
 	}
-	r.Loop.SendCommit(offsets, wire.CommitOptions{Renewal: true}, func(codes []wire.Code) {
-		failed, unanswered := Failures{}, false
-		for i, code := range codes {
-			err := memberError(code)
-			if err != nil && !errors.Is(err, callbacks.ErrNotOwned) {
-				failed[offsets[i].TopicPartition] = err
-			}
-			unanswered = unanswered || code == wire.NetworkException
-		}
-		if unanswered { // a request that was this slow may still arrive
-			time.AfterFunc(min(4*time.Since(began), renewInterval), endWrites)
-		} else {
-			endWrites()
-		}
-		result <- failed.Err()
-	})
 }

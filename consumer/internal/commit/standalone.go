@@ -179,11 +179,14 @@ func outsiderError(code wire.Code) error {
 	return sarama.KError(code)
 }
 
+// keepAliveInterval is a third of the shortest offsets.retention.minutes.
+const keepAliveInterval = 20 * time.Second
+
 // KeepAlive commits the group's offsets again at intervals, until ctx ends. In
 // a group without members, an offset expires if it is not committed for
 // offsets.retention.minutes.
 func (s *Standalone) KeepAlive(ctx context.Context) {
-	interval := min(max(10*s.Interval, time.Second/2), renewInterval)
+	interval := min(max(10*s.Interval, time.Second/2), keepAliveInterval)
 	for wait.Sleep(ctx, interval) {
 		bounded, cancel := context.WithTimeout(ctx, interval+s.DialTimeout)
 		err := s.exclusively(bounded, s.recommit)

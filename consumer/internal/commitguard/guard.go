@@ -1,8 +1,8 @@
-// Package commitguard keeps a member's own writes from undoing a commit of the
-// application. Those writes store a start, or renew an offset.
+// Package commitguard keeps a stored start from undoing a commit of the
+// application.
 //
 // Kafka has no conditional commit, and keeps whichever offset arrives last. So
-// a writer reads [Guard.Now], fetches the offset, and then calls
+// a writer reads [Guard.Now], finds that there is no offset, and then calls
 // [Guard.BeginWrite]. That succeeds only if the application has committed
 // nothing since, and cannot commit behind the member's back until the write
 // ends:
@@ -10,32 +10,24 @@
 //   - Ordinary commits follow the write on the same connection.
 //   - A transaction that asks the member for its offsets waits for the write.
 //   - An application that has done neither may commit in transactions that the
-//     member does not see. It must hold no uncommitted record, and gets no
-//     further one during the write.
+//     member does not see. It must have got no record yet, and gets none during
+//     the write.
 package commitguard
 
 import (
 	"context"
-	"math"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-const (
-	// None stands for a missing offset.
-	None = -1
-	// longestTransaction is the default of transaction.max.timeout.ms.
-	longestTransaction = 15 * time.Minute
-)
-
 // A Guard tracks the application's commits. The zero value is ready to use. It
 // is safe for concurrent use.
 type Guard struct {
-	trusted atomic.Bool // all of the application's commits pass through the member
+	trusted   atomic.Bool // all of the application's commits pass through the member
+	transacts atomic.Bool // some of them are transactions
 
 	mu    sync.Mutex
 	now   Moment
@@ -50,9 +42,8 @@ type state struct {
 	writing bool
 	pending int // ordinary commits without a response
 
-	delivered   int64 // the offset after the delivered records; tracked only without trust
-	transaction int64 // the offset that the last transaction asked for
-	committedAt time.Time
+	delivered   bool // the application has got records; tracked only without trust
+	transaction bool // a transaction has asked for the offset
 }
 
 func (g *Guard) stateLocked(p strategy.TopicPartition) *state {
@@ -60,7 +51,7 @@ func (g *Guard) stateLocked(p strategy.TopicPartition) *state {
 		g.parts = map[strategy.TopicPartition]*state{}
 	}
 	if g.parts[p] == nil {
-		g.parts[p] = &state{delivered: None, transaction: None}
+		g.parts[p] = &state{}
 	}
 	return g.parts[p]
 }
@@ -85,7 +76,10 @@ func (g *Guard) read(p strategy.TopicPartition) state {
 // Trust records that the application commits through the member.
 func (g *Guard) Trust() { g.trusted.Store(true) }
 
-// Trusts reports whether Trust was called. Deliveries then need no tracking.
+// Transacts reports whether the application has begun a transaction.
+func (g *Guard) Transacts() bool { return g.transacts.Load() }
+
+// Trusts reports whether the application has committed through the member.
 func (g *Guard) Trusts() bool { return g.trusted.Load() }
 
 // Now returns the present moment.
@@ -96,16 +90,14 @@ func (g *Guard) Now() Moment {
 }
 
 // BeginWrite reports whether the member may write a partition's offset. The
-// caller has fetched the stored offset, or None, after the given moment. If the
-// result is true, it must call EndWrite.
-func (g *Guard) BeginWrite(p strategy.TopicPartition, fetchedAfter Moment, stored int64) bool {
+// caller has found none after the given moment. If the result is true, it must
+// call EndWrite.
+func (g *Guard) BeginWrite(p strategy.TopicPartition, fetchedAfter Moment) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s := g.stateLocked(p)
-	holdsRecords := !g.trusted.Load() && s.delivered != None && s.delivered != stored
-	inTransaction := s.transaction != None && s.transaction != stored &&
-		time.Since(s.committedAt) < longestTransaction
-	if s.writing || s.pending > 0 || s.changed > fetchedAfter || holdsRecords || inTransaction {
+	holdsRecords := s.delivered && !g.trusted.Load()
+	if s.writing || s.pending > 0 || s.changed > fetchedAfter || holdsRecords || s.transaction {
 		return false
 	}
 	s.writing = true
@@ -146,35 +138,23 @@ func (g *Guard) EndCommit(p strategy.TopicPartition) {
 	g.changeLocked(p).pending--
 }
 
-// BeginTransaction records the offsets that a transaction will commit. It
-// returns false, and records nothing, while one of them is being written.
-func (g *Guard) BeginTransaction(offsets map[strategy.TopicPartition]int64) bool {
+// BeginTransaction records the partitions that a transaction will commit. It
+// returns false, and records none, while one of them is being written.
+func (g *Guard) BeginTransaction(parts []strategy.TopicPartition) bool {
+	g.transacts.Store(true)
 	g.Trust()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for p := range offsets {
+	for _, p := range parts {
 		if g.stateLocked(p).writing {
 			return false
 		}
 	}
-	for p, offset := range offsets {
-		s := g.changeLocked(p)
-		s.transaction = offset
-		s.committedAt = time.Now()
+	for _, p := range parts {
+		g.changeLocked(p).transaction = true
 	}
 	return true
 }
-
-// Stored records that an ordinary commit has reached the coordinator.
-func (g *Guard) Stored(p strategy.TopicPartition) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.stateLocked(p).committedAt = time.Now()
-}
-
-// CommittedAt returns the time of the application's last commit or transaction,
-// or zero.
-func (g *Guard) CommittedAt(p strategy.TopicPartition) time.Time { return g.read(p).committedAt }
 
 // BeginDelivery waits until the application may get a partition's records. It
 // returns false if ctx ends first.
@@ -186,16 +166,9 @@ func (g *Guard) BeginDelivery(ctx context.Context, p strategy.TopicPartition) bo
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		s := g.changeLocked(p)
-		s.delivered = math.MaxInt64
+		s.delivered = true
 		return !s.writing
 	})
-}
-
-// EndDelivery records the offset after the records that the application has got.
-func (g *Guard) EndDelivery(p strategy.TopicPartition, next int64) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.changeLocked(p).delivered = next
 }
 
 // Release records that the application has given a partition up.
@@ -203,7 +176,7 @@ func (g *Guard) Release(p strategy.TopicPartition) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s := g.changeLocked(p)
-	s.delivered, s.transaction = None, None
+	s.delivered, s.transaction = false, false
 }
 
 // Forget drops the state of a partition that the member no longer owns.

@@ -12,16 +12,11 @@ import (
 
 var p = strategy.TopicPartition{Topic: "orders"}
 
-func deliver(g *Guard, next int64) {
-	g.BeginDelivery(context.Background(), p)
-	g.EndDelivery(p, next)
-}
+func deliver(g *Guard) { g.BeginDelivery(context.Background(), p) }
 
-func transact(g *Guard, offset int64) bool {
-	return g.BeginTransaction(map[strategy.TopicPartition]int64{p: offset})
-}
+func transact(g *Guard) bool { return g.BeginTransaction([]strategy.TopicPartition{p}) }
 
-// The fetch finds offset 10 in each case.
+// The fetch finds no offset in each case.
 func TestBeginWrite(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, after func(*Guard) // the fetch
@@ -31,18 +26,13 @@ func TestBeginWrite(t *testing.T) {
 		"a commit has ended":       {before: func(g *Guard) { g.BeginCommit(p); g.EndCommit(p) }, want: true},
 		"a commit is in flight":    {before: func(g *Guard) { g.BeginCommit(p) }},
 		"a commit follows":         {after: func(g *Guard) { g.BeginCommit(p); g.EndCommit(p) }},
-		"a transaction has ended":  {before: func(g *Guard) { transact(g, 10) }, want: true},
-		"a transaction is open":    {before: func(g *Guard) { transact(g, 11) }},
-		"a transaction follows":    {after: func(g *Guard) { transact(g, 10) }},
-		"a transaction timed out":  {before: func(g *Guard) { transact(g, 11); time.Sleep(time.Hour) }, want: true},
-		"all records are in":       {before: func(g *Guard) { deliver(g, 10) }, want: true},
-		"a record is held":         {before: func(g *Guard) { deliver(g, 11) }},
-		"it is held with trust":    {before: func(g *Guard) { deliver(g, 11); g.Trust() }, want: true},
-		"it was released":          {before: func(g *Guard) { deliver(g, 11); g.Release(p) }, want: true},
-		"records come again":       {before: func(g *Guard) { deliver(g, 5) }},
-		"a handler runs":           {before: func(g *Guard) { g.BeginDelivery(context.Background(), p) }},
-		"another write is running": {before: func(g *Guard) { g.BeginWrite(p, g.Now(), 10); g.Forget(p) }},
-		"another write follows":    {after: func(g *Guard) { g.BeginWrite(p, g.Now(), 10); g.EndWrite(p) }},
+		"a transaction is open":    {before: func(g *Guard) { transact(g) }},
+		"a transaction follows":    {after: func(g *Guard) { transact(g) }},
+		"a record is held":         {before: deliver},
+		"it is held with trust":    {before: func(g *Guard) { deliver(g); g.Trust() }, want: true},
+		"it was released":          {before: func(g *Guard) { deliver(g); g.Release(p) }, want: true},
+		"another write is running": {before: func(g *Guard) { g.BeginWrite(p, g.Now()); g.Forget(p) }},
+		"another write follows":    {after: func(g *Guard) { g.BeginWrite(p, g.Now()); g.EndWrite(p) }},
 	} {
 		tune.Bubble(t, func(t *testing.T) {
 			var g Guard
@@ -53,7 +43,7 @@ func TestBeginWrite(t *testing.T) {
 			if c.after != nil {
 				c.after(&g)
 			}
-			got := g.BeginWrite(p, moment, 10)
+			got := g.BeginWrite(p, moment)
 			if got != c.want {
 				t.Errorf("%s: BeginWrite = %v, want %v", name, got, c.want)
 			}
@@ -64,16 +54,16 @@ func TestBeginWrite(t *testing.T) {
 func TestWriteHoldsTheApplicationBack(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		var g Guard
-		g.BeginWrite(p, g.Now(), None)
+		g.BeginWrite(p, g.Now())
 		delivered := make(chan bool, 1)
 		go func() { delivered <- g.BeginDelivery(t.Context(), p) }()
 		time.Sleep(time.Second)
 		synctest.Wait()
-		if len(delivered) > 0 || transact(&g, 1) {
+		if len(delivered) > 0 || transact(&g) {
 			t.Error("a delivery or a transaction began, want both to wait")
 		}
 		g.EndWrite(p)
-		if !<-delivered || !transact(&g, 1) {
+		if !<-delivered || !transact(&g) {
 			t.Error("a delivery or a transaction failed, want both to begin")
 		}
 	})

@@ -26,8 +26,12 @@ func (l *Loop) Deliver(d groupclient.Delivery) {
 // SendCommit commits offsets, and calls done with an error code for each
 // offset. SendCommit and done both run on the event loop.
 func (l *Loop) SendCommit(offsets []wire.Offset, o wire.CommitOptions, done func([]wire.Code)) {
-	l.sendCommit(membership.Commit{Offsets: offsets, Rewind: o.Rewind, Explicit: o.Explicit, Renewal: o.Renewal}, done)
+	in := membership.Commit{Offsets: offsets, Rewind: o.Rewind, Explicit: o.Explicit, Renewals: o.Renewals}
+	l.sendCommit(in, done)
 }
+
+// Unanswered returns the number of commits that have had no response.
+func (l *Loop) Unanswered() int { return l.Status().Unanswered }
 
 func (l *Loop) sendCommit(in membership.Commit, done func([]wire.Code)) {
 	l.lastCommitID++

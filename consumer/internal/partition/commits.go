@@ -17,6 +17,8 @@ type Commit struct {
 	// higher offset was requested earlier.
 	Amend  bool
 	Worker *Worker // the partition's worker; set only for an automatic commit
+
+	reach reach // see [knownOffset.reach]
 }
 
 // Epochs holds each partition's seek epoch, a counter of its seeks, at the time
@@ -93,6 +95,7 @@ func (t *Table) Admit(
 		}
 		if e := t.entries[p]; e != nil && e.owned {
 			e.commits.request(c)
+			c.reach = t.reachOf(e, o)
 			if c.Rewind && e.worker != nil {
 				e.worker.AutoCommitted = NoOffset // resend the automatic commit, which this commit may overwrite
 			}
@@ -181,6 +184,7 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 		whileOwned()
 		if ok {
 			e.commits.store(c)
+			e.known.store(c)
 		}
 	}
 	if !ok {
@@ -189,9 +193,6 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 			c.Worker.AutoCommitted = NoOffset
 		}
 	} else if w := e.worker; w != nil && (c.Rewind || c.Offset.Offset >= w.Committed.Load()) {
-		if c.Offset.Offset != w.Committed.Load() { // the member does not send an unchanged offset
-			t.opts.Guard.Stored(c.TopicPartition)
-		}
 		w.Committed.Store(max(NoOffset, c.Offset.Offset))
 		t.opts.Positions.Store(c.Offset)
 	}

@@ -30,7 +30,7 @@ func (w *Worker) awaitStart() bool {
 			if r.Resumed {
 				w.Committed.Store(r.Offset)
 				opts.resumeAt(w.At, r.Offset)
-				w.table.inheritMetadata(w, r.Start)
+				w.table.inherit(w, r)
 			} else {
 				opts.logUncommitted(opts.Starts.Default(w.At), w.At)
 			}
@@ -44,11 +44,12 @@ func (w *Worker) awaitStart() bool {
 	return true
 }
 
-func (t *Table) inheritMetadata(w *Worker, start Start) {
+func (t *Table) inherit(w *Worker, start resolvedStart) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if e := t.entries[w.At]; e != nil && e.worker == w {
 		e.commits.inherit(start.Offset, start.Metadata)
+		e.inherit(start.Offset, start.leaderEpoch, start.Metadata, true)
 	}
 }
 

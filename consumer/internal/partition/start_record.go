@@ -44,6 +44,7 @@ func (t *Table) SetStarts(
 		o, ok := offsets.Committed[p]
 		e.onReset, e.settled = onReset, true
 		e.commits.inherit(o.Offset, o.Metadata)
+		e.inherit(o.Offset, o.LeaderEpoch, o.Metadata, ok)
 		chosen := set[p].From != callbacks.FromCommitted && !t.opts.skipsUnfinished(p, set[p], o)
 		if chosen {
 			e.start = Start{Start: set[p], Metadata: o.Metadata, first: !ok && offsets.Refused[p] == nil}
@@ -95,7 +96,7 @@ func (o *Options) logUncommitted(start callbacks.Start, parts ...strategy.TopicP
 // resumes. Such commits come from an earlier period in which the member owned
 // the partition.
 func (o *Options) resumeAt(p strategy.TopicPartition, offset int64) {
-	if !o.NoFloor {
+	if !o.Marks {
 		o.Positions.setFloor(p, offset)
 	}
 }

@@ -24,8 +24,9 @@ import (
 type Options struct {
 	Group         string
 	ManualCommits bool
-	// NoFloor allows commits below the offset at which a partition resumed.
-	NoFloor bool
+	// Marks means that a Sarama handler decides what is committed. Its ResetOffset
+	// may commit below the offset at which a partition resumed.
+	Marks bool
 	// NoLeaderEpochs ignores the leader epochs of committed offsets. Sarama
 	// repeats an old epoch in its commits, which would look like a truncation.
 	NoLeaderEpochs bool
@@ -91,6 +92,7 @@ type ownership struct {
 	paused  bool
 	worker  *Worker // nil until OnAssign has returned
 	commits commitHistory
+	known   knownOffset
 
 	// These fields configure the worker before it starts.
 	settled bool // OnAssign has succeeded

@@ -150,17 +150,13 @@ func (w *Worker) run(previous *Worker) {
 // deliver dispatches a batch's records until the partition is repositioned. It
 // returns false if the worker must stop.
 func (w *Worker) deliver(b *fetch.Batch) bool {
-	guard := w.table.opts.Guard
-	if !guard.BeginDelivery(w.Reading, w.At) {
+	if !w.table.opts.Guard.BeginDelivery(w.Reading, w.At) {
 		return false
 	}
 	for b.Len() > 0 && !w.Repositioned() {
 		if !w.Dispatcher.Dispatch(b) {
 			return false
 		}
-	}
-	if !guard.Trusts() {
-		guard.EndDelivery(w.At, w.Positions.delivered(w.At))
 	}
 	return true
 }
@@ -308,13 +304,21 @@ func (w *Worker) due() (o wire.Offset, set finished.Set, ok bool) {
 		return o, set, ok && w.target == nil
 	}
 	next := w.processedLocked()
-	if f := w.first.Load(); next == NoOffset && w.target == nil && f != nil && !w.start.Resumed {
-		if first, known := f.Start(); known {
-			next = max(first.Offset, w.skip)
-		}
+	if next == NoOffset && w.target == nil && !w.start.Resumed {
+		next = w.began()
 	}
 	set = w.finishedSet(next)
 	return w.Positions.Offset(w.At, set.Offset), set, set.Offset != NoOffset
+}
+
+// began returns the offset at which reading began, or NoOffset.
+func (w *Worker) began() int64 {
+	if f := w.first.Load(); f != nil {
+		if first, known := f.Start(); known {
+			return max(first.Offset, w.skip)
+		}
+	}
+	return NoOffset
 }
 
 // Stats returns the partition's state. Any goroutine may call it.

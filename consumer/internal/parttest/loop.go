@@ -38,6 +38,9 @@ func (l *Loop) Call(_ context.Context, f func() error) (err error) {
 // Owns reports whether p is missing from l.Lost.
 func (l *Loop) Owns(p strategy.TopicPartition) bool { return !slices.Contains(l.Lost, p) }
 
+// Unanswered returns 0.
+func (*Loop) Unanswered() int { return 0 }
+
 // SendCommit notes each offset as "commit PARTITION@OFFSET", or with "rewind".
 func (l *Loop) SendCommit(offsets []wire.Offset, options wire.CommitOptions, done func([]wire.Code)) {
 	verb := "commit"

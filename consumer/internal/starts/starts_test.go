@@ -186,7 +186,7 @@ func TestStartReplacesNoCommit(t *testing.T) {
 			m.guard.BeginDelivery(m.T.Context(), parttest.At(1))
 		}, nil},
 		"a transaction is open": {func(m *member) {
-			m.guard.BeginTransaction(map[strategy.TopicPartition]int64{parttest.At(1): 12})
+			m.guard.BeginTransaction(second)
 		}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -47,6 +47,17 @@ func (t *Tracker) Flush(ctx context.Context, parts []strategy.TopicPartition) er
 	return t.storeOwned(ctx, f, parts)
 }
 
+// StoredStart returns the last start that the member has stored or found for a
+// partition. A commit may have replaced it.
+func (t *Tracker) StoredStart(p strategy.TopicPartition) (o wire.Offset, ok bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if s := t.topics[p.Topic]; s != nil {
+		o, ok = s.written[p.Partition]
+	}
+	return o, ok
+}
+
 // A writer commits starts.
 type writer struct {
 	commit CommitFunc
@@ -104,7 +115,7 @@ func (t *Tracker) beginWrites(guard *commitguard.Guard, f fetched, parts []strat
 		if !s.pending(p.Partition) || !t.storesLocked(s, p.Partition) {
 			continue
 		}
-		begun := guard.BeginWrite(p, f.after, commitguard.None)
+		begun := guard.BeginWrite(p, f.after)
 		if !begun {
 			continue
 		}
@@ -131,6 +142,7 @@ func (t *Tracker) endWrites(guard *commitguard.Guard, writes []write, codes []wi
 		s := o.topic
 		s.offsets = max(s.offsets, tags)
 		s.stored[o.Partition] = true
+		s.written[o.Partition] = o.Offset
 		if s.resolved[o.Partition].chosen {
 			delete(s.resolved, o.Partition)
 		}

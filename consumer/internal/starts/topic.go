@@ -2,6 +2,7 @@ package starts
 
 import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -16,8 +17,9 @@ type topic struct {
 	state      state
 	offsets    offsetKind
 
-	stored   map[int32]bool     // partitions that have an offset
-	resolved map[int32]position // starts that this member has looked up
+	stored   map[int32]bool        // partitions that have an offset
+	resolved map[int32]position    // starts that this member has looked up
+	written  map[int32]wire.Offset // stored starts
 }
 
 // A state says how a member tells a topic's added partitions from the others.

@@ -106,7 +106,7 @@ func (t *Tracker) topicLocked(name string) *topic {
 		}
 		s = &topic{
 			baseline: baseline, firstSeen: first, firstKnown: first,
-			stored: map[int32]bool{}, resolved: map[int32]position{},
+			stored: map[int32]bool{}, resolved: map[int32]position{}, written: map[int32]wire.Offset{},
 		}
 		t.topics[name] = s
 	}

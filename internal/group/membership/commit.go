@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -11,15 +12,16 @@ import (
 
 // commitState tracks a member's pending commits and the offsets it has sent.
 type commitState struct {
-	pending  []*commit
-	asked    uint64 // sequence number of the last Commit input
-	sendAt   Time
-	tries    int
-	limit    wire.CommitLimit
-	took     Time                                    // how long commits took lately
-	high     map[strategy.TopicPartition]wire.Offset // highest offset stored since Assign or the last rewind
-	doubtful map[strategy.TopicPartition]int64       // offsets sent without a response; see commit_unknown.go
-	repairAt Time
+	pending    []*commit
+	asked      uint64 // sequence number of the last Commit input
+	sendAt     Time
+	tries      int
+	limit      wire.CommitLimit
+	took       Time                                    // how long commits took lately
+	high       map[strategy.TopicPartition]wire.Offset // highest offset stored since Assign or the last rewind
+	doubtful   map[strategy.TopicPartition]int64       // offsets sent without a response; see commit_unknown.go
+	repairAt   Time
+	unanswered int // see [Status.Unanswered]
 }
 
 // A commit tracks one [Commit] input. The application gets an [Answer] once
@@ -27,6 +29,7 @@ type commitState struct {
 type commit struct {
 	Commit
 	number  uint64 // sequence number
+	at      Time   // when it was asked for
 	codes   []wire.Code
 	open    []bool
 	left    int             // number of offsets that have no result yet
@@ -37,6 +40,8 @@ func (c *commit) settle(i int, code wire.Code) {
 	c.open[i], c.codes[i] = false, code
 	c.left--
 }
+
+func (c *commit) renews(i int) bool { return i >= len(c.Offsets)-c.Renewals }
 
 // ignore notes that an earlier commit of a higher offset replaces offset i.
 func (c *commit) ignore(i int, committed int64) {
@@ -60,15 +65,12 @@ func (c *commit) adds(i int, earlier wire.Offset) bool {
 // not own.
 func (m *member) handleCommitInput(in Commit) {
 	m.commits.asked++
-	c := &commit{Commit: in, number: m.commits.asked,
+	c := &commit{Commit: in, number: m.commits.asked, at: m.now,
 		codes: make([]wire.Code, len(in.Offsets)), open: make([]bool, len(in.Offsets)), left: len(in.Offsets)}
 	for i, o := range in.Offsets {
 		c.open[i] = m.owns(o.TopicPartition) || m.linger.reserved.has(o.TopicPartition)
 		if !c.open[i] {
 			c.settle(i, wire.UnknownMemberID)
-		}
-		if in.Renewal && m.commits.high[o.TopicPartition].Offset != o.Offset {
-			delete(m.commits.high, o.TopicPartition) // a transaction has replaced it, so it must not be repaired
 		}
 	}
 	if c.left == 0 {
@@ -164,12 +166,12 @@ func (m *member) pumpCommits() {
 	if len(m.linger.reserved) > 0 && m.linger.generation != m.generation {
 		m.endReservation()
 	}
+	m.expireRenewals()
 	idle := len(m.commits.pending) == 0 && !m.repairDue()
 	if idle || m.inFlight[slotCommit] != nil {
 		return
 	}
 	if _, _, may := m.Identity(); !may || m.now < m.commits.sendAt || m.node < 0 {
-		m.failRenewals()
 		return
 	}
 	due := m.due()
@@ -198,13 +200,15 @@ func (m *member) pumpCommits() {
 	f.upTo, f.due = m.commits.asked, due
 }
 
-// failRenewals fails the pending renewals, because the application's
-// transactions wait for them.
-func (m *member) failRenewals() {
+// RenewalPatience is how long a renewal may hold up a revocation or a shutdown.
+const RenewalPatience = 2 * time.Second
+
+// expireRenewals fails the renewals that have waited too long.
+func (m *member) expireRenewals() {
 	for _, c := range m.commits.pending {
-		for i := 0; c.Renewal && i < len(c.open); i++ {
+		for i := len(c.Offsets) - c.Renewals; i < len(c.Offsets) && m.now >= c.at+RenewalPatience; i++ {
 			if c.open[i] {
-				c.settle(i, wire.NetworkException)
+				c.settle(i, wire.RequestTimedOut)
 			}
 		}
 	}
@@ -216,7 +220,7 @@ type dueOffset struct {
 	wire.Offset
 	rewind  bool   // the offset may be lower than the stored one
 	start   bool   // see [Commit.Starts]
-	renewal bool   // see [Commit.Renewal]
+	renewal bool   // see [Commit.Renewals]
 	since   uint64 // sequence number of the partition's oldest pending commit
 }
 
@@ -236,13 +240,16 @@ func (m *member) due() map[strategy.TopicPartition]dueOffset {
 			}
 			d, asked := due[o.TopicPartition]
 			high, stored := m.commits.high[o.TopicPartition]
-			next := dueOffset{Offset: o, start: c.Starts, renewal: c.Renewal, since: cmp.Or(d.since, c.number)}
+			next := dueOffset{Offset: o, start: c.Starts, renewal: c.renews(i), since: cmp.Or(d.since, c.number)}
+			if next.renewal && stored {
+				next.Offset = high
+			}
 			queued := asked && !d.start && !d.renewal
 			switch {
 			case c.Starts && stored:
 				c.settle(i, wire.None)
-			case (c.Starts || c.Renewal) && asked: // this offset gets the result of d
-			case c.Starts || c.Renewal || c.Rewind:
+			case (c.Starts || next.renewal) && asked: // this offset gets the result of d
+			case c.Starts || next.renewal || c.Rewind:
 				next.rewind = c.Rewind
 				due[o.TopicPartition] = next
 			case queued && !c.adds(i, d.Offset): // this offset gets the result of d

@@ -296,7 +296,7 @@ func offsetOf(n int64, metadata string) []wire.Offset {
 func TestQueuedCommitsOfOnePartition(t *testing.T) {
 	explicit := func(n int64, metadata string) Commit { return Commit{Offsets: offsetOf(n, metadata), Explicit: true} }
 	automatic := func(n int64) Commit { return Commit{Offsets: offsetOf(n, "")} }
-	renewal := Commit{Offsets: offsetOf(5, ""), Renewal: true}
+	renewal := Commit{Offsets: offsetOf(3, "inherited"), Renewals: 1}
 	for name, c := range map[string]struct {
 		first, second Commit
 		want          []wire.Offset
@@ -330,20 +330,14 @@ func TestQueuedCommitsOfOnePartition(t *testing.T) {
 	}
 }
 
-// A renewal is not retried. Its repair must not undo a transaction either, which
-// has replaced the member's own last commit.
-func TestRenewalWithoutResponse(t *testing.T) {
+func TestRenewalGivesUp(t *testing.T) {
 	r := newRig(t, Config{Heartbeat: 90 * time.Second, Session: 100 * time.Second})
 	r.stable()
-	r.commit(1, 0, 5)
-	r.reply(wire.CommitReply{Codes: []wire.Code{wire.None}})
-	r.step(Commit{ID: 2, Offsets: offsetOf(9, ""), Renewal: true})
-	r.step(Disconnected{Lane: Offsets})
-	if len(r.out.Answers) != 1 || r.out.Answers[0].Codes[0] != wire.NetworkException {
-		t.Fatalf("got %q, want the renewal to fail", DescribeOutput(&r.out))
-	}
-	r.beat()
-	if got := r.sentOffsets(); got != nil {
-		t.Errorf("sends %v, want no commit", got)
+	asked := r.now
+	r.step(Commit{ID: 1, Offsets: offsetOf(9, ""), Renewals: 1})
+	r.now = r.out.Wake
+	r.step(Tick{})
+	if r.now-asked != RenewalPatience || len(r.out.Answers) != 1 || r.out.Answers[0].Codes[0] != wire.RequestTimedOut {
+		t.Errorf("got %q after %v, want a timeout after %v", DescribeOutput(&r.out), r.now-asked, RenewalPatience)
 	}
 }

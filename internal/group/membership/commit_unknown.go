@@ -36,6 +36,7 @@ func (m *member) markInDoubt(f *inFlightRequest) {
 		m.commits.doubtful[o.TopicPartition] = o.Offset
 	}
 	m.commits.repairAt = m.now + m.cfg.Request
+	m.commits.unanswered++
 }
 
 // repairDue reports whether it is time to commit again after a commit got no

@@ -125,9 +125,10 @@ type Commit struct {
 	// Starts marks start offsets. Any other commit of the member takes their
 	// place, even one of a lower offset, and they are never sent again.
 	Starts bool
-	// Renewal marks offsets that the coordinator has just returned. Any other
-	// commit takes their place. They fail rather than wait for a retry.
-	Renewal bool
+	// Renewals is how many of the last Offsets are stored already. The member sends
+	// them again, or its own last commit in their place. Any other commit replaces
+	// them, and they fail after [RenewalPatience].
+	Renewals int
 }
 
 // Rejoin asks for a rebalance.

@@ -103,6 +103,9 @@ func (m *Machine) sendLeaveGroup() {
 	if m.inFlight[slotLeave] != nil || m.now < m.retryAt {
 		return
 	}
+	if m.inFlight[slotCommit] != nil { // nobody waits for it any more, and it would hold up the connection
+		m.closeLane(Offsets)
+	}
 	m.leave.requested = true
 	m.send(slotLeave, Offsets, m.generation, m.cfg.Request, wire.Leave{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID,

@@ -117,6 +117,7 @@ type Status struct {
 	Reason      Reason
 	LossCode    wire.Code
 	Problem     error // why some topics or partitions are not being read, or nil
+	Unanswered  int   // commits that had no response, and so may reach the coordinator late
 	Deferring   bool  // the member waits for others to start partitions; see [Subscribe.Unstarted]
 	// ByBroker says that the broker assigns, and so watches the subscribed
 	// topics. ByRegex says that it also looks for new matches of the pattern.
@@ -130,6 +131,7 @@ type Status struct {
 func (m *member) status(p strategy.Protocol) Status {
 	s := Status{State: m.state, Coordinator: m.node, Protocol: p, Reason: m.reason, LossCode: m.LossCode()}
 	s.MemberID, s.Generation, s.CanCommit = m.Identity()
+	s.Unanswered = m.commits.unanswered
 	return s
 }
 

@@ -142,4 +142,7 @@ func (FetchReply) reply()           {}
 
 // CommitOptions say how a member treats offsets that it is asked to commit. The
 // fields are those of membership.Commit.
-type CommitOptions struct{ Rewind, Explicit, Renewal bool }
+type CommitOptions struct {
+	Rewind, Explicit bool
+	Renewals         int
+}

@@ -1,0 +1,102 @@
+package partition
+
+import "github.com/assignkit/assignkit/internal/group/wire"
+
+// A knownOffset is the group's offset of an owned partition, as far as the member
+// has seen its commits.
+type knownOffset struct {
+	wire.Offset
+	exists bool
+	// reach says which records the application had got when the offset became
+	// known. It may commit later ones in a transaction that the member cannot see.
+	reach reach
+}
+
+// A reach is a position in a partition's deliveries.
+type reach struct {
+	epoch uint64 // the seek epoch
+	next  int64  // the offset after the records, or NoOffset
+}
+
+// inherit records what an earlier owner has committed, if anything.
+func (e *entry) inherit(offset int64, leaderEpoch int32, metadata string, exists bool) {
+	if !e.known.exists {
+		o := wire.Offset{Offset: offset, LeaderEpoch: leaderEpoch, Metadata: metadata}
+		e.known = knownOffset{Offset: o, exists: exists, reach: reach{e.epoch, NoOffset}}
+	}
+}
+
+// store records a successful commit, unless a higher offset is stored.
+func (k *knownOffset) store(c Commit) {
+	if k.exists && !c.Rewind && c.Offset.Offset < k.Offset.Offset {
+		return
+	}
+	k.Offset, k.exists = c.Offset, true
+	if c.Worker == nil {
+		k.reach = c.reach
+	}
+}
+
+// reachOf returns the records that the application's commit speaks for. Between
+// handler calls those are all, even if it commits a lower offset. The caller must
+// hold t.mu.
+func (t *Table) reachOf(e *entry, o wire.Offset) reach {
+	r := reach{e.epoch, o.Offset}
+	if !t.opts.Marks && e.worker != nil && e.worker.Progress.InFlight() == NoOffset {
+		r.next = max(r.next, t.opts.Positions.delivered(o.TopicPartition))
+	}
+	return r
+}
+
+// Known returns the group's offsets of the workers' partitions, as far as the
+// member knows them. The others are NoOffset.
+func (t *Table) Known(workers []*Worker) (list []wire.Offset) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, w := range workers {
+		list = append(list, t.knownLocked(w))
+	}
+	return list
+}
+
+func (t *Table) knownLocked(w *Worker) wire.Offset {
+	o := wire.Offset{Offset: NoOffset}
+	switch e := t.entries[w.At]; {
+	case e == nil || e.worker != w:
+	case e.known.exists:
+		o = e.known.Offset
+	default:
+		start, stored := t.opts.Starts.StoredStart(w.At)
+		if stored && start.Offset == w.began() { // otherwise it is left from an earlier ownership
+			o = start
+		}
+	}
+	o.TopicPartition, o.TopicID = w.At, w.TopicID()
+	return o
+}
+
+// Renewable returns the known offsets that can be committed again without undoing
+// a transaction. last says that the workers have stopped. Otherwise a transaction
+// could begin while the commit is on its way.
+func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
+	if t.opts.Guard.Transacts() || !last && !t.opts.Guard.Trusts() {
+		return nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, w := range workers {
+		o := t.knownLocked(w)
+		if o.Offset >= 0 && !t.mayBeReplacedLocked(w) {
+			list = append(list, o)
+		}
+	}
+	return list
+}
+
+// mayBeReplacedLocked reports whether the application decides what is committed,
+// and has sought or got records since the offset became known.
+func (t *Table) mayBeReplacedLocked(w *Worker) bool {
+	e := t.entries[w.At]
+	moved := e.epoch != e.known.reach.epoch || t.opts.Positions.delivered(w.At) > e.known.reach.next
+	return moved && (t.opts.ManualCommits || t.opts.Marks)
+}

@@ -1,0 +1,61 @@
+package transact
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Renew adds the offsets of quiet partitions to the next transaction, so that they
+// do not expire. An ordinary commit could arrive after a later transaction.
+func (g guard) Renew(known []wire.Offset) {
+	q := g.gathered
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	busy := map[strategy.TopicPartition]bool{}
+	for _, p := range slices.Concat(q.under, q.waiting) {
+		busy[p.at] = true
+	}
+	for _, o := range known {
+		t := q.tenures[o.TopicPartition]
+		if t == nil || busy[o.TopicPartition] {
+			continue
+		}
+		p := &part{at: o.TopicPartition, term: t.term, next: o.Offset, renewal: true, metadata: o.Metadata}
+		if t.next > 0 {
+			p.next, p.metadata = t.next, ""
+		}
+		if p.next >= 0 {
+			q.enqueue(p)
+		}
+	}
+}
+
+// awaitRenewals gives the renewals of partitions a short time to be committed. The
+// caller holds g.mu.
+func (g *gathered) awaitRenewals(ctx context.Context, isGoing func(*part) bool) {
+	ctx, cancel := context.WithTimeout(ctx, membership.RenewalPatience)
+	defer cancel()
+	_ = g.await(ctx, func() (bool, time.Duration) { // a failed renewal loses no output
+		return g.err != nil || !slices.ContainsFunc(g.under, isGoing) && !slices.ContainsFunc(g.waiting, isGoing), 0
+	})
+}
+
+// withoutFailedRenewals drops the renewals that may have caused a transaction's
+// failure, so that they neither hold up output nor end the session.
+func withoutFailedRenewals(parts []*part, failure error) []*part {
+	byRebalance := isAny(failure, refused) || errors.Is(failure, errGone)
+	if byRebalance || errors.Is(failure, errUnknownOutcome) {
+		return parts
+	}
+	named, some := errors.AsType[*callbacks.CommitError](failure)
+	return slices.DeleteFunc(slices.Clone(parts), func(p *part) bool {
+		return p.renewal && (!some || named.Failed[p.at] != nil)
+	})
+}
