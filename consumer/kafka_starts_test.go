@@ -1,0 +1,179 @@
+//go:build kafka
+
+package consumer_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+)
+
+// TestKafkaOneFault checks that a single fault neither skips nor holds up
+// records.
+func TestKafkaOneFault(t *testing.T) {
+	startKafka(t, kafkatest.Config{}).tryAtOnce(t, []trial{
+		{"leader dies after the first sync", leaderDiesAfterFirstSync},
+		{"topic appears while the static leader restarts", topicAppearsDuringRestart},
+		{"commit stalls", commitStalls},
+	})
+}
+
+// In leaderDiesAfterFirstSync, the leader of a large new group dies before it
+// stores a start. The follower's handler writes to every partition, and must
+// read all those records once it has taken over.
+func leaderDiesAfterFirstSync(t *testing.T, c *realCluster) {
+	const (
+		topic      = "first-sync"
+		partitions = 510 // a group counts as large above 500
+	)
+	c.Create(t, topic, partitions)
+	if err := c.writeToAll(topic, partitions); err != nil { // these records precede the start
+		t.Fatal(err)
+	}
+	latest := func(id string) consumer.Config {
+		cfg := named(c, id, topic, topic)
+		cfg.Start.From = callbacks.FromLatest
+		return cfg
+	}
+	cfg := latest("leader")
+	cfg.SessionTimeout = 6 * time.Second // the minimum
+	cfg.CloseTimeout = time.Second       // it cannot reach the broker by then
+	proxy := faultnet.Through(cfg.Sarama)
+	bothJoined := make(chan struct{})
+	proxy.SetEdit(func(x *faultnet.Exchange) {
+		if x.Request.Key() != kmsg.SyncGroup.Int16() {
+			return
+		}
+		select {
+		case <-bothJoined: // the broker refuses an assignment without the follower
+		case <-x.Closed():
+		}
+		if x.Forward().(*kmsg.SyncGroupResponse).ErrorCode == 0 {
+			proxy.Break(c.Addrs()[0], true)
+		}
+	})
+	start(t, "leader", cfg, nil)
+	c.waitJoined(t, topic, 1)
+	write := sync.OnceValue(func() error { return c.writeToAll(topic, partitions) })
+	follower := start(t, "follower", latest("follower"), func(context.Context, *consumer.Message) error {
+		return write()
+	})
+	c.waitJoined(t, topic, 2)
+	close(bothJoined)
+
+	follower.Wait("partitions", func() bool { return follower.Count() > 0 })
+	first := follower.Owned()[0].Partitions[0]
+	c.produce(t, topic, first, 1)
+	follower.WaitRecords(1)
+	follower.WaitOwned(partitions)
+	c.waitCommitted(t, topic, topic, partitions)
+	want := []string{recordName(topic, first, 2)}
+	for p := range int32(partitions) {
+		want = append(want, recordName(topic, p, 1))
+	}
+	wantHandled(t, want, follower)
+}
+
+// In topicAppearsDuringRestart, only the follower sees a topic appear. The
+// restarted leader must read its share of that topic from the first record too.
+func topicAppearsDuringRestart(t *testing.T, c *realCluster) {
+	const (
+		group      = "restart"
+		topic      = group + "-new"
+		partitions = 4
+		records    = 10
+	)
+	c.Create(t, group+"-old", 2)
+	c.fill(t, group+"-old", 2, records) // these records precede the start
+	static := func(id string) consumer.Config {
+		cfg := tenants(c, id, group)
+		cfg.InstanceID = id
+		cfg.Start.From = callbacks.FromLatest
+		return cfg
+	}
+	leader := start(t, "leader", static("leader"), nil)
+	leader.WaitOwned(2)
+	cfg := static("follower")
+	proxy := faultnet.Through(cfg.Sarama)
+	follower := start(t, "follower", cfg, nil)
+	follower.WaitOwned(1)
+	c.waitShared(t, group, 2, 2)
+	leader.closes()
+
+	// The follower's stored starts would tell the leader that the topic is new,
+	// if they happened to arrive before the leader fetches the offsets.
+	proxy.SetEdit(func(x *faultnet.Exchange) {
+		if x.Request.Key() == kmsg.OffsetCommit.Int16() {
+			x.Wait(time.Second)
+		}
+	})
+	c.Create(t, topic, partitions)
+	c.fill(t, topic, partitions, records)
+	// On a cluster with many partitions, a follower seldom refreshes by itself.
+	if err := follower.RefreshTopics(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	follower.polls("the new topic", func() bool { return slices.Contains(follower.Stats().Topics, topic) })
+	restarted := start(t, "restarted", static("leader"), nil)
+	c.waitShared(t, group, 2, 2+partitions)
+	c.waitCommitted(t, group, topic, partitions)
+	var want []string
+	for p := range int32(partitions) {
+		for offset := range int64(records) {
+			want = append(want, recordName(topic, p, offset))
+		}
+	}
+	wantHandled(t, want, leader, follower, restarted)
+}
+
+// writeToAll appends one record to each partition. Handlers may call it.
+func (c *realCluster) writeToAll(topic string, partitions int32) error {
+	var list []*sarama.ProducerMessage
+	for p := range partitions {
+		list = append(list, &sarama.ProducerMessage{Topic: topic, Partition: p, Value: sarama.StringEncoder("x")})
+	}
+	return c.Producer.SendMessages(list)
+}
+
+// waitJoined waits until a classic group has n members, in any state.
+func (c *realCluster) waitJoined(t *testing.T, group string, n int) {
+	t.Helper()
+	eventually(t, fmt.Sprintf("%d members of %s", n, group), func() (string, bool) {
+		groups, err := c.Admin.DescribeConsumerGroups([]string{group})
+		if err != nil {
+			return err.Error(), false
+		}
+		return fmt.Sprint(len(groups[0].Members), " members"), len(groups[0].Members) == n
+	})
+}
+
+// wantHandled checks that the members have handled these records and no others.
+func wantHandled(t *testing.T, want []string, members ...*member) {
+	t.Helper()
+	var got []string
+	for _, m := range members {
+		got = append(got, m.Handled()...)
+	}
+	without := func(all, some []string) []string {
+		return slices.DeleteFunc(slices.Clone(all), func(r string) bool { return slices.Contains(some, r) })
+	}
+	sample := func(list []string) string { return strings.Join(list[:min(3, len(list))], ", ") }
+	if skipped := without(want, got); len(skipped) > 0 {
+		t.Errorf("%d of %d records were skipped, such as %s; want none", len(skipped), len(want), sample(skipped))
+	}
+	if early := without(got, want); len(early) > 0 {
+		t.Errorf("%d records before the start were handled, such as %s; want none", len(early), sample(early))
+	}
+}
