@@ -46,6 +46,11 @@ type Options struct {
 	// The default is 1048588.
 	MaxBatch int
 
+	// ConsumerSession and ConsumerHeartbeat are the session timeout and the
+	// heartbeat interval of the consumer protocol. The defaults are
+	// [ConsumerSessionTimeout] and 3 s.
+	ConsumerSession, ConsumerHeartbeat time.Duration
+
 	// Zstd, if set, compresses the batches.
 	Zstd *zstd.Encoder
 
@@ -56,6 +61,14 @@ type Options struct {
 	// OnCommit is called for each offset that the coordinator stores. It must
 	// not call the cluster's methods.
 	OnCommit func(Commit)
+
+	// OnResult is called for each record of a transaction that commits, with the
+	// id in its value. It must not call the cluster's methods.
+	OnResult func(client string, id RecordID)
+
+	// Intercept is called for each request before a broker handles it, on the
+	// connection's goroutine. It may call the cluster's methods.
+	Intercept func(Request) Fault
 }
 
 // A Reporter receives clients' protocol violations. *testing.T implements it.
@@ -83,6 +96,8 @@ type Cluster struct {
 	ignored     []kmsg.Key
 	commitCode  int16 // if not 0, the error code for all commits
 	closed      bool
+
+	memberCodes map[strategy.TopicPartition]int16 // the error codes for members' commits
 
 	id        string
 	retired   bool
@@ -139,6 +154,7 @@ func New(t Reporter, o Options) *Cluster {
 	c := &Cluster{
 		t: t, id: "fakecluster", options: o, state: &state{topics: map[string]*topic{}},
 		changed: make(chan struct{}), connections: map[*connection]bool{},
+		memberCodes: map[strategy.TopicPartition]int16{},
 	}
 	for id := range int32(o.Brokers) {
 		c.brokers = append(c.brokers, &broker{

@@ -102,7 +102,12 @@ func offsetOf(stored map[strategy.TopicPartition]wire.Offset, at strategy.TopicP
 	return Offset{-1, -1}
 }
 
+// commitLatency is the time until a commit shows. Kafka serves an offset only once
+// it is replicated, so members that begin together never see each other's commits.
+const commitLatency = time.Millisecond
+
 func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) kmsg.Response {
+	c.unlocked(func() { time.Sleep(commitLatency) })
 	before := c.committed(r.Group)
 	response := kmsg.NewPtrOffsetCommitResponse()
 	refusal := cmp.Or(wire.Code(c.commitCode), c.checkCommitSize(r))
@@ -122,6 +127,8 @@ func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) km
 				code = offsetMetadataTooLarge
 			} else if refusal != wire.None {
 				code = refusal
+			} else if r.MemberID != "" && c.memberCodes[at] != 0 {
+				code = wire.Code(c.memberCodes[at])
 			} else if conn.broker.view().partition(t.Topic, p.Partition) != nil {
 				offset := wire.Offset{
 					TopicPartition: at, Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: text(p.Metadata),

@@ -1,6 +1,7 @@
 package fakecluster
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -11,15 +12,17 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/faultsim"
 )
 
-// ConsumerSessionTimeout is the broker's group.consumer.session.timeout.ms.
+// ConsumerSessionTimeout is the default of group.consumer.session.timeout.ms.
 const ConsumerSessionTimeout = 15 * time.Second
 
 // newConsumerGroup returns the cluster's only KIP-848 group. Its assignor moves
 // many partitions in each rebalance.
 func (c *Cluster) newConsumerGroup() *faultsim.ConsumerGroup {
 	return faultsim.NewConsumerGroup(faultsim.ConsumerConfig{
-		Assignor: "roundrobin", SessionTimeout: ConsumerSessionTimeout, HeartbeatInterval: 3 * time.Second,
-		Now: func() time.Duration { return time.Since(c.groups.began) },
+		Assignor:          "roundrobin",
+		SessionTimeout:    cmp.Or(c.options.ConsumerSession, ConsumerSessionTimeout),
+		HeartbeatInterval: cmp.Or(c.options.ConsumerHeartbeat, 3*time.Second),
+		Now:               func() time.Duration { return time.Since(c.groups.began) },
 		Topics: func() (list []faultsim.Topic) {
 			for _, name := range slices.Sorted(maps.Keys(c.state.topics)) {
 				t := c.state.topics[name]

@@ -5,6 +5,6 @@
 // ListOffsets and OffsetForLeaderEpoch by the rules of Kafka's broker. Broker 0
 // coordinates all groups, with the state machine of package coordinator or
 // a small model of the consumer protocol. Tests write records with
-// [Cluster.Produce]; there is no Produce request, so transactions hold only
-// offsets.
+// [Cluster.Produce]; the Produce request serves only transactions, and no
+// client can read what they write.
 package fakecluster

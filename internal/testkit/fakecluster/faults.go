@@ -159,6 +159,14 @@ func (c *Cluster) RefuseCommits(code int16) {
 	c.commitCode = code
 }
 
+// RefuseMemberCommits makes the coordinator respond to members' ordinary commits
+// of one partition with an error code. It still accepts a commit from outside
+// the group. Pass 0 to accept all again.
+func (c *Cluster) RefuseMemberCommits(at strategy.TopicPartition, code int16) {
+	defer c.lock()()
+	c.memberCodes[at] = code
+}
+
 // Ignore makes a connection stop responding once it receives a request with one
 // of the API keys. Each call replaces the keys of the previous call.
 func (c *Cluster) Ignore(keys ...kmsg.Key) {

@@ -30,10 +30,12 @@ var maxVersions = map[kmsg.Key]struct{ newest, kafka24 int16 }{
 	kmsg.ApiVersions:          {4, 3},
 	kmsg.OffsetForLeaderEpoch: {4, 3},
 
-	kmsg.InitProducerID:  {5, 2},
-	kmsg.AddOffsetsToTxn: {4, 1},
-	kmsg.TxnOffsetCommit: {4, 2},
-	kmsg.EndTxn:          {4, 1},
+	kmsg.Produce:            {9, 8},
+	kmsg.AddPartitionsToTxn: {3, 1},
+	kmsg.InitProducerID:     {5, 2},
+	kmsg.AddOffsetsToTxn:    {4, 1},
+	kmsg.TxnOffsetCommit:    {4, 2},
+	kmsg.EndTxn:             {4, 1},
 
 	kmsg.ConsumerGroupHeartbeat: {1, -1},
 	kmsg.ConsumerGroupDescribe:  {1, -1},
@@ -140,17 +142,24 @@ func (c *Cluster) respond(conn *connection, key kmsg.Key, version int16, r *kbin
 		c.t.Errorf("%s sent a malformed %s v%d: %v", conn.client.name, key.Name(), version, err)
 		return nil
 	}
+	fault := c.intercept(conn, request)
 	defer c.lock()()
-	if delay := conn.client.delays[key]; delay > 0 {
+	if delay := conn.client.delays[key] + fault.Delay; delay > 0 {
 		c.unlocked(func() { time.Sleep(delay) })
 	}
 	if c.options.OnRequest != nil {
 		c.options.OnRequest(conn.client.name, key)
 	}
-	response := c.handle(conn, request)
-	if response != nil {
-		response.SetVersion(version)
+	handle := c.handle
+	if fault.Refuse {
+		handle = c.refuse
 	}
+	response := handle(conn, request)
+	if response == nil || fault.Disconnect {
+		return nil
+	}
+	conn.silent = conn.silent || fault.Silence
+	response.SetVersion(version)
 	return response
 }
 

@@ -12,25 +12,36 @@ import (
 )
 
 // A producer is the transaction coordinator's state for one transactional id.
-// Its transactions hold offsets, but no records.
 type producer struct {
-	id      int64
-	epoch   int16
-	timeout time.Duration
+	id       int64
+	epoch    int16
+	timeout  time.Duration
+	sequence int32 // of the next record in this epoch
 
 	deadline time.Time // zero if no transaction is open
 	group    string
 	pending  map[strategy.TopicPartition]wire.Offset
+	results  []RecordID
+}
+
+func (p *producer) isOpen() bool { return !p.deadline.IsZero() }
+
+// begin opens a transaction, unless one is open.
+func (p *producer) begin() {
+	if !p.isOpen() {
+		p.deadline = time.Now().Add(p.timeout)
+	}
 }
 
 func (p *producer) end() {
+	p.results = nil
 	p.deadline = time.Time{}
 	p.pending = map[strategy.TopicPartition]wire.Offset{}
 }
 
 // expire aborts a transaction that has timed out, and fences its producer.
 func (p *producer) expire() {
-	if !p.deadline.IsZero() && time.Now().After(p.deadline) {
+	if p.isOpen() && time.Now().After(p.deadline) {
 		p.end()
 		p.epoch++
 	}
@@ -56,16 +67,21 @@ func (c *Cluster) handleTransactional(conn *connection, request kmsg.Request) km
 		c.groups.producers[text(r.TransactionalID)] = p
 		p.end()
 		p.epoch++
+		p.sequence = 0
 		p.timeout = time.Duration(r.TransactionTimeoutMillis) * time.Millisecond
 		return &kmsg.InitProducerIDResponse{ProducerID: p.id, ProducerEpoch: p.epoch}
 	case *kmsg.AddOffsetsToTxnRequest:
 		p := c.groups.producers[r.TransactionalID]
 		code := p.check(r.ProducerEpoch)
-		if code == 0 && p.deadline.IsZero() {
-			p.deadline = time.Now().Add(p.timeout)
+		if code == 0 {
+			p.begin()
 			p.group = r.Group
 		}
 		return &kmsg.AddOffsetsToTxnResponse{ErrorCode: code}
+	case *kmsg.AddPartitionsToTxnRequest:
+		return c.addPartitionsToTxn(r)
+	case *kmsg.ProduceRequest:
+		return c.produceResults(r)
 	case *kmsg.TxnOffsetCommitRequest:
 		return c.txnOffsetCommit(conn.broker.view(), r)
 	case *kmsg.EndTxnRequest:
@@ -79,6 +95,8 @@ func (c *Cluster) txnOffsetCommit(view *state, r *kmsg.TxnOffsetCommitRequest) k
 	refusal := cmp.Or(c.commitCode, int16(c.checkMember(r)))
 	if producer.check(r.ProducerEpoch) != 0 {
 		refusal = kerr.InvalidProducerEpoch.Code
+	} else if !producer.isOpen() { // Kafka verifies that (KIP-890)
+		refusal = kerr.InvalidTxnState.Code
 	}
 	response := kmsg.NewPtrTxnOffsetCommitResponse()
 	for _, t := range r.Topics {
@@ -132,6 +150,11 @@ func (c *Cluster) endTxn(conn *connection, r *kmsg.EndTxnRequest) kmsg.Response 
 				Client: conn.client.name, Partition: at, Log: c.partition(at).Log,
 				Before: offsetOf(before, at), After: Offset{o.Offset, o.LeaderEpoch},
 			})
+		}
+	}
+	if r.Commit && c.options.OnResult != nil {
+		for _, id := range p.results {
+			c.options.OnResult(conn.client.name, id)
 		}
 	}
 	p.end()
