@@ -1,0 +1,338 @@
+package brokerfaults_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/saramagroup"
+	"github.com/assignkit/assignkit/consumer/transact"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/strategies/rules"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// sweepResults is the topic to which transactions write.
+const sweepResults = "results"
+
+// restartDelay is how long a supervisor takes to replace a process.
+const restartDelay = 2 * time.Second
+
+// A sweepApp describes an application. All start at the latest record.
+type sweepApp struct {
+	topics  []string // the default is orders
+	pattern string   // takes the place of topics
+	static  bool
+	warmUp  time.Duration // how long OnPrepare takes
+	rules   string        // the path of a rules file
+	echoTo  string        // a topic of two or more partitions, to which the handler writes
+}
+
+// A sweepProcess is one process of an application.
+type sweepProcess struct {
+	sweepApp
+	run        *sweepRun
+	role, name string
+	network    *sim.Client
+	cancel     context.CancelFunc
+	stopping   chan struct{} // closed to shut the process down gracefully
+	done       chan struct{}
+
+	// Guarded by the run's mutex.
+	ready  func() error // nil for the drop-in, which has no such method
+	began  time.Time
+	ended  time.Time
+	dead   bool // nothing that the process does counts any more
+	warned time.Time
+}
+
+// start starts an application, which a supervisor keeps running until stop. The
+// pause keeps the timers of two members, and the story's steps, from coinciding.
+func (r *sweepRun) start(role string, a sweepApp) {
+	r.launch(role, a, nil)
+	time.Sleep(137 * time.Millisecond)
+}
+
+// launch starts a process, unless the role's process is no longer former.
+func (r *sweepRun) launch(role string, a sweepApp, former *sweepProcess) {
+	ctx, cancel := context.WithCancel(context.Background())
+	p := &sweepProcess{
+		sweepApp: a, run: r, role: role, cancel: cancel, began: time.Now(),
+		stopping: make(chan struct{}), done: make(chan struct{}),
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.roles[role] != former {
+		return
+	}
+	p.name = r.processName(role)
+	p.network = r.NewClient(p.name) // takes no mutex
+	r.processes[p.name] = p
+	r.roles[role] = p
+	r.note("%s starts", p.name)
+	r.background.Go(func() {
+		err := p.serve(ctx)
+		r.note("%s has ended: %v", p.name, err)
+		died := r.processEnded(p, err)
+		close(p.done)
+		if !died {
+			p.replace()
+		}
+	})
+}
+
+// stop shuts an application down gracefully, and waits until it has ended or died.
+func (r *sweepRun) stop(role string) {
+	r.mu.Lock()
+	p := r.roles[role]
+	delete(r.roles, role)
+	r.noteClosing(p)
+	r.mu.Unlock()
+	r.note("%s stops", p.name)
+	close(p.stopping)
+	select {
+	case <-p.done:
+	case <-time.After(5 * time.Minute):
+		r.t.Fatalf("%s is still running 5 min after Close, want it to have ended", p.name)
+	}
+}
+
+// kill ends the process without another request.
+func (p *sweepProcess) kill() {
+	p.run.processDied(p)
+	p.network.Cut()
+	p.cancel()
+	p.run.background.Go(p.replace)
+}
+
+func (p *sweepProcess) replace() {
+	if p.run.sleep(restartDelay) {
+		p.run.launch(p.role, p.sweepApp, p)
+	}
+}
+
+// serve runs the application. After a graceful stop it returns Close's result.
+func (p *sweepProcess) serve(ctx context.Context) error {
+	cfg, err := p.config()
+	if err != nil {
+		return err
+	}
+	switch p.run.mode {
+	case modeTransact:
+		return p.serveTransact(ctx, cfg)
+	case modeDropIn:
+		return p.serveDropIn(ctx, &cfg)
+	case modeManual:
+		cfg.Commits = consumer.CommitManual
+	case modeAuto:
+	}
+	c, err := consumer.New(cfg)
+	if err != nil {
+		return err
+	}
+	p.setReady(c.Ready)
+	return p.untilStopped(ctx, func() error { return c.Run(ctx, p.handle) }, c.Close)
+}
+
+// untilStopped calls run, and calls shutDown if the process is stopped meanwhile.
+func (p *sweepProcess) untilStopped(ctx context.Context, run, shutDown func() error) error {
+	result := make(chan error, 1)
+	p.run.background.Go(func() { result <- run() })
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-p.stopping:
+		return shutDown()
+	}
+}
+
+func (p *sweepProcess) setReady(ready func() error) {
+	p.run.mu.Lock()
+	defer p.run.mu.Unlock()
+	p.ready = ready
+}
+
+func (p *sweepProcess) config() (consumer.Config, error) {
+	pace := p.run.pace
+	cfg := consumer.Config{
+		Brokers: []string{sim.Bootstrap}, Group: group, Topics: p.topics, GroupProtocol: p.run.protocol,
+		Start: latest, SessionTimeout: pace.session, HeartbeatInterval: pace.heartbeat, TopicInterval: pace.refresh,
+		StalledAfter: max(30*time.Second, 2*pace.fetchWait), Callbacks: p.callbacks(),
+		Logger: slog.New(sweepLogHandler{p}), Sarama: saramaConfig(p.network),
+	}
+	cfg.Sarama.Consumer.MaxWaitTime = pace.fetchWait
+	cfg.Sarama.Metadata.RefreshFrequency = 0 // Sarama's refresh would wait for a mutex
+	if p.pattern != "" {
+		cfg.Pattern.Match = []string{p.pattern}
+	} else if p.topics == nil {
+		cfg.Topics = []string{orders}
+	}
+	if p.static {
+		cfg.InstanceID = p.role
+	}
+	if p.rules == "" {
+		return cfg, nil
+	}
+	file, err := rules.Open(p.rules, cfg.Logger)
+	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(file)}
+	cfg.Labels = map[string]string{"role": p.role}
+	return cfg, err
+}
+
+func (p *sweepProcess) callbacks() callbacks.Funcs {
+	funcs := callbacks.Funcs{
+		OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+			p.run.assigned(p, a.Added)
+			return nil
+		},
+		OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
+			p.run.released(p, r.Removed, "")
+			return nil
+		},
+		OnLost: func(_ context.Context, l *callbacks.Loss) error {
+			p.run.released(p, l.Removed, l.Reason)
+			return nil
+		},
+	}
+	if p.warmUp > 0 {
+		funcs.OnPrepare = func(ctx context.Context, _ *callbacks.Preparation) error {
+			select {
+			case <-time.After(p.warmUp):
+			case <-ctx.Done():
+			}
+			return ctx.Err()
+		}
+	}
+	return funcs
+}
+
+// process is the work that the handlers of all modes do.
+func (p *sweepProcess) process(m *consumer.Message) {
+	echoes := p.run.delivered(p, sweepOffset{m.At(), m.Offset})
+	if echoes && p.echoTo != "" {
+		// Each of two members gets an echo of the other, whatever the assignor.
+		for _, to := range []int32{m.Partition ^ 1, m.Partition ^ 2} {
+			p.run.writeTo(strategy.TopicPartition{Topic: p.echoTo, Partition: to}, true)
+		}
+	}
+}
+
+func (p *sweepProcess) handle(ctx context.Context, m *consumer.Message) error {
+	p.process(m)
+	if p.run.mode != modeManual {
+		return nil
+	}
+	if err := m.Commit(ctx); err != nil {
+		p.run.commitFailed(p, sweepOffset{m.At(), m.Offset}, err)
+	}
+	return nil
+}
+
+func (p *sweepProcess) serveTransact(ctx context.Context, cfg consumer.Config) error {
+	session, err := transact.New(transact.Config{Consumer: cfg, Prefix: group})
+	if err != nil {
+		return err
+	}
+	p.setReady(session.Consumer().Ready)
+	p.run.background.Go(func() {
+		select {
+		case <-p.stopping:
+			session.Stop()
+		case <-ctx.Done():
+		}
+	})
+	return session.Run(ctx, func(_ context.Context, b *consumer.Batch, out *transact.Output) error {
+		for i := range b.Messages {
+			p.process(&b.Messages[i])
+			value := sarama.ByteEncoder(slices.Clone(b.Messages[i].Value))
+			if err := out.Produce(&sarama.ProducerMessage{Topic: sweepResults, Value: value}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// serveDropIn runs the usual loop of a Sarama program, with the settings of cfg.
+func (p *sweepProcess) serveDropIn(ctx context.Context, cfg *consumer.Config) error {
+	conf := cfg.Sarama
+	conf.Metadata.Full = false
+	conf.Consumer.Group.Session.Timeout = cfg.SessionTimeout
+	conf.Consumer.Group.Heartbeat.Interval = cfg.HeartbeatInterval
+	conf.Consumer.Group.InstanceId = cfg.InstanceID
+	options := saramagroup.Options{
+		GroupProtocol: cfg.GroupProtocol, Assignors: cfg.Assignors, Callbacks: cfg.Callbacks, Logger: cfg.Logger,
+		HandOver: p.run.story.handOver,
+		Configure: func(c *consumer.Config) {
+			c.Labels = cfg.Labels
+			c.TopicInterval = cfg.TopicInterval
+			c.StalledAfter = cfg.StalledAfter
+		},
+	}
+	g, err := options.NewConsumerGroup(cfg.Brokers, group, conf)
+	if err != nil {
+		return err
+	}
+	loop := func() error {
+		for ctx.Err() == nil {
+			err := g.Consume(ctx, cfg.Topics, p)
+			if errors.Is(err, sarama.ErrClosedConsumerGroup) {
+				break
+			}
+			if err != nil {
+				cfg.Logger.Warn("Consume failed", "error", err)
+				time.Sleep(time.Second)
+			}
+		}
+		return ctx.Err()
+	}
+	defer g.Close() // not beside another call, which would wait for a mutex
+	return p.untilStopped(ctx, loop, g.Close)
+}
+
+func (p *sweepProcess) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (p *sweepProcess) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (p *sweepProcess) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	for m := range claim.Messages() {
+		p.process(consumer.MessageOf(m))
+		session.MarkMessage(m, "")
+	}
+	return nil
+}
+
+// A sweepLogHandler puts a process's log into the schedule, and notes warnings.
+type sweepLogHandler struct{ *sweepProcess }
+
+func (h sweepLogHandler) WithAttrs([]slog.Attr) slog.Handler { return h }
+func (h sweepLogHandler) WithGroup(string) slog.Handler      { return h }
+
+func (h sweepLogHandler) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn || *sweepLog
+}
+
+func (h sweepLogHandler) Handle(_ context.Context, record slog.Record) error {
+	h.run.mu.Lock()
+	defer h.run.mu.Unlock()
+	if h.dead {
+		return nil
+	}
+	if record.Level >= slog.LevelWarn {
+		h.warned = time.Now()
+	}
+	text := record.Message
+	for a := range record.Attrs {
+		text += fmt.Sprint(" ", a)
+	}
+	h.run.note("%s logs %v: %s", h.name, record.Level, text)
+	return nil
+}

@@ -1,0 +1,198 @@
+package brokerfaults_test
+
+import (
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// A sweepStory is a short script. To add one, append it to sweepStories. Each
+// request in its scenes costs five runs for each protocol, mode and size.
+//
+// The story needs no checks, and no writes after a fault: the run adds both. It
+// must leave a member running for each topic. The member that starts first leads.
+type sweepStory struct {
+	name string
+	play func(*sweepRun)
+
+	classicOnly bool
+	without     []sweepMode   // the modes that do not support the story
+	handOver    bool          // sets the drop-in's option
+	pace        sweepPace     // the default is usualPace
+	noticing    time.Duration // how long members may take to notice a change of topics
+}
+
+// patternless lists the modes that cannot subscribe to a pattern.
+var patternless = []sweepMode{modeDropIn}
+
+var sweepStories = []sweepStory{
+	{name: "new-group", play: playNewGroup},
+	{name: "warm-up", play: playWarmUp, handOver: true},
+	{name: "stop", play: playStop},
+	{name: "deploy", play: playDeploy},
+	{name: "new-topic", play: playNewTopic, without: patternless, noticing: usualPace.refresh},
+	{name: "added-partitions", play: playAddedPartitions, noticing: usualPace.refresh},
+	{name: "static-restart", play: playStaticRestart},
+	{name: "topic-while-down", play: playTopicWhileDown, without: patternless, noticing: usualPace.refresh},
+	{name: "policy-edit", play: playPolicyEdit, classicOnly: true},
+	{name: "quiet-hours", play: playQuietHours, pace: slowPace},
+	{name: "idle-from-the-start", play: playIdleFromTheStart, pace: slowPace},
+	{name: "refused-partition", play: playRefusedPartition},
+}
+
+// settled is long enough for a rebalance with its hand-over.
+const settled = 10 * time.Second
+
+// startPair starts two members of a group that has read orders before.
+func (r *sweepRun) startPair(a sweepApp) {
+	r.readTopic(orders, 4)
+	r.start("a", a)
+	r.start("b", a)
+	time.Sleep(settled)
+}
+
+// The handlers of a new group write to the topic that they read.
+func playNewGroup(r *sweepRun) {
+	r.oldTopic(orders, 4)
+	r.scene("start")
+	r.start("a", sweepApp{echoTo: orders})
+	r.start("b", sweepApp{echoTo: orders})
+	time.Sleep(settled)
+	r.scene("")
+	r.write()
+}
+
+func playWarmUp(r *sweepRun) {
+	a := sweepApp{warmUp: 2 * time.Second}
+	r.readTopic(orders, 4)
+	r.start("a", a)
+	time.Sleep(settled)
+	r.scene("join")
+	r.start("b", a)
+	time.Sleep(4 * time.Second)
+	r.write()
+	time.Sleep(settled)
+	r.scene("")
+	r.write()
+}
+
+// A member stops with records that it has not committed yet.
+func playStop(r *sweepRun) {
+	r.startPair(sweepApp{})
+	r.scene("stop")
+	r.write()
+	time.Sleep(20 * time.Millisecond)
+	r.stop("a")
+	time.Sleep(settled)
+	r.scene("")
+	r.write()
+}
+
+// The new version also reads an old topic, and its handler writes there.
+func playDeploy(r *sweepRun) {
+	r.readTopic(orders, 4)
+	r.oldTopic("refunds", 4)
+	r.start("a", sweepApp{})
+	time.Sleep(settled)
+	r.scene("deploy")
+	r.start("b", sweepApp{topics: []string{orders, "refunds"}, echoTo: "refunds"})
+	time.Sleep(settled)
+	r.stop("a")
+	time.Sleep(settled)
+	r.scene("")
+	r.write()
+}
+
+func playNewTopic(r *sweepRun) {
+	r.startPair(sweepApp{pattern: "orders.*"})
+	r.scene("create")
+	r.newTopic("orders-eu", 2)
+	r.write()
+	time.Sleep(r.pace.refresh + settled)
+}
+
+func playAddedPartitions(r *sweepRun) {
+	r.startPair(sweepApp{})
+	r.scene("add")
+	r.growTopic(orders, 4, 6)
+	r.write()
+	time.Sleep(r.pace.refresh + settled)
+}
+
+func playStaticRestart(r *sweepRun) {
+	a := sweepApp{static: true}
+	r.startPair(a)
+	r.scene("restart")
+	r.write()
+	time.Sleep(20 * time.Millisecond)
+	r.stop("a")
+	r.downtime(restartDelay)
+	r.start("a", a)
+	time.Sleep(settled)
+	r.scene("")
+	r.write()
+}
+
+// Only the follower sees the topic appear.
+func playTopicWhileDown(r *sweepRun) {
+	a := sweepApp{static: true, pattern: "orders.*"}
+	r.startPair(a)
+	r.stop("a")
+	r.scene("restart")
+	r.newTopic("orders-eu", 2)
+	r.write()
+	r.downtime(r.pace.refresh + restartDelay)
+	r.start("a", a)
+	time.Sleep(settled)
+}
+
+func playPolicyEdit(r *sweepRun) {
+	path := filepath.Join(r.t.TempDir(), "policy.yaml")
+	r.must(os.WriteFile(path, []byte("name: p\n"), 0o600))
+	r.startPair(sweepApp{rules: path})
+	r.scene("edit")
+	r.must(os.WriteFile(path, []byte("name: p\ncapacity: 'member.labels.role == \"a\" ? 3 : 1'\n"), 0o600))
+	time.Sleep(6 * time.Second)
+	r.write()
+	time.Sleep(settled)
+	r.scene("")
+	r.write()
+}
+
+// quietTime is longer than the interval at which offsets are renewed.
+const quietTime = 80 * time.Minute
+
+func playQuietHours(r *sweepRun) {
+	r.readTopic(orders, 2)
+	r.start("a", sweepApp{})
+	r.write()
+	time.Sleep(settled)
+	r.scene("quiet")
+	r.quiet(quietTime)
+}
+
+// The member only inherits offsets, so it has not made its first commit.
+func playIdleFromTheStart(r *sweepRun) {
+	r.readTopic(orders, 2)
+	r.scene("idle")
+	r.start("a", sweepApp{})
+	r.quiet(quietTime)
+}
+
+// The coordinator refuses one partition's commits until the member has left. The
+// member can then store that partition's start, but not its progress.
+func playRefusedPartition(r *sweepRun) {
+	r.oldTopic(orders, 2)
+	r.RefuseMemberCommits(at(1), kerr.UnknownServerError.Code)
+	r.start("a", sweepApp{})
+	time.Sleep(settled)
+	r.write()
+	time.Sleep(2 * time.Second)
+	r.scene("stop")
+	r.stop("a")
+	r.scene("")
+	r.RefuseMemberCommits(at(1), 0)
+	r.start("b", sweepApp{})
+}
