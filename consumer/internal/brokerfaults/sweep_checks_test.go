@@ -33,6 +33,7 @@ const patienceAfterFault = 10 * time.Second
 type sweepViolation struct {
 	check     sweepCheck
 	partition strategy.TopicPartition // zero if it concerns none
+	when      time.Time
 	text      string
 }
 
@@ -56,12 +57,15 @@ type sweepRecord struct {
 
 // A sweepPartition is what the checks know of one partition.
 type sweepPartition struct {
-	start    int64 // the first offset that must be handled; -1 until that is settled
-	appeared time.Time
-	stored   int64
-	highest  int64 // of all offsets that were stored
-	owner    *sweepProcess
-	closer   *sweepProcess // the last owner that began to shut down
+	start       int64 // the first offset that must be handled; -1 until that is settled
+	appeared    time.Time
+	stored      int64
+	highest     int64  // of all offsets that were stored
+	firstStorer string // the client that stored the first offset
+	owner       *sweepProcess
+	closer      *sweepProcess // the last owner that began to shut down
+
+	gainedInFault bool // the sender of the late request got it while that was on its way
 }
 
 // A sweepLedger is what the checks know. The run's mutex guards it.
@@ -111,7 +115,7 @@ func (l *sweepLedger) isDue(record *sweepRecord) bool {
 
 // violate records a violation. The caller holds the mutex.
 func (r *sweepRun) violate(check sweepCheck, p strategy.TopicPartition, format string, args ...any) {
-	v := sweepViolation{check, p, fmt.Sprintf(format, args...)}
+	v := sweepViolation{check, p, time.Now(), fmt.Sprintf(format, args...)}
 	r.note("VIOLATION: %s", v.text)
 	r.violations = append(r.violations, v)
 }
@@ -161,6 +165,9 @@ func (r *sweepRun) stored(c sim.Commit) {
 	defer r.mu.Unlock()
 	p := r.partition(c.Partition)
 	p.startsBy(c.After.Offset)
+	if p.highest < 0 {
+		p.firstStorer = c.Client
+	}
 	p.stored = c.After.Offset
 	p.highest = max(p.highest, p.stored)
 }
@@ -170,7 +177,8 @@ func (r *sweepRun) resulted(client string, id sim.RecordID) {
 	defer r.mu.Unlock()
 	r.results[id]++
 	if n := r.results[id]; n > 1 {
-		r.violate(noResultRepeat, strategy.TopicPartition{}, "%s has committed result %d of record %d, want 1", client, n, id)
+		r.violate(noResultRepeat, strategy.TopicPartition{},
+			"%s has committed a result of record %d, which now has %d; want 1", client, id, n)
 	}
 }
 
@@ -214,9 +222,13 @@ func (r *sweepRun) assigned(p *sweepProcess, added []strategy.TopicPartitions) {
 	for at := range callbacks.Each(added) {
 		partition := r.partition(at)
 		if partition.owner != nil {
-			r.violate(oneOwner, at, "%s gets %s while %s has it, want one owner", p.name, name(at), partition.owner.name)
+			r.violate(oneOwner, at, "%s gets %s while %s has it, want one owner",
+				p.name, name(at), partition.owner.name)
 		}
 		partition.owner = p
+		if p == r.struckSender && time.Since(r.struck) < r.fault.Delay {
+			partition.gainedInFault = true
+		}
 	}
 }
 
@@ -253,12 +265,14 @@ func (r *sweepRun) noteClosing(p *sweepProcess) {
 func (r *sweepRun) processDied(p *sweepProcess) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	p.killed = true
 	r.bury(p, true)
 }
 
 // bury ends a process's ownership. The caller holds the mutex.
 func (r *sweepRun) bury(p *sweepProcess, mayRepeat bool) {
-	p.dead, p.ended = true, time.Now()
+	p.dead = true
+	p.ended = time.Now()
 	for _, partition := range r.partitions {
 		if partition.owner == p {
 			partition.owner = nil
@@ -319,7 +333,7 @@ func (r *sweepRun) watchWaits() {
 func (r *sweepRun) readiness() map[*sweepProcess]func() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.waiting = slices.DeleteFunc(r.waiting, func(record *sweepRecord) bool { return record.handler != nil })
+	r.waiting = slices.DeleteFunc(r.waiting, r.isFinished)
 	if len(r.waiting) == 0 {
 		return nil
 	}

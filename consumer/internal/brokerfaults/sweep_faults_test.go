@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
@@ -63,7 +64,7 @@ type requestNamer struct {
 
 // name returns a request's name, or "" if the request does not count.
 func (n *requestNamer) name(r sim.Request) string {
-	if n.scene == "" || isSaramaHandshake(r.Body) {
+	if n.scene == "" {
 		return ""
 	}
 	key := kmsg.Key(r.Body.Key())
@@ -82,14 +83,6 @@ func (n *requestNamer) name(r sim.Request) string {
 	return name
 }
 
-// isSaramaHandshake reports whether a request opens a connection of Sarama's own
-// client. Its caller waits for a mutex, so a delay would stop virtual time. The
-// request that follows it is swept.
-func isSaramaHandshake(request kmsg.Request) bool {
-	r, ok := request.(*kmsg.ApiVersionsRequest)
-	return ok && r.ClientSoftwareName == "sarama"
-}
-
 // requestContent returns what tells two requests of a kind apart. A fetch that
 // only reads on is unchanged.
 func requestContent(request kmsg.Request) string {
@@ -103,13 +96,20 @@ func requestContent(request kmsg.Request) string {
 func (r *sweepRun) intercept(request sim.Request) sim.Fault {
 	key := kmsg.Key(request.Body.Key())
 	r.mu.Lock()
-	name := r.requests.name(request)
+	sender := r.processes[request.Client]
+	name := ""
+	if !r.mayHoldMutex(sender, request.Body) {
+		name = r.requests.name(request)
+	}
 	strikes := name != "" && name == r.target
 	if strikes {
 		r.struck = time.Now()
 		r.struckKey = key
+		r.struckSender = sender
+		if r.mode == modeDropIn && request.Software == "sarama" && (r.fault.Silence || r.fault.Delay > 0) {
+			sender.lockedUntil = time.Now().Add(sarama.NewConfig().Net.ReadTimeout + time.Second)
+		}
 	}
-	sender := r.processes[request.Client]
 	r.mu.Unlock()
 	if name != "" || !slices.Contains(pollKeys, key) {
 		r.note("%s sends %s %s", request.Client, key.Name(), name)
@@ -123,6 +123,22 @@ func (r *sweepRun) intercept(request sim.Request) sim.Fault {
 		sender.kill()
 	}
 	return r.fault.Fault
+}
+
+// mayHoldMutex reports whether a request may be one that opens a connection of
+// Sarama's own client. Its caller waits for a mutex meanwhile, so a delay would
+// stop virtual time. The request for which the connection is opened is swept.
+func (r *sweepRun) mayHoldMutex(sender *sweepProcess, request kmsg.Request) bool {
+	// Package transact first checks the address, with a handshake like any other.
+	// Only its very first handshake is certainly not such a check.
+	mayCheck := r.mode == modeTransact && time.Now().After(sender.began)
+	switch request := request.(type) {
+	case *kmsg.ApiVersionsRequest:
+		return mayCheck || request.ClientSoftwareName == "sarama"
+	case *kmsg.MetadataRequest:
+		return mayCheck && request.Topics != nil && len(request.Topics) == 0
+	}
+	return false
 }
 
 // probe writes records after the fault, so that a stall or a skip shows. It ends

@@ -1,6 +1,7 @@
 package brokerfaults_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,8 +50,12 @@ type sweepProcess struct {
 	ready  func() error // nil for the drop-in, which has no such method
 	began  time.Time
 	ended  time.Time
+	killed bool
 	dead   bool // nothing that the process does counts any more
 	warned time.Time
+	// Sarama's client holds a mutex while it waits for a response. Closing it before
+	// lockedUntil would stop virtual time.
+	lockedUntil time.Time
 }
 
 // start starts an application, which a supervisor keeps running until stop. The
@@ -91,6 +96,10 @@ func (r *sweepRun) launch(role string, a sweepApp, former *sweepProcess) {
 // stop shuts an application down gracefully, and waits until it has ended or died.
 func (r *sweepRun) stop(role string) {
 	r.mu.Lock()
+	lockedUntil := r.roles[role].lockedUntil
+	r.mu.Unlock()
+	time.Sleep(time.Until(lockedUntil))
+	r.mu.Lock()
 	p := r.roles[role]
 	delete(r.roles, role)
 	r.noteClosing(p)
@@ -113,7 +122,7 @@ func (p *sweepProcess) kill() {
 }
 
 func (p *sweepProcess) replace() {
-	if p.run.sleep(restartDelay) {
+	if p.run.sleep(cmp.Or(p.run.story.restart, restartDelay)) {
 		p.run.launch(p.role, p.sweepApp, p)
 	}
 }
@@ -238,6 +247,9 @@ func (p *sweepProcess) handle(ctx context.Context, m *consumer.Message) error {
 }
 
 func (p *sweepProcess) serveTransact(ctx context.Context, cfg consumer.Config) error {
+	// Sarama must have queued all records before it sends a request for one, or the
+	// others would wait for a mutex.
+	cfg.Sarama.Producer.Flush.Frequency = time.Millisecond
 	session, err := transact.New(transact.Config{Consumer: cfg, Prefix: group})
 	if err != nil {
 		return err

@@ -39,13 +39,14 @@ type sweepRun struct {
 
 	// The cluster calls the run with its own mutex held, so never call the
 	// cluster with this one held.
-	mu        sync.Mutex
-	requests  requestNamer
-	struck    time.Time // when the fault was injected
-	struckKey kmsg.Key
-	processes map[string]*sweepProcess // by name
-	roles     map[string]*sweepProcess // the latest process of each role
-	fed       []strategy.TopicPartition
+	mu           sync.Mutex
+	requests     requestNamer
+	struck       time.Time // when the fault was injected
+	struckKey    kmsg.Key
+	struckSender *sweepProcess
+	processes    map[string]*sweepProcess // by name
+	roles        map[string]*sweepProcess // the latest process of each role
+	fed          []strategy.TopicPartition
 	sweepLedger
 }
 

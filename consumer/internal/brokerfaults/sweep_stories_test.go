@@ -19,8 +19,10 @@ type sweepStory struct {
 
 	classicOnly bool
 	without     []sweepMode   // the modes that do not support the story
+	faults      []string      // the names of the faults to inject; the default is all
 	handOver    bool          // sets the drop-in's option
 	pace        sweepPace     // the default is usualPace
+	restart     time.Duration // how long a dead process stays away; the default is restartDelay
 	noticing    time.Duration // how long members may take to notice a change of topics
 }
 
@@ -29,6 +31,7 @@ var patternless = []sweepMode{modeDropIn}
 
 var sweepStories = []sweepStory{
 	{name: "new-group", play: playNewGroup},
+	{name: "new-group-slow-restart", play: playNewGroup, restart: time.Hour, faults: []string{"dies"}},
 	{name: "warm-up", play: playWarmUp, handOver: true},
 	{name: "stop", play: playStop},
 	{name: "deploy", play: playDeploy},

@@ -6,7 +6,7 @@ package brokerfaults_test
 //	go test ./consumer/internal/brokerfaults -run Sweep
 //	ASSIGNKIT_LONG_TESTS=1 go test ./consumer/internal/brokerfaults -run Sweep
 //	go test ./consumer/internal/brokerfaults -v -sweep.log \
-//		-run Sweep/large/new-group/classic/auto/start.a.SyncGroup.1/dies
+//		-run Sweep/small/new-group/classic/auto/start.a.SyncGroup.1/dies
 //
 // The first command plays a fixed sample, and the second one everything. A -run
 // that names subtests plays all that match. Goroutines run in no fixed order, so
@@ -47,9 +47,10 @@ type sweepScenario struct {
 }
 
 func sweepScenarios() (list []sweepScenario) {
+	protocols := []consumer.GroupProtocol{consumer.GroupProtocolClassic, consumer.GroupProtocolConsumer}
 	for i := range sweepStories {
 		story := &sweepStories[i]
-		for _, protocol := range []consumer.GroupProtocol{consumer.GroupProtocolClassic, consumer.GroupProtocolConsumer} {
+		for _, protocol := range protocols {
 			for _, mode := range sweepModes {
 				unsupported := story.classicOnly && protocol != consumer.GroupProtocolClassic
 				if !unsupported && !slices.Contains(story.without, mode) {
@@ -96,6 +97,9 @@ func (s sweepScenario) sweep(t *testing.T, total *sweepTotal) {
 	for _, request := range clean.requests.names {
 		for i := range sweepFaults {
 			fault := &sweepFaults[i]
+			if s.story.faults != nil && !slices.Contains(s.story.faults, fault.name) {
+				continue
+			}
 			name := request + "/" + fault.name
 			total.count()
 			if isSampled(t.Name()+"/"+name, sampleEvery) {

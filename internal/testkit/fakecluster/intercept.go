@@ -9,9 +9,10 @@ import (
 
 // A Request is a request on its way to a broker.
 type Request struct {
-	Client string
-	Broker int32
-	Body   kmsg.Request // must not be changed
+	Client   string
+	Broker   int32
+	Software string       // the library that has opened the connection, as its ApiVersions names it
+	Body     kmsg.Request // must not be changed
 }
 
 // A Fault says what goes wrong with one request. The zero value is no fault.
@@ -33,7 +34,11 @@ func (c *Cluster) intercept(conn *connection, request kmsg.Request) Fault {
 	if c.options.Intercept == nil {
 		return Fault{}
 	}
-	return c.options.Intercept(Request{Client: conn.client.name, Broker: conn.broker.id, Body: request})
+	if r, ok := request.(*kmsg.ApiVersionsRequest); ok {
+		conn.software = r.ClientSoftwareName
+	}
+	r := Request{Client: conn.client.name, Broker: conn.broker.id, Software: conn.software, Body: request}
+	return c.options.Intercept(r)
 }
 
 // refuse responds as a broker does while a leader or a coordinator moves. It

@@ -189,6 +189,8 @@ type connection struct {
 	once   sync.Once
 	closed chan struct{}
 
+	software string // owned by the goroutine that serves the connection
+
 	// Guarded by the cluster's mutex.
 	silent  bool
 	retired bool       // answers Metadata with REBOOTSTRAP_REQUIRED
