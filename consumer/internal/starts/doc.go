@@ -8,23 +8,20 @@
 //     ([Tracker.Unchecked]). Commits that it finds are thus not those of members
 //     that started with it, while it owned the other partitions.
 //  2. Knowledge beats a guess. A member knows of added partitions from its own
-//     metadata, from the leader or from stored starts. Only if it found commits
+//     metadata, from other members or from stored starts. Only if it found commits
 //     at first, and no running member knows better, does it guess that the other
 //     partitions were added. It logs that guess.
-//  3. What a member knows lasts until every partition has an offset. The leader
-//     shares it ([Tracker.Share]), a new member of the consumer protocol lets
-//     running members go first ([Tracker.Unstarted]), and the last member stores
-//     it ([Tracker.StoreAfterLeaving]).
+//  3. What any running member knows reaches the owner. Each classic member
+//     reports it when it joins ([Tracker.Baselines]), and the leader only relays
+//     it ([Tracker.Share]). The consumer protocol carries no reports, so a new
+//     member lets running ones go first ([Tracker.Unstarted]). A member that stops
+//     stores what it knows ([Tracker.StoreAfterLeaving]).
 //  4. A start never replaces a commit. Every write follows a fetch that found
 //     none, under the protection of package commitguard.
 //  5. A start is resolved once, and stored before a record is delivered. One
 //     that is due and not stored is a failed commit ([Tracker.Due]).
 //  6. A stored start is an ordinary offset. Its tag only hides it from the
 //     application, and names the first added partition.
-//
-// In a large classic group, only the leader looks up all starts
-// ([Tracker.Survey]), and sends each member its own. A member that gets none does
-// as in a small group.
 //
 // An application that commits by itself may never commit, and then expects the
 // configured start after each restart. That start is therefore due only once the

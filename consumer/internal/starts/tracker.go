@@ -32,9 +32,6 @@ type Options struct {
 	// ReaderFindsEnd leaves the lookup of a log's end to the reader, which then
 	// calls [Tracker.Began].
 	ReaderFindsEnd bool
-	// LeaderShares says that the group has a leader that can look up the starts for
-	// all members, and send them with the assignment.
-	LeaderShares bool
 
 	Sarama *sarama.Config
 	Topics *topics.Watcher
@@ -84,12 +81,6 @@ func (t *Tracker) mayGuess() bool {
 	return t.Active() && t.opts.Start.From != callbacks.FromTimestamp && !t.opts.NoGuessing
 }
 
-// leavesToLeader reports whether only the leader follows the starts of partitions
-// that the member does not own. Otherwise the cost grows as members × partitions.
-func (t *Tracker) leavesToLeader() bool {
-	return t.opts.LeaderShares && t.opts.Topics.SubscribesToMany()
-}
-
 // Default returns the unresolved start of a partition.
 func (t *Tracker) Default(p strategy.TopicPartition) callbacks.Start {
 	if !t.Active() {
@@ -101,28 +92,6 @@ func (t *Tracker) Default(p strategy.TopicPartition) callbacks.Start {
 		return callbacks.Start{From: callbacks.FromEarliest}
 	}
 	return t.opts.Start
-}
-
-// A topic is what the member knows about the starts of one topic incarnation.
-// The tracker's lock guards it.
-type topic struct {
-	topics.Topic
-	baseline *topics.Baseline
-
-	firstSeen  int32 // the first partition that this member saw appear
-	firstKnown int32 // the first partition that any member has named as added
-	asked      bool  // the coordinator has responded to a fetch of the offsets, if only with a refusal
-	checked    bool  // the group's offsets were fetched at least once
-	tagged     bool  // the topic has a stored start or a marker
-	committed  bool  // the topic has offsets other than stored starts
-	hinted     bool  // a leader has named the first added partition
-	// guessing is true if the group had committed offsets before this member
-	// subscribed. A partition without one was then probably added while no
-	// member was running.
-	guessing bool
-
-	stored   map[int32]bool     // partitions that have an offset
-	resolved map[int32]position // starts that this member has looked up
 }
 
 // topicLocked returns a topic's state, with its current metadata. The state
@@ -145,37 +114,9 @@ func (t *Tracker) topicLocked(name string) *topic {
 	return s
 }
 
-// firstAdded returns the first partition that starts at its first offset.
-func (s *topic) firstAdded() int32 {
-	if s.guessing {
-		return 0
-	}
-	return s.firstKnown
-}
-
-func (s *topic) isAdded(partition int32) bool { return partition >= s.firstAdded() }
-
-// isGuess reports whether only the group's other offsets suggest that a
-// partition was added.
-func (s *topic) isGuess(partition int32) bool { return s.guessing && partition < s.firstSeen }
-
-// recorded reports whether the group's offsets let a new member tell which
-// partitions were added.
-func (s *topic) recorded() bool { return s.committed || s.tagged }
-
-// unstored returns the partitions that have no offset.
-func (s *topic) unstored() (parts []strategy.TopicPartition) {
-	for n := range s.Partitions {
-		if !s.stored[n] {
-			parts = append(parts, strategy.TopicPartition{Topic: s.Name, Partition: n})
-		}
-	}
-	return parts
-}
-
 // storesLocked reports whether a partition's start is to be stored.
 func (t *Tracker) storesLocked(s *topic, partition int32) bool {
-	return !t.opts.Manual || s.committed || s.isAdded(partition)
+	return !t.opts.Manual || s.offsets == commits || s.isAdded(partition)
 }
 
 // leftToReader reports whether a partition's reader resolves its start. The
