@@ -35,6 +35,9 @@ type sweepViolation struct {
 	partition strategy.TopicPartition // zero if it concerns none
 	when      time.Time
 	text      string
+	// former is the previous owner, in an overlap or a repeat. It hears of a loss
+	// only afterwards, so its OnLost may still account for the violation.
+	former *sweepProcess
 }
 
 type sweepOffset struct {
@@ -75,7 +78,7 @@ type sweepLedger struct {
 	partitions map[strategy.TopicPartition]*sweepPartition
 	results    map[sim.RecordID]int
 	downUntil  time.Time
-	violations []sweepViolation
+	violations []*sweepViolation
 	excused    map[string]bool // the limits of Kafka that the run has met
 }
 
@@ -114,10 +117,11 @@ func (l *sweepLedger) isDue(record *sweepRecord) bool {
 }
 
 // violate records a violation. The caller holds the mutex.
-func (r *sweepRun) violate(check sweepCheck, p strategy.TopicPartition, format string, args ...any) {
-	v := sweepViolation{check, p, time.Now(), fmt.Sprintf(format, args...)}
+func (r *sweepRun) violate(check sweepCheck, p strategy.TopicPartition, format string, args ...any) *sweepViolation {
+	v := &sweepViolation{check: check, partition: p, when: time.Now(), text: fmt.Sprintf(format, args...)}
 	r.note("VIOLATION: %s", v.text)
 	r.violations = append(r.violations, v)
+	return v
 }
 
 // reportViolations fails the test once for each check that has a violation
@@ -195,8 +199,9 @@ func (r *sweepRun) delivered(p *sweepProcess, o sweepOffset) bool {
 	}
 	record := r.record(o)
 	if record.handler != nil && !record.mayRepeat {
-		r.violate(noRepeat, o.TopicPartition, "%s handles %v after %s, which neither died nor lost it; want it once",
-			p.name, o, record.handler.name)
+		v := r.violate(noRepeat, o.TopicPartition,
+			"%s handles %v after %s, which neither died nor lost it; want it once", p.name, o, record.handler.name)
+		v.former = record.handler
 	}
 	record.handler, record.mayRepeat = p, false
 	return !record.echo
@@ -222,8 +227,9 @@ func (r *sweepRun) assigned(p *sweepProcess, added []strategy.TopicPartitions) {
 	for at := range callbacks.Each(added) {
 		partition := r.partition(at)
 		if partition.owner != nil {
-			r.violate(oneOwner, at, "%s gets %s while %s has it, want one owner",
+			v := r.violate(oneOwner, at, "%s gets %s while %s has it, want one owner",
 				p.name, name(at), partition.owner.name)
+			v.former = partition.owner
 		}
 		partition.owner = p
 		if p == r.struckSender && time.Since(r.struck) < r.fault.Delay {
@@ -244,12 +250,27 @@ func (r *sweepRun) released(p *sweepProcess, removed []strategy.TopicPartitions,
 		if r.partition(at).owner == p {
 			r.partition(at).owner = nil
 		}
-		for _, record := range r.records {
-			if loss != "" && record.handler == p && record.TopicPartition == at {
-				record.mayRepeat = true
-			}
+		if loss != "" {
+			r.noteLoss(p, at)
 		}
 	}
+}
+
+// lossNotice is how long OnLost may come after the next owner has begun. A call
+// of the former owner's handler in that time is still a violation.
+const lossNotice = 2 * time.Second
+
+// noteLoss lets the records that a process has handled of a partition repeat. The
+// caller holds the mutex.
+func (r *sweepRun) noteLoss(p *sweepProcess, at strategy.TopicPartition) {
+	for _, record := range r.records {
+		if record.handler == p && record.TopicPartition == at {
+			record.mayRepeat = true
+		}
+	}
+	r.violations = slices.DeleteFunc(r.violations, func(v *sweepViolation) bool {
+		return v.former == p && v.partition == at && time.Since(v.when) <= lossNotice
+	})
 }
 
 // noteClosing notes the partitions for which Close answers. The caller holds
