@@ -45,14 +45,11 @@ const (
 	ConversionAuto Conversion = "auto"
 	// ConversionAllow lets the broker convert the group, but has drawbacks. The
 	// member does not use [Nudge]. If the member is static and has Assignors,
-	// Labels or a Capacity, each restart causes a rebalance. The leader does
-	// not tell the member which topics are new. A topic that was created just
-	// before its first owner started is therefore read from [Config.Start],
-	// which can skip records. The broker still refuses to convert the group
-	// during a hand-over, and while an assignor sends data to members, as the
-	// eager "sticky" assignor does. With a Start other than the earliest record,
-	// it also refuses for one generation after a topic without offsets has grown,
-	// or while only some of its partitions have their first offset.
+	// Labels or a Capacity, each restart causes a rebalance. The broker still
+	// refuses to convert the group during a hand-over, and while an assignor sends
+	// data to members, as the eager "sticky" assignor does. With a Start other than
+	// the earliest record, it also refuses for one generation if the leader had to
+	// tell a member whether a partition without an offset is new.
 	ConversionAllow Conversion = "allow"
 	// ConversionRefuse keeps the group classic while this member is in it. A
 	// member that uses the consumer protocol fails to join. If that member is a

@@ -135,6 +135,10 @@ func (m *member) wireTopics() {
 		Stored:  func(p strategy.TopicPartition) { m.committer.StartStored(p) },
 		Waiting: func() bool { return m.loop.Status().Deferring },
 		Owned:   func() []strategy.TopicPartitions { return m.table.Owned() },
+		Sender: func() (groupclient.Sender, bool) {
+			s := m.loop.Status()
+			return groupclient.Sender{MemberID: s.MemberID, Generation: s.Generation}, s.CanCommit
+		},
 	})
 }
 

@@ -124,9 +124,9 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 
 // begin creates the first producer, so that a member that cannot write never
 // joins the group. It creates no producer if the session is stopped first.
-// Like the consumer's first connection, it retries for a while, and without
-// limit once a broker has responded. It does not retry a refused login, which
-// could lock the user out.
+// Like the consumer's first connection, it retries for a while and at least once,
+// and without limit once a broker has responded. It does not retry a refused
+// login, which could lock the user out.
 func (s *Session) begin(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -138,7 +138,7 @@ func (s *Session) begin(ctx context.Context) error {
 			return nil // cancellation is not a session failure
 		}
 		reached = reached || !errors.Is(err, errUnreachable)
-		overdue := !reached && time.Since(began) >= patience
+		overdue := !reached && attempt > 1 && time.Since(began) >= patience
 		if overdue || isLasting(err) || transport.KindOf(err) == transport.LoginRefused {
 			return err
 		}

@@ -82,6 +82,32 @@ func TestNewcomerFindsHalfOfTheStarts(t *testing.T) {
 	})
 }
 
+// The process that replaces the dead owner would look up later starts.
+func TestSurvivorStoresTheStartsOfADeadOwner(t *testing.T) {
+	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+		simulate(t, sim.Options{ConsumerSession: 45 * time.Second}, func(w *world) {
+			w.CreateTopic(orders, 6)
+			old := w.produceAll(6, 10)
+			s := setup{config: consumer.Config{GroupProtocol: protocol, Start: latest}}
+			s.wired = func(n *sim.Client) { n.Delay(kmsg.ConsumerGroupHeartbeat, time.Second/10) } // both join at once
+			owner := w.start(s)
+			failOffsetFetch(0, time.Hour)(owner.network)
+			survivor := w.start(s)
+			w.within(time.Minute, func() error {
+				if len(survivor.consumer.Owned()) == 0 {
+					return errors.New("the survivor owns nothing, want some partitions")
+				}
+				return nil
+			})
+			owner.crash()
+			written := w.produceAll(6, 1)
+			w.start(s)
+			w.expectHandled(2*time.Minute, written)
+			w.expectSkipped(old)
+		})
+	})
+}
+
 func TestGroupStopsWithHalfOfTheStarts(t *testing.T) {
 	withLongHistory(t, func(w *world, s setup) {
 		s.config.HandOver.Off = true

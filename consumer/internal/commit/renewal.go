@@ -15,9 +15,9 @@ const (
 	// renewInterval is the time between commits of an unchanged offset. Kafka keeps
 	// offsets for seven days by default.
 	renewInterval = time.Hour
-	// repairInterval takes its place after a commit without a response, which may
-	// arrive late and lower an offset. It doubles with each renewal.
-	repairInterval = 10 * time.Second
+	// repairTime is how long a commit without a response may still arrive and lower
+	// an offset. Every automatic commit renews meanwhile.
+	repairTime = 2 * time.Minute
 )
 
 // A Renewer adds unchanged offsets to automatic commits. Kafka expires an offset
@@ -29,10 +29,10 @@ type Renewer struct {
 	InTransaction func([]wire.Offset)
 	Log           *slog.Logger
 
-	since      time.Time
-	interval   time.Duration
-	unanswered int
-	warnings   wait.LogLimit
+	dueAt        time.Time
+	repairsUntil time.Time
+	unanswered   int
+	warnings     wait.LogLimit
 }
 
 // renewals returns the unchanged offsets to add to the workers' commit.
@@ -54,18 +54,16 @@ func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offs
 
 // advance reports whether a renewal is due, and then begins the next interval.
 func (r *Renewer) advance(unanswered int) bool {
-	if r.since.IsZero() {
-		r.since, r.interval = time.Now(), renewInterval
-	}
+	now := time.Now()
 	if unanswered != r.unanswered {
 		r.unanswered = unanswered
-		r.since, r.interval = time.Now(), repairInterval
+		r.repairsUntil = now.Add(repairTime)
 	}
-	if time.Since(r.since) < r.interval {
-		return false
+	due := now.Before(r.repairsUntil) || !r.dueAt.IsZero() && !now.Before(r.dueAt)
+	if due || r.dueAt.IsZero() {
+		r.dueAt = now.Add(renewInterval)
 	}
-	r.since, r.interval = time.Now(), min(2*r.interval, renewInterval)
-	return true
+	return due
 }
 
 // report logs a failure. It is no failed commit, as it loses no progress.

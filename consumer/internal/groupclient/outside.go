@@ -23,6 +23,18 @@ const noGeneration = -1
 // splits a large commit into several requests. Concurrent calls send their
 // requests one at a time.
 func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
+	return l.CommitAs(ctx, Sender{Generation: noGeneration}, offsets)
+}
+
+// A Sender is a member in one generation.
+type Sender struct {
+	MemberID   string
+	Generation int32
+}
+
+// CommitAs is like CommitOutside, for a member. It is for partitions that the
+// member does not own, as it keeps no order with the member's other commits.
+func (l *Client) CommitAs(ctx context.Context, from Sender, offsets []wire.Offset) ([]wire.Code, error) {
 	codes := make([]wire.Code, len(offsets))
 	left := make([]int, len(offsets)) // indices of the offsets without a result
 	for i := range left {
@@ -35,7 +47,7 @@ func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wi
 	for n := 1; len(left) > 0; n++ {
 		var err error
 		for err == nil && len(left) > 0 {
-			left, err = l.outside.commit(ctx, offsets, left, codes)
+			left, err = l.outside.commit(ctx, from, offsets, left, codes)
 		}
 		if len(left) == 0 {
 			break
@@ -63,7 +75,7 @@ func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wi
 // of the offsets to send. commit returns the indices that still need to be
 // sent, and an error if the caller should back off first.
 func (f *offsetConn) commit(
-	ctx context.Context, offsets []wire.Offset, left []int, codes []wire.Code,
+	ctx context.Context, from Sender, offsets []wire.Offset, left []int, codes []wire.Code,
 ) (again []int, err error) {
 	select {
 	case f.turn <- struct{}{}:
@@ -77,7 +89,7 @@ func (f *offsetConn) commit(
 	if err := f.connect(ctx); err != nil {
 		return f.findFailed(left, codes, err)
 	}
-	request := wire.Commit{Group: f.client.cfg.Group, Generation: noGeneration}
+	request := wire.Commit{Group: f.client.cfg.Group, MemberID: from.MemberID, Generation: from.Generation}
 	for _, i := range left {
 		request.Offsets = append(request.Offsets, offsets[i])
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commitguard"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/parttest"
 	"github.com/assignkit/assignkit/consumer/internal/starts"
@@ -55,6 +56,7 @@ func withStart(t *testing.T, start callbacks.Start, manual bool, test func(*memb
 			Topics: r.TableOptions().Topics, Group: r.Client, Guard: &m.guard, Commit: m.commit,
 			Log: slog.New(slog.NewTextHandler(&m.log, nil)), Names: partition.Ranges,
 			Waiting: func() bool { return false }, Owned: func() []strategy.TopicPartitions { return nil },
+			Sender: func() (groupclient.Sender, bool) { return groupclient.Sender{}, false },
 			Stored: func(strategy.TopicPartition) {},
 			Failed: func(failed map[strategy.TopicPartition]error) {
 				for p := range failed {

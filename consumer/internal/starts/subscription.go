@@ -36,6 +36,7 @@ func (t *Tracker) Refresh(ctx context.Context) {
 		t.opts.Topics.RefreshSoon()
 	}
 	_ = t.Flush(ctx, slices.Collect(callbacks.Each(t.opts.Owned()))) // a revocation reports what stays unstored
+	t.storeOverdue(ctx)
 }
 
 // forgetOthers drops the state of all topics but the given, sorted ones.
@@ -128,7 +129,7 @@ func (t *Tracker) Unstarted() (list []Unstarted) {
 		if len(parts) > 0 {
 			list = append(list, Unstarted{
 				Topic: name, Partitions: parts, Guessed: s.state == guessing,
-				NeedsOffsets: s.state == guessing || !t.opts.Manual && s.offsets == noOffsets,
+				NeedsOffsets: s.state == guessing || !t.opts.Manual,
 			})
 		}
 	}

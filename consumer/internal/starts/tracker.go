@@ -50,6 +50,8 @@ type Options struct {
 	Stored func(strategy.TopicPartition)
 	// Waiting reports whether the member waits for other members to store starts.
 	Waiting func() bool
+	// Sender returns the member's identity, and whether it may commit now.
+	Sender func() (groupclient.Sender, bool)
 	// Names formats partitions for the log.
 	Names func([]strategy.TopicPartitions) string
 	// Owned returns the member's partitions.
@@ -62,8 +64,9 @@ type Tracker struct {
 	opts     Options
 	failures wait.LogLimit
 
-	mu     sync.Mutex
-	topics map[string]*topic
+	mu      sync.Mutex
+	topics  map[string]*topic
+	vacancy vacancy
 }
 
 // New returns a tracker, without sending a request.
