@@ -51,13 +51,14 @@ type sweepRun struct {
 }
 
 // play runs the story once and checks it.
-func (s sweepScenario) play(t *testing.T, target string, fault *sweepFault) *sweepRun {
+func (s sweepScenario) play(t *testing.T, total *sweepTotal, target string, fault *sweepFault) *sweepRun {
 	r := &sweepRun{
 		sweepScenario: s, pace: cmp.Or(s.story.pace, usualPace), target: target, fault: fault,
 		requests:  requestNamer{repeats: map[string]int{}, numbers: map[string]int{}},
 		processes: map[string]*sweepProcess{}, roles: map[string]*sweepProcess{},
 		sweepLedger: newSweepLedger(),
 	}
+	defer total.add(t, r)
 	o := sim.Options{
 		Brokers: 2, RefuseSilent: true, ConsumerSession: r.pace.session, ConsumerHeartbeat: r.pace.heartbeat,
 		Intercept: r.intercept, OnCommit: r.stored, OnResult: r.resulted,

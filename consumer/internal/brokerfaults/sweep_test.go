@@ -92,8 +92,7 @@ func (s sweepScenario) sweep(t *testing.T, total *sweepTotal) {
 	if testing.Short() && !isSampled(t.Name(), 4) {
 		return
 	}
-	clean := s.play(t, "", nil)
-	total.add(t, clean)
+	clean := s.play(t, total, "", nil) // a failure ends the scenario
 	for _, request := range clean.requests.names {
 		for i := range sweepFaults {
 			fault := &sweepFaults[i]
@@ -103,7 +102,7 @@ func (s sweepScenario) sweep(t *testing.T, total *sweepTotal) {
 			name := request + "/" + fault.name
 			total.count()
 			if isSampled(t.Name()+"/"+name, sampleEvery) {
-				t.Run(name, func(t *testing.T) { total.add(t, s.play(t, request, fault)) })
+				t.Run(name, func(t *testing.T) { s.play(t, total, request, fault) })
 			}
 		}
 	}
