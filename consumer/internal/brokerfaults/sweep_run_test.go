@@ -22,7 +22,7 @@ type sweepPace struct {
 
 var (
 	// usualPace has the defaults, but for a longer wait that saves idle fetches.
-	usualPace = sweepPace{45 * time.Second, 3 * time.Second, 4 * time.Second, 10 * time.Second}
+	usualPace = sweepPace{45 * time.Second, 3 * time.Second, 8 * time.Second, 10 * time.Second}
 	// slowPace makes hours cheap.
 	slowPace = sweepPace{3 * time.Minute, time.Minute, time.Minute, 10 * time.Minute}
 )

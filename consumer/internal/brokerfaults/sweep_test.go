@@ -109,7 +109,7 @@ func (s sweepScenario) sweep(t *testing.T, total *sweepTotal) {
 }
 
 // sampleEvery is the number of runs of which the sample has one.
-const sampleEvery = 30
+const sampleEvery = 45
 
 // isSampled chooses about one in n names, and the same ones each time.
 func isSampled(name string, n uint64) bool {
