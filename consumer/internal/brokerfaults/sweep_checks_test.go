@@ -35,8 +35,8 @@ type sweepViolation struct {
 	partition strategy.TopicPartition // zero if it concerns none
 	when      time.Time
 	text      string
-	// former is the previous owner, in an overlap or a repeat. It hears of a loss
-	// only afterwards, so its OnLost may still account for the violation.
+	// former is the previous owner, in an overlap or a repeat. It hears of a
+	// loss only afterwards, so its OnLost may still account for the violation.
 	former *sweepProcess
 }
 
@@ -157,7 +157,8 @@ func (r *sweepRun) written(o sweepOffset, id sim.RecordID, echo bool) {
 	record.id, record.echo = id, echo
 	record.written = time.Now()
 	r.waiting = append(r.waiting, record)
-	// With manual commits and in the drop-in, a start holds only once it is stored.
+	// With manual commits and in the drop-in, a start holds only once it is
+	// stored.
 	if echo && (r.mode == modeAuto || r.mode == modeTransact) {
 		r.partition(o.TopicPartition).startsBy(o.offset)
 	}
@@ -186,7 +187,8 @@ func (r *sweepRun) resulted(client string, id sim.RecordID) {
 	}
 }
 
-// delivered notes a call of a handler, and reports whether that may write echoes.
+// delivered notes a call of a handler, and reports whether that may write
+// echoes.
 func (r *sweepRun) delivered(p *sweepProcess, o sweepOffset) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -260,8 +262,8 @@ func (r *sweepRun) released(p *sweepProcess, removed []strategy.TopicPartitions,
 // of the former owner's handler in that time is still a violation.
 const lossNotice = 2 * time.Second
 
-// noteLoss lets the records that a process has handled of a partition repeat. The
-// caller holds the mutex.
+// noteLoss lets the records that a process has handled of a partition repeat.
+// The caller holds the mutex.
 func (r *sweepRun) noteLoss(p *sweepProcess, at strategy.TopicPartition) {
 	for _, record := range r.records {
 		if record.handler == p && record.TopicPartition == at {
@@ -306,7 +308,8 @@ func (r *sweepRun) bury(p *sweepProcess, mayRepeat bool) {
 	}
 }
 
-// processEnded checks a process's result, and reports whether it had died before.
+// processEnded checks a process's result, and reports whether it had died
+// before.
 func (r *sweepRun) processEnded(p *sweepProcess, err error) (died bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -367,8 +370,9 @@ func (r *sweepRun) readiness() map[*sweepProcess]func() error {
 	return methods
 }
 
-// isExplained reports whether a record's owner is not ready, or has warned since
-// the fault or the write. Any member may speak for a partition without an owner.
+// isExplained reports whether a record's owner is not ready, or has warned
+// since the fault or the write. Any member may speak for a partition without an
+// owner.
 func (r *sweepRun) isExplained(record *sweepRecord, unready map[*sweepProcess]bool) bool {
 	since := record.written
 	if !r.struck.IsZero() && r.struck.Before(since) {
@@ -419,7 +423,8 @@ func (r *sweepRun) checkFalls() {
 	}
 }
 
-// checkRecords checks that each record after the start was handled, and in time.
+// checkRecords checks that each record after the start was handled, and in
+// time.
 func (r *sweepRun) checkRecords() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -42,7 +42,8 @@ func (f *sweepFault) explains(key kmsg.Key, p sweepPace) time.Duration {
 	return 5 * time.Second
 }
 
-// pollKeys are the requests that count once in a scene if they repeat unchanged.
+// pollKeys are the requests that count once in a scene if they repeat
+// unchanged.
 var pollKeys = []kmsg.Key{
 	kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat, kmsg.Fetch, kmsg.Metadata, kmsg.ApiVersions, kmsg.FindCoordinator,
 	kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe,
@@ -129,8 +130,8 @@ func (r *sweepRun) intercept(request sim.Request) sim.Fault {
 // Sarama's own client. Its caller waits for a mutex meanwhile, so a delay would
 // stop virtual time. The request for which the connection is opened is swept.
 func (r *sweepRun) mayHoldMutex(sender *sweepProcess, request kmsg.Request) bool {
-	// Package transact first checks the address, with a handshake like any other.
-	// Only its very first handshake is certainly not such a check.
+	// Package transact first checks the address, with a handshake like any
+	// other. Only its very first handshake is certainly not such a check.
 	mayCheck := r.mode == modeTransact && time.Now().After(sender.began)
 	switch request := request.(type) {
 	case *kmsg.ApiVersionsRequest:
@@ -141,8 +142,9 @@ func (r *sweepRun) mayHoldMutex(sender *sweepProcess, request kmsg.Request) bool
 	return false
 }
 
-// probe writes records after the fault, so that a stall or a skip shows. It ends
-// early, so that no later commit hides what a late request has overwritten.
+// probe writes records after the fault, so that a stall or a skip shows. It
+// ends early, so that no later commit hides what a late request has
+// overwritten.
 func (r *sweepRun) probe() {
 	for _, pause := range []time.Duration{50 * time.Millisecond, 2 * time.Second, 5 * time.Second, 9 * time.Second} {
 		time.Sleep(pause)

@@ -17,13 +17,14 @@ type kafkaLimit struct {
 // describe it in docs/limitations.md. A fault of ours never belongs here.
 var kafkaLimits = []kafkaLimit{
 	// A broker does not say how old a topic is. If the only member that saw it
-	// appear dies before it has stored an offset of it, it looks like an old topic.
+	// appear dies before it has stored an offset of it, it looks like an old
+	// topic.
 	{"the only witness of a new topic died", func(r *sweepRun, v *sweepViolation) bool {
 		return v.check == noSkip && r.lostOnlyWitness(v.partition)
 	}},
-	// Heartbeats of one member epoch have no order. If a late one lacks a partition
-	// that the member has got since, the broker takes that for its revocation. The
-	// member hears of it with its next heartbeat.
+	// Heartbeats of one member epoch have no order. If a late one lacks a
+	// partition that the member has got since, the broker takes that for its
+	// revocation. The member hears of it with its next heartbeat.
 	{"a late heartbeat released a partition", func(r *sweepRun, v *sweepViolation) bool {
 		overlap := v.check == oneOwner || v.check == noRepeat
 		if !overlap || r.struckKey != kmsg.ConsumerGroupHeartbeat || r.fault.Delay == 0 {

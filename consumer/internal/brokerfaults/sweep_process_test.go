@@ -53,13 +53,14 @@ type sweepProcess struct {
 	killed bool
 	dead   bool // nothing that the process does counts any more
 	warned time.Time
-	// Sarama's client holds a mutex while it waits for a response. Closing it before
-	// lockedUntil would stop virtual time.
+	// Sarama's client holds a mutex while it waits for a response. Closing it
+	// before lockedUntil would stop virtual time.
 	lockedUntil time.Time
 }
 
 // start starts an application, which a supervisor keeps running until stop. The
-// pause keeps the timers of two members, and the story's steps, from coinciding.
+// pause keeps the timers of two members, and the story's steps, from
+// coinciding.
 func (r *sweepRun) start(role string, a sweepApp) {
 	r.launch(role, a, nil)
 	time.Sleep(137 * time.Millisecond)
@@ -93,7 +94,8 @@ func (r *sweepRun) launch(role string, a sweepApp, former *sweepProcess) {
 	})
 }
 
-// stop shuts an application down gracefully, and waits until it has ended or died.
+// stop shuts an application down gracefully, and waits until it has ended or
+// died.
 func (r *sweepRun) stop(role string) {
 	r.mu.Lock()
 	lockedUntil := r.roles[role].lockedUntil
@@ -150,7 +152,8 @@ func (p *sweepProcess) serve(ctx context.Context) error {
 	return p.untilStopped(ctx, func() error { return c.Run(ctx, p.handle) }, c.Close)
 }
 
-// untilStopped calls run, and calls shutDown if the process is stopped meanwhile.
+// untilStopped calls run, and calls shutDown if the process is stopped
+// meanwhile.
 func (p *sweepProcess) untilStopped(ctx context.Context, run, shutDown func() error) error {
 	result := make(chan error, 1)
 	p.run.background.Go(func() { result <- run() })
@@ -247,8 +250,8 @@ func (p *sweepProcess) handle(ctx context.Context, m *consumer.Message) error {
 }
 
 func (p *sweepProcess) serveTransact(ctx context.Context, cfg consumer.Config) error {
-	// Sarama must have queued all records before it sends a request for one, or the
-	// others would wait for a mutex.
+	// Sarama must have queued all records before it sends a request for one, or
+	// the others would wait for a mutex.
 	cfg.Sarama.Producer.Flush.Frequency = time.Millisecond
 	session, err := transact.New(transact.Config{Consumer: cfg, Prefix: group})
 	if err != nil {
@@ -274,7 +277,8 @@ func (p *sweepProcess) serveTransact(ctx context.Context, cfg consumer.Config) e
 	})
 }
 
-// serveDropIn runs the usual loop of a Sarama program, with the settings of cfg.
+// serveDropIn runs the usual loop of a Sarama program, with the settings of
+// cfg.
 func (p *sweepProcess) serveDropIn(ctx context.Context, cfg *consumer.Config) error {
 	conf := cfg.Sarama
 	conf.Metadata.Full = false

@@ -21,7 +21,8 @@ type sweepPace struct {
 }
 
 var (
-	// usualPace has the defaults, but for a longer wait that saves idle fetches.
+	// usualPace has the defaults, but for a longer wait that saves idle
+	// fetches.
 	usualPace = sweepPace{45 * time.Second, 3 * time.Second, 8 * time.Second, 10 * time.Second}
 	// slowPace makes hours cheap.
 	slowPace = sweepPace{3 * time.Minute, time.Minute, time.Minute, 10 * time.Minute}
@@ -123,8 +124,8 @@ func (r *sweepRun) sleep(d time.Duration) bool {
 
 // The methods below, with start and stop, are the steps of a story.
 
-// scene begins a part of the story whose requests are swept. Requests before the
-// first scene, or in a scene without a name, are not.
+// scene begins a part of the story whose requests are swept. Requests before
+// the first scene, or in a scene without a name, are not.
 func (r *sweepRun) scene(name string) {
 	r.note("scene %q", name)
 	r.mu.Lock()

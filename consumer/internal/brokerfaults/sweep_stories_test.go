@@ -12,7 +12,8 @@ import (
 // request in its scenes costs five runs for each protocol, mode and size.
 //
 // The story needs no checks, and no writes after a fault: the run adds both. It
-// must leave a member running for each topic. The member that starts first leads.
+// must leave a member running for each topic. The member that starts first
+// leads.
 type sweepStory struct {
 	name string
 	play func(*sweepRun)
@@ -184,8 +185,8 @@ func playIdleFromTheStart(r *sweepRun) {
 	r.quiet(quietTime)
 }
 
-// The coordinator refuses one partition's commits until the member has left. The
-// member can then store that partition's start, but not its progress.
+// The coordinator refuses one partition's commits until the member has left.
+// The member can then store that partition's start, but not its progress.
 func playRefusedPartition(r *sweepRun) {
 	r.oldTopic(orders, 2)
 	r.RefuseMemberCommits(at(1), kerr.UnknownServerError.Code)

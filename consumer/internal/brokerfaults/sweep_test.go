@@ -1,7 +1,7 @@
 package brokerfaults_test
 
-// The fault sweep plays a story without a fault, and notes its requests. It then
-// plays the story again for each of them and each kind of fault.
+// The fault sweep plays a story without a fault, and notes its requests. It
+// then plays the story again for each of them and each kind of fault.
 //
 //	go test ./consumer/internal/brokerfaults -run Sweep
 //	ASSIGNKIT_LONG_TESTS=1 go test ./consumer/internal/brokerfaults -run Sweep
@@ -9,8 +9,8 @@ package brokerfaults_test
 //		-run Sweep/small/new-group/classic/auto/start.a.SyncGroup.1/dies
 //
 // The first command plays a fixed sample, and the second one everything. A -run
-// that names subtests plays all that match. Goroutines run in no fixed order, so
-// a failure may need -count to show again.
+// that names subtests plays all that match. Goroutines run in no fixed order,
+// so a failure may need -count to show again.
 
 import (
 	"flag"

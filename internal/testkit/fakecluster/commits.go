@@ -102,8 +102,8 @@ func offsetOf(stored map[strategy.TopicPartition]wire.Offset, at strategy.TopicP
 	return Offset{-1, -1}
 }
 
-// commitLatency is the time until a commit shows. Kafka serves an offset only once
-// it is replicated, so members that begin together never see each other's commits.
+// commitLatency is the time until a commit shows. Kafka serves an offset only
+// once it is replicated, so a member does not see a commit of the same instant.
 const commitLatency = time.Millisecond
 
 func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) kmsg.Response {

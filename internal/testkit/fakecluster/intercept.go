@@ -29,7 +29,8 @@ type Fault struct {
 	Refuse bool
 }
 
-// intercept returns the fault for a request. The caller must not hold the mutex.
+// intercept returns the fault for a request. The caller must not hold the
+// mutex.
 func (c *Cluster) intercept(conn *connection, request kmsg.Request) Fault {
 	if c.options.Intercept == nil {
 		return Fault{}

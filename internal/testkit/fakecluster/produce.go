@@ -29,7 +29,8 @@ func addPartitionsResponse(r *kmsg.AddPartitionsToTxnRequest, code int16) kmsg.R
 }
 
 // produceResults adds records to a transaction. They reach no log, only
-// [Options.OnResult]. A producer must write uncompressed batches to one partition.
+// [Options.OnResult]. A producer must write uncompressed batches to one
+// partition.
 func (c *Cluster) produceResults(r *kmsg.ProduceRequest) kmsg.Response {
 	p := c.groups.producers[text(r.TransactionID)]
 	return produceResponse(r, func(encoded []byte) int16 {
@@ -67,7 +68,8 @@ func (p *producer) write(b *kmsg.RecordBatch) int16 {
 	return 0
 }
 
-// produceResponse calls write for each partition's batch, to get its error code.
+// produceResponse calls write for each partition's batch, to get its error
+// code.
 func produceResponse(r *kmsg.ProduceRequest, write func(batch []byte) int16) kmsg.Response {
 	response := kmsg.NewPtrProduceResponse()
 	for _, t := range r.Topics {
