@@ -107,7 +107,9 @@ func offsetOf(stored map[strategy.TopicPartition]wire.Offset, at strategy.TopicP
 const commitLatency = time.Millisecond
 
 func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) kmsg.Response {
-	c.unlocked(func() { time.Sleep(commitLatency) })
+	if c.commitCode == 0 { // a refusal writes nothing
+		c.unlocked(func() { time.Sleep(commitLatency) })
+	}
 	before := c.committed(r.Group)
 	response := kmsg.NewPtrOffsetCommitResponse()
 	refusal := cmp.Or(wire.Code(c.commitCode), c.checkCommitSize(r))
