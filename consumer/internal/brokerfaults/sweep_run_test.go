@@ -21,8 +21,9 @@ type sweepPace struct {
 }
 
 var (
-	// usualPace has the defaults, but for a longer wait that saves idle fetches.
-	usualPace = sweepPace{45 * time.Second, 3 * time.Second, 4 * time.Second, 10 * time.Second}
+	// usualPace has the defaults, but for a longer wait that saves idle
+	// fetches.
+	usualPace = sweepPace{45 * time.Second, 3 * time.Second, 8 * time.Second, 10 * time.Second}
 	// slowPace makes hours cheap.
 	slowPace = sweepPace{3 * time.Minute, time.Minute, time.Minute, 10 * time.Minute}
 )
@@ -51,13 +52,14 @@ type sweepRun struct {
 }
 
 // play runs the story once and checks it.
-func (s sweepScenario) play(t *testing.T, target string, fault *sweepFault) *sweepRun {
+func (s sweepScenario) play(t *testing.T, total *sweepTotal, target string, fault *sweepFault) *sweepRun {
 	r := &sweepRun{
 		sweepScenario: s, pace: cmp.Or(s.story.pace, usualPace), target: target, fault: fault,
 		requests:  requestNamer{repeats: map[string]int{}, numbers: map[string]int{}},
 		processes: map[string]*sweepProcess{}, roles: map[string]*sweepProcess{},
 		sweepLedger: newSweepLedger(),
 	}
+	defer total.add(t, r)
 	o := sim.Options{
 		Brokers: 2, RefuseSilent: true, ConsumerSession: r.pace.session, ConsumerHeartbeat: r.pace.heartbeat,
 		Intercept: r.intercept, OnCommit: r.stored, OnResult: r.resulted,
@@ -122,8 +124,8 @@ func (r *sweepRun) sleep(d time.Duration) bool {
 
 // The methods below, with start and stop, are the steps of a story.
 
-// scene begins a part of the story whose requests are swept. Requests before the
-// first scene, or in a scene without a name, are not.
+// scene begins a part of the story whose requests are swept. Requests before
+// the first scene, or in a scene without a name, are not.
 func (r *sweepRun) scene(name string) {
 	r.note("scene %q", name)
 	r.mu.Lock()

@@ -1,7 +1,7 @@
 package brokerfaults_test
 
-// The fault sweep plays a story without a fault, and notes its requests. It then
-// plays the story again for each of them and each kind of fault.
+// The fault sweep plays a story without a fault, and notes its requests. It
+// then plays the story again for each of them and each kind of fault.
 //
 //	go test ./consumer/internal/brokerfaults -run Sweep
 //	ASSIGNKIT_LONG_TESTS=1 go test ./consumer/internal/brokerfaults -run Sweep
@@ -9,8 +9,8 @@ package brokerfaults_test
 //		-run Sweep/small/new-group/classic/auto/start.a.SyncGroup.1/dies
 //
 // The first command plays a fixed sample, and the second one everything. A -run
-// that names subtests plays all that match. Goroutines run in no fixed order, so
-// a failure may need -count to show again.
+// that names subtests plays all that match. Goroutines run in no fixed order,
+// so a failure may need -count to show again.
 
 import (
 	"flag"
@@ -92,8 +92,7 @@ func (s sweepScenario) sweep(t *testing.T, total *sweepTotal) {
 	if testing.Short() && !isSampled(t.Name(), 4) {
 		return
 	}
-	clean := s.play(t, "", nil)
-	total.add(t, clean)
+	clean := s.play(t, total, "", nil) // a failure ends the scenario
 	for _, request := range clean.requests.names {
 		for i := range sweepFaults {
 			fault := &sweepFaults[i]
@@ -103,14 +102,14 @@ func (s sweepScenario) sweep(t *testing.T, total *sweepTotal) {
 			name := request + "/" + fault.name
 			total.count()
 			if isSampled(t.Name()+"/"+name, sampleEvery) {
-				t.Run(name, func(t *testing.T) { total.add(t, s.play(t, request, fault)) })
+				t.Run(name, func(t *testing.T) { s.play(t, total, request, fault) })
 			}
 		}
 	}
 }
 
 // sampleEvery is the number of runs of which the sample has one.
-const sampleEvery = 30
+const sampleEvery = 45
 
 // isSampled chooses about one in n names, and the same ones each time.
 func isSampled(name string, n uint64) bool {
