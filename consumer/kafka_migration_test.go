@@ -12,7 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
@@ -38,7 +38,7 @@ func TestKafkaMigration(t *testing.T) {
 		c.Create(t, name, migrationPartitions)
 	}
 	c.Create(t, "idle", 1) // all static members but one get an empty assignment for this topic
-	c.Create(t, "wide", int32(topics.Many))
+	c.Create(t, "wide", int32(metadata.Many))
 	// A broker serves a new topic before its group coordinator knows the topic.
 	// Converting a group at that moment drops the topic's assignments. The
 	// broker applies changes in order, so once it serves this extra topic, the

@@ -198,10 +198,9 @@ func (m *member) wirePartitions() {
 
 func (m *member) wireCommitter() {
 	m.committer = commit.New(m.loop, m.table, m.commitReporter(), m.shutdown, m.cfg.Commits == CommitManual)
-	if m.cfg.dropIn && !m.cfg.brokerAssigns() { // Sarama's classic group renews nothing, and seldom needs to
-		return
-	}
-	m.committer.Renewer = &commit.Renewer{Log: m.log}
+	m.committer.Renewer.Log = m.log
+	// Sarama's classic group renews nothing, and seldom needs to.
+	m.committer.Renewer.OnlyRepairs = m.cfg.dropIn && !m.cfg.brokerAssigns()
 	if w, ok := m.cfg.Callbacks.(resultWriter); ok {
 		m.committer.Renewer.InTransaction = w.Renew
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
-	watch "github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
@@ -27,7 +27,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	flag.IntVar(&watch.Many, "many", watch.Many, "the partitions above which a group is large; 0 makes every group so")
+	flag.IntVar(&metadata.Many, "many", metadata.Many, "the partitions above which a group is large; 0 makes every group so")
 	// The first go-metrics meter starts a goroutine that waits for a real
 	// ticker. Inside a synctest bubble, that goroutine would stop virtual time.
 	startMeters()

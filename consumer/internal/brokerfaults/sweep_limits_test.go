@@ -22,6 +22,15 @@ var kafkaLimits = []kafkaLimit{
 	{"the only witness of a new topic died", func(r *sweepRun, v *sweepViolation) bool {
 		return v.check == noSkip && r.lostOnlyWitness(v.partition)
 	}},
+	// Kafka has no conditional commit, so others leave a start to its owner for a
+	// while. A static owner that dies first and is back sooner looks it up again.
+	{"a static member died before it stored a start", func(r *sweepRun, v *sweepViolation) bool {
+		if v.check != noSkip || !r.partition(v.partition).appeared.IsZero() {
+			return false
+		}
+		storer := r.processes[r.partition(v.partition).firstStorer]
+		return storer != nil && storer.static && storer.warnedOfLateStart && r.struckSender.killed
+	}},
 	// Heartbeats of one member epoch have no order. If a late one lacks a
 	// partition that the member has got since, the broker takes that for its
 	// revocation. The member hears of it with its next heartbeat.

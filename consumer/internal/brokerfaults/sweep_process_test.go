@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/consumer/transact"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
@@ -47,12 +49,14 @@ type sweepProcess struct {
 	done       chan struct{}
 
 	// Guarded by the run's mutex.
-	ready  func() error // nil for the drop-in, which has no such method
+	ready  func() error
 	began  time.Time
 	ended  time.Time
 	killed bool
 	dead   bool // nothing that the process does counts any more
 	warned time.Time
+
+	failedLastCommit, warnedOfLateStart bool
 	// Sarama's client holds a mutex while it waits for a response. Closing it
 	// before lockedUntil would stop virtual time.
 	lockedUntil time.Time
@@ -298,6 +302,7 @@ func (p *sweepProcess) serveDropIn(ctx context.Context, cfg *consumer.Config) er
 	if err != nil {
 		return err
 	}
+	p.setReady(g.(saramagroup.Group).Ready)
 	loop := func() error {
 		for ctx.Err() == nil {
 			err := g.Consume(ctx, cfg.Topics, p)
@@ -312,7 +317,18 @@ func (p *sweepProcess) serveDropIn(ctx context.Context, cfg *consumer.Config) er
 		return ctx.Err()
 	}
 	defer g.Close() // not beside another call, which would wait for a mutex
-	return p.untilStopped(ctx, loop, g.Close)
+	return p.untilStopped(ctx, loop, func() error { return errors.Join(g.Close(), p.closeWarning()) })
+}
+
+// closeWarning returns an error if the drop-in has logged a failed commit during Close.
+// Like Sarama's, its Close returns no errors of commits.
+func (p *sweepProcess) closeWarning() error {
+	p.run.mu.Lock()
+	defer p.run.mu.Unlock()
+	if p.failedLastCommit {
+		return errors.New("a failed commit was logged")
+	}
+	return nil
 }
 
 func (p *sweepProcess) Setup(sarama.ConsumerGroupSession) error   { return nil }
@@ -344,6 +360,12 @@ func (h sweepLogHandler) Handle(_ context.Context, record slog.Record) error {
 	}
 	if record.Level >= slog.LevelWarn {
 		h.warned = time.Now()
+	}
+	if wait.Closed(h.stopping) && record.Message == "commit failed" {
+		h.failedLastCommit = true
+	}
+	if strings.HasPrefix(record.Message, "partitions start later") {
+		h.warnedOfLateStart = true
 	}
 	text := record.Message
 	for a := range record.Attrs {

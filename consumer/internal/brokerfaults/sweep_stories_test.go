@@ -33,6 +33,7 @@ var patternless = []sweepMode{modeDropIn}
 var sweepStories = []sweepStory{
 	{name: "new-group", play: playNewGroup},
 	{name: "new-group-slow-restart", play: playNewGroup, restart: time.Hour, faults: []string{"dies"}},
+	{name: "new-static-group", play: playNewStaticGroup, faults: []string{"dies"}},
 	{name: "warm-up", play: playWarmUp, handOver: true},
 	{name: "stop", play: playStop},
 	{name: "deploy", play: playDeploy},
@@ -57,12 +58,16 @@ func (r *sweepRun) startPair(a sweepApp) {
 	time.Sleep(settled)
 }
 
+func playNewGroup(r *sweepRun) { r.startNewGroup(sweepApp{echoTo: orders}) }
+
+func playNewStaticGroup(r *sweepRun) { r.startNewGroup(sweepApp{echoTo: orders, static: true}) }
+
 // The handlers of a new group write to the topic that they read.
-func playNewGroup(r *sweepRun) {
+func (r *sweepRun) startNewGroup(a sweepApp) {
 	r.oldTopic(orders, 4)
 	r.scene("start")
-	r.start("a", sweepApp{echoTo: orders})
-	r.start("b", sweepApp{echoTo: orders})
+	r.start("a", a)
+	r.start("b", a)
 	time.Sleep(settled)
 	r.scene("")
 	r.write()

@@ -22,7 +22,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/consumer"
-	watch "github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
 )
 
 var sweepLog = flag.Bool("sweep.log", false, "print the requests and the members' logs of each run of the sweep")
@@ -66,14 +66,14 @@ func (s sweepScenario) name() string {
 	return s.story.name + "/" + string(s.protocol) + "/" + string(s.mode)
 }
 
-// TestSweep must not be parallel, because it changes topics.Many.
+// TestSweep must not be parallel, because it changes metadata.Many.
 func TestSweep(t *testing.T) {
 	var total sweepTotal
-	small := watch.Many
-	defer func() { watch.Many = small }()
+	small := metadata.Many
+	defer func() { metadata.Many = small }()
 	for _, size := range []string{"small", "large"} {
 		if size == "large" {
-			watch.Many = 0
+			metadata.Many = 0
 		}
 		t.Run(size, func(t *testing.T) {
 			for _, s := range sweepScenarios() {
@@ -114,7 +114,7 @@ const sampleEvery = 45
 // isSampled chooses about one in n names, and the same ones each time.
 func isSampled(name string, n uint64) bool {
 	named := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
-	if named || os.Getenv("ASSIGNKIT_LONG_TESTS") != "" {
+	if named || os.Getenv("ASSIGNKIT_LONG_TESTS") != "" && !testing.Short() {
 		return true
 	}
 	h := fnv.New64a()

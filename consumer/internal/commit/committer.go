@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -39,8 +40,7 @@ type Loop interface {
 // A Committer commits a member's offsets. It is safe for concurrent use.
 type Committer struct {
 	*Reporter
-	// Renewer is nil if no offset is renewed. Set it before the first commit.
-	Renewer *Renewer
+	Renewer Renewer // set its fields before the first commit
 
 	loop    Loop
 	table   *partition.Table
@@ -51,7 +51,10 @@ type Committer struct {
 // New returns a committer for the partitions of a table. Set manual if the
 // application commits offsets itself.
 func New(loop Loop, table *partition.Table, r *Reporter, s *shutdown.State, manual bool) *Committer {
-	return &Committer{Reporter: r, loop: loop, table: table, last: lastCommits{shutdown: s, manual: manual}}
+	return &Committer{
+		Reporter: r, Renewer: Renewer{dueAt: time.Now().Add(renewInterval)}, loop: loop, table: table,
+		last: lastCommits{shutdown: s, manual: manual},
+	}
 }
 
 // Commit commits the application's offsets, and waits for the response.

@@ -27,7 +27,9 @@ const (
 type Renewer struct {
 	// InTransaction, if not nil, commits the offsets in the member's place.
 	InTransaction func([]wire.Offset)
-	Log           *slog.Logger
+	// OnlyRepairs renews only after a commit without a response.
+	OnlyRepairs bool
+	Log         *slog.Logger
 
 	dueAt        time.Time
 	repairsUntil time.Time
@@ -37,11 +39,8 @@ type Renewer struct {
 
 // renewals returns the unchanged offsets to add to the workers' commit.
 func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offset {
-	r := c.Renewer
-	if r == nil {
-		return nil
-	}
-	due := last || r.advance(c.loop.Unanswered())
+	r := &c.Renewer
+	due := r.advance(c.loop.Unanswered(), last)
 	switch {
 	case !due:
 		return nil
@@ -52,18 +51,19 @@ func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offs
 	return c.table.Renewable(workers, last)
 }
 
-// advance reports whether a renewal is due, and then begins the next interval.
-func (r *Renewer) advance(unanswered int) bool {
+// advance reports whether a commit is to renew. If it is the hourly one, the next
+// hour begins.
+func (r *Renewer) advance(unanswered int, last bool) bool {
 	now := time.Now()
 	if unanswered != r.unanswered {
 		r.unanswered = unanswered
 		r.repairsUntil = now.Add(repairTime)
 	}
-	due := now.Before(r.repairsUntil) || !r.dueAt.IsZero() && !now.Before(r.dueAt)
-	if due || r.dueAt.IsZero() {
+	hourly := !last && now.After(r.dueAt) // a last commit covers only some partitions
+	if hourly {
 		r.dueAt = now.Add(renewInterval)
 	}
-	return due
+	return now.Before(r.repairsUntil) || !r.OnlyRepairs && (hourly || last)
 }
 
 // report logs a failure. It is no failed commit, as it loses no progress.

@@ -87,13 +87,10 @@ func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 	return slices.Sorted(maps.Keys(topics)), failures
 }
 
-// A periodic refresh of more partitions than manyPartitions takes a sample. If a
-// broker is cut off, all its partitions get new leaders, so one of them shows
-// that. The other topics are refreshed when the cache drops them.
-const manyPartitions = 500
-
-// outdated returns the topics for the periodic refresh. The caller must hold
-// f.mu.
+// outdated returns the topics for the periodic refresh. Above [metadata.Many]
+// partitions it takes a sample. If a broker is cut off, all its partitions get new
+// leaders, so one of them shows that. The other topics are refreshed when the cache
+// drops them. The caller must hold f.mu.
 func (f *Fetcher) outdated() []string {
 	due := map[string]bool{}
 	sample := map[int32]*metadata.Topic{} // by leader, its topic with the newest metadata
@@ -118,7 +115,7 @@ func (f *Fetcher) outdated() []string {
 			due[t.Name] = true
 		}
 	}
-	if size <= manyPartitions || time.Since(f.movedAt) < 2*f.cfg.Refresh {
+	if size <= metadata.Many || time.Since(f.movedAt) < 2*f.cfg.Refresh {
 		maps.Copy(due, old)
 	}
 	return slices.Collect(maps.Keys(due))

@@ -68,6 +68,9 @@ func (a *connection) exchangeHedged(
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		case <-repeat.C:
+			if _, syncs := r.Body.(wire.Sync); syncs {
+				a.client.cfg.Logger.Warn("the leader's assignment has not arrived; commits wait for it")
+			}
 			senders.Go(func() { a.try(sending, socket{}, r, epoch, results) })
 			pending++
 			delay *= 2

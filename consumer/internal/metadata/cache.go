@@ -238,3 +238,7 @@ func (c *Cache) Close() {
 	c.mu.Unlock()
 	c.Rotate(0)
 }
+
+// Many is the number of partitions above which members refresh sparingly. Only
+// tests change it, while no member runs.
+var Many = 500

@@ -26,6 +26,7 @@ type position struct {
 	epoch   int32
 	added   bool  // the partition counted as added
 	chosen  bool  // the application has set it, and it is not stored yet
+	late    bool  // other partitions had offsets before this end was looked up; false once logged
 	backlog int64 // offsets up to the log's end at the time of the lookup; 0 once logged
 }
 
@@ -115,6 +116,8 @@ func (t *Tracker) prepare(
 		case start.From == callbacks.FromOffset:
 			l.position = position{offset: start.Offset, epoch: -1}
 			continue
+		default:
+			l.late = s.offsets != noOffsets && !t.opts.Manual
 		}
 		l.err = sarama.ErrLeaderNotAvailable // until a leader responds
 		asked = append(asked, p)

@@ -43,6 +43,7 @@ func (t *Tracker) Resolve(
 		t.opts.Topics.RefreshElsewhere()
 	}
 	t.warnOfGuesses(vacant)
+	t.warnOfLateStarts(vacant)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	_ = t.storeOwned(ctx, f, vacant) // Flush tries again
@@ -119,6 +120,24 @@ func (t *Tracker) warnOfGuesses(parts []strategy.TopicPartition) {
 	if len(guessed) > 0 {
 		t.opts.Log.Warn("partitions have no offset, unlike others of their topic; reading them from the beginning",
 			"partitions", t.opts.Names(strategy.ByTopic(guessed)), "records", records)
+	}
+}
+
+// warnOfLateStarts logs the partitions whose start may lie after the group's own.
+// It names each partition once.
+func (t *Tracker) warnOfLateStarts(parts []strategy.TopicPartition) {
+	late := t.filter(parts, func(s *topic, p strategy.TopicPartition) bool {
+		at, ok := s.start(p.Partition)
+		if !ok || !at.late {
+			return false
+		}
+		at.late = false
+		s.resolved[p.Partition] = at
+		return true
+	})
+	if len(late) > 0 {
+		t.opts.Log.Warn("partitions start later than others of their topic; records written in between are skipped",
+			"partitions", t.opts.Names(strategy.ByTopic(late)))
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"hash/fnv"
 	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/metadata"
 )
 
 // A refresh costs about 30 bytes for each partition. If that adds up, a member
@@ -12,10 +14,6 @@ import (
 // group's leader, or the broker under KIP-848. Both start a rebalance when a
 // topic changes. The member still refreshes now and then, as its ACLs may show
 // it topics that the other cannot see.
-
-// Many is the number of partitions above which members share the watch for
-// changes. Only tests change it, before any member runs.
-var Many = 500
 
 // delegatedInterval is the least time between the refreshes of a member that has
 // delegated the watch. It is below the age at which cached metadata is dropped.
@@ -63,7 +61,9 @@ func (w *Watcher) digestLocked() uint64 {
 }
 
 // mayDelegateLocked reports whether a refresh is large, and no topic is in doubt.
-func (w *Watcher) mayDelegateLocked() bool { return w.delegation.size > Many && len(w.unsure) == 0 }
+func (w *Watcher) mayDelegateLocked() bool {
+	return w.delegation.size > metadata.Many && len(w.unsure) == 0
+}
 
 // Delegate takes the [Watcher.Digest] that came with an assignment. Pass 0 if
 // none did. If it differs from the member's own, the member refreshes, as it may
