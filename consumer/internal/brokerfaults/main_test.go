@@ -27,7 +27,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	flag.IntVar(&metadata.Many, "many", metadata.Many, "the partitions above which a group is large; 0 makes every group so")
+	flag.IntVar(&metadata.Many, "many", metadata.Many, "the partitions above which a group is large; 0 makes all so")
 	// The first go-metrics meter starts a goroutine that waits for a real
 	// ticker. Inside a synctest bubble, that goroutine would stop virtual time.
 	startMeters()

@@ -161,7 +161,9 @@ func TestRenewalIsOneCommitAnHour(t *testing.T) {
 func TestRenewalUndoesNoTransaction(t *testing.T) {
 	for _, how := range []string{"transact", "TransactionOffsets", "unannounced", "after a commit"} {
 		t.Run(how, func(t *testing.T) {
-			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) { testSlowRenewals(t, how, protocol) })
+			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+				testSlowRenewals(t, how, protocol)
+			})
 		})
 	}
 }

@@ -60,7 +60,7 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context) {
 	defer cancel()
 	t.lookUp(ctx, t.unstoredAdded(), departureTimeout/2)
 	parts := t.filter(t.Due(t.unstored()), func(s *topic, p strategy.TopicPartition) bool {
-		return s.isAdded(p.Partition) || s.offsets != noOffsets // otherwise another member may know that the topic is new
+		return s.isAdded(p.Partition) || s.offsets != noOffsets // otherwise another member may know that it is new
 	})
 	// The application has ended, and the member's earlier commits are void.
 	err := t.storeVacant(ctx, writer{t.opts.Group.CommitOutside, &commitguard.Guard{}}, parts, parts)

@@ -41,7 +41,8 @@ func (t *Tracker) Share(
 		for _, tp := range a.Members[id] {
 			first, known := firstAdded[tp.Topic]
 			if known {
-				u.FirstAdded = append(u.FirstAdded, strategy.TopicPartitions{Topic: tp.Topic, Partitions: []int32{first}})
+				hint := strategy.TopicPartitions{Topic: tp.Topic, Partitions: []int32{first}}
+				u.FirstAdded = append(u.FirstAdded, hint)
 				needed[id] = needed[id] || t.misjudges(tp, join.Baseline(i, tp.Topic), first)
 			}
 		}

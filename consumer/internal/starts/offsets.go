@@ -125,7 +125,7 @@ func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
 			f.vacant[p] = true
 		case tagged:
 			s.stored[n] = true
-			s.written[n] = wire.Offset{TopicPartition: p, Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata}
+			s.written[n] = wire.Offset{Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata}
 		default:
 			s.noteCommit(n)
 		}

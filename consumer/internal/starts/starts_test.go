@@ -126,7 +126,8 @@ func (m *member) share(old, newcomer *protocol.Baselines) (hint protocol.UserDat
 	for id, b := range map[string]*protocol.Baselines{"old": old, "new": newcomer} {
 		data, err := (&protocol.UserData{Baselines: b}).AppendBinary(nil)
 		m.Is(err, nil)
-		metadata, err := (&protocol.Subscription{Version: protocol.Newest, Topics: names, UserData: data}).AppendBinary(nil)
+		s := protocol.Subscription{Version: protocol.Newest, Topics: names, UserData: data}
+		metadata, err := s.AppendBinary(nil)
 		m.Is(err, nil)
 		members = append(members, protocol.JoinMember{ID: id, Metadata: metadata})
 	}
