@@ -37,6 +37,9 @@ type Unassigned struct {
 	// has not been revoked yet. The field is set if that is the only reason for
 	// withholding this partition.
 	With *TopicPartition
+	// Intended says that the policy means to leave the partition unread. Hosts then
+	// do not warn of it, and do not reject an edit of the policy because of it.
+	Intended bool
 }
 
 // TopicPartition names one partition.

@@ -15,9 +15,9 @@ import (
 // Config holds a set of rules. With only Name set, the rules behave like the
 // sticky assignor without its Host option.
 //
-// Eligible, Weight, Capacity, Prefer, Together and Limit are expressions, as
-// described in docs/rules.md. An empty string means no rule. [New] compiles
-// them and reports any errors.
+// Eligible, Weight, Capacity, Prefer, Together, Limit and AllowUnread are
+// expressions, as described in docs/rules.md. An empty string means no rule.
+// [New] compiles them and reports any errors.
 //
 // If both Tolerance and Hysteresis are disabled, the solver finds the best
 // balance that it can, no matter how many partitions move. A cooperative group
@@ -50,6 +50,9 @@ type Config struct {
 	// Limit returns the maximum number of partitions for the member, 0 or more,
 	// rounded down. By default, there is no limit.
 	Limit string
+	// AllowUnread returns true if the other rules may leave the partition without an
+	// owner. It changes no assignment, and only sets [strategy.Unassigned.Intended].
+	AllowUnread string
 	// ByLoad balances measured load as the load assignor does, within Eligible,
 	// Together and Limit. [New] fails if it is combined with another rule, or
 	// with an option other than Budget. In a file, write "balance: load".
@@ -131,6 +134,7 @@ func compile(c Config, at places) (*Assignor, error) {
 		{"prefer", c.Prefer, &onPair{}, expression.Number, &a.prefer},
 		{"together", c.Together, &onPartition{}, expression.Key, &a.together},
 		{"limit", c.Limit, &onMember{}, expression.Number, &a.limit},
+		{"allow_unread", c.AllowUnread, &onPartition{}, expression.Bool, &a.allowUnread},
 	} {
 		if rule.source == "" {
 			continue

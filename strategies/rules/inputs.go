@@ -51,7 +51,7 @@ func (a *Assignor) labels() (names []string) {
 
 // programs returns the rules that are set.
 func (a *Assignor) programs() []*expression.Program {
-	all := []*expression.Program{a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit}
+	all := []*expression.Program{a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit, a.allowUnread}
 	return slices.DeleteFunc(all, func(p *expression.Program) bool { return p == nil })
 }
 

@@ -64,7 +64,7 @@ func Parse(file string, text []byte) (*Assignor, error) {
 	}
 	for name, to := range map[string]*string{
 		"eligible": &p.config.Eligible, "weight": &p.config.Weight, "capacity": &p.config.Capacity, "prefer": &p.config.Prefer, "together": &p.config.Together,
-		"limit": &p.config.Limit,
+		"limit": &p.config.Limit, "allow_unread": &p.config.AllowUnread,
 	} {
 		fields[name] = p.expression(name, to)
 	}

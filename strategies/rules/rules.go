@@ -54,7 +54,7 @@ type Assignor struct {
 	config  Config
 	reports *reports
 
-	eligible, weight, capacity, prefer, together, limit *expression.Program // each is nil if its rule is not set
+	eligible, weight, capacity, prefer, together, limit, allowUnread *expression.Program // nil if not set
 }
 
 func init() {
@@ -79,10 +79,20 @@ func (a *Assignor) Name() string { return a.config.Wire }
 
 // Assign assigns the partitions of g by the objectives listed at [Assignor].
 func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	var answer strategy.Assignment
+	var err error
 	if a.config.ByLoad {
-		return loadplan.Assign(ctx, counter{a}, g)
+		answer, err = loadplan.Assign(ctx, counter{a}, g)
+	} else {
+		answer, err = a.assign(ctx, g)
 	}
-	return a.assign(ctx, g)
+	if err == nil {
+		err = a.markIntended(ctx, g, answer.Unassigned)
+	}
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	return answer, nil
 }
 
 func (a *Assignor) assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {

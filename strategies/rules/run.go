@@ -41,7 +41,7 @@ type run struct {
 func newRun(ctx context.Context, a *Assignor, t *strategy.Table) *run {
 	e := expression.NewEvaluator(ctx, cmp.Or(a.config.Budget, defaultBudget))
 	r := &run{Assignor: a, t: t, e: e, ctx: ctx, pinned: map[int32]bool{}}
-	r.group.set(t.Group, a.eligible, a.weight, a.capacity, a.prefer, a.together, a.limit)
+	r.group.set(t.Group, a.programs()...)
 	with := base{reports: a.reports, topic: func(name string) *strategy.Topic {
 		n, _ := t.Topic(name)
 		return &t.Group.Topics[n]

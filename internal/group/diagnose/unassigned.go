@@ -14,7 +14,7 @@ const UnassignedMessage = "the assignor left partitions without an owner"
 
 // Unassigned summarizes the partitions that no member reads until a later
 // rebalance. It excludes partitions that are only waiting for the second round
-// of a cooperative rebalance.
+// of a cooperative rebalance, and those that the policy means to leave unread.
 type Unassigned struct {
 	Partitions []strategy.TopicPartition // sorted
 	Reasons    map[strategy.Reason]int
@@ -41,12 +41,12 @@ func HintInputs(a strategy.Assignor) []string {
 }
 
 // UnassignedOf summarizes the partitions that an assignment of g leaves without
-// an owner, except those withheld for a cooperative rebalance's second round.
-// The hint names only the given inputs; see [HintInputs].
+// an owner, except withheld and intended ones. The hint names only the given
+// inputs; see [HintInputs].
 func UnassignedOf(g *strategy.Group, a *strategy.Assignment, inputs ...string) Unassigned {
 	u := Unassigned{Reasons: map[strategy.Reason]int{}}
 	for _, p := range a.Unassigned {
-		if p.Reason != strategy.ReasonWithheld {
+		if p.Reason != strategy.ReasonWithheld && !p.Intended {
 			u.Partitions = append(u.Partitions, strategy.TopicPartition{Topic: p.Topic, Partition: p.Partition})
 			u.Reasons[p.Reason]++
 		}
