@@ -36,40 +36,52 @@ type ruledGroup struct {
 	files   [2]string
 	members [2]*member
 
+	cooperative bool
+	configure   func(*consumer.Config)
+
 	mu  sync.Mutex
 	log strings.Builder // the leader's
 }
 
 func startRuled(t *testing.T, cooperative bool, configure func(*consumer.Config)) *ruledGroup {
 	g := &ruledGroup{t: t, cluster: startCluster(t, embedded.Topic{Name: "orders", Partitions: 12})}
-	for i, tier := range []string{"gold", "plain"} {
+	g.cooperative, g.configure = cooperative, configure
+	for i := range g.members {
 		g.files[i] = filepath.Join(t.TempDir(), "p.yaml")
 		g.edit(evenRules, i)
-		file, err := rules.Open(g.files[i], slog.New(slog.DiscardHandler))
-		if err != nil {
-			t.Fatal(err)
-		}
-		cfg := membertest.Config(g.cluster.Addrs(), "g", "orders")
-		cfg.HeartbeatInterval = 3 * time.Second
-		cfg.CommitInterval = time.Hour
-		cfg.TopicInterval = time.Hour
-		cfg.SessionTimeout = 45 * time.Second
-		cfg.Labels = map[string]string{"tier": tier}
-		cfg.Assignors = []strategy.Assignor{file}
-		if cooperative {
-			cfg.Assignors[0] = strategy.Cooperative(file)
-		}
-		if i == 0 {
-			cfg.Logger = slog.New(slog.NewTextHandler(g, nil))
-		}
-		if configure != nil {
-			configure(&cfg)
-		}
-		g.members[i] = start(t, tier, cfg, nil)
+		g.start(i)
 		g.members[i].WaitOwned(12 / (i + 1))
 	}
 	time.Sleep(applyTime)
 	return g
+}
+
+// start starts a member with its file as that is now.
+func (g *ruledGroup) start(i int) {
+	t, tier := g.t, []string{"gold", "plain"}[i]
+	logger := slog.New(slog.DiscardHandler)
+	if i == 0 {
+		logger = slog.New(slog.NewTextHandler(g, nil))
+	}
+	file, err := rules.Open(g.files[i], logger)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := membertest.Config(g.cluster.Addrs(), "g", "orders")
+	cfg.HeartbeatInterval = 3 * time.Second
+	cfg.CommitInterval = time.Hour
+	cfg.TopicInterval = time.Hour
+	cfg.SessionTimeout = 45 * time.Second
+	cfg.Labels = map[string]string{"tier": tier}
+	cfg.Assignors = []strategy.Assignor{file}
+	if g.cooperative {
+		cfg.Assignors[0] = strategy.Cooperative(file)
+	}
+	cfg.Logger = logger
+	if g.configure != nil {
+		g.configure(&cfg)
+	}
+	g.members[i] = start(t, tier, cfg, nil)
 }
 
 func (g *ruledGroup) Write(p []byte) (int, error) {
@@ -181,35 +193,14 @@ func TestBadEditStartsNoRebalance(t *testing.T) {
 			if n := g.logged("level=WARN"); n != 1 {
 				t.Errorf("%d warnings, want 1:\n%s", n, &g.log)
 			}
+			if g.logged("policy="+digitsOf(c.text)) == 0 {
+				t.Errorf("the log lacks the version %s, want it in the warning:\n%s", digitsOf(c.text), &g.log)
+			}
 			g.edit(evenRules, 0, 1)
 			g.wantAfter(applyTime, 6, 0)
 			g.wantPolicy(0, evenRules, evenRules, "")
 			g.edit(goldRules, 0, 1)
 			g.wantAfter(applyTime, 9, 2)
-		})
-	}
-}
-
-// Another rebalance uses the rejected rules. The alert must last until they are
-// corrected.
-func TestBadEditInEffectStaysRejected(t *testing.T) {
-	const fails, drops = "name: p\nweight: 1 / (partition.number - 3)\n", "name: p\nlimit: 5\n"
-	for name, c := range map[string]struct{ text, decided, failure string }{
-		"fails": {fails, "", "it fails"}, "drops": {drops, drops, "it leaves partitions without an owner"},
-	} {
-		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			g := startRuled(t, true, nil)
-			g.edit(c.text, 0, 1)
-			for range 2 {
-				time.Sleep(time.Minute)
-				_ = g.members[0].Rejoin("for another cause")
-			}
-			time.Sleep(time.Minute)
-			g.wantPolicy(0, c.text, c.decided, c.failure)
-			g.edit(evenRules, 0, 1)
-			time.Sleep(applyTime)
-			g.wantAfter(time.Minute, 6, 0)
-			g.wantPolicy(0, evenRules, evenRules, "")
 		})
 	}
 }

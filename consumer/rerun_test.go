@@ -110,7 +110,11 @@ func init() {
 			TestWild07and08MixedLists,
 			TestBadEditStartsNoRebalance, TestEditAndRollBack, TestEditThatAddsASignal, TestEditThatMovesNothing,
 			TestEditWarmsUp, TestHalfWrittenFileMovesNothing, TestNegativeHoldDownWaitsForARebalance,
-			TestEditThatNeedsLoadReports, TestOnlyTheLeadersFileCounts, TestBadEditInEffectStaysRejected,
+			TestEditThatNeedsLoadReports, TestOnlyTheLeadersFileCounts,
+			TestRejectedEditNeverDecides, TestNewLeaderKeepsAnAcceptedConstraint, TestNegativeHoldDownUsesAnyEdit,
+			TestMemberThatStartsWithBadRulesSaysSo, TestEditThatMeansToStopReading, TestRollBackCancelsAnnouncedMoves,
+			TestSignalsApplyBesideARejectedEdit, TestSignalsAfterARecoveryThatMovesNothing,
+			TestSignalsAfterACorrectionThatMovesNothing,
 			TestRewritingAFileDoesNotDelayIt, TestSlowlyWrittenFileMovesNothing,
 		},
 		"It chooses the consumer protocol itself.": {

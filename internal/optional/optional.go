@@ -4,7 +4,10 @@
 // compile time.
 package optional
 
-import "log/slog"
+import (
+	"context"
+	"log/slog"
+)
 
 // A ConstraintKeeper is a strategy.Constrainer that keeps its constraints by
 // construction, so its assignments need no check against them.
@@ -23,4 +26,10 @@ type ConstraintDelegator[C any] interface {
 // A LoggerSetter is an assignor whose host can replace its logger.
 type LoggerSetter interface {
 	LogTo(logger *slog.Logger)
+}
+
+// A PolicyPinner is an assignor that can go on using a policy after its file has
+// changed. It logs a file that it refuses.
+type PolicyPinner interface {
+	PinPolicy() (version string, signals []string, pin func(context.Context) context.Context)
 }

@@ -38,5 +38,5 @@ func (a *Assignor) Balance(ctx context.Context, t *strategy.Table) (b strategy.B
 
 // Balance reloads the file if it has changed, and calls [Assignor.Balance].
 func (f *File) Balance(ctx context.Context, t *strategy.Table) (strategy.Balance, error) {
-	return f.latest().Balance(ctx, t)
+	return f.rulesFor(ctx).Balance(ctx, t)
 }

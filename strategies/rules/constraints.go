@@ -40,7 +40,7 @@ func (a *Assignor) Constraints(ctx context.Context, t *strategy.Table) (strategy
 // Constraints reloads the file if it has changed, and calls
 // [Assignor.Constraints].
 func (f *File) Constraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
-	return f.latest().Constraints(ctx, t)
+	return f.rulesFor(ctx).Constraints(ctx, t)
 }
 
 var (

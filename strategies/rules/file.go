@@ -25,6 +25,7 @@ import (
 //
 // Members of a group may briefly have different versions of the rules. The
 // leader's version decides, and a consumer that leads applies an edit by itself.
+// It keeps using the rules that it has accepted if it rejects an edit.
 type File struct {
 	path   string
 	logger *slog.Logger
@@ -32,8 +33,8 @@ type File struct {
 
 	mu    sync.Mutex
 	rules edition // in effect
-	// kept applies again if the file turns out to be half written. It is never the
-	// beginning of such a file, unless Assign has used that.
+	// kept is the last edition that was complete or that Assign has used. It applies
+	// again if the file turns out to be half written.
 	kept    edition
 	used    *Assignor // the rules that the last Assign used
 	pending *edition  // takes effect once the file is complete
@@ -112,13 +113,43 @@ func (f *File) Name() string {
 
 // Assign reloads the file if it has changed, and calls [Assignor.Assign].
 func (f *File) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	if err := ctx.Err(); err != nil { // an abandoned call must not change the units
+		return strategy.Assignment{}, err
+	}
 	f.mu.Lock()
-	f.renew()
-	a := f.rules.Assignor
-	f.kept, f.used = f.rules, a
-	f.watched = f.pending != nil
+	a, pinned := ctx.Value(pinKey{f}).(*Assignor)
+	if !pinned {
+		f.renew()
+		a, f.kept = f.rules.Assignor, f.rules
+		f.watched = f.pending != nil
+	}
+	f.used = a
 	f.mu.Unlock()
 	return a.Assign(ctx, g)
+}
+
+// A pinKey finds a file's pinned rules in a context.
+type pinKey struct{ file *File }
+
+var _ optional.PolicyPinner = (*File)(nil)
+
+// PinPolicy is for the hosts of an assignor. It returns the version and the
+// signals of the rules in effect. With a context from pin, the file's methods use
+// those rules, whatever the file holds by then.
+func (f *File) PinPolicy() (version string, signals []string, pin func(context.Context) context.Context) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	a := f.rules.Assignor
+	pin = func(ctx context.Context) context.Context { return context.WithValue(ctx, pinKey{f}, a) }
+	return f.rules.version, a.Signals(), pin
+}
+
+// rulesFor returns the rules that ctx pins, or else the latest.
+func (f *File) rulesFor(ctx context.Context) *Assignor {
+	if a, pinned := ctx.Value(pinKey{f}).(*Assignor); pinned {
+		return a
+	}
+	return f.latest()
 }
 
 // Unit calls [Assignor.Unit] with the rules that the last Assign used.
@@ -194,7 +225,7 @@ func (f *File) load(text []byte) {
 			"name takes two deploys", f.path, next.Name(), f.rules.Name())
 	}
 	if err != nil {
-		f.refuse(err)
+		f.refuse(err, slog.String("policy", next.version))
 		return
 	}
 	f.refused = nil
@@ -210,9 +241,9 @@ func (f *File) adopt() {
 		slog.String("rules", f.rules.config.Name), slog.String("file", f.path), slog.String("policy", f.rules.version))
 }
 
-func (f *File) refuse(err error) {
+func (f *File) refuse(err error, attrs ...any) {
 	f.refused = err
-	f.log().Warn("reloading rules failed; keeping the old rules",
+	f.log().With(attrs...).Warn("reloading rules failed; keeping the old rules",
 		slog.String("rules", f.rules.config.Name), slog.Any("error", err))
 }
 

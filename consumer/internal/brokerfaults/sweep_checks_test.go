@@ -22,6 +22,7 @@ const (
 	oneOwner       sweepCheck = "two owners"      // a partition has one owner
 	honestClose    sweepCheck = "close"           // Close returns nil only after its last commit
 	noSilentWait   sweepCheck = "silent wait"     // Ready or a warning explains a long wait
+	sameOwners     sweepCheck = "owners"          // an undone edit of the policy moves nothing
 	noExit         sweepCheck = "exit"            // a passing fault does not end Run
 )
 
@@ -78,6 +79,7 @@ type sweepLedger struct {
 	partitions map[strategy.TopicPartition]*sweepPartition
 	results    map[sim.RecordID]int
 	downUntil  time.Time
+	lost       bool // a process has lost partitions
 	violations []*sweepViolation
 	excused    map[string]bool // the limits of Kafka that the run has met
 }
@@ -265,6 +267,7 @@ const lossNotice = 2 * time.Second
 // noteLoss lets the records that a process has handled of a partition repeat.
 // The caller holds the mutex.
 func (r *sweepRun) noteLoss(p *sweepProcess, at strategy.TopicPartition) {
+	r.lost = true
 	for _, record := range r.records {
 		if record.handler == p && record.TopicPartition == at {
 			record.mayRepeat = true
@@ -443,6 +446,30 @@ func (r *sweepRun) checkRecords() {
 		case record.silent > limit:
 			r.violate(noSilentWait, at, "%v waited %v with Ready nil and no warning, want at most %v",
 				record, record.silent, limit)
+		}
+	}
+}
+
+// owners returns each partition's owner, or nil.
+func (r *sweepRun) owners() (owners []*sweepProcess) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, at := range r.fed {
+		owners = append(owners, r.partition(at).owner)
+	}
+	return owners
+}
+
+// wantOwners waits for the group to settle, and compares the owners with earlier
+// ones. A death or a loss may have changed them.
+func (r *sweepRun) wantOwners(want []*sweepProcess) {
+	time.Sleep(2 * time.Minute)
+	got := r.owners()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i, at := range r.fed {
+		if got[i] != want[i] && !r.lost && (r.fault == nil || !r.fault.kills) {
+			r.violate(sameOwners, at, "%s has changed its owner, want it to stay with %s", name(at), want[i].name)
 		}
 	}
 }

@@ -42,6 +42,11 @@ var sweepStories = []sweepStory{
 	{name: "static-restart", play: playStaticRestart},
 	{name: "topic-while-down", play: playTopicWhileDown, without: patternless, noticing: usualPace.refresh},
 	{name: "policy-edit", play: playPolicyEdit, classicOnly: true},
+	{
+		name: "bad-edit", play: playBadEdit, classicOnly: true,
+		faults: []string{"6s-late", "40s-late", "lost", "refused"},
+	},
+	{name: "rollback", play: playRollback, classicOnly: true, handOver: true},
 	{name: "quiet-hours", play: playQuietHours, pace: slowPace},
 	{name: "idle-from-the-start", play: playIdleFromTheStart, pace: slowPace},
 	{name: "refused-partition", play: playRefusedPartition},
@@ -157,12 +162,54 @@ func playTopicWhileDown(r *sweepRun) {
 	time.Sleep(settled)
 }
 
-func playPolicyEdit(r *sweepRun) {
-	path := filepath.Join(r.t.TempDir(), "policy.yaml")
-	r.must(os.WriteFile(path, []byte("name: p\n"), 0o600))
-	r.startPair(sweepApp{rules: path})
+// startRuled starts two members with a rules file, and returns the function that
+// edits the file.
+func (r *sweepRun) startRuled(a sweepApp) (edit func(rules string)) {
+	a.rules = filepath.Join(r.t.TempDir(), "policy.yaml")
+	edit = func(rules string) {
+		r.note("the rules are %q", rules)
+		r.must(os.WriteFile(a.rules, []byte("name: p\n"+rules), 0o600))
+	}
+	edit("")
+	r.startPair(a)
+	return edit
+}
+
+const unevenRules = "capacity: 'member.labels.role == \"a\" ? 3 : 1'"
+
+// The rules would leave half of the partitions unread, and the leader stops. They
+// are still in the file at the end. A process that replaces a dead one would start
+// with them, so the story has no deaths.
+func playBadEdit(r *sweepRun) {
+	edit := r.startRuled(sweepApp{})
 	r.scene("edit")
-	r.must(os.WriteFile(path, []byte("name: p\ncapacity: 'member.labels.role == \"a\" ? 3 : 1'\n"), 0o600))
+	edit("eligible: partition.number < 2 || member.labels.role == 'typo'")
+	time.Sleep(settled)
+	r.stop("a")
+	time.Sleep(settled)
+	r.scene("")
+	r.write()
+}
+
+// An edit is taken back while its move waits for OnPrepare.
+func playRollback(r *sweepRun) {
+	edit := r.startRuled(sweepApp{warmUp: 15 * time.Second})
+	time.Sleep(settled)
+	before := r.owners()
+	r.scene("edit")
+	edit(unevenRules)
+	time.Sleep(settled)
+	edit("")
+	r.write()
+	time.Sleep(3 * settled)
+	r.scene("")
+	r.wantOwners(before)
+}
+
+func playPolicyEdit(r *sweepRun) {
+	edit := r.startRuled(sweepApp{})
+	r.scene("edit")
+	edit(unevenRules)
 	time.Sleep(6 * time.Second)
 	r.write()
 	time.Sleep(settled)

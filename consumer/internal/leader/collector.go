@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -42,6 +43,7 @@ type collector struct {
 	wake     wait.Signal        // requests an immediate measurement
 	scope    signals.Scope      // what to measure
 	assignor strategy.Assignor
+	watch    *policy.Watch // that of the assignor
 	store    *signals.Store
 	rates    *signals.Rates
 	troubles map[string]error // the current error of each failing signal
@@ -54,10 +56,9 @@ type collector struct {
 	measuring    *signals.Scope     // scope of the running measurement, or nil
 	cancel       context.CancelFunc // cancels the running measurement
 
-	stable      *Plan           // the assignment in effect while the group is stable
-	lastRound   *signalSnapshot // signal values to reuse in the rebalance's next round
-	trigger     signals.Trigger
-	cancelTrial context.CancelFunc
+	stable    *Plan           // the assignment in effect while the group is stable
+	lastRound *signalSnapshot // signal values to reuse in the rebalance's next round
+	trigger   signals.Trigger
 }
 
 func newCollector(ctx context.Context, opts *Options) *collector {
@@ -65,7 +66,7 @@ func newCollector(ctx context.Context, opts *Options) *collector {
 	c := &collector{
 		ctx: ctx, opts: opts, custom: map[string]*customSignal{}, began: time.Now(), changed: make(chan struct{}),
 		store: signals.New(o.MaxAge), rates: signals.NewRates(o.Interval / 2), troubles: map[string]error{},
-		trigger: signals.Trigger{HoldDown: o.HoldDown}, cancelTrial: func() {},
+		trigger: signals.Trigger{HoldDown: o.HoldDown},
 	}
 	for _, s := range o.Custom {
 		c.custom[s.Name] = &customSignal{Signal: s, running: make(chan struct{}, 1)}
@@ -94,13 +95,11 @@ func (c *collector) follow() {
 }
 
 // joining is called when a rebalance begins. It starts a measurement, because
-// the member may have to compute the next assignment. It also cancels any trial
-// run of the assignor, which would delay that measurement.
+// the member may have to compute the next assignment.
 func (c *collector) joining() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stable = nil
-	c.cancelTrial()
 	if c.stop != nil && c.measuring == nil {
 		c.wake.Notify()
 	}
@@ -112,7 +111,6 @@ func (c *collector) joining() {
 func (c *collector) assigned(p *Plan) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cancelTrial()
 	c.stable, c.lastRound = nil, nil
 	c.assignedAt = time.Now()
 	c.trigger.Settled()
@@ -144,7 +142,6 @@ func (c *collector) startLocked() {
 }
 
 func (c *collector) stopLocked() {
-	c.cancelTrial()
 	if c.stop != nil {
 		c.stop()
 		c.stop = nil
@@ -203,7 +200,7 @@ func (c *collector) run(ctx context.Context, wake wait.Signal) {
 		}
 		next.Reset(c.opts.Signals.Interval)
 		c.measure(ctx, brokers)
-		c.trial(ctx)
+		c.measured()
 	}
 }
 
@@ -245,9 +242,9 @@ func (c *collector) measure(ctx context.Context, brokers brokerConns) {
 // file may have changed.
 func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.Scope) {
 	c.mu.Lock()
-	assignor := c.assignor
+	assignor, watch := c.assignor, c.watch
 	c.mu.Unlock()
-	names := c.opts.signalsOf(assignor)
+	names := c.opts.signalsOf(assignor, watch)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	scope = c.scope

@@ -84,11 +84,10 @@ type Planner struct {
 	assignors map[string]*strategy.FallbackAssignor // by protocol name
 	names     []string                              // the protocol names of opts.Assignors
 	formats   map[string]policy.Format              // by protocol name
-	watches   map[string]*policy.Watch              // by protocol name; nil for a policy that cannot change
+	watches   map[string]*policy.Watch              // by protocol name
 	current   atomic.Pointer[policy.Watch]          // that of the group's assignor
 	hooks     *hookqueue.Queue
 	memory    policy.Memory
-	recovery  policy.Recovery
 	collector *collector
 	inputs    diagnose.Inputs
 	required  atomic.Pointer[requirement]
@@ -128,7 +127,6 @@ func (p *Planner) Lead() { p.collector.lead() }
 // Joining notifies the planner that a rebalance has begun.
 func (p *Planner) Joining() {
 	p.current.Load().Joining()
-	p.recovery.Stop()
 	p.collector.joining()
 }
 
@@ -137,23 +135,14 @@ func (p *Planner) Joining() {
 func (p *Planner) Assigned(assignorName string, plan *Plan) {
 	p.followPolicy(assignorName, plan)
 	p.collector.assigned(plan)
-	switch {
-	case plan == nil:
+	if plan == nil {
 		p.collector.follow()
-	case len(plan.Failures) == 0:
-		p.recovery.Reset()
-	default:
-		p.recovery.Start(p.collector.ctx, policy.Retry{
-			Chain: plan.assignor, Decision: &plan.Decision, Timeout: p.opts.AssignTimeout, Watch: plan.watch,
-			Rebalance: func() { p.opts.Recovered(plan.Group.Generation) },
-		})
 	}
 }
 
 // Close stops measuring and calling hooks. It waits only briefly for the
 // application's code.
 func (p *Planner) Close() {
-	p.recovery.Stop()
 	p.collector.close()
 	p.hooks.Close()
 }
@@ -204,10 +193,11 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	for _, missing := range p.collector.addSignals(ctx, plan) {
 		o.SignalMissing(missing)
 	}
-	ctx, cancel = context.WithTimeout(ctx, o.AssignTimeout)
-	defer cancel()
 	round := plan.round(o, plan.Group)
 	round.Join, round.Memory = join, &p.memory
+	watch.Prepare(ctx, round)
+	ctx, cancel = context.WithTimeout(ctx, o.AssignTimeout)
+	defer cancel()
 	if err := plan.assign(ctx, o, round, req.Protocol); err != nil {
 		result.Err = fmt.Errorf("consumer: the group cannot be assigned: %w", err)
 		return result
@@ -256,7 +246,7 @@ func (p *Planner) UserData(done func(byAssignor map[string][]byte, useUptime []s
 			})
 		}
 		for i, a := range p.opts.Assignors {
-			if slices.Contains(p.opts.signalsOf(a), strategy.SignalUptime) {
+			if slices.Contains(p.opts.signalsOf(a, p.watches[p.names[i]]), strategy.SignalUptime) {
 				useUptime = append(useUptime, p.names[i])
 			}
 		}
@@ -305,8 +295,9 @@ func (o *Options) report(what, assignor string, err error) {
 	}
 }
 
-// signalsOf returns the names of the signals that an assignor uses.
-func (o *Options) signalsOf(a strategy.Assignor) (names []string) {
+// signalsOf returns the names of the signals that an assignor uses, with its
+// latest policy or the accepted one.
+func (o *Options) signalsOf(a strategy.Assignor, watch *policy.Watch) (names []string) {
 	var name string
 	if err := o.Call(func() error {
 		name = a.Name()
@@ -314,6 +305,11 @@ func (o *Options) signalsOf(a strategy.Assignor) (names []string) {
 		return nil
 	}); err != nil {
 		o.report("listing an assignor's signals", name, err)
+	}
+	for _, signal := range watch.Signals() {
+		if !slices.Contains(names, signal) {
+			names = append(names, signal)
+		}
 	}
 	return names
 }

@@ -22,9 +22,9 @@ type Plan struct {
 	Spec      string            // the specification or name of By
 
 	assignor *strategy.FallbackAssignor
-	watch    *policy.Watch // nil if the policy cannot change
-	started  []time.Time   // when each member started; zero if not reported
-	uses     []string      // names of the signals that the assignor uses
+	watch    *policy.Watch
+	started  []time.Time // when each member started; zero if not reported
+	uses     []string    // names of the signals that the assignor uses
 	missing  []signals.Missing
 	snapshot *signalSnapshot
 

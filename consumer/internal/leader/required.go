@@ -36,7 +36,7 @@ func (p *Planner) Required(ctx context.Context, group *groupclient.Description) 
 	}
 	next := &requirement{group: group, members: last.members, at: time.Now()}
 	p.opts.guard("reading the constraints for the members needed", group.Assignor, func() error {
-		members, err := p.require(ctx, chain.First, group)
+		members, err := p.require(p.watches[group.Assignor].Pin(ctx), chain.First, group)
 		if err == nil {
 			next.members = members
 		}
@@ -50,8 +50,7 @@ func (p *Planner) require(ctx context.Context, a strategy.Assignor, group *group
 	if strategy.ConstrainerOf(a) == nil {
 		return 0, nil
 	}
-	join := p.formats[group.Assignor].DecodeJoin(group.Members)
-	t, err := strategy.Tabulate(join.Group(p.opts.Group, 0, "", p.opts.Topics.Known(join.Topics)))
+	t, err := strategy.Tabulate(p.groupOf(group))
 	if err != nil {
 		return 0, err
 	}

@@ -42,7 +42,7 @@ type signalSnapshot struct {
 // addSignals adds signal values to a plan's group, measuring them first if
 // necessary. It returns the signals that are missing.
 func (c *collector) addSignals(ctx context.Context, p *Plan) []MissingSignal {
-	p.uses = c.opts.signalsOf(p.assignor)
+	p.uses = c.opts.signalsOf(p.assignor, p.watch)
 	scope := signals.Scope{Topics: slices.Clone(p.Group.Topics), Members: slices.Clone(p.Group.Members)}
 	unmeasured := c.setSignals(&scope, p.uses)
 	number, needed := c.request(ctx, scope, p)
@@ -86,7 +86,7 @@ func (c *collector) request(ctx context.Context, scope signals.Scope, p *Plan) (
 		return 0, false
 	}
 	c.setScopeLocked(scope)
-	c.assignor = p.assignor
+	c.assignor, c.watch = p.assignor, p.watch
 	if len(p.uses) == 0 || !c.leads { // the plan is obsolete if another member has become the leader
 		c.stopLocked()
 		return 0, false

@@ -3,7 +3,6 @@ package leader
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -15,11 +14,21 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// measured asks the watch for a trial with the new values.
+func (c *collector) measured() {
+	c.mu.Lock()
+	stable := c.stable
+	c.mu.Unlock()
+	if stable != nil {
+		stable.watch.Measured()
+	}
+}
+
 // trial runs the assignor on a stable group with the latest signals, and asks
 // for a rebalance if the result would move partitions. It does nothing while
 // more signals are missing than at the last assignment, as the result would be
 // unreliable.
-func (c *collector) trial(ctx context.Context) {
+func (c *collector) trial(ctx context.Context, try func(context.Context, *policy.Round) *policy.Decision) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.AssignTimeout)
 	defer cancel()
 	c.mu.Lock()
@@ -30,16 +39,15 @@ func (c *collector) trial(ctx context.Context) {
 	}
 	g := was.next(time.Now())
 	missing := c.store.Apply(c.now(), g)
-	c.cancelTrial = cancel
 	c.mu.Unlock()
-	if signals.Worse(missing, was.missing) || was.watch.Changed() {
+	if signals.Worse(missing, was.missing) {
 		return
 	}
-	result, ok := c.assignQuietly(ctx, was, g)
-	if !ok {
+	d := try(ctx, was.round(c.opts, g))
+	if d == nil {
 		return
 	}
-	moved := max(countMoved(&was.Assignment, &result), countMoved(&result, &was.Assignment))
+	moved := max(countMoved(&was.Assignment, &d.Assignment), countMoved(&d.Assignment, &was.Assignment))
 	trial := signals.Trial{
 		Moves: moved > 0, Meant: activeChanged(was.Group, g), Lag: highestLag(g),
 		ByLoad: slices.ContainsFunc(was.uses, workload.IsSignal), Slowed: slices.ContainsFunc(g.Members, hasSlowedDown),
@@ -50,45 +58,6 @@ func (c *collector) trial(ctx context.Context) {
 	if rebalance {
 		c.opts.Rebalance(was.Group.Generation,
 			fmt.Sprintf("by %s, %d partitions are to move", strings.Join(was.uses, ", "), moved))
-	}
-}
-
-// assignQuietly does a trial run of the assignor, without reporting failures.
-// It returns true only if the trial's result and the last plan come from the
-// same assignor in the fallback chain.
-func (c *collector) assignQuietly(ctx context.Context, was *Plan, g *strategy.Group) (strategy.Assignment, bool) {
-	quiet := *was.assignor
-	quiet.Logger = slog.New(slog.DiscardHandler)
-	round := was.round(c.opts, g)
-	round.Assignor = &quiet
-	hung := false
-	round.OnFailure = func(f strategy.Failure) { hung = hung || f.Cause == strategy.CauseDeadline }
-	var d *policy.Decision
-	err := c.opts.Call(func() (err error) {
-		d, err = round.Decide(ctx)
-		return err
-	})
-	if hung {
-		c.stopTrials(was)
-	}
-	if err != nil || ctx.Err() != nil || len(d.Failures) != len(was.Failures) {
-		return strategy.Assignment{}, false
-	}
-	return d.Assignment, true
-}
-
-// stopTrials ends the trial runs after a plan, because a hanging assignor could
-// leak a goroutine in each.
-func (c *collector) stopTrials(was *Plan) {
-	c.mu.Lock()
-	current := c.stable == was
-	if current {
-		c.stable = nil
-	}
-	c.mu.Unlock()
-	if current {
-		c.opts.Log.Warn("a trial run of the assignor timed out; signals are ignored until the next rebalance",
-			"assignor", was.Spec)
 	}
 }
 

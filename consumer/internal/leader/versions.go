@@ -2,26 +2,57 @@ package leader
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/strategy"
 )
 
-// watchPolicies makes a watch for each assignor whose policy can change.
+// watchPolicies makes a watch for each assignor.
 func (p *Planner) watchPolicies() {
 	p.watches = map[string]*policy.Watch{}
 	for i, name := range p.names {
 		log := p.opts.Log.With("assignor", name)
 		p.watches[name] = policy.NewWatch(p.assignors[name], p.opts.AssignTimeout, func() *slog.Logger { return log })
+		p.watches[name].Unjudged = p.opts.Signals.HoldDown < 0
+		p.watches[name].Describe = func(ctx context.Context) (*strategy.Group, error) { return p.describe(ctx, name) }
 		if i == 0 {
 			p.current.Store(p.watches[name])
 		}
 	}
 }
 
-// WatchPolicies follows edits of rules and reloads of plugins until ctx ends.
+// describe returns the group, if it is stable and uses the named assignor.
+func (p *Planner) describe(ctx context.Context, name string) (*strategy.Group, error) {
+	if p.current.Load() != p.watches[name] {
+		return nil, policy.ErrNoGroup
+	}
+	group, err := p.opts.Client.Members(ctx, false)
+	switch {
+	case err != nil && transport.Lasts(err):
+		return nil, policy.ErrNoGroup
+	case err != nil:
+		return nil, err
+	case group.Assignor != name:
+		return nil, errRebalancing
+	}
+	return p.groupOf(group), nil
+}
+
+var errRebalancing = errors.New("the group is not stable")
+
+// groupOf returns a described group, with the topics that this member knows.
+func (p *Planner) groupOf(group *groupclient.Description) *strategy.Group {
+	join := p.formats[group.Assignor].DecodeJoin(group.Members)
+	return join.Group(p.opts.Group, 0, "", p.opts.Topics.Known(join.Topics))
+}
+
+// WatchPolicies runs the assignors' trials until ctx ends.
 // [Planner.Close] waits for that.
 func (p *Planner) WatchPolicies(ctx context.Context) {
 	for _, w := range p.watches {
@@ -57,10 +88,10 @@ func (p *Planner) followPolicy(assignorName string, plan *Plan) {
 			confirmed.uses, confirmed.missing = trial.uses, trial.missing
 			return plan.round(p.opts, trial.Group)
 		},
-		Confirm: func() { p.collector.assigned(new(confirmed)) },
-	}
-	if p.opts.Signals.HoldDown >= 0 {
-		lead.Rebalance = func(reason string) { p.opts.PolicyChanged(plan.Group.Generation, reason) }
+		Confirm:   func() { p.collector.assigned(new(confirmed)) },
+		Rebalance: func(reason string) { p.opts.PolicyChanged(plan.Group.Generation, reason) },
+		Recovered: func() { p.opts.Recovered(plan.Group.Generation) },
+		Signals:   p.collector.trial,
 	}
 	watch.Assigned(lead)
 }

@@ -2,15 +2,20 @@ package previewcheck
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -76,6 +81,94 @@ func compareEdits(t *testing.T, seed uint64) {
 			t.Fatalf("after the edit %q:\npreview %v\nlive    %v", editions[next], want, got)
 		}
 	}
+}
+
+var badEditions = []string{
+	"eligible: partition.number != 0 || member.labels.tier == 'glod'",
+	"weight: 1 / (partition.number * 0)",
+	"limit: 0",
+	"eligible: membr.rack == 'a'",
+}
+
+// A group gets a bad edit, or a good one that is taken back while its moves wait for
+// OnPrepare. Its leader may then leave. It must end as a twin that got no edit.
+func TestUndoneEditLeavesNoTrace(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seedCount, 12); seed++ {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+			var got, want, leader string
+			embeddedtest.RunVirtual(t, "control", func(t *testing.T) { want, leader = playUndoneEdit(t, seed, "") })
+			embeddedtest.RunVirtual(t, "edited", func(t *testing.T) { got, _ = playUndoneEdit(t, seed, leader) })
+			if got != want {
+				t.Errorf("the owners are\n%s\nwant\n%s", got, want)
+			}
+		})
+	}
+}
+
+// warmUp is how long OnPrepare takes while an edit is in effect.
+const warmUp = 40 * time.Second
+
+// playUndoneEdit plays the control if it is not given the control's leader.
+func playUndoneEdit(t *testing.T, seed uint64, controlLeader string) (owners, leader string) {
+	r := rand.New(rand.NewPCG(seed, 2))
+	path := filepath.Join(t.TempDir(), "p.yaml")
+	write := func(text string) {
+		if err := os.WriteFile(path, []byte("name: p\n"+text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p := policy{name: "p", create: func() strategy.Assignor {
+		a, err := strategy.Parse("rules:" + path + "?cooperative")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return a
+	}}
+	write("")
+	s := drawScenario(r, p.create())
+	var slow atomic.Bool
+	prepare := func(ctx context.Context, _ *callbacks.Preparation) error {
+		if slow.Load() {
+			wait.Sleep(ctx, warmUp)
+		}
+		return nil
+	}
+	live := startGroup(t, p, &s.Group, func(cfg *consumer.Config) {
+		cfg.Callbacks = callbacks.Chain(cfg.Callbacks, callbacks.Funcs{OnPrepare: prepare})
+	})
+	for _, event := range s.Events {
+		live.settle()
+		live.apply(event)
+	}
+	live.settle()
+	for id := range live.members {
+		if strings.HasPrefix(live.leader.Load().(string), id+"-") {
+			leader = cmp.Or(controlLeader, id)
+		}
+	}
+	// Constraints would not let a move wait for OnPrepare.
+	text, bad := editions[1+r.IntN(3)], r.IntN(2) == 0
+	if bad {
+		text = badEditions[r.IntN(len(badEditions))]
+	}
+	slow.Store(true)
+	if controlLeader != "" {
+		write(text)
+	}
+	time.Sleep(time.Duration(r.Int64N(int64(warmUp))))
+	if !bad {
+		write("")
+		time.Sleep(time.Duration(r.Int64N(int64(10 * time.Second))))
+	}
+	slow.Store(false)
+	if r.IntN(2) == 0 && len(live.members) > 1 {
+		live.apply(simulation.Leave{Members: []string{leader}})
+	}
+	time.Sleep(time.Minute)
+	live.settle()
+	write("")
+	time.Sleep(time.Minute)
+	return fmt.Sprint(live.owners()), leader
 }
 
 // previewOf returns the group at the end of a scenario.

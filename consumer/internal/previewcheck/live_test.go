@@ -25,6 +25,7 @@ type liveGroup struct {
 
 	configure func(*consumer.Config)
 	added     atomic.Int64 // how many partitions members have gained
+	leader    atomic.Value // the member id of the last leader
 }
 
 func startGroup(t *testing.T, p policy, start *strategy.Group, configure func(*consumer.Config)) *liveGroup {
@@ -62,6 +63,7 @@ func (g *liveGroup) join(m strategy.Member) {
 func (g *liveGroup) Observe(event consumer.Event) {
 	if e, ok := event.(consumer.RebalanceEnded); ok {
 		g.added.Add(int64(strategy.Count(e.Added)))
+		g.leader.Store(e.LeaderID)
 	}
 }
 

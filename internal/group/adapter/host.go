@@ -80,7 +80,6 @@ type Host struct {
 	inputs   diagnose.Inputs
 	hooks    hookqueue.Queue
 	memory   policy.Memory
-	recovery policy.Recovery
 	client   atomic.Pointer[Client]
 	watch    atomic.Pointer[policy.Watch] // nil without a client
 	restart  sync.Once

@@ -38,6 +38,7 @@ type Round struct {
 	Generation int32 // [strategy.NoGeneration] if unknown
 	Leader     string
 	Topics     []strategy.Topic
+	Watch      *policy.Watch // the caller's own, if the host has no client; may be nil
 }
 
 // SetRacks sets the racks of one partition of t, given each broker's rack.
@@ -110,6 +111,7 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 			r.problems = append(r.problems, err.Error())
 		},
 	}
+	cmp.Or(round.Watch, watch).Prepare(ctx, &shared)
 	began := time.Now()
 	var d *policy.Decision
 	err := guard.Call(func() (err error) {
@@ -125,10 +127,7 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 	h.call("Signals", func() { r.missing = h.inputs.Missing(diagnose.Reads(h.assignor), g) })
 	h.call("Inputs", func() { r.hints = diagnose.HintInputs(h.assignor) })
 	r.log()
-	if watch != nil {
-		watch.Assigned(r.Lead(h.client.Load().Rebalance))
-	}
-	h.retry(d)
+	h.followUp(r)
 	return r, nil
 }
 

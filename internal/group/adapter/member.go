@@ -20,8 +20,7 @@ func (h *Host) description() *protocol.UserData {
 // UserData returns the user data for the member's next subscription. It logs
 // and omits any part that cannot be encoded.
 func (h *Host) UserData(topics []string) []byte {
-	h.recovery.Stop()
-	h.watch.Load().Assigned(nil)
+	h.watch.Load().Joining()
 	topics = slices.Sorted(slices.Values(topics))
 	h.mu.Lock()
 	last := h.previous
@@ -71,6 +70,7 @@ func (h *Host) UserData(topics []string) []byte {
 
 // OnAssignment records the member's assignment and notifies the assignor.
 func (h *Host) OnAssignment(generation int32, topics map[string][]int32, userData []byte) {
+	h.watch.Load().Synced()
 	r := strategy.Received{Generation: generation, Partitions: List(topics)}
 	if c := h.client.Load(); c != nil {
 		r.Group = c.Group

@@ -26,14 +26,12 @@ type Client struct {
 func (h *Host) Attach(c *Client) {
 	h.client.Store(c)
 	watch := h.NewWatch(c.Group, h.opts.Timeout)
-	if watch != nil {
-		h.watch.Store(watch)
-		go watch.Run(c.Context)
-	}
+	h.watch.Store(watch)
+	go watch.Run(c.Context)
 }
 
-// NewWatch returns a watch on the host's policy for one group, or nil if the policy
-// cannot change. The timeout is that of an assignment.
+// NewWatch returns a watch on the host's policy for one group. The timeout is
+// that of an assignment.
 func (h *Host) NewWatch(group string, timeout time.Duration) *policy.Watch {
 	return policy.NewWatch(h.assignor, timeout, func() *slog.Logger {
 		return h.Logger().With("group", group, "assignor", h.name)
@@ -69,17 +67,15 @@ func (h *Host) checkRestart(topics []string, userData []byte) {
 	}
 }
 
-// retry retries a failed assignor in the background, and starts a rebalance
-// once the assignor works again.
-func (h *Host) retry(d *policy.Decision) {
+// followUp leaves an assignment to the watch, which applies edits and retries a
+// failed assignor.
+func (h *Host) followUp(r *Result) {
 	switch c := h.client.Load(); {
-	case len(d.Failures) == 0:
-		h.recovery.Reset()
 	case c != nil:
-		h.recovery.Start(c.Context, policy.Retry{
-			Chain: h.assignor, Decision: d, Timeout: h.opts.Timeout, Watch: h.watch.Load(), Rebalance: c.Rebalance,
-		})
-	case h.opts.Fix != "":
+		lead := r.Lead(c.Rebalance)
+		lead.Recovered = c.Rebalance
+		h.watch.Load().Assigned(lead)
+	case len(r.decision.Failures) > 0 && h.opts.Fix != "":
 		h.Logger().Warn("the fallback's assignment stays until the next rebalance",
 			"assignor", h.name, "fix", h.opts.Fix)
 	}

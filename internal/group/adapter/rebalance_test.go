@@ -1,7 +1,6 @@
 package adapter_test
 
 import (
-	"context"
 	"log/slog"
 	"slices"
 	"strconv"
@@ -67,7 +66,7 @@ func TestRetriesBackOffAndEnd(t *testing.T) {
 		var calls atomic.Int32
 		broken := assignFunc(func(*strategy.Group) strategy.Assignment { calls.Add(1); panic("no") })
 		h, _ := adapter.New(strategy.Cooperative(strategy.Fallback(broken, sticky.Assignor{})), quiet)
-		h.Attach(&adapter.Client{Context: context.Background(), Rebalance: func() { t.Error("rebalanced") }})
+		h.Attach(&adapter.Client{Context: t.Context(), Rebalance: func() { t.Error("rebalanced") }})
 		assign(t, h)
 		time.Sleep(time.Minute)
 		h.UserData(nil) // simulates the next join, which stops the retries

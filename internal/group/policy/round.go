@@ -40,6 +40,8 @@ type Round struct {
 	// Warn reports a problem that the round works around. It may be nil.
 	Warn func(message string, err error)
 
+	pinned   version // the policy to use; the latest if it has no name
+	origin   origin
 	timedOut bool // the first assignor has timed out in this rebalance
 }
 
@@ -64,14 +66,32 @@ type Decision struct {
 func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 	join := cmp.Or(r.Join, &protocol.Join{})
 	p := strategy.ProtocolOf(r.Assignor)
-	version := versionOf(r.Assignor).name
+	ctx = r.pinned.pin(ctx)
+	version := r.pinned.name
+	if version == "" {
+		version = versionOf(r.Assignor).name
+	}
 	var earlier *plan
 	if p == strategy.ProtocolCooperative && !join.Reassign {
 		earlier = r.Memory.unfinished(r, version)
 	}
 	// Revoked partitions are idle in a later round, so it does not wait again.
 	r.timedOut = earlier != nil && len(earlier.Failures) > 0 && earlier.Failures[0].Cause == strategy.CauseDeadline
-	var d *Decision
+	d, err := r.withAnnouncedMoves(join, func(g *strategy.Group) (*Decision, error) {
+		return r.decideFor(ctx, join, g, earlier)
+	})
+	if err != nil {
+		return nil, err
+	}
+	d.Version = version
+	r.Memory.remember(r.Group, d)
+	return d, nil
+}
+
+// decideFor decides for one view of the group. earlier is nil in a first round.
+func (r *Round) decideFor(
+	ctx context.Context, join *protocol.Join, g *strategy.Group, earlier *plan,
+) (d *Decision, err error) {
 	round := func(g *strategy.Group) (_ *strategy.Assignment, err error) {
 		d, err = r.assign(ctx, g)
 		if err != nil {
@@ -83,13 +103,8 @@ func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 		r.keepUnits(ctx, d)
 		return &d.Assignment, nil
 	}
-	err := withEager(p, join, handover.Pin(join, r.Group), round)
-	if err != nil {
-		return nil, err
-	}
-	d.Version = version
-	r.Memory.remember(r.Group, d)
-	return d, nil
+	err = withEager(strategy.ProtocolOf(r.Assignor), join, g, round)
+	return d, err
 }
 
 // assign runs the assignor on g as a rolling deploy presents it.
@@ -151,7 +166,7 @@ func (r *Round) first() strategy.Assignor {
 func (r *Round) Arrange(ctx context.Context, d *Decision) (*strategy.Assignment, map[string]protocol.UserData) {
 	sent, hints := &d.Assignment, map[string]protocol.UserData(nil)
 	if r.HandOver != nil && (sent.Withholds() || handover.IsPreparing(r.Join)) {
-		sent, hints = r.handOver(ctx, d)
+		sent, hints = r.handOver(r.pinned.pin(ctx), d)
 	}
 	return sent, succession.AddRoles(r.Join, &d.Assignment, d.Roles, hints)
 }

@@ -282,15 +282,15 @@ func TestRetryJudgesAsARound(t *testing.T) {
 			"it exceeds its share":      {slow(7 * time.Second), false},
 			"it breaks its constraints": {&scripted{results: []string{"bbcc"}, barred: "b"}, false},
 		} {
-			recovered := false
 			retry := Retry{
 				Chain: quietly(c.first, sticky.Assignor{}), Decision: &Decision{Group: newGroup()},
-				Timeout: 10 * time.Second, Rebalance: func() { recovered = true },
+				Timeout: 10 * time.Second,
 			}
-			err := retry.Attempt(t.Context())
+			recovered, err := retry.Attempt(t.Context())
 			if recovered != c.recovers || (err == nil) != c.recovers {
 				t.Errorf("%s: got error %v and a rebalance: %t; want a rebalance: %t", name, err, recovered, c.recovers)
 			}
 		}
+		time.Sleep(time.Minute) // an abandoned call ends
 	})
 }

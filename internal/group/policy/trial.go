@@ -3,13 +3,15 @@ package policy
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -54,53 +56,98 @@ func alone(chain *strategy.FallbackAssignor, timeout time.Duration) *strategy.Fa
 	return first
 }
 
-// try runs a round with an assignor, and returns how many partitions would change
-// their owner. It fails if the assignor does, or if a partition would lose its
-// owner and get no other.
-func try(ctx context.Context, r *Round, chain *strategy.FallbackAssignor) (moves int, err error) {
-	t, err := strategy.Tabulate(r.Group)
-	if err != nil {
-		return 0, err
+// A trial is one use of the assignor outside a rebalance, with the watch's state
+// at its beginning.
+type trial struct {
+	chain    *strategy.FallbackAssignor // counts its calls
+	calls    *atomic.Int32
+	timeout  time.Duration
+	lead     *Lead
+	accepted version
+	decided  string
+	rejected error
+}
+
+func (w *Watch) newTrial() *trial {
+	t := &trial{timeout: w.timeout, accepted: w.inUse()}
+	w.mu.Lock()
+	t.lead, t.calls = w.lead, w.calls
+	t.decided, t.rejected = w.decided, w.rejected
+	w.mu.Unlock()
+	chain := *w.chain
+	chain.Logger = slog.New(slog.DiscardHandler)
+	chain.First, chain.Then = counted{chain.First, t.calls}, nil
+	for _, a := range w.chain.Then {
+		chain.Then = append(chain.Then, counted{a, t.calls})
 	}
-	r.Assignor = chain
-	r.OnFailure, r.Warn = nil, nil
-	d, err := r.Decide(ctx)
-	if err != nil {
-		return 0, err
+	t.chain = &chain
+	return t
+}
+
+var errHangs = errors.New("an earlier call of the assignor has not returned")
+
+// run calls f, which may run the application's code. It skips f while an earlier
+// call hangs, so that only one goroutine is blocked.
+func (t *trial) run(ctx context.Context, f func(context.Context) error) error {
+	if t.calls.Load() > 0 {
+		return errHangs
 	}
-	if len(d.Failures) > 0 {
-		return 0, d.failure()
-	}
-	dropped := d.Assignment
-	dropped.Unassigned = slices.DeleteFunc(slices.Clone(dropped.Unassigned), func(u strategy.Unassigned) bool {
-		i := handover.Number(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
-		return i < 0 || t.Owner(i) == strategy.NoOwner
+	return guard.Call(func() error { return f(ctx) })
+}
+
+// counted counts the calls of Assign that have not ended.
+type counted struct {
+	strategy.Assignor
+	calls *atomic.Int32
+}
+
+func (c counted) Unwrap() strategy.Assignor { return c.Assignor }
+
+func (c counted) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	c.calls.Add(1)
+	defer c.calls.Add(-1)
+	return c.Assignor.Assign(ctx, g)
+}
+
+// decideQuietly runs a copy of a round, which reports nothing.
+func decideQuietly(ctx context.Context, r *Round, chain *strategy.FallbackAssignor, v version) (*Decision, error) {
+	quiet := *r
+	quiet.Assignor, quiet.pinned = chain, v
+	quiet.OnFailure, quiet.Warn = nil, nil
+	return quiet.Decide(ctx)
+}
+
+// trySignals implements the function that [Lead.Signals] gets.
+func (w *Watch) trySignals(ctx context.Context, t *trial, r *Round) (d *Decision) {
+	err := t.run(ctx, func(ctx context.Context) (err error) {
+		d, err = decideQuietly(ctx, r, t.chain, t.accepted)
+		return err
 	})
-	err = unread("would leave", r.Group, &dropped, diagnose.HintInputs(chain)...)
-	if err != nil {
-		return 0, err
-	}
-	for i, m := range t.Owners(&d.Assignment) {
-		if int(m) != t.Owner(i) {
-			moves++
-		}
-	}
-	return moves, nil
-}
-
-// failure returns why the first assignor did not decide, or nil.
-func (d *Decision) failure() error {
-	if len(d.Failures) == 0 {
+	if err != nil || errors.Is(ctx.Err(), context.Canceled) {
 		return nil
 	}
-	return fmt.Errorf("it fails: %w", d.Failures[0].Err)
-}
-
-// unread returns an error that lists the partitions that get no owner, or nil.
-func unread(verb string, g *strategy.Group, a *strategy.Assignment, hints ...string) error {
-	u := diagnose.UnassignedOf(g, a, hints...)
-	if len(u.Partitions) == 0 {
+	timedOut := slices.ContainsFunc(d.Failures, func(f strategy.Failure) bool { return f.Cause == strategy.CauseDeadline })
+	w.mu.Lock()
+	first, worse := w.signalsAt.IsZero(), len(d.Failures) > len(w.failures)
+	if timedOut {
+		w.signalsAt = time.Now().Add(maxRetry)
+	}
+	w.mu.Unlock()
+	if timedOut && first {
+		w.log().Warn("a trial run of the assignor timed out; signals are ignored until one succeeds")
+	}
+	if worse || ctx.Err() != nil {
 		return nil
 	}
-	return fmt.Errorf("it %s %s", verb, u.Warning())
+	return d
+}
+
+var errFails = errors.New("it fails")
+
+// failureOf returns why the first assignor did not decide, or nil.
+func failureOf(failures []strategy.Failure) error {
+	if len(failures) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", errFails, failures[0].Err)
 }

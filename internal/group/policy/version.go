@@ -1,10 +1,12 @@
 package policy
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -25,6 +27,19 @@ type version struct {
 	name     string // "" if the policy cannot change
 	complete time.Time
 	refused  error
+	unlogged error // the part of refused that no assignor has logged
+
+	// pins is empty unless all of the policy can be used after it has changed.
+	pins    []func(context.Context) context.Context
+	signals []string // those that the pinned policy uses
+}
+
+// pin returns a context with which the assignors use this version, if they can.
+func (v *version) pin(ctx context.Context) context.Context {
+	for _, pin := range v.pins {
+		ctx = pin(ctx)
+	}
+	return ctx
 }
 
 func versionOf(a strategy.Assignor) (v version) {
@@ -34,16 +49,30 @@ func versionOf(a strategy.Assignor) (v version) {
 		if !ok {
 			versioned, ok = strategy.ConstrainerOf(link).(Versioned)
 		}
-		if !ok {
-			continue
-		}
-		name, complete, refused := versioned.PolicyVersion()
-		names = append(names, name)
-		v.refused = errors.Join(v.refused, refused)
-		if complete.After(v.complete) {
-			v.complete = complete
+		if ok {
+			names = append(names, v.add(versioned))
 		}
 	}
 	v.name = strings.Join(names, ",")
+	if len(v.pins) < len(names) {
+		v.pins, v.signals = nil, nil
+	}
 	return v
+}
+
+// add includes one assignor's policy, and returns its name.
+func (v *version) add(versioned Versioned) string {
+	name, complete, refused := versioned.PolicyVersion()
+	v.refused = errors.Join(v.refused, refused)
+	if complete.After(v.complete) {
+		v.complete = complete
+	}
+	pinner, ok := versioned.(optional.PolicyPinner)
+	if !ok {
+		v.unlogged = errors.Join(v.unlogged, refused)
+		return name
+	}
+	name, signals, pin := pinner.PinPolicy()
+	v.pins, v.signals = append(v.pins, pin), append(v.signals, signals...)
+	return name
 }

@@ -3,42 +3,65 @@ package policy
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-const (
-	// watchInterval is the time between two looks at a policy's version.
-	watchInterval = 500 * time.Millisecond
-	// trialInterval is the time between trials of one version. A trial may fail
-	// by accident, and a request for a rebalance may get lost.
-	trialInterval = 10 * time.Second
-)
+// watchInterval is the time between two looks at a policy's version.
+const watchInterval = 500 * time.Millisecond
 
-// A Watch follows the version of a member's policy. While the member leads, the
-// watch runs each new version on trial, and asks for a rebalance if it would move
-// partitions. Other members start none, so a group does not flap while a file
-// reaches them one by one. A Watch is safe for concurrent use, and its methods do
-// nothing if it is nil.
+// A Watch runs a member's assignor between rebalances: to judge an edited policy,
+// to retry a failed assignor, and to see what new signals would move. It runs one
+// such trial at a time, and none while an earlier call of Assign hangs. Only the
+// leader asks for rebalances, so a group does not flap while a file reaches its
+// members one by one.
+//
+// A Watch is safe for concurrent use. Except for Check, its methods do nothing if
+// it is nil.
 type Watch struct {
+	// These fields must be set before the first call of a method.
+
+	// Describe returns the stable group, so that a follower can judge an edit. If
+	// it is nil or returns ErrNoGroup, a follower accepts every edit.
+	Describe func(context.Context) (*strategy.Group, error)
+	// Unjudged leaves each edit to the next rebalance, which then uses it.
+	Unjudged bool
+
 	chain   *strategy.FallbackAssignor
 	timeout time.Duration
 	log     func() *slog.Logger
+	wake    chan struct{}
 
 	mu       sync.Mutex
 	seen     version // the last complete one
-	decided  string
-	failure  error // of that version, if a fallback assigned in its place
-	rejected error // by the last trial of seen
-	lead     *Lead // nil during a rebalance
-	tried    string
+	accepted version // the last one that passed its trial, or the first
+	rejected error   // by the last trial of seen
+	tried    string  // the version of that trial
 	triedAt  time.Time
-	cancel   context.CancelFunc // ends a running trial
+
+	previous string // the version in use at the last rebalance, if there was one
+	led      bool   // this member led that rebalance
+
+	// The assignment in effect. Trials that confirm it update these fields.
+	lead     *Lead // nil on a follower, and during a rebalance
+	joining  bool
+	decided  string
+	failures []strategy.Failure // of the assignors before the one that decided
+	unread   error
+
+	calls  *atomic.Int32      // the calls of Assign that trials have not got back
+	cancel context.CancelFunc // ends a running trial
+	// backoff grows with each failed rebalance. That limits the rebalances caused
+	// by an assignor that succeeds only in trials.
+	backoff, pause     time.Duration
+	retryAt, signalsAt time.Time
+	measured           bool
 }
 
 // A Lead is an assignment that this member has computed, and that is in effect.
@@ -46,28 +69,74 @@ type Lead struct {
 	Decision *Decision
 	// Next returns a round of the group as it is now. The assignor is set later.
 	Next func(context.Context) *Round
-	// Rebalance asks for a rebalance. If it is nil, there are no trials.
+	// Rebalance asks for a rebalance, because of an edit.
 	Rebalance func(reason string)
 	// Confirm, if not nil, is called if the policy for which Next was last called
 	// keeps the assignment. It must not call the watch.
 	Confirm func()
+	// Recovered asks for a rebalance once a failed assignor works again. If it is
+	// nil, the assignor is not retried.
+	Recovered func()
+	// Signals, if not nil, follows [Watch.Measured]. It may call try, which returns
+	// nil if an assignor fails that works for the assignment in effect.
+	Signals func(ctx context.Context, try func(context.Context, *Round) *Decision)
 }
 
-// NewWatch returns a watch, or nil if the chain's policy cannot change. The
-// timeout is that of the whole chain in a round, or 0 for none.
+// NewWatch returns a watch. The timeout is that of the whole chain in a round, or
+// 0 for none.
 func NewWatch(chain *strategy.FallbackAssignor, timeout time.Duration, log func() *slog.Logger) *Watch {
-	w := &Watch{chain: chain, timeout: timeout, log: log, cancel: func() {}}
-	w.seen = w.read()
-	if w.seen.name == "" {
-		return nil
+	w := &Watch{
+		chain: chain, timeout: timeout, log: log, wake: make(chan struct{}, 1), calls: new(atomic.Int32),
+		cancel: func() {},
 	}
+	w.seen = w.read()
+	w.accepted, w.tried = w.seen, w.seen.name
 	return w
 }
 
 func (w *Watch) read() (v version) {
 	err := guard.Call(func() error { v = versionOf(w.chain); return nil }) // wrappers are the application's code
-	v.refused = cmp.Or(err, v.refused)
+	if err != nil {
+		v.refused, v.unlogged = err, err
+	}
 	return v
+}
+
+// pinsLocked reports whether the member can keep using the accepted policy.
+func (w *Watch) pinsLocked() bool { return !w.Unjudged && len(w.accepted.pins) > 0 }
+
+// inUse returns the version that a round would use.
+func (w *Watch) inUse() version {
+	w.mu.Lock()
+	v, pinned := w.accepted, w.pinsLocked()
+	w.mu.Unlock()
+	if !pinned {
+		return version{name: w.read().name}
+	}
+	return v
+}
+
+// Pin returns a context with which the assignors use the accepted policy.
+func (w *Watch) Pin(ctx context.Context) context.Context {
+	if w == nil {
+		return ctx
+	}
+	v := w.inUse()
+	return v.pin(ctx)
+}
+
+// Signals returns the signals of the accepted policy, which an edit may no longer
+// name.
+func (w *Watch) Signals() []string {
+	if w == nil {
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.pinsLocked() {
+		return nil
+	}
+	return w.accepted.signals
 }
 
 // A Status describes a member's policy. It has the fields of consumer.PolicyStats.
@@ -76,67 +145,24 @@ type Status struct {
 	Err              error
 }
 
-// Status returns the status, or nil.
+// Status returns the status, or nil if the policy cannot change.
 func (w *Watch) Status() *Status {
 	if w == nil {
 		return nil
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.seen.name == "" && w.seen.refused == nil {
+		return nil
+	}
 	s := &Status{Version: w.seen.name, Decided: w.decided, Err: cmp.Or(w.seen.refused, w.rejected)}
-	if w.failure != nil {
+	if len(w.failures) > 0 {
 		s.Decided = ""
 	}
 	if s.Err == nil && w.seen.name == w.decided {
-		s.Err = w.failure
+		s.Err = cmp.Or(failureOf(w.failures), w.unread)
 	}
 	return s
-}
-
-// Changed reports whether the policy differs from the one that decided. Nothing
-// but the watch may then start a rebalance, because that would skip the trial.
-func (w *Watch) Changed() bool {
-	if w == nil {
-		return false
-	}
-	name := w.read().name
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return name != w.decided
-}
-
-// recovered notes that the policy that had failed works again.
-func (w *Watch) recovered() {
-	if w == nil {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.failure = nil
-}
-
-// AwaitComplete delays a round while the policy in effect may be that of a
-// half-written file. If the file changes again, the earlier policy applies.
-func (w *Watch) AwaitComplete(ctx context.Context, limit time.Duration) {
-	if w == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	for ctx.Err() == nil {
-		v := w.read()
-		if v.name == w.Status().Version || !time.Now().Before(v.complete) {
-			return
-		}
-		pause(ctx, watchInterval/5)
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 // Joining ends the trials. Call it when a rebalance begins.
@@ -146,8 +172,21 @@ func (w *Watch) Joining() {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lead = nil
+	w.lead, w.joining = nil, true
 	w.cancel()
+}
+
+// Synced is like Assigned(nil), unless Assigned was called since Joining.
+func (w *Watch) Synced() {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	follows := w.joining
+	w.mu.Unlock()
+	if follows {
+		w.Assigned(nil)
+	}
 }
 
 // Assigned records the outcome of a rebalance. l is nil if another member has led.
@@ -157,107 +196,124 @@ func (w *Watch) Assigned(l *Lead) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	defer w.notify()
 	w.cancel()
-	wasRejected := w.rejected != nil
-	w.lead, w.decided = l, ""
-	w.failure, w.rejected = nil, nil
-	if l != nil {
-		w.decided, w.failure = l.Decision.Version, l.Decision.failure()
+	w.lead, w.joining = l, false
+	w.calls = new(atomic.Int32)
+	w.signalsAt, w.measured = time.Time{}, false
+	w.tried = "" // a rejected edit may suit the changed group
+	if !w.pinsLocked() {
+		w.rejected = nil // the round has used it
 	}
-	if wasRejected && w.decided == w.seen.name { // a rebalance for another cause has used it
-		w.rejected = unread("leaves", l.Decision.Group, &l.Decision.Assignment)
+	w.previous, w.led = w.accepted.name, l != nil
+	if !w.pinsLocked() {
+		w.previous = w.seen.name
 	}
-	w.tried = w.decided
+	if l == nil {
+		w.decided, w.failures, w.unread = "", nil, nil
+		return
+	}
+	w.previous = l.Decision.Version
+	w.recordLocked(l.Decision)
+	if len(w.failures) == 0 {
+		w.backoff = 0
+		return
+	}
+	w.backoff = min(max(2*w.backoff, minRetry), maxRetry)
+	w.pause = w.backoff
+	w.retryAt = time.Now().Add(w.pause)
 }
 
-// Run follows the policy until ctx ends.
+func (w *Watch) recordLocked(d *Decision) {
+	w.decided, w.failures = d.Version, d.Failures
+	isDraining := func(u strategy.Unassigned) bool { return u.Reason == strategy.ReasonDraining }
+	w.unread = unreadError("leaves", d, slices.DeleteFunc(d.unread(), isDraining))
+}
+
+// Measured says that the signals have new values.
+func (w *Watch) Measured() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.measured = true
+	w.notify()
+}
+
+func (w *Watch) notify() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run calls Check until ctx ends.
 func (w *Watch) Run(ctx context.Context) {
 	for w != nil && ctx.Err() == nil {
 		w.Check(ctx)
-		pause(ctx, watchInterval)
+		select {
+		case <-ctx.Done():
+		case <-w.wake:
+		case <-w.tick():
+		}
 	}
 }
 
-// Check is one step of [Watch.Run]. Calls must not overlap, and w must not be nil.
+// tick returns nil if there is neither a version to follow nor an assignor to retry.
+func (w *Watch) tick() <-chan time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.seen.name == "" && w.seen.refused == nil && len(w.failures) == 0 {
+		return nil
+	}
+	return time.After(watchInterval)
+}
+
+// Check runs the trials that are due. Calls must not overlap.
 func (w *Watch) Check(ctx context.Context) {
-	v := w.read()
-	if !time.Now().Before(v.complete) {
-		w.note(v)
-		w.tryIfDue(ctx, v.name)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	v, complete := w.look()
+	w.mu.Lock()
+	w.cancel = cancel
+	due := complete && !w.joining && w.isDueLocked(v.name)
+	w.mu.Unlock()
+	if due {
+		w.tryEdit(ctx, w.newTrial(), v)
+	}
+	t := w.newTrial()
+	w.mu.Lock()
+	// An edit that has not decided yet would otherwise skip its own trial.
+	unchanged := t.lead != nil && t.accepted.name == w.decided
+	retries := unchanged && len(w.failures) > 0 && t.lead.Recovered != nil && !time.Now().Before(w.retryAt)
+	measured := unchanged && w.measured && t.lead.Signals != nil && !time.Now().Before(w.signalsAt)
+	w.measured = false
+	w.mu.Unlock()
+	if retries {
+		w.retry(ctx, t)
+	}
+	if measured {
+		t.lead.Signals(ctx, func(ctx context.Context, r *Round) *Decision { return w.trySignals(ctx, t, r) })
 	}
 }
 
-// note records a complete version, and logs what is new about it.
-func (w *Watch) note(v version) {
+// look reads the policy's version. If that is complete, it records the version and
+// logs what is new about it.
+func (w *Watch) look() (v version, complete bool) {
+	v = w.read()
+	if time.Now().Before(v.complete) {
+		return v, false
+	}
 	w.mu.Lock()
 	was := w.seen
 	w.seen = v
 	if v.name != was.name {
-		w.rejected = nil
+		w.rejected, w.calls = nil, new(atomic.Int32)
 	}
 	w.mu.Unlock()
 	if v.name != was.name {
 		w.log().Info("the policy has changed", "from", was.name, "policy", v.name)
 	}
-	if v.refused != nil && was.refused == nil {
-		w.log().Warn("a change of the policy was refused", "policy", v.name, "error", v.refused)
+	if v.unlogged != nil && was.unlogged == nil {
+		w.log().Warn("a change of the policy was refused", "policy", v.name, "error", v.unlogged)
 	}
-}
-
-// tryIfDue runs a version on trial, unless it has decided or was just tried.
-func (w *Watch) tryIfDue(ctx context.Context, name string) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	w.mu.Lock()
-	l, decided := w.lead, w.decided
-	due := name != w.tried || name != decided && time.Since(w.triedAt) >= trialInterval
-	w.cancel = cancel
-	w.mu.Unlock()
-	if !due || l == nil || l.Rebalance == nil {
-		return
-	}
-	var moves int
-	err := guard.Call(func() (err error) {
-		round := l.Next(ctx)
-		if name != decided { // otherwise a rejected change was taken back
-			moves, err = try(ctx, round, alone(w.chain, w.timeout))
-		}
-		return err
-	})
-	if ctx.Err() == nil && w.read().name == name {
-		w.conclude(l, name, moves, err)
-	}
-}
-
-// conclude acts on the result of a trial.
-func (w *Watch) conclude(l *Lead, name string, moves int, err error) {
-	w.mu.Lock()
-	if w.lead != l {
-		w.mu.Unlock()
-		return
-	}
-	decided, warned := w.decided, w.rejected != nil
-	w.tried, w.triedAt = name, time.Now()
-	w.rejected = err
-	if err == nil && moves == 0 {
-		if name != decided {
-			w.decided, w.failure = name, nil
-		}
-		if l.Confirm != nil {
-			l.Confirm()
-		}
-	}
-	w.mu.Unlock()
-	log := w.log().With("policy", name, "decided", decided)
-	switch {
-	case err != nil && !warned:
-		log.Warn("the new policy starts no rebalance; correct it, because any other rebalance will use it",
-			"error", err)
-	case err != nil, name == decided:
-	case moves == 0:
-		log.Info("the new policy keeps the assignment")
-	default:
-		log.Info("the new policy moves partitions; rebalancing", "count", moves)
-		l.Rebalance(fmt.Sprintf("by policy %s, %d partitions are to move", name, moves))
-	}
+	return v, true
 }

@@ -108,13 +108,15 @@ func (p *Process) retryAssignor(generation int32) {
 	if d := retry.Decision; d == nil || d.Group.Generation != generation || len(d.Failures) == 0 {
 		return
 	}
-	retry.Rebalance = func() { p.step(membership.Rejoin{Reason: "the assignor works again"}) }
 	p.w.at(p.w.now+retryInterval, func() {
 		p.whenAwake(func() {
 			if p.Machine.State() != membership.Stable || p.Machine.Generation() != generation {
 				return
 			}
-			err := retry.Attempt(p.w.assignorContext())
+			differs, err := retry.Attempt(p.w.assignorContext())
+			if differs {
+				p.step(membership.Rejoin{Reason: "the assignor works again"})
+			}
 			if err != nil {
 				p.retryAssignor(generation)
 			}

@@ -13,25 +13,31 @@ import (
 // A ledGroup is a classic group that this process has assigned. Only its leader
 // knows that it still leads, so the policy is checked when that leader polls.
 type ledGroup struct {
-	watch    *hostpolicy.Watch // nil if the policy cannot change
-	heard    time.Time         // when the leader last sent a request
+	watch    *hostpolicy.Watch
+	heard    time.Time // when the leader last sent a request
+	polled   time.Time
 	checking atomic.Bool
 	due      atomic.Bool // a new policy would move partitions
 }
 
-// forgetAfter is how long a group is kept without a request from its leader.
-const forgetAfter = time.Hour
+const (
+	// forgetAfter is how long a group is kept without a request from its leader.
+	forgetAfter = time.Hour
+	// trustFor is how long after a poll the accepted policy still holds. Another
+	// leader may have accepted a newer one since, and an old jar never polls.
+	trustFor = time.Minute
+)
 
 // leading returns the group of an assignment request, without its last assignment.
 func (s *server) leading(q *pipe.Request) *ledGroup {
 	maps.DeleteFunc(s.led, func(_ string, g *ledGroup) bool { return time.Since(g.heard) > forgetAfter })
 	g := s.led[q.Group]
-	if g == nil {
+	if g == nil || time.Since(g.polled) > trustFor {
 		g = &ledGroup{watch: s.host.NewWatch(q.Group, q.Timeout*3/4)}
 		s.led[q.Group] = g
 	}
 	g.heard = time.Now()
-	g.watch.Assigned(nil)
+	g.watch.Joining()
 	g.due.Store(false)
 	return g
 }
@@ -40,10 +46,10 @@ func (s *server) leading(q *pipe.Request) *ledGroup {
 // in the background, and a later poll gets its result.
 func (s *server) poll(ctx context.Context, group string) bool {
 	g := s.led[group]
-	if g == nil || g.watch == nil {
+	if g == nil || g.watch.Status() == nil {
 		return false
 	}
-	g.heard = time.Now()
+	g.heard, g.polled = time.Now(), time.Now()
 	due := g.due.Swap(false)
 	busy := g.checking.Swap(true)
 	if !busy {

@@ -51,6 +51,7 @@ func (s *server) assignForLeader(ctx context.Context, q *pipe.Request) ([]pipe.A
 	}
 	led := s.leading(q)
 	led.watch.AwaitComplete(ctx, q.Timeout/4)
+	round.Watch = led.watch
 	result, err := s.host.Assign(ctx, join, round)
 	if err != nil {
 		return nil, err
