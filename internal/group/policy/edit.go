@@ -55,15 +55,21 @@ func (w *Watch) tryEdit(ctx context.Context, t *trial, v version) {
 	if !concluded || err != nil {
 		return
 	}
-	log := w.log().With("policy", v.name, "decided", t.decided)
-	// The metric of unread partitions changes only in a rebalance.
-	if d != nil && (d.moves() > 0 || len(d.unread()) != len(t.lead.Decision.unread())) {
-		log.Info("the new policy moves partitions; rebalancing", "count", d.moves())
-		t.lead.Rebalance(fmt.Sprintf("by policy %s, %d partitions are to move", v.name, d.moves()))
+	if d == nil {
+		w.confirm(t.lead, nil)
 		return
 	}
-	w.confirm(t.lead, d)
-	if d != nil {
+	log := w.log().With("policy", v.name, "decided", t.decided)
+	switch was, moves := t.lead.Decision, d.moves(); {
+	case moves > 0:
+		log.Info("the new policy moves partitions; rebalancing", "count", moves)
+		t.lead.Rebalance(fmt.Sprintf("by policy %s, %d partitions are to move", v.name, moves))
+	// Only a rebalance cancels announced moves, and counts the unread partitions again.
+	case was.Assignment.Withholds() || len(d.unread()) != len(was.unread()):
+		log.Info("the new policy may cancel moves or allow unread partitions; rebalancing")
+		t.lead.Rebalance(fmt.Sprintf("policy %s replaces %s", v.name, t.decided))
+	default:
+		w.confirm(t.lead, d)
 		log.Info("the new policy keeps the assignment")
 	}
 }
