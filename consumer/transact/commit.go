@@ -91,8 +91,11 @@ func (s *Session) abort(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
 	defer cancel()
-	if err := s.connect(ctx); err != nil {
+	err := s.connect(ctx)
+	if err != nil {
 		s.log.Warn("aborting the transaction failed; readers may wait until it times out", "error", err)
+	}
+	if err != nil && !s.onlyRenews {
 		s.unaborted = fmt.Errorf("transact: aborting the last transaction failed: %w", err)
 	}
 	s.unfinished = false
@@ -148,6 +151,7 @@ func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
 	p.began, p.written = time.Time{}, 0
 	became, err := s.try(ctx, parts, mark)
 	s.unfinished = became >= broken
+	s.onlyRenews = !slices.ContainsFunc(parts, func(p *part) bool { return !p.renewal })
 	took := time.Since(p.began)
 	if became == committed {
 		s.budget.committed(parts, took)

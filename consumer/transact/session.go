@@ -40,6 +40,7 @@ type Session struct {
 	gathered   *gathered
 	producer   *producer // nil while disconnected; owned by the commit goroutine
 	unfinished bool      // a transaction may be open; owned by the commit goroutine
+	onlyRenews bool      // the last transaction had no progress to lose; owned by the commit goroutine
 	unaborted  error     // why the final abort failed; owned by the commit goroutine
 	budget     budget    // transaction size limit and timeout; owned by the commit goroutine
 	windows    windows   // per-topic limits on bytes in flight; owned by the commit goroutine

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -67,6 +68,55 @@ func TestQuietOffsetsOfSaramaGroup(t *testing.T) {
 		time.Sleep(3 * shortestRetention)
 		w.must(p.Close())
 		w.idle(at(0), 10)
+	})
+}
+
+// A claim seeks to the stored start, which must not pass for the program's seek.
+func TestStoredStartOfSaramaGroup(t *testing.T) {
+	withOrders(t, 2, 10, func(w *world) {
+		options := saramagroup.Options{GroupProtocol: consumer.GroupProtocolConsumer}
+		newest := func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest }
+		p := new(saramaProgram).open(w, options, newest).loop()
+		time.Sleep(10 * time.Second)
+		w.Produce(at(0), 1)
+		time.Sleep(5 * shortestRetention)
+		w.must(p.Close())
+		w.idle(at(0), 11)
+		w.idle(at(1), 10)
+	})
+}
+
+// The owner is slow to store its start. Another member stores it too, and that
+// commit arrives after the owner's progress.
+func TestLateOverdueStartIsRepaired(t *testing.T) {
+	forEach(t, []api{viaRun, viaTransact}, func(t *testing.T, via api) {
+		forEachProtocol(t, func(t *testing.T, p consumer.GroupProtocol) {
+			withOrders(t, 2, 10, func(w *world) {
+				s := setup{api: via, config: consumer.Config{GroupProtocol: p, Start: latest}}
+				s.wired = func(n *sim.Client) { n.Delay(kmsg.ConsumerGroupHeartbeat, time.Second/10) }
+				owner := w.start(s)
+				failOffsetFetch(0, 21*time.Second)(owner.network)
+				other := w.start(s)
+				time.Sleep(15 * time.Second)
+				other.network.Delay(kmsg.OffsetCommit, 28*time.Second)
+				time.Sleep(6 * time.Second)
+				other.network.Delay(kmsg.OffsetCommit, 0)
+				w.expectHandled(20*time.Second, w.produceAll(2, 10))
+				time.Sleep(time.Minute)
+				w.expectCommitted(at(0), 20)
+				w.expectCommitted(at(1), 20)
+			})
+		})
+	})
+}
+
+// The abort of a transaction that only renews can fail without a loss.
+func TestRunOutlastsAnUnabortedRenewal(t *testing.T) {
+	withOrders(t, 1, 10, func(w *world) {
+		a := w.startAndWait(setup{api: viaTransact})
+		w.expectCommitted(at(0), 10)
+		w.Ignore(kmsg.EndTxn, kmsg.InitProducerID)
+		a.Finish(a.stop)
 	})
 }
 

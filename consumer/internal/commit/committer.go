@@ -157,6 +157,7 @@ func (c *Committer) StartsLost(failed Failures) {
 // Shutdown stores starts beside its revocations and after them, so it may still
 // store one that a revocation has given up.
 func (c *Committer) StartStored(p strategy.TopicPartition) {
+	c.Renewer.starts.Add(1)
 	start := wire.Offset{TopicPartition: p, Offset: partition.NoOffset}
 	c.last.note(start, nil, func(_ lastCommit, same bool) bool { return !same })
 }

@@ -2,6 +2,7 @@ package commit
 
 import (
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -15,8 +16,9 @@ const (
 	// renewInterval is the time between commits of an unchanged offset. Kafka keeps
 	// offsets for seven days by default.
 	renewInterval = time.Hour
-	// repairTime is how long a commit without a response may still arrive and lower
-	// an offset. Every automatic commit renews meanwhile.
+	// repairTime is how long a late commit may still arrive and lower an offset:
+	// one without a response, or a second write of a stored start. Every automatic
+	// commit renews meanwhile.
 	repairTime = 2 * time.Minute
 )
 
@@ -27,13 +29,14 @@ const (
 type Renewer struct {
 	// InTransaction, if not nil, commits the offsets in the member's place.
 	InTransaction func([]wire.Offset)
-	// OnlyRepairs renews only after a commit without a response.
+	// OnlyRepairs renews only during repairTime.
 	OnlyRepairs bool
 	Log         *slog.Logger
 
 	dueAt        time.Time
 	repairsUntil time.Time
-	unanswered   int
+	doubts       int          // unanswered commits and stored starts, as last counted
+	starts       atomic.Int64 // stored starts; any goroutine may add one
 	warnings     wait.LogLimit
 }
 
@@ -55,8 +58,9 @@ func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offs
 // hour begins.
 func (r *Renewer) advance(unanswered int, last bool) bool {
 	now := time.Now()
-	if unanswered != r.unanswered {
-		r.unanswered = unanswered
+	doubts := unanswered + int(r.starts.Load())
+	if doubts != r.doubts {
+		r.doubts = doubts
 		r.repairsUntil = now.Add(repairTime)
 	}
 	hourly := !last && now.After(r.dueAt) // a last commit covers only some partitions

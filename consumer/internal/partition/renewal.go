@@ -86,7 +86,7 @@ func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
 	defer t.mu.Unlock()
 	for _, w := range workers {
 		o := t.knownLocked(w)
-		if o.Offset >= 0 && !t.mayBeReplacedLocked(w) {
+		if o.Offset >= 0 && !t.mayBeReplacedLocked(w, o.Offset) {
 			list = append(list, o)
 		}
 	}
@@ -94,9 +94,23 @@ func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
 }
 
 // mayBeReplacedLocked reports whether the application decides what is committed,
-// and has sought or got records since the offset became known.
-func (t *Table) mayBeReplacedLocked(w *Worker) bool {
+// and has sought elsewhere or got records since the offset became known.
+func (t *Table) mayBeReplacedLocked(w *Worker, offset int64) bool {
 	e := t.entries[w.At]
-	moved := e.epoch != e.known.reach.epoch || t.opts.Positions.delivered(w.At) > e.known.reach.next
+	sought := e.epoch != e.known.reach.epoch && w.soughtOffset() != offset
+	moved := sought || t.opts.Positions.delivered(w.At) > e.known.reach.next
 	return moved && (t.opts.ManualCommits || t.opts.Marks)
+}
+
+// soughtOffset returns the offset at which the latest seek has ended, or NoOffset.
+func (w *Worker) soughtOffset() int64 {
+	f, _ := w.CurrentFetch()
+	if f == nil {
+		return NoOffset
+	}
+	first, known := f.Start()
+	if !known {
+		return NoOffset
+	}
+	return first.Offset
 }

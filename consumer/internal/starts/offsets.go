@@ -87,7 +87,7 @@ func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPar
 	defer t.mu.Unlock()
 	for _, tp := range strategy.ByTopic(parts) {
 		s := asked[tp.Topic]
-		answered := s.note(tp, f)
+		answered := s.note(tp, f, t.opts.Stored)
 		if !answered || s.checked() {
 			continue
 		}
@@ -100,8 +100,9 @@ func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPar
 }
 
 // note updates a topic's state from the group's offsets, and completes f. It
-// returns false if the coordinator has refused all partitions.
-func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
+// calls stored for each stored start that is new to the member. It returns false if
+// the coordinator has refused all partitions.
+func (s *topic) note(tp strategy.TopicPartitions, f fetched, stored func(strategy.TopicPartition)) (answered bool) {
 	for _, n := range tp.Partitions {
 		p := strategy.TopicPartition{Topic: tp.Topic, Partition: n}
 		if why := f.refused[p]; why != nil {
@@ -124,6 +125,9 @@ func (s *topic) note(tp strategy.TopicPartitions, f fetched) (answered bool) {
 			delete(f.offsets, p)
 			f.vacant[p] = true
 		case tagged:
+			if !s.stored[n] {
+				stored(p)
+			}
 			s.stored[n] = true
 			s.written[n] = wire.Offset{Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata}
 		default:

@@ -23,8 +23,8 @@ type vacancy struct {
 }
 
 // storeOverdue stores the starts that their owners have left unstored within one
-// generation. A process that replaces a dead owner would look up later ones. The
-// coordinator refuses the commit once the partitions can have a new owner.
+// generation. A process that replaces a dead owner would look up later ones. If the
+// commit is late, it may lower an owner's offset, which the owner's renewals repair.
 func (t *Tracker) storeOverdue(ctx context.Context) {
 	sender, isMember := t.opts.Sender()
 	if !isMember || !t.Active() || t.opts.Waiting() { // running members know earlier starts

@@ -45,8 +45,8 @@ type Options struct {
 	Commit CommitFunc
 	// Failed reports the starts that the coordinator has refused.
 	Failed func(map[strategy.TopicPartition]error)
-	// Stored reports a start that the coordinator has accepted. It must not call
-	// the tracker.
+	// Stored reports a start that the member has stored, or has found stored. It
+	// must not call the tracker.
 	Stored func(strategy.TopicPartition)
 	// Waiting reports whether the member waits for other members to store starts.
 	Waiting func() bool
