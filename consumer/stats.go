@@ -41,8 +41,8 @@ type PolicyStats struct {
 	// Decided is the version that computed or confirmed the group's assignment. It
 	// is "" unless the member leads, and while a fallback's assignment is in effect.
 	Decided string
-	// Err says what is wrong with the latest policy: the member has refused its
-	// file, or it fails or drops partitions on the leader.
+	// Err says what is wrong with the latest policy: the member has refused or
+	// rejected it, or it fails or leaves partitions unread on the leader.
 	Err error
 }
 

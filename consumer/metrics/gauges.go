@@ -44,7 +44,7 @@ func newGauges(labels prometheus.Labels) gauges {
 		policy: desc("policy_info", "1, with the version of the member's rules or plugin. "+
 			"The leader also names the version that decided.", "version", "decided"),
 		policyRejected: desc("policy_rejected",
-			"1 while the latest rules or plugin are refused, fail, or drop partitions that were read."),
+			"1 while the latest rules or plugin are refused or rejected, fail, or leave partitions unread."),
 	}
 }
 
