@@ -200,8 +200,8 @@ func (b *builder) compare(g *Generation, note *Note) {
 		case old.ID != m.ID:
 			g.Joined = append(g.Joined, Arrival{Member: m, Returned: true, PreviousID: old.ID})
 		case old != m:
-			if what := differences(old, m); what != "" {
-				g.Changed = append(g.Changed, Modification{Member: m, What: what})
+			if change := modification(old, m); change.What != "" {
+				g.Changed = append(g.Changed, change)
 			}
 		}
 	}
@@ -232,9 +232,9 @@ func (b *builder) recognise(g *Generation) {
 	}
 }
 
-// differences describes changes in a member's metadata, ignoring its
+// modification describes changes in a member's metadata, ignoring its
 // partitions.
-func differences(old, now *Member) string {
+func modification(old, now *Member) Modification {
 	var words []string
 	for _, topic := range now.Topics {
 		if _, had := slices.BinarySearch(old.Topics, topic); !had {
@@ -257,7 +257,11 @@ func differences(old, now *Member) string {
 	if !maps.Equal(old.Labels, now.Labels) {
 		words = append(words, "other labels")
 	}
-	return strings.Join(words, ", ")
+	onlyPolicy := len(words) == 0
+	if old.Policy != now.Policy && old.Policy != "" && now.Policy != "" { // traces have no versions
+		words = append(words, "policy "+now.Policy)
+	}
+	return Modification{Member: now, What: strings.Join(words, ", "), OnlyPolicy: onlyPolicy}
 }
 
 func capacity(m *Member) string {
@@ -324,12 +328,14 @@ func (b *builder) cause(g *Generation) Cause {
 		return First
 	case len(g.Joined)+len(g.Gone) > 0:
 		return Membership
-	case len(g.Changed) > 0:
+	case slices.ContainsFunc(g.Changed, func(m Modification) bool { return !m.OnlyPolicy }):
 		return Subscriptions
 	case g.Assignor != b.before.Assignor:
 		return Switched
 	case len(g.Grown) > 0:
 		return Grew
+	case slices.ContainsFunc(g.Changed, func(m Modification) bool { return m.ID == g.Leader }):
+		return Policy
 	case b.before.Withheld > 0:
 		return Round
 	}

@@ -87,6 +87,7 @@ func (c *classic) decode(n *Member, m *grouplog.GroupMember, was *classicMember)
 		n.Draining = data.Draining
 		n.Labels = data.Labels
 		n.Started = data.Started
+		n.Policy = c.intern(data.Policy)
 		meta.Rack = cmp.Or(meta.Rack, data.Rack)
 	}
 	n.Rack, n.Topics = c.intern(meta.Rack), meta.Topics
@@ -130,7 +131,7 @@ func same(a, b *Member) bool {
 	return a.ID == b.ID && a.InstanceID == b.InstanceID && a.ClientID == b.ClientID && a.Host == b.Host && a.Rack == b.Rack && a.Pattern == b.Pattern &&
 		a.Session == b.Session && a.Rebalance == b.Rebalance && a.Problem == b.Problem && slices.Equal(a.Topics, b.Topics) &&
 		a.Capacity == b.Capacity && a.Draining == b.Draining && maps.Equal(a.Labels, b.Labels) &&
-		a.Started.Equal(b.Started) &&
+		a.Started.Equal(b.Started) && a.Policy == b.Policy &&
 		a.Deploy == b.Deploy && slices.EqualFunc(a.Assigned, b.Assigned, strategy.TopicPartitions.Equal)
 }
 

@@ -26,3 +26,23 @@ func TestStoredMembersHaveUptimeAndRack(t *testing.T) {
 		t.Errorf("got the uptime %v and the rack %q, want 1m and r", m.Uptime, m.Rack)
 	}
 }
+
+func TestOnlyTheLeadersPolicyIsACause(t *testing.T) {
+	snapshot := func(generation int32, leaders, followers string) *Snapshot {
+		members := []*Member{{ID: "a", Policy: leaders}, {ID: "b", Policy: followers}}
+		return &Snapshot{Generation: generation, Leader: "a", Members: members}
+	}
+	for _, c := range []struct {
+		leaders, followers string
+		cause              Cause
+		changed            int
+	}{{"v2", "v1", Policy, 1}, {"v2", "v2", Policy, 2}, {"v1", "v2", Unknown, 1}, {"", "", Unknown, 0}} {
+		h, err := New(t.Context(), "g", []*Snapshot{snapshot(1, "v1", "v1"), snapshot(2, c.leaders, c.followers)}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if g := h.Generations[1]; g.Cause != c.cause || len(g.Changed) != c.changed {
+			t.Errorf("got the cause %q and %d changed members, want %+v", g.Cause, len(g.Changed), c)
+		}
+	}
+}

@@ -74,6 +74,7 @@ const (
 	Subscriptions Cause = "subscriptions" // subscriptions or other member metadata changed
 	Switched      Cause = "assignor"      // the group chose another assignor
 	Grew          Cause = "topics"        // a topic's partition count changed
+	Policy        Cause = "policy"        // the leader joined with another version of its rules file or plugin
 	Round         Cause = "round"         // the follow-up round of a cooperative rebalance
 	Unknown       Cause = "unknown"       // no visible change; a member may have requested the rebalance
 )
@@ -116,6 +117,9 @@ const (
 type Modification struct {
 	*Member
 	What string
+	// OnlyPolicy means that nothing but the policy's version has changed. That
+	// starts no rebalance, except in the leader.
+	OnlyPolicy bool
 }
 
 // A Growth is a change in a topic's partition count. The count can also fall,

@@ -49,6 +49,7 @@ type Member struct {
 	Deploy                               deploy.Role
 	Labels                               map[string]string
 	Started                              time.Time // by its own clock; zero if not reported
+	Policy                               string    // version of its rules file or plugin; "" if not reported
 	Session, Rebalance                   time.Duration
 	Assigned                             []strategy.TopicPartitions // sorted
 	Problem                              string                     // decoding error, if any

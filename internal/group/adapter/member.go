@@ -44,6 +44,10 @@ func (h *Host) UserData(topics []string) []byte {
 	}) {
 		u.Assignor = own
 	}
+	u.Policy = h.policyVersion()
+	if !u.Fits(u.Assignor) {
+		u.Policy = ""
+	}
 	data, err := u.AppendBinary(nil)
 	h.Skipped("assignor", err)
 	if err != nil {
@@ -67,6 +71,22 @@ func (h *Host) UserData(topics []string) []byte {
 		h.Skipped("previous partitions", err)
 	}
 	return data
+}
+
+// policyVersion returns the version for the member's subscription, or "".
+func (h *Host) policyVersion() string {
+	if h.opts.Minimal {
+		return ""
+	}
+	watch := h.watch.Load()
+	if watch == nil { // without a client, nothing follows the policy
+		watch = h.NewWatch("", 0)
+	}
+	status := watch.Status()
+	if status == nil {
+		return ""
+	}
+	return status.Version
 }
 
 // OnAssignment records the member's assignment and notifies the assignor.

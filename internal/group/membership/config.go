@@ -123,6 +123,9 @@ type Offer struct {
 	Protocol strategy.Protocol
 	Raw      bool   // see [protocol.IsRaw]
 	UserData []byte // initial user data; [Subscribe] changes it
+	// Policy, if not nil, returns the [protocol.UserData.Policy] for a join. It
+	// must not block.
+	Policy func() string
 }
 
 // Configuration errors. [New] joins all that apply.

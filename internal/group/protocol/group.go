@@ -33,6 +33,8 @@ type Join struct {
 	Follows []bool
 	// Started has each member's start time by its own clock, or zero.
 	Started []time.Time
+	// Policies has each member's [UserData.Policy].
+	Policies []string
 	// Nudge has each member's address for rebalance notifications, or zero.
 	Nudge []netip.AddrPort
 	// Preparations has each member's preparation state.
@@ -98,6 +100,7 @@ func decodeJoin(name string, members []JoinMember, raw bool) *Join {
 	}
 	j.Preparations, j.Conversions = make([]Preparation, len(members)), make([]Conversion, len(members))
 	j.baselines = make([]*Baselines, len(members))
+	j.Policies = make([]string, len(members))
 	j.raw = raw
 	p := newPool(size)
 	for i := range members {
@@ -185,6 +188,7 @@ func (j *Join) userData(i int, p *pool) {
 	m.Expecting = u.Expecting
 	j.Follows[i] = u.Follows
 	j.Started[i] = u.Started
+	j.Policies[i] = u.Policy
 	j.Nudge[i] = u.Nudge
 	j.Preparations[i] = u.Preparation
 	j.Conversions[i] = u.Conversion

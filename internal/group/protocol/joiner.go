@@ -35,6 +35,9 @@ func (j *Joiner) UserData() ([]byte, error) {
 func (j *Joiner) envelope() ([]byte, error) {
 	u := j.Self
 	if !u.Fits(u.Assignor) {
+		u.Policy = ""
+	}
+	if !u.Fits(u.Assignor) {
 		u.Baselines = nil
 	}
 	data, err := u.AppendBinary(nil)

@@ -64,6 +64,7 @@ const (
 //	22   watched    int64, a digest that is not 0
 //	23   starts     reserved: older leaders send it, and members ignore it
 //	24   baselines  int64 selector | int32 count | first added partitions, as zigzag varints of at least -1
+//	25   policy     int16 length | version
 //
 // Decoders ignore unknown tags, extra bytes after a value, and bytes after the
 // assignor's part. Fields can therefore be added in all three places without a
@@ -85,6 +86,10 @@ type UserData struct {
 	// Rack is the member's rack, for clients whose subscription version has no
 	// rack field.
 	Rack string
+
+	// Policy is the version of the member's rules file or plugin, or "". It is
+	// only for tools to show, so no checksum covers it.
+	Policy string
 
 	Preparation Preparation
 	Rollout     Rollout
@@ -162,6 +167,7 @@ const (
 	tagReassign    = 21
 	tagWatched     = 22
 	tagBaselines   = 24
+	tagPolicy      = 25
 )
 
 // AppendBinary appends u's deterministic encoding to b. On failure it returns b
@@ -245,6 +251,12 @@ func (u *UserData) measure() (s userDataSizes, err error) {
 			return s, fmt.Errorf("rack %q is not UTF-8 of at most %d bytes: %w", u.Rack, MaxLabelValue, ErrLimit)
 		}
 		s.framework += itemHead + 2 + len(u.Rack)
+	}
+	if u.Policy != "" {
+		if checkLabel("policy", u.Policy) != nil {
+			return s, fmt.Errorf("policy %q is not UTF-8 of at most %d bytes: %w", u.Policy, MaxLabelValue, ErrLimit)
+		}
+		s.framework += itemHead + 2 + len(u.Policy)
 	}
 	if size := addrSize(u.Nudge); size > 0 {
 		s.framework += itemHead + size
@@ -404,6 +416,10 @@ func (u *UserData) append(b []byte, s userDataSizes) []byte {
 		item(tagReassign, 0)
 	}
 	b = append(b, s.topics...)
+	if u.Policy != "" {
+		item(tagPolicy, 2+len(u.Policy))
+		b = appendText(b, u.Policy)
+	}
 	return appendBytes(b, u.Assignor)
 }
 
@@ -531,6 +547,12 @@ func (u *UserData) item(tag uint8, r *reader, p *pool) {
 		u.Watched = uint64(r.int64("watched"))
 	case tagBaselines:
 		u.Baselines = r.baselines()
+	case tagPolicy:
+		at := r.at
+		u.Policy = string(r.text("policy"))
+		if err := checkLabel("policy", u.Policy); err != nil {
+			r.fail("policy", at, err)
+		}
 	case tagRack:
 		at := r.at
 		u.Rack = string(r.text("rack"))

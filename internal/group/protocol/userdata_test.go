@@ -42,6 +42,7 @@ func TestUserData(t *testing.T) {
 			"baselines", head + "00000015 18 00000010 0000000000000009 00000003 00 01 c801 ffffffff",
 			UserData{Baselines: &Baselines{Selector: 9, FirstAdded: []int32{0, UnknownBaseline, 100}}},
 		},
+		{"policy", head + "00000009 19 00000004 0002 7631 ffffffff", UserData{Policy: "v1"}},
 		{"reassign", head + "00000005 15 00000000 ffffffff", UserData{Reassign: true}},
 		{"follows", head + "00000005 09 00000000 ffffffff", UserData{Follows: true}},
 		{"started", head + "0000000d 0a 00000008 0000019800000001 ffffffff", UserData{Started: time.UnixMilli(0x19800000001)}},

@@ -188,6 +188,7 @@ func (g *Group) classicMembers(d *sarama.GroupDescription) {
 		m.UserData = said.UserData
 		m.Uptime = protocol.Uptime(join.Started[i], now)
 		m.Revision = join.Rollouts[m.ID].Revision
+		m.Policy = join.Policies[i]
 		if r, ok := remarks[m.ID]; ok {
 			m.Problem, m.SetAside = r.Err.Error(), r.SetAside || errors.Is(r.Err, protocol.ErrNoMetadata)
 		}

@@ -36,6 +36,9 @@ type Group struct {
 	Coordinator Broker
 	Members     []Member     // sorted by [strategy.Member.Compare]
 	Deploy      deploy.Roles // who waits for whom
+	// Leader is the id of a classic group's leader, or "" if it is not known.
+	// Coordinators do not report it, so the caller sets this field.
+	Leader string
 	// Topics lists the topics that are subscribed, are assigned or have
 	// committed offsets, sorted by name.
 	Topics []Topic
@@ -75,6 +78,7 @@ type Member struct {
 	Capacity int32 // the member's relative capacity; 0 counts as 1
 	Draining bool
 	Revision string
+	Policy   string        // the version of its rules file or plugin when it last joined
 	Uptime   time.Duration // 0 unless the group's assignor uses it
 
 	UserData []byte // what the member sent for the assignor Group.Protocol
@@ -88,6 +92,11 @@ type Member struct {
 // Moving reports whether the group is rebalancing. A classic group's assignment
 // is then unknown.
 func (g *Group) Moving() bool { return moving(g.State) }
+
+// HasPolicy reports whether a member has sent the version of its policy.
+func (g *Group) HasPolicy() bool {
+	return slices.ContainsFunc(g.Members, func(m Member) bool { return m.Policy != "" })
+}
 
 // Count returns the number of partitions that the member has.
 func (m *Member) Count() int { return strategy.Count(m.Owned) }

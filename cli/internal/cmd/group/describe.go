@@ -31,6 +31,7 @@ type describeOptions struct {
 
 	table   *membertable.Table
 	commits commitHistory
+	leader  leaderCache
 }
 
 const describeLong = `Describe a consumer group. Show each member's partitions and lag, and any
@@ -47,6 +48,10 @@ If members measure their load, the command also shows each member's utilisation,
 each partition's share of its member, and how many members the group needs. It
 names the partitions that no member can keep up with.
 
+If members use a rules file or a plugin, the command shows the version that each
+had when it last joined. For such a group, and with -o wide, it also names the
+leader.
+
 During a rebalance, the command shows the members and waits for the rebalance to
 finish. If the rebalance takes longer than --wait, the exit code is 1.
 
@@ -54,7 +59,8 @@ If a member's metadata cannot be decoded, the member is marked "set aside". A
 group leader would assign no partitions to such a member.
 
 Required ACLs: Describe on the group and on its topics. To show measured load,
-also Describe on the group GROUP.assignkit-load.`
+also Describe on the group GROUP.assignkit-load. To name the leader, also
+Describe and Read on the topic __consumer_offsets.`
 
 func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOptions) error) *cobra.Command {
 	opts := &describeOptions{io: io}
@@ -129,6 +135,7 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 			return err
 		}
 		o.commits.markStandalone(ctx, client, g)
+		o.findLeader(ctx, client, g)
 		if err := o.show(g); err != nil || !o.assertOwned {
 			return err
 		}

@@ -24,6 +24,7 @@ type description struct {
 	Topics       []topicDoc         `json:"topics"`
 	Remarks      []string           `json:"remarks"`
 	Load         *loadDoc           `json:"load,omitempty"`
+	Leader       string             `json:"leader,omitempty"`
 }
 
 type balanceDoc struct {
@@ -58,6 +59,7 @@ type memberDoc struct {
 	Revision string      `json:"revision,omitempty"`
 	Deploy   deploy.Role `json:"deploy,omitzero"`
 	Uptime   float64     `json:"uptime,omitempty"` // in seconds
+	Policy   string      `json:"policy,omitempty"`
 }
 
 type topicDoc struct {
@@ -82,7 +84,7 @@ func groupDocument(g *live.Group, c *live.Balance) description {
 		Group: g.Name, Type: g.Type, ProtocolType: g.ProtocolType, Strategy: g.Protocol, State: g.State, Epoch: epoch(g.Epoch),
 		Coordinator: broker{g.Coordinator.ID, g.Coordinator.Addr}, Lag: all, Unconsumed: byTopic(g.Unconsumed()),
 		Members: make([]memberDoc, len(g.Members)), Topics: make([]topicDoc, len(g.Topics)), Remarks: append([]string{}, g.Remarks...),
-		Load: loadDocument(g.Load),
+		Load: loadDocument(g.Load), Leader: g.Leader,
 	}
 	if c.Members > 0 && !g.Moving() {
 		d.Balance = &balanceDoc{Max: c.Max, Min: c.Min, BestMax: c.BestMax, BestMin: c.BestMin, Moves: c.Moves,
@@ -95,6 +97,7 @@ func groupDocument(g *live.Group, c *live.Balance) description {
 			Topics: append([]string{}, m.Topics...), Pattern: m.Pattern, Labels: m.Labels, Partitions: m.Count(), Lag: lags[i],
 			Assignment: byTopic(m.Owned), SetAside: m.SetAside, Problem: m.Problem, Utilisation: utilisation(g, i),
 			Revision: m.Revision, Deploy: g.Deploy[m.ID], Uptime: float64(m.Uptime.Milliseconds()) / 1000,
+			Policy: m.Policy,
 		}
 		switch {
 		case m.Draining:

@@ -51,6 +51,11 @@ var memberColumns = []struct {
 		show:   func(m *live.Member) bool { return m.Revision != "" },
 	},
 	{
+		Column: output.Column{Title: "POLICY"},
+		cell:   func(r *report, i int) output.Cell { return dash(r.group.Members[i].Policy) },
+		show:   func(m *live.Member) bool { return m.Policy != "" },
+	},
+	{
 		Column: output.Column{Title: "LABELS"}, cell: labelsCell,
 		show: func(m *live.Member) bool { return len(m.Labels) > 0 }, wide: true,
 	},

@@ -59,6 +59,7 @@ func (r *report) append(dst []byte) []byte {
 	dst = r.appendLine(append(dst, '\n'), output.Plain, r.summary())
 	dst = r.appendWarnings(r.appendLoad(dst))
 	dst = r.appendDeploy(dst)
+	dst = r.appendLeader(dst)
 	if len(r.group.Members) > 0 {
 		dst = r.memberGrid().Append(append(dst, '\n'), r.term)
 	}

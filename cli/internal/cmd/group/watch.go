@@ -55,6 +55,7 @@ func (o *describeOptions) snapshot(ctx context.Context, client *connect.Client) 
 		return nil, err
 	}
 	o.commits.markStandalone(ctx, client, g)
+	o.findLeader(ctx, client, g)
 	return o.render(g)
 }
 

@@ -124,6 +124,7 @@ type memberDoc struct {
 	RebalanceTimeout int64              `json:"rebalance_timeout_ms"`
 	Assignment       map[string][]int32 `json:"assignment"`
 	Problem          string             `json:"problem,omitempty"`
+	Policy           string             `json:"policy,omitempty"`
 }
 
 type moveDoc struct {
@@ -249,6 +250,7 @@ func member(m *history.Member) memberDoc {
 		RebalanceTimeout: m.Rebalance.Milliseconds(), Assignment: make(map[string][]int32, len(m.Assigned)), Problem: m.Problem,
 	}
 	d.Labels = m.Labels
+	d.Policy = m.Policy
 	if !m.Draining {
 		d.Capacity = max(1, m.Capacity)
 	}

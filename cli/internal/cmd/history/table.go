@@ -230,6 +230,7 @@ var causes = map[history.Cause]string{
 	history.Deleted: "deleted", history.Made: "created without members", history.Emptied: "the group became empty",
 	history.First:    "first known generation",
 	history.Switched: "assignor changed", history.Round: "follow-up rebalance for withheld partitions",
+	history.Policy:  "the leader has another policy version",
 	history.Unknown: "no visible change",
 }
 
@@ -240,7 +241,8 @@ const maxNames = 4
 func why(g *history.Generation, names *output.Names) string {
 	var words []string
 	if text := causes[g.Cause]; text != "" && (g.Cause != history.Unknown || g.Reason == "") {
-		if g.Noted && g.Cause == history.Unknown { // the member list is unknown, so it may have changed
+		// A noted generation's members are unknown, so they may have changed.
+		if g.Cause == history.Unknown && (g.Noted || len(g.Changed) > 0) {
 			text = "cause not recorded"
 		}
 		words = append(words, text)

@@ -103,6 +103,7 @@ func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byt
 			return nil, err
 		}
 		self.Assignor = u.Assignor
+		self.Policy = u.Policy // not for Describe, whose response the jar keeps for good
 	}
 	return self.AppendBinary(nil)
 }

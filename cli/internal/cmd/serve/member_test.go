@@ -2,9 +2,11 @@ package serve
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -142,4 +144,15 @@ func TestReloadBacksOff(t *testing.T) {
 			t.Errorf("%d calls logged %s", calls, &log)
 		}
 	})
+}
+
+func TestOnlyAJoinHasThePolicyVersion(t *testing.T) {
+	p := start(t, "-s", "rules:"+write(t, filepath.Join(t.TempDir(), "p.yaml"), "name: p"))
+	version := fmt.Sprintf("%x", sha256.Sum256([]byte("name: p")))[:12]
+	for kind, want := range map[pipe.Kind]string{pipe.Join: version, pipe.Describe: ""} {
+		u, _, _ := protocol.DecodeUserData(p.askMember(memberRequest(kind, "auto")).UserData)
+		if u.Policy != want {
+			t.Errorf("for request %d, Policy = %q, want %q", kind, u.Policy, want)
+		}
+	}
 }
