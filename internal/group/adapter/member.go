@@ -44,10 +44,7 @@ func (h *Host) UserData(topics []string) []byte {
 	}) {
 		u.Assignor = own
 	}
-	u.Policy = h.policyVersion()
-	if !u.Fits(u.Assignor) {
-		u.Policy = ""
-	}
+	SetPolicy(u, h.watch.Load())
 	data, err := u.AppendBinary(nil)
 	h.Skipped("assignor", err)
 	if err != nil {
@@ -73,20 +70,17 @@ func (h *Host) UserData(topics []string) []byte {
 	return data
 }
 
-// policyVersion returns the version for the member's subscription, or "".
-func (h *Host) policyVersion() string {
-	if h.opts.Minimal {
-		return ""
-	}
-	watch := h.watch.Load()
-	if watch == nil { // without a client, nothing follows the policy
-		watch = h.NewWatch("", 0)
-	}
+// SetPolicy adds the version that a watch has seen to a member's user data, if it
+// fits. The watch may be nil.
+func SetPolicy(u *protocol.UserData, watch *policy.Watch) {
 	status := watch.Status()
 	if status == nil {
-		return ""
+		return
 	}
-	return status.Version
+	u.Policy = status.Version
+	if !u.Fits(u.Assignor) {
+		u.Policy = ""
+	}
 }
 
 // OnAssignment records the member's assignment and notifies the assignor.

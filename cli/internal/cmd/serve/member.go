@@ -103,7 +103,8 @@ func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byt
 			return nil, err
 		}
 		self.Assignor = u.Assignor
-		self.Policy = u.Policy // not for Describe, whose response the jar keeps for good
+		// Only a join has the version, because the jar keeps other responses.
+		adapter.SetPolicy(self, host.NewWatch(q.Group, 0))
 	}
 	return self.AppendBinary(nil)
 }
