@@ -67,6 +67,9 @@ func Derive(g *Group, answer *Assignment, of TopicPartition, terms Terms) (Expla
 	d.together(&e)
 	d.setCandidates(&e)
 	d.decide(&e)
+	if e.Intended {
+		e.Notes = append(e.Notes, "the policy means to leave this partition unread")
+	}
 	if answer.Stopped != "" {
 		e.Notes = append(e.Notes, "the work budget ran out while optimizing "+answer.Stopped)
 	}
@@ -94,6 +97,7 @@ func (d *derivation) setFate(e *Explanation) {
 	e.For = ""
 	e.With = nil
 	e.Reason = ""
+	e.Intended = false
 	before, now := t.Owner(d.number), t.Owners(d.answer)[d.number]
 	if before >= 0 {
 		e.Before = t.Group.Members[before].ID
@@ -104,6 +108,7 @@ func (d *derivation) setFate(e *Explanation) {
 		for k := range d.answer.Unassigned {
 			if u := &d.answer.Unassigned[k]; u.Topic == e.Topic && u.Partition == e.Partition {
 				e.Reason, e.For = u.Reason, u.For
+				e.Intended = u.Intended
 				if u.With != nil {
 					with := *u.With
 					e.With = &with

@@ -25,6 +25,9 @@ type Explanation struct {
 	Reason  Reason    `json:"reason,omitempty"` // why the partition is unassigned
 	Decided Objective `json:"decided"`          // the objective that decided the placement
 	Why     string    `json:"why"`              // the decision in a sentence or two
+	// Intended is true if the policy means to leave the partition unread; see
+	// [Unassigned.Intended].
+	Intended bool `json:"intended,omitempty"`
 	// Derived is true if the explanation was inferred from the group and the
 	// assignment, because the assignor provides no explanation. The Decided
 	// field then holds a plausible objective, which may not be the one that the

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
@@ -176,6 +177,9 @@ func (x *explainer) notes() {
 		}
 	}
 	add("eligible", x.config.Eligible, "")
+	if e.Fate == strategy.FateUnassigned {
+		add("allow_unread", x.config.AllowUnread, " is "+strconv.FormatBool(e.Intended))
+	}
 	if w := x.p.Weight; w != nil && len(x.p.Candidates()[x.number]) > 0 {
 		add("weight", x.config.Weight, " is "+brief(float64(w[x.number])*x.weightUnit))
 	}

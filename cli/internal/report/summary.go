@@ -13,7 +13,7 @@ import (
 
 // AppendSummary writes one strategy's moves and balance over all steps. It
 // needs the last step's full assignment. From earlier assignments, it reads
-// only the Stopped field and the withheld partitions.
+// only the Stopped field and the unassigned partitions.
 func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byte {
 	start, events := &r.Steps[0], r.Steps[1:]
 	last := &r.Steps[len(r.Steps)-1]
@@ -22,6 +22,9 @@ func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byt
 	add := func(text string) { pieces = append(pieces, output.Cell{Text: text}) }
 	for _, text := range faults(r) {
 		pieces = append(pieces, output.Cell{Text: text, Style: output.Bad}, output.Cell{Text: "; "})
+	}
+	if n := judge.OfStep(last).Intended; n > 0 {
+		add(fmt.Sprintf("%d unread as intended; ", n))
 	}
 	if len(events) == 0 {
 		add(startSummary(start))
@@ -188,7 +191,7 @@ func verdictCell(v judge.Verdict, m *strategy.Metrics) output.Cell {
 }
 
 // unassigned counts the partitions without an owner, whether or not a member
-// subscribes to their topic. It excludes withheld partitions.
+// subscribes to their topic. It excludes withheld and intended partitions.
 func unassigned(s *simulation.Step) int {
 	return judge.OfStep(s).Unassigned + Partitions(s) - s.Metrics.Partitions
 }
@@ -199,7 +202,9 @@ func whyUnassigned(s *simulation.Step) string {
 	const noSubscriber = strategy.Reason("no subscriber")
 	counts := map[strategy.Reason]int{noSubscriber: Partitions(s) - s.Metrics.Partitions}
 	for _, u := range s.Assignment.Unassigned {
-		counts[u.Reason]++
+		if !u.Intended {
+			counts[u.Reason]++
+		}
 	}
 	delete(counts, strategy.ReasonWithheld)
 	var parts []string
@@ -212,4 +217,12 @@ func whyUnassigned(s *simulation.Step) string {
 		}
 	}
 	return cmp.Or(strings.Join(parts, ", "), "no reason given")
+}
+
+// Reason says why a partition has no owner, for a table's cell.
+func Reason(u strategy.Unassigned) string {
+	if u.Intended {
+		return string(u.Reason) + ", intended"
+	}
+	return string(u.Reason)
 }

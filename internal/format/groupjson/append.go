@@ -17,8 +17,25 @@ func AppendAnswer(dst []byte, a *strategy.Assignment) []byte {
 	dst = AppendAssignment(dst, a)
 	dst = append(dst, `,"unassigned":`...)
 	dst = AppendUnassigned(dst, a.Unassigned)
+	dst = AppendIntended(dst, a.Unassigned)
 	dst = AppendStopped(dst, a)
 	return append(dst, '}')
+}
+
+// AppendIntended appends a comma and the field "intended", if the policy means to
+// leave any of the partitions unread.
+func AppendIntended(dst []byte, list []strategy.Unassigned) []byte {
+	var intended []strategy.TopicPartition
+	for _, u := range list {
+		if u.Intended {
+			intended = append(intended, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
+		}
+	}
+	if len(intended) == 0 {
+		return dst
+	}
+	slices.SortFunc(intended, strategy.TopicPartition.Compare)
+	return AppendPartitions(append(dst, `,"intended":`...), strategy.ByTopic(intended))
 }
 
 // AppendStopped appends a comma and the field "stopped", if a.Stopped is set.

@@ -166,7 +166,9 @@ func (p pseudonyms) answer(a *strategy.Assignment) *strategy.Assignment {
 	}
 	for _, u := range a.Unassigned {
 		reason := strategy.Reason(p.of("reason", string(u.Reason)))
-		c.Unassigned = append(c.Unassigned, strategy.Unassigned{Topic: p.of("topic", u.Topic), Partition: u.Partition, Reason: reason})
+		c.Unassigned = append(c.Unassigned, strategy.Unassigned{
+			Topic: p.of("topic", u.Topic), Partition: u.Partition, Reason: reason, Intended: u.Intended,
+		})
 	}
 	return c
 }

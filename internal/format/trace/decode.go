@@ -189,6 +189,7 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 		return nil, nil
 	}
 	a := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
+	intended := map[strategy.TopicPartition]bool{}
 	err := d.Object(pathStep, func(key string) error {
 		switch key {
 		case "assignment":
@@ -208,11 +209,23 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 				}
 				return err
 			})
+		case "intended":
+			list, err := d.partitions()
+			for _, tp := range list {
+				for _, p := range tp.Partitions {
+					intended[strategy.TopicPartition{Topic: tp.Topic, Partition: p}] = true
+				}
+			}
+			return err
 		case "stopped":
 			return set(&a.Stopped, d.ReadString)()
 		}
 		return d.skip()
 	})
+	for i := range a.Unassigned {
+		u := &a.Unassigned[i]
+		u.Intended = intended[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}]
+	}
 	return a, err
 }
 

@@ -352,3 +352,20 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestIntendedPartitionsAreRecorded(t *testing.T) {
+	lines := history(t)
+	leader := slices.IndexFunc(lines, func(r *trace.Rebalance) bool { return r.Answer != nil })
+	want := []strategy.Unassigned{
+		{Topic: "t", Partition: 0, Reason: strategy.ReasonIneligible},
+		{Topic: "t", Partition: 1, Reason: strategy.ReasonIneligible, Intended: true},
+	}
+	lines[leader].Answer.Unassigned = want
+	got, err := read(write(t, lines))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := got[leader].Answer.Unassigned; !slices.Equal(got, want) {
+		t.Errorf("Unassigned = %+v, want %+v", got, want)
+	}
+}

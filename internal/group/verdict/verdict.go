@@ -14,12 +14,15 @@ type Verdict struct {
 	// Unassigned counts the partitions that the strategy left without an owner,
 	// and Withheld those that only wait for the next cooperative round.
 	Unassigned, Withheld int
+	// Intended counts those that it means to leave unread. They are no fault, so
+	// Unassigned leaves them out.
+	Intended int
 	// Plain is true if the figures are those that all strategies share.
 	Plain bool
 }
 
-// Of returns the verdict on metrics, which count withheld partitions as
-// unassigned. [OfAssignment] tells them apart.
+// Of returns the verdict on metrics, which count withheld and intended
+// partitions as unassigned. [OfAssignment] tells them apart.
 func Of(m *strategy.Metrics) Verdict {
 	shared := *m
 	shared.Policy = strategy.PolicyMetrics{}
@@ -31,16 +34,22 @@ func Of(m *strategy.Metrics) Verdict {
 func OfAssignment(m *strategy.Metrics, a *strategy.Assignment) Verdict {
 	v := Of(m)
 	for _, u := range a.Unassigned {
-		if u.Reason == strategy.ReasonWithheld && v.Unassigned > 0 {
+		switch {
+		case v.Unassigned == 0:
+		case u.Reason == strategy.ReasonWithheld:
 			v.Unassigned--
 			v.Withheld++
+		case u.Intended:
+			v.Unassigned--
+			v.Intended++
 		}
 	}
 	return v
 }
 
 // Sound reports whether every partition has, or waits for, an owner that the
-// policy allows. Nothing about an unsound result counts as good.
+// policy allows, unless it is meant to stay unread. Nothing about an unsound
+// result counts as good.
 func (v Verdict) Sound() bool { return v.Unassigned == 0 && v.Violations == 0 }
 
 // Even reports whether the balance is the best that the policy allows.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -37,7 +38,7 @@ func (w *lineAssigner) table(where string, answer *strategy.Assignment, problem 
 			output.Cell{Text: output.Partitions("", answer.Members[id])})
 	}
 	for _, u := range answer.Unassigned {
-		g.Row(output.Cell{Text: "-", Style: output.Faint}, output.Cell{Text: string(u.Reason), Style: output.Changed},
+		g.Row(output.Cell{Text: "-", Style: output.Faint}, output.Cell{Text: report.Reason(u), Style: output.Changed},
 			output.Cell{Text: output.Clean(u.Topic) + ":" + strconv.Itoa(int(u.Partition))})
 	}
 	return g.Append(text, term)

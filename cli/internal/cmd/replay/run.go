@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
@@ -100,14 +101,14 @@ func (r *replayed) add(
 	return nil
 }
 
-// strip keeps each step's metrics, topics and withheld partitions, but only the
-// first and last assignment.
+// strip keeps each step's metrics, topics, and withheld and intended partitions,
+// but only the first and last assignment.
 func strip(r *simulation.Result) {
 	for i := 1; i < len(r.Steps)-1; i++ {
 		s := &r.Steps[i]
 		s.Group, s.Moved = &strategy.Group{Topics: s.Group.Topics}, nil
 		kept := strategy.Assignment{Stopped: s.Assignment.Stopped}
-		if s.Assignment.Withholds() {
+		if v := judge.OfStep(s); v.Withheld+v.Intended > 0 {
 			kept.Unassigned = s.Assignment.Unassigned
 		}
 		s.Assignment = kept

@@ -30,7 +30,7 @@ func partitionRows(results []*simulation.Result) [][]partitionRow {
 		moves := movesByName(r)
 		reasons := map[strategy.TopicPartition]string{}
 		for _, u := range last.Assignment.Unassigned {
-			reasons[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = string(u.Reason)
+			reasons[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = report.Reason(u)
 		}
 		rows[k] = make([]partitionRow, 0, report.Partitions(last))
 		for n := range last.Group.Topics {

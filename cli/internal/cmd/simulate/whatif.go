@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
@@ -57,6 +58,8 @@ type outcome struct {
 	Regret     float64 `json:"regret"`
 	Unassigned int     `json:"unassigned"` // unassigned partitions, including those of topics without subscribers
 	Helps      bool    `json:"helps"`      // this size does better than every smaller size tried
+
+	Intended int `json:"intended,omitempty"` // how many of Unassigned are meant to stay unread
 
 	Policy strategy.PolicyMetrics `json:"policy,omitzero"`
 	// OwnHelps is like Helps, but goes by Policy.Max. It is set only for a
@@ -175,6 +178,7 @@ func newOutcome(step *simulation.Step) outcome {
 	m := &step.Metrics
 	o := outcome{Members: m.Members, Max: m.Max, Min: m.Min, Skew: m.Skew, Regret: m.Regret, Policy: m.Policy}
 	o.Unassigned = report.Partitions(step)
+	o.Intended = judge.OfStep(step).Intended
 	for _, list := range step.Assignment.Members {
 		if len(list) == 0 {
 			o.Idle++
@@ -250,7 +254,7 @@ func whatIfGrid(list []comparison) *output.Grid {
 			row = append(row, output.Cell{Text: output.Number(o.Max)}, output.Cell{Text: output.Number(o.Min)},
 				output.Cell{Text: output.Number(o.Skew)}, badCell(o.Idle))
 			if unassigned {
-				row = append(row, badCell(o.Unassigned))
+				row = append(row, badCell(o.Unassigned-o.Intended))
 			}
 			if own {
 				row = append(row, output.Cell{Text: output.Number(o.ownMax())})
@@ -274,15 +278,16 @@ func helpsCell(o *outcome) output.Cell {
 	switch {
 	case !o.helps():
 		return output.Cell{Text: "-", Style: output.Faint}
-	case o.Unassigned > 0:
+	case o.Unassigned > o.Intended:
 		return output.Cell{Text: "yes"}
 	}
 	return output.Cell{Text: "yes", Style: output.Good}
 }
 
-// unassigned reports whether any group size leaves partitions unassigned.
+// unassigned reports whether any group size leaves partitions unassigned that the
+// policy means to be read.
 func (c *comparison) unassigned() bool {
-	return slices.ContainsFunc(c.WhatIf, func(o outcome) bool { return o.Unassigned > 0 })
+	return slices.ContainsFunc(c.WhatIf, func(o outcome) bool { return o.Unassigned > o.Intended })
 }
 
 // summary lists the group sizes that lower the highest load or the number of

@@ -61,6 +61,7 @@ type Step struct {
 	Metrics  strategy.Metrics
 	Rounds   int // number of rebalances
 	Withheld int // how many of Metrics.Unassigned wait for the next round
+	Intended int // how many of Metrics.Unassigned are meant to stay unread
 	// Loads and Owners hold only the changes since the previous step, to save
 	// memory. The first step lists all members and partitions.
 	Loads  []Load

@@ -47,7 +47,7 @@ func optimum(c *Case, step int) float64 {
 func (c *column) add(s *Step, optimum float64, first bool) {
 	c.rounds += s.Rounds
 	sum, m := s.Metrics, &c.metrics
-	sum.Unassigned -= s.Withheld
+	sum.Unassigned -= s.Withheld + s.Intended
 	c.withheld = max(c.withheld, s.Withheld)
 	c.own.Add(&s.Metrics, s.Rounds)
 	sum.Policy = c.own.Metrics()

@@ -133,7 +133,8 @@ func (c *collector) step(s *simulation.Step) (Step, error) {
 	if err != nil {
 		return Step{}, err
 	}
-	out := Step{Metrics: s.Metrics, Rounds: s.Rounds, Withheld: judge.OfStep(s).Withheld}
+	v := judge.OfStep(s)
+	out := Step{Metrics: s.Metrics, Rounds: s.Rounds, Withheld: v.Withheld, Intended: v.Intended}
 	loads, owners := make([]Load, len(c.loads)), slices.Repeat([]int32{Gone}, len(c.owners))
 	for i := range loads {
 		loads[i] = Load{Member: int32(i), Partitions: Gone}
