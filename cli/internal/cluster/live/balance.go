@@ -1,9 +1,12 @@
 package live
 
 import (
+	"context"
 	"fmt"
+	"strings"
 
 	"github.com/assignkit/assignkit/internal/balance"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -16,11 +19,13 @@ type Balance struct {
 	Moves            int  // fewest partition moves that reach the best balance
 	HasCapacities    bool // some loads are not plain partition counts
 	Even             bool // the balance is already optimal
+	PerTopic         bool // it is optimal for sticky?per_topic, although the totals could be more even
 	Estimated        bool // the search reached its work limit, so a better balance may exist
 }
 
 // Balance compares the current assignment with the most even loads that the
-// members' subscriptions allow.
+// members' subscriptions allow. Brokers do not report the parameters of sticky,
+// so a group with that name is also even if it is right for per_topic.
 func (g *Group) Balance() (*Balance, error) {
 	group := g.Strategy()
 	g.discountDeploy(group.Members)
@@ -62,6 +67,18 @@ func (g *Group) Balance() (*Balance, error) {
 		}
 		c.BestMax, c.BestMin = max(c.BestMax, load), min(c.BestMin, load)
 		c.Members++
+	}
+	if c.Even || m.Unassigned > 0 || strings.TrimPrefix(g.Protocol, "cooperative-") != "sticky" {
+		return c, nil
+	}
+	m, err = t.MeasureFor(context.Background(), sticky.Assignor{PerTopic: true}, &now)
+	if err != nil {
+		return nil, fmt.Errorf("group %q: %w", g.Name, err)
+	}
+	if m.Policy.Known && m.Policy.Regret == 0 {
+		c.Even, c.PerTopic = true, true
+		c.BestMax, c.BestMin = c.Max, c.Min
+		c.Moves, c.Estimated = 0, false
 	}
 	return c, nil
 }

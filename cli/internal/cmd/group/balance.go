@@ -18,6 +18,8 @@ func balanceText(c *live.Balance, protocol string) string {
 	switch {
 	case !judge.ByCounts(protocol):
 		return text + "; " + judge.NotByCounts(output.Clean(protocol))
+	case c.PerTopic:
+		return text + ", balanced per topic"
 	case c.Even:
 		return text + ", balanced"
 	case c.Moves == 0: // only unowned partitions need assigning

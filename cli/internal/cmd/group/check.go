@@ -50,7 +50,8 @@ the command that makes the broker assign them.
               the progress of a deploy with revisions
   empty       the group has lag, but no members and no commits
   unbalanced  partition counts could be more even, under range, roundrobin,
-              sticky or uniform; load and custom strategies are not judged
+              sticky or uniform; load and custom strategies are not judged,
+              and sticky may also even out each topic, as per_topic does
 
 If a group looks stuck or stalled, the command watches it for up to 15 seconds.
 With --watch, the command watches all groups for the time that you give. Use at

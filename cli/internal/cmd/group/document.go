@@ -35,6 +35,7 @@ type balanceDoc struct {
 	Moves    int     `json:"moves"`
 	Bound    bool    `json:"bound,omitempty"`
 	Unjudged bool    `json:"unjudged,omitempty"` // the strategy is not known to balance partition counts
+	PerTopic bool    `json:"per_topic,omitempty"`
 }
 
 type memberDoc struct {
@@ -88,7 +89,7 @@ func groupDocument(g *live.Group, c *live.Balance) description {
 	}
 	if c.Members > 0 && !g.Moving() {
 		d.Balance = &balanceDoc{Max: c.Max, Min: c.Min, BestMax: c.BestMax, BestMin: c.BestMin, Moves: c.Moves,
-			Bound: c.Estimated, Unjudged: !judge.ByCounts(g.Protocol)}
+			Bound: c.Estimated, Unjudged: !judge.ByCounts(g.Protocol), PerTopic: c.PerTopic}
 	}
 	for i := range g.Members {
 		m := &g.Members[i]

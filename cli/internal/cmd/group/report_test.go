@@ -188,6 +188,36 @@ func TestComparison(t *testing.T) {
 	}
 }
 
+func TestOnlyStickyMayBeEvenPerTopic(t *testing.T) {
+	// Member b reads only topic t, and has its first few partitions.
+	group := func(protocol string, few int) *live.Group {
+		all := []int32{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}
+		return &live.Group{Protocol: protocol, Topics: []live.Topic{
+			{Name: "t", Subscribed: true, Owner: all, Committed: make([]int64, 12), End: make([]int64, 12)},
+			{Name: "u", Subscribed: true, Owner: all[:6], Committed: make([]int64, 6), End: make([]int64, 6)},
+		}, Members: []live.Member{
+			{ID: "a", Topics: []string{"t", "u"}, Owned: []strategy.TopicPartitions{
+				{Topic: "t", Partitions: all[few:]}, {Topic: "u", Partitions: all[:6]},
+			}},
+			{ID: "b", Topics: []string{"t"}, Owned: []strategy.TopicPartitions{{Topic: "t", Partitions: all[:few]}}},
+		}}
+	}
+	for want, g := range map[string]*live.Group{
+		"loads 6..12, balanced per topic":            group("sticky", 6),
+		"loads 9..9, balanced":                       group("sticky", 9),
+		"loads 7..11; 9..9 is possible with 2 moves": group("sticky", 7),
+		"loads 6..12; 9..9 is possible with 3 moves": group("range", 6),
+	} {
+		b, err := g.Balance()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := balanceText(b, g.Protocol); got != want {
+			t.Errorf("balanceText = %q, want %q", got, want)
+		}
+	}
+}
+
 func TestAssertOwned(t *testing.T) {
 	full := large(1)
 	full.Topics[0].Owner[1] = 0
