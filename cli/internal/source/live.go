@@ -40,7 +40,7 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	}
 	origin := &Origin{
 		Protocol: g.Protocol, BrokerAssigned: g.Type == live.Consumer, Clients: map[string]string{}, LoadErr: g.LoadErr,
-		roles: g.Deploy,
+		HasPolicy: g.HasPolicy(), roles: g.Deploy,
 	}
 	for _, m := range g.Members {
 		origin.addClient(m.ID, m.InstanceID, m.ClientID)

@@ -29,6 +29,8 @@ type Origin struct {
 	Hint string
 	// LoadErr says why a live group's load reports could not be fetched.
 	LoadErr error
+	// HasPolicy is true if a live group's members use a rules file or a plugin.
+	HasPolicy bool
 
 	clientIDs map[string]string // client IDs, keyed by member ID
 	roles     deploy.Roles
@@ -144,8 +146,12 @@ func (origin *Origin) modelSpecs() []string {
 		return []string{"broker-range"}
 	case name == "range": // assignkit's range strategy and Kafka's RangeAssignor both use this protocol name
 		return []string{"range-even", "range"}
-	case name == "uniform" || name == "cooperative-sticky":
+	case name == "uniform":
 		return []string{name}
+	case name == "cooperative-sticky": // a protocol name has no parameters
+		return []string{name, "sticky?per_topic&cooperative"}
+	case name == "sticky" && !origin.BrokerAssigned:
+		return []string{name, "sticky?per_topic"}
 	case name == "cooperative-range":
 		return []string{"range-even?cooperative", "range?cooperative"}
 	case !registered || d.Argument != "" || origin.BrokerAssigned:

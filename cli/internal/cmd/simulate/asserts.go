@@ -25,7 +25,7 @@ func (r *runner) assert(ctx context.Context, s *source.Case, out *outcomes) erro
 	}
 	out.failed = make([][]simulation.Failure, len(out.results))
 	for i, result := range out.results {
-		if result == s.Recorded || r.own(result) != nil && result.Strategy != defaultStrategy {
+		if result == s.Recorded || r.candidateOf(result).own != nil && result.Strategy != defaultStrategy {
 			continue
 		}
 		var err error

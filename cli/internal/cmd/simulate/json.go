@@ -35,7 +35,7 @@ func (o *options) printJSON(ctx context.Context, r *runner, inputs []source.Case
 			if cases.failed != nil {
 				failed = cases.failed[k]
 			}
-			err = d.result(cases.name, result, r.own(result), failed, cases.explained[k], cases.costs[k],
+			err = d.result(cases.name, result, r.candidateOf(result), failed, cases.explained[k], cases.costs[k],
 				cases.deploys[k])
 			if err != nil {
 				return err
@@ -58,7 +58,7 @@ func (o *options) printJSON(ctx context.Context, r *runner, inputs []source.Case
 }
 
 // result encodes r. The other arguments are optional, and each adds a field.
-func (d *document) result(name string, r *simulation.Result, own *ownStrategy, failed []simulation.Failure,
+func (d *document) result(name string, r *simulation.Result, c candidate, failed []simulation.Failure,
 	asked *explanation.Account, costs []protocols.Costs, deploys []simulation.DeployMoves,
 ) error {
 	d.last = append(d.last, '{')
@@ -67,8 +67,11 @@ func (d *document) result(name string, r *simulation.Result, own *ownStrategy, f
 		d.last = append(d.last, ',')
 	}
 	d.last = groupjson.AppendString(append(d.last, `"strategy":`...), r.Strategy)
-	if own != nil {
-		mark, err := json.Marshal(own)
+	if c.rejected != "" {
+		d.last = groupjson.AppendString(append(d.last, `,"rejected":`...), c.rejected)
+	}
+	if c.own != nil {
+		mark, err := json.Marshal(c.own)
 		if err != nil {
 			return err
 		}

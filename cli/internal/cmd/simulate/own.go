@@ -42,11 +42,41 @@ func findOwn(ctx context.Context, s *source.Case) (*candidate, error) {
 	return &candidate{spec: spec, assignor: a, own: own}, nil
 }
 
+func isSticky(spec string) bool { return strings.Contains(spec, "sticky") }
+
+func isPerTopic(spec string) bool { return strings.Contains(spec, "per_topic") }
+
+// quoted returns a specification as a shell needs it.
+func quoted(spec string) string {
+	if strings.ContainsAny(spec, "?&") {
+		return "'" + spec + "'"
+	}
+	return spec
+}
+
+// aimNote says which aim the model of a sticky group has, or returns "" if the
+// choice does not matter.
+func aimNote(own *candidate, g *strategy.Group) string {
+	const unknown = "Brokers know only the name sticky, not its parameters. "
+	switch {
+	case isPerTopic(own.spec):
+		return unknown + "This preview assumes per_topic, because the group is even in each topic but not in total."
+	case !isSticky(own.spec) || len(g.Topics) < 2:
+		return ""
+	}
+	other := "sticky?per_topic"
+	if own.spec != defaultStrategy {
+		other += "&cooperative"
+	}
+	return unknown + "This preview assumes even totals. If the group uses per_topic, add --strategy " +
+		quoted(other) + "."
+}
+
 // inexact returns the reason why a simulated sticky assignor may differ from
 // the group's real assignor, or "". Each Kafka client's sticky assignor uses
 // its own heuristics.
 func inexact(spec string, g *strategy.Group) string {
-	sticky := strings.HasSuffix(spec, "sticky")
+	sticky := isSticky(spec)
 	mixed := slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
 		return !slices.Equal(m.Topics, g.Members[0].Topics)
 	})
@@ -73,6 +103,9 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 		r.standsIn = true
 		return nil
 	}
+	if note := aimNote(own, &s.Scenario.Group); note != "" {
+		r.notes = append(r.notes, note)
+	}
 	if own.spec == defaultStrategy {
 		r.strategies[0].own = own.own
 		return nil
@@ -84,7 +117,7 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 	r.strategies = append(r.strategies, *own)
 	if len(s.Scenario.Assertions) > 0 {
 		r.notes = append(r.notes, "Assertions are checked for sticky only. To check the group's own strategy, "+
-			"add --strategy "+own.spec+".")
+			"add --strategy "+quoted(own.spec)+".")
 	}
 	if o.structured() {
 		if r.checkSize([]source.Case{*s}) != nil {
@@ -94,6 +127,10 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 		return nil
 	}
 	slices.Reverse(r.strategies)
+	if isPerTopic(own.spec) && len(s.Scenario.Assertions) == 0 { // even totals are another aim, not a better one
+		r.strategies = r.strategies[:1]
+		return nil
+	}
 	if own.own.Inferred || len(s.Scenario.Assertions) > 0 || o.whatIf.asked() {
 		return nil
 	}
@@ -151,7 +188,7 @@ func ownNote(own *candidate, s *source.Case) string {
 	if why := inexact(own.spec, &s.Scenario.Group); why != "" {
 		return model + " This preview is approximate, because " + why + "."
 	}
-	if strings.HasSuffix(own.spec, "sticky") || own.spec == "uniform" {
+	if isSticky(own.spec) || own.spec == "uniform" {
 		model += " It predicts the loads and the number of moves, not which partitions move."
 	}
 	return model
@@ -200,6 +237,7 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) er
 		}
 	}
 	for i := range r.strategies {
+		o.tryEdit(ctx, r, &r.strategies[i], s)
 		note, err := joinerNote(ctx, &r.strategies[i], s)
 		if err != nil {
 			return err

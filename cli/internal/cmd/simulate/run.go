@@ -53,6 +53,7 @@ type candidate struct {
 	spec     string
 	assignor strategy.Assignor
 	own      *ownStrategy // nil unless the candidate models a real group's current strategy
+	rejected string       // why a real group's leader would reject it as an edit, or ""
 }
 
 // newRunner parses the strategies. Flags override the scenario's list.
@@ -192,15 +193,15 @@ func (r *runner) shown(out *outcomes) (*outcomes, error) {
 	return out, nil
 }
 
-// own returns the description of a real group's current strategy, if that
-// strategy produced the result. It returns nil for other results.
-func (r *runner) own(result *simulation.Result) *ownStrategy {
+// candidateOf returns the candidate that produced a result. It returns the zero
+// value for a recorded result.
+func (r *runner) candidateOf(result *simulation.Result) candidate {
 	for _, c := range r.strategies {
 		if c.spec == result.Strategy {
-			return c.own
+			return c
 		}
 	}
-	return nil
+	return candidate{}
 }
 
 func run(ctx context.Context, o *options) (err error) {
