@@ -43,6 +43,7 @@ func (h *Host) UserData(topics []string) []byte {
 	}) {
 		u.Assignor = own
 	}
+	SetPolicy(u, h.watch.Load())
 	data, err := u.AppendBinary(nil)
 	h.Skipped("assignor", err)
 	if err != nil {
@@ -66,6 +67,19 @@ func (h *Host) UserData(topics []string) []byte {
 		h.Skipped("previous partitions", err)
 	}
 	return data
+}
+
+// SetPolicy adds the version that a watch has seen to a member's user data, if it
+// fits. The watch may be nil.
+func SetPolicy(u *protocol.UserData, watch *policy.Watch) {
+	status := watch.Status()
+	if status == nil {
+		return
+	}
+	u.Policy = status.Version
+	if !u.Fits(u.Assignor) {
+		u.Policy = ""
+	}
 }
 
 // OnAssignment records the member's assignment and notifies the assignor.
