@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -367,10 +366,10 @@ func (h sweepLogHandler) Handle(_ context.Context, record slog.Record) error {
 	if strings.HasPrefix(record.Message, "partitions start later") {
 		h.warnedOfLateStart = true
 	}
-	text := record.Message
+	words := []string{record.Message}
 	for a := range record.Attrs {
-		text += fmt.Sprint(" ", a)
+		words = append(words, a.String())
 	}
-	h.run.note("%s logs %v: %s", h.name, record.Level, text)
+	h.run.note("%s logs %v: %s", h.name, record.Level, strings.Join(words, " "))
 	return nil
 }
