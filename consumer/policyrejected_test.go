@@ -74,6 +74,24 @@ func TestNewLeaderKeepsAnAcceptedConstraint(t *testing.T) {
 	})
 }
 
+// While the only eligible member is away, the old rules leave as much unread as the
+// typo. That must not lift the rejection.
+func TestRejectionOutlastsARestartOfTheEligibleMember(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startRuled(t, true, nil)
+		g.edit(guardedRules, 0, 1)
+		time.Sleep(time.Minute)
+		g.edit(typoRules, 1)
+		time.Sleep(time.Minute)
+		g.members[0].closes()
+		time.Sleep(time.Minute)
+		g.start(0)
+		time.Sleep(time.Minute)
+		g.wantShare(0, 6)
+		g.wantPolicy(1, typoRules, guardedRules, "allow_unread")
+	})
+}
+
 func TestMemberThatStartsWithBadRulesSaysSo(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		g := startRuled(t, true, nil)
@@ -147,18 +165,9 @@ func TestRollBackCancelsAnnouncedMoves(t *testing.T) {
 
 func rollBack(t *testing.T, after time.Duration, restartLeader bool) {
 	var slow atomic.Bool
-	prepare := func(ctx context.Context, _ *callbacks.Preparation) error {
-		if slow.Load() {
-			select {
-			case <-ctx.Done():
-			case <-time.After(40 * time.Second):
-			}
-		}
-		return nil
-	}
 	g := startRuled(t, true, func(cfg *consumer.Config) {
 		cfg.InstanceID = cfg.Labels["tier"]
-		cfg.Callbacks = callbacks.Funcs{OnPrepare: prepare}
+		cfg.Callbacks = callbacks.Funcs{OnPrepare: slowPrepare(&slow)}
 	})
 	before := fmt.Sprint(g.members[0].Owned(), g.members[1].Owned())
 	slow.Store(true)
@@ -177,5 +186,48 @@ func rollBack(t *testing.T, after time.Duration, restartLeader bool) {
 		if len(e.Removed) > 0 && !restartLeader { // it may stand in while the restarted member prepares
 			t.Errorf("the follower gave up %v, want nothing", e.Removed)
 		}
+	}
+}
+
+// The leader stops just after the rollback. The member that has prepared for the
+// cancelled moves must not stand in for their new owner, and give them up again.
+func TestRollBackEndsHeadStarts(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		var slow atomic.Bool
+		g := startRuled(t, true, func(cfg *consumer.Config) {
+			cfg.Callbacks = callbacks.Funcs{OnPrepare: slowPrepare(&slow)}
+		})
+		second := g.members[1]
+		g.start(1)
+		third := g.members[1]
+		time.Sleep(time.Minute)
+		slow.Store(true)
+		g.edit("name: p\ncapacity: 'member.id == \""+second.Stats().MemberID+"\" ? 10 : 1'\n", 0, 1)
+		time.Sleep(applyTime)
+		before := len(membertest.EventsOf[consumer.RebalanceEnded](second.Member))
+		g.edit(evenRules, 0, 1)
+		g.members[0].closes()
+		time.Sleep(5 * time.Minute)
+		for _, e := range membertest.EventsOf[consumer.RebalanceEnded](second.Member)[before:] {
+			if len(e.Removed) > 0 {
+				t.Errorf("the second member gave up %v, want nothing", e.Removed)
+			}
+		}
+		if got := strategy.Count(third.Owned()); got != 6 {
+			t.Errorf("the third member owns %d partitions, want 6", got)
+		}
+	})
+}
+
+// slowPrepare returns an OnPrepare that takes 40 s while slow is set.
+func slowPrepare(slow *atomic.Bool) func(context.Context, *callbacks.Preparation) error {
+	return func(ctx context.Context, _ *callbacks.Preparation) error {
+		if slow.Load() {
+			select {
+			case <-ctx.Done():
+			case <-time.After(40 * time.Second):
+			}
+		}
+		return nil
 	}
 }

@@ -7,9 +7,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// markIntended evaluates the rule allow_unread for the unassigned partitions.
+// markIntended marks the unassigned partitions that the rule allow_unread names. It
+// evaluates the rule for every partition, so that a faulty one fails its trial.
 func (a *Assignor) markIntended(ctx context.Context, g *strategy.Group, unassigned []strategy.Unassigned) error {
-	if a.allowUnread == nil || len(unassigned) == 0 {
+	if a.allowUnread == nil {
 		return nil
 	}
 	t, err := strategy.Tabulate(g)
@@ -19,17 +20,25 @@ func (a *Assignor) markIntended(ctx context.Context, g *strategy.Group, unassign
 	r := newRun(ctx, a, t)
 	defer r.e.Close()
 	signals := a.allowUnread.LooksAt("partition.signals")
-	_, err = r.problem(func(*weighted.Problem) (err error) {
-		for i := range unassigned {
-			u := &unassigned[i]
-			topic, _ := t.Topic(u.Topic)
-			r.partition.set(&t.Group.Topics[topic], u.Partition, signals)
-			u.Intended, err = r.e.Bool(a.allowUnread, &r.onPartition)
-			if err != nil {
-				return r.about(err, false, true)
+	allowed := map[strategy.TopicPartition]bool{}
+	_, err = r.problem(func(*weighted.Problem) error {
+		for i := range t.Group.Topics {
+			topic := &t.Group.Topics[i]
+			for n := range topic.Partitions {
+				r.partition.set(topic, n, signals)
+				ok, err := r.e.Bool(a.allowUnread, &r.onPartition)
+				if err != nil {
+					return r.about(err, false, true)
+				}
+				if ok {
+					allowed[strategy.TopicPartition{Topic: topic.Name, Partition: n}] = true
+				}
 			}
 		}
 		return nil
 	})
+	for i, u := range unassigned {
+		unassigned[i].Intended = allowed[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}]
+	}
 	return err
 }

@@ -3,9 +3,5 @@ package leader
 // PolicyVersion returns the version that the member reports when it joins with
 // an assignor, or "" if that assignor's policy cannot change.
 func (p *Planner) PolicyVersion(assignorName string) string {
-	status := p.watches[assignorName].Status()
-	if status == nil {
-		return ""
-	}
-	return status.Version
+	return p.watches[assignorName].Reported()
 }

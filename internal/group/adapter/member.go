@@ -69,14 +69,10 @@ func (h *Host) UserData(topics []string) []byte {
 	return data
 }
 
-// SetPolicy adds the version that a watch has seen to a member's user data, if it
+// SetPolicy adds the version that a watch reports to a member's user data, if it
 // fits. The watch may be nil.
 func SetPolicy(u *protocol.UserData, watch *policy.Watch) {
-	status := watch.Status()
-	if status == nil {
-		return
-	}
-	u.Policy = status.Version
+	u.Policy = watch.Reported()
 	if !u.Fits(u.Assignor) {
 		u.Policy = ""
 	}

@@ -44,6 +44,9 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 type Policy struct {
 	Units  strategy.UnitProvider // the partitions of each unit are postponed together
 	Within strategy.Constraints  // these hold for present and temporary owners too
+	// Changed says that the members prepare for another policy's moves, which makes
+	// none of them a temporary owner.
+	Changed bool
 }
 
 // NeedsPolicy reports whether the result of [Arrange] may depend on its policy.
@@ -66,7 +69,10 @@ func Arrange(
 		return a, announce(j, t, a, policy.Within, timing)
 	}
 	p := newPostponer(j, t, a, policy)
-	detours := p.detours(a)
+	var detours map[strategy.TopicPartition]string
+	if !policy.Changed {
+		detours = p.detours(a)
+	}
 	a = redirected(a, detours)
 	postponed := p.postpone(a, detours)
 	kept, prepare := map[string][]strategy.TopicPartition{}, map[string][]strategy.TopicPartition{}

@@ -61,12 +61,14 @@ func (w *Watch) tryEdit(ctx context.Context, t *trial, v version) {
 	}
 	log := w.log().With("policy", v.name, "decided", t.decided)
 	switch was, moves := t.lead.Decision, d.moves(); {
+	case was.Assignment.Withholds(): // only a rebalance cancels announced moves
+		log.Info("the new policy replaces one whose moves are under way; rebalancing")
+		t.lead.Rebalance(fmt.Sprintf("policy %s replaces %s", v.name, t.decided))
 	case moves > 0:
 		log.Info("the new policy moves partitions; rebalancing", "count", moves)
 		t.lead.Rebalance(fmt.Sprintf("by policy %s, %d partitions are to move", v.name, moves))
-	// Only a rebalance cancels announced moves, and counts the unread partitions again.
-	case was.Assignment.Withholds() || len(d.unread()) != len(was.unread()):
-		log.Info("the new policy may cancel moves or allow unread partitions; rebalancing")
+	case len(d.unread()) != len(was.unread()): // only a rebalance counts them again
+		log.Info("the new policy changes which partitions may stay unread; rebalancing")
 		t.lead.Rebalance(fmt.Sprintf("policy %s replaces %s", v.name, t.decided))
 	default:
 		w.confirm(t.lead, d)
@@ -213,7 +215,8 @@ func (w *Watch) Prepare(ctx context.Context, r *Round) {
 }
 
 // judge runs a version in a round. It fails if the assignor does, or if a partition
-// would have no owner although it has one under the accepted policy.
+// would have no owner although it has one under the accepted policy. A version that
+// was rejected must give every partition an owner.
 func (t *trial) judge(ctx context.Context, r *Round, v version) (*Decision, error) {
 	first := alone(t.chain, t.timeout)
 	d, err := decideQuietly(ctx, r, first, v)
@@ -233,7 +236,11 @@ func (t *trial) judge(ctx context.Context, r *Round, v version) (*Decision, erro
 	}
 	read := func(i int) bool { return table.Owner(i) != strategy.NoOwner }
 	shortfall := len(dropped) // how many more partitions are unread than before
-	if len(t.accepted.pins) > 0 {
+	switch {
+	case len(t.accepted.pins) == 0:
+	case t.rejected != nil: // the old policy may do no better only because a member is away
+		read = func(int) bool { return true }
+	default:
 		before, err := decideQuietly(ctx, r, first, t.accepted)
 		if err != nil {
 			return nil, err

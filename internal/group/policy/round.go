@@ -181,6 +181,7 @@ func (r *Round) handOver(ctx context.Context, d *Decision) (*strategy.Assignment
 		policy, err = r.policy(ctx, t, d)
 		r.warn("arranging hand-overs failed", err)
 	}
+	policy.Changed = r.origin == otherPolicy
 	return handover.Arrange(r.Join, t, &d.Assignment, policy, *r.HandOver)
 }
 

@@ -165,6 +165,20 @@ func (w *Watch) Status() *Status {
 	return s
 }
 
+// Reported returns the version that the member reports when it joins: the latest
+// one, unless it keeps another in its place. It is "" if the policy cannot change.
+func (w *Watch) Reported() string {
+	if w == nil {
+		return ""
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.rejected != nil && w.pinsLocked() {
+		return w.accepted.name
+	}
+	return w.seen.name
+}
+
 // Joining ends the trials. Call it when a rebalance begins.
 func (w *Watch) Joining() {
 	if w == nil {

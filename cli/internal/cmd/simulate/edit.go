@@ -44,8 +44,9 @@ func (o *options) tryEdit(ctx context.Context, r *runner, c *candidate, s *sourc
 	verdict := "The group's leader would reject " + spec + " as an edit: "
 	if err != nil {
 		c.rejected = "it fails: " + err.Error()
-		// The preview may end with the same error, and then prints no notes.
-		o.Say(o.IO.Name + ": " + verdict + output.CleanText(c.rejected))
+		// The preview may end with the whole error, and then prints no notes.
+		firstLine, _, _ := strings.Cut(c.rejected, "\n")
+		o.Say(o.IO.Name + ": " + verdict + output.Clean(firstLine))
 		return
 	}
 	unread := dropped(&now.Group, &result.Steps[0].Assignment, diagnose.HintInputs(chain.First))
