@@ -193,6 +193,7 @@ type offsetConn struct {
 	timeout *conn.Timeout
 
 	refreshed time.Time // when UnknownID was last called
+	fetched   time.Time // when the last offset fetch ended
 }
 
 func newOffsetConn(l *Client, stable bool) *offsetConn {
@@ -239,8 +240,13 @@ func (f *offsetConn) fetch(
 	return found, err
 }
 
-// idleTimeout is how long a connection that was idle may take to respond.
-const idleTimeout = time.Second
+// A connection without a fetch for idleAfter may have been dropped silently, so
+// it gets only idleTimeout to respond. On a connection in use, a slow response
+// more likely means a busy process, for which reconnecting is slower still.
+const (
+	idleAfter   = 5 * time.Second
+	idleTimeout = time.Second
+)
 
 // errSilent means that a reused connection did not respond within idleTimeout.
 var errSilent = errors.New("no response")
@@ -248,7 +254,7 @@ var errSilent = errors.New("no response")
 // The method named first makes the first attempt at an OffsetFetch request. It
 // uses a short timeout if it reuses an idle connection.
 func (f *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition) (*fetchedOffsets, error) {
-	if f.conn.Conn != nil {
+	if f.conn.Conn != nil && time.Since(f.fetched) >= idleAfter {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, idleTimeout, errSilent)
 		defer cancel()
@@ -267,6 +273,7 @@ func (f *offsetConn) request(
 	resp, err := conn.Timed(f.timeout, func(timeout time.Duration) (*fetchedOffsets, error) {
 		return f.conn.fetchOffsets(ctx, &f.client.cfg, parts, f.stable, timeout)
 	})
+	f.fetched = time.Now()
 	if err != nil {
 		f.drop()
 	}

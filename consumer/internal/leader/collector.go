@@ -23,9 +23,12 @@ type SignalOptions struct {
 	Interval, Timeout, MaxAge, HoldDown time.Duration
 }
 
+// longestMeasurement is how long a source may take, unless Timeout is longer.
+const longestMeasurement = 10 * time.Second
+
 // measureTimeout returns the time limit for one measurement of all signals.
 func (o *SignalOptions) measureTimeout() time.Duration {
-	return max(o.Timeout, min(o.Interval, 10*time.Second))
+	return max(o.Timeout, min(o.Interval, longestMeasurement))
 }
 
 // A collector measures signals, such as lag, for the group's assignor while
@@ -51,6 +54,7 @@ type collector struct {
 
 	sightings  map[workload.Writer]sighting
 	assignedAt time.Time
+	reading    chan struct{} // closed when the running read of load reports ends; nil if there is none
 
 	begun, ended int                // how many measurements have begun and ended
 	measuring    *signals.Scope     // scope of the running measurement, or nil
@@ -145,6 +149,7 @@ func (c *collector) stopLocked() {
 	if c.stop != nil {
 		c.stop()
 		c.stop = nil
+		c.reading = nil
 	}
 }
 
@@ -206,24 +211,27 @@ func (c *collector) run(ctx context.Context, wake wait.Signal) {
 
 // measure measures every signal in c.scope once. Each value is stored as it
 // arrives, so one slow source does not delay the other sources.
-func (c *collector) measure(ctx context.Context, brokers brokerConns) {
+func (c *collector) measure(leading context.Context, brokers brokerConns) {
 	timeout := c.opts.Signals.measureTimeout()
-	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))
+	ctx, cancel := withTimeout(leading, timeout)
 	defer cancel()
 	number, scope := c.begin(cancel)
 	var measuring sync.WaitGroup
-	var builtIn, ofLoad []string
+	var builtIn []string
 	for _, name := range slices.Concat(scope.OfPartitions, scope.OfMembers) {
 		if custom := c.custom[name]; custom != nil {
 			measuring.Go(func() { c.report(ctx, name, c.measureCustom(ctx, custom, &scope)) })
-		} else if workload.IsSignal(name) {
-			ofLoad = append(ofLoad, name)
-		} else {
+		} else if !workload.IsSignal(name) {
 			builtIn = append(builtIn, name)
 		}
 	}
-	if len(ofLoad) > 0 {
-		measuring.Go(func() { c.measureLoad(ctx, &scope, ofLoad) })
+	if len(c.loadSignals(&scope)) > 0 {
+		measuring.Go(func() {
+			select {
+			case <-c.readLoad(leading):
+			case <-ctx.Done():
+			}
+		})
 	}
 	if len(builtIn) > 0 {
 		c.measureOffsets(ctx, brokers, &scope, builtIn)
@@ -235,6 +243,10 @@ func (c *collector) measure(ctx context.Context, brokers brokerConns) {
 			c.measuring = nil
 		}
 	})
+}
+
+func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %v", timeout))
 }
 
 // begin starts a measurement, and returns its sequence number and scope. It

@@ -42,18 +42,54 @@ type sighting struct {
 	retrial time.Duration
 }
 
-// measureLoad reads the members' reports, and stores the named signals.
-func (c *collector) measureLoad(ctx context.Context, scope *signals.Scope, names []string) {
-	reports, err := c.opts.LoadReports(ctx)
-	if reports != nil {
-		survey := workload.NewSurvey(reports, scope.Members, time.Now())
-		g := &strategy.Group{Topics: slices.Clone(scope.Topics), Members: slices.Clone(scope.Members)}
-		c.update(func() {
-			c.recall(survey, g.Members)
-			survey.Apply(g)
-			err = errors.Join(err, c.storeLoad(g, names))
+// loadSignals returns the scope's signals that come from load reports.
+func (c *collector) loadSignals(scope *signals.Scope) []string {
+	return slices.DeleteFunc(slices.Concat(scope.OfPartitions, scope.OfMembers), func(name string) bool {
+		return c.custom[name] != nil || !workload.IsSignal(name)
+	})
+}
+
+// readLoad starts a read of the load reports, unless one is running. It returns
+// a channel that is closed when that read ends.
+//
+// A read may outlast its measurement. An overloaded leader reads slowly, and
+// would otherwise lose the reports just when it needs them.
+func (c *collector) readLoad(ctx context.Context) <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.reading == nil && ctx.Err() == nil {
+		done := make(chan struct{})
+		c.reading = done
+		c.working.Go(func() {
+			defer close(done)
+			c.measureLoad(ctx, done)
 		})
 	}
+	return c.reading
+}
+
+// measureLoad reads the members' reports. It stores the signals for the scope as
+// that is afterwards, because a rebalance may have changed it.
+func (c *collector) measureLoad(ctx context.Context, read chan struct{}) {
+	ctx, cancel := withTimeout(ctx, max(c.opts.Signals.Timeout, longestMeasurement))
+	defer cancel()
+	reports, err := c.opts.LoadReports(ctx)
+	var names []string
+	c.update(func() {
+		if c.reading != read { // measuring has stopped
+			return
+		}
+		c.reading = nil
+		names = c.loadSignals(&c.scope)
+		if reports == nil {
+			return
+		}
+		survey := workload.NewSurvey(reports, c.scope.Members, time.Now())
+		g := &strategy.Group{Topics: slices.Clone(c.scope.Topics), Members: slices.Clone(c.scope.Members)}
+		c.recall(survey, g.Members)
+		survey.Apply(g)
+		err = errors.Join(err, c.storeLoad(g, names))
+	})
 	for _, name := range names {
 		c.report(ctx, name, err)
 	}

@@ -34,10 +34,10 @@ func (r *Reporter) count(ctx context.Context, workers []*partition.Worker) error
 	if time.Since(c.at) < workload.GaugeInterval {
 		return c.err
 	}
-	c.at = time.Now()
 	c.known = false
 	var need *workload.Need
 	need, c.err = r.need(ctx)
+	c.at = time.Now() // a slow count must leave time for the member's own reports
 	if need == nil {
 		return c.err
 	}

@@ -23,8 +23,10 @@ import (
 
 const (
 	// Interval is the time between two measurements.
-	Interval       = time.Second
-	requestTimeout = 5 * time.Second
+	Interval = time.Second
+	// requestTimeout covers the requests of one measurement. On the leader, they
+	// may wait for its own read of the reports.
+	requestTimeout = 10 * time.Second
 )
 
 // Options configure a [Reporter].
