@@ -17,6 +17,9 @@
 // logs a warning in these cases, and a [strategy.Notifier] gets no group,
 // member id or generation. With the hook, the leader also applies an edited rules
 // file or a reloaded plugin; without it, they wait for the next rebalance.
+// With the hook, every member also tries edited rules on the group, and keeps its
+// old rules if the edit fails or would leave partitions unread. A follower sends
+// a DescribeGroups request for that.
 package franzbalancer
 
 import (
@@ -135,5 +138,8 @@ func (b *balancer) OnNewClient(cl *kgo.Client) {
 	c.Rack, _ = cl.OptValue(kgo.Rack).(string)
 	instance, _ := cl.OptValue(kgo.InstanceID).(string)
 	c.Static = instance != ""
+	if c.Group != "" {
+		c.Describe = describer{client: cl, group: c.Group, assignor: b.host.Name()}.describe
+	}
 	b.host.Attach(c)
 }

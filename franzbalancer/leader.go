@@ -19,10 +19,7 @@ func (b *balancer) MemberBalancer(
 ) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
 	list := make([]protocol.JoinMember, len(members))
 	for i, m := range members {
-		list[i] = protocol.JoinMember{ID: m.MemberID, Metadata: m.ProtocolMetadata}
-		if m.InstanceID != nil {
-			list[i].InstanceID = *m.InstanceID
-		}
+		list[i] = joinMember(m.MemberID, m.InstanceID, m.ProtocolMetadata)
 	}
 	join := b.host.Decode(list)
 	// Give franz-go re-encoded subscriptions. Given the originals, franz-go
@@ -42,6 +39,14 @@ func (b *balancer) MemberBalancer(
 		return nil, nil, fmt.Errorf("franzbalancer: %w", err)
 	}
 	return cb, cb.MemberTopics(), nil
+}
+
+func joinMember(id string, instanceID *string, metadata []byte) protocol.JoinMember {
+	m := protocol.JoinMember{ID: id, Metadata: metadata}
+	if instanceID != nil {
+		m.InstanceID = *instanceID
+	}
+	return m
 }
 
 // A round is one rebalance on the leader.

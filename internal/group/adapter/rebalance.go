@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // A Client gives a [Host] access to parts of the Kafka client that the client's
@@ -19,6 +20,8 @@ type Client struct {
 	Static    bool
 	Member    func() (id string, generation int32)
 	Rebalance func()
+	// Describe, if not nil, lets a follower judge an edit; see [policy.Watch].
+	Describe func(context.Context) (*strategy.Group, error)
 }
 
 // Attach lets the host start rebalances through c, also for a changed policy. A
@@ -26,6 +29,7 @@ type Client struct {
 func (h *Host) Attach(c *Client) {
 	h.client.Store(c)
 	watch := h.NewWatch(c.Group, h.opts.Timeout)
+	watch.Describe = c.Describe
 	h.watch.Store(watch)
 	go watch.Run(c.Context)
 }

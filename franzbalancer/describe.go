@@ -1,0 +1,112 @@
+package franzbalancer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var errRebalancing = errors.New("the group is not stable")
+
+// A describer gives a follower the group as its leader would see it.
+type describer struct {
+	client          *kgo.Client
+	group, assignor string
+}
+
+// describe returns the group if it is stable. It returns [policy.ErrNoGroup] if
+// another attempt would not help.
+func (d describer) describe(ctx context.Context) (*strategy.Group, error) {
+	join, err := d.members(ctx)
+	var topics []strategy.Topic
+	if err == nil {
+		topics, err = d.topics(ctx, join.Topics)
+	}
+	switch {
+	case lasts(err):
+		return nil, policy.ErrNoGroup
+	case err != nil:
+		return nil, err
+	}
+	return join.Group(d.group, 0, "", topics), nil
+}
+
+// lasts reports whether a broker would repeat an error. A group that is not found
+// may just not have formed yet.
+func lasts(err error) bool {
+	code, coded := errors.AsType[*kerr.Error](err)
+	return coded && !code.Retriable && !errors.Is(err, kerr.GroupIDNotFound)
+}
+
+func (d describer) members(ctx context.Context) (*protocol.Join, error) {
+	request := kmsg.NewPtrDescribeGroupsRequest()
+	request.Groups = []string{d.group}
+	response, err := request.RequestWith(ctx, d.client)
+	if err != nil {
+		return nil, err
+	}
+	if len(response.Groups) != 1 {
+		return nil, fmt.Errorf("the coordinator described %d groups instead of one", len(response.Groups))
+	}
+	g := &response.Groups[0]
+	switch {
+	case g.ErrorCode != 0:
+		return nil, kerr.ErrorForCode(g.ErrorCode)
+	case g.State != "Stable":
+		return nil, errRebalancing
+	case g.Protocol != d.assignor:
+		return nil, policy.ErrNoGroup
+	}
+	members := make([]protocol.JoinMember, len(g.Members))
+	for i := range g.Members {
+		m := &g.Members[i]
+		members[i] = joinMember(m.MemberID, m.InstanceID, m.ProtocolMetadata)
+	}
+	return protocol.DecodeJoin(d.assignor, members), nil
+}
+
+// topics returns the topics with their racks. Like the leader, it leaves out those
+// that do not exist or are denied.
+func (d describer) topics(ctx context.Context, names []string) ([]strategy.Topic, error) {
+	request := kmsg.NewPtrMetadataRequest()
+	request.Topics = make([]kmsg.MetadataRequestTopic, len(names)) // nil would ask for all topics
+	for i := range names {
+		request.Topics[i].Topic = &names[i]
+	}
+	response, err := d.client.RequestCachedMetadata(ctx, request, 0)
+	if err != nil {
+		return nil, err
+	}
+	racks := map[int32]string{}
+	for _, broker := range response.Brokers {
+		if broker.Rack != nil {
+			racks[broker.NodeID] = *broker.Rack
+		}
+	}
+	var topics []strategy.Topic
+	for i := range response.Topics {
+		found := &response.Topics[i]
+		err := kerr.ErrorForCode(found.ErrorCode)
+		switch {
+		case errors.Is(err, kerr.UnknownTopicOrPartition), lasts(err), found.Topic == nil:
+			continue
+		case err != nil:
+			return nil, err
+		}
+		t := strategy.Topic{Name: *found.Topic, Partitions: int32(len(found.Partitions))}
+		for _, p := range found.Partitions {
+			adapter.SetRacks(&t, p.Partition, p.Leader, p.Replicas, racks)
+		}
+		topics = append(topics, t)
+	}
+	return topics, nil
+}
