@@ -27,6 +27,9 @@ import (
 //     partitions at a time; or
 //   - the earlier assignment now breaks the constraints.
 //
+// Otherwise the round completes the earlier assignment, and warns unless the
+// assignor has only broken a tie another way.
+//
 // User data does not count as an input, because it often echoes the last round.
 // Members cannot carry the assignment instead, as other clients would not.
 type Memory struct{ last atomic.Pointer[pastRound] }
@@ -34,14 +37,16 @@ type Memory struct{ last atomic.Pointer[pastRound] }
 type pastRound struct {
 	group    *strategy.Group
 	decision *Decision
+	source   *Decision // the first one of the rebalance with these destinations
 }
 
 // A plan is an assignment whose moves are under way. Its slices are indexed by
 // partition.
 type plan struct {
 	*Decision
-	owners []int32 // once the moves are complete
-	moved  []bool  // in any round so far
+	source *Decision // see [pastRound]
+	owners []int32   // once the moves are complete
+	moved  []bool    // in any round so far
 }
 
 // unfinished returns the plan that r should complete, or nil.
@@ -56,7 +61,7 @@ func (m *Memory) unfinished(r *Round, version string) *plan {
 	if !sameInputs(last.group, r.Group) || hasStoppedWaiting(last.decision, r.Rollouts) {
 		return nil
 	}
-	return planOf(last.decision)
+	return planOf(last.decision, last.source)
 }
 
 // remember records the decision for a group. A leader that is asked again for
@@ -66,9 +71,23 @@ func (m *Memory) remember(g *strategy.Group, d *Decision) {
 		return
 	}
 	last := m.last.Load()
-	if last == nil || g.Generation <= 0 || g.Generation != last.group.Generation || !sameInputs(last.group, g) {
-		m.last.Store(&pastRound{group: g, decision: d})
+	if last != nil && g.Generation > 0 && g.Generation == last.group.Generation && sameInputs(last.group, g) {
+		return
 	}
+	source := d
+	if last != nil && d.moved != nil && slices.Equal(d.destinations(), last.source.destinations()) {
+		source = last.source
+	}
+	m.last.Store(&pastRound{group: g, decision: d, source: source})
+}
+
+// destinations returns each partition's owner once the moves are complete.
+func (d *Decision) destinations() []int32 {
+	t, err := strategy.Tabulate(d.Group)
+	if err != nil {
+		return nil // unreachable, as the assignor has accepted the group
+	}
+	return handover.Destinations(t, &d.Assignment)
 }
 
 // sameInputs reports whether two groups differ only in what a round changes.
@@ -98,12 +117,14 @@ func hasStoppedWaiting(d *Decision, rollouts map[string]protocol.Rollout) bool {
 
 // planOf returns nil if a decision needs no further round, or does not say where
 // its withheld partitions go.
-func planOf(d *Decision) *plan {
+func planOf(d, source *Decision) *plan {
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil || !namesNextOwners(&d.Assignment) {
 		return nil
 	}
-	p := &plan{Decision: d, owners: handover.Destinations(t, &d.Assignment), moved: make([]bool, t.Len())}
+	p := &plan{
+		Decision: d, source: source, owners: handover.Destinations(t, &d.Assignment), moved: make([]bool, t.Len()),
+	}
 	copy(p.moved, d.moved)
 	unfinished := false
 	for i, now := range t.Owners(&d.Assignment) {
@@ -121,6 +142,7 @@ func planOf(d *Decision) *plan {
 }
 
 var errChangedAssignment = errors.New("the assignor chose other moves for an unchanged group; " +
+	"if its outside data has changed, rebalance again once the group is stable; " +
 	"it should not depend on the order of a map, on chance or on the time")
 
 // complete returns the decision of a later round. The assignor has made d for g.
@@ -145,7 +167,7 @@ func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Dec
 	if err != nil {
 		return d
 	}
-	if sameAssignor && p.wouldLose(t, next) {
+	if sameAssignor && (p.wouldLose(t, next) || r.contradicts(ctx, p)) {
 		r.warn("the assignor changed its result between rounds; completing the first one", errChangedAssignment)
 	}
 	return &Decision{Group: d.Group, Assignment: a, Roles: p.Roles, Failures: p.Failures, By: p.By, moved: p.moved}
@@ -180,7 +202,7 @@ func (r *Round) extends(ctx context.Context, p *plan, g *strategy.Group, t *stra
 }
 
 // wouldLose reports whether next takes a partition from an owner that the plan
-// leaves it with. Other differences are ties, broken another way.
+// leaves it with.
 func (p *plan) wouldLose(t *strategy.Table, next []int32) bool {
 	for i, m := range p.owners {
 		if m >= 0 && t.Owner(i) == int(m) && next[i] != m {
@@ -188,4 +210,21 @@ func (p *plan) wouldLose(t *strategy.Table, next []int32) bool {
 		}
 	}
 	return false
+}
+
+// contradicts reports whether the assignor now has another result for the very
+// group that the plan was made for. A different result for a later round's group
+// proves nothing, because other owners may break a tie another way.
+func (r *Round) contradicts(ctx context.Context, p *plan) bool {
+	// After a failure, another run could miss the deadline. In a deploy, the plan
+	// is not the assignor's alone.
+	if r.Warn == nil || len(p.Failures) > 0 || len(p.Roles) > 0 {
+		return false
+	}
+	quiet := *r
+	quiet.OnFailure = nil
+	again := &Decision{Group: p.source.Group}
+	var err error
+	again.Assignment, err = quiet.call(ctx, again.Group, again)
+	return err == nil && len(again.Failures) == 0 && !slices.Equal(again.destinations(), p.owners)
 }

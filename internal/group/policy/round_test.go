@@ -118,7 +118,7 @@ func TestLaterRoundsCompleteTheFirst(t *testing.T) {
 		warns   bool
 	}{
 		"it confirms":        {"aabc", nil, "aa-- aabc", false},
-		"it breaks a tie":    {"aabc aacb", nil, "aa-- aabc", false},
+		"it breaks a tie":    {"aabc aacb aabc", nil, "aa-- aabc", false},
 		"it starts over":     {"aabc bcaa", nil, "aa-- aabc", true},
 		"it adds by chance":  {"aabc babc cabc", nil, "aa-- aabc", true},
 		"it moves gradually": {"aaab aacb", nil, "aaa- aa-b aacb", false},
