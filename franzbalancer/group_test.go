@@ -43,8 +43,9 @@ var (
 // A fleet is a consumer group whose members use different client libraries. It
 // fails the test if a partition has two owners.
 type fleet struct {
-	t     *testing.T
-	addrs []string
+	t       *testing.T
+	addrs   []string
+	cluster *embedded.Cluster
 
 	mu     sync.Mutex
 	owners map[strategy.TopicPartition]string
@@ -53,7 +54,7 @@ type fleet struct {
 func newFleet(t *testing.T) *fleet {
 	c := embeddedtest.Start(t, embedded.Options{},
 		embedded.Topic{Name: "orders", Partitions: 8}, embedded.Topic{Name: "payments", Partitions: 4})
-	return &fleet{t: t, addrs: c.Addrs(), owners: map[strategy.TopicPartition]string{}}
+	return &fleet{t: t, addrs: c.Addrs(), cluster: c, owners: map[strategy.TopicPartition]string{}}
 }
 
 func (f *fleet) own(name string, list []strategy.TopicPartitions, owns bool) {
