@@ -109,7 +109,9 @@ func TestFollowerJudgesAnEdit(t *testing.T) {
 		"description fails once": {
 			tiers: `"pcl"`, fault: kfake.Fault{Err: kerr.RequestTimedOut, Count: 1}, rejected: true, owns: 12,
 		},
-		"description denied": {tiers: `"gold"`, fault: kfake.Fault{Err: kerr.GroupAuthorizationFailed, Count: -1}, owns: 8},
+		"description denied": {
+			tiers: `"gold"`, fault: kfake.Fault{Err: kerr.GroupAuthorizationFailed, Count: -1}, owns: 8,
+		},
 	} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			f := newFleet(t)

@@ -63,7 +63,7 @@ func TestSlowReadOfLoadReportsCounts(t *testing.T) {
 			follower := timeToRelief(t, false, delay)
 			leader := timeToRelief(t, true, delay)
 			if want := follower + delay; leader > want {
-				t.Errorf("the leader is relieved after %v and a follower after %v, want at most %v", leader, follower, want)
+				t.Errorf("time to relief = %v (a follower: %v), want at most %v", leader, follower, want)
 			}
 		})
 	}
@@ -82,7 +82,8 @@ func TestUnansweredReadOfLoadReports(t *testing.T) {
 			calls.Add(1)
 			return map[string][]float64{orders: {1, 1}}, nil
 		}
-		s := startByLoad(w, loadAndMood{}, consumer.Signals{Measure: []consumer.Signal{{Name: "mood", Partitions: mood}}})
+		signals := consumer.Signals{Measure: []consumer.Signal{{Name: "mood", Partitions: mood}}}
+		s := startByLoad(w, loadAndMood{}, signals)
 		s.network.Delay(kmsg.OffsetFetch, time.Hour)
 		calls.Store(0)
 		time.Sleep(12 * time.Second)
