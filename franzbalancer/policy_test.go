@@ -60,6 +60,7 @@ func (f *fleet) joinHooked(name string, a strategy.Assignor, onReport func(franz
 		kgo.Balancers(b), kgo.WithHooks(b), kgo.Dialer(embeddedtest.Dialer{}.DialContext),
 		kgo.HeartbeatInterval(time.Second), kgo.OnPartitionsAssigned(track(true)),
 		kgo.OnPartitionsRevoked(track(false)), kgo.OnPartitionsLost(track(false)),
+		kgo.DisableAutoCommit(), // it would wait for a lock during a join, which stops the clock
 	)
 	f.must(err)
 	f.t.Cleanup(h.Close)
