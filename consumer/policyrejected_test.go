@@ -202,7 +202,7 @@ func TestRollBackEndsHeadStarts(t *testing.T) {
 		third := g.members[1]
 		time.Sleep(time.Minute)
 		slow.Store(true)
-		g.edit("name: p\ncapacity: 'member.id == \""+second.Stats().MemberID+"\" ? 10 : 1'\n", 0, 1)
+		g.edit("name: p\ncapacity: 'member.id == \""+second.Stats().Member+"\" ? 10 : 1'\n", 0, 1)
 		time.Sleep(applyTime)
 		before := len(membertest.EventsOf[consumer.RebalanceEnded](second.Member))
 		g.edit(evenRules, 0, 1)

@@ -113,6 +113,7 @@ func init() {
 			TestEditThatNeedsLoadReports, TestOnlyTheLeadersFileCounts,
 			TestRejectedEditNeverDecides, TestNewLeaderKeepsAnAcceptedConstraint, TestNegativeHoldDownUsesAnyEdit,
 			TestMemberThatStartsWithBadRulesSaysSo, TestEditThatMeansToStopReading, TestRollBackCancelsAnnouncedMoves,
+			TestRejectionOutlastsARestartOfTheEligibleMember, TestRollBackEndsHeadStarts,
 			TestSignalsApplyBesideARejectedEdit, TestSignalsAfterARecoveryThatMovesNothing,
 			TestSignalsAfterACorrectionThatMovesNothing,
 			TestRewritingAFileDoesNotDelayIt, TestSlowlyWrittenFileMovesNothing,

@@ -121,7 +121,7 @@ func (w *Watch) tryUnmeasured(ctx context.Context, t *trial, r *Round, v version
 		return err
 	})
 	if errors.Is(err, errFails) && len(v.signals) > 0 {
-		err = nil
+		err = t.rejected
 	}
 	w.conclude(ctx, t, v, err)
 }
@@ -188,7 +188,8 @@ func (w *Watch) Prepare(ctx context.Context, r *Round) {
 	v, complete := w.look()
 	w.mu.Lock()
 	pinned := w.pinsLocked()
-	unjudged := pinned && complete && v.name != w.accepted.name && w.rejected == nil
+	doubtful := !w.led && errors.Is(w.rejected, errFails) // a follower's one trial may have failed by accident
+	unjudged := pinned && complete && v.name != w.accepted.name && (w.rejected == nil || doubtful)
 	w.mu.Unlock()
 	if unjudged {
 		patience := roundPatience

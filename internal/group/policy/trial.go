@@ -126,7 +126,9 @@ func (w *Watch) trySignals(ctx context.Context, t *trial, r *Round) (d *Decision
 	if err != nil || errors.Is(ctx.Err(), context.Canceled) {
 		return nil
 	}
-	timedOut := slices.ContainsFunc(d.Failures, func(f strategy.Failure) bool { return f.Cause == strategy.CauseDeadline })
+	timedOut := slices.ContainsFunc(d.Failures, func(f strategy.Failure) bool {
+		return f.Cause == strategy.CauseDeadline
+	})
 	w.mu.Lock()
 	first, worse := w.signalsAt.IsZero(), len(d.Failures) > len(w.failures)
 	if timedOut {

@@ -212,7 +212,8 @@ func (w *Watch) Assigned(l *Lead) {
 	defer w.mu.Unlock()
 	defer w.notify()
 	w.cancel()
-	w.lead, w.joining = l, false
+	w.lead = l
+	w.joining = false
 	w.calls = new(atomic.Int32)
 	w.signalsAt, w.measured = time.Time{}, false
 	w.tried = "" // a rejected edit may suit the changed group
@@ -246,6 +247,9 @@ func (w *Watch) recordLocked(d *Decision) {
 
 // Measured says that the signals have new values.
 func (w *Watch) Measured() {
+	if w == nil {
+		return
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.measured = true
@@ -296,7 +300,7 @@ func (w *Watch) Check(ctx context.Context) {
 	t := w.newTrial()
 	w.mu.Lock()
 	// An edit that has not decided yet would otherwise skip its own trial.
-	unchanged := t.lead != nil && t.accepted.name == w.decided
+	unchanged := t.lead != nil && (w.Unjudged || t.accepted.name == w.decided)
 	retries := unchanged && len(w.failures) > 0 && t.lead.Recovered != nil && !time.Now().Before(w.retryAt)
 	measured := unchanged && w.measured && t.lead.Signals != nil && !time.Now().Before(w.signalsAt)
 	w.measured = false
