@@ -52,7 +52,7 @@ type Committer struct {
 // application commits offsets itself.
 func New(loop Loop, table *partition.Table, r *Reporter, s *shutdown.State, manual bool) *Committer {
 	return &Committer{
-		Reporter: r, Renewer: Renewer{dueAt: time.Now().Add(renewInterval)}, loop: loop, table: table,
+		Reporter: r, Renewer: Renewer{renewedAt: time.Now()}, loop: loop, table: table,
 		last: lastCommits{shutdown: s, manual: manual},
 	}
 }

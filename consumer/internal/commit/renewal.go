@@ -17,9 +17,10 @@ const (
 	// offsets for seven days by default.
 	renewInterval = time.Hour
 	// repairTime is how long a late commit may still arrive and lower an offset:
-	// one without a response, or a second write of a stored start. Every automatic
-	// commit renews meanwhile.
+	// one without a response, or a second write of a stored start.
 	repairTime = 2 * time.Minute
+	// repairInterval replaces renewInterval during repairTime.
+	repairInterval = 5 * time.Second
 )
 
 // A Renewer adds unchanged offsets to automatic commits. Kafka expires an offset
@@ -33,7 +34,7 @@ type Renewer struct {
 	OnlyRepairs bool
 	Log         *slog.Logger
 
-	dueAt        time.Time
+	renewedAt    time.Time
 	repairsUntil time.Time
 	doubts       int          // unanswered commits and stored starts, as last counted
 	starts       atomic.Int64 // stored starts; any goroutine may add one
@@ -54,8 +55,8 @@ func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offs
 	return c.table.Renewable(workers, last)
 }
 
-// advance reports whether a commit is to renew. If it is the hourly one, the next
-// hour begins.
+// advance reports whether a commit is to renew. Unless that is a last commit, which
+// covers only some partitions, the next interval then begins.
 func (r *Renewer) advance(unanswered int, last bool) bool {
 	now := time.Now()
 	doubts := unanswered + int(r.starts.Load())
@@ -63,11 +64,21 @@ func (r *Renewer) advance(unanswered int, last bool) bool {
 		r.doubts = doubts
 		r.repairsUntil = now.Add(repairTime)
 	}
-	hourly := !last && now.After(r.dueAt) // a last commit covers only some partitions
-	if hourly {
-		r.dueAt = now.Add(renewInterval)
+	interval := renewInterval
+	switch {
+	case now.Before(r.repairsUntil):
+		interval = repairInterval
+	case r.OnlyRepairs:
+		return false
 	}
-	return now.Before(r.repairsUntil) || !r.OnlyRepairs && (hourly || last)
+	if last {
+		return true
+	}
+	due := now.Sub(r.renewedAt) >= interval
+	if due {
+		r.renewedAt = now
+	}
+	return due
 }
 
 // report logs a failure. It is no failed commit, as it loses no progress.
