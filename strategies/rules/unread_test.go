@@ -21,7 +21,7 @@ func TestAllowUnread(t *testing.T) {
 		excludes + "allow_unread: partition.topic == 'audit'\nbalance: load": "[true true]",
 		excludes + "allow_unread: partition.number == 1":                     "[false true]",
 		excludes + "allow_unread: 1 % partition.number == 0":                 "for partition audit-0",
-		"allow_unread: 1 % partition.number == 0":                            "for partition audit-0", // an edit fails at once
+		"allow_unread: 1 % partition.number == 0":                            "for partition audit-0",
 		"limit: 3\nallow_unread: true":                                       "[true]",
 		"allow_unread: true":                                                 "[]",
 	} {
