@@ -225,7 +225,8 @@ func (w *Watch) Assigned(l *Lead) {
 		w.previous = w.seen.name
 	}
 	if l == nil {
-		w.decided, w.failures, w.unread = "", nil, nil
+		w.decided = ""
+		w.failures, w.unread = nil, nil
 		return
 	}
 	w.previous = l.Decision.Version
