@@ -159,7 +159,7 @@ var features = []feature{
 	}},
 	{name: "Reloading rules", except: liveOnly, test: func(c *cell) string {
 		c.start(c.rules("true"))
-		c.rules("partition.number == 0")
+		c.write("policy.yaml", "name: p\neligible: partition.number == 0\nallow_unread: true")
 		c.rebalance()
 		return c.outcome("", c.owns(1))
 	}},
