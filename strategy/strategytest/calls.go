@@ -60,25 +60,37 @@ func checkState(c *checker) {
 	}
 }
 
-// checkConcurrent assigns the same groups from several goroutines at once.
+// checkConcurrent assigns the same groups from several goroutines at once. A
+// call's timeout includes its wait for a lock or a core, so only two calls
+// overlap for large groups.
 func checkConcurrent(c *checker) {
+	var small, large []testGroup
+	for i, g := range c.groups {
+		switch {
+		case g.large():
+			large = append(large, g)
+		case i%4 == 0:
+			small = append(small, g)
+		}
+	}
+	c.overlap(small, 8)
+	c.overlap(large, 2)
+}
+
+// overlap has each goroutine assign all the groups, and compares the results
+// with those of single calls.
+func (c *checker) overlap(groups []testGroup, goroutines int) {
 	type known struct {
 		testGroup
 		answer strategy.Assignment
 	}
 	var all []known
-	for i, g := range c.groups {
-		if i%4 != 0 && !g.large() {
-			continue
-		}
-		if a, ok := c.answer(g); ok {
+	for _, g := range groups {
+		a, ok := c.answer(g)
+		if ok {
 			all = append(all, known{g, a})
 		}
 	}
-	if len(all) == 0 {
-		return
-	}
-	const goroutines = 8
 	var wait sync.WaitGroup
 	start := make(chan struct{})
 	problems := make([]string, len(all)) // the last problem found for each group
@@ -87,9 +99,9 @@ func checkConcurrent(c *checker) {
 		wait.Go(func() {
 			<-start
 			for k := range all {
-				// Each pair of goroutines starts with the same group, so that
-				// calls for the same group also overlap.
-				at := (k + n/2*len(all)/goroutines) % len(all)
+				// After the first goroutine, each pair starts with the same
+				// group, so calls overlap for equal and for different groups.
+				at := (k + (n+1)/2*len(all)/goroutines) % len(all)
 				problem := ""
 				a, err := c.assignDirect(context.Background(), c.shared, all[at].testGroup)
 				if err != nil {

@@ -34,7 +34,7 @@ type Options struct {
 	// member has reached its partition limit.
 	Limit bool
 	// Patience is how long one call may take before it counts as hung. The
-	// default is five seconds.
+	// default is five seconds. It includes any wait for an overlapping call.
 	// The first timeout ends the checks.
 	Patience time.Duration
 	// Like is a group with the topics, labels and racks that the policy is

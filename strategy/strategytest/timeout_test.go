@@ -3,6 +3,7 @@ package strategytest
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -28,4 +29,24 @@ func TestOneTimeoutIsOneFault(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Overlapping calls wait for each other, for a mutex or for a core.
+func TestOverlappingCallsDoNotUseUpThePatience(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		mutex := make(chan struct{}, 1)
+		slow := assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+			mutex <- struct{}{}
+			defer func() { <-mutex }()
+			if (testGroup{Group: g}).large() {
+				time.Sleep(2 * time.Second)
+			}
+			return good(ctx, g)
+		})
+		faults := newChecker(Options{}, always(slow)).apply(rule{name: "concurrent", check: checkConcurrent})
+		for _, f := range faults {
+			t.Errorf("got %.200s\nwant no fault for calls that take 2 s of the 5 s allowed", f.Detail)
+		}
+		time.Sleep(hangTime) // for calls that were given up
+	})
 }
