@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/diagnose"
@@ -227,8 +226,7 @@ func (t *trial) judge(ctx context.Context, r *Round, v version) (*Decision, erro
 	if len(d.Failures) > 0 {
 		return nil, failureOf(d.Failures)
 	}
-	dropped := d.unread()
-	if len(dropped) == 0 {
+	if len(d.unread()) == 0 {
 		return d, nil
 	}
 	table, err := strategy.Tabulate(r.Group)
@@ -236,7 +234,6 @@ func (t *trial) judge(ctx context.Context, r *Round, v version) (*Decision, erro
 		return nil, err
 	}
 	read := func(i int) bool { return table.Owner(i) != strategy.NoOwner }
-	shortfall := len(dropped) // how many more partitions are unread than before
 	switch {
 	case len(t.accepted.pins) == 0:
 	case t.rejected != nil: // the old policy may do no better only because a member is away
@@ -248,34 +245,13 @@ func (t *trial) judge(ctx context.Context, r *Round, v version) (*Decision, erro
 		}
 		owners := handover.Destinations(table, &before.Assignment)
 		read = func(i int) bool { return owners[i] >= 0 }
-		shortfall -= len(before.unread())
 	}
-	dropped = slices.DeleteFunc(dropped, func(u strategy.Unassigned) bool {
-		i := handover.Number(table, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
-		return i < 0 || !read(i) || u.Reason == strategy.ReasonLimit && shortfall <= 0 // a limit leaves out any
-	})
+	dropped := Dropped(table, &d.Assignment, read)
 	err = unreadError("would leave", d, dropped, diagnose.HintInputs(t.chain)...)
 	if err != nil && len(v.pins) > 0 {
 		err = fmt.Errorf("%w; if that is meant, name them in the rule allow_unread", err)
 	}
 	return d, err
-}
-
-// unread returns the partitions that the policy leaves without an owner, unless it
-// means to.
-func (d *Decision) unread() []strategy.Unassigned {
-	return slices.DeleteFunc(slices.Clone(d.Assignment.Unassigned), func(u strategy.Unassigned) bool {
-		return u.Intended || u.Reason == strategy.ReasonWithheld
-	})
-}
-
-// unreadError returns an error that lists the partitions, or nil if there are none.
-func unreadError(verb string, d *Decision, list []strategy.Unassigned, hints ...string) error {
-	if len(list) == 0 {
-		return nil
-	}
-	u := diagnose.UnassignedOf(d.Group, &strategy.Assignment{Unassigned: list}, hints...)
-	return fmt.Errorf("it %s %s", verb, u.Warning())
 }
 
 // moves returns how many partitions the decision takes from their owners or gives

@@ -3,10 +3,8 @@ package simulate
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
@@ -64,14 +62,10 @@ func (o *options) tryEdit(ctx context.Context, r *runner, c *candidate, s *sourc
 // dropped describes the partitions that have an owner in g, and that a leaves
 // unread without intending to. It returns "" if there are none.
 func dropped(g *strategy.Group, a *strategy.Assignment, hints []string) string {
-	owned := map[strategy.TopicPartition]bool{}
-	for i := range g.Members {
-		for p := range callbacks.Each(g.Members[i].Owned) {
-			owned[p] = true
-		}
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return "" // unreachable, as the simulation has accepted the group
 	}
-	lost := slices.DeleteFunc(slices.Clone(a.Unassigned), func(u strategy.Unassigned) bool {
-		return !owned[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}]
-	})
+	lost := policy.Dropped(t, a, func(i int) bool { return t.Owner(i) != strategy.NoOwner })
 	return diagnose.UnassignedOf(g, &strategy.Assignment{Unassigned: lost}, hints...).Warning()
 }
