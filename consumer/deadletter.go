@@ -57,7 +57,7 @@ func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Conte
 			defer s.problems.Clear(m)
 			letter.Obsolete = s.obsolete
 			letter.Retrying = func(err error) {
-				s.problems.Set(m, min(s.cfg.StuckAfter, failingTime), retryProblem{
+				s.problems.SetFailure(m, min(s.cfg.StuckAfter, failingTime), retryProblem{
 					err:     fmt.Errorf("consumer: %w", err),
 					failure: &HandlerError{Partition: s.At, Offset: m.offset, Err: errors.Join(cause, err)},
 				})

@@ -18,8 +18,8 @@ func (p retryProblem) Unwrap() error { return p.err }
 // retried. Unlike Ready, it allows no grace period.
 func (r *runner) retriedFailures() map[strategy.TopicPartition]*HandlerError {
 	earliest := map[strategy.TopicPartition]*HandlerError{}
-	for _, err := range r.problems.All() {
-		p, ok := err.(retryProblem) //nolint:errorlint // another problem may wrap one of another consumer
+	for _, f := range r.problems.Failures() {
+		p, ok := f.Err.(retryProblem) //nolint:errorlint // another problem may wrap one of another consumer
 		if !ok {
 			continue
 		}

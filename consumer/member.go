@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -57,6 +58,8 @@ type member struct {
 	rebalances  rebalanceReporter
 	guardian    guardian
 	load        loadWiring
+
+	trialFailure atomic.Pointer[error] // what last kept failing before the member was proven
 }
 
 // newMember builds a member without connecting to a broker. If it succeeds, the

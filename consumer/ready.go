@@ -19,14 +19,20 @@ func (c *Consumer) Ready() error {
 	if err != nil {
 		err = c.endedBy()
 	} else {
-		err = m.ready()
+		err = errors.Join(m.trialProblem(), m.ready())
 	}
-	if w, ok := c.cfg.Callbacks.(resultWriter); ok {
-		if failure := w.WriteError(); failure != nil {
-			return errors.Join(err, failure)
-		}
+	if failure := c.writeError(); failure != nil {
+		return errors.Join(err, failure)
 	}
 	return err
+}
+
+// writeError returns what prevents the handlers' results from being committed.
+func (c *Consumer) writeError() error {
+	if w, ok := c.cfg.Callbacks.(resultWriter); ok {
+		return w.WriteError()
+	}
+	return nil
 }
 
 func (m *member) ready() error {

@@ -238,7 +238,7 @@ func (s *sink) handlerError(err error, original []Message) *HandlerError {
 // must clear that entry.
 func (r *runner) retrying(key any, err *HandlerError, attempt int) {
 	problem := retryProblem{fmt.Errorf("consumer: retrying without success: %w", err), err}
-	r.problems.Set(key, min(r.cfg.StuckAfter, failingTime), problem)
+	r.problems.SetFailure(key, min(r.cfg.StuckAfter, failingTime), problem)
 	r.failed(err, attempt, "retry")
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/group/succession"
 )
 
 func checkRevision(revision string) error {
@@ -37,22 +36,6 @@ func (c *Config) revisionObstacle() string {
 		return "it needs hand-over and cooperative assignors"
 	}
 	return ""
-}
-
-// watchTrial keeps the event loop informed whether the member is proven.
-func (m *member) watchTrial(ctx context.Context) {
-	idleAt := time.Now()
-	proven := false
-	for wait.Sleep(ctx, time.Second) {
-		if len(m.table.Workers()) == 0 {
-			idleAt = time.Now()
-		}
-		was := proven
-		proven = time.Since(idleAt) > succession.TrialTime && m.isWorking() && m.consumer.Ready() == nil
-		if proven != was {
-			m.loop.SetProven(proven)
-		}
-	}
 }
 
 // workCheck is how often a stopping member checks that it still works.

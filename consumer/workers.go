@@ -270,7 +270,7 @@ func (j *job) setProblem(err error) {
 		j.problems.Clear(j)
 	} else if !j.Paused() && !j.finished {
 		j.failing[j] = true
-		j.problems.Set(j, min(j.cfg.StuckAfter, failingTime), retryProblem{
+		j.problems.SetFailure(j, min(j.cfg.StuckAfter, failingTime), retryProblem{
 			err:     fmt.Errorf("consumer: retrying without success: handling %s: %w", name(j.At), err),
 			failure: j.handlerError(err, j.original),
 		})

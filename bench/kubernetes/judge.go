@@ -7,11 +7,13 @@ import (
 )
 
 // limits say what must hold in a scenario. A zero field sets no limit. Besides,
-// no trial may lose a record, which is the only limit for a control.
+// no trial may lose a record, which is usually the only limit for a control.
 type limits struct {
 	loads         float64       // the most state loads per partition
 	warm          bool          // no move is cold
 	stop          time.Duration // the longest that a pod takes to stop
+	delay         time.Duration // the longest that a record waits
+	plainToo      bool          // the plain control has these limits too
 	replicas      int           // the most replicas, until an undo
 	keepsReplicas bool          // the replicas never fall below their first value
 	// noWorseThanPlain allows no more stopped good pods than the plain control
@@ -31,11 +33,10 @@ func judge(results []*result) {
 	}
 	for s, r := range measured {
 		r.require(r.Lost == 0, "%d records were lost; want none", r.Lost)
-		if s.control != noControl {
-			continue
+		if s.control == noControl || s.control == plain && s.limits.plainToo {
+			r.checkLimits(s.limits)
 		}
-		r.checkLimits(s.limits)
-		if s.limits.noWorseThanPlain {
+		if s.control == noControl && s.limits.noWorseThanPlain {
 			r.compareWith(measured[setup{s.scenario, plain}])
 		}
 	}
@@ -47,6 +48,8 @@ func (r *result) checkLimits(l limits) {
 	r.require(!l.warm || r.Cold == 0, "%d cold moves; want none", r.Cold)
 	r.require(l.stop == 0 || r.stop <= l.stop,
 		"a pod took %s s to stop; want at most %s s", inSeconds(r.stop), inSeconds(l.stop))
+	r.require(l.delay == 0 || r.Delay <= l.delay,
+		"a delay of %s s; want at most %s s", inSeconds(r.Delay), inSeconds(l.delay))
 	r.require(l.replicas == 0 || r.peak() <= l.replicas, "%d replicas; want at most %d", r.peak(), l.replicas)
 	r.require(!l.keepsReplicas || replicas.fewest >= replicas.first,
 		"the replicas fell to %d; want at least %d, as before", replicas.fewest, replicas.first)

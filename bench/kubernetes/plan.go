@@ -70,7 +70,7 @@ func resolve(arg string, allControls bool) ([]setup, error) {
 			setups = append(setups, setup{sc, noControl})
 		}
 		for _, c := range sc.controls {
-			wanted := allControls || c == plain && sc.limits.noWorseThanPlain
+			wanted := allControls || c == plain && (sc.limits.noWorseThanPlain || sc.limits.plainToo)
 			s := setup{sc, c}
 			if arg == s.String() || wanted && (arg == "all" || arg == sc.name) {
 				setups = append(setups, s)

@@ -85,7 +85,13 @@ var scenarios = withDefaults([]*scenario{
 	},
 	{
 		name: "sidecar", about: "a rollout of 3 pods whose mesh sidecar exits 5 s after SIGTERM",
-		replicas: 3, sidecar: 5 * time.Second, steps: restart, limits: limits{stop: 30 * time.Second},
+		replicas: 3, sidecar: 5 * time.Second, steps: restart,
+		limits: limits{stop: 30 * time.Second, delay: 15 * time.Second, plainToo: true},
+	},
+	{
+		name: "sigkill", about: "a rollout of 3 pods whose grace period of 5 s ends their hand-over",
+		changes:  []manual.Change{manual.Set("spec.template.spec.terminationGracePeriodSeconds", "5")},
+		replicas: 3, steps: restart, limits: limits{delay: 15 * time.Second, plainToo: true},
 	},
 	badImage("bad-oom", "new pods are killed while they load state", app.OutOfMemory),
 	badImage("bad-fails", "new pods exit at their first record", app.Fails),
@@ -94,7 +100,7 @@ var scenarios = withDefaults([]*scenario{
 		manual.Set("spec.minReadySeconds", "10")),
 	{
 		name: "hpa-stuck-rollout", about: "under an HPA, a rollout halts at pods that retry for ever, and is undone",
-		controls: []control{plain}, autoscaled: true, limits: limits{replicas: 6},
+		controls: []control{plain}, autoscaled: true, limits: limits{replicas: 4},
 		steps: []step{
 			deployTag(app.Retries), pause(150 * time.Second), (*trial).undoBadImage, (*trial).awaitRollout,
 			pause(45 * time.Second), // for the next scrapes to reach the HPA
@@ -117,7 +123,7 @@ func rollingUpdate(settings string) []manual.Change {
 // badImage returns a scenario that deploys a bad image, and undoes that later.
 func badImage(name, about, tag string, changes ...manual.Change) *scenario {
 	return &scenario{
-		name: name, about: about, changes: changes, limits: limits{noWorseThanPlain: true},
+		name: name, about: about, changes: changes, limits: limits{noWorseThanPlain: true, delay: 30 * time.Second},
 		steps: []step{deployTag(tag), pause(2 * time.Minute), (*trial).undoBadImage, (*trial).awaitRollout},
 	}
 }

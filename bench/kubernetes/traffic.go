@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -11,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // A producer writes one record a second to each partition of a new topic.
@@ -39,11 +42,54 @@ func newProducer(ctx context.Context, broker, topic string, partitions int) (*pr
 	if err == nil {
 		err = kerr.ErrorForCode(response.Topics[0].ErrorCode)
 	}
+	if err == nil {
+		err = awaitPartitions(ctx, client, topic, partitions)
+	}
 	if err != nil {
 		client.Close()
 		return nil, fmt.Errorf("creating the topic %s: %w", topic, err)
 	}
 	return &producer{client: client, stored: make([]int64, partitions)}, nil
+}
+
+// awaitPartitions waits until the broker serves each partition of a new topic.
+// The controller confirms a topic before the broker has created its logs.
+func awaitPartitions(ctx context.Context, client *kgo.Client, topic string, partitions int) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	wanted := kmsg.ListOffsetsRequestTopic{Topic: topic}
+	for n := range int32(partitions) {
+		p := kmsg.NewListOffsetsRequestTopicPartition()
+		p.Partition = n
+		p.Timestamp = -1 // the end
+		wanted.Partitions = append(wanted.Partitions, p)
+	}
+	request := kmsg.NewPtrListOffsetsRequest()
+	request.Topics = append(request.Topics, wanted)
+	for {
+		response, err := request.RequestWith(ctx, client)
+		if err == nil {
+			err = firstError(response)
+		}
+		if err == nil {
+			return nil
+		}
+		late := poll.Sleep(ctx, 200*time.Millisecond)
+		if late != nil {
+			return errors.Join(err, late)
+		}
+	}
+}
+
+func firstError(response *kmsg.ListOffsetsResponse) error {
+	for _, t := range response.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode != 0 {
+				return kerr.ErrorForCode(p.ErrorCode)
+			}
+		}
+	}
+	return nil
 }
 
 // run produces until ctx ends or a write fails. The client closes with ctx.

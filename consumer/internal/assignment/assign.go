@@ -119,7 +119,7 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 	}
 	err = fmt.Errorf("consumer: OnAssign failed and is retried: %w", err)
 	for _, p := range t.Partitions {
-		m.opts.Problems.Set(waitKey(p), 0, err)
+		m.opts.Problems.SetFailure(waitKey(p), 0, err)
 	}
 	m.undoAssign(ctx, t)
 	t.failures++

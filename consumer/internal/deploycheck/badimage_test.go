@@ -23,6 +23,15 @@ const (
 	cannotLoad    fault = "cannot load state"
 	failsRecords  fault = "ends at its first record"
 	retries       fault = "retries its first record for ever"
+	retriesLoad   fault = "retries loading state for ever"
+	failsAtFirst  fault = "fails every record until the world's brokenUntil"
+	startsCold    fault = "is slow at first, and needs two attempts for each record"
+)
+
+// An image that starts cold needs coldWork more for each attempt, for coldTime.
+const (
+	coldTime = 50 * time.Second
+	coldWork = 12 * time.Second
 )
 
 var errFault = errors.New("the image is faulty")
@@ -34,8 +43,9 @@ const sessionTimeout = 45 * time.Second
 type badDeploy struct {
 	service
 	deployment
-	fault fault
-	seed  uint64
+	fault     fault
+	seed      uint64
+	undoAfter time.Duration // the default is 2 minutes
 }
 
 // A damage is what a bad deploy has cost.
@@ -73,7 +83,7 @@ func (b badDeploy) run(t *testing.T, from, to string) (d damage) {
 		c := w.control(b.deployment, b.seed, w.settled(b.replicas, from))
 		good := c.want
 		c.want = &image{revision: to, fault: b.fault}
-		c.runFor(2 * time.Minute)
+		c.runFor(cmp.Or(b.undoAfter, 2*time.Minute))
 		d.stopped = b.replicas - c.count(good)
 		c.want = good
 		c.finish()

@@ -91,7 +91,10 @@ func (p *pod) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (p *pod) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	for m := range claim.Messages() {
-		_ = p.handle(context.Background(), m.Value) // fails only by its context
+		err := p.handle(context.Background(), m.Value)
+		if err != nil {
+			return err
+		}
 		s.MarkMessage(m, "")
 	}
 	return nil

@@ -58,7 +58,7 @@ func TestSidecarExitsDuringTheHandOver(t *testing.T) {
 			w.t.Errorf("stopped after %v with error %v; want %v, an error and the cause in:\n%s",
 				took, old.err, w.close/4, old.log.String())
 		}
-		w.expectOwned(0, old) // OnRevoke has run
+		w.expectOwned(0, old) // OnRevoke or OnLost has run
 	})
 }
 

@@ -129,7 +129,7 @@ func TestFailingMemberProvesNothing(t *testing.T) {
 		w.settled(2, "a")
 		w.startImage(image{revision: "b", fault: retries})
 		time.Sleep(time.Minute)
-		next := w.start("b")
+		next := w.startImage(image{revision: "b", fault: retries})
 		time.Sleep(w.close - time.Second)
 		if next.isReady() {
 			w.t.Error("a member that waits is ready")

@@ -53,6 +53,7 @@ type service struct {
 	spec          string // "" for sticky
 	delivery      string // one of deliveries; "" for Run
 	configure     func(*consumer.Config)
+	brokers       fakecluster.Options
 }
 
 // A tally counts what happened since the last reset.
@@ -76,14 +77,20 @@ type world struct {
 
 	mu sync.Mutex
 	tally
-	waiting map[fakecluster.RecordID]record
-	work    func(partition int32) time.Duration // how long a record takes; may be nil
+	waiting     map[fakecluster.RecordID]record
+	work        func(partition int32) time.Duration // how long a record takes; may be nil
+	outage      bool                                // the database is down, so handlers and OnAssign fail
+	poison      map[fakecluster.RecordID]bool       // the records that fail on every revision
+	brokenUntil time.Time
+	moves       map[int32]int // how often each partition was assigned since the last reset
 }
 
 func simulate(t *testing.T, s service, test func(*world)) {
 	tune.Bubble(t, func(t *testing.T) {
-		w := &world{service: s, t: t, waiting: map[fakecluster.RecordID]record{}}
-		w.cluster = fakecluster.New(t, fakecluster.Options{Brokers: 1, OnRequest: w.countRequest})
+		w := &world{service: s, t: t, waiting: map[fakecluster.RecordID]record{}, moves: map[int32]int{}}
+		s.brokers.Brokers = 1
+		s.brokers.OnRequest = w.countRequest
+		w.cluster = fakecluster.New(t, s.brokers)
 		w.cluster.CreateTopic(topic, s.partitions)
 		go w.produce()
 		t.Cleanup(func() {
@@ -122,6 +129,7 @@ func (w *world) produce() {
 func (w *world) reset() (t tally) {
 	w.locked(func() {
 		t, w.tally = w.tally, tally{}
+		clear(w.moves)
 		for _, r := range w.waiting {
 			t.delay = max(t.delay, time.Since(r.produced))
 		}
@@ -142,10 +150,13 @@ type pod struct {
 	err      error // valid once ended
 	cancel   func()
 	killed   atomic.Bool
+	started  time.Time
+	cache    sync.Map
 
-	loaded map[strategy.TopicPartition]time.Time // when each partition's state is complete
-	owned  int
-	log    strings.Builder
+	loaded   map[strategy.TopicPartition]time.Time // when each partition's state is complete
+	assigned map[strategy.TopicPartition]bool
+	owned    int
+	log      strings.Builder
 }
 
 func (w *world) start(revision string) *pod { return w.startImage(image{revision: revision}) }
@@ -153,12 +164,12 @@ func (w *world) start(revision string) *pod { return w.startImage(image{revision
 func (w *world) startImage(i image) *pod {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	p := &pod{
-		image: i, cancel: cancel,
+		image: i, cancel: cancel, started: time.Now(),
 		w: w, network: w.cluster.NewClient(fmt.Sprint("pod-", len(w.pods))), ended: make(chan struct{}),
-		loaded: map[strategy.TopicPartition]time.Time{},
+		loaded: map[strategy.TopicPartition]time.Time{}, assigned: map[strategy.TopicPartition]bool{},
 	}
 	p.sidecar.network = p.network
-	funcs := callbacks.Funcs{OnAssign: p.assign, OnRevoke: p.revoke}
+	funcs := callbacks.Funcs{OnAssign: p.assign, OnRevoke: p.revoke, OnLost: p.lose}
 	if w.warmUp > 0 {
 		funcs.OnPrepare, funcs.OnDiscard = p.prepare, p.discard
 	}
@@ -174,8 +185,8 @@ func (w *world) startImage(i image) *pod {
 		}
 		cfg.Assignors = []strategy.Assignor{strategy.Cooperative(assignor)}
 	}
-	if i.fault == retries {
-		cfg.Failure.Retries = -1
+	if i.fault == retries || i.fault == retriesLoad {
+		retryForEver(&cfg)
 	}
 	if w.configure != nil {
 		w.configure(&cfg)
@@ -187,6 +198,11 @@ func (w *world) startImage(i image) *pod {
 		p.err = run(ctx)
 	}()
 	return p
+}
+
+func retryForEver(cfg *consumer.Config) {
+	cfg.Failure.Retries = -1
+	cfg.RetryAssign = true
 }
 
 // kill ends the process without a word to the brokers.
@@ -221,8 +237,13 @@ func (p *pod) load(at strategy.TopicPartition) (left time.Duration) {
 	return left
 }
 
+func (p *pod) canLoad() (can bool) {
+	p.w.locked(func() { can = p.fault != cannotLoad && p.fault != retriesLoad && !p.w.outage })
+	return can
+}
+
 func (p *pod) prepare(ctx context.Context, e *callbacks.Preparation) error {
-	if p.fault == cannotLoad {
+	if !p.canLoad() {
 		return errFault
 	}
 	wait.Sleep(ctx, p.load(e.Partition)) // the load goes on, and OnAssign waits for it
@@ -235,7 +256,7 @@ func (p *pod) discard(_ context.Context, e *callbacks.Preparation) error {
 }
 
 func (p *pod) assign(ctx context.Context, a *callbacks.Assignment) error {
-	if p.fault == cannotLoad && len(a.Added) > 0 {
+	if !p.canLoad() && len(a.Added) > 0 {
 		return errFault
 	}
 	var longest time.Duration
@@ -244,6 +265,8 @@ func (p *pod) assign(ctx context.Context, a *callbacks.Assignment) error {
 		longest = max(longest, left)
 		p.w.locked(func() {
 			p.owned++
+			p.assigned[at] = true
+			p.w.moves[at.Partition]++
 			p.w.most = max(p.w.most, p.owned)
 			if left > 0 {
 				p.w.cold++
@@ -256,14 +279,26 @@ func (p *pod) assign(ctx context.Context, a *callbacks.Assignment) error {
 	return nil
 }
 
-func (p *pod) revoke(_ context.Context, r *callbacks.Revocation) error {
+func (p *pod) revoke(_ context.Context, r *callbacks.Revocation) error { return p.release(r.Removed) }
+func (p *pod) lose(_ context.Context, l *callbacks.Loss) error         { return p.release(l.Removed) }
+
+func (p *pod) release(removed []strategy.TopicPartitions) error {
 	p.w.locked(func() {
-		for at := range callbacks.Each(r.Removed) {
+		for at := range callbacks.Each(removed) {
+			if p.assigned[at] { // a failed OnAssign is followed by OnRevoke too
+				p.owned--
+			}
 			delete(p.loaded, at)
-			p.owned--
+			delete(p.assigned, at)
 		}
 	})
 	return nil
+}
+
+// missesCache reports whether this is a pod's first attempt at a record.
+func (p *pod) missesCache(id fakecluster.RecordID) bool {
+	_, seen := p.cache.LoadOrStore(id, true)
+	return !seen
 }
 
 func (p *pod) handle(ctx context.Context, value []byte) error {
@@ -273,13 +308,23 @@ func (p *pod) handle(ctx context.Context, value []byte) error {
 	w := p.w
 	time.Sleep(time.Millisecond) // lets the producer note the record first
 	var work time.Duration
+	var fails bool
 	w.locked(func() {
+		fails = w.outage || w.poison[fakecluster.ID(value)]
+		fails = fails || p.fault == failsAtFirst && time.Now().Before(w.brokenUntil)
 		if w.work != nil {
 			work = w.work(w.waiting[fakecluster.ID(value)].partition)
 		}
 	})
+	if p.fault == startsCold && time.Since(p.started) < coldTime {
+		work += coldWork
+		fails = fails || p.missesCache(fakecluster.ID(value))
+	}
 	if !wait.Sleep(ctx, work) {
 		return ctx.Err()
+	}
+	if fails {
+		return errFault
 	}
 	w.locked(func() {
 		r, waits := w.waiting[fakecluster.ID(value)]

@@ -60,21 +60,22 @@ func (a *connection) exchangeHedged(
 	defer cancel()
 	results := make(chan attempt)
 	senders.Go(func() { a.try(sending, first, r, epoch, results) })
+	began := time.Now()
 	delay := firstJoinTimeout
-	repeat := time.NewTimer(delay)
+	repeat := time.NewTimer(repeatAfter(r, delay))
 	defer repeat.Stop()
 	for pending := 1; ; {
 		select {
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		case <-repeat.C:
-			if _, syncs := r.Body.(wire.Sync); syncs {
+			if _, syncs := r.Body.(wire.Sync); syncs && time.Since(began) >= firstJoinTimeout {
 				a.client.cfg.Logger.Warn("the leader's assignment has not arrived; commits wait for it")
 			}
 			senders.Go(func() { a.try(sending, socket{}, r, epoch, results) })
 			pending++
-			delay *= 2
-			repeat.Reset(delay)
+			delay = 2 * repeatAfter(r, delay)
+			repeat.Reset(repeatAfter(r, delay))
 		case result := <-results:
 			if result.err == nil {
 				return result.reply, a.keep(result.socket, epoch)
@@ -83,9 +84,28 @@ func (a *connection) exchangeHedged(
 			if pending == 0 || result.socket.Conn == nil {
 				return nil, result.err
 			}
-			repeat.Reset(firstJoinTimeout) // Kafka never responds to the earlier requests
+			repeat.Reset(repeatAfter(r, firstJoinTimeout)) // Kafka never responds to the earlier requests
 		}
 	}
+}
+
+// repeatAfter shortens a delay to fit a short session. It stays as long as it can,
+// because a late original that follows its repeat costs the member a generation.
+func repeatAfter(r *membership.Request, delay time.Duration) time.Duration {
+	if r.ShortSession == 0 {
+		return delay
+	}
+	return min(delay, r.ShortSession*7/9)
+}
+
+// dialAgain opens the socket for a repeat, in what is left of a short session.
+func (a *connection) dialAgain(ctx context.Context, r *membership.Request) (socket, error) {
+	if r.ShortSession > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, r.ShortSession-repeatAfter(r, r.ShortSession))
+		defer cancel()
+	}
+	return a.client.dial(ctx, r.Node, a.timeout)
 }
 
 // try sends a request on c, or on a new socket if c is zero. It closes the
@@ -93,7 +113,7 @@ func (a *connection) exchangeHedged(
 func (a *connection) try(ctx context.Context, c socket, r *membership.Request, epoch uint64, results chan<- attempt) {
 	result := attempt{socket: c}
 	if c.Conn == nil {
-		result.socket, result.err = a.client.dial(ctx, r.Node, a.timeout)
+		result.socket, result.err = a.dialAgain(ctx, r)
 	}
 	if result.err == nil {
 		result.reply, result.err = a.exchangeHeld(ctx, result.socket, r.Body, epoch)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -71,6 +72,9 @@ func (l *Loop) StopWaiting() { l.postStep(membership.StopWaiting{}) }
 
 // SetProven says whether the member shows that its revision works.
 func (l *Loop) SetProven(is bool) { l.postStep(membership.Proven{Is: is}) }
+
+// SetHealth says whether the member's handler and OnAssign work.
+func (l *Loop) SetHealth(is protocol.Health) { l.postStep(membership.Health{Is: is}) }
 
 // SignalsChanged asks for a rebalance if the group is still stable in the given
 // generation.

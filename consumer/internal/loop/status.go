@@ -118,6 +118,12 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 	} else if out.HandOverLate {
 		l.opts.Log.Warn("the hand-over is slow; leaving without it after its share of CloseTimeout")
 	}
+	if out.Rest > 0 {
+		l.opts.Log.Warn("handing partitions back to older members; the revision will be tried again", "after", out.Rest)
+	}
+	if out.ShortSessionRefused {
+		l.opts.Log.Info("the broker refused a short session for the hand-over; using SessionTimeout")
+	}
 	if out.Unexpected != wire.None {
 		l.unexpected.Warn(l.opts.Log, "the coordinator returned an unexpected error; retrying",
 			"error", sarama.KError(out.Unexpected))

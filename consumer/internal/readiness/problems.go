@@ -21,6 +21,8 @@ type Problems struct {
 type problem struct {
 	err  error
 	from time.Time // the end of the grace period
+
+	firstFailed, lastFailed time.Time // zero unless it was set by SetFailure
 }
 
 // Set records a problem, which is reported after a grace period. If the key
@@ -28,14 +30,51 @@ type problem struct {
 func (p *Problems) Set(key any, grace time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	was, ok := p.all[key]
+	p.set(key, grace, err)
+}
+
+func (p *Problems) set(key any, grace time.Duration, err error) {
+	is, ok := p.all[key]
 	if !ok {
-		was.from = time.Now().Add(grace)
+		is.from = time.Now().Add(grace)
 	}
 	if p.all == nil {
 		p.all = map[any]problem{}
 	}
-	p.all[key] = problem{err, was.from}
+	is.err = err
+	p.all[key] = is
+}
+
+// SetFailure is Set, for each failed attempt of application code that is retried.
+func (p *Problems) SetFailure(key any, grace time.Duration, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.set(key, grace, err)
+	is := p.all[key]
+	is.lastFailed = time.Now()
+	if is.firstFailed.IsZero() {
+		is.firstFailed = is.lastFailed
+	}
+	p.all[key] = is
+}
+
+// A Failure is a series of failed attempts.
+type Failure struct {
+	Err         error
+	First, Last time.Time
+}
+
+// Failures returns the problems of SetFailure in no particular order, even those
+// that are still in their grace period.
+func (p *Problems) Failures() (list []Failure) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, is := range p.all {
+		if !is.firstFailed.IsZero() {
+			list = append(list, Failure{Err: is.err, First: is.firstFailed, Last: is.lastFailed})
+		}
+	}
+	return list
 }
 
 // Clear removes a key's problem, if it has one.
@@ -57,18 +96,6 @@ func (p *Problems) During(grace time.Duration, err error) (over func()) {
 func (p *Problems) Call(what string, grace time.Duration, f func() error) error {
 	defer p.During(grace, fmt.Errorf("consumer: %s has not returned for %v", what, grace))()
 	return f()
-}
-
-// All returns every problem in no particular order, even those that are still
-// in their grace period.
-func (p *Problems) All() []error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	errs := make([]error, 0, len(p.all))
-	for _, is := range p.all {
-		errs = append(errs, is.err)
-	}
-	return errs
 }
 
 const (

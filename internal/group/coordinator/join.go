@@ -106,8 +106,10 @@ func (m *Machine) joinAgain(id uint64, r *wire.Join, g *group, x *member) {
 func (m *Machine) update(x *member, id uint64, r *wire.Join) {
 	x.offers = r.Offers
 	x.client = r.ClientID
-	x.session = r.Session
-	x.rebalance = r.Rebalance
+	if x.session == 0 || !m.cfg.KeepsTimeouts {
+		x.session = r.Session
+		x.rebalance = r.Rebalance
+	}
 	x.joining = id
 	m.touch(x)
 }

@@ -59,7 +59,12 @@ func (roles Roles) explainCandidates(e *strategy.Explanation, partition string) 
 		r := roles[c.Member]
 		c.Draining = r.IsDraining(c.Draining)
 		switch {
-		case !r.Waits() || c == e.Holder() || c.Barred != "" && c.Barred != strategy.ObjectiveDraining:
+		case c == e.Holder() || c.Barred != "" && c.Barred != strategy.ObjectiveDraining:
+		case r.Name == HandsBack:
+			barsWaiting = true
+			c.Barred, c.Effect = barredWaiting, ""
+			c.Says = fmt.Sprintf("%s does not take %s: its revision has failed its trial.", c.Member, partition)
+		case !r.Waits():
 		case r.Name == AwaitsPredecessor:
 			barsWaiting = true
 			c.Barred, c.Effect = barredWaiting, ""

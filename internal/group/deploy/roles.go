@@ -17,6 +17,7 @@ const (
 	AwaitsSuccessor   = "awaits_successor"
 	Successor         = "successor"
 	Predecessor       = "predecessor"
+	HandsBack         = "hands_back"
 )
 
 var codes = map[string]protocol.Role{
@@ -24,6 +25,7 @@ var codes = map[string]protocol.Role{
 	AwaitsSuccessor:   protocol.RoleAwaitsSuccessor,
 	Successor:         protocol.RoleSuccessor,
 	Predecessor:       protocol.RolePredecessor,
+	HandsBack:         protocol.RoleHandsBack,
 }
 
 // A Role is a [protocol.Succession] in its JSON form. It is zero for a member
@@ -54,12 +56,12 @@ func (r Role) Waits() bool { return codes[r.Name].Waits() }
 
 // SeemsDraining returns what the assignor sees, given what the member reports.
 func (r Role) SeemsDraining(reported bool) bool {
-	return r.Name == AwaitsPredecessor || reported && !r.Waits()
+	return r.Name == AwaitsPredecessor || r.Name == HandsBack || reported && !r.Waits()
 }
 
 // IsDraining is the inverse of SeemsDraining.
 func (r Role) IsDraining(seems bool) bool {
-	return r.Name == AwaitsSuccessor || seems && !r.Waits()
+	return r.Name == AwaitsSuccessor || seems && !r.Waits() && r.Name != HandsBack
 }
 
 // Roles holds the members that wait or have a partner, by member id.

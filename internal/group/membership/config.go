@@ -82,6 +82,10 @@ type Config struct {
 	Dial      time.Duration // extra timeout for requests that may have to connect first
 	Leave     time.Duration // time limit for shutdown (callbacks, last commits, LeaveGroup); the default is 30 s
 
+	// StoppingSession is the session timeout of a dynamic member of the classic
+	// protocol during its hand-over. The default is 9 s.
+	StoppingSession time.Duration
+
 	// Steady makes the member send its first heartbeat a full interval after an
 	// assignment, as other clients do. By default, that heartbeat comes up to
 	// half an interval earlier, to spread out the members' heartbeats.
@@ -163,6 +167,7 @@ func (c *Config) setDefaults() error {
 		zero  time.Duration
 	}{
 		{"session", &c.Session, defaultSession},
+		{"stopping session", &c.StoppingSession, defaultStoppingSession},
 		{"rebalance", &c.Rebalance, time.Minute},
 		{"heartbeat", &c.Heartbeat, 3 * time.Second},
 		{"request", &c.Request, 30 * time.Second},

@@ -89,6 +89,7 @@
 // A disconnected member must stop before the group reassigns its partitions. So
 // it counts the session from when it sent its last successful heartbeat, not
 // from the response. The session is suspended while a join or sync waits.
+// See session.go for the short session of a member that is stopping.
 //
 // # Testing a change
 //

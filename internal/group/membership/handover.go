@@ -35,9 +35,10 @@ type announcedRound struct {
 func (m *Machine) follow(given set, userData []byte) {
 	gives := m.claimed.minus(given)
 	m.becomeStable()
-	m.heartbeatAt = m.now + m.cfg.Heartbeat/2 + m.cfg.backoffPart(m.cfg.Heartbeat/2, m.requests)
+	interval := m.heartbeatInterval()
+	m.heartbeatAt = m.now + interval/2 + m.cfg.backoffPart(interval/2, m.requests)
 	if m.cfg.Steady {
-		m.heartbeatAt = m.now + m.cfg.Heartbeat
+		m.heartbeatAt = m.now + interval
 	}
 	hint := m.announcement(userData)
 	m.coming = newSet(hint.Coming).minus(given).minus(m.announced).filter(m.mayCome)
@@ -48,6 +49,7 @@ func (m *Machine) follow(given set, userData []byte) {
 	}
 	m.followPostponed(hint.Postponed)
 	m.followRole(hint.Succession)
+	m.followTrial(gives)
 	if len(gives) == 0 {
 		return
 	}
@@ -154,11 +156,11 @@ const minHeartbeatDelay = 30 * time.Millisecond
 func (m *Machine) heartbeatDelay() time.Duration {
 	switch {
 	case m.next.since > 0 && m.next.at == 0:
-		return min(max((m.now-m.next.since)/100, minHeartbeatDelay), m.cfg.Heartbeat)
+		return min(max((m.now-m.next.since)/100, minHeartbeatDelay), m.heartbeatInterval())
 	case m.preparation.since > 0:
-		return min(max((m.now-m.preparation.since)/10, preparedPulse), m.cfg.Heartbeat)
+		return min(max((m.now-m.preparation.since)/10, preparedPulse), m.heartbeatInterval())
 	}
-	return m.cfg.Heartbeat
+	return m.heartbeatInterval()
 }
 
 // beginParting drains the member before it leaves.

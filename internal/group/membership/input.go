@@ -170,6 +170,10 @@ type StopWaiting struct{}
 // Proven sets [protocol.Rollout.Proven] for later joins.
 type Proven struct{ Is bool }
 
+// Health sets [protocol.Rollout.Health] for later joins. A failing member starts a
+// rebalance if the group has an older revision.
+type Health struct{ Is protocol.Health }
+
 // CutOff reports that no broker can be reached. If that has ended a hand-over,
 // the member fails its commits and ends without leaving the group. Otherwise it
 // keeps trying.
@@ -209,6 +213,7 @@ func (Reserve) input()          {}
 func (EndLinger) input()        {}
 func (StopWaiting) input()      {}
 func (Proven) input()           {}
+func (Health) input()           {}
 func (CutOff) input()           {}
 func (Nudged) input()           {}
 func (Prepared) input()         {}

@@ -38,15 +38,22 @@ func (m *Machine) advanceJoining() {
 	m.joinedWithoutID = m.memberID == "" && m.cfg.InstanceID != ""
 	m.baseline = m.subscribed()
 	m.joinedWith = m.topics
+	m.noteHealthReported()
+	m.shortenSession()
 	m.send(slotGroup, Group, m.generation, m.cfg.Rebalance+slack, wire.Join{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, ClientID: m.cfg.ClientID,
-		Session: m.cfg.Session, Rebalance: m.cfg.Rebalance, Offers: offers, Reason: m.cfg.wording(m.reason),
+		Session: m.session(), Rebalance: m.cfg.Rebalance, Offers: offers, Reason: m.cfg.wording(m.reason),
 	})
 }
 
 // handleJoin applies a JoinGroup response.
 func (m *Machine) handleJoin(r wire.JoinReply) {
 	if m.state != Joining && m.state != Leaving {
+		return
+	}
+	if r.Code == wire.InvalidSessionTimeout && m.sessionKind == sessionShort {
+		m.sessionKind = sessionRefused
+		m.out.ShortSessionRefused = true
 		return
 	}
 	m.contact = m.now // the session does not expire while a join waits
@@ -80,7 +87,7 @@ func (m *Machine) handleJoin(r wire.JoinReply) {
 	m.seen = r.Generation
 	m.completing = true
 	m.joinedAt = m.now
-	m.heartbeatAt = m.now + m.cfg.Heartbeat
+	m.heartbeatAt = m.now + m.heartbeatInterval()
 	if r.Leader == r.MemberID && len(r.Members) > 0 {
 		m.compute(&r)
 		return

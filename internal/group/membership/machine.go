@@ -28,6 +28,7 @@ type Machine struct {
 	led      Compute // the last round that this member led
 	next     announcedRound
 	rollout  rollout
+	trial    trial
 	joinedAt Time         // when the last join was answered
 	syncTook Time         // time from joinedAt to the assignment
 	claimed  set          // partitions listed as owned in the last JoinGroup
@@ -139,6 +140,9 @@ func (m *Machine) handleInput(in Input) {
 		m.rollout.impatient = true
 	case Proven:
 		m.rollout.proven = in.Is
+		m.judgeTrial()
+	case Health:
+		m.setHealth(in.Is)
 	case Nudged:
 		m.nudged()
 	case Prepared:
@@ -213,6 +217,7 @@ func (m *Machine) Status() Status {
 	s := m.status(m.Protocol())
 	s.Succession = m.rollout.Succession
 	s.AwaitsTrial = m.rollout.Unproven && !m.rollout.started
+	s.FailedTrial = m.trial.failed
 	return s
 }
 
@@ -256,7 +261,7 @@ func (m *Machine) expireSession() {
 
 // wake returns the time of the next timer.
 func (m *Machine) wake() Time {
-	var gather, next, join, partner Time
+	var gather, next, join, partner, ask Time
 	if m.state == Stable && m.rejoinReason != (Reason{}) {
 		gather = m.gatherBy
 	}
@@ -269,5 +274,8 @@ func (m *Machine) wake() Time {
 	if m.rollout.waits() {
 		partner = m.waitsUntil()
 	}
-	return m.wakeAt(m.dataBy, m.metadataBy, m.overdue, gather, next, join, partner)
+	if m.health() == protocol.HealthFailing {
+		ask = m.trial.askAt
+	}
+	return m.wakeAt(m.dataBy, m.metadataBy, m.overdue, gather, next, join, partner, ask, m.trial.restUntil)
 }

@@ -41,6 +41,7 @@ type member struct {
 	inFlight       [slots]*inFlightRequest
 	contact        Time // when the last answered request was sent; the session timeout counts from then
 	rebalanceFrom  Time // earliest time at which the rebalance timeout may have started
+	sessionKind    sessionKind
 	heartbeatAt    Time
 	heartbeatTries int  // consecutive heartbeats with a transient error
 	retryAt        Time // end of the backoff for the current state's request
@@ -126,6 +127,9 @@ type Status struct {
 	// AwaitsTrial says that the member is not ready, as it has had no partitions
 	// and its revision is unproven.
 	AwaitsTrial bool
+	// FailedTrial says that the member is not ready, as its revision has handed
+	// partitions back and the member has not proven itself since.
+	FailedTrial bool
 }
 
 func (m *member) status(p strategy.Protocol) Status {

@@ -109,6 +109,13 @@ type Output struct {
 	// hand-over to other members.
 	HandOverSkipped bool
 
+	// ShortSessionRefused is set when the coordinator refuses [Config.StoppingSession].
+	ShortSessionRefused bool
+
+	// Rest is set when the member begins to hand its partitions back. It is the time
+	// until its revision's next trial.
+	Rest Time
+
 	// CutOff is set when a [CutOff] input has shortened the shutdown.
 	CutOff bool
 
@@ -151,6 +158,9 @@ type Request struct {
 	Lane Lane
 	Node int32 // the coordinator's node id, or -1 for [Any]
 	Body wire.Request
+	// ShortSession, if not 0, is how soon the session ends after a lost response to
+	// a join or sync. Within that time, the request must be repeated or fail.
+	ShortSession Time
 }
 
 // A Kind is the type of a callback.

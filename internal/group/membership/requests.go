@@ -41,7 +41,11 @@ func (m *member) send(slot int, lane Lane, generation int32, wait time.Duration,
 	m.requests++
 	m.inFlight[slot] = &inFlightRequest{id: m.requests, lane: lane, body: body, memberID: m.memberID,
 		generation: generation, sent: m.now, deadline: m.now + wait}
-	m.out.Requests = append(m.out.Requests, Request{ID: m.requests, Lane: lane, Node: m.node, Body: body})
+	request := Request{ID: m.requests, Lane: lane, Node: m.node, Body: body}
+	if m.sessionKind == sessionShort {
+		request.ShortSession = m.session()
+	}
+	m.out.Requests = append(m.out.Requests, request)
 }
 
 // takeInFlight removes and returns a request, or nil if it was abandoned.
@@ -136,11 +140,6 @@ func (m *member) expire() {
 	}
 }
 
-// sessionOver reports whether the session may have expired on the coordinator.
-func (m *member) sessionOver() bool {
-	return m.generation != strategy.NoGeneration && !m.awaitsRound() && m.now >= m.contact+m.cfg.Session
-}
-
 // wakeAt returns the earliest future time among its arguments and the timers
 // that both protocols share.
 func (m *member) wakeAt(times ...Time) Time {
@@ -163,7 +162,7 @@ func (m *member) wakeAt(times ...Time) Time {
 	}
 	consider(true, m.retryAt)
 	consider(true, m.partBy)
-	consider(m.generation != strategy.NoGeneration && !m.awaitsRound(), m.contact+m.cfg.Session)
+	consider(m.generation != strategy.NoGeneration && !m.awaitsRound(), m.contact+m.session())
 	consider(m.node >= 0 && m.inFlight[slotGroup] == nil, m.heartbeatAt)
 	consider(len(m.commits.pending) > 0 || len(m.commits.doubtful) > 0, m.commits.sendAt)
 	consider(len(m.commits.doubtful) > 0, m.commits.repairAt)

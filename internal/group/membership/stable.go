@@ -28,6 +28,7 @@ func (m *Machine) advanceStable() {
 	if m.rollout.waits() && m.now >= m.waitsUntil() {
 		m.requestRejoin(Reason{MemberChanged, "no longer waiting for the deploy"})
 	}
+	m.advanceTrial()
 	switch {
 	case m.next.at > 0 && m.now >= m.next.at:
 		m.followUp()
@@ -57,7 +58,7 @@ func (m *Machine) maybeHeartbeat() {
 	if m.nudge && m.state == Stable {
 		m.nudge, m.nudgeAt = false, m.now+nudgePause
 	}
-	m.send(slotGroup, Group, generation, min(m.cfg.Request, m.cfg.Session/2), wire.Heartbeat{
+	m.send(slotGroup, Group, generation, min(m.cfg.Request, m.session()/2), wire.Heartbeat{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Generation: generation,
 	})
 }
@@ -99,7 +100,8 @@ func (m *Machine) handleHeartbeat(f *inFlightRequest, code wire.Code) {
 	case m.outlasts(code): // the session expires if this goes on
 		return
 	case code.Kind() == wire.Transient:
-		m.heartbeatAt = m.now + min(m.cfg.backoff(m.heartbeatTries, m.requests), max(m.cfg.Heartbeat, m.cfg.RetryMin))
+		longest := max(m.heartbeatInterval(), m.cfg.RetryMin)
+		m.heartbeatAt = m.now + min(m.cfg.backoff(m.heartbeatTries, m.requests), longest)
 		return
 	case code == wire.IllegalGeneration:
 		if m.state == Assigning || m.state == Joining {

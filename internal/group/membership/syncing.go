@@ -57,7 +57,7 @@ func (m *Machine) handleSync(f *inFlightRequest, r wire.SyncReply) {
 	m.apply(given, a.UserData)
 	// A slow response may already be stale, so check it with a heartbeat.
 	m.contact, m.rebalanceFrom = m.now, f.sent
-	if m.now-f.sent > m.cfg.Heartbeat {
+	if m.now-f.sent > m.heartbeatInterval() {
 		m.heartbeatAt = m.now
 	}
 }

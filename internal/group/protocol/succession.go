@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -18,7 +19,22 @@ type Rollout struct {
 	Size     int32         // the largest [Succession.Size] of late
 	// Proven says that the member has had partitions for a while, and works.
 	Proven bool
+	Health Health
 }
+
+// Health says whether a member's handler and OnAssign work.
+type Health uint8
+
+// The values of [Health]. Older releases send none, which reads as 0.
+const (
+	HealthUnknown Health = 0
+	HealthGood    Health = 1 // nothing has kept failing of late
+	HealthFailing Health = 2 // the member keeps failing, and has never worked
+	HealthResting Health = 3 // it has handed partitions back, and waits for its next trial
+)
+
+// AsksToHandBack reports whether a member wants its revision to have no work.
+func (h Health) AsksToHandBack() bool { return h == HealthFailing || h == HealthResting }
 
 // A Role is a member's part in a rolling deploy.
 type Role uint8
@@ -30,6 +46,7 @@ const (
 	RoleAwaitsSuccessor   Role = 3 // keeps its partitions, although it is draining
 	RoleSuccessor         Role = 4 // takes over its partner's partitions
 	RolePredecessor       Role = 5 // hands its partitions to its partner
+	RoleHandsBack         Role = 6 // counts as draining, because its revision has failed its trial
 )
 
 // Waits reports whether the member has yet to get a partner.
@@ -47,6 +64,8 @@ type Succession struct {
 	// Unproven says that the member's revision has no proven member. If the member
 	// has no partitions, it is not ready. Otherwise it must rejoin once it is proven.
 	Unproven bool
+	// HasOlder says that the group has members of an older revision.
+	HasOlder bool
 }
 
 // String continues a sentence that begins with the member's name. It is empty
@@ -61,6 +80,8 @@ func (s Succession) String() string {
 		return "takes over from " + s.Partner
 	case RolePredecessor:
 		return "hands over to " + s.Partner
+	case RoleHandsBack:
+		return "leaves its partitions to older members, as its revision has failed its trial"
 	}
 	return ""
 }
@@ -75,9 +96,7 @@ func (u *UserData) encodeSuccession() (b []byte, err error) {
 		for _, n := range []int64{r.Patience.Milliseconds(), int64(r.Age / time.Second), int64(r.Size)} {
 			value = binary.BigEndian.AppendUint32(value, uint32(min(max(n, 0), math.MaxInt32)))
 		}
-		if r.Proven {
-			value = append(value, 1)
-		}
+		value = appendOptional(value, flag(r.Proven), byte(r.Health))
 		b = appendBytes(append(b, tagRollout), value)
 	}
 	if s := u.Succession; s.Role != 0 {
@@ -86,12 +105,30 @@ func (u *UserData) encodeSuccession() (b []byte, err error) {
 		}
 		value := appendText([]byte{byte(s.Role)}, s.Partner)
 		value = binary.BigEndian.AppendUint32(value, uint32(s.Size))
-		if s.Unproven {
-			value = append(value, 1)
-		}
+		value = appendOptional(value, flag(s.Unproven), flag(s.HasOlder))
 		b = appendBytes(append(b, tagSuccession), value)
 	}
 	return b, nil
+}
+
+func flag(is bool) byte {
+	if is {
+		return 1
+	}
+	return 0
+}
+
+// appendOptional appends an item's last fields, without the zeros at their end.
+func appendOptional(b []byte, fields ...byte) []byte {
+	return append(b, bytes.TrimRight(fields, "\x00")...)
+}
+
+// optional reads a field of appendOptional.
+func (r *reader) optional(what string) byte {
+	if r.left() == 0 {
+		return 0
+	}
+	return byte(r.int8(what))
 }
 
 func (r *reader) rollout() Rollout {
@@ -100,12 +137,13 @@ func (r *reader) rollout() Rollout {
 	patience := r.int32("rollout")
 	age := r.int32("rollout")
 	size := r.int32("rollout")
-	proven := r.left() > 0 && r.int8("rollout") == 1
+	proven := r.optional("rollout") == 1
+	health := Health(r.optional("rollout"))
 	if revision == "" || min(patience, age, size) < 0 || checkLabel("revision", revision) != nil {
 		r.fail("rollout", at, ErrLimit)
 	}
 	return Rollout{
-		Revision: revision, Size: size, Proven: proven,
+		Revision: revision, Size: size, Proven: proven, Health: health,
 		Patience: time.Duration(patience) * time.Millisecond, Age: time.Duration(age) * time.Second,
 	}
 }
@@ -114,6 +152,7 @@ func (r *reader) succession() Succession {
 	role := Role(r.int8("succession"))
 	partner := string(r.text("succession"))
 	size := r.int32("succession")
-	unproven := r.left() > 0 && r.int8("succession") == 1
-	return Succession{Role: max(role, RoleNone), Partner: partner, Size: size, Unproven: unproven}
+	unproven := r.optional("succession") == 1
+	hasOlder := r.optional("succession") == 1
+	return Succession{Role: max(role, RoleNone), Partner: partner, Size: size, Unproven: unproven, HasOlder: hasOlder}
 }

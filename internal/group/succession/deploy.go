@@ -33,7 +33,9 @@ type deploy struct {
 
 // deploy returns nil if revisions make no difference to the round.
 func (r Round) deploy() *deploy {
-	changes := func(m strategy.Member) bool { return m.Draining || r.Rollouts[m.ID].Patience > 0 }
+	changes := func(m strategy.Member) bool {
+		return m.Draining || r.Rollouts[m.ID].Patience > 0 || r.Rollouts[m.ID].Health.AsksToHandBack()
+	}
 	if len(r.Rollouts) == 0 || !slices.ContainsFunc(r.Group.Members, changes) {
 		return nil
 	}
@@ -46,17 +48,29 @@ func (r Round) deploy() *deploy {
 		return nil
 	}
 	d := &deploy{table: t, members: t.Group.Members, within: within, size: int(reportedSize(r.Rollouts))}
-	d.ages = map[string]time.Duration{"": math.MaxInt64}
+	d.ages = revisionAges(r.Group.Members, r.Rollouts)
 	d.proven = provenRevisions(r.Rollouts)
 	for m := range d.members {
-		rollout := r.Rollouts[d.members[m].ID]
-		d.rollouts = append(d.rollouts, rollout)
-		d.ages[rollout.Revision] = max(d.ages[rollout.Revision], rollout.Age)
+		d.rollouts = append(d.rollouts, r.Rollouts[d.members[m].ID])
 		d.order = append(d.order, m)
 	}
 	byPatience := func(a, b int) int { return cmp.Compare(d.rollouts[a].Patience, d.rollouts[b].Patience) }
 	slices.SortStableFunc(d.order, byPatience)
 	return d
+}
+
+// revisionAges returns the age of each revision's oldest member. Members without
+// a revision are the oldest.
+func revisionAges(members []strategy.Member, rollouts map[string]protocol.Rollout) map[string]time.Duration {
+	ages := map[string]time.Duration{}
+	for i := range members {
+		r := rollouts[members[i].ID]
+		if r.Revision == "" {
+			r.Age = math.MaxInt64
+		}
+		ages[r.Revision] = max(ages[r.Revision], r.Age)
+	}
+	return ages
 }
 
 func (d *deploy) findHolders() {

@@ -57,12 +57,15 @@ func AddRoles(
 	}
 	size := SizeOf(a, rollouts)
 	unproven := unprovenMembers(j, a, roles)
+	ages := revisionAges(j.Members, rollouts)
+	oldest := slices.Max(slices.Collect(maps.Values(ages)))
 	for i := range j.Members {
 		id := j.Members[i].ID
 		u, hinted := hints[id]
 		u.Succession = roles[id]
 		u.Succession.Size = size
 		u.Succession.Unproven = unproven[id]
+		u.Succession.HasOlder = ages[rollouts[id].Revision] < oldest
 		// Any user data keeps the broker from converting the group to KIP-848.
 		if hinted || a.UserData[id] != nil || j.Conversions[i] != protocol.ConversionAllowed {
 			u.Succession.Role = max(u.Succession.Role, protocol.RoleNone)

@@ -12,7 +12,8 @@
 //
 // An orchestrator stops old members for new ones that are ready. So the first
 // member of a revision does not wait: it is on trial, with its ordinary share.
-// Until a member has proven the revision, those that wait are not ready.
+// Until a member has proven the revision, those that wait are not ready. If the
+// trial fails, the revision's members are shown as draining for a while.
 //
 // The leader keeps no state and needs no clock. Members report how much longer
 // they may wait, and rejoin when that time is over.
@@ -63,6 +64,22 @@ func (r Round) Run() (Result, error) {
 	if d == nil {
 		return r.withoutRevisions()
 	}
+	failed := d.failedRevisions()
+	if len(failed) > 0 {
+		result, err := r.handBack(failed)
+		if err != nil || d.allows(&result.Assignment) {
+			return result, err
+		}
+	}
+	return r.pairUp(d)
+}
+
+// pairUp computes an assignment in which members wait for their partners. d may
+// be nil.
+func (r Round) pairUp(d *deploy) (Result, error) {
+	if d == nil {
+		return r.withoutRevisions()
+	}
 	for range attempts {
 		d.choose()
 		result, err := d.assign(r.Assign)
@@ -70,8 +87,7 @@ func (r Round) Run() (Result, error) {
 			return result, err
 		}
 		a := &result.Assignment
-		// Constraints may depend on who is draining, so check the real group's.
-		if slices.ContainsFunc(a.Unassigned, d.lacksRoom) || d.table.ValidateConstraints(a, d.within) != nil {
+		if !d.allows(a) {
 			break
 		}
 		gets, heirs := d.outcome(a)
@@ -104,6 +120,12 @@ func (d *deploy) assign(assign func(*strategy.Group) (strategy.Assignment, error
 func (r Round) withoutRevisions() (Result, error) {
 	a, err := r.Assign(r.Group)
 	return Result{Group: r.Group, Assignment: a}, err
+}
+
+// allows reports whether an assignment for a view suits the real group. Its
+// constraints may depend on who is draining.
+func (d *deploy) allows(a *strategy.Assignment) bool {
+	return !slices.ContainsFunc(a.Unassigned, d.lacksRoom) && d.table.ValidateConstraints(a, d.within) == nil
 }
 
 // lacksRoom reports whether a partition stays unread although a member may own

@@ -23,6 +23,7 @@ type Options struct {
 
 	// Kafka24 limits request versions to those of Kafka 2.4. There are no topic
 	// ids then, and fetch responses have no diverging epoch and no leader hint.
+	// A member cannot change its timeouts.
 	Kafka24 bool
 
 	// OffsetsByName makes commits identify topics by name, as before Kafka 4.2.
@@ -45,6 +46,9 @@ type Options struct {
 	// MaxBatch is message.max.bytes, which limits the total size of a commit.
 	// The default is 1048588.
 	MaxBatch int
+
+	// MinSession is group.min.session.timeout.ms. The default is 6 s.
+	MinSession time.Duration
 
 	// ConsumerSession and ConsumerHeartbeat are the session timeout and the
 	// heartbeat interval of the consumer protocol. The defaults are

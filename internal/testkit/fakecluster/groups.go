@@ -40,6 +40,7 @@ func (c *Cluster) startCoordinator() {
 	c.groups = groups{
 		machine: coordinator.New(coordinator.Config{
 			InitialDelay: InitialRebalanceDelay, AskRestartedLeader: c.options.Service == Redpanda,
+			SessionMin: c.options.MinSession, KeepsTimeouts: c.options.Kafka24,
 		}),
 		began:       time.Now(),
 		waiting:     map[uint64]chan wire.Reply{},

@@ -1,0 +1,330 @@
+package deploycheck
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const (
+	handBackMessage = "handing partitions back"
+	// handBackTime is the longest that a failed trial may delay a record.
+	handBackTime = 30 * time.Second
+	// tolerance is how much worse than its control a deploy may be.
+	tolerance = 10 * time.Second
+)
+
+// withoutHandBack returns the control. Its assignments are those of a release that
+// cannot hand back, so no member asks to.
+func withoutHandBack(t *testing.T, s service) service {
+	s.brokers.Intercept = func(r fakecluster.Request) fakecluster.Fault {
+		sync, ok := r.Body.(*kmsg.SyncGroupRequest)
+		for i := 0; ok && i < len(sync.GroupAssignment); i++ {
+			encoded := &sync.GroupAssignment[i].MemberAssignment
+			*encoded = dropHasOlder(t, *encoded)
+		}
+		return fakecluster.Fault{}
+	}
+	return s
+}
+
+func dropHasOlder(t *testing.T, encoded []byte) []byte {
+	a, err := protocol.DecodeAssignment(encoded)
+	u, _, _ := protocol.DecodeUserData(a.UserData) // an error leaves HasOlder false
+	if err == nil && u.Succession.HasOlder {
+		u.Succession.HasOlder = false
+		a.UserData, err = u.AppendBinary(nil)
+		if err == nil {
+			encoded, err = a.AppendBinary(nil)
+		}
+	}
+	if err != nil {
+		t.Errorf("rewriting an assignment: %v, want no error", err)
+	}
+	return encoded
+}
+
+func (w *world) handBacks() (n int) {
+	for _, p := range w.pods {
+		n += p.logged(handBackMessage)
+	}
+	return n
+}
+
+// drawRetrying draws a deploy of an application that retries every failure.
+func drawRetrying(seed uint64) badDeploy {
+	b := drawBadDeploy(seed)
+	b.fault = ""
+	b.delivery = []string{"Run", "Workers", "RunBatches", "SaramaHandler"}[seed%4]
+	b.configure = retryForEver
+	return b
+}
+
+// eachSeed runs a test for the number of seeds that -seeds gives, or else n.
+func eachSeed(t *testing.T, n int, test func(*testing.T, uint64)) {
+	for seed := range uint64(cmp.Or(*seeds, n)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { test(t, seed) })
+	}
+}
+
+func TestFailedTrialCostsSeconds(t *testing.T) {
+	eachSeed(t, 4, func(t *testing.T, seed uint64) {
+		b := drawRetrying(seed)
+		b.fault = retries
+		b.undoAfter = time.Duration(40+seed*37%200) * time.Second
+		control := b
+		control.service = withoutHandBack(t, b.service)
+		want := control.run(t, "a", "b")
+		got := b.run(t, "a", "b")
+		if got.stopped > want.stopped || got.delay > handBackTime {
+			t.Errorf("%v: %v; want at most %v, and no more pods than the control's %v", b, got, handBackTime, want)
+		}
+	})
+}
+
+func TestFailedOnAssignIsHandedBack(t *testing.T) {
+	for _, delivery := range deliveries[:len(deliveries)-1] { // the drop-in does not retry Setup
+		b := badDeploy{service: small, deployment: manifest, fault: retriesLoad}
+		b.replicas = 3
+		b.delivery = delivery
+		got := b.run(t, "a", "b")
+		if got.stopped > 0 || got.delay > handBackTime {
+			t.Errorf("%v: %v; want no pod and at most %v", b, got, handBackTime)
+		}
+	}
+}
+
+func TestFailedMemberSaysWhyAndTriesAgain(t *testing.T) {
+	s := small
+	s.partitions = 3
+	simulate(t, s, func(w *world) {
+		w.settled(2, "a")
+		bad := w.startImage(image{revision: "b", fault: retries})
+		time.Sleep(moveTime + handBackTime)
+		w.expectOwned(0, bad)
+		w.expectRole(bad, "leaves its partitions to older members")
+		err := bad.consumer.Ready()
+		if !errors.Is(err, errFault) || !strings.Contains(err.Error(), "failed its trial") {
+			t.Errorf("Ready returns %v, want the failed trial and its cause", err)
+		}
+		for range 12 * time.Minute / time.Second {
+			if bad.isReady() {
+				t.Fatalf("ready after %v, want never", time.Since(bad.started))
+			}
+			time.Sleep(time.Second)
+		}
+		for _, rest := range []string{"after=1m0s", "after=8m0s", "after=1h0m0s"} {
+			if bad.logged(rest) != 1 {
+				t.Errorf("want one hand-back with %s in:\n%s", rest, bad.log.String())
+			}
+		}
+	})
+}
+
+func TestRevisionThatRecoversIsRolledOut(t *testing.T) {
+	simulate(t, small, func(w *world) {
+		w.configure = retryForEver
+		c := w.control(deployment{replicas: 3, surge: 1, minReady: manifest.minReady}, 1, w.settled(3, "a"))
+		w.locked(func() { w.brokenUntil = time.Now().Add(time.Minute) })
+		c.want = &image{revision: "b", fault: failsAtFirst}
+		w.expectOwned(4, c.finish()...)
+		if got := w.reset(); got.delay > handBackTime || got.repeats > 0 || w.handBacks() != 1 {
+			t.Errorf("%+v with %d hand-backs, want at most %v, no repeats and one", got, w.handBacks(), handBackTime)
+		}
+	})
+}
+
+// An outcome is what a deploy that ends well has cost.
+type outcome struct {
+	took, delay time.Duration
+	handBacks   int
+}
+
+// compareWithControl rolls out an image while meanwhile runs. The deploy must not
+// hand anything back, or be slower than the control.
+func (b badDeploy) compareWithControl(t *testing.T, meanwhile func(*controller)) {
+	run := func(s service) (o outcome) {
+		simulate(t, s, func(w *world) {
+			c := w.control(b.deployment, b.seed, w.settled(b.replicas, "a"))
+			began := time.Now()
+			c.want = &image{revision: "b", fault: b.fault}
+			meanwhile(c)
+			c.finish()
+			o = outcome{time.Since(began), w.reset().delay, w.handBacks()}
+		})
+		return o
+	}
+	want := run(withoutHandBack(t, b.service))
+	got := run(b.service)
+	t.Logf("%+v; the control has %+v", got, want)
+	if got.handBacks > 0 || got.took > want.took+tolerance || got.delay > want.delay+tolerance {
+		t.Errorf("%v: %+v; want no hand-back, and at most %v more than the control's %+v", b, got, tolerance, want)
+	}
+}
+
+// steadily makes the times of a deploy and its control comparable: a backoff's
+// jitter then shifts them little.
+func steadily(c *consumer.Config) {
+	retryForEver(c)
+	c.Failure.MaxBackoff = 2 * time.Second
+}
+
+func TestOutageIsNoFailedTrial(t *testing.T) {
+	eachSeed(t, 4, func(t *testing.T, seed uint64) {
+		b := drawRetrying(seed)
+		b.configure = steadily
+		r := rand.New(rand.NewPCG(seed, 3))
+		begins := time.Duration(r.IntN(35)) * time.Second
+		lasts := time.Duration(12+r.IntN(120)) * time.Second
+		b.compareWithControl(t, func(c *controller) {
+			c.runFor(begins)
+			c.w.locked(func() { c.w.outage = true })
+			c.runFor(lasts)
+			c.w.locked(func() { c.w.outage = false })
+		})
+	})
+}
+
+func TestSlowStartIsNoFailedTrial(t *testing.T) {
+	eachSeed(t, 2, func(t *testing.T, seed uint64) {
+		b := drawRetrying(seed)
+		b.replicas = 2
+		b.delivery = deliveries[seed%2] // a batch would never pass while it is cold
+		b.fault = startsCold
+		b.compareWithControl(t, func(*controller) {})
+	})
+}
+
+// A bad image that an outage has hidden is handed back afterwards.
+func TestFailedTrialAfterAnOutage(t *testing.T) {
+	s := small
+	s.configure = retryForEver
+	simulate(t, s, func(w *world) {
+		w.settled(3, "a")
+		w.locked(func() { w.outage = true })
+		bad := w.startImage(image{revision: "b", fault: retries})
+		time.Sleep(time.Minute)
+		during := w.handBacks()
+		w.locked(func() { w.outage = false })
+		time.Sleep(100 * time.Second)
+		if after := bad.logged(handBackMessage); during != 0 || after != 1 {
+			t.Errorf("%d hand-backs during the outage and %d after it, want 0 and 1", during, after)
+		}
+	})
+}
+
+// poisonNext makes a partition's next record fail on every revision.
+func (w *world) poisonNext(partition int32) {
+	id := w.cluster.Produce(strategy.TopicPartition{Topic: topic, Partition: partition}, 1)[0]
+	w.locked(func() { w.poison = map[fakecluster.RecordID]bool{id: true} })
+}
+
+func TestBadRecordDoesNotCircle(t *testing.T) {
+	most := 0
+	eachSeed(t, 2, func(t *testing.T, seed uint64) {
+		b := drawRetrying(seed)
+		b.replicas = min(b.replicas, 3)
+		b.spec = "rules:testdata/newest.yaml"
+		b.partitions = 2 * b.replicas
+		b.configure = func(c *consumer.Config) {
+			retryForEver(c)
+			c.Labels = map[string]string{"revision": c.Revision}
+		}
+		simulate(t, b.service, func(w *world) {
+			c := w.control(b.deployment, seed, w.settled(b.replicas, "a"))
+			c.want = &image{revision: "b"}
+			for moved := false; !moved; c.runFor(200 * time.Millisecond) {
+				w.locked(func() { moved = w.moves[0] > 0 })
+			}
+			w.poisonNext(0)
+			c.runFor(time.Hour)
+			w.locked(func() {
+				most = max(most, w.moves[0])
+				if w.moves[0] > 6 {
+					t.Errorf("%v: the partition moved %d times in an hour, want at most 6", b, w.moves[0])
+				}
+			})
+		})
+	})
+	if most < 4 {
+		t.Errorf("the partition moved at most %d times, want a seed in which it is handed back twice", most)
+	}
+}
+
+func TestFailingMemberKeepsWhatNoOlderOneCanTake(t *testing.T) {
+	t.Run("none is left", func(t *testing.T) {
+		simulate(t, small, func(w *world) {
+			old := w.settled(1, "a")[0]
+			bad := w.startImage(image{revision: "b", fault: retries})
+			time.Sleep(moveTime + handBackTime)
+			w.expectOwned(0, bad)
+			w.stopWithin(w.close, old)
+			time.Sleep(2 * time.Minute)
+			w.expectOwned(12, bad)
+			if n := w.handBacks(); n != 1 {
+				t.Errorf("%d hand-backs, want only the one before the old member stopped", n)
+			}
+		})
+	})
+	t.Run("none is eligible", func(t *testing.T) {
+		s := small
+		s.spec = "rules:testdata/reserved.yaml"
+		s.configure = func(c *consumer.Config) { c.Labels = map[string]string{"revision": c.Revision} }
+		simulate(t, s, func(w *world) {
+			w.settled(2, "a")
+			bad := w.startImage(image{revision: "b", fault: retries})
+			time.Sleep(2 * time.Minute)
+			w.expectOwned(4, bad)
+			if n := bad.logged("older members"); n > 0 {
+				t.Errorf("%d lines tell of a hand-back, want none", n)
+			}
+		})
+	})
+}
+
+func TestProvenRevisionKeepsItsPartitions(t *testing.T) {
+	s := small
+	s.configure = retryForEver
+	simulate(t, s, func(w *world) {
+		w.settled(3, "a")
+		canary := w.prove("b")
+		rebalances := canary.consumer.Stats().Generation
+		w.poisonNext(canary.consumer.Owned()[0].Partitions[0])
+		time.Sleep(2 * time.Minute)
+		w.expectOwned(3, w.pods...)
+		if n := canary.consumer.Stats().Generation - rebalances; n > 0 || canary.isReady() {
+			t.Errorf("%d rebalances, and ready is %v; want none, and false", n, canary.isReady())
+		}
+	})
+}
+
+func TestHandBackKeepsTheApplicationsCapacity(t *testing.T) {
+	for capacity, want := range map[int32]int{0: 0, 2: 6} {
+		simulate(t, small, func(w *world) {
+			w.configure = retryForEver
+			w.settled(2, "a")
+			w.locked(func() { w.brokenUntil = time.Now().Add(time.Minute) })
+			next := w.startImage(image{revision: "b", fault: failsAtFirst})
+			time.Sleep(moveTime + handBackTime)
+			err := next.consumer.SetCapacity(capacity)
+			if err != nil {
+				t.Fatalf("SetCapacity returns %v, want nil", err)
+			}
+			time.Sleep(moveTime)
+			w.expectOwned(0, next)
+			time.Sleep(2 * time.Minute)
+			w.expectOwned(want, next)
+		})
+	}
+}

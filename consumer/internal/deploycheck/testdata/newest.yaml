@@ -1,0 +1,2 @@
+name: newest
+capacity: 'member.labels.revision == "b" ? 1000 : 1'

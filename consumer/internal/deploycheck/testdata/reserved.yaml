@@ -1,0 +1,2 @@
+name: reserved
+eligible: (partition.number < 4) == (member.labels.revision == "b")

@@ -1,0 +1,89 @@
+package membership
+
+import (
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/succession"
+)
+
+// trial is the state of a member whose revision may fail. The member reports its
+// health, and the leader decides whether it hands its partitions back. So the
+// application's own draining and capacity stay as they are.
+type trial struct {
+	health   protocol.Health // see [Health]
+	since    Time            // when that last changed
+	reported protocol.Health // in the last join
+	askAt    Time            // when a failing member may start its next rebalance
+	vouched  bool            // a join has reported the member as proven, so others may be ready for it
+
+	rests     int  // how often the member has handed partitions back
+	restUntil Time // when the next trial is due; 0 unless it has handed some back in this role
+	failed    bool // see [Status.FailedTrial]
+}
+
+func (m *Machine) setHealth(h protocol.Health) {
+	if h != m.trial.health {
+		m.trial.health = h
+		m.trial.since = m.now
+		m.trial.askAt = 0
+	}
+}
+
+// health returns what the next join reports.
+func (m *Machine) health() protocol.Health {
+	switch {
+	case m.now < m.trial.restUntil:
+		return protocol.HealthResting
+	case m.trial.health == protocol.HealthFailing && (!m.rollout.HasOlder || m.trial.vouched):
+		return protocol.HealthUnknown
+	}
+	return m.trial.health
+}
+
+// noteHealthReported is called for each join. The leader refuses during an
+// outage, so a failing member asks again, after waits that double.
+func (m *Machine) noteHealthReported() {
+	t := &m.trial
+	t.reported = m.health()
+	t.vouched = t.vouched || m.rollout.proven
+	t.askAt = m.now + max(m.now-t.since, succession.TrialTime)
+}
+
+// advanceTrial requests a rebalance to hand the partitions back, or to end that.
+func (m *Machine) advanceTrial() {
+	handsBack := m.rollout.Role == protocol.RoleHandsBack
+	switch {
+	case m.parting != nil:
+	case !handsBack && m.health() == protocol.HealthFailing && m.now >= m.trial.askAt:
+		m.requestRejoin(Reason{MemberChanged, "the revision fails its trial"})
+	case handsBack && m.trial.reported.AsksToHandBack() && !m.health().AsksToHandBack():
+		m.requestRejoin(Reason{MemberChanged, "the revision is tried again"})
+	}
+}
+
+// followTrial applies an assignment, which takes away the partitions in gives.
+func (m *Machine) followTrial(gives set) {
+	t := &m.trial
+	switch {
+	case m.rollout.Role != protocol.RoleHandsBack:
+		t.restUntil = 0
+	case len(gives) > 0:
+		if t.restUntil == 0 {
+			t.rests++
+			m.out.Rest = succession.Rest(t.rests)
+		}
+		t.restUntil = m.now + succession.Rest(t.rests)
+	}
+	m.judgeTrial()
+}
+
+// judgeTrial keeps a failed member unready until it is proven. It would otherwise
+// be ready at the start of each trial, and a good member would be stopped for it.
+func (m *Machine) judgeTrial() {
+	idle := len(m.assigned) == 0 && !m.rollout.Unproven
+	switch {
+	case m.rollout.Role == protocol.RoleHandsBack:
+		m.trial.failed = true
+	case m.rollout.proven || idle:
+		m.trial.failed = false
+	}
+}
